@@ -149,13 +149,13 @@ decide_leader(const PgraftView *view)
 	{
 		const PgraftVoter *voter = find_voter(view, candidate);
 
-		return voter != NULL && voter->reachable ? decision(PGRAFT_HAND_OVER, candidate, view->current_term)
+		return voter != NULL && voter->reachable ? decision(PGRAFT_TRANSFER, candidate, view->current_term)
 												 : decision(PGRAFT_WAIT, 0, 0);
 	}
 	if (may_be_promoted(view, self))
 		return decision(PGRAFT_COMMIT_INTENT, view->self, view->current_term);
 	other = better_candidate(view, self);
-	return other != 0 ? decision(PGRAFT_HAND_OVER, other, view->current_term) : decision(PGRAFT_WAIT, 0, 0);
+	return other != 0 ? decision(PGRAFT_TRANSFER, other, view->current_term) : decision(PGRAFT_WAIT, 0, 0);
 }
 
 /* R7: only the leader of the newest term, and only once the record of its promotion in that term is committed. */

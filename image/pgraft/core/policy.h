@@ -49,7 +49,7 @@ typedef enum PgraftAction
 	PGRAFT_EXPECT,			/* node is being promoted: connect to it, and stream once it may be followed */
 	PGRAFT_FOLLOW,			/* stream from node */
 	PGRAFT_REJOIN,			/* node is the primary, and this data does not fit its history: see fit */
-	PGRAFT_HAND_OVER,		/* leader, but node must lead: transfer to it */
+	PGRAFT_TRANSFER,		/* leader, but node must lead: transfer to it */
 	PGRAFT_COMMIT_INTENT,	/* propose the intent of this promotion */
 	PGRAFT_PROMOTE,			/* the intent of current_term is committed: promote */
 	PGRAFT_AWAIT_PROMOTION, /* asked to promote, still in recovery */
@@ -64,7 +64,7 @@ typedef struct PgraftDecision
 {
 	PgraftAction action;
 	int32_t
-		node_id; /* EXPECT, FOLLOW, REJOIN: the primary; HAND_OVER, MAKE_ROOM: to whom; otherwise the server itself or 0 */
+		node_id; /* EXPECT, FOLLOW, REJOIN: the primary; TRANSFER, MAKE_ROOM: to whom; otherwise the server itself or 0 */
 	uint64_t
 		term; /* FOLLOW, REJOIN, SERVE: of the promotion record; EXPECT, COMMIT_RECORD: of the promotion; FREEZE: to freeze for */
 } PgraftDecision;

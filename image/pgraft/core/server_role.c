@@ -27,7 +27,7 @@ pgraft_server_role(PgraftAction action, uint64_t following_term)
 		case PGRAFT_WAIT:
 		case PGRAFT_FREEZE:
 		case PGRAFT_EXPECT:
-		case PGRAFT_HAND_OVER:
+		case PGRAFT_TRANSFER:
 			break;
 	}
 	return PGRAFT_ROLE_WAITING;

@@ -35,7 +35,7 @@ typedef struct PgraftConsensusHooks
 			*heartbeat); /* fill in promotion_term, flush_lsn, rejoin_node, oldest_lsn, and lag_bytes of progress */
 	void (*request_done)(uint64_t ticket, const PgraftOutcome *outcome); /* once for each pgraft_consensus_request() */
 	void (*want_barrier)(const PgraftBarrier *barrier); /* answered by pgraft_consensus_barrier_reached() */
-	void (*want_hand_over)(
+	void (*want_switchover)(
 		int32_t node_id);		   /* prepare the primary for it, then pgraft_consensus_transfer(); 0: given up */
 	void (*lost)(const char *why); /* the Raft state is lost: stop the server, and its entry point repairs it */
 	void (*describe_server)(PgraftServerFacts *server); /* all zero; NULL: there is no PostgreSQL */

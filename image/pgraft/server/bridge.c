@@ -140,12 +140,12 @@ want_barrier(const PgraftBarrier *barrier)
 }
 
 static void
-want_hand_over(int32_t node_id)
+want_switchover(int32_t node_id)
 {
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
-	pgraft_shared->hand_over_to = node_id;
-	pgraft_shared->hand_over_wish++;
-	pgraft_shared->hand_over_error[0] = '\0';
+	pgraft_shared->switchover_to = node_id;
+	pgraft_shared->switchover_serial++;
+	pgraft_shared->switchover_error[0] = '\0';
 	if (node_id == 0)
 		pgraft_shared->transfer_to = 0;
 	LWLockRelease(pgraft_shared->lock);
@@ -201,7 +201,7 @@ serve_role_worker(void)
 	uint64 ticket;
 	uint64 barrier;
 	int32_t transfer_to;
-	char hand_over_error[PGRAFT_VALUE_SIZE];
+	char switchover_error[PGRAFT_VALUE_SIZE];
 
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
 	ticket = pgraft_shared->proposal_ticket;
@@ -210,8 +210,8 @@ serve_role_worker(void)
 	transfer_to = pgraft_shared->transfer_to;
 	pgraft_shared->transfer_to = 0;
 	barrier = pgraft_shared->barrier_reached;
-	strlcpy(hand_over_error, pgraft_shared->hand_over_error, sizeof hand_over_error);
-	pgraft_shared->hand_over_error[0] = '\0';
+	strlcpy(switchover_error, pgraft_shared->switchover_error, sizeof switchover_error);
+	pgraft_shared->switchover_error[0] = '\0';
 	report = pgraft_shared->report;
 	LWLockRelease(pgraft_shared->lock);
 	pgraft_consensus_report(&report);
@@ -227,8 +227,8 @@ serve_role_worker(void)
 	}
 	if (transfer_to != 0)
 		pgraft_consensus_transfer(transfer_to);
-	if (hand_over_error[0] != '\0')
-		pgraft_consensus_hand_over_failed(hand_over_error);
+	if (switchover_error[0] != '\0')
+		pgraft_consensus_switchover_failed(switchover_error);
 }
 
 static void
@@ -279,7 +279,7 @@ pgraft_bridge_hooks(PgraftConsensusHooks *hooks)
 	hooks->own_beat = describe_self;
 	hooks->request_done = pgraft_asks_settle;
 	hooks->want_barrier = want_barrier;
-	hooks->want_hand_over = want_hand_over;
+	hooks->want_switchover = want_switchover;
 	hooks->lost = raft_state_lost;
 	hooks->describe_server = pgraft_describe_server;
 }
@@ -307,8 +307,8 @@ pgraft_bridge_end(void)
 	pgraft_shared->raft.lease_until_ms = 0;
 	pgraft_shared->raft.n_keys = 0;
 	pgraft_shared->barrier.ticket = 0;
-	pgraft_shared->hand_over_to = 0;
-	pgraft_shared->hand_over_wish++;
+	pgraft_shared->switchover_to = 0;
+	pgraft_shared->switchover_serial++;
 	LWLockRelease(pgraft_shared->lock);
 	publish_lease(0);
 	pgraft_asks_end();

@@ -23,7 +23,7 @@
 static PgraftEvent queue[MAX_EVENTS]; /* oldest first */
 static int n_queue;
 static bool unsaved;
-static bool handing_over; /* the oldest */
+static bool submitting; /* the oldest */
 static int64 retry_ms;
 
 void
@@ -53,7 +53,7 @@ static void
 drop_oldest(void)
 {
 	memmove(queue, queue + 1, sizeof(PgraftEvent) * --n_queue);
-	handing_over = false;
+	submitting = false;
 	unsaved = true;
 }
 
@@ -156,9 +156,9 @@ read_answer(void)
 {
 	PgraftOutcome outcome;
 
-	if (!pgraft_ask_background_outcome(PGRAFT_ASK_EVENT, &outcome) || !handing_over)
+	if (!pgraft_ask_background_outcome(PGRAFT_ASK_EVENT, &outcome) || !submitting)
 		return;
-	handing_over = false;
+	submitting = false;
 	if (outcome.code == PGRAFT_OUTCOME_DONE || outcome.code == PGRAFT_OUTCOME_INVALID)
 		drop_oldest();
 	else
@@ -166,7 +166,7 @@ read_answer(void)
 }
 
 static void
-hand_over(const PgraftEvent *event)
+submit(const PgraftEvent *event)
 {
 	PgraftRequest request = {
 		.kind = PGRAFT_REQUEST_EVENT,
@@ -177,7 +177,7 @@ hand_over(const PgraftEvent *event)
 	};
 
 	strlcpy(request.value, event->detail, sizeof request.value);
-	handing_over = pgraft_ask_in_background(PGRAFT_ASK_EVENT, &request);
+	submitting = pgraft_ask_in_background(PGRAFT_ASK_EVENT, &request);
 }
 
 void
@@ -185,10 +185,10 @@ pgraft_events_tick(int32_t leader_id, const PgraftState *state)
 {
 	pgraft_events_save();
 	read_answer();
-	while (n_queue > 0 && !handing_over && is_in_log(state, &queue[0]))
+	while (n_queue > 0 && !submitting && is_in_log(state, &queue[0]))
 		drop_oldest();
 	if (unsaved && n_queue == 0)
 		write_file();
-	if (n_queue > 0 && !handing_over && leader_id != 0 && pgraft_now_ms() >= retry_ms)
-		hand_over(&queue[0]);
+	if (n_queue > 0 && !submitting && leader_id != 0 && pgraft_now_ms() >= retry_ms)
+		submit(&queue[0]);
 }

@@ -144,5 +144,5 @@ pgraft_step_make_room(PgraftTick *tick, int32_t node_id, uint64_t term)
 			 node_id, tick->cause);
 	pgraft_refuse_commits(tick, message);
 	if (is_told(tick, term))
-		pgraft_step_hand_over(tick, node_id);
+		pgraft_step_transfer(tick, node_id);
 }

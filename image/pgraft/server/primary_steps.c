@@ -56,7 +56,7 @@ pgraft_propose(PgraftTick *tick, const PgraftEntry *entry)
 }
 
 void
-pgraft_step_hand_over(PgraftTick *tick, int32_t node_id)
+pgraft_step_transfer(PgraftTick *tick, int32_t node_id)
 {
 	int64_t now = pgraft_now_ms();
 
@@ -370,7 +370,7 @@ pgraft_step_serve(PgraftTick *tick, uint64_t term)
 	if (tick->fork_unsaved)
 		pgraft_chain_save(&tick->chain);
 	tick->fork_unsaved = false;
-	tick->hurries |= pgraft_step_prepare_hand_over(tick);
+	tick->hurries |= pgraft_step_prepare_switchover(tick);
 	if (!pgraft_wal_is_held())
 		tick->hurries |= pgraft_step_throttle(tick);
 }

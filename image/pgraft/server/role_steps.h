@@ -11,24 +11,24 @@
 #include "server/rejoin.h"
 #include "server/shared.h"
 
-typedef enum PgraftLeavingStage
+typedef enum PgraftSwitchoverStage
 {
-	PGRAFT_HAND_OVER_DRAIN = 1,	  /* commits under way are confirmed */
-	PGRAFT_HAND_OVER_END_STREAMS, /* but that of the server that takes over */
-	PGRAFT_HAND_OVER_CATCH_UP,	  /* that one gets the rest */
-	PGRAFT_HAND_OVER_ASKED,		  /* Raft's leadership is transferred */
-	PGRAFT_HAND_OVER_GIVEN_UP
-} PgraftLeavingStage;
+	PGRAFT_SWITCHOVER_DRAIN = 1,   /* commits under way are confirmed */
+	PGRAFT_SWITCHOVER_END_STREAMS, /* but that of the server that takes over */
+	PGRAFT_SWITCHOVER_CATCH_UP,	   /* that one gets the rest */
+	PGRAFT_SWITCHOVER_ASKED,	   /* Raft's leadership is transferred */
+	PGRAFT_SWITCHOVER_GIVEN_UP
+} PgraftSwitchoverStage;
 
-/* The way of leadership to another server (hand_over.c). */
-typedef struct PgraftLeaving
+/* The way of leadership to another server (switchover.c). */
+typedef struct PgraftSwitchover
 {
 	int32_t to;	 /* 0: none */
 	uint64 wish; /* that it follows: the same server may be named again */
-	PgraftLeavingStage stage;
+	PgraftSwitchoverStage stage;
 	int64_t since_ms; /* began, or was asked for */
 	XLogRecPtr end;	  /* that the server that takes over has to have */
-} PgraftLeaving;
+} PgraftSwitchover;
 
 /* What the role worker knows in one iteration; the steps change role, report, chain and former. */
 typedef struct PgraftTick
@@ -63,10 +63,10 @@ typedef struct PgraftTick
 	uint64 barrier_reached;	   /* ticket */
 	uint64 barrier_ticket;	   /* that barrier_end is for */
 	XLogRecPtr barrier_end;
-	int64_t granted_ms;	  /* since when role.rejoin_node is who it is */
-	int32_t hand_over_to; /* wanted; 0: nobody */
-	uint64 hand_over_wish;
-	PgraftLeaving hand_over;
+	int64_t granted_ms;	   /* since when role.rejoin_node is who it is */
+	int32_t switchover_to; /* wanted; 0: nobody */
+	uint64 switchover_serial;
+	PgraftSwitchover switchover;
 	int64_t fled_ms;			   /* when leadership was asked away for want of room last */
 	bool patient;				   /* a stream would end again for want of room, as often as it is begun */
 	int64_t slotless_ms;		   /* when a slot could not be made last; 0: never */
@@ -95,7 +95,7 @@ extern void pgraft_step_follow(PgraftTick *tick, int32_t node_id, uint64_t term)
 /* Stream from nobody, and let nobody's confirmation count.  Returns the generation of that setting. */
 extern int pgraft_stand_alone(PgraftTick *tick);
 
-/* leave_steps.c */
+/* shutdown_steps.c */
 extern void pgraft_step_rejoin(PgraftTick *tick, int32_t node_id, uint64_t term);
 extern void pgraft_step_drop_unused_links(PgraftTick *tick, XLogRecPtr end);
 extern void pgraft_step_fence(PgraftTick *tick);
@@ -108,7 +108,7 @@ extern void pgraft_step_make_room(PgraftTick *tick, int32_t node_id, uint64_t te
 /* primary_steps.c */
 /* Nothing while an earlier proposal is under way. */
 extern void pgraft_propose(PgraftTick *tick, const PgraftEntry *entry);
-extern void pgraft_step_hand_over(PgraftTick *tick, int32_t node_id);
+extern void pgraft_step_transfer(PgraftTick *tick, int32_t node_id);
 extern void pgraft_step_commit_intent(PgraftTick *tick, uint64_t term);
 extern void pgraft_step_promote(PgraftTick *tick, uint64_t term);
 extern void pgraft_step_await_promotion(void);
@@ -128,9 +128,9 @@ extern void pgraft_keep_fork_segment(TimeLineID parent, XLogRecPtr fork);
 /* barrier.c: once the setting of this iteration is in force or not.  true: it has to be looked at again soon. */
 extern bool pgraft_step_barrier(PgraftTick *tick);
 
-/* hand_over.c: the same; and everything goes on as it did before. */
-extern bool pgraft_step_prepare_hand_over(PgraftTick *tick);
-extern void pgraft_hand_over_end(void);
+/* switchover.c: the same; and everything goes on as it did before. */
+extern bool pgraft_step_prepare_switchover(PgraftTick *tick);
+extern void pgraft_switchover_end(void);
 
 /* checkpoints.c: on the primary, for those that come back; and on a standby. */
 extern void pgraft_step_checkpoint(PgraftTick *tick, uint64_t term);

@@ -29,8 +29,8 @@ read_shared(PgraftTick *tick)
 	tick->report = pgraft_shared->report;
 	tick->barrier = pgraft_shared->barrier;
 	tick->barrier_reached = pgraft_shared->barrier_reached;
-	tick->hand_over_to = pgraft_shared->hand_over_to;
-	tick->hand_over_wish = pgraft_shared->hand_over_wish;
+	tick->switchover_to = pgraft_shared->switchover_to;
+	tick->switchover_serial = pgraft_shared->switchover_serial;
 	tick->proposal_settled = pgraft_shared->proposal_settled == pgraft_shared->proposal_ticket;
 	LWLockRelease(pgraft_shared->lock);
 }
@@ -72,7 +72,7 @@ static int64_t
 stalled_ms(const PgraftView *view, PgraftAction due)
 {
 	const int64_t now = pgraft_now_ms();
-	bool waited_for = view->leader && due != PGRAFT_WAIT && due != PGRAFT_HAND_OVER &&
+	bool waited_for = view->leader && due != PGRAFT_WAIT && due != PGRAFT_TRANSFER &&
 					  pg_atomic_read_u32(&pgraft_shared->commits_open) == 0;
 	int64_t stalled = pgraft_stall_look(&pgraft_shared->stall, waited_for ? view->current_term : 0, due,
 										view->in_recovery ? GetXLogReplayRecPtr(NULL) : 0, now);

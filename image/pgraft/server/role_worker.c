@@ -43,7 +43,7 @@ static const char *const action_names[] = {
 	[PGRAFT_EXPECT] = "expects the promotion of node",
 	[PGRAFT_FOLLOW] = "follows node",
 	[PGRAFT_REJOIN] = "has to make its data fit that of node",
-	[PGRAFT_HAND_OVER] = "hands leadership over to node",
+	[PGRAFT_TRANSFER] = "hands leadership over to node",
 	[PGRAFT_COMMIT_INTENT] = "commits its intent to promote, node",
 	[PGRAFT_PROMOTE] = "promotes, node",
 	[PGRAFT_AWAIT_PROMOTION] = "awaits its promotion, node",
@@ -93,7 +93,7 @@ static void
 act(PgraftTick *tick, PgraftDecision decision)
 {
 	/* A primary that has handed over keeps it until it is stopped. */
-	if (tick->hand_over.to == 0 && decision.action != PGRAFT_FENCE)
+	if (tick->switchover.to == 0 && decision.action != PGRAFT_FENCE)
 		pgraft_wal_release();
 	switch (decision.action)
 	{
@@ -114,9 +114,9 @@ act(PgraftTick *tick, PgraftDecision decision)
 		case PGRAFT_REJOIN:
 			pgraft_step_rejoin(tick, decision.node_id, decision.term);
 			break;
-		case PGRAFT_HAND_OVER:
+		case PGRAFT_TRANSFER:
 			pgraft_step_wait(tick);
-			pgraft_step_hand_over(tick, decision.node_id);
+			pgraft_step_transfer(tick, decision.node_id);
 			break;
 		case PGRAFT_COMMIT_INTENT:
 			pgraft_step_commit_intent(tick, decision.term);
@@ -182,7 +182,7 @@ patience(const PgraftTick *tick, PgraftDecision decision)
 			return tick->role.incomplete || tick->role.following_term != decision.term ? WATCH_WAIT_MS : IDLE_WAIT_MS;
 		case PGRAFT_EXPECT:
 		case PGRAFT_REJOIN:
-		case PGRAFT_HAND_OVER:
+		case PGRAFT_TRANSFER:
 		case PGRAFT_MAKE_ROOM:
 			return WATCH_WAIT_MS;
 		case PGRAFT_SERVE:
@@ -200,7 +200,7 @@ forget(int code, Datum arg)
 {
 	/* What its successor begins with. */
 	pgraft_wal_release();
-	pgraft_hand_over_end();
+	pgraft_switchover_end();
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
 	pgraft_shared->role_pid = 0;
 	pgraft_shared->role_latch = NULL;

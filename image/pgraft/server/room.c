@@ -94,7 +94,7 @@ ask(PgraftTick *tick, int32_t node_id)
 {
 	PgraftRequest request = {.kind = PGRAFT_REQUEST_TRANSFER, .node_id = node_id};
 
-	if (!pgraft_ask_in_background(PGRAFT_ASK_HAND_OVER, &request))
+	if (!pgraft_ask_in_background(PGRAFT_ASK_SWITCHOVER, &request))
 		return;
 	tick->fled_ms = pgraft_now_ms();
 	ereport(LOG, errmsg("pgraft: %s: leadership is to go to node %d", tick->role.message, node_id));
@@ -105,7 +105,7 @@ log_refusal(void)
 {
 	PgraftOutcome outcome;
 
-	if (pgraft_ask_background_outcome(PGRAFT_ASK_HAND_OVER, &outcome) && outcome.code != PGRAFT_OUTCOME_DONE)
+	if (pgraft_ask_background_outcome(PGRAFT_ASK_SWITCHOVER, &outcome) && outcome.code != PGRAFT_OUTCOME_DONE)
 		ereport(LOG, errmsg("pgraft: leadership could not go to a server with more room: %s", outcome.message));
 }
 

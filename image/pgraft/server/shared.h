@@ -83,10 +83,10 @@ typedef struct PgraftAsk
 } PgraftAsk;
 
 /* Slots: those of backends come first, then the role worker's own, each for one purpose. */
-#define PGRAFT_CLIENT_ASKS	 8
-#define PGRAFT_ASK_EVENT	 PGRAFT_CLIENT_ASKS		  /* of its queue of events */
-#define PGRAFT_ASK_HAND_OVER (PGRAFT_CLIENT_ASKS + 1) /* it is short of room (wal_room.h) */
-#define PGRAFT_ASKS			 (PGRAFT_CLIENT_ASKS + 2)
+#define PGRAFT_CLIENT_ASKS	  8
+#define PGRAFT_ASK_EVENT	  PGRAFT_CLIENT_ASKS	   /* of its queue of events */
+#define PGRAFT_ASK_SWITCHOVER (PGRAFT_CLIENT_ASKS + 1) /* it is short of room (wal_room.h) */
+#define PGRAFT_ASKS			  (PGRAFT_CLIENT_ASKS + 2)
 
 /* Events of this server that the role worker has not written down yet (event_queue.h). */
 #define PGRAFT_NOTES 16
@@ -111,9 +111,9 @@ typedef struct PgraftShared
 	uint64 form_settled;
 	bool form_ok;
 	char form_error[PGRAFT_VALUE_SIZE];
-	PgraftBarrier barrier; /* ticket 0: none is wanted */
-	uint64 hand_over_wish; /* counts the changes of hand_over_to */
-	int32_t hand_over_to;  /* prepare the primary for its taking over, then set transfer_to; 0: nobody, or given up */
+	PgraftBarrier barrier;	  /* ticket 0: none is wanted */
+	uint64 switchover_serial; /* counts the changes of switchover_to */
+	int32_t switchover_to; /* prepare the primary for its taking over, then set transfer_to; 0: nobody, or given up */
 
 	/* written by the role worker */
 	pid_t role_pid;
@@ -121,12 +121,12 @@ typedef struct PgraftShared
 	PgraftRoleStatus role;
 	uint64 proposal_ticket; /* of the entry in proposal; newer than proposal_taken: to be proposed */
 	PgraftEntry proposal;
-	int32_t transfer_to;					 /* 0: nothing asked */
-	PgraftStall stall;						 /* of this server as the leader; read by nobody else */
-	bool slots_dropped;						 /* those of an earlier life of the server */
-	int sync_generation;					 /* of the newest include file */
-	uint64 barrier_reached;					 /* ticket; wake the consensus worker */
-	char hand_over_error[PGRAFT_VALUE_SIZE]; /* why the primary could not be prepared; "": nothing to tell */
+	int32_t transfer_to;					  /* 0: nothing asked */
+	PgraftStall stall;						  /* of this server as the leader; read by nobody else */
+	bool slots_dropped;						  /* those of an earlier life of the server */
+	int sync_generation;					  /* of the newest include file */
+	uint64 barrier_reached;					  /* ticket; wake the consensus worker */
+	char switchover_error[PGRAFT_VALUE_SIZE]; /* why the primary could not be prepared; "": nothing to tell */
 	int n_lags;
 	PgraftLag lags[PGRAFT_MAX_NODES]; /* of the standbys that stream from this primary, as of its newest iteration */
 	PgraftReport

@@ -45,8 +45,8 @@ pgraft_refuse_commits(PgraftTick *tick, const char *message)
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
 	strlcpy(pgraft_shared->role.message, message, sizeof pgraft_shared->role.message);
 	LWLockRelease(pgraft_shared->lock);
-	tick->hand_over.to = 0;
-	pgraft_hand_over_end();
+	tick->switchover.to = 0;
+	pgraft_switchover_end();
 }
 
 int

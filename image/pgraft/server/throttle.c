@@ -25,7 +25,7 @@
 #define TELL_AGAIN_MS 60000
 
 /* Clients wait for each of its steps. */
-#define LONGEST_IN_HAND_OVER_MS 5
+#define LONGEST_IN_SWITCHOVER_MS 5
 
 static PgraftFlow flow;
 static int64_t told_ms; /* 0: never */
@@ -81,8 +81,8 @@ pgraft_step_throttle(const PgraftTick *tick)
 	/* Standbys that are to be behind replay as fast as clients wrote a while ago. */
 	pgraft_flow_limit(&flow, recovery_min_apply_delay > 0 ? 0 : pgraft_replay_target, now);
 	pause = pgraft_flow_pause(&flow, GetXLogInsertRecPtr(), now);
-	if (tick->hand_over.to != 0)
-		pause = Min(pause, LONGEST_IN_HAND_OVER_MS);
+	if (tick->switchover.to != 0)
+		pause = Min(pause, LONGEST_IN_SWITCHOVER_MS);
 	if (flow.rate == 0)
 		return false;
 	if (pause > 0)

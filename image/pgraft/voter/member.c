@@ -69,7 +69,7 @@ voter_want_barrier(const PgraftBarrier *barrier)
 
 /* There is no primary to prepare.  Not from within the hook, in which libraft is still busy. */
 static void
-voter_want_hand_over(int32_t node_id)
+voter_want_switchover(int32_t node_id)
 {
 	asked_for = node_id;
 }
@@ -84,7 +84,7 @@ pgraft_voter_hooks(PgraftConsensusHooks *hooks)
 	hooks->own_beat = own_beat;
 	hooks->request_done = request_done;
 	hooks->want_barrier = voter_want_barrier;
-	hooks->want_hand_over = voter_want_hand_over;
+	hooks->want_switchover = voter_want_switchover;
 }
 
 static void
@@ -145,7 +145,7 @@ candidate(void)
 	};
 	const PgraftDecision decision = pgraft_decide(&view);
 
-	return decision.action == PGRAFT_HAND_OVER ? decision.node_id : 0;
+	return decision.action == PGRAFT_TRANSFER ? decision.node_id : 0;
 }
 
 static void
@@ -155,7 +155,7 @@ give_leadership_away(void)
 	int32_t to = asked_for;
 
 	if (to != 0 && !pgraft_consensus_transfer(to))
-		pgraft_consensus_hand_over_failed("it cannot take over now");
+		pgraft_consensus_switchover_failed("it cannot take over now");
 	asked_for = 0;
 	if (to != 0 || now - transferred_ms < TRANSFER_RETRY_MS || voter_is_awaited())
 		return;

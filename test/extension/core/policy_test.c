@@ -15,10 +15,10 @@ TEST(before_the_first_record_only_node_1_may_stand)
 	CHECK(pgraft_may_stand(&state, 2));
 }
 
-TEST(before_the_first_record_a_leader_that_is_not_node_1_hands_over_to_it)
+TEST(before_the_first_record_a_leader_that_is_not_node_1_transfers_to_it)
 {
 	pgraft_state_init(&state);
-	CHECK_DECISION(leader(2, 1), PGRAFT_HAND_OVER, 1, 1);
+	CHECK_DECISION(leader(2, 1), PGRAFT_TRANSFER, 1, 1);
 	CHECK_DECISION(leader(1, 1), PGRAFT_COMMIT_INTENT, 1, 1);
 }
 
@@ -99,16 +99,16 @@ TEST(R6_a_leader_without_a_report_of_its_own_does_not_promote)
 	CHECK(pgraft_decide(&view).action != PGRAFT_COMMIT_INTENT);
 }
 
-TEST(R6_a_leader_hands_over_to_a_reachable_server_that_is_ahead)
+TEST(R6_a_leader_transfers_to_a_reachable_server_that_is_ahead)
 {
 	PgraftView view = leader(2, 2);
 
 	after_first_promotion();
 	voters[1].report.end_lsn = 0x4fff;
 	voters[0].report.end_lsn = 0x6000;
-	CHECK_DECISION(view, PGRAFT_HAND_OVER, 1, 2);
+	CHECK_DECISION(view, PGRAFT_TRANSFER, 1, 2);
 	voters[0].reachable = false;
-	CHECK_DECISION(view, PGRAFT_HAND_OVER, 3, 2);
+	CHECK_DECISION(view, PGRAFT_TRANSFER, 3, 2);
 }
 
 TEST(R6_a_majority_that_does_not_need_the_one_ahead_is_enough)
@@ -132,7 +132,7 @@ TEST(R3_a_witness_counts_and_is_never_promoted_nor_handed_to)
 	CHECK_WAITS(view);
 	voters[1].report.incomplete = true;
 	voters[0].report.term = 2;
-	CHECK_DECISION(view, PGRAFT_HAND_OVER, 1, 2);
+	CHECK_DECISION(view, PGRAFT_TRANSFER, 1, 2);
 }
 
 TEST(R1_who_was_promoted_by_hand_is_never_promoted_nor_handed_to)
@@ -143,7 +143,7 @@ TEST(R1_who_was_promoted_by_hand_is_never_promoted_nor_handed_to)
 	voters[1].report.links[0] = link_of(0, 2, 3, 2, 0x5000);
 	voters[1].report.n_links = 1;
 	voters[1].report.end_lsn = 0x5001;
-	CHECK_DECISION(view, PGRAFT_HAND_OVER, 1, 2);
+	CHECK_DECISION(view, PGRAFT_TRANSFER, 1, 2);
 	voters[0].reachable = voters[2].reachable = false;
 	CHECK_WAITS(view);
 }

@@ -95,7 +95,7 @@ want_barrier(const PgraftBarrier *barrier)
 }
 
 static void
-want_hand_over(int32_t node_id)
+want_switchover(int32_t node_id)
 {
 	(void) node_id;
 }
@@ -396,7 +396,7 @@ configure(PgraftConsensusConfig *config, char **args)
 		.own_beat = own_beat,
 		.request_done = request_done,
 		.want_barrier = want_barrier,
-		.want_hand_over = want_hand_over,
+		.want_switchover = want_switchover,
 		.lost = lost,
 	};
 }

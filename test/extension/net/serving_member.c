@@ -36,7 +36,7 @@ static uint64_t serving_term;
 static bool barriers_held;
 static bool hands_held;
 static PgraftBarrier barrier;
-static int32_t hand_over_to;
+static int32_t switchover_to;
 static int64_t lag_bytes;
 static uint64_t last_ticket;
 static PgraftOutcome outcomes[MAX_TICKETS + 1];
@@ -84,9 +84,9 @@ want_barrier(const PgraftBarrier *wanted)
 }
 
 static void
-want_hand_over(int32_t node_id)
+want_switchover(int32_t node_id)
 {
-	hand_over_to = node_id;
+	switchover_to = node_id;
 }
 
 static void
@@ -122,7 +122,7 @@ proposal_done(uint64_t ticket, bool committed)
 static void
 role_turn(uv_timer_t *timer)
 {
-	int32_t to = hand_over_to;
+	int32_t to = switchover_to;
 
 	(void) timer;
 	if (status.role != PGRAFT_RAFT_LEADER || status.barrier_term != status.term)
@@ -135,7 +135,7 @@ role_turn(uv_timer_t *timer)
 	if (serving_term != 0 && !barriers_held && barrier.ticket != 0)
 		pgraft_consensus_barrier_reached(barrier.ticket);
 	if (to != 0 && !hands_held && pgraft_consensus_transfer(to))
-		hand_over_to = 0;
+		switchover_to = 0;
 }
 
 static const char *
@@ -259,7 +259,7 @@ configure(PgraftConsensusConfig *config, char **args)
 		.own_beat = own_beat,
 		.request_done = request_done,
 		.want_barrier = want_barrier,
-		.want_hand_over = want_hand_over,
+		.want_switchover = want_switchover,
 		.lost = fatal,
 	};
 }

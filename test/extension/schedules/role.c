@@ -266,7 +266,7 @@ act(Server *s, PgraftDecision decision, PgraftFit fit)
 			if (may_stop(s, &model.servers[decision.node_id - 1]))
 				begin_rejoin(s, fit, decision.term);
 			break;
-		case PGRAFT_HAND_OVER:
+		case PGRAFT_TRANSFER:
 			s->following_term = 0;
 			group_transfer(s, decision.node_id);
 			break;
@@ -336,7 +336,7 @@ voter_turn(Server *s)
 		return;
 	view = view_of(s, voters);
 	decision = pgraft_decide(&view);
-	if (decision.action == PGRAFT_HAND_OVER)
+	if (decision.action == PGRAFT_TRANSFER)
 		group_transfer(s, decision.node_id);
 	else if (decision.action != PGRAFT_WAIT)
 		fail("server %d has no whole data, and decides %d", s->id, (int) decision.action);

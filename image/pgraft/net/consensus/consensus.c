@@ -69,7 +69,7 @@ pgraft_consensus_barrier_reached(uint64_t ticket)
 }
 
 void
-pgraft_consensus_hand_over_failed(const char *why)
+pgraft_consensus_switchover_failed(const char *why)
 {
 	pgraft_transfer_fail(why);
 }

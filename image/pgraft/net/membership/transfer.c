@@ -87,7 +87,7 @@ transfer_give_up(const char *why)
 
 	transfer_move_to(TRANSFER_NONE);
 	if (primary_prepares)
-		pgraft_config->hooks.want_hand_over(0);
+		pgraft_config->hooks.want_switchover(0);
 	if (pgraft_log_state()->candidate == asked.to)
 		propose(pgraft_config->self.node_id, NULL);
 	pgraft_config->hooks.log(outcome.message);
@@ -106,7 +106,7 @@ transfer_committed(uint64_t unused, bool committed)
 		return;
 	}
 	transfer_move_to(TRANSFER_PREPARING);
-	pgraft_config->hooks.want_hand_over(asked.to);
+	pgraft_config->hooks.want_switchover(asked.to);
 }
 
 void
@@ -138,7 +138,7 @@ pgraft_transfer_tick(void)
 	if (asked.state != TRANSFER_OVER || !pgraft_raft_leads())
 		return;
 	transfer_move_to(TRANSFER_NONE);
-	pgraft_config->hooks.want_hand_over(0);
+	pgraft_config->hooks.want_switchover(0);
 }
 
 static void

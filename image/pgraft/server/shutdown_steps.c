@@ -1,5 +1,5 @@
 /*
- * leave_steps.c
+ * shutdown_steps.c
  *	  Stopping the server, so that the entry point starts it again in recovery: with its data as it is, rewound, or cloned.
  */
 #include "postgres.h"

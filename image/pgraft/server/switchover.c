@@ -1,5 +1,5 @@
 /*
- * hand_over.c
+ * switchover.c
  *	  Preparing the primary for giving leadership to another server without a lost answer.
  *
  * Commits that come wait; those under way are confirmed; then only the server that takes over goes on streaming, so that nobody can be ahead
@@ -29,32 +29,32 @@ let_all_stream(void)
 }
 
 void
-pgraft_hand_over_end(void)
+pgraft_switchover_end(void)
 {
 	let_all_stream();
 	pgraft_commits_release();
 }
 
 static void
-give_up(PgraftLeaving *hand_over, const char *why)
+give_up(PgraftSwitchover *switchover, const char *why)
 {
 	pgraft_wal_release();
-	pgraft_hand_over_end();
-	hand_over->stage = PGRAFT_HAND_OVER_GIVEN_UP;
-	ereport(LOG, errmsg("pgraft: leadership stays here, and is not handed over to node %d: %s", hand_over->to, why));
+	pgraft_switchover_end();
+	switchover->stage = PGRAFT_SWITCHOVER_GIVEN_UP;
+	ereport(LOG, errmsg("pgraft: leadership stays here, and is not handed over to node %d: %s", switchover->to, why));
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
-	if (pgraft_shared->hand_over_to == hand_over->to)
-		strlcpy(pgraft_shared->hand_over_error, why, sizeof pgraft_shared->hand_over_error);
+	if (pgraft_shared->switchover_to == switchover->to)
+		strlcpy(pgraft_shared->switchover_error, why, sizeof pgraft_shared->switchover_error);
 	LWLockRelease(pgraft_shared->lock);
 	pgraft_wake_consensus();
 }
 
 static void
-begin(PgraftLeaving *hand_over, int32_t to)
+begin(PgraftSwitchover *switchover, int32_t to)
 {
-	hand_over->to = to;
-	hand_over->stage = PGRAFT_HAND_OVER_DRAIN;
-	hand_over->since_ms = pgraft_now_ms();
+	switchover->to = to;
+	switchover->stage = PGRAFT_SWITCHOVER_DRAIN;
+	switchover->since_ms = pgraft_now_ms();
 	pgraft_commits_hold();
 	ereport(LOG, errmsg("pgraft: leadership is handed over to node %d: commits wait meanwhile", to));
 }
@@ -63,7 +63,7 @@ begin(PgraftLeaving *hand_over, int32_t to)
 static bool
 name_of_target(const PgraftTick *tick, char *name, size_t size)
 {
-	const PgraftMember *member = pgraft_state_member(&tick->state, tick->hand_over.to);
+	const PgraftMember *member = pgraft_state_member(&tick->state, tick->switchover.to);
 
 	if (member == NULL || member->incarnation[0] == '\0')
 		return false;
@@ -72,7 +72,7 @@ name_of_target(const PgraftTick *tick, char *name, size_t size)
 }
 
 static void
-drain(PgraftLeaving *hand_over, const char *name)
+drain(PgraftSwitchover *switchover, const char *name)
 {
 	if (pgraft_commits_under_way())
 		return;
@@ -80,45 +80,45 @@ drain(PgraftLeaving *hand_over, const char *name)
 	/* Commits that waited for nobody may still be in buffers that end with this server: a record behind them is flushed with them. */
 	LogLogicalMessage("pgraft", "", 0, false, true);
 	pg_atomic_exchange_u64(&pgraft_shared->only_stream, pgraft_stream_hash(name));
-	hand_over->stage = PGRAFT_HAND_OVER_END_STREAMS;
+	switchover->stage = PGRAFT_SWITCHOVER_END_STREAMS;
 }
 
 /* Once they have ended nobody else can have more than what is flushed here. */
 static void
-end_other_streams(PgraftLeaving *hand_over, const char *name)
+end_other_streams(PgraftSwitchover *switchover, const char *name)
 {
 	uint64 kept = pgraft_stream_hash(name);
 
 	if (!pgraft_streams_end_but(&kept, 1) || !pgraft_wal_hold())
 		return;
-	hand_over->end = GetFlushRecPtr(NULL);
-	hand_over->stage = PGRAFT_HAND_OVER_CATCH_UP;
+	switchover->end = GetFlushRecPtr(NULL);
+	switchover->stage = PGRAFT_SWITCHOVER_CATCH_UP;
 }
 
 static void
-catch_up(PgraftLeaving *hand_over, const char *name)
+catch_up(PgraftSwitchover *switchover, const char *name)
 {
-	if (pgraft_stream_flushed(name) < hand_over->end)
+	if (pgraft_stream_flushed(name) < switchover->end)
 		return;
-	hand_over->stage = PGRAFT_HAND_OVER_ASKED;
-	hand_over->since_ms = pgraft_now_ms();
+	switchover->stage = PGRAFT_SWITCHOVER_ASKED;
+	switchover->since_ms = pgraft_now_ms();
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
-	if (pgraft_shared->hand_over_to == hand_over->to)
-		pgraft_shared->transfer_to = hand_over->to;
+	if (pgraft_shared->switchover_to == switchover->to)
+		pgraft_shared->transfer_to = switchover->to;
 	LWLockRelease(pgraft_shared->lock);
 	pgraft_wake_consensus();
 }
 
 static const char *
-too_late(const PgraftLeaving *hand_over)
+too_late(const PgraftSwitchover *switchover)
 {
-	switch (hand_over->stage)
+	switch (switchover->stage)
 	{
-		case PGRAFT_HAND_OVER_DRAIN:
+		case PGRAFT_SWITCHOVER_DRAIN:
 			return "the commits under way were not confirmed in time";
-		case PGRAFT_HAND_OVER_END_STREAMS:
+		case PGRAFT_SWITCHOVER_END_STREAMS:
 			return "the streams to the other standbys did not end in time";
-		case PGRAFT_HAND_OVER_CATCH_UP:
+		case PGRAFT_SWITCHOVER_CATCH_UP:
 			return "it did not get the newest WAL in time";
 		default:
 			return "it has not taken over in time";
@@ -126,56 +126,56 @@ too_late(const PgraftLeaving *hand_over)
 }
 
 static bool
-is_due(const PgraftLeaving *hand_over)
+is_due(const PgraftSwitchover *switchover)
 {
 	int64_t limit = PREPARE_MS;
 
 	/* libraft gives a transfer up after one election timeout. */
-	if (hand_over->stage == PGRAFT_HAND_OVER_ASKED)
+	if (switchover->stage == PGRAFT_SWITCHOVER_ASKED)
 		limit = 2 * (int64_t) pgraft_election_timeout;
-	return pgraft_now_ms() - hand_over->since_ms > limit;
+	return pgraft_now_ms() - switchover->since_ms > limit;
 }
 
 static void
 follow_wish(PgraftTick *tick)
 {
-	PgraftLeaving *hand_over = &tick->hand_over;
-	bool under_way = hand_over->to != 0 && hand_over->stage != PGRAFT_HAND_OVER_GIVEN_UP;
+	PgraftSwitchover *switchover = &tick->switchover;
+	bool under_way = switchover->to != 0 && switchover->stage != PGRAFT_SWITCHOVER_GIVEN_UP;
 
-	if (hand_over->wish == tick->hand_over_wish)
+	if (switchover->wish == tick->switchover_serial)
 		return;
-	hand_over->wish = tick->hand_over_wish;
+	switchover->wish = tick->switchover_serial;
 	if (under_way)
-		give_up(hand_over, "it was called off");
-	hand_over->to = 0;
-	if (tick->hand_over_to != 0)
-		begin(hand_over, tick->hand_over_to);
+		give_up(switchover, "it was called off");
+	switchover->to = 0;
+	if (tick->switchover_to != 0)
+		begin(switchover, tick->switchover_to);
 }
 
 bool
-pgraft_step_prepare_hand_over(PgraftTick *tick)
+pgraft_step_prepare_switchover(PgraftTick *tick)
 {
-	PgraftLeaving *hand_over = &tick->hand_over;
+	PgraftSwitchover *switchover = &tick->switchover;
 	char name[NAMEDATALEN];
 
 	follow_wish(tick);
-	if (hand_over->to == 0 || hand_over->stage == PGRAFT_HAND_OVER_GIVEN_UP)
+	if (switchover->to == 0 || switchover->stage == PGRAFT_SWITCHOVER_GIVEN_UP)
 		return false;
 	if (!name_of_target(tick, name, sizeof name))
 	{
-		give_up(hand_over, "the log does not have its name");
+		give_up(switchover, "the log does not have its name");
 		return false;
 	}
-	if (is_due(hand_over))
+	if (is_due(switchover))
 	{
-		give_up(hand_over, too_late(hand_over));
+		give_up(switchover, too_late(switchover));
 		return false;
 	}
-	if (hand_over->stage == PGRAFT_HAND_OVER_DRAIN)
-		drain(hand_over, name);
-	if (hand_over->stage == PGRAFT_HAND_OVER_END_STREAMS)
-		end_other_streams(hand_over, name);
-	if (hand_over->stage == PGRAFT_HAND_OVER_CATCH_UP)
-		catch_up(hand_over, name);
+	if (switchover->stage == PGRAFT_SWITCHOVER_DRAIN)
+		drain(switchover, name);
+	if (switchover->stage == PGRAFT_SWITCHOVER_END_STREAMS)
+		end_other_streams(switchover, name);
+	if (switchover->stage == PGRAFT_SWITCHOVER_CATCH_UP)
+		catch_up(switchover, name);
 	return true;
 }
