@@ -4,7 +4,7 @@ import { main } from '../lib/command.js';
 import { openPauseNote } from '../lib/deploy-record.js';
 import { openReport } from '../lib/report.js';
 import { backUpState } from '../lib/terraform-state.js';
-import { openTurns } from '../lib/turn.js';
+import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { withLive } from '../status/open.js';
 import { openWatch } from '../status/watch.js';
 import { checkNode } from '../operations/check.js';
@@ -15,7 +15,7 @@ await main(async () => {
   await withLive(input, async (live) => {
     const known = { formed: live.secrets?.formed ?? false, members: live.secrets?.members ?? [] };
     const { docker, clock, sql } = live;
-    const [turns, pause] = [openTurns(input.prefix), openPauseNote(input.prefix)];
+    const [lock, pause] = [openRollingUpdateLock(input.prefix), openPauseNote(input.prefix)];
     const look = openWatch(live, clock);
     await checkNode(
       { id: input.node, container: input.container },
@@ -28,7 +28,7 @@ await main(async () => {
         known,
         secrets: live.secrets,
         nodes: cluster.nodes,
-        turns,
+        lock,
         pause,
         reloadable: cluster.reloadable,
       },

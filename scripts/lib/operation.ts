@@ -9,7 +9,7 @@ import { holderOf, withLockAtOnce } from '../../setup/lock.mjs';
 import { terraformWithin, underWay, type workingTerraform } from './deploy-lock.js';
 import { UserError } from './errors.js';
 import { clusterDirectory, projectDirectory } from './paths.js';
-import { openTurns } from './turn.js';
+import { openRollingUpdateLock } from './rolling-update-lock.js';
 
 /**
  * Do `work`, if nothing else is under way.
@@ -34,10 +34,10 @@ export function refuseDuringOperation(prefix: string, directory = clusterDirecto
 }
 
 /** For a cluster in a stack of somebody's own, whose deploys take no lock of ours. @throws UserError while one has a server out of service */
-export function refuseDuringTurn(prefix: string): void {
-  const turn = openTurns(prefix).holder();
-  if (turn !== undefined)
-    throw underWay(prefix, { pid: turn.pid, what: `a deploy, in which ${turn.container} ${turn.what}` });
+export function refuseDuringRollingUpdate(prefix: string): void {
+  const lock = openRollingUpdateLock(prefix).holder();
+  if (lock !== undefined)
+    throw underWay(prefix, { pid: lock.pid, what: `a deploy, in which ${lock.container} ${lock.what}` });
 }
 
 function lockPath(directory: string): string {

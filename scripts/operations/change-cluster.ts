@@ -1,7 +1,7 @@
 /** The frame of the commands that change a cluster while it runs. */
 import { loadSettings } from '../../cluster/load-settings.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
-import { refuseDuringDeploy, refuseDuringTurn, withOperation } from '../lib/operation.js';
+import { refuseDuringDeploy, refuseDuringRollingUpdate, withOperation } from '../lib/operation.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport, type Report } from '../lib/report.js';
 import { noCancellation, withWishes, type Cancellation } from '../lib/stoppable.js';
@@ -31,7 +31,7 @@ export async function changeCluster<T>(
     withLive(settings, async (live) => work(live, { settings, report: openReport(), cancellation }));
   return withOperation(settings.prefix, what, async () => {
     refuseDuringDeploy(settings.prefix);
-    refuseDuringTurn(settings.prefix);
+    refuseDuringRollingUpdate(settings.prefix);
     return stoppable ? withWishes(opened) : opened(noCancellation);
   });
 }

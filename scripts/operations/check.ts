@@ -4,7 +4,7 @@ import { messageOf, UserError } from '../lib/errors.js';
 import { debounce } from '../lib/debounce.js';
 import type { PauseNote } from '../lib/deploy-record.js';
 import type { Report } from '../lib/report.js';
-import type { Turns } from '../lib/turn.js';
+import type { RollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { found, notYet, waitUntil } from '../lib/wait.js';
 import type { Docker } from '../status/docker.js';
 import { problemOf, quorumOf, votersOf } from '../status/health.js';
@@ -29,8 +29,8 @@ export interface CheckTools {
   /** What a member whose volume was lost is told; undefined when neither this machine nor a server has the secrets. */
   readonly secrets: SecretsToSend['secrets'] | undefined;
   readonly nodes: SecretsToSend['nodes'];
-  /** The turn that its Roll has taken. */
-  readonly turns: Turns;
+  /** The lock that its Roll has taken. */
+  readonly lock: RollingUpdateLock;
   readonly pause: PauseNote;
   readonly sql: Sql | undefined;
   /** Settings that a reload can take, for a server that has none of them yet. */
@@ -61,23 +61,23 @@ export interface Checked {
 }
 
 /**
- * Wait until server `id` serves its part again, if it is a member, and pass the turn on; a newcomer only has to answer.
+ * Wait until server `id` serves its part again, if it is a member, and release the lock; a newcomer only has to answer.
  *
  * One whose volume was lost gets the secrets again: it copies the data, and the leader adds it anew.
  *
- * @throws UserError when it refuses to start, its secrets are nowhere, or a deadline passes: then nobody has the turn in this run any more
+ * @throws UserError when it refuses to start, its secrets are nowhere, or a deadline passes: then nobody has the lock in this run any more
  */
 export async function checkNode(node: Checked, tools: CheckTools): Promise<void> {
-  const { turns } = tools;
-  turns.note(node.id, { what: 'is started', limit: deadlines.answer + deadlines.healthy });
+  const { lock } = tools;
+  lock.update(node.id, { what: 'is started', limit: deadlines.answer + deadlines.healthy });
   try {
     await checkHealth(node, tools);
     await endOwnPause(tools);
   } catch (error) {
-    turns.note(node.id, { what: 'was replaced,', failed: messageOf(error) });
+    lock.update(node.id, { what: 'was replaced,', failed: messageOf(error) });
     throw error;
   }
-  turns.pass(node.id);
+  lock.release(node.id);
 }
 
 /** Where failover was paused for a replacement of the primary, that is over. */
@@ -127,7 +127,7 @@ async function checkHealth({ id, container }: Checked, tools: CheckTools): Promi
       return notYetIn(view, problem, [id]);
     };
     const deadline = standingNow === 'lost' ? deadlines.copied : deadlines.healthy;
-    tools.turns.note(id, { limit: deadline });
+    tools.lock.update(id, { limit: deadline });
     await waitUntil(`${container} to be healthy`, probe, { deadline, fix: mend, clock, progress });
   });
 

@@ -4,13 +4,13 @@ import type { HookCluster } from '../../cluster/hook-input.js';
 import { UserError } from '../lib/errors.js';
 import { openPauseNote, type PauseNote } from '../lib/deploy-record.js';
 import { openReport, type Report } from '../lib/report.js';
-import { ownerOfRun, whyHopeless, type Turn, type Turns } from '../lib/turn.js';
+import { ownerOfRun, whyStuck, type LockHolder, type RollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { withLive, type Live } from '../status/open.js';
 import type { ClusterView } from '../status/view.js';
 
 export interface DepartureTools {
   readonly live: Live;
-  readonly turns: Turns;
+  readonly lock: RollingUpdateLock;
   readonly pause: PauseNote;
   readonly report: Report;
   /** As it is to be. */
@@ -23,7 +23,7 @@ export interface DepartureTools {
 
 export async function withDepartureTools<T>(
   cluster: HookCluster,
-  turns: (prefix: string) => Turns,
+  lock: (prefix: string) => RollingUpdateLock,
   work: (tools: DepartureTools) => Promise<T>,
 ): Promise<T> {
   const { prefix } = cluster;
@@ -33,13 +33,13 @@ export async function withDepartureTools<T>(
   };
   return withLive({ prefix }, async (live) => {
     const [report, pause] = [openReport(), openPauseNote(prefix)];
-    return work({ live, turns: turns(prefix), pause, report, cluster, expectRun, now: () => Date.now() });
+    return work({ live, lock: lock(prefix), pause, report, cluster, expectRun, now: () => Date.now() });
   });
 }
 
-/** Who has the turn, as somebody who waits is told. @throws UserError when waiting for it is in vain */
-export function describeHolder(holder: Turn, waiting: string, now: number): string {
-  const hopeless = whyHopeless(holder, now);
+/** Who has the lock, as somebody who waits is told. @throws UserError when waiting for it is in vain */
+export function describeHolder(holder: LockHolder, waiting: string, now: number): string {
+  const hopeless = whyStuck(holder, now);
   if (hopeless === undefined) return `${holder.container} ${holder.what}`;
   throw new UserError(
     `${hopeless}; ${waiting} was not touched and goes on: fix that (npm run status, npm run logs), then deploy again`,

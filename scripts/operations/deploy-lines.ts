@@ -3,7 +3,7 @@ import { stripVTControlCharacters } from 'node:util';
 
 /** Steps that always go before another one which tells more. */
 const preliminary =
-  /^✓ (all \d+ servers answer|\S+ answers|\S+ has its turn|\S+ can be spared|secrets handed over|settings that need no restart are the declared ones) \(/;
+  /^✓ (all \d+ servers answer|\S+ answers|\S+ holds the rolling-update lock|\S+ can be spared|secrets handed over|settings that need no restart are the declared ones) \(/;
 
 /** A line as Terraform prints it: cdktf colours it, and adds the construct's name behind a resource, such as `(node)`. */
 export function terraformLine(printed: string): string {

@@ -15,7 +15,7 @@ import { messageOf, UserError } from '../lib/errors.js';
 import { clusterDirectory, projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
 import { $ } from '../lib/shell.js';
-import { ownerOfRun } from '../lib/turn.js';
+import { ownerOfRun } from '../lib/rolling-update-lock.js';
 import { openDocker } from '../status/docker.js';
 import { trialTitle } from './bootstrap-titles.js';
 import { buildCompanionImage, buildImage } from './build-image.js';

@@ -4,7 +4,7 @@ import { messageOf, UserError } from '../lib/errors.js';
 import { debounce } from '../lib/debounce.js';
 import { ownerOf } from '../../setup/lock.mjs';
 import { within } from '../lib/report.js';
-import { openTurns } from '../lib/turn.js';
+import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { found, notYet, waitUntil, type Look } from '../lib/wait.js';
 import { notYetIn } from '../status/outlook.js';
 import { readCluster } from '../status/read.js';
@@ -20,21 +20,21 @@ import { otherMembers } from './roll-plan.js';
 import { switchover } from './switchover.js';
 
 /** Others may be replaced, and so down, before; every one of them has a deadline of its own. */
-const deadlines = { leaving: 300_000, call: 60_000, settled: 60_000, turn: 180_000, stopped: 20_000 };
+const deadlines = { leaving: 300_000, call: 60_000, settled: 60_000, lock: 180_000, stopped: 20_000 };
 const fix = 'it was not removed and goes on; fix that (npm run status tells more), then deploy again';
 
 /** What the hook Leave does. @throws UserError when the server cannot leave: it is still a member then, or its group has no majority */
 export async function leave(env: Readonly<Record<string, string | undefined>>): Promise<number> {
   const { input, cluster } = readHookCall('leave', env);
   if (input.present === 'yes') await expectTried(cluster);
-  // the removal ends within this process, and so does its turn
-  const turns = (prefix: string) => openTurns(prefix, ownerOf(process.pid));
-  await withDepartureTools(cluster, turns, async (tools) => leaveCluster(input, tools));
+  // the removal ends within this process, and so does its lock
+  const lock = (prefix: string) => openRollingUpdateLock(prefix, ownerOf(process.pid));
+  await withDepartureTools(cluster, lock, async (tools) => leaveCluster(input, tools));
   return 0;
 }
 
 export async function leaveCluster(input: InputOf<'leave'>, tools: DepartureTools): Promise<void> {
-  const { live, report, cluster, turns, pause } = tools;
+  const { live, report, cluster, lock, pause } = tools;
   const { node: id, container } = input;
   const view = await readCluster(live);
   const member = input.present === 'yes' && isMember(view, id, live.secrets?.formed);
@@ -78,7 +78,7 @@ export async function leaveCluster(input: InputOf<'leave'>, tools: DepartureTool
       }),
     );
   } finally {
-    turns.pass(id);
+    lock.release(id);
   }
 
   async function tryToLeave(progress: (line: string) => void): Promise<Look<true>> {
@@ -87,12 +87,12 @@ export async function leaveCluster(input: InputOf<'leave'>, tools: DepartureTool
     if (!isMember(now, id, true)) return found(true);
     const reason = whyStay(now, id);
     if (reason !== undefined) {
-      // somebody else's turn may be what brings the others back
-      turns.pass(id);
+      // somebody else's lock may be what brings the others back
+      lock.release(id);
       return keep(now, reason);
     }
     staysStopped(false);
-    const holder = turns.take({ node: id, container, what: 'leaves the cluster' }, deadlines.turn);
+    const holder = lock.take({ node: id, container, what: 'leaves the cluster' }, deadlines.lock);
     if (holder !== undefined && holder.node !== id) return notYet(describeHolder(holder, container, tools.now()));
     if (primaryOf(now)?.id === id) {
       await handOver(now, progress);
@@ -103,7 +103,7 @@ export async function leaveCluster(input: InputOf<'leave'>, tools: DepartureTool
 
   /** While another is replaced its container does not run either, so a look or two prove nothing. */
   function keep(now: ClusterView, reason: string): Look<never> {
-    const idle = turns.holder() === undefined;
+    const idle = lock.holder() === undefined;
     const stopped = idle ? stoppedFor(now, id) : [];
     if (!staysStopped(stopped.length > 0)) return notYetIn(now, reason, idle ? otherMembers(now, id) : []);
     const names = stopped.map((node) => node.container).join(', ');

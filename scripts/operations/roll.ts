@@ -4,7 +4,7 @@ import { limitChanges, standbyLimits } from '../../cluster/postgres-settings.js'
 import { messageOf, UserError } from '../lib/errors.js';
 import { debounce } from '../lib/debounce.js';
 import { within } from '../lib/report.js';
-import { openTurns } from '../lib/turn.js';
+import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { found, notYet, waitUntil, type Look } from '../lib/wait.js';
 import { whyNoPrimary } from '../status/failover.js';
 import { votersOf } from '../status/health.js';
@@ -23,18 +23,18 @@ import { switchover } from './switchover.js';
 
 const deadlines = {
   // each of the others may take long; that they go on at all is watched over
-  turn: 6 * 3_600_000,
+  lock: 6 * 3_600_000,
   idle: 60_000,
   healthy: 120_000,
   look: 2_000,
   order: 20_000,
-  // of the turn: until the container is let go, and from then until the new one answers
+  // of the lock: until the container is let go, and from then until the new one answers
   leaving: 300_000,
   replaced: 240_000,
 };
 const fix = 'it was not replaced and goes on; fix that (npm run status tells more), then deploy again';
 
-const inTurn =
+const orderRemedy =
   'it was not replaced and goes on: deploy all servers at once, without -target and with the default -parallelism';
 
 function nobodyWrites(view: ClusterView): string {
@@ -49,12 +49,12 @@ export async function roll(env: Readonly<Record<string, string | undefined>>): P
     return 0;
   }
   await expectTried(cluster);
-  await withDepartureTools(cluster, openTurns, async (tools) => letRoll(input, tools));
+  await withDepartureTools(cluster, openRollingUpdateLock, async (tools) => letRoll(input, tools));
   return 0;
 }
 
 export async function letRoll(input: InputOf<'roll'>, tools: DepartureTools): Promise<void> {
-  const { report, turns, live } = tools;
+  const { report, lock, live } = tools;
   const { node: id, container } = input;
   const done = await whyDone(input, tools);
   if (done !== undefined) {
@@ -69,17 +69,19 @@ export async function letRoll(input: InputOf<'roll'>, tools: DepartureTools): Pr
     );
   }
   const run = new Run(input, tools);
-  const gone = await report.step(`${container} has its turn`, async (progress) => run.awaitTurn(progress));
+  const gone = await report.step(`${container} holds the rolling-update lock`, async (progress) =>
+    run.awaitLock(progress),
+  );
   if (gone) {
-    turns.pass(id);
+    lock.release(id);
     return;
   }
   try {
     await run.letGo();
-    turns.note(id, { what: 'is replaced', limit: deadlines.replaced });
+    lock.update(id, { what: 'is replaced', limit: deadlines.replaced });
   } catch (error) {
     // nobody else goes on as if nothing were wrong
-    turns.note(id, { what: 'was to be replaced,', failed: messageOf(error) });
+    lock.update(id, { what: 'was to be replaced,', failed: messageOf(error) });
     throw error;
   }
 }
@@ -93,7 +95,7 @@ async function whyDone(input: InputOf<'roll'>, { live, cluster }: DepartureTools
 
 class Run {
   readonly #look: () => Promise<ClusterView | undefined>;
-  /** Hears whether nobody has the turn. */
+  /** Hears whether nobody has the lock. */
   readonly #idleLasts: (holds: boolean) => boolean;
 
   constructor(
@@ -105,10 +107,10 @@ class Run {
   }
 
   /** @returns whether there is nothing to wait for any more */
-  async awaitTurn(progress: (line: string) => void): Promise<boolean> {
+  async awaitLock(progress: (line: string) => void): Promise<boolean> {
     const { clock } = this.tools.live;
     const probe = async () => this.#tryToTake();
-    return waitUntil('its turn', probe, { deadline: deadlines.turn, every: 300, fix, clock, progress });
+    return waitUntil('the rolling-update lock', probe, { deadline: deadlines.lock, every: 300, fix, clock, progress });
   }
 
   async letGo(): Promise<void> {
@@ -139,18 +141,18 @@ class Run {
   }
 
   async #tryToTake(): Promise<Look<boolean>> {
-    const { turns, live, now, pause, cluster, expectRun } = this.tools;
+    const { lock, live, now, pause, cluster, expectRun } = this.tools;
     const { node: id, container } = this.input;
     expectRun();
-    const holder = turns.holder();
+    const holder = lock.holder();
     if (holder !== undefined && holder.node !== id) return this.#busy(describeHolder(holder, container, now()));
     const { containers } = await live.docker.objects(cluster.prefix);
     const view = existing(await this.#look(), cluster.prefix);
     if (this.#isDone(view, containers)) return found(true);
     const first = await this.#first(view, containers);
-    if (first !== undefined) return this.#idle(`${first.join(', ')} first`, inTurn);
+    if (first !== undefined) return this.#idle(`${first.join(', ')} first`, orderRemedy);
     if (primaryOf(view) === undefined && whyKeep(view, id) !== undefined) return this.#idle(nobodyWrites(view), fix);
-    const other = turns.take({ node: id, container, what: 'is about to be replaced' }, deadlines.leaving);
+    const other = lock.take({ node: id, container, what: 'is about to be replaced' }, deadlines.leaving);
     if (other !== undefined && other.node !== id) return this.#busy(describeHolder(other, container, now()));
     await endPause(live, view, pause);
     return found(false);
@@ -161,7 +163,7 @@ class Run {
     return !containers.some(({ id }) => id === containerId) || !isMember(view, node, true);
   }
 
-  /** Whose turn comes before this server's; undefined: nobody's. */
+  /** The servers that go before this one; undefined: nobody's. */
   async #first(view: ClusterView, containers: readonly Container[]): Promise<readonly string[] | undefined> {
     const { cluster } = this.tools;
     const { node: id } = this.input;
@@ -176,11 +178,11 @@ class Run {
     return notYet(seen);
   }
 
-  /** Nobody has the turn, and this server must not take it: for a while that is in order. */
+  /** Nobody has the lock, and this server must not take it: for a while that is in order. */
   #idle(seen: string, remedy: string): Look<never> {
     if (!this.#idleLasts(true)) return notYet(seen);
     throw new UserError(
-      `${this.input.container} waits for its turn, which nobody has taken for ${deadlines.idle / 1000} s: ${seen}; ${remedy}`,
+      `${this.input.container} waits for the rolling-update lock, which has been free for ${deadlines.idle / 1000} s: ${seen}; ${remedy}`,
     );
   }
 

@@ -2,7 +2,7 @@
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { clusterTopology } from '../../../cluster/topology.js';
 import type { PauseNote } from '../../../scripts/lib/deploy-record.js';
-import type { Turn, Turns } from '../../../scripts/lib/turn.js';
+import type { LockHolder, RollingUpdateLock } from '../../../scripts/lib/rolling-update-lock.js';
 import type { Container } from '../../../scripts/status/docker.js';
 import type { Live } from '../../../scripts/status/open.js';
 import type { SqlRow } from '../../../scripts/status/sql.js';
@@ -206,29 +206,29 @@ export function declared(nodes: number, changes: Partial<HookCluster> = {}, defi
   return { ...topology, definitions, server, reloadable: '', limits: {}, shrinkBelowMajority: false, ...changes };
 }
 
-export type FakeTurns = Turns & { current: Turn | undefined; readonly log: string[] };
+export type FakeLock = RollingUpdateLock & { current: LockHolder | undefined; readonly log: string[] };
 
-/** Turns in memory; `current` may be set to another's. */
-export function fakeTurns(): FakeTurns {
+/** The rolling-update lock in memory; `current` may be set to another's. */
+export function fakeLock(): FakeLock {
   const log: string[] = [];
   return {
     current: undefined,
     log,
-    take(turn, limit) {
+    take(lock, limit) {
       if (this.current !== undefined) return this.current;
-      log.push(`take ${turn.node}`);
-      this.current = { pid: 1, started: '1', until: Date.now() + limit, ...turn };
+      log.push(`take ${lock.node}`);
+      this.current = { pid: 1, started: '1', until: Date.now() + limit, ...lock };
       return undefined;
     },
     holder() {
       return this.current;
     },
-    note(node, changes) {
+    update(node, changes) {
       if (this.current?.node === node) this.current = { ...this.current, ...changes };
     },
-    pass(node) {
+    release(node) {
       if (this.current?.node !== node) return;
-      log.push(`pass ${node}`);
+      log.push(`release ${node}`);
       this.current = undefined;
     },
   };

@@ -4,7 +4,7 @@ import { checkNode, standing } from '../../../../scripts/operations/check.js';
 import type { ClusterView } from '../../../../scripts/status/view.js';
 import type { NodeState } from '../../../../scripts/status/node-state.js';
 import type { Sql } from '../../../../scripts/status/sql.js';
-import { fakePause, fakeTurns } from '../fake-group.js';
+import { fakePause, fakeLock } from '../fake-group.js';
 import {
   container,
   fakeClock,
@@ -38,7 +38,7 @@ describe('checkNode', () => {
   const secrets = generateSecrets();
   const nodes = [{ name: 'primary', raftAddress: 'pgraft-primary:7001' }];
   let told: string[] = [];
-  let turns = fakeTurns();
+  let lock = fakeLock();
   let pause = fakePause();
   let reloadable = '';
   let asked: string[] = [];
@@ -52,7 +52,7 @@ describe('checkNode', () => {
   beforeEach(() => {
     told = [];
     asked = [];
-    turns = fakeTurns();
+    lock = fakeLock();
     pause = fakePause();
     reloadable = '';
   });
@@ -67,7 +67,7 @@ describe('checkNode', () => {
     const tools = {
       ...has,
       nodes,
-      turns,
+      lock,
       pause,
       sql,
       reloadable,
@@ -165,29 +165,29 @@ describe('checkNode', () => {
     await expect(check(member, [two])).rejects.toThrow('pgraft-replica1 to be healthy; last seen: ');
   });
 
-  it('passes the turn of its own server on, and nobody else’s', async () => {
-    turns.take({ node: 2, container: 'pgraft-replica1', what: 'is replaced' }, 60_000);
+  it('releases the lock of its own server, and nobody else’s', async () => {
+    lock.take({ node: 2, container: 'pgraft-replica1', what: 'is replaced' }, 60_000);
     await check(member, [healthyView(3)]);
-    expect(turns.current).toBeUndefined();
-    turns.take({ node: 3, container: 'pgraft-replica2', what: 'is replaced' }, 60_000);
+    expect(lock.current).toBeUndefined();
+    lock.take({ node: 3, container: 'pgraft-replica2', what: 'is replaced' }, 60_000);
     await check(state(), [healthyView(3)]);
-    expect(turns.current?.node).toBe(3);
+    expect(lock.current?.node).toBe(3);
   });
 
-  it('leaves in the turn that its server failed, so that nobody else goes', async () => {
-    turns.take({ node: 2, container: 'pgraft-replica1', what: 'is replaced' }, 60_000);
+  it('leaves in the lock that its server failed, so that nobody else goes', async () => {
+    lock.take({ node: 2, container: 'pgraft-replica1', what: 'is replaced' }, 60_000);
     const down = withNode(healthyView(3), 2, { postgres: { accepting: false, problem: 'connect ECONNREFUSED' } });
     await expect(check(member, [down])).rejects.toThrow('ECONNREFUSED');
-    expect(turns.current).toMatchObject({ node: 2, failed: expect.stringContaining('ECONNREFUSED') as string });
+    expect(lock.current).toMatchObject({ node: 2, failed: expect.stringContaining('ECONNREFUSED') as string });
   });
 
-  it('passes the turn on where a majority does not answer: the others are to come after it', async () => {
-    turns.take({ node: 2, container: 'pgraft-replica1', what: 'is replaced' }, 60_000);
+  it('releases the lock where a majority does not answer: the others are to come after it', async () => {
+    lock.take({ node: 2, container: 'pgraft-replica1', what: 'is replaced' }, 60_000);
     const silent = { accepting: false, problem: 'x' } as const;
     const noRaft = { available: false, problem: 'x' } as const;
     const alone = [1, 3].reduce((view, id) => withNode(view, id, { postgres: silent, raft: noRaft }), healthyView(3));
     await check(member, [alone]);
-    expect(turns.current).toBeUndefined();
+    expect(lock.current).toBeUndefined();
   });
 
   it('enables failover again that was paused for its replacement', async () => {

@@ -18,7 +18,7 @@ describe('of what cdktf prints', () => {
   it.each([
     ['docker_image.node: Creation complete after 0s [id=sha256:8]'],
     [hook('✓ all 3 servers answer (1.1s)')],
-    [hook('✓ two-replica1 has its turn (10.1s)')],
+    [hook('✓ two-replica1 holds the rolling-update lock (10.1s)')],
     [hook('  waiting for two-primary to answer (2s): ✓ nothing')],
     ['╷ Warning: Incomplete lock file information for providers'],
   ])('a person does not see %s', (line) => {

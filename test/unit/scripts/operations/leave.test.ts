@@ -3,7 +3,7 @@ import { leaveCluster } from '../../../../scripts/operations/leave.js';
 import { candidateFor, majorityGuard, whyStay } from '../../../../scripts/operations/leave-plan.js';
 import type { DepartureTools } from '../../../../scripts/operations/departing.js';
 import { containerName } from '../../../../cluster/topology.js';
-import { declared, FakeGroup, fakePause, fakeTurns } from '../fake-group.js';
+import { declared, FakeGroup, fakePause, fakeLock } from '../fake-group.js';
 import { healthyView, silentReport, withNode } from '../fakes.js';
 
 const down = {
@@ -84,7 +84,7 @@ describe('candidateFor', () => {
 
 describe('leaveCluster', () => {
   function leaving(group: FakeGroup, id: number, to: number, changes: Partial<DepartureTools> = {}) {
-    const turns = fakeTurns();
+    const lock = fakeLock();
     const input = {
       hook: 'leave',
       prefix: 'pgraft',
@@ -94,7 +94,7 @@ describe('leaveCluster', () => {
     } as const;
     const tools: DepartureTools = {
       live: group.live,
-      turns,
+      lock,
       pause: fakePause(),
       report: silentReport(),
       cluster: declared(to),
@@ -102,15 +102,15 @@ describe('leaveCluster', () => {
       now: () => Date.now(),
       ...changes,
     };
-    return { turns, work: () => leaveCluster(input, tools) };
+    return { lock, work: () => leaveCluster(input, tools) };
   }
 
-  it('removes the member with the turn, and ends the turn', async () => {
+  it('removes the member with the lock, and releases the lock', async () => {
     const group = new FakeGroup(3);
-    const { turns, work } = leaving(group, 3, 2);
+    const { lock, work } = leaving(group, 3, 2);
     await work();
     expect(group.done).toEqual(['remove 3']);
-    expect(turns.log).toEqual(['take 3', 'pass 3']);
+    expect(lock.log).toEqual(['take 3', 'release 3']);
   });
 
   it('first hands leadership to a server that stays', async () => {
@@ -123,10 +123,10 @@ describe('leaveCluster', () => {
 
   it('has nothing to do for one that is no member', async () => {
     const group = new FakeGroup(3, 1);
-    const { turns, work } = leaving(group, 4, 3);
+    const { lock, work } = leaving(group, 4, 3);
     await work();
     expect(group.done).toEqual([]);
-    expect(turns.log).toEqual([]);
+    expect(lock.log).toEqual([]);
   });
 
   it('removes one that is down, and a spare', async () => {
@@ -138,17 +138,17 @@ describe('leaveCluster', () => {
     expect(group.done).toEqual(['remove 4', 'remove 3']);
   });
 
-  it('stops at once, without the turn, where those that remain are no majority and were stopped', async () => {
+  it('stops at once, without the lock, where those that remain are no majority and were stopped', async () => {
     const group = new FakeGroup(5);
     group.server(2).up = false;
     group.server(3).up = false;
-    const { turns, work } = leaving(group, 5, 4);
+    const { lock, work } = leaving(group, 5, 4);
     await expect(work()).rejects.toThrow(
       /^pgraft-replica4 cannot leave: 2 of the 4 voters that remain are healthy.*it was not removed and goes on\. Nobody has started pgraft-replica1, pgraft-replica2 meanwhile/,
     );
     expect(group.clock.now()).toBeLessThan(30_000);
     expect(group.done).toEqual([]);
-    expect(turns.log).toEqual([]);
+    expect(lock.log).toEqual([]);
   });
 
   it('stops at once where the majority is lost', async () => {
@@ -163,8 +163,8 @@ describe('leaveCluster', () => {
   it('waits for one that is being replaced', async () => {
     const group = new FakeGroup(3);
     group.server(2).up = false;
-    const turns = fakeTurns();
-    turns.current = {
+    const lock = fakeLock();
+    lock.current = {
       pid: 1,
       started: '1',
       node: 2,
@@ -173,11 +173,11 @@ describe('leaveCluster', () => {
       until: Infinity,
     };
     const { work } = leaving(group, 3, 2, {
-      turns,
+      lock,
       expectRun: () => {
         if (group.clock.now() < 60_000) return;
         group.server(2).up = true;
-        turns.current = undefined;
+        lock.current = undefined;
       },
     });
     await work();
@@ -197,12 +197,12 @@ describe('leaveCluster', () => {
     expect(group.done).toEqual(['remove 5']);
   });
 
-  it('asks again where the leader could not, and ends its turn when it gives up', async () => {
+  it('asks again where the leader could not, and releases the lock when it gives up', async () => {
     const group = new FakeGroup(3);
     group.broken.remove = 'a change of the membership is under way';
-    const { turns, work } = leaving(group, 3, 2);
+    const { lock, work } = leaving(group, 3, 2);
     await expect(work()).rejects.toThrow('last seen: pgraft_remove_node: a change of the membership is under way');
-    expect(turns.current).toBeUndefined();
+    expect(lock.current).toBeUndefined();
   });
 
   it('refuses to take the data of a majority before anything is removed', async () => {
@@ -215,11 +215,11 @@ describe('leaveCluster', () => {
     expect(group.done).toEqual(['remove 3', 'remove 2']);
   });
 
-  it('waits for the turn of another, and stops when that has failed', async () => {
+  it('waits for the lock of another, and stops when that has failed', async () => {
     const group = new FakeGroup(3);
-    const { turns, work } = leaving(group, 3, 2);
+    const { lock, work } = leaving(group, 3, 2);
     const failed = 'waited 2m for pgraft-replica1 to be healthy';
-    turns.current = {
+    lock.current = {
       pid: 1,
       started: '1',
       node: 2,
@@ -229,10 +229,10 @@ describe('leaveCluster', () => {
       failed,
     };
     await expect(work()).rejects.toThrow(
-      `pgraft-replica1, whose turn it was, was replaced, and that failed: ${failed}; pgraft-replica2 was not touched and goes on`,
+      `pgraft-replica1 was replaced, and that failed: ${failed}; pgraft-replica2 was not touched and goes on`,
     );
     expect(group.done).toEqual([]);
-    expect(turns.current.node).toBe(2);
+    expect(lock.current.node).toBe(2);
   });
 
   it('begins nothing any more once the deploy was ended', async () => {

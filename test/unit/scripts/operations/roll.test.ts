@@ -4,7 +4,7 @@ import { containerName } from '../../../../cluster/topology.js';
 import type { DepartureTools } from '../../../../scripts/operations/departing.js';
 import { letRoll } from '../../../../scripts/operations/roll.js';
 import { isPrimaryFirst, outdatedMembers, predecessors, whyKeep } from '../../../../scripts/operations/roll-plan.js';
-import { declared, FakeGroup, fakePause, fakeTurns, type FakeTurns } from '../fake-group.js';
+import { declared, FakeGroup, fakePause, fakeLock, type FakeLock } from '../fake-group.js';
 import { healthyView, silentReport, withNode } from '../fakes.js';
 
 const down = {
@@ -96,15 +96,15 @@ describe('whyKeep', () => {
 });
 
 describe('letRoll', () => {
-  function rolling(group: FakeGroup, id: number, changes: Partial<DepartureTools> & { turns?: FakeTurns } = {}) {
-    const turns = changes.turns ?? fakeTurns();
+  function rolling(group: FakeGroup, id: number, changes: Partial<DepartureTools> & { lock?: FakeLock } = {}) {
+    const lock = changes.lock ?? fakeLock();
     const containerId = `id-${id}`;
     const about = { prefix: 'pgraft', node: id, container: containerName('pgraft', id) };
     const raftAddress = `${about.container}:${7000 + id}`;
     const input = { hook: 'roll', ...about, present: 'yes', containerId, raftAddress } as const;
     const tools: DepartureTools = {
       live: group.live,
-      turns,
+      lock,
       pause: fakePause(),
       report: silentReport(),
       cluster: declared(group.servers.length, {}, 'new'),
@@ -112,7 +112,7 @@ describe('letRoll', () => {
       now: () => Date.now(),
       ...changes,
     };
-    return { turns, work: () => letRoll(input, tools) };
+    return { lock, work: () => letRoll(input, tools) };
   }
 
   /** What Terraform and Check do once a Roll has ended. */
@@ -120,27 +120,27 @@ describe('letRoll', () => {
     Object.assign(group.server(id), { containerId: `new-${id}`, definition: 'new' });
   }
 
-  it('takes the turn, and leaves it to the Check of the new container', async () => {
+  it('takes the lock, and leaves it to the Check of the new container', async () => {
     const group = new FakeGroup(3);
-    const turns = fakeTurns();
-    await rolling(group, 2, { turns }).work();
+    const lock = fakeLock();
+    await rolling(group, 2, { lock }).work();
     expect(group.done).toEqual([]);
-    expect(turns.log).toEqual(['take 2']);
-    expect(turns.current).toMatchObject({ node: 2, what: 'is replaced' });
+    expect(lock.log).toEqual(['take 2']);
+    expect(lock.current).toMatchObject({ node: 2, what: 'is replaced' });
   });
 
   it('of three at once is one at a time, the primary last and without leadership', async () => {
     const group = new FakeGroup(3);
-    const turns = fakeTurns();
+    const lock = fakeLock();
     const order: number[] = [];
     const one = async (id: number) => {
-      await rolling(group, id, { turns }).work();
+      await rolling(group, id, { lock }).work();
       order.push(id);
-      expect(turns.current?.node).toBe(id);
+      expect(lock.current?.node).toBe(id);
       expect(group.leader === id).toBe(false);
       replace(group, id);
       await Promise.resolve();
-      turns.pass(id);
+      lock.release(id);
     };
     await Promise.all([one(1), one(2), one(3)]);
     expect(order.at(-1)).toBe(1);
@@ -150,123 +150,123 @@ describe('letRoll', () => {
 
   it('has nothing to do when its container is gone: it runs before the new one is made', async () => {
     const group = new FakeGroup(3);
-    const { turns, work } = rolling(group, 2);
+    const { lock, work } = rolling(group, 2);
     replace(group, 2);
     await work();
-    expect(turns.current).toBeUndefined();
+    expect(lock.current).toBeUndefined();
   });
 
   it('is refused where the others would not find the server any more', async () => {
     const group = new FakeGroup(3);
     const cluster = declared(3, {}, 'new');
     const nodes = cluster.nodes.map((node) => ({ ...node, raftAddress: `${node.container}:${8000 + node.id}` }));
-    const { turns, work } = rolling(group, 2, { cluster: { ...cluster, nodes } });
+    const { lock, work } = rolling(group, 2, { cluster: { ...cluster, nodes } });
     await expect(work()).rejects.toThrow(
       /^pgraft-replica1 is a member of the Raft group at pgraft-replica1:7002, and would come back at pgraft-replica1:8002, .* set raftPort back to 7001$/,
     );
-    expect(turns.log).toEqual([]);
+    expect(lock.log).toEqual([]);
   });
 
   it('stops waiting when its container goes meanwhile', async () => {
     const group = new FakeGroup(3);
-    const { turns, work } = rolling(group, 1, {
+    const { lock, work } = rolling(group, 1, {
       expectRun: () => {
         if (group.clock.slept.length > 2) replace(group, 1);
       },
     });
     await work();
-    expect(turns.current).toBeUndefined();
+    expect(lock.current).toBeUndefined();
   });
 
   it('has nothing to do for one that is no member', async () => {
     const group = new FakeGroup(3, 1);
-    const { turns, work } = rolling(group, 4);
+    const { lock, work } = rolling(group, 4);
     await work();
-    expect(turns.current).toBeUndefined();
+    expect(lock.current).toBeUndefined();
   });
 
-  it('keeps the container while another server is not healthy; its turn then says what went wrong', async () => {
+  it('keeps the container while another server is not healthy; its lock then says what went wrong', async () => {
     const group = new FakeGroup(3);
     group.server(3).up = false;
     group.server(3).definition = 'new';
-    const { turns, work } = rolling(group, 2);
+    const { lock, work } = rolling(group, 2);
     await expect(work()).rejects.toThrow(
       /for the others to be healthy, before pgraft-replica1 goes; last seen: .*pgraft-replica2: the container is exited.*it was not replaced and goes on/,
     );
-    expect(turns.current?.failed).toContain('pgraft-replica2: the container is exited');
+    expect(lock.current?.failed).toContain('pgraft-replica2: the container is exited');
   });
 
   it('lets one go that does not serve, though another does not either', async () => {
     const group = new FakeGroup(5);
     group.server(3).up = false;
     group.server(4).up = false;
-    const { turns, work } = rolling(group, 3);
+    const { lock, work } = rolling(group, 3);
     await work();
-    expect(turns.current?.what).toBe('is replaced');
+    expect(lock.current?.what).toBe('is replaced');
   });
 
   it('says that the servers before it never came', async () => {
     const group = new FakeGroup(3);
     await expect(rolling(group, 1).work()).rejects.toThrow(
-      /^pgraft-primary waits for its turn, which nobody has taken for 60 s: pgraft-replica1, pgraft-replica2 first; .*-target/,
+      /^pgraft-primary waits for the rolling-update lock, which has been free for 60 s: pgraft-replica1, pgraft-replica2 first; .*-target/,
     );
   });
 
   it('touches nothing without a majority, and says what to do', async () => {
     const group = new FakeGroup(3);
     for (const id of [2, 3]) Object.assign(group.server(id), { up: false, definition: 'new' });
-    const { turns, work } = rolling(group, 1);
+    const { lock, work } = rolling(group, 1);
     await expect(work()).rejects.toThrow(
       /^pgraft-primary waits .*: no server accepts writes \(1 of 3 voters answers and 2 must.*\); it was not replaced and goes on; fix that/,
     );
-    expect(turns.current).toBeUndefined();
+    expect(lock.current).toBeUndefined();
   });
 
-  it('stops when another has failed with the turn', async () => {
+  it('stops when another has failed with the lock', async () => {
     const group = new FakeGroup(3);
-    const turns = fakeTurns();
+    const lock = fakeLock();
     const about = { pid: 1, started: '1', node: 2, container: 'pgraft-replica1', until: 0 };
-    turns.current = { ...about, what: 'was replaced,', failed: 'it does not start' };
-    await expect(rolling(group, 3, { turns }).work()).rejects.toThrow(
-      'pgraft-replica1, whose turn it was, was replaced, and that failed: it does not start; pgraft-replica2 was not touched',
+    lock.current = { ...about, what: 'was replaced,', failed: 'it does not start' };
+    await expect(rolling(group, 3, { lock }).work()).rejects.toThrow(
+      'pgraft-replica1 was replaced, and that failed: it does not start; pgraft-replica2 was not touched',
     );
   });
 
-  it('stops when another had its turn long ago and no word came of it', async () => {
+  it('stops when another had its lock long ago and no word came of it', async () => {
     const group = new FakeGroup(3);
-    const turns = fakeTurns();
-    turns.current = { pid: 1, started: '1', node: 2, container: 'pgraft-replica1', until: 0, what: 'is replaced' };
-    await expect(rolling(group, 3, { turns }).work()).rejects.toThrow('pgraft-replica1 is replaced since long');
+    const lock = fakeLock();
+    lock.current = { pid: 1, started: '1', node: 2, container: 'pgraft-replica1', until: 0, what: 'is replaced' };
+    await expect(rolling(group, 3, { lock }).work()).rejects.toThrow('pgraft-replica1 is replaced and is overdue');
   });
 
   it('keeps the container of a primary that cannot hand over', async () => {
     const group = new FakeGroup(3);
     for (const id of [2, 3]) group.server(id).definition = 'new';
     group.broken.transfer = 'node 2 lacks entries of the Raft log';
-    const { turns, work } = rolling(group, 1);
+    const { lock, work } = rolling(group, 1);
     await expect(work()).rejects.toThrow('node 2 lacks entries of the Raft log');
-    expect(turns.current?.failed).toContain('pgraft-primary goes on as the primary');
+    expect(lock.current?.failed).toContain('pgraft-primary goes on as the primary');
   });
 
   it('of the only server asks nobody to take over', async () => {
     const group = new FakeGroup(1);
-    const { turns, work } = rolling(group, 1);
+    const { lock, work } = rolling(group, 1);
     await work();
     expect(group.done).toEqual([]);
-    expect(turns.current?.what).toBe('is replaced');
+    expect(lock.current?.what).toBe('is replaced');
   });
 
   it('with a lowered setting is the primary first, in place, with failover paused (R20)', async () => {
     const group = new FakeGroup(3);
-    const turns = fakeTurns();
+    const lock = fakeLock();
     const pause = fakePause();
     const cluster = declared(3, { limits: { max_connections: '50' } }, 'new');
     const one = async (id: number) => {
-      await rolling(group, id, { turns, pause, cluster }).work();
+      await rolling(group, id, { lock, pause, cluster }).work();
       replace(group, id);
       if (id === 1) group.limits = { ...group.limits, max_connections: 50 };
       group.done.push(`replaced ${id}`);
-      turns.pass(id);
+      lock.release(id);
     };
     await Promise.all([one(2), one(3), one(1)]);
     expect(group.done.slice(0, 3)).toEqual(['failover false', 'primary lower', 'replaced 1']);
