@@ -9,7 +9,7 @@ import { withWishes } from './lib/stoppable.js';
 import { makeBackup } from './operations/make-backup.js';
 import { rehearse } from './operations/rehearse.js';
 import { withLive } from './status/open.js';
-import { sizeText } from './status/size-text.js';
+import { sizeText } from './status/format.js';
 
 const command = openCommand('backup')
   .description('Make a backup now, beside those of the schedule.')

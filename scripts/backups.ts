@@ -11,7 +11,7 @@ import { backupLines, momentText } from './status/backup-lines.js';
 import { readBackups, type Backup } from './status/backups.js';
 import { withLive } from './status/open.js';
 import { readExistingCluster } from './status/read.js';
-import { sizeText } from './status/size-text.js';
+import { sizeText } from './status/format.js';
 import { primaryOf } from './status/view.js';
 
 const command = openCommand('backups')

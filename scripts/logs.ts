@@ -7,10 +7,9 @@ import { UserError } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
 import { $ } from './lib/shell.js';
 import { openDocker } from './status/docker.js';
-import { readLogs } from './status/follow-logs.js';
-import { mergeLines, type LogLine } from './status/log-merge.js';
-import { paintFor } from './status/paint.js';
-import { pickNode } from './status/pick.js';
+import { mergeLines, readLogs, type LogLine } from './status/follow-logs.js';
+import { paintFor } from './status/format.js';
+import { pickNode } from './status/view.js';
 
 /** When following, a line may come in this much later (ms) than a newer one of another server and still be put before it. */
 const mergeWindow = 250;

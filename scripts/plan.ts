@@ -8,7 +8,7 @@ import { main } from './lib/command.js';
 import { UserError } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
 import { knownSecrets } from './lib/secrets.js';
-import { withoutSecrets } from './plan/hidden.js';
+import { withoutSecrets } from './plan/redact.js';
 import { errorMarkdown, reviewMarkdown, reviewText } from './plan/markdown.js';
 import { exitStatusOf, type Review } from './plan/review.js';
 import { planReview, reviewsOf } from './operations/plan-review.js';

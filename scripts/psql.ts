@@ -7,9 +7,9 @@ import { UserError } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
 import type { Docker } from './status/docker.js';
 import { withLive } from './status/open.js';
-import { pickNode, pickPrimary } from './status/pick.js';
+import { pickNode, pickPrimary } from './status/view.js';
 import { readExistingCluster } from './status/read.js';
-import { asSuperuser, sessionOptions } from './status/session-settings.js';
+import { asSuperuser, sessionOptions } from './status/sql.js';
 
 const command = openCommand('psql')
   .description('Open psql on a server, by default the one that accepts writes.')

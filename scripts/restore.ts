@@ -11,8 +11,7 @@ import { bringUp } from './operations/bring-up.js';
 import { finishedIn } from './operations/deploy-lines.js';
 import { prepareRestore } from './operations/restore.js';
 import { withLive } from './status/open.js';
-import { paintFor } from './status/paint.js';
-import { sizeText } from './status/size-text.js';
+import { paintFor, sizeText } from './status/format.js';
 import { statusPage } from './status/status-page.js';
 
 const command = openCommand('restore')

@@ -5,7 +5,7 @@ import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { projectDirectory } from './lib/paths.js';
 import { openProgress, progressReport } from './lib/progress.js';
-import { paintFor } from './status/paint.js';
+import { paintFor } from './status/format.js';
 import { statusPage } from './status/status-page.js';
 import { bringUp } from './operations/bring-up.js';
 import { finishedIn, progressIn } from './operations/deploy-lines.js';

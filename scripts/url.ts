@@ -12,7 +12,7 @@ import { drivers, driverUrl, type Driver } from './status/driver-urls.js';
 import type { Container, Pooler } from './status/docker.js';
 import { withLive, type Live } from './status/open.js';
 import { readExistingCluster } from './status/read.js';
-import { refusesApplication } from './status/refused-login.js';
+import { refusesApplication } from './status/sql.js';
 import { primaryOf } from './status/view.js';
 
 const command = openCommand('url')

@@ -13,8 +13,7 @@ import { driverUrl, type Driver } from '../../scripts/status/driver-urls.js';
 import { problemsOf } from '../../scripts/status/health.js';
 import { withLive, type Live } from '../../scripts/status/open.js';
 import { readExistingCluster } from '../../scripts/status/read.js';
-import { pickPrimary } from '../../scripts/status/pick.js';
-import type { ClusterView } from '../../scripts/status/view.js';
+import { pickPrimary, type ClusterView } from '../../scripts/status/view.js';
 import { summarize } from '../statistics.js';
 
 const kills = 5;

@@ -6,7 +6,7 @@ import { openReport } from '../lib/report.js';
 import { backUpState } from '../lib/terraform-state.js';
 import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { withLive } from '../status/open.js';
-import { openWatch } from '../status/watch.js';
+import { openWatch } from '../status/read.js';
 import { checkNode } from '../operations/check.js';
 
 await main(async () => {

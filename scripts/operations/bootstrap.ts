@@ -15,7 +15,7 @@ import { askState } from '../status/node-state.js';
 import { notYetIn } from '../status/outlook.js';
 import type { Sql } from '../status/sql.js';
 import { findNode, leaderOf, type ClusterView } from '../status/view.js';
-import { openWatch } from '../status/watch.js';
+import { openWatch } from '../status/read.js';
 import { bootstrapTitles } from './bootstrap-titles.js';
 import { addMember, membersToldBy } from './grow.js';
 import { sendSecrets, sendSettings } from './send-secrets.js';

@@ -8,7 +8,7 @@ import type { Live } from '../status/open.js';
 import { notYetIn } from '../status/outlook.js';
 import type { SqlRow } from '../status/sql.js';
 import { leaderOf, primaryOf, streamOf, type ClusterView, type NodeView } from '../status/view.js';
-import { openWatch } from '../status/watch.js';
+import { openWatch } from '../status/read.js';
 
 const deadlines = { call: 30_000, leads: 10_000, healthy: 60_000 };
 const fix = 'see npm run status and npm run logs';

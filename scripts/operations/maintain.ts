@@ -17,10 +17,8 @@ import {
 import { found, notYet, waitUntil, type WaitOptions } from '../lib/wait.js';
 import { problemOf } from '../status/health.js';
 import type { Live } from '../status/open.js';
-import { pickNode } from '../status/pick.js';
-import { readExistingCluster } from '../status/read.js';
-import { primaryOf, type NodeView } from '../status/view.js';
-import { openWatch } from '../status/watch.js';
+import { pickNode, primaryOf, type NodeView } from '../status/view.js';
+import { openWatch, readExistingCluster } from '../status/read.js';
 import { spareStandby } from './hold-clients.js';
 import { expectSpared } from './maintain-plan.js';
 import { settle } from './settle.js';

@@ -6,7 +6,7 @@ import { noCancellation, unlessAborted } from '../lib/stoppable.js';
 import { readInfo, type Backup } from '../status/backups.js';
 import type { Live } from '../status/open.js';
 import { readExistingCluster } from '../status/read.js';
-import { sizeText } from '../status/size-text.js';
+import { sizeText } from '../status/format.js';
 import { primaryOf } from '../status/view.js';
 
 const day = 86_400_000;

@@ -1,7 +1,7 @@
 /** What running servers hold that they would not survive a new container with. */
 import { UserError } from '../lib/errors.js';
 import type { ClusterObjects, Docker } from '../status/docker.js';
-import { asSuperuser } from '../status/session-settings.js';
+import { asSuperuser } from '../status/sql.js';
 
 /** Where a server's volume is mounted; everything else is gone with the container. */
 export const volumeDirectory = '/var/lib/postgresql';

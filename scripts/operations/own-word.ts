@@ -1,6 +1,6 @@
 /** Whether a server accepts writes by its own word: asked inside its container, whatever this machine reaches by ports and passwords. */
 import type { Docker } from '../status/docker.js';
-import { sessionOptions } from '../status/session-settings.js';
+import { sessionOptions } from '../status/sql.js';
 
 /** Milliseconds; docker takes its time to begin a process in a container. */
 const deadline = 10_000;

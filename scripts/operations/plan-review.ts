@@ -22,10 +22,9 @@ import { withLive } from '../status/open.js';
 import { readCluster } from '../status/read.js';
 import { changesOf, type ClusterChanges } from '../plan/changes.js';
 import { clustersIn } from '../plan/clusters.js';
-import { withoutCredentials } from '../plan/hidden.js';
-import { withReleases } from '../plan/releases.js';
+import { withoutCredentials } from '../plan/redact.js';
+import { withReleases, type Situation } from '../plan/situation.js';
 import { review, type Review } from '../plan/review.js';
-import type { Situation } from '../plan/situation.js';
 import { readPlan } from '../plan/terraform-plan.js';
 
 /** @throws UserError when no plan can be made */

@@ -1,6 +1,6 @@
 /** From which server a cluster without a majority can go on: decided from what every server says, never guessed. Pure. */
 import { majority } from '../../cluster/quorum.js';
-import { hasLostState } from '../status/lost.js';
+import { hasLostState } from '../status/health.js';
 import type { NodeState } from '../status/node-state.js';
 
 /** How far a server's data goes, as `pgraft-node position` says (safety.md R1). */

@@ -6,13 +6,12 @@ import type { ClusterTopology, NodeSpec } from '../../cluster/topology.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { found, notYet, waitUntil, type Look } from '../lib/wait.js';
-import { problemOf } from '../status/health.js';
-import { hasLostState } from '../status/lost.js';
+import { hasLostState, problemOf } from '../status/health.js';
 import { askState } from '../status/node-state.js';
 import type { Live } from '../status/open.js';
 import { notYetIn } from '../status/outlook.js';
 import { findNode, primaryOf, type ClusterView } from '../status/view.js';
-import { openWatch } from '../status/watch.js';
+import { openWatch } from '../status/read.js';
 import { sendSecrets } from './send-secrets.js';
 import { isIncomplete, type RecoverPlan, type Surveyed } from './recover-plan.js';
 

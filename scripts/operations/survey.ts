@@ -6,7 +6,7 @@ import { votersOf } from '../status/health.js';
 import { askState } from '../status/node-state.js';
 import type { Live } from '../status/open.js';
 import { leaderOf, type ClusterView, type NodeView } from '../status/view.js';
-import { openWatch } from '../status/watch.js';
+import { openWatch } from '../status/read.js';
 import { whoAcceptsWrites } from './own-word.js';
 import { isAlone, wholeVoters, type Leader, type Position, type Survey, type Surveyed } from './recover-plan.js';
 

@@ -3,7 +3,7 @@ import { majority } from '../../cluster/quorum.js';
 import { UserError } from '../lib/errors.js';
 import { whyNoPrimary } from '../status/failover.js';
 import { problemOf, quorumOf, votersOf } from '../status/health.js';
-import { sizeText } from '../status/size-text.js';
+import { sizeText } from '../status/format.js';
 import { primaryOf, streamOf, type ClusterView, type NodeView } from '../status/view.js';
 
 /** What a standby may lack (bytes) when leadership is handed to it: PGRAFT_MOST_TRANSFER_LAG of the extension. */

@@ -7,11 +7,9 @@ import { found, notYet, waitUntil } from '../lib/wait.js';
 import { problemOf } from '../status/health.js';
 import type { Live } from '../status/open.js';
 import { notYetIn } from '../status/outlook.js';
-import { pickNode } from '../status/pick.js';
-import { readExistingCluster } from '../status/read.js';
+import { pickNode, primaryOf, type ClusterView, type NodeView } from '../status/view.js';
+import { openWatch, readExistingCluster } from '../status/read.js';
 import { readSynchronousNames } from '../status/synchronous-set.js';
-import { primaryOf, type ClusterView, type NodeView } from '../status/view.js';
-import { openWatch } from '../status/watch.js';
 import { withClientsHeld } from './hold-clients.js';
 import { planSwitchover, type SwitchoverPlan } from './switchover-plan.js';
 

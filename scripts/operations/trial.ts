@@ -9,7 +9,7 @@ import { UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { dockerWithInput, outcomeOf, type Shell } from '../lib/shell.js';
 import type { Docker } from '../status/docker.js';
-import { asSuperuser } from '../status/session-settings.js';
+import { asSuperuser } from '../status/sql.js';
 import { backupLines } from './backup-lines.js';
 import { refuseObstacles, volumeDirectory } from './obstacles.js';
 import { offerSettings } from './send-secrets.js';

@@ -7,7 +7,7 @@ import {
   postgresPortInside,
   releaseLabel,
 } from '../../cluster/topology.js';
-import { shownValue } from './hidden.js';
+import { shownValue } from './redact.js';
 import type { Attributes, ResourceChange } from './terraform-plan.js';
 
 export interface Cause {

@@ -2,7 +2,7 @@
 import { containerName, maximumNodes, nodeName, volumeName } from '../../cluster/topology.js';
 import { backupSentence, backupTold } from './backups.js';
 import { causesOf, postgresCauses, type Cause } from './causes.js';
-import { exporterSentence, poolersSentence } from './companions.js';
+import { exporterSentence, poolersSentence } from './sidecars.js';
 import type { Attributes, ResourceChange, TerraformPlan } from './terraform-plan.js';
 
 /**

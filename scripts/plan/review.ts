@@ -4,8 +4,7 @@ import type { Cause } from './causes.js';
 import { warningsOf } from './warnings.js';
 import type { NodeChange } from './changes.js';
 import { blockersOf } from './blockers.js';
-import { dataOf, type DataReview } from './data.js';
-import { headline } from './summary.js';
+import { dataOf, headline, type DataReview } from './summary.js';
 import { procedureOf, type Procedure } from './procedure.js';
 import { factsOf, type Facts, type Finding, type ReviewInput } from './situation.js';
 

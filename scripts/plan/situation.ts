@@ -1,7 +1,8 @@
 /** What is known of the cluster as it runs now, beside the plan. Pure. */
 import { problemOf, problemsOf, quorumOf, votersOf } from '../status/health.js';
-import { primaryOf, type ClusterView } from '../status/view.js';
+import { findNode, primaryOf, type ClusterView } from '../status/view.js';
 import type { ClusterChanges } from './changes.js';
+import { releaseSetting } from './causes.js';
 
 /** `absent`: Docker answers, and nothing there belongs to the cluster. */
 export type Situation =
@@ -87,4 +88,18 @@ export function factsOf({ changes, situation, firstUnfinished }: ReviewInput): F
     sick: view.nodes.map(({ id }) => id).filter((id) => problemOf(view, id) !== undefined),
     stopped: !view.nodes.some(({ docker }) => ['running', 'paused', 'restarting'].includes(docker.status)),
   };
+}
+
+export function withReleases(changes: ClusterChanges, situation: Situation): ClusterChanges {
+  if (situation.kind !== 'live') return changes;
+  const { view } = situation;
+  const nodes = changes.nodes.map((node) => {
+    const postgres = findNode(view, node.id)?.postgres;
+    const from = postgres?.accepting === true ? postgres.release : undefined;
+    const causes = node.causes.map((cause) =>
+      cause.setting === releaseSetting && cause.from === undefined && cause.to !== from ? { ...cause, from } : cause,
+    );
+    return { ...node, causes };
+  });
+  return { ...changes, nodes };
 }

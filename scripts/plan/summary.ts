@@ -1,7 +1,6 @@
 /** The verdict in a sentence. Pure. */
 import { toleratedFailures } from '../../cluster/quorum.js';
-import type { ClusterChanges, NodeAction } from './changes.js';
-import type { DataReview } from './data.js';
+import type { ClusterChanges, DataAction, NodeAction, NodeChange } from './changes.js';
 import type { Procedure } from './procedure.js';
 import type { Level } from './review.js';
 import type { Facts, ReviewInput } from './situation.js';
@@ -83,4 +82,32 @@ function writesClause({ interrupts, leadershipMoves, writes }: Procedure, { up, 
   if (leadershipMoves === 'yes') return `writes wait once, ${time}, while leadership moves`;
   if (leadershipMoves === 'perhaps') return `writes wait ${time} if leadership moves`;
   return writes === 'No write has to wait.' ? 'no write has to wait' : 'writes go on';
+}
+
+/** Names of volumes. */
+export type DataReview = Readonly<Record<DataAction, readonly string[]>> & { readonly sentence: string };
+
+export function dataOf({ nodes }: Pick<ClusterChanges, 'nodes'>): DataReview {
+  const of = (action: DataAction) => nodes.filter(({ data }) => data === action).map(({ volume }) => volume);
+  const volumes = {
+    kept: of('kept'),
+    new: of('new'),
+    removed: of('removed'),
+    replaced: of('replaced'),
+    lost: of('lost'),
+  };
+  return { ...volumes, sentence: dataSentence(nodes, volumes) };
+}
+
+function dataSentence(nodes: readonly NodeChange[], volumes: Readonly<Record<DataAction, readonly string[]>>): string {
+  const { kept, removed, replaced, lost } = volumes;
+  const parts: string[] = [];
+  if (removed.length > 0) parts.push(`${list(removed)} deleted, with the data`);
+  if (replaced.length > 0) parts.push(`${list(replaced)} deleted and recreated, empty`);
+  if (lost.length > 0) parts.push(`${list(lost)} gone already, recreated empty`);
+  if (volumes.new.length > 0) parts.push(`${list(volumes.new)} new`);
+  if (parts.length === 0)
+    return `${kept.length === 1 ? 'The volume is' : `All ${count(kept.length, 'volume')} are`} kept.`;
+  if (kept.length > 0) parts.unshift(kept.length === nodes.length ? 'all kept' : `${list(kept)} kept`);
+  return `${parts.join('; ')}.`;
 }

@@ -2,7 +2,7 @@
 import prettyMs from 'pretty-ms';
 import { scheduleText } from '../../cluster/backup-settings.js';
 import { restorableRanges, type BackupsView } from './backups.js';
-import { sizeText } from './size-text.js';
+import { sizeText } from './format.js';
 import type { ClusterView } from './view.js';
 
 const hour = 3_600_000;

@@ -4,7 +4,7 @@
  */
 import { majority, synchronousCount } from '../../cluster/quorum.js';
 import { problemOf, quorumOf, votersOf } from './health.js';
-import { sizeText } from './size-text.js';
+import { sizeText } from './format.js';
 import { synchronousSetOf } from './synchronous-set.js';
 import { findNode, leaderOf, newestTerm, primaryOf, streamOf, type ClusterView, type NodeView } from './view.js';
 

@@ -3,7 +3,26 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
-import { readLogLine, type LogLine } from './log-merge.js';
+
+export interface LogLine {
+  /** docker's timestamp: RFC 3339 with nine digits, in UTC, so that texts compare as times do. */
+  readonly time: string;
+  readonly node: string;
+  readonly text: string;
+}
+
+/** A line of `docker logs --timestamps`. One without a timestamp belongs to the line before it. */
+export function readLogLine(node: string, line: string, previous: string): LogLine {
+  const space = line.indexOf(' ');
+  const time = space === -1 ? line : line.slice(0, space);
+  if (!/^\d{4}-\d{2}-\d{2}T[\d:.]+Z$/.test(time)) return { time: previous, node, text: line };
+  return { time, node, text: space === -1 ? '' : line.slice(space + 1) };
+}
+
+/** All lines in time order; lines of one server keep their order, also where their times are the same. */
+export function mergeLines(lines: readonly LogLine[]): LogLine[] {
+  return [...lines].sort((a, b) => (a.time < b.time ? -1 : a.time > b.time ? 1 : 0));
+}
 
 export interface LogSource {
   readonly name: string;

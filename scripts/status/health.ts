@@ -1,13 +1,13 @@
 /** What is wrong with a cluster, in sentences. Pure. */
-import { majority, quorumState } from '../../cluster/quorum.js';
+import { majority, quorumState, toleratedFailures } from '../../cluster/quorum.js';
 import { networkName } from '../../cluster/topology.js';
 import { backupProblems } from './backup-lines.js';
-import { hopelessSentence, isLost } from './lost.js';
-import { poolerProblems } from './poolers.js';
+import { poolerProblems } from './sidecars.js';
 import { archivingProblems } from './pressure-remarks.js';
-import { sincePhrase } from './since.js';
-import { sizeText } from './size-text.js';
+import { sizeText } from './format.js';
 import { leaderOf, newestTerm, primaryOf, streamOf, type ClusterView, type NodeView } from './view.js';
+import type { NodeState } from './node-state.js';
+import prettyMs from 'pretty-ms';
 
 /** Everything that keeps the cluster from being healthy, the gravest first; empty when it is healthy. */
 export function problemsOf(view: ClusterView): string[] {
@@ -173,4 +173,61 @@ function streamProblem(view: ClusterView, node: NodeView): string | undefined {
 
 function names(nodes: readonly NodeView[]): string {
   return nodes.map(({ container }) => container).join(' and ');
+}
+
+/** Without data, and not because the cluster is just being made. */
+export function hasLostState({ lost, data, raft, formation }: NodeState): boolean {
+  return lost === 'yes' || (data === 'none' && raft === 'none' && formation !== 'token');
+}
+
+/** By the word of its entry point, which is asked when PostgreSQL or Raft does not answer. */
+function isLost({ entryPoint, raft }: NodeView): boolean {
+  return !raft.available && entryPoint?.asked === true && hasLostState(entryPoint.state);
+}
+
+/**
+ * That no majority can come back by itself, and what to do; undefined while one can.
+ *
+ * A server that is down counts as whole: nobody knows better before it is started.
+ */
+export function hopelessSentence(view: ClusterView, voters: readonly number[]): string | undefined {
+  const gone = view.nodes.filter((node) => voters.includes(node.id) && isLost(node));
+  if (gone.length === 0 || !hasFormed(view) || gone.length <= toleratedFailures(voters.length)) return undefined;
+  const names = gone.map(({ container }) => container).join(', ');
+  return (
+    `no majority of ${voters.length} can come back: the Raft state of ${names} is lost. Nothing happens by itself; ` +
+    'npm run recover tells from which server the cluster can go on'
+  );
+}
+
+/** A cluster that is just being made has lost nothing. */
+function hasFormed({ nodes }: ClusterView): boolean {
+  return nodes.some(
+    ({ raft, entryPoint }) =>
+      raft.available || (entryPoint?.asked === true && entryPoint.state.formation === 'consumed'),
+  );
+}
+
+const day = 86_400_000;
+
+/**
+ * When `node` stopped serving (ISO 8601), as well as it can be told: Docker knows when a container ended, the Raft group when
+ * it last heard of a member. Undefined for one that serves, and where nobody knows.
+ */
+export function downSince(view: ClusterView, { id, docker, postgres, raft }: NodeView): string | undefined {
+  if (docker.status === 'exited' || docker.status === 'dead') return docker.since;
+  if (postgres.accepting && raft.available) return undefined;
+  const member = view.members.find((candidate) => candidate.id === id);
+  if (member?.state !== 'unreachable' || member.lastHeartbeatMs === undefined) return undefined;
+  return new Date(Date.parse(view.takenAt) - member.lastHeartbeatMs).toISOString();
+}
+
+/** ` since 14:03:12 UTC (2m 5s)`, with the date once it is long ago; empty where nobody knows. */
+export function sincePhrase(view: ClusterView, node: NodeView): string {
+  const since = downSince(view, node);
+  if (since === undefined) return '';
+  const milliseconds = Math.max(Date.parse(view.takenAt) - Date.parse(since), 0);
+  const [date = '', time = ''] = new Date(since).toISOString().split('T');
+  const moment = `${milliseconds < day ? '' : `${date} `}${time.slice(0, 8)} UTC`;
+  return ` since ${moment} (${prettyMs(milliseconds, { secondsDecimalDigits: 0 })})`;
 }

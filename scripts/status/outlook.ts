@@ -1,7 +1,6 @@
 /** What keeps a server from serving its part, and whether that can end by itself: for everybody who waits for one. Pure. */
 import { notYet, type Hindrance, type Look, type Outlook } from '../lib/wait.js';
-import { problemOf, votersOf } from './health.js';
-import { hopelessSentence } from './lost.js';
+import { hopelessSentence, problemOf, votersOf } from './health.js';
 import type { ClusterView, NodeView } from './view.js';
 
 const seconds = 1_000;

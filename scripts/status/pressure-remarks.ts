@@ -1,7 +1,7 @@
 /** Sentences about what builds up on the servers, each with the figure, the cause and what helps. Pure. */
 import prettyMs from 'pretty-ms';
 import type { Pressure } from './pressure.js';
-import { sizeText } from './size-text.js';
+import { sizeText } from './format.js';
 import { findNode, type ClusterView } from './view.js';
 
 const minute = 60_000;

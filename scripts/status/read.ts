@@ -2,10 +2,11 @@
 import { containerName, maximumNodes, networkName, nodeName, volumeName } from '../../cluster/topology.js';
 import { UserError } from '../lib/errors.js';
 import type { ClusterObjects, Container, Docker } from './docker.js';
-import { askState } from './node-state.js';
+import { askState, type NodeAnswer } from './node-state.js';
 import { readNode, type SqlAnswer } from './read-node.js';
 import type { Sql } from './sql.js';
 import type { ClusterView, DockerView, MemberView, NodeView } from './view.js';
+import type { Clock } from '../lib/clock.js';
 
 export interface Sources {
   readonly prefix: string;
@@ -113,4 +114,30 @@ function membersOf(read: readonly { node: NodeView; members: readonly MemberView
   const applied = ({ node: { raft } }: { node: NodeView }) =>
     raft.available ? raft.commitIndex + (raft.state === 'leader' ? Number.MAX_SAFE_INTEGER / 2 : 0) : -1;
   return telling.sort((a, b) => applied(b) - applied(a))[0]?.members ?? [];
+}
+
+/** Each question to Docker starts a process or two, which a machine that is starting servers can ill afford. */
+const dockerEvery = 2_000;
+const entryPointEvery = 750;
+
+/** @returns a function that reads the cluster; it throws what readCluster throws */
+export function openWatch(sources: Sources, clock: Clock): () => Promise<ClusterView | undefined> {
+  const answers = new Map<number, NodeAnswer>();
+  let objects: { value: ClusterObjects; at: number } | undefined;
+  let askedAt = -Infinity;
+  return async () => {
+    if (objects === undefined || clock.now() - objects.at >= dockerEvery) {
+      objects = { value: await sources.docker.objects(sources.prefix), at: clock.now() };
+    }
+    const askEntryPoint = clock.now() - askedAt >= entryPointEvery;
+    if (askEntryPoint) askedAt = clock.now();
+    const view = await readCluster(sources, { objects: objects.value, askEntryPoint });
+    return view && { ...view, nodes: view.nodes.map(remember) };
+  };
+
+  function remember(node: ClusterView['nodes'][number]) {
+    if (node.entryPoint !== undefined) answers.set(node.id, node.entryPoint);
+    if (node.postgres.accepting && node.raft.available) answers.delete(node.id);
+    return { ...node, entryPoint: node.entryPoint ?? answers.get(node.id) };
+  }
 }

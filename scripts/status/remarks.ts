@@ -1,7 +1,7 @@
 /** What somebody who looks after a cluster would want to know although it serves. Pure. */
-import { exporterRemarks } from './exporter.js';
+import { exporterRemarks } from './sidecars.js';
 import { pressureRemarks } from './pressure-remarks.js';
-import { sizeText } from './size-text.js';
+import { sizeText } from './format.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type SettingDifference } from './view.js';
 
 /** A standby further behind than this (bytes: one segment of WAL) is named. */

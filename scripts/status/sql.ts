@@ -5,8 +5,40 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { within } from '../lib/clock.js';
 import type { Endpoint } from './docker.js';
-import { streamInto } from './inside.js';
-import { sessionOptions } from './session-settings.js';
+import { streamInto } from './container-socket.js';
+
+/** Sent when a session begins, which wins over postgresql.conf, ALTER DATABASE and ALTER ROLE. */
+const settings = {
+  // clusters of older versions have the extension there, others in pg_catalog
+  search_path: 'public',
+  role: 'none',
+  // what cannot be loaded, or raises an error at each login, would keep us out
+  session_preload_libraries: '',
+  local_preload_libraries: '',
+  event_triggers: 'off',
+  default_transaction_read_only: 'off',
+  // a standby has no serializable transactions
+  default_transaction_isolation: 'read committed',
+  default_transaction_deferrable: 'off',
+  statement_timeout: '0',
+  transaction_timeout: '0',
+  lock_timeout: '0',
+  idle_session_timeout: '0',
+  idle_in_transaction_session_timeout: '0',
+  client_min_messages: 'warning',
+  DateStyle: 'ISO',
+  IntervalStyle: 'postgres',
+  bytea_output: 'hex',
+  standard_conforming_strings: 'on',
+} as const;
+
+/** For the parameter `options` of a connection: blanks separate options there, unless a backslash stands before them. */
+export const sessionOptions = Object.entries(settings)
+  .map(([name, value]) => `-c ${name}=${value.replaceAll(' ', '\\ ')}`)
+  .join(' ');
+
+/** On the server itself, where no password is needed. */
+export const asSuperuser = ['psql', '--no-psqlrc', '--username', 'postgres', '--dbname', 'postgres'];
 
 export interface SqlRow {
   readonly [column: string]: unknown;
@@ -170,4 +202,32 @@ async function connect(
     throw error;
   }
   return { client, stream };
+}
+
+/** Milliseconds; a server that does not answer says nothing about its passwords. */
+const loginDeadline = 1_000;
+const wrongPassword = '28P01';
+
+/** Any of `endpoints` refuses `password` of role `app`. */
+export async function refusesApplication(endpoints: readonly Endpoint[], password: string): Promise<boolean> {
+  return (await Promise.all(endpoints.map(async (endpoint) => isRefused(endpoint, password)))).includes(true);
+}
+
+async function isRefused({ host, port }: Endpoint, password: string): Promise<boolean> {
+  const login = { host, port, user: 'app', database: 'app', password };
+  // not what the shell's PGSSLMODE and the like ask for: the servers are on this machine
+  const client = new pg.Client({
+    ...login,
+    ssl: false,
+    sslnegotiation: 'postgres',
+    connectionTimeoutMillis: loginDeadline,
+  });
+  client.on('error', () => undefined);
+  try {
+    await client.connect();
+    await client.end();
+    return false;
+  } catch (error) {
+    return error instanceof pg.DatabaseError && error.code === wrongPassword;
+  }
 }

@@ -1,13 +1,10 @@
 /** The status page: the three documented blocks, then what we add. Pure. */
 import { backupLines } from './backup-lines.js';
 import { failoverSafety, failoverSentence } from './failover.js';
-import { healthSentence, problemsOf, quorumOf } from './health.js';
-import { plain, type Paint } from './paint.js';
-import { exporterLine } from './exporter.js';
-import { poolerLines } from './poolers.js';
+import { downSince, healthSentence, problemsOf, quorumOf } from './health.js';
+import { plain, sizeText, type Paint } from './format.js';
+import { exporterLine, poolerLines } from './sidecars.js';
 import { isNotableLag, remarksOf } from './remarks.js';
-import { downSince } from './since.js';
-import { sizeText } from './size-text.js';
 import { synchronousSentence, synchronousSetOf } from './synchronous-set.js';
 import { leaderOf, newestTerm, primaryOf, streamOf, type ClusterView, type NodeView, type Promotion } from './view.js';
 

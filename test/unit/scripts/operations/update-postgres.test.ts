@@ -7,7 +7,7 @@ import { clusterDirectory, projectDirectory } from '../../../../scripts/lib/path
 import type { Shell } from '../../../../scripts/lib/shell.js';
 import { causesOf } from '../../../../scripts/plan/causes.js';
 import type { ClusterChanges } from '../../../../scripts/plan/changes.js';
-import { withReleases } from '../../../../scripts/plan/releases.js';
+import { withReleases } from '../../../../scripts/plan/situation.js';
 import type { ResourceChange } from '../../../../scripts/plan/terraform-plan.js';
 import { askFor, findReleases, readPolicy } from '../../../../scripts/operations/update-postgres.js';
 import { healthyView, withNode } from '../fakes.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { containersOf, readContainers } from '../../../../scripts/status/docker.js';
-import { exporterLine } from '../../../../scripts/status/exporter.js';
+import { exporterLine } from '../../../../scripts/status/sidecars.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { remarksOf } from '../../../../scripts/status/remarks.js';
 import { healthyView } from '../fakes.js';

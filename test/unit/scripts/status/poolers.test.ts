@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Outcome } from '../../../../scripts/lib/shell.js';
 import type { Pooler } from '../../../../scripts/status/docker.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
-import { poolerLines, readPoolers } from '../../../../scripts/status/poolers.js';
+import { poolerLines, readPoolers } from '../../../../scripts/status/sidecars.js';
 import { failed, fakeDocker, healthyView, ok } from '../fakes.js';
 
 const pooler = (changes: Partial<Pooler> = {}): Pooler => ({

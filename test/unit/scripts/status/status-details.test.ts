@@ -1,10 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { problemsOf } from '../../../../scripts/status/health.js';
-import { paintFor, plain } from '../../../../scripts/status/paint.js';
+import { downSince, problemsOf, sincePhrase } from '../../../../scripts/status/health.js';
+import { paintFor, plain } from '../../../../scripts/status/format.js';
 import { readNode } from '../../../../scripts/status/read-node.js';
 import { remarksOf } from '../../../../scripts/status/remarks.js';
 import { compareSettings, readSettingDifferences } from '../../../../scripts/status/setting-differences.js';
-import { downSince, sincePhrase } from '../../../../scripts/status/since.js';
 import type { Sql } from '../../../../scripts/status/sql.js';
 import { statusJson, statusPage } from '../../../../scripts/status/status-page.js';
 import type { ClusterView, NodeView } from '../../../../scripts/status/view.js';

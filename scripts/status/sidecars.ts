@@ -1,6 +1,7 @@
 /** Where the poolers lead, by their own word. */
 import type { Leads } from '../../cluster/pooler.js';
-import type { ClusterObjects, Docker } from './docker.js';
+import type { ClusterObjects, Docker, Exporter } from './docker.js';
+import type { ClusterView } from './view.js';
 
 export interface PoolerView {
   readonly container: string;
@@ -14,7 +15,7 @@ export interface PoolerView {
 }
 
 /** Of a container beside the servers that does not run. Pure. */
-export function stoppedProblem(status: string): string {
+function stoppedProblem(status: string): string {
   return `the container is ${status}; npm start starts it`;
 }
 
@@ -49,4 +50,16 @@ export function poolerLines(poolers: readonly PoolerView[]): string[] {
 /** What keeps clients out. Pure. */
 export function poolerProblems(poolers: readonly PoolerView[] = []): string[] {
   return poolers.flatMap(({ container, problem }) => (problem === undefined ? [] : [`${container}: ${problem}`]));
+}
+
+/** The block of the status page. */
+export function exporterLine({ container, port, status }: Exporter): string {
+  const what = status === 'running' ? 'metrics for Prometheus' : stoppedProblem(status);
+  return `${container} : port ${port ?? 'unknown'}, ${what}`;
+}
+
+/** A cluster is healthy without it. */
+export function exporterRemarks({ exporter }: Pick<ClusterView, 'exporter'>): string[] {
+  if (exporter === undefined || exporter.status === 'running') return [];
+  return [`${exporter.container}: ${stoppedProblem(exporter.status)}`];
 }

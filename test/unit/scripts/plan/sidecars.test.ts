@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { exporterSentence, poolersSentence } from '../../../../scripts/plan/companions.js';
+import { exporterSentence, poolersSentence } from '../../../../scripts/plan/sidecars.js';
 import type { Action, ResourceChange } from '../../../../scripts/plan/terraform-plan.js';
 
 const ports = (port: number) => ({ ports: [{ internal: 5432, external: port }] });

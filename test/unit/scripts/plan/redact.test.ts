@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { causesOf } from '../../../../scripts/plan/causes.js';
 import { changesOf } from '../../../../scripts/plan/changes.js';
-import { shownValue, withoutCredentials, withoutSecrets } from '../../../../scripts/plan/hidden.js';
+import { shownValue, withoutCredentials, withoutSecrets } from '../../../../scripts/plan/redact.js';
 import { reviewMarkdown } from '../../../../scripts/plan/markdown.js';
 import { review } from '../../../../scripts/plan/review.js';
 import { readPlan } from '../../../../scripts/plan/terraform-plan.js';
