@@ -126,3 +126,40 @@ begin_new_data() {
   durable_write "$next_incarnation_file" "$new_id"$'\n'
   rm -rf "$new_data_dir"
 }
+
+readonly wrong_version='PG_VERSION does not say 17'
+
+# data_damage: what of this server's own data can be seen to be damaged before a start; nothing when all looks well.
+data_damage() {
+  local control
+  [[ "$(read_line "$data_dir/PG_VERSION")" == 17 ]] || {
+    printf '%s in %s' "$wrong_version" "$data_dir"
+    return
+  }
+  control="$(LC_ALL=C pg_controldata "$data_dir" 2>&1)" || {
+    printf '%s' "$(one_line "${control#pg_controldata: error: }")"
+    return
+  }
+  if [[ "$control" == *'CRC checksum does not match'* ]]; then
+    printf '%s/global/pg_control has a wrong checksum' "$data_dir"
+  else
+    newest_commits_damage "$control"
+  fi
+}
+
+# newest_commits_damage <what pg_controldata says>: recovery would take a missing file of pg_xact for one without a commit. Only the newest:
+# older ones may be gone by what is replayed.
+newest_commits_damage() {
+  local newest segment path later size=0
+  [[ "$1" =~ NextXID:\ *[0-9]+:([0-9]+) ]] || return 0
+  newest=$((BASH_REMATCH[1] - 1))
+  ((newest >= 3)) || return 0
+  printf -v segment '%04X' $((newest >> 20)) # 2 bits each, 8 kB a page, 32 pages a file
+  path="$data_dir/pg_xact/$segment"
+  for later in "$data_dir/pg_xact/"[0-9A-F]*; do
+    [[ ! -f "$later" || ! "${later##*/}" > "$segment" ]] || return 0
+  done
+  [[ ! -f "$path" ]] || size="$(stat -c %s "$path")"
+  ((size >= ((newest & 0xfffff) / 32768 + 1) * 8192)) ||
+    printf '%s is cut off or missing' "$path"
+}

@@ -94,3 +94,15 @@ sql_literal() {
   local apostrophe="'"
   printf "'%s'" "${1//$apostrophe/$apostrophe$apostrophe}"
 }
+
+# Segments of WAL: files of one size, which the data directory has from initdb. Small ones make a failover short: each promotion copies
+# the segment of its fork, and each standby makes a new one, before the first commit (docs/performance.md).
+
+# new_segment_size: in megabytes, of new data. Who archives WAL pays for each file of it, and gets PostgreSQL's own size (decision 0020).
+new_segment_size() {
+  if [[ "${PGRAFT_POSTGRES_SETTINGS:-}" =~ (^|$'\n')archive_mode\ =\ \'(on|always)\' ]]; then
+    printf '16'
+  else
+    printf '4'
+  fi
+}

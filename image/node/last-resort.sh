@@ -41,12 +41,6 @@ expect_no_majority() {
     fail "a majority of the Raft group answers; use pgraft_remove_node() and pgraft_add_node() instead"
 }
 
-# ask_own <statement>: of PostgreSQL here; nothing when it does not answer.
-ask_own() {
-  PGCONNECT_TIMEOUT=2 PGOPTIONS="$superuser_options -c statement_timeout=2000" timeout 5 \
-    psql -X -A -t -q --host "$socket_dir" --username postgres --dbname postgres --command "$1" 2>/dev/null </dev/null || true
-}
-
 ask_last_resort() {
   ask_loop "$last_resort_file" "$1"
 }
@@ -100,4 +94,24 @@ forget_all() {
   else
     forget_raft_state "$told_to_forget"
   fi
+}
+
+# How far the data goes (safety.md R1, R2), read from the disk: for the last resort, where no majority is left that could compare, and
+# nothing streams any more.
+command_position() {
+  local kind=whole
+  find_loss
+  if ! has_data; then
+    kind=none
+  elif [[ "$loss" == clone || -n "$(refusal)" ]] || rejoin_working; then
+    kind=doubtful
+  elif rejoin_incomplete; then
+    kind=incomplete
+  fi
+  pgraft-data position "$data_dir" "$raft_dir" "$kind"
+}
+
+# highest_term: of the promotion history and of the Raft state, so far as they are here.
+highest_term() {
+  pgraft-data term "$data_dir" "$raft_dir"
 }

@@ -96,3 +96,26 @@ last_complaint() {
     -e 's/^[^]]*\[[0-9]+\] (LOG|FATAL|PANIC): +/\1: /p' -e 's/^[^]]*\[[0-9]+\] [^ ]+@[^ ]+ (PANIC): +/\1: /p')
   printf '%s' "$complaint"
 }
+
+# PGOPTIONS of our own sessions: what they need of PostgreSQL, whatever is set for everybody, for the role or for the database, all of which these
+# win over. Schema public is where clusters of older versions have the extension; others have it in pg_catalog.
+readonly session_options='-c search_path=public -c role=none -c default_transaction_read_only=off
+  -c default_transaction_isolation=read\ committed -c default_transaction_deferrable=off -c transaction_timeout=0 -c lock_timeout=0
+  -c idle_session_timeout=0 -c idle_in_transaction_session_timeout=0 -c client_min_messages=warning'
+
+# What only a superuser may say: a library that cannot be loaded, or a trigger on logins, would keep the session out.
+readonly superuser_options="$session_options -c session_preload_libraries= -c local_preload_libraries= -c event_triggers=off"
+
+# local_query <statement> [options of psql]
+local_query() {
+  local statement="$1"
+  shift
+  PGCONNECT_TIMEOUT=5 PGOPTIONS="$superuser_options -c statement_timeout=5000" psql -X -A -t -q --no-password --set ON_ERROR_STOP=1 \
+    --host "$socket_dir" --username postgres --dbname postgres "$@" <<<"$statement;"
+}
+
+# ask_own <statement>: of PostgreSQL here; nothing when it does not answer.
+ask_own() {
+  PGCONNECT_TIMEOUT=2 PGOPTIONS="$superuser_options -c statement_timeout=2000" timeout 5 \
+    psql -X -A -t -q --host "$socket_dir" --username postgres --dbname postgres --command "$1" 2>/dev/null </dev/null || true
+}

@@ -172,23 +172,3 @@ member_connection() {
   printf "host='%s' port=%s user=pgraft_replication application_name='%s_clone' connect_timeout=5 " "$1" "$2" "$PGRAFT_NAME"
   printf 'gssencmode=disable keepalives_idle=3 keepalives_interval=2 keepalives_count=3 tcp_user_timeout=10000'
 }
-
-room_search_ms=30000 # then the data is cloned, over connections of replication
-
-# pg_rewind <arguments>: the program, until it gets one of the primary's ordinary connections: it cannot use one of replication. Sessions that come
-# again and again take also reserved ones, for as long as they log in. Nothing was changed before it is connected.
-pg_rewind() {
-  local output status
-  clock
-  local until=$((now + room_search_ms))
-  while true; do
-    status=0
-    output="$(command pg_rewind "$@" 2>&1)" || status=$?
-    clock
-    if ((status == 0 || now >= until)) || [[ "$output" != *' failed: FATAL: '*@(too many|connection slots)* ]]; then
-      printf '%s\n' "$output"
-      return "$status"
-    fi
-    tick
-  done
-}

@@ -87,11 +87,3 @@ reload_settings() {
     [[ "$postmaster" =~ ^[0-9]+$ ]] && kill -HUP "$postmaster"
   }
 }
-
-# local_query <statement> [options of psql]
-local_query() {
-  local statement="$1"
-  shift
-  PGCONNECT_TIMEOUT=5 PGOPTIONS="$superuser_options -c statement_timeout=5000" psql -X -A -t -q --no-password --set ON_ERROR_STOP=1 \
-    --host "$socket_dir" --username postgres --dbname postgres "$@" <<<"$statement;"
-}

@@ -164,3 +164,51 @@ is_worth_another_try() {
 cluster_state() {
   LC_ALL=C pg_controldata "$data_dir" | sed -n 's/^Database cluster state: *//p'
 }
+
+room_search_ms=30000 # then the data is cloned, over connections of replication
+
+# pg_rewind <arguments>: the program, until it gets one of the primary's ordinary connections: it cannot use one of replication. Sessions that come
+# again and again take also reserved ones, for as long as they log in. Nothing was changed before it is connected.
+pg_rewind() {
+  local output status
+  clock
+  local until=$((now + room_search_ms))
+  while true; do
+    status=0
+    output="$(command pg_rewind "$@" 2>&1)" || status=$?
+    clock
+    if ((status == 0 || now >= until)) || [[ "$output" != *' failed: FATAL: '*@(too many|connection slots)* ]]; then
+      printf '%s\n' "$output"
+      return "$status"
+    fi
+    tick
+  done
+}
+
+# What is rewound replays from where the last common checkpoint began up to the fork from its own WAL, and streams what comes after it. pg_rewind
+# 17 removes segments that the primary has not: so they are linked beside the data before, and put back. From the fork on they have WAL that the
+# primary never had: that is cut off.
+
+# keep_wal: hard links, which need no room.
+keep_wal() {
+  remove_directory "$kept_wal_dir"
+  make_private_directory "$kept_wal_dir"
+  find "$data_dir/pg_wal" -maxdepth 1 -type f -regex '.*/[0-9A-F]*' -exec ln -t "$kept_wal_dir" {} +
+}
+
+# restore_wal <LSN of the fork> <its timeline>: false when a segment is neither here nor kept: the data cannot be used then.
+restore_wal() {
+  local label
+  [[ -n "$1" ]] && read_segment_size "$data_dir" && label="$(cat "$data_dir/backup_label")" || return 1
+  [[ "$label" =~ 'START WAL LOCATION: '($lsn_pattern) ]] || return 1
+  pgraft-own-wal "$kept_wal_dir" "$data_dir/pg_wal" "$segment_size" "${BASH_REMATCH[1]}" "$1" "$2" "$(pgraft-data timeline "$data_dir")"
+}
+
+# read_segment_size <data directory>: into segment_size, in bytes; 1 when the control file does not tell.
+read_segment_size() {
+  segment_size=0
+  if [[ "$(LC_ALL=C pg_controldata "$1" 2>/dev/null)" =~ 'Bytes per WAL segment:'\ *([0-9]{1,10}) ]]; then
+    segment_size="${BASH_REMATCH[1]}"
+  fi
+  ((segment_size > 0))
+}

@@ -153,9 +153,9 @@ function pagesProblem(view: ClusterView, { id, container, postgres }: NodeView):
   const failures = postgres.accepting ? (postgres.checksumFailures ?? 0) : 0;
   if (failures === 0) return undefined;
   const before = primaryOf(view)?.id === id ? 'npm run switchover, and then ' : '';
-  const command = `docker exec ${container} pgraft-node copy-anew`;
+  const command = `docker exec ${container} pgraft-node reinit`;
   const times = failures === 1 ? 'once' : `${failures} times`;
-  return `pages of its data are damaged (a wrong checksum was read ${times}): ${before}${command} gets a new copy from the primary`;
+  return `pages of its data are damaged (a wrong checksum was read ${times}): ${before}${command} gets a new copy from the primary (older images call it copy-anew)`;
 }
 
 function streamProblem(view: ClusterView, node: NodeView): string | undefined {

@@ -3,7 +3,7 @@
  *	  Loaded into pg_rewind (LD_PRELOAD): it then copies no segments of WAL.
  *
  * pg_rewind 17 copies all of the primary's pg_wal, which under load is more than everything else that it copies.  This server has the WAL up to the
- * fork itself (image/node/kept-wal.sh), and streams the rest.  The files are left out of the list that pg_rewind asks the primary for; a
+ * fork itself (image/node/rewind.sh), and streams the rest.  The files are left out of the list that pg_rewind asks the primary for; a
  * query that is not known is passed on as it is.
  */
 #include <dlfcn.h>

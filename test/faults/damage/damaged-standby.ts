@@ -64,7 +64,7 @@ export function playDamages(damages: readonly Damage[]): void {
     await docker('start', server.container);
     if (reads !== undefined) await cannotRead(server, reads);
     await seen.until(ending.kind === 'told' ? ending : undefined);
-    if (isCopied(ending)) await server.exec('pgraft-node', 'copy-anew');
+    if (isCopied(ending)) await server.exec('pgraft-node', 'reinit');
     await lacksWhatWasHandedOver(server, handedOver === true);
     if (handedOver === true) await handOver(cluster, server);
     if (ending.kind === 'anew' || isCopied(ending)) await begunAnew(server, before, seen.look);
@@ -132,7 +132,7 @@ async function restarts({ container }: FaultServer): Promise<string> {
 
 /** Its copy has the cluster's data, but not its identity. */
 function isCopied(ending: Ending): boolean {
-  return ending.kind === 'told' && ending.mend === 'pgraft-node copy-anew';
+  return ending.kind === 'told' && ending.mend === 'pgraft-node reinit';
 }
 
 /** As `npm start` does with a server that says so. */

@@ -27,34 +27,34 @@ const pgraftsOwn: readonly Damage[] = [
   },
 ];
 
-const copyAnew = 'pgraft-node copy-anew';
+const reinit = 'pgraft-node reinit';
 const restartpoint: Needs = 'a restartpoint of its timeline';
 const data: readonly Damage[] = [
-  { file: 'PG_VERSION', damage: 'missing', script: 'rm 17/main/PG_VERSION', ending: told('PG_VERSION', copyAnew) },
+  { file: 'PG_VERSION', damage: 'missing', script: 'rm 17/main/PG_VERSION', ending: told('PG_VERSION', reinit) },
   {
     file: 'PG_VERSION',
     damage: 'a bit flipped',
     script: 'flip 17/main/PG_VERSION 0',
-    ending: told('PG_VERSION', copyAnew),
+    ending: told('PG_VERSION', reinit),
   },
   {
     file: 'pg_control',
     damage: 'cut off',
     script: 'truncate -s 100 17/main/global/pg_control',
-    ending: told('pg_control', copyAnew),
+    ending: told('pg_control', reinit),
     telling: true,
   },
   {
     file: 'pg_control',
     damage: 'a bit flipped',
     script: 'flip 17/main/global/pg_control 40',
-    ending: told('pg_control has a wrong checksum', copyAnew),
+    ending: told('pg_control has a wrong checksum', reinit),
   },
   {
     file: 'pg_control',
     damage: 'missing',
     script: 'rm 17/main/global/pg_control',
-    ending: told('pg_control', copyAnew),
+    ending: told('pg_control', reinit),
   },
   { file: 'standby.signal', damage: 'missing', script: 'rm 17/main/standby.signal', ending: same },
   { file: 'the newest WAL', damage: 'missing', script: 'rm "$(wal)"', ending: same },
@@ -72,7 +72,7 @@ const data: readonly Damage[] = [
     file: 'a table',
     damage: 'a bit flipped',
     script: 'flip "17/main/$RELATION" 5000',
-    ending: told('pages', copyAnew),
+    ending: told('pages', reinit),
     reads: /invalid page in block 0/,
     telling: true,
   },
@@ -80,13 +80,13 @@ const data: readonly Damage[] = [
     file: 'pg_xact',
     damage: 'missing',
     script: 'rm 17/main/pg_xact/*',
-    ending: told('pg_xact', copyAnew),
+    ending: told('pg_xact', reinit),
   },
   {
     file: 'postgresql.auto.conf',
     damage: 'changed',
     script: 'put 17/main/postgresql.auto.conf nonsense',
-    ending: told('postgresql.auto.conf', copyAnew),
+    ending: told('postgresql.auto.conf', reinit),
   },
 ];
 

@@ -88,7 +88,7 @@ describe('pages whose checksum is wrong', () => {
     expect(damaged(healthyView(3), 3, 0)).toEqual([]);
     expect(damaged(healthyView(3), 3, 2)).toEqual([
       'pgraft-replica2: pages of its data are damaged (a wrong checksum was read 2 times): ' +
-        'docker exec pgraft-replica2 pgraft-node copy-anew gets a new copy from the primary',
+        'docker exec pgraft-replica2 pgraft-node reinit gets a new copy from the primary (older images call it copy-anew)',
     ]);
   });
 

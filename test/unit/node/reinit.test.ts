@@ -29,9 +29,9 @@ function voters(others: number, all: number): void {
   );
 }
 
-const ask = () => node.call('command_copy_anew', [], { PGRAFT_NODE_ID: '1', PGRAFT_NAME: 'primary' });
+const ask = () => node.call('main reinit', [], { PGRAFT_NODE_ID: '1', PGRAFT_NAME: 'primary' });
 
-describe('pgraft-node copy-anew', () => {
+describe('pgraft-node reinit', () => {
   it("puts a new copy of the primary's data in the place of what is here, under another incarnation", () => {
     expect(ask()).toMatchObject({ status: 0, stderr: '' });
     expect(node.run().status).toBe(0);
@@ -40,6 +40,11 @@ describe('pgraft-node copy-anew', () => {
     expect(node.has(`${raft}/raft`)).toBe(false);
     expect(node.has(request)).toBe(false);
     expect(node.state()).toMatchObject({ lost: 'yes', incarnation: 'match' });
+  });
+
+  it('also answers to its former name, copy-anew', () => {
+    expect(node.call('main copy-anew', [], { PGRAFT_NODE_ID: '1', PGRAFT_NAME: 'primary' }).status).toBe(0);
+    expect(node.has(request)).toBe(true);
   });
 
   it('leaves what is here as it is while there is no primary', () => {
@@ -113,7 +118,7 @@ describe('pgraft-node copy-anew', () => {
 });
 
 describe("a server's own data that is damaged", () => {
-  const remedy = 'docker exec pgraft-primary pgraft-node copy-anew gets a new copy from the primary';
+  const remedy = 'docker exec pgraft-primary pgraft-node reinit gets a new copy from the primary';
   const control = (more: string) =>
     `echo "Database system identifier:           ${ownSystem}"
      echo "Bytes per WAL segment:                16777216"
@@ -165,7 +170,7 @@ describe("a server's own data that is damaged", () => {
     ],
   ])('is not started, and not touched, and the way out is named: %s', (_, given, says) => {
     given();
-    const message = node.run({ until: 'copy-anew' }).stdout;
+    const message = node.run({ until: 'reinit' }).stdout;
     expect(message).toContain(says);
     expect(message).toContain(remedy);
     expect(node.started()).toBeUndefined();
