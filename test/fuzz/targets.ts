@@ -15,7 +15,7 @@ const longest: Readonly<Record<string, number>> = {
   peer_message: 1_600,
   log_entry: 16_384,
   snapshot: 16_384,
-  chain_file: 16_384,
+  history_file: 16_384,
   state_machine: 16_384,
   raft_stream: 1_024,
   settings: 1_024,

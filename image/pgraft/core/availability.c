@@ -60,7 +60,7 @@ pgraft_failover_obstacle_name(PgraftFailoverObstacle obstacle)
 }
 
 void
-pgraft_outage_look(PgraftOutage *outage, bool writable, int64_t served_ms, int64_t now_ms, int64_t wall_ms)
+pgraft_outage_update(PgraftOutage *outage, bool writable, int64_t served_ms, int64_t now_ms, int64_t wall_ms)
 {
 	if (writable && !outage->writable && outage->served_ms != 0)
 	{

@@ -38,6 +38,7 @@ typedef struct PgraftOutage
 } PgraftOutage;
 
 /* served_ms: of this moment's knowledge, 0: nobody serves; wall_ms: Unix time. */
-extern void pgraft_outage_look(PgraftOutage *outage, bool writable, int64_t served_ms, int64_t now_ms, int64_t wall_ms);
+extern void pgraft_outage_update(PgraftOutage *outage, bool writable, int64_t served_ms, int64_t now_ms,
+								 int64_t wall_ms);
 
 #endif

@@ -6,7 +6,7 @@
  *		u8 version, u8 type, i64 at_ms, u64 term, i32 node_id, then by type
  *		CONFIG	string key, string value
  *		MEMBER	u16 postgres_port, string name, string incarnation
- *		RECORD, RECOVERED	u16 n_links, n_links times (u64 term, i32 node_id, u32 timeline, u32 parent, u64 fork_lsn)
+ *		RECORD, RECOVERED	u16 n_entries, n_entries times (u64 term, i32 node_id, u32 timeline, u32 parent, u64 fork_lsn)
  *		EVENT	i32 type, string detail
  *		INTENT, LEADER, REMOVED, TRANSFER	nothing
  *
@@ -28,9 +28,9 @@ entry_in_range(const PgraftEntry *entry)
 	switch (entry->type)
 	{
 		case PGRAFT_ENTRY_RECORD:
-			return entry->u.record.n_links >= 1 && entry->u.record.n_links <= PGRAFT_MAX_PROMOTIONS;
+			return entry->u.record.n_entries >= 1 && entry->u.record.n_entries <= PGRAFT_MAX_PROMOTIONS;
 		case PGRAFT_ENTRY_RECOVERED: /* of data that was never promoted: no links */
-			return entry->u.record.n_links >= 0 && entry->u.record.n_links <= PGRAFT_MAX_PROMOTIONS;
+			return entry->u.record.n_entries >= 0 && entry->u.record.n_entries <= PGRAFT_MAX_PROMOTIONS;
 		case PGRAFT_ENTRY_EVENT:
 			return entry->u.event.type > 0;
 		case PGRAFT_ENTRY_CONFIG:
@@ -60,9 +60,9 @@ put_payload(ByteWriter *w, const PgraftEntry *entry)
 			break;
 		case PGRAFT_ENTRY_RECORD:
 		case PGRAFT_ENTRY_RECOVERED:
-			put_u16(w, (uint16_t) entry->u.record.n_links);
-			for (int i = 0; i < entry->u.record.n_links; i++)
-				pgraft_put_promotion(w, &entry->u.record.links[i]);
+			put_u16(w, (uint16_t) entry->u.record.n_entries);
+			for (int i = 0; i < entry->u.record.n_entries; i++)
+				pgraft_put_promotion(w, &entry->u.record.entries[i]);
 			break;
 		case PGRAFT_ENTRY_EVENT:
 			put_u32(w, (uint32_t) entry->u.event.type);
@@ -93,7 +93,7 @@ pgraft_entry_encode(const PgraftEntry *entry, uint8_t *buf, size_t size)
 }
 
 static void
-get_links(ByteReader *r, PgraftEntry *entry)
+get_entries(ByteReader *r, PgraftEntry *entry)
 {
 	uint16_t n = get_u16(r);
 
@@ -102,9 +102,9 @@ get_links(ByteReader *r, PgraftEntry *entry)
 		r->failed = true;
 		return;
 	}
-	entry->u.record.n_links = n;
+	entry->u.record.n_entries = n;
 	for (int i = 0; i < n && !r->failed; i++)
-		pgraft_get_promotion(r, &entry->u.record.links[i]);
+		pgraft_get_promotion(r, &entry->u.record.entries[i]);
 }
 
 static void
@@ -124,7 +124,7 @@ get_payload(ByteReader *r, PgraftEntry *entry)
 			break;
 		case PGRAFT_ENTRY_RECORD:
 		case PGRAFT_ENTRY_RECOVERED:
-			get_links(r, entry);
+			get_entries(r, entry);
 			break;
 		case PGRAFT_ENTRY_EVENT:
 			entry->u.event.type = get_i32(r);

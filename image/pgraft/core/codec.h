@@ -41,8 +41,8 @@ typedef struct PgraftEntry
 		PgraftMember member;
 		struct
 		{
-			int n_links; /* the promoted server's whole history, oldest first, this promotion last */
-			PgraftPromotion links[PGRAFT_MAX_PROMOTIONS];
+			int n_entries; /* the promoted server's whole history, oldest first, this promotion last */
+			PgraftPromotion entries[PGRAFT_MAX_PROMOTIONS];
 		} record; /* RECORD, RECOVERED */
 		struct
 		{

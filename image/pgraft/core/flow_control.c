@@ -72,7 +72,7 @@ measure(PgraftReplay *replay, const PgraftReplayed *said)
 }
 
 void
-pgraft_flow_see(PgraftFlow *flow, int32_t node_id, const PgraftReplayed *said, int64_t now_ms)
+pgraft_flow_observe(PgraftFlow *flow, int32_t node_id, const PgraftReplayed *said, int64_t now_ms)
 {
 	PgraftReplay *replay = replay_of(flow, node_id);
 	const bool is_new = replay->node_id == 0 || now_ms - replay->seen_ms > FORGET_MS ||

@@ -46,7 +46,7 @@ typedef struct PgraftFlow
 } PgraftFlow;
 
 /* A look at a standby, several times a second. */
-extern void pgraft_flow_see(PgraftFlow *flow, int32_t node_id, const PgraftReplayed *said, int64_t now_ms);
+extern void pgraft_flow_observe(PgraftFlow *flow, int32_t node_id, const PgraftReplayed *said, int64_t now_ms);
 
 /*
  * Compute flow->rate, so that no standby needs longer than target_ms for what it has left; 0: never slow anybody down.  One that is held up, by a reader

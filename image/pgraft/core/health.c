@@ -267,17 +267,17 @@ read_wish(PgraftSpan query, Wish *wish)
 	return lag.at == NULL || read_size(lag, &wish->lag_bytes);
 }
 
-static PgraftAnswer
+static PgraftHttpResponse
 refuse(int status)
 {
-	return (PgraftAnswer){.status = status};
+	return (PgraftHttpResponse){.status = status};
 }
 
-PgraftAnswer
-pgraft_health_answer(const PgraftHealth *health, const PgraftHttpRequest *request, PgraftText *body)
+PgraftHttpResponse
+pgraft_health_respond(const PgraftHealth *health, const PgraftHttpRequest *request, PgraftText *body)
 {
 	const Route *route = find_route(request->path);
-	PgraftAnswer answer;
+	PgraftHttpResponse answer;
 	Wish wish;
 
 	if (request->method == PGRAFT_HTTP_OTHER)
@@ -286,7 +286,7 @@ pgraft_health_answer(const PgraftHealth *health, const PgraftHttpRequest *reques
 		return refuse(404);
 	if (!read_wish(request->query, &wish))
 		return refuse(400);
-	answer = (PgraftAnswer){.status = route->holds(health, &wish) ? 200 : 503, .type = route->type};
+	answer = (PgraftHttpResponse){.status = route->holds(health, &wish) ? 200 : 503, .type = route->type};
 	answer.streams = answer.status == 200 && route->write == pgraft_write_role_event;
 
 	/* Without PostgreSQL there is nothing to tell of this server but that; of the others there is. */

@@ -70,15 +70,15 @@ typedef struct PgraftHealth
 /* The line of the stream of roles, and the empty line behind it. */
 extern void pgraft_write_role_event(PgraftText *text, const PgraftHealth *health);
 
-typedef struct PgraftAnswer
+typedef struct PgraftHttpResponse
 {
 	int status;
 	const char *type; /* of the body; NULL: there is none */
 	bool streams;	  /* roles follow, for as long as the connection lasts */
-} PgraftAnswer;
+} PgraftHttpResponse;
 
 /* body is begun, and gets what a GET is answered with. */
-extern PgraftAnswer pgraft_health_answer(const PgraftHealth *health, const PgraftHttpRequest *request,
-										 PgraftText *body);
+extern PgraftHttpResponse pgraft_health_respond(const PgraftHealth *health, const PgraftHttpRequest *request,
+												PgraftText *body);
 
 #endif

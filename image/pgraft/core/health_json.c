@@ -2,6 +2,7 @@
  * health_json.c
  *	  The documents that Patroni has too, with its keys, so that what reads those can read these.
  */
+#include "core/health.h"
 #include "core/health_parts.h"
 
 #include <inttypes.h>
@@ -196,14 +197,28 @@ pgraft_write_history(PgraftText *text, const PgraftHealth *health)
 	pgraft_text_add(text, "[");
 	for (int i = first; i < state->n_history; i++)
 	{
-		const PgraftPromotion *link = &state->history[i];
+		const PgraftPromotion *entry = &state->history[i];
 
 		pgraft_text_add(text, "%s[%" PRIu32 ",%" PRIu64 ",\"promotion of term %" PRIu64 "\",", i == first ? "" : ",",
-						link->parent, link->fork_lsn, link->term);
-		pgraft_text_add_time(text, promoted_at_ms(state, link->term));
+						entry->parent, entry->fork_lsn, entry->term);
+		pgraft_text_add_time(text, promoted_at_ms(state, entry->term));
 		pgraft_text_add(text, ",");
-		pgraft_write_member_name(text, health, link->node_id);
+		pgraft_write_member_name(text, health, entry->node_id);
 		pgraft_text_add(text, "]");
 	}
 	pgraft_text_add(text, "]\n");
+}
+
+/* Poolers follow the primary by this event, and rely on the keys and their order. */
+void
+pgraft_write_role_event(PgraftText *text, const PgraftHealth *health)
+{
+	const PgraftPromotion *last = pgraft_state_last_record(health->state);
+
+	pgraft_text_add(text, "data: {\"name\":");
+	pgraft_text_add_json(text, health->name);
+	pgraft_text_add(text, ",\"node\":%" PRId32 ",\"role\":\"%s\",\"writable\":%s,\"term\":%" PRIu64, health->node_id,
+					pgraft_server_role_name(health->server.role), health->server.writable ? "true" : "false",
+					health->term);
+	pgraft_text_add(text, ",\"timeline\":%" PRIu32 "}\n\n", last == NULL ? 0 : last->timeline);
 }

@@ -140,7 +140,7 @@ not_heard(const PgraftMembershipView *view, const PgraftChange *change)
 				pgraft_outcome(PGRAFT_OUTCOME_STATE,
 							   "Check that it runs, can be reached, and has the cluster's key and this pgraft.node_id.",
 							   "node %" PRId32 " at %s did not answer as a server of this cluster within %d s", id,
-							   change->address, PGRAFT_MEET_DEADLINE_MS / 1000));
+							   change->address, PGRAFT_CONTACT_TIMEOUT_MS / 1000));
 }
 
 /* It is not in the configuration: it has to be there, empty of Raft, with a copy of this cluster's data. */
@@ -184,7 +184,7 @@ step_up(const PgraftMembershipView *view, const PgraftServer *server)
 		return step_of(PGRAFT_STEP_NONE, id);
 	if (!seen->formed)
 		return step_of(PGRAFT_STEP_INVITE, id);
-	if (server->role == PGRAFT_SPARE)
+	if (server->role == PGRAFT_LEARNER)
 		return step_of(PGRAFT_STEP_ASSIGN_STANDBY, id);
 
 	/* The newest configuration comes after the one that added it, and so does all that it must know before it votes. */
@@ -257,7 +257,7 @@ goes_on(const PgraftMembershipView *view, const PgraftChange *change)
 
 /* Losses first: they cost the cluster a vote. */
 PgraftChange
-pgraft_membership_mend(const PgraftMembershipView *view)
+pgraft_membership_repair(const PgraftMembershipView *view)
 {
 	for (int lost = 1; lost >= 0; lost--)
 		for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)

@@ -17,7 +17,7 @@
 
 typedef enum PgraftMemberRole
 {
-	PGRAFT_SPARE = 1,
+	PGRAFT_LEARNER = 1,
 	PGRAFT_STANDBY,
 	PGRAFT_VOTER
 } PgraftMemberRole;
@@ -105,7 +105,7 @@ typedef struct PgraftStep
 } PgraftStep;
 
 /* How long a server that is to be added may take to be heard. */
-#define PGRAFT_MEET_DEADLINE_MS 10000
+#define PGRAFT_CONTACT_TIMEOUT_MS 10000
 
 /* How long one that was removed because of a loss is waited for, until its member entry is forgotten. */
 #define PGRAFT_ORPHAN_MS 60000
@@ -114,7 +114,7 @@ typedef struct PgraftStep
 extern PgraftStep pgraft_membership_step(const PgraftMembershipView *view, const PgraftChange *change);
 
 /* What the leader can go on to mend now, without being asked; kind NONE: nothing. */
-extern PgraftChange pgraft_membership_mend(const PgraftMembershipView *view);
+extern PgraftChange pgraft_membership_repair(const PgraftMembershipView *view);
 
 extern const PgraftServer *pgraft_view_server(const PgraftMembershipView *view, int32_t node_id);
 

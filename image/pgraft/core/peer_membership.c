@@ -75,8 +75,8 @@ pgraft_peer_membership_in_range(const PgraftPeerMessage *message)
 			return message->seq > 0 && request_in_range(&message->u.request);
 		case PGRAFT_PEER_OUTCOME:
 			return message->seq > 0 && outcome_in_range(&message->u.outcome);
-		case PGRAFT_PEER_BEAT:
-		case PGRAFT_PEER_ANSWER:
+		case PGRAFT_PEER_HEARTBEAT:
+		case PGRAFT_PEER_ACK:
 			break;
 	}
 	return false;

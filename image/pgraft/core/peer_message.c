@@ -5,7 +5,7 @@
  * message	u8 version, u8 type, u64 term, u64 seq, i64 sent_at_ms, then
  *	 BEAT	u64 promotion_term, u64 flush_lsn, u64 oldest_lsn, u8 rejoin_node, u64 commit_index,
  *			u8 n_progress, n_progress times (u8 node_id, u64 match_index, i64 heard_ms, i64 lag_bytes)
- *	 ANSWER u64 term of the report; unless that is 0: u64 end_lsn, u8 flags, u8 n_links, n_links times a promotion (codec_parts.h)
+ *	 ANSWER u64 term of the report; unless that is 0: u64 end_lsn, u8 flags, u8 n_entries, n_entries times a promotion (codec_parts.h)
  *	 and the others as in peer_membership.c
  */
 #include "core/peer_message.h"
@@ -17,7 +17,7 @@
 
 #define MESSAGE_VERSION 2
 
-#define FLAG_WITNESS	  1
+#define FLAG_INCOMPLETE	  1
 #define FLAG_WANTS_REJOIN 2
 #define FLAG_SHORT		  4
 #define ALL_FLAGS		  7
@@ -25,11 +25,11 @@
 static bool
 report_in_range(const PgraftReport *report)
 {
-	return report->n_links >= 0 && report->n_links <= PGRAFT_REPORT_LINKS;
+	return report->n_entries >= 0 && report->n_entries <= PGRAFT_REPORT_ENTRIES;
 }
 
 static bool
-beat_in_range(const PgraftHeartbeat *heartbeat, uint64_t term)
+heartbeat_in_range(const PgraftHeartbeat *heartbeat, uint64_t term)
 {
 	if (heartbeat->promotion_term > term || heartbeat->rejoin_node < 0 || heartbeat->rejoin_node > PGRAFT_MAX_NODES ||
 		heartbeat->n_progress < 0 || heartbeat->n_progress > PGRAFT_MAX_NODES)
@@ -52,9 +52,10 @@ in_range(const PgraftPeerMessage *message)
 		return false;
 	switch (message->type)
 	{
-		case PGRAFT_PEER_BEAT:
-			return message->term > 0 && message->sent_at_ms > 0 && beat_in_range(&message->u.heartbeat, message->term);
-		case PGRAFT_PEER_ANSWER:
+		case PGRAFT_PEER_HEARTBEAT:
+			return message->term > 0 && message->sent_at_ms > 0 &&
+				   heartbeat_in_range(&message->u.heartbeat, message->term);
+		case PGRAFT_PEER_ACK:
 			return message->term > 0 && message->seq == 0 && report_in_range(&message->u.report);
 		case PGRAFT_PEER_PRESENT:
 		case PGRAFT_PEER_INVITE:
@@ -69,8 +70,8 @@ in_range(const PgraftPeerMessage *message)
 static uint8_t
 flags_of(const PgraftReport *report)
 {
-	return (uint8_t) ((report->incomplete ? FLAG_WITNESS : 0) | (report->wants_rejoin ? FLAG_WANTS_REJOIN : 0) |
-					  (report->short_of_room ? FLAG_SHORT : 0));
+	return (uint8_t) ((report->incomplete ? FLAG_INCOMPLETE : 0) | (report->wants_rejoin ? FLAG_WANTS_REJOIN : 0) |
+					  (report->low_on_disk ? FLAG_SHORT : 0));
 }
 
 static void
@@ -81,13 +82,13 @@ put_report(ByteWriter *w, const PgraftReport *report)
 		return;
 	put_u64(w, report->end_lsn);
 	put_u8(w, flags_of(report));
-	put_u8(w, (uint8_t) report->n_links);
-	for (int i = 0; i < report->n_links; i++)
-		pgraft_put_promotion(w, &report->links[i]);
+	put_u8(w, (uint8_t) report->n_entries);
+	for (int i = 0; i < report->n_entries; i++)
+		pgraft_put_promotion(w, &report->entries[i]);
 }
 
 static void
-put_beat(ByteWriter *w, const PgraftHeartbeat *heartbeat)
+put_heartbeat(ByteWriter *w, const PgraftHeartbeat *heartbeat)
 {
 	put_u64(w, heartbeat->promotion_term);
 	put_u64(w, heartbeat->flush_lsn);
@@ -118,9 +119,9 @@ pgraft_peer_message_encode(const PgraftPeerMessage *message, uint8_t *buf, size_
 	put_u64(&w, message->term);
 	put_u64(&w, message->seq);
 	put_u64(&w, (uint64_t) message->sent_at_ms);
-	if (message->type == PGRAFT_PEER_BEAT)
-		put_beat(&w, &message->u.heartbeat);
-	else if (message->type == PGRAFT_PEER_ANSWER)
+	if (message->type == PGRAFT_PEER_HEARTBEAT)
+		put_heartbeat(&w, &message->u.heartbeat);
+	else if (message->type == PGRAFT_PEER_ACK)
 		put_report(&w, &message->u.report);
 	else
 		pgraft_put_peer_membership(&w, message);
@@ -140,21 +141,21 @@ get_report(ByteReader *r, PgraftReport *report)
 		return;
 	report->end_lsn = get_u64(r);
 	flags = get_u8(r);
-	report->incomplete = (flags & FLAG_WITNESS) != 0;
+	report->incomplete = (flags & FLAG_INCOMPLETE) != 0;
 	report->wants_rejoin = (flags & FLAG_WANTS_REJOIN) != 0;
-	report->short_of_room = (flags & FLAG_SHORT) != 0;
-	report->n_links = get_u8(r);
+	report->low_on_disk = (flags & FLAG_SHORT) != 0;
+	report->n_entries = get_u8(r);
 	if (flags > ALL_FLAGS || !report_in_range(report))
 	{
 		r->failed = true;
 		return;
 	}
-	for (int i = 0; i < report->n_links; i++)
-		pgraft_get_promotion(r, &report->links[i]);
+	for (int i = 0; i < report->n_entries; i++)
+		pgraft_get_promotion(r, &report->entries[i]);
 }
 
 static void
-get_beat(ByteReader *r, uint64_t term, PgraftHeartbeat *heartbeat)
+get_heartbeat(ByteReader *r, uint64_t term, PgraftHeartbeat *heartbeat)
 {
 	heartbeat->term = term;
 	heartbeat->promotion_term = get_u64(r);
@@ -196,15 +197,15 @@ pgraft_peer_message_decode(const uint8_t *buf, size_t size, PgraftPeerMessage *m
 		return message_reject(why, "the message is cut off");
 	if (version != MESSAGE_VERSION)
 		return message_reject(why, "the message has an unknown version");
-	if (type < PGRAFT_PEER_BEAT || type > PGRAFT_PEER_OUTCOME)
+	if (type < PGRAFT_PEER_HEARTBEAT || type > PGRAFT_PEER_OUTCOME)
 		return message_reject(why, "the message has an unknown type");
 	message->type = (PgraftPeerMessageType) type;
 	message->term = get_u64(&r);
 	message->seq = get_u64(&r);
 	message->sent_at_ms = (int64_t) get_u64(&r);
-	if (message->type == PGRAFT_PEER_BEAT)
-		get_beat(&r, message->term, &message->u.heartbeat);
-	else if (message->type == PGRAFT_PEER_ANSWER)
+	if (message->type == PGRAFT_PEER_HEARTBEAT)
+		get_heartbeat(&r, message->term, &message->u.heartbeat);
+	else if (message->type == PGRAFT_PEER_ACK)
 		get_report(&r, &message->u.report);
 	else
 		pgraft_get_peer_membership(&r, message);
@@ -227,15 +228,15 @@ pgraft_peer_frame(const uint8_t *buf, size_t size, size_t *message_size)
 	if (r.failed)
 		return PGRAFT_FRAME_PARTIAL;
 	if (length == 0 || length > PGRAFT_PEER_MESSAGE_SIZE)
-		return PGRAFT_FRAME_IMPOSSIBLE;
+		return PGRAFT_FRAME_INVALID;
 	if (size - PGRAFT_PEER_HEADER_SIZE < length)
 		return PGRAFT_FRAME_PARTIAL;
 	*message_size = length;
-	return PGRAFT_FRAME_WHOLE;
+	return PGRAFT_FRAME_COMPLETE;
 }
 
 static bool
-links_equal(const PgraftPromotion *a, const PgraftPromotion *b)
+entries_equal(const PgraftPromotion *a, const PgraftPromotion *b)
 {
 	return a->term == b->term && a->node_id == b->node_id && a->timeline == b->timeline && a->parent == b->parent &&
 		   a->fork_lsn == b->fork_lsn;
@@ -245,10 +246,10 @@ bool
 pgraft_report_equal(const PgraftReport *a, const PgraftReport *b)
 {
 	if (a->term != b->term || a->end_lsn != b->end_lsn || a->incomplete != b->incomplete ||
-		a->wants_rejoin != b->wants_rejoin || a->short_of_room != b->short_of_room || a->n_links != b->n_links)
+		a->wants_rejoin != b->wants_rejoin || a->low_on_disk != b->low_on_disk || a->n_entries != b->n_entries)
 		return false;
-	for (int i = 0; i < a->n_links; i++)
-		if (!links_equal(&a->links[i], &b->links[i]))
+	for (int i = 0; i < a->n_entries; i++)
+		if (!entries_equal(&a->entries[i], &b->entries[i]))
 			return false;
 	return true;
 }

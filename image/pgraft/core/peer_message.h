@@ -17,13 +17,13 @@
 
 typedef enum PgraftPeerMessageType
 {
-	PGRAFT_PEER_BEAT = 1,	 /* from the leader to everybody */
-	PGRAFT_PEER_ANSWER = 2,	 /* to the leader */
-	PGRAFT_PEER_PRESENT = 3, /* to whoever is connected: what there is of Raft on the sender */
-	PGRAFT_PEER_INVITE = 4,	 /* from the leader to a server without Raft state, which was added (committed) */
-	PGRAFT_PEER_REMOVED = 5, /* from a member to a server that is none: its state is of no use any more */
-	PGRAFT_PEER_REQUEST = 6, /* a change asked for on the sender, to the leader */
-	PGRAFT_PEER_OUTCOME = 7	 /* and the answer */
+	PGRAFT_PEER_HEARTBEAT = 1, /* from the leader to everybody */
+	PGRAFT_PEER_ACK = 2,	   /* to the leader */
+	PGRAFT_PEER_PRESENT = 3,   /* to whoever is connected: what there is of Raft on the sender */
+	PGRAFT_PEER_INVITE = 4,	   /* from the leader to a server without Raft state, which was added (committed) */
+	PGRAFT_PEER_REMOVED = 5,   /* from a member to a server that is none: its state is of no use any more */
+	PGRAFT_PEER_REQUEST = 6,   /* a change asked for on the sender, to the leader */
+	PGRAFT_PEER_OUTCOME = 7	   /* and the answer */
 } PgraftPeerMessageType;
 
 /* What a server has of Raft.  Sent when a link is made, when it changes, and every second. */
@@ -70,11 +70,11 @@ extern bool pgraft_peer_message_decode(const uint8_t *buf, size_t size, PgraftPe
 typedef enum PgraftFrame
 {
 	PGRAFT_FRAME_PARTIAL = 0, /* more has to come */
-	PGRAFT_FRAME_WHOLE,
-	PGRAFT_FRAME_IMPOSSIBLE /* no message has that length */
+	PGRAFT_FRAME_COMPLETE,
+	PGRAFT_FRAME_INVALID /* no message has that length */
 } PgraftFrame;
 
-/* What the received bytes begin with; PGRAFT_FRAME_WHOLE: *message_size bytes of a message behind the header. */
+/* What the received bytes begin with; PGRAFT_FRAME_COMPLETE: *message_size bytes of a message behind the header. */
 extern PgraftFrame pgraft_peer_frame(const uint8_t *buf, size_t size, size_t *message_size);
 
 extern bool pgraft_report_equal(const PgraftReport *a, const PgraftReport *b);

@@ -268,7 +268,7 @@ make_room_if_stalled(const PgraftView *view, PgraftDecision due)
 		pgraft_state_last_record(view->state) == NULL || view->stalled_ms < patience(view))
 		return due;
 	other = replacement(view);
-	return other != 0 ? decision(PGRAFT_MAKE_ROOM, other, view->current_term) : due;
+	return other != 0 ? decision(PGRAFT_GIVE_UP, other, view->current_term) : due;
 }
 
 static PgraftDecision
@@ -337,25 +337,34 @@ can_confirm(const PgraftVoter *voters, int n)
 }
 
 int32_t
-pgraft_grant_rejoin(const PgraftVoter *voters, int n_voters, const PgraftVoter *spares, int n_spares, int32_t self,
+pgraft_grant_rejoin(const PgraftVoter *voters, int n_voters, const PgraftVoter *learners, int n_learners, int32_t self,
 					int32_t current, bool lasts)
 {
 	int32_t next;
 
-	if (current != 0 && (is_about_to_stop(voters, n_voters, current) || is_about_to_stop(spares, n_spares, current)))
+	if (current != 0 &&
+		(is_about_to_stop(voters, n_voters, current) || is_about_to_stop(learners, n_learners, current)))
 		return current;
-	next = wanting(spares, n_spares, false, self);
+	next = wanting(learners, n_learners, false, self);
 	if (next == 0 && (!lasts || can_confirm(voters, n_voters)))
 		next = wanting(voters, n_voters, true, self);
 	if (next == 0)
 		next = wanting(voters, n_voters, false, self);
 	if (next == 0)
 		next = wanting(voters, n_voters, true, self);
-	return next != 0 ? next : wanting(spares, n_spares, true, self);
+	return next != 0 ? next : wanting(learners, n_learners, true, self);
 }
 
 bool
-pgraft_may_stand(const PgraftState *state, int32_t self)
+pgraft_may_campaign(const PgraftState *state, int32_t self)
 {
 	return pgraft_state_last_record(state) != NULL || self == FIRST_NODE;
+}
+
+int64_t
+pgraft_stall_update(PgraftStall *stall, uint64_t term, int32_t step, uint64_t position, int64_t now_ms)
+{
+	if (term == 0 || stall->term != term || stall->step != step || stall->position != position)
+		*stall = (PgraftStall){.term = term, .step = step, .position = position, .since_ms = now_ms};
+	return now_ms - stall->since_ms;
 }

@@ -55,7 +55,7 @@ typedef enum PgraftAction
 	PGRAFT_AWAIT_PROMOTION, /* asked to promote, still in recovery */
 	PGRAFT_COMMIT_RECORD,	/* promoted: propose the record */
 	PGRAFT_SERVE,			/* the primary, record committed: set the synchronous names, accept commits when in force */
-	PGRAFT_MAKE_ROOM,		/* leader that gets no further: say so in the log, and transfer leadership to node */
+	PGRAFT_GIVE_UP,			/* leader that gets no further: say so in the log, and transfer leadership to node */
 	PGRAFT_FENCE,			/* primary, or becoming it, without the right to: stop at once, come back as a standby */
 	PGRAFT_DISCARD			/* promoted by hand: stop at once, and clone anew */
 } PgraftAction;
@@ -78,10 +78,22 @@ extern PgraftDecision pgraft_decide(const PgraftView *view);
  * longer than somebody else needs to stop.  current: who was let; it stays until that one has stopped, or has reported otherwise.  lasts: the same one
  * has been at it for long; then nobody waits for it without whom no commit can be confirmed.  Returns a node id, or 0.
  */
-extern int32_t pgraft_grant_rejoin(const PgraftVoter *voters, int n_voters, const PgraftVoter *spares, int n_spares,
+extern int32_t pgraft_grant_rejoin(const PgraftVoter *voters, int n_voters, const PgraftVoter *learners, int n_learners,
 								   int32_t self, int32_t current, bool lasts);
 
 /* May this server become a candidate?  Before the first record only node 1; afterwards every voter. */
-extern bool pgraft_may_stand(const PgraftState *state, int32_t self);
+extern bool pgraft_may_campaign(const PgraftState *state, int32_t self);
+
+/* A promotion may take long for a good reason, such as replay. So not its duration counts, but the time without progress. */
+typedef struct PgraftStall
+{
+	uint64_t term;	   /* that it leads */
+	int32_t step;	   /* PgraftAction that is due */
+	uint64_t position; /* that replay has reached */
+	int64_t since_ms;  /* all of these are as they are */
+} PgraftStall;
+
+/* With each look at them; a term of 0: it does not lead, or accepts commits.  Returns for how long nothing has moved, ms. */
+extern int64_t pgraft_stall_update(PgraftStall *stall, uint64_t term, int32_t step, uint64_t position, int64_t now_ms);
 
 #endif

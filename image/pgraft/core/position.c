@@ -15,44 +15,44 @@ may_be_forgotten(const PgraftState *state, uint64_t term)
 }
 
 static bool
-is_in_log(const PgraftState *state, const PgraftPromotion *link)
+is_in_log(const PgraftState *state, const PgraftPromotion *entry)
 {
-	const PgraftPromotion *promotion = pgraft_state_promotion(state, link->term);
+	const PgraftPromotion *promotion = pgraft_state_promotion(state, entry->term);
 
 	if (promotion == NULL)
-		return link->term != 0 && may_be_forgotten(state, link->term);
-	return promotion->node_id == link->node_id && (promotion->timeline == 0 || promotion->timeline == link->timeline);
+		return entry->term != 0 && may_be_forgotten(state, entry->term);
+	return promotion->node_id == entry->node_id && (promotion->timeline == 0 || promotion->timeline == entry->timeline);
 }
 
 bool
 pgraft_report_position(const PgraftReport *report, const PgraftState *state, PgraftPosition *position)
 {
-	int i = report->n_links;
+	int i = report->n_entries;
 
 	position->lsn = report->end_lsn;
 	position->term = 0;
 	while (i > 0)
 	{
-		const PgraftPromotion *link = &report->links[i - 1];
+		const PgraftPromotion *entry = &report->entries[i - 1];
 
-		if (link->fork_lsn == 0)
+		if (entry->fork_lsn == 0)
 			return false;
-		if (position->lsn > link->fork_lsn && is_in_log(state, link))
+		if (position->lsn > entry->fork_lsn && is_in_log(state, entry))
 		{
-			position->term = link->term;
+			position->term = entry->term;
 			return true;
 		}
-		if (position->lsn > link->fork_lsn)
-			position->lsn = link->fork_lsn;
+		if (position->lsn > entry->fork_lsn)
+			position->lsn = entry->fork_lsn;
 		i--;
 	}
-	return report->n_links < PGRAFT_REPORT_LINKS;
+	return report->n_entries < PGRAFT_REPORT_ENTRIES;
 }
 
 bool
 pgraft_report_by_hand(const PgraftReport *report, const PgraftState *state)
 {
-	return report->n_links > 0 && !is_in_log(state, &report->links[report->n_links - 1]);
+	return report->n_entries > 0 && !is_in_log(state, &report->entries[report->n_entries - 1]);
 }
 
 int
@@ -66,7 +66,7 @@ pgraft_position_compare(PgraftPosition a, PgraftPosition b)
 }
 
 static bool
-links_agree(const PgraftPromotion *a, const PgraftPromotion *b)
+entries_agree(const PgraftPromotion *a, const PgraftPromotion *b)
 {
 	return a->term == b->term && a->timeline == b->timeline && a->parent == b->parent &&
 		   (a->fork_lsn == b->fork_lsn || a->fork_lsn == 0 || b->fork_lsn == 0);
@@ -77,34 +77,35 @@ links_agree(const PgraftPromotion *a, const PgraftPromotion *b)
  * them has dropped its oldest links.
  */
 static bool
-find_parting(const PgraftPromotion *chain, int n_chain, const PgraftPromotion *primary, int n_primary, int *i, int *j)
+find_parting(const PgraftPromotion *history, int n_history, const PgraftPromotion *primary, int n_primary, int *i,
+			 int *j)
 {
-	bool whole = n_chain < PGRAFT_MAX_PROMOTIONS && n_primary < PGRAFT_MAX_PROMOTIONS;
+	bool whole = n_history < PGRAFT_MAX_PROMOTIONS && n_primary < PGRAFT_MAX_PROMOTIONS;
 	int a = 0;
 	int b = 0;
 
 	*i = *j = 0;
-	if (n_chain == 0 || whole)
+	if (n_history == 0 || whole)
 	{
-		while (*i < n_chain && *j < n_primary && links_agree(&chain[*i], &primary[*j]))
+		while (*i < n_history && *j < n_primary && entries_agree(&history[*i], &primary[*j]))
 		{
 			(*i)++;
 			(*j)++;
 		}
 		return whole;
 	}
-	while (a < n_chain && b < n_primary && chain[a].term != primary[b].term)
+	while (a < n_history && b < n_primary && history[a].term != primary[b].term)
 	{
-		if (chain[a].term < primary[b].term)
+		if (history[a].term < primary[b].term)
 			a++;
 		else
 			b++;
 	}
 
 	/* Only one side can have dropped its oldest links: links on both sides before the first common one are a fork. */
-	if (a >= n_chain || b >= n_primary || (a > 0 && b > 0))
+	if (a >= n_history || b >= n_primary || (a > 0 && b > 0))
 		return false;
-	while (a < n_chain && b < n_primary && links_agree(&chain[a], &primary[b]))
+	while (a < n_history && b < n_primary && entries_agree(&history[a], &primary[b]))
 	{
 		a++;
 		b++;
@@ -115,38 +116,38 @@ find_parting(const PgraftPromotion *chain, int n_chain, const PgraftPromotion *p
 }
 
 int
-pgraft_links_in_common(const PgraftPromotion *chain, int n_chain, const PgraftPromotion *primary, int n_primary)
+pgraft_entries_in_common(const PgraftPromotion *history, int n_history, const PgraftPromotion *primary, int n_primary)
 {
 	int i;
 	int j;
 
-	return find_parting(chain, n_chain, primary, n_primary, &i, &j) ? i : -1;
+	return find_parting(history, n_history, primary, n_primary, &i, &j) ? i : -1;
 }
 
 PgraftFit
-pgraft_history_fit(const PgraftPromotion *chain, int n_chain, uint64_t end_lsn, const PgraftPromotion *primary,
+pgraft_history_fit(const PgraftPromotion *history, int n_history, uint64_t end_lsn, const PgraftPromotion *primary,
 				   int n_primary)
 {
 	int i;
 	int j;
 
-	if (!find_parting(chain, n_chain, primary, n_primary, &i, &j))
+	if (!find_parting(history, n_history, primary, n_primary, &i, &j))
 		return PGRAFT_FIT_CLONE;
-	if (i < n_chain)
+	if (i < n_history)
 		return PGRAFT_FIT_REWIND;
 	if (j >= n_primary)
 		return PGRAFT_FIT_FOLLOW;
-	if (n_chain > 0 && primary[j].parent != chain[n_chain - 1].timeline)
+	if (n_history > 0 && primary[j].parent != history[n_history - 1].timeline)
 		return PGRAFT_FIT_CLONE;
 	return primary[j].fork_lsn != 0 && end_lsn <= primary[j].fork_lsn ? PGRAFT_FIT_FOLLOW : PGRAFT_FIT_REWIND;
 }
 
 int
-pgraft_links_in_use(const PgraftPromotion *chain, int n_chain, uint64_t end_lsn)
+pgraft_entries_in_use(const PgraftPromotion *history, int n_history, uint64_t end_lsn)
 {
-	int n = n_chain;
+	int n = n_history;
 
-	while (n > 0 && chain[n - 1].fork_lsn >= end_lsn)
+	while (n > 0 && history[n - 1].fork_lsn >= end_lsn)
 		n--;
 	return n;
 }

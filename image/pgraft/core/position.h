@@ -29,17 +29,17 @@ typedef enum PgraftFit
 } PgraftFit;
 
 /* How data with this chain, all of its links in use, and this end of WAL fits the history of the primary. */
-extern PgraftFit pgraft_history_fit(const PgraftPromotion *chain, int n_chain, uint64_t end_lsn,
+extern PgraftFit pgraft_history_fit(const PgraftPromotion *history, int n_history, uint64_t end_lsn,
 									const PgraftPromotion *primary, int n_primary);
 
 /* How many links of chain, from its first on, are in the primary's history too; -1: nobody can tell any more. */
-extern int pgraft_links_in_common(const PgraftPromotion *chain, int n_chain, const PgraftPromotion *primary,
-								  int n_primary);
+extern int pgraft_entries_in_common(const PgraftPromotion *history, int n_history, const PgraftPromotion *primary,
+									int n_primary);
 
 /*
  * How many links of chain the WAL reaches past.  The others were written down before WAL was asked for that never came; they have to
  * go, and recovery has to begin anew without them, before the server reports: it would promote from a timeline that it never was on.
  */
-extern int pgraft_links_in_use(const PgraftPromotion *chain, int n_chain, uint64_t end_lsn);
+extern int pgraft_entries_in_use(const PgraftPromotion *history, int n_history, uint64_t end_lsn);
 
 #endif

@@ -48,15 +48,15 @@ promotion_index(const PgraftState *state, uint64_t term)
 
 /* A history as one server can have it: terms and timelines ascend, and each timeline leaves an older one. */
 static bool
-history_valid(const PgraftPromotion *links, int n)
+history_valid(const PgraftPromotion *entries, int n)
 {
 	for (int i = 0; i < n; i++)
 	{
-		if (links[i].term == 0 || links[i].node_id <= 0)
+		if (entries[i].term == 0 || entries[i].node_id <= 0)
 			return false;
-		if (links[i].parent == 0 || links[i].parent >= links[i].timeline)
+		if (entries[i].parent == 0 || entries[i].parent >= entries[i].timeline)
 			return false;
-		if (i > 0 && (links[i].term <= links[i - 1].term || links[i].timeline <= links[i - 1].timeline))
+		if (i > 0 && (entries[i].term <= entries[i - 1].term || entries[i].timeline <= entries[i - 1].timeline))
 			return false;
 	}
 	return true;
@@ -64,28 +64,28 @@ history_valid(const PgraftPromotion *links, int n)
 
 /* An intent learns what came of it; a record never changes. */
 static void
-promotion_fill_in(PgraftPromotion *promotion, const PgraftPromotion *link)
+promotion_fill_in(PgraftPromotion *promotion, const PgraftPromotion *entry)
 {
-	if (promotion->timeline != 0 || promotion->node_id != link->node_id)
+	if (promotion->timeline != 0 || promotion->node_id != entry->node_id)
 		return;
-	promotion->timeline = link->timeline;
-	promotion->parent = link->parent;
-	promotion->fork_lsn = link->fork_lsn;
+	promotion->timeline = entry->timeline;
+	promotion->parent = entry->parent;
+	promotion->fork_lsn = entry->fork_lsn;
 }
 
 static void
-set_history(PgraftState *state, const PgraftPromotion *links, int n)
+set_history(PgraftState *state, const PgraftPromotion *entries, int n)
 {
 	state->n_history = n;
 	memset(state->history, 0, sizeof(state->history));
-	memcpy(state->history, links, (size_t) n * sizeof(PgraftPromotion));
+	memcpy(state->history, entries, (size_t) n * sizeof(PgraftPromotion));
 }
 
 bool
 pgraft_apply_record(PgraftState *state, const PgraftEntry *entry)
 {
-	int n = entry->u.record.n_links;
-	const PgraftPromotion *links = entry->u.record.links;
+	int n = entry->u.record.n_entries;
+	const PgraftPromotion *entries = entry->u.record.entries;
 	const PgraftPromotion *newest = pgraft_state_last_record(state);
 	const PgraftPromotion *intent = pgraft_state_promotion(state, entry->term);
 	char detail[PGRAFT_DETAIL_SIZE];
@@ -94,23 +94,23 @@ pgraft_apply_record(PgraftState *state, const PgraftEntry *entry)
 		return false;
 	if (newest != NULL && entry->term <= newest->term)
 		return false;
-	if (n < 1 || n > PGRAFT_MAX_PROMOTIONS || links[n - 1].term != entry->term ||
-		links[n - 1].node_id != entry->node_id || !history_valid(links, n))
+	if (n < 1 || n > PGRAFT_MAX_PROMOTIONS || entries[n - 1].term != entry->term ||
+		entries[n - 1].node_id != entry->node_id || !history_valid(entries, n))
 		return false;
 	for (int i = 0; i < n; i++)
 	{
-		int known = promotion_index(state, links[i].term);
+		int known = promotion_index(state, entries[i].term);
 
 		if (known >= 0)
-			promotion_fill_in(&state->promotions[known], &links[i]);
+			promotion_fill_in(&state->promotions[known], &entries[i]);
 	}
-	set_history(state, links, n);
+	set_history(state, entries, n);
 	state->candidate = 0;
 	(void) snprintf(detail, sizeof(detail),
 					"node %" PRId32 " is the primary on timeline %" PRIu32 ", which leaves timeline %" PRIu32
 					" at %" PRIX32 "/%" PRIX32,
-					entry->node_id, links[n - 1].timeline, links[n - 1].parent,
-					(uint32_t) (links[n - 1].fork_lsn >> 32), (uint32_t) links[n - 1].fork_lsn);
+					entry->node_id, entries[n - 1].timeline, entries[n - 1].parent,
+					(uint32_t) (entries[n - 1].fork_lsn >> 32), (uint32_t) entries[n - 1].fork_lsn);
 	pgraft_add_event(state, entry, PGRAFT_EVENT_PROMOTED, detail);
 	return true;
 }
@@ -119,17 +119,17 @@ pgraft_apply_record(PgraftState *state, const PgraftEntry *entry)
 bool
 pgraft_apply_recovered(PgraftState *state, const PgraftEntry *entry)
 {
-	int n = entry->u.record.n_links;
-	const PgraftPromotion *links = entry->u.record.links;
+	int n = entry->u.record.n_entries;
+	const PgraftPromotion *entries = entry->u.record.entries;
 	char detail[PGRAFT_DETAIL_SIZE];
 
 	if (entry->node_id <= 0 || state->n_promotions > 0 || state->n_history > 0)
 		return false;
-	if (n < 0 || n > PGRAFT_MAX_PROMOTIONS || !history_valid(links, n))
+	if (n < 0 || n > PGRAFT_MAX_PROMOTIONS || !history_valid(entries, n))
 		return false;
 	state->n_promotions = n;
-	memcpy(state->promotions, links, (size_t) n * sizeof(PgraftPromotion));
-	set_history(state, links, n);
+	memcpy(state->promotions, entries, (size_t) n * sizeof(PgraftPromotion));
+	set_history(state, entries, n);
 	(void) snprintf(detail, sizeof(detail), "node %" PRId32 " has formed a new group from its own data",
 					entry->node_id);
 	pgraft_add_event(state, entry, PGRAFT_EVENT_RECOVERED, detail);

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "core/chain_file.h"
+#include "core/history_file.h"
 #include "core/cluster_spec.h"
 #include "core/text_parts.h"
 
@@ -35,16 +35,16 @@ pgraft_rejoin_format(const PgraftRejoin *rejoin, char *buf, size_t size)
 
 	for (int i = 0;; i++)
 	{
-		const PgraftPromotion *link = &rejoin->old.links[i];
+		const PgraftPromotion *entry = &rejoin->old.entries[i];
 
 		if (length < 0 || (size_t) length >= size - used)
 			return 0;
 		used += (size_t) length;
-		if (i >= rejoin->old.n_links)
+		if (i >= rejoin->old.n_entries)
 			return used;
 		length =
 			snprintf(buf + used, size - used, "link %" PRIu32 " %" PRIu64 " " LSN_FORMAT " %" PRIu32 " %" PRId32 "\n",
-					 link->timeline, link->term, LSN_ARGS(link->fork_lsn), link->parent, link->node_id);
+					 entry->timeline, entry->term, LSN_ARGS(entry->fork_lsn), entry->parent, entry->node_id);
 	}
 }
 
@@ -68,15 +68,15 @@ parse_state(const char *value, PgraftRejoinState *state)
 }
 
 static bool
-parse_link(const char *value, PgraftReport *old)
+parse_entry(const char *value, PgraftReport *old)
 {
 	char line[128];
 	const char *text = line;
 
-	if (old->n_links == PGRAFT_REPORT_LINKS || strlen(value) + 2 > sizeof line)
+	if (old->n_entries == PGRAFT_REPORT_ENTRIES || strlen(value) + 2 > sizeof line)
 		return false;
 	(void) snprintf(line, sizeof line, "%.126s\n", value);
-	return pgraft_link_take(&text, &old->links[old->n_links++]);
+	return pgraft_take_history_entry(&text, &old->entries[old->n_entries++]);
 }
 
 static bool
@@ -121,7 +121,7 @@ parse_line(const char *key, const char *value, PgraftRejoin *rejoin)
 	if (strcmp(key, "end") == 0)
 		return parse_lsn(value, &rejoin->old.end_lsn);
 	if (strcmp(key, "link") == 0)
-		return parse_link(value, &rejoin->old);
+		return parse_entry(value, &rejoin->old);
 	if (strcmp(key, "term") == 0)
 		return parse_number(value, UINT64_MAX, &rejoin->term);
 	if (strcmp(key, "node") == 0 && parse_number(value, PGRAFT_MAX_NODES, &number))

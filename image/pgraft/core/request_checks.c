@@ -197,11 +197,11 @@ can_succeed(const PgraftMembershipView *view, const PgraftServer *server, Pgraft
 	if (server->lag_bytes < 0)
 		return request_refuse(outcome, pgraft_outcome(PGRAFT_OUTCOME_STATE, "Wait until it streams again.",
 													  "node %" PRId32 " does not stream from the primary", id));
-	if (server->lag_bytes > PGRAFT_MOST_TRANSFER_LAG)
+	if (server->lag_bytes > PGRAFT_MAX_TRANSFER_LAG)
 		return request_refuse(outcome,
 							  pgraft_outcome(PGRAFT_OUTCOME_STATE, "Wait until it has caught up.",
 											 "node %" PRId32 " lags behind by %" PRId64 " bytes of WAL, more than %d",
-											 id, server->lag_bytes, PGRAFT_MOST_TRANSFER_LAG));
+											 id, server->lag_bytes, PGRAFT_MAX_TRANSFER_LAG));
 	return true;
 }
 

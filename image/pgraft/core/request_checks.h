@@ -8,7 +8,7 @@
 #include "core/membership.h"
 
 /* A standby that is to take over may lack so much WAL at most: it is waited for while no commit is accepted. */
-#define PGRAFT_MOST_TRANSFER_LAG (16 * 1024 * 1024)
+#define PGRAFT_MAX_TRANSFER_LAG (16 * 1024 * 1024)
 
 /* What is right on every server, whoever leads: kind, keys, values, ids and addresses in range.  false with the outcome. */
 extern bool pgraft_request_valid(const PgraftRequest *request, PgraftOutcome *outcome);

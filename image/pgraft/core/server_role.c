@@ -18,7 +18,7 @@ pgraft_server_role(PgraftAction action, uint64_t following_term)
 		case PGRAFT_PROMOTE:
 		case PGRAFT_AWAIT_PROMOTION:
 		case PGRAFT_COMMIT_RECORD:
-		case PGRAFT_MAKE_ROOM:
+		case PGRAFT_GIVE_UP:
 			return PGRAFT_ROLE_PROMOTING;
 		case PGRAFT_REJOIN:
 		case PGRAFT_FENCE:

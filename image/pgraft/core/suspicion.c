@@ -39,7 +39,7 @@ suspicion_forget(PgraftSuspicion *s)
 }
 
 unsigned
-pgraft_no_answer_ms(unsigned heartbeat_interval_ms)
+pgraft_probe_timeout_ms(unsigned heartbeat_interval_ms)
 {
 	return 2 * heartbeat_interval_ms > NO_ANSWER_MS ? 2 * heartbeat_interval_ms : NO_ANSWER_MS;
 }
@@ -50,7 +50,7 @@ pgraft_suspicion_raise(PgraftSuspicion *s, int32_t leader, uint64_t term, int64_
 	if (suspicion_is_of(s, leader, term) && s->judged_ms != 0)
 		return PGRAFT_UNDECIDED;
 	*s = (PgraftSuspicion){.leader = leader, .term = term, .since_ms = now_ms};
-	return PGRAFT_ASK;
+	return PGRAFT_PROBE;
 }
 
 PgraftVerdict
@@ -59,7 +59,7 @@ pgraft_suspicion_raise_by_stream(PgraftSuspicion *s, int32_t leader, uint64_t te
 	if (suspicion_is_of(s, leader, term))
 		return PGRAFT_UNDECIDED;
 	*s = (PgraftSuspicion){.leader = leader, .term = term, .since_ms = now_ms, .by_stream = true};
-	return PGRAFT_ASK;
+	return PGRAFT_PROBE;
 }
 
 /* One that is being asked has to be found listening too: a message may be read late, but nobody listens for a dead one. */
@@ -72,7 +72,7 @@ pgraft_suspicion_hear(PgraftSuspicion *s, int32_t from, uint64_t term, int64_t n
 	if (s->judged_ms == 0 && !s->accepted)
 		return PGRAFT_UNDECIDED;
 	suspicion_forget(s);
-	return PGRAFT_LIVES;
+	return PGRAFT_ALIVE;
 }
 
 static PgraftVerdict
@@ -84,18 +84,18 @@ judge(PgraftSuspicion *s, int64_t now_ms)
 
 /* One that is just dying still accepts, and then breaks what it has accepted. */
 static PgraftVerdict
-answer_of_postmaster(PgraftSuspicion *s, PgraftProbeAnswer answer, int64_t now_ms)
+answer_of_postmaster(PgraftSuspicion *s, PgraftProbeResult answer, int64_t now_ms)
 {
 	if (answer == PGRAFT_PROBE_ACCEPTED)
 		return PGRAFT_UNDECIDED;
 	if (answer == PGRAFT_PROBE_RESET && now_ms - s->since_ms < NO_ANSWER_MS)
-		return PGRAFT_ASK;
+		return PGRAFT_PROBE;
 	suspicion_forget(s);
 	return PGRAFT_UNFOUNDED;
 }
 
 PgraftVerdict
-pgraft_suspicion_answer(PgraftSuspicion *s, PgraftProbeAnswer answer, int64_t now_ms)
+pgraft_suspicion_probed(PgraftSuspicion *s, PgraftProbeResult answer, int64_t now_ms)
 {
 	if (s->leader == 0 || s->judged_ms != 0)
 		return PGRAFT_UNDECIDED;
@@ -103,13 +103,13 @@ pgraft_suspicion_answer(PgraftSuspicion *s, PgraftProbeAnswer answer, int64_t no
 		return answer_of_postmaster(s, answer, now_ms);
 	s->accepted = answer == PGRAFT_PROBE_ACCEPTED;
 	if (answer == PGRAFT_PROBE_RESET)
-		return PGRAFT_ASK;
+		return PGRAFT_PROBE;
 	if (answer == PGRAFT_PROBE_REFUSED || (answer != PGRAFT_PROBE_ACCEPTED && !s->heard))
 		return judge(s, now_ms);
 	if (!s->heard)
 		return PGRAFT_UNDECIDED;
 	suspicion_forget(s);
-	return PGRAFT_LIVES;
+	return PGRAFT_ALIVE;
 }
 
 bool
@@ -130,7 +130,7 @@ pgraft_suspicion_timeout(const PgraftSuspicion *s, int rank, bool candidate, int
 		return 0;
 	if (candidate)
 		return rank == 0 ? FIRST_ASKS_AGAIN_MS : ASKS_AGAIN_MS;
-	return now_ms - s->judged_ms < (int64_t) rank * PGRAFT_ONE_BY_ONE_MS ? 0 : AT_ONCE_MS;
+	return now_ms - s->judged_ms < (int64_t) rank * PGRAFT_ELECTION_STAGGER_MS ? 0 : AT_ONCE_MS;
 }
 
 void

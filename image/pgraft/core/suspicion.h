@@ -18,29 +18,29 @@
 #include <stdint.h>
 
 /* Without an answer for so long it is dead; one that lives is heard meanwhile. */
-extern unsigned pgraft_no_answer_ms(unsigned heartbeat_interval_ms);
+extern unsigned pgraft_probe_timeout_ms(unsigned heartbeat_interval_ms);
 
 /* It is asked again so long after a connection that was begun and broke. */
-#define PGRAFT_ASK_AGAIN_MS 2
+#define PGRAFT_PROBE_RETRY_MS 2
 
 /* So long after each other the voters stand for election. */
-#define PGRAFT_ONE_BY_ONE_MS 100
+#define PGRAFT_ELECTION_STAGGER_MS 100
 
-typedef enum PgraftProbeAnswer
+typedef enum PgraftProbeResult
 {
 	PGRAFT_PROBE_REFUSED = 0, /* nobody listens there */
-	PGRAFT_PROBE_NO_ANSWER,	  /* neither accepted nor refused in pgraft_no_answer_ms() */
+	PGRAFT_PROBE_TIMED_OUT,	  /* neither accepted nor refused in pgraft_probe_timeout_ms() */
 	PGRAFT_PROBE_UNREACHABLE,
 	PGRAFT_PROBE_RESET,	  /* broken while or after it was made */
 	PGRAFT_PROBE_ACCEPTED /* by the kernel: somebody listens there, who may be stalled */
-} PgraftProbeAnswer;
+} PgraftProbeResult;
 
 typedef enum PgraftVerdict
 {
 	PGRAFT_UNDECIDED = 0,
-	PGRAFT_ASK,		 /* ask it, now or in PGRAFT_ASK_AGAIN_MS */
+	PGRAFT_PROBE,	 /* ask it, now or in PGRAFT_PROBE_RETRY_MS */
 	PGRAFT_DEAD,	 /* from now on taken for it */
-	PGRAFT_LIVES,	 /* the suspicion is over */
+	PGRAFT_ALIVE,	 /* the suspicion is over */
 	PGRAFT_UNFOUNDED /* it is over, and nothing was learned of the leader */
 } PgraftVerdict;
 
@@ -66,7 +66,7 @@ extern PgraftVerdict pgraft_suspicion_raise_by_stream(PgraftSuspicion *s, int32_
 extern PgraftVerdict pgraft_suspicion_hear(PgraftSuspicion *s, int32_t from, uint64_t term, int64_t now_ms);
 
 /* It was asked. */
-extern PgraftVerdict pgraft_suspicion_answer(PgraftSuspicion *s, PgraftProbeAnswer answer, int64_t now_ms);
+extern PgraftVerdict pgraft_suspicion_probed(PgraftSuspicion *s, PgraftProbeResult answer, int64_t now_ms);
 
 /* The term is this one: has the suspicion just come to its end, or is nothing following from it any more? */
 extern bool pgraft_suspicion_over(PgraftSuspicion *s, uint64_t term, int64_t now_ms);

@@ -56,18 +56,18 @@ typedef struct PgraftPosition
 } PgraftPosition;
 
 /* As many of the newest links as a report carries. */
-#define PGRAFT_REPORT_LINKS 8
+#define PGRAFT_REPORT_ENTRIES 8
 
 /* What a server says of its data to the leader of a term, after it has stopped streaming for that term (S2, R2, R3, R5). */
 typedef struct PgraftReport
 {
-	uint64_t term;		/* that it is frozen for; 0: no report */
-	uint64_t end_lsn;	/* end of the valid WAL on its disk */
-	bool incomplete;	/* of data that it has given up: counted, never promoted (R3) */
-	bool wants_rejoin;	/* it has to stop, Raft and all, to have its data rewound or cloned */
-	bool short_of_room; /* its disk is nearly full: a primary in need does not hand leadership over to it (R21) */
-	int n_links;
-	PgraftPromotion links[PGRAFT_REPORT_LINKS]; /* the newest of its chain, oldest first */
+	uint64_t term;	   /* that it is frozen for; 0: no report */
+	uint64_t end_lsn;  /* end of the valid WAL on its disk */
+	bool incomplete;   /* of data that it has given up: counted, never promoted (R3) */
+	bool wants_rejoin; /* it has to stop, Raft and all, to have its data rewound or cloned */
+	bool low_on_disk;  /* its disk is nearly full: a primary in need does not hand leadership over to it (R21) */
+	int n_entries;
+	PgraftPromotion entries[PGRAFT_REPORT_ENTRIES]; /* the newest of its chain, oldest first */
 } PgraftReport;
 
 /* What only the leader, or the primary, knows of a member: told to the others with each beat. */

@@ -58,7 +58,7 @@ static void
 peer_message(void *arg, int32_t from, const PgraftPeerMessage *message)
 {
 	HOLDS(n_met > 0 && from >= 1 && from <= PGRAFT_MAX_NODES);
-	HOLDS(message->type >= PGRAFT_PEER_BEAT && message->type <= PGRAFT_PEER_OUTCOME);
+	HOLDS(message->type >= PGRAFT_PEER_HEARTBEAT && message->type <= PGRAFT_PEER_OUTCOME);
 	n_messages++;
 }
 

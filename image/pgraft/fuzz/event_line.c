@@ -5,7 +5,7 @@
 #include "fuzz/fuzz.h"
 
 #include "core/codec.h"
-#include "core/event_line.h"
+#include "core/events.h"
 
 static void
 goes_to_the_log(const PgraftEvent *event)

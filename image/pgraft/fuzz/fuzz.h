@@ -87,7 +87,7 @@ put_file(const char *path, FuzzInput content)
 
 /* Not by memcmp: what lies between the fields is nobody's. */
 static inline bool
-links_equal(const PgraftPromotion *a, const PgraftPromotion *b, int n)
+entries_equal(const PgraftPromotion *a, const PgraftPromotion *b, int n)
 {
 	for (int i = 0; i < n; i++)
 		if (a[i].term != b[i].term || a[i].node_id != b[i].node_id || a[i].timeline != b[i].timeline ||

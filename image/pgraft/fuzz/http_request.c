@@ -44,11 +44,11 @@ check_answer(const PgraftHealth *health, const PgraftHttpRequest *request)
 	static char head_bytes[512];
 	PgraftText body;
 	PgraftText head;
-	PgraftAnswer answer;
+	PgraftHttpResponse answer;
 
 	pgraft_text_begin(&body, bytes, sizeof bytes);
 	pgraft_text_begin(&head, head_bytes, sizeof head_bytes);
-	answer = pgraft_health_answer(health, request, &body);
+	answer = pgraft_health_respond(health, request, &body);
 	HOLDS(is_known(answer.status) && !body.failed && strlen(bytes) == body.used);
 	HOLDS((answer.type == NULL) == (body.used == 0));
 	if (answer.status == 200 && pgraft_span_is(request->path, "/primary"))

@@ -22,9 +22,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	n = pgraft_peer_message_encode(&message, frame, sizeof frame);
 	HOLDS(n == PGRAFT_PEER_HEADER_SIZE + size);
-	HOLDS(pgraft_peer_frame(frame, n, &message_size) == PGRAFT_FRAME_WHOLE && message_size == size);
+	HOLDS(pgraft_peer_frame(frame, n, &message_size) == PGRAFT_FRAME_COMPLETE && message_size == size);
 	HOLDS(memcmp(frame + PGRAFT_PEER_HEADER_SIZE, data, size) == 0);
-	if (message.type == PGRAFT_PEER_ANSWER)
+	if (message.type == PGRAFT_PEER_ACK)
 		HOLDS(pgraft_report_equal(&message.u.report, &message.u.report));
 	return 0;
 }

@@ -58,8 +58,8 @@ same_again(const PgraftRejoin *rejoin)
 	HOLDS(again.clone == rejoin->clone && again.state == rejoin->state && again.incomplete == rejoin->incomplete);
 	HOLDS(again.node_id == rejoin->node_id && again.port == rejoin->port && strcmp(again.host, rejoin->host) == 0);
 	HOLDS(again.term == rejoin->term && again.until_lsn == rejoin->until_lsn);
-	HOLDS(again.old.end_lsn == rejoin->old.end_lsn && again.old.n_links == rejoin->old.n_links);
-	HOLDS(links_equal(again.old.links, rejoin->old.links, again.old.n_links));
+	HOLDS(again.old.end_lsn == rejoin->old.end_lsn && again.old.n_entries == rejoin->old.n_entries);
+	HOLDS(entries_equal(again.old.entries, rejoin->old.entries, again.old.n_entries));
 }
 
 int

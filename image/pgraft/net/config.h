@@ -30,7 +30,7 @@ typedef struct PgraftConsensusHooks
 	void (*publish_state)(const PgraftState *state);
 	void (*proposal_done)(uint64_t ticket, bool committed);
 	void (*publish_lease)(int64_t until_ms); /* whenever it changes; 0: none */
-	void (*own_beat)(
+	void (*own_heartbeat)(
 		PgraftHeartbeat
 			*heartbeat); /* fill in promotion_term, flush_lsn, rejoin_node, oldest_lsn, and lag_bytes of progress */
 	void (*request_done)(uint64_t ticket, const PgraftOutcome *outcome); /* once for each pgraft_consensus_request() */
@@ -58,8 +58,8 @@ typedef struct PgraftConsensusConfig
 	unsigned snapshot_threshold; /* entries */
 	unsigned trailing_entries;
 	bool stands_last; /* it cannot be promoted: after a leader's death the others stand for election first */
-	int n_recover_links; /* the promotion history of this server's data, oldest first, to form a new group from it; the caller's */
-	const PgraftPromotion *recover_links;
+	int n_recover_entries; /* the promotion history of this server's data, oldest first, to form a new group from it; the caller's */
+	const PgraftPromotion *recover_entries;
 	PgraftConsensusHooks hooks;
 } PgraftConsensusConfig;
 

@@ -276,7 +276,7 @@ pgraft_bridge_hooks(PgraftConsensusHooks *hooks)
 	hooks->publish_state = publish_state;
 	hooks->proposal_done = proposal_settled;
 	hooks->publish_lease = publish_lease;
-	hooks->own_beat = describe_self;
+	hooks->own_heartbeat = describe_self;
 	hooks->request_done = pgraft_asks_settle;
 	hooks->want_barrier = want_barrier;
 	hooks->want_switchover = want_switchover;

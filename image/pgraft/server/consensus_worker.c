@@ -23,7 +23,7 @@
 #include "net/consensus/consensus.h"
 #include "net/files.h"
 #include "server/bridge.h"
-#include "server/chain.h"
+#include "server/history.h"
 #include "server/crypto.h"
 #include "server/identity.h"
 #include "server/settings.h"
@@ -120,15 +120,15 @@ make_pool(uv_loop_t *loop)
 static void
 configure_recovery(PgraftConsensusConfig *config)
 {
-	static PgraftChain chain;
+	static PgraftHistory history;
 	char path[MAXPGPATH];
 
 	snprintf(path, sizeof path, "%s/recover", pgraft_data_dir);
 	if (!pgraft_file_exists(path))
 		return;
-	pgraft_chain_load(&chain);
-	config->n_recover_links = chain.n;
-	config->recover_links = chain.links;
+	pgraft_history_load(&history);
+	config->n_recover_entries = history.n;
+	config->recover_entries = history.entries;
 }
 
 static void

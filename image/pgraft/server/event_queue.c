@@ -2,14 +2,14 @@
  * event_queue.c
  *	  See event_queue.h.
  *
- * One line an event (core/event_line.h).  An event may be handed over twice when an answer is lost; what the log has
+ * One line an event (core/events.h).  An event may be handed over twice when an answer is lost; what the log has
  * already, is not sent again.
  */
 #include "postgres.h"
 
 #include "storage/latch.h"
 
-#include "core/event_line.h"
+#include "core/events.h"
 #include "net/clock.h"
 #include "net/files.h"
 #include "server/ask.h"

@@ -42,7 +42,7 @@ has_pages_of_others(const PgraftTick *tick)
 	if (!tick->role.incomplete || HotStandbyActive())
 		return false;
 	end = pgraft_new_data_end(&tick->former);
-	return tick->wal_end < end && pgraft_history_fit(tick->chain.links, tick->chain.n, end, state->history,
+	return tick->wal_end < end && pgraft_history_fit(tick->history.entries, tick->history.n, end, state->history,
 													 state->n_history) != PGRAFT_FIT_FOLLOW;
 }
 
@@ -55,7 +55,7 @@ pgraft_compute_fit(PgraftTick *tick)
 		return 0;
 	if (tick->fit_term != last->term)
 	{
-		tick->fit = pgraft_history_fit(tick->chain.links, tick->chain.n, tick->wal_end, tick->state.history,
+		tick->fit = pgraft_history_fit(tick->history.entries, tick->history.n, tick->wal_end, tick->state.history,
 									   tick->state.n_history);
 		tick->wal_is_gone = pgraft_wal_is_gone(tick, last->term, tick->wal_end);
 		if (tick->wal_is_gone || has_pages_of_others(tick))

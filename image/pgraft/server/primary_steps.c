@@ -117,16 +117,16 @@ pgraft_keep_wal_as_primary(const PgraftTick *tick)
 		heartbeat->promotion_term == tick->role.following_term ? heartbeat->oldest_lsn : InvalidXLogRecPtr;
 
 	/* A primary whose disk is full of it has to find a server with room. */
-	if (tick->role.short_of_room)
+	if (tick->role.low_on_disk)
 		from = GetRedoRecPtr();
 	if (!XLogRecPtrIsInvalid(from))
 		pgraft_slots_keep(ids, other_members(&tick->raft, ids), from);
 }
 
 static PgraftPromotion *
-own_link(PgraftTick *tick)
+own_entry(PgraftTick *tick)
 {
-	return &tick->chain.links[tick->chain.n - 1];
+	return &tick->history.entries[tick->history.n - 1];
 }
 
 /*
@@ -134,10 +134,10 @@ own_link(PgraftTick *tick)
  * Where exactly it leaves it is known only afterwards.
  */
 static void
-write_own_link(PgraftTick *tick, uint64_t term)
+write_own_entry(PgraftTick *tick, uint64_t term)
 {
 	TimeLineID parent = pgraft_newest_timeline();
-	PgraftPromotion link = {
+	PgraftPromotion entry = {
 		.term = term,
 		.node_id = pgraft_node_id,
 		.timeline = parent + 1,
@@ -145,9 +145,9 @@ write_own_link(PgraftTick *tick, uint64_t term)
 		.fork_lsn = 0,
 	};
 
-	pgraft_chain_settle(&tick->chain, parent);
-	pgraft_chain_append(&tick->chain, &link);
-	pgraft_chain_save(&tick->chain);
+	pgraft_history_settle(&tick->history, parent);
+	pgraft_history_append(&tick->history, &entry);
+	pgraft_history_save(&tick->history);
 }
 
 /* As pg_promote() does it, without its wait. */
@@ -204,9 +204,9 @@ pgraft_step_promote(PgraftTick *tick, uint64_t term)
 	if (!pgraft_replay_has_begun())
 		return;
 	tick->lease_good_ms = pgraft_now_ms();
-	write_own_link(tick, term);
+	write_own_entry(tick, term);
 	if (!XLogRecPtrIsInvalid(tick->wal_end))
-		pgraft_spare_segments_rename(tick->wal_end, own_link(tick)->timeline);
+		pgraft_spare_segments_rename(tick->wal_end, own_entry(tick)->timeline);
 
 	/* Before the signal: a worker that dies in between must not think that somebody else promoted this server. */
 	set_promoting_term(tick, term);
@@ -235,17 +235,17 @@ pgraft_step_await_promotion(void)
  * saved once clients need not wait for it.
  */
 static void
-correct_own_link(PgraftTick *tick, TimeLineID timeline)
+correct_own_entry(PgraftTick *tick, TimeLineID timeline)
 {
-	PgraftPromotion *own = own_link(tick);
+	PgraftPromotion *own = own_entry(tick);
 
 	if (own->timeline != timeline)
 	{
 		ereport(LOG, errmsg("pgraft: the promotion made timeline %u, not %u as foreseen", timeline, own->timeline));
 		own->timeline = timeline;
-		pgraft_chain_save(&tick->chain);
+		pgraft_history_save(&tick->history);
 	}
-	pgraft_chain_settle(&tick->chain, timeline);
+	pgraft_history_settle(&tick->history, timeline);
 	tick->fork_unsaved = true;
 }
 
@@ -269,17 +269,17 @@ pgraft_step_commit_record(PgraftTick *tick, uint64_t term)
 
 	if (!tick->proposal_settled)
 		return;
-	if (tick->chain.n == 0 || tick->chain.links[tick->chain.n - 1].term != term)
+	if (tick->history.n == 0 || tick->history.entries[tick->history.n - 1].term != term)
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 				errmsg("the chain beside the data does not end with the promotion of term " UINT64_FORMAT, term));
-	correct_own_link(tick, GetWALInsertionTimeLine());
-	pgraft_keep_fork_segment(own_link(tick)->parent, own_link(tick)->fork_lsn);
+	correct_own_entry(tick, GetWALInsertionTimeLine());
+	pgraft_keep_fork_segment(own_entry(tick)->parent, own_entry(tick)->fork_lsn);
 	pass_over_object_ids();
 	memset(&entry, 0, sizeof entry);
 	entry.type = PGRAFT_ENTRY_RECORD;
 	entry.term = term;
-	entry.u.record.n_links = tick->chain.n;
-	memcpy(entry.u.record.links, tick->chain.links, sizeof(PgraftPromotion) * tick->chain.n);
+	entry.u.record.n_entries = tick->history.n;
+	memcpy(entry.u.record.entries, tick->history.entries, sizeof(PgraftPromotion) * tick->history.n);
 	pgraft_propose(tick, &entry);
 }
 
@@ -317,7 +317,7 @@ keep_wal_for_others(PgraftTick *tick, uint64_t term)
 	if (tick->kept_wal_term == term)
 		return;
 	pgraft_slots_reserve(ids, other_members(&tick->raft, ids));
-	pgraft_owe_archive(own_link(tick)->timeline);
+	pgraft_owe_archive(own_entry(tick)->timeline);
 	tick->kept_wal_term = term;
 }
 
@@ -329,7 +329,7 @@ grant_rejoin(PgraftTick *tick)
 	const int32_t granted = tick->role.rejoin_node;
 
 	tick->role.rejoin_node =
-		pgraft_grant_rejoin(tick->voters, tick->n_voters, tick->spares, tick->n_spares, pgraft_node_id, granted,
+		pgraft_grant_rejoin(tick->voters, tick->n_voters, tick->learners, tick->n_learners, pgraft_node_id, granted,
 							granted != 0 && now - tick->granted_ms > REJOIN_PATIENCE_MS);
 	if (tick->role.rejoin_node != granted)
 		tick->granted_ms = now;
@@ -368,7 +368,7 @@ pgraft_step_serve(PgraftTick *tick, uint64_t term)
 	keep_wal_for_others(tick, term);
 	pgraft_step_checkpoint(tick, term);
 	if (tick->fork_unsaved)
-		pgraft_chain_save(&tick->chain);
+		pgraft_history_save(&tick->history);
 	tick->fork_unsaved = false;
 	tick->hurries |= pgraft_step_prepare_switchover(tick);
 	if (!pgraft_wal_is_held())

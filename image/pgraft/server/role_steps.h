@@ -7,7 +7,7 @@
 
 #include "access/xlogdefs.h"
 
-#include "server/chain.h"
+#include "server/history.h"
 #include "server/rejoin.h"
 #include "server/shared.h"
 
@@ -39,13 +39,13 @@ typedef struct PgraftTick
 	PgraftRoleStatus role;
 	int n_voters;
 	PgraftVoter voters[PGRAFT_MAX_NODES];
-	int n_spares;
-	PgraftVoter spares[PGRAFT_MAX_NODES]; /* members that do not vote */
-	PgraftReport report;				  /* of this server's data, for role.frozen_term */
-	PgraftChain chain;					  /* as on disk */
-	bool fork_unsaved;					  /* of the last link: the file does not have it yet */
-	PgraftRejoin former;				  /* role.incomplete: what the data that is gone was worth */
-	uint64 fit_term;					  /* of the promotion that fit was computed for */
+	int n_learners;
+	PgraftVoter learners[PGRAFT_MAX_NODES]; /* members that do not vote */
+	PgraftReport report;					/* of this server's data, for role.frozen_term */
+	PgraftHistory history;					/* as on disk */
+	bool fork_unsaved;						/* of the last link: the file does not have it yet */
+	PgraftRejoin former;					/* role.incomplete: what the data that is gone was worth */
+	uint64 fit_term;						/* of the promotion that fit was computed for */
 	PgraftFit fit;
 	bool wal_is_gone;	 /* that its data would need from the primary */
 	int64_t followed_ms; /* since when it follows whom it follows */
@@ -97,7 +97,7 @@ extern int pgraft_stand_alone(PgraftTick *tick);
 
 /* shutdown_steps.c */
 extern void pgraft_step_rejoin(PgraftTick *tick, int32_t node_id, uint64_t term);
-extern void pgraft_step_drop_unused_links(PgraftTick *tick, XLogRecPtr end);
+extern void pgraft_step_drop_unused_entries(PgraftTick *tick, XLogRecPtr end);
 extern void pgraft_step_fence(PgraftTick *tick);
 extern void pgraft_step_discard(PgraftTick *tick);
 

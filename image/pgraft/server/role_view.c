@@ -48,11 +48,11 @@ lease_is_lost(PgraftTick *tick)
 static void
 list_members(PgraftTick *tick)
 {
-	tick->n_voters = tick->n_spares = 0;
+	tick->n_voters = tick->n_learners = 0;
 	for (int i = 0; i < tick->raft.n_peers; i++)
 	{
 		const PgraftPeerStatus *peer = &tick->raft.peers[i];
-		PgraftVoter *member = peer->voter ? &tick->voters[tick->n_voters++] : &tick->spares[tick->n_spares++];
+		PgraftVoter *member = peer->voter ? &tick->voters[tick->n_voters++] : &tick->learners[tick->n_learners++];
 
 		member->node_id = peer->node_id;
 		member->reachable = peer->reachable;
@@ -74,8 +74,8 @@ stalled_ms(const PgraftView *view, PgraftAction due)
 	const int64_t now = pgraft_now_ms();
 	bool waited_for = view->leader && due != PGRAFT_WAIT && due != PGRAFT_TRANSFER &&
 					  pg_atomic_read_u32(&pgraft_shared->commits_open) == 0;
-	int64_t stalled = pgraft_stall_look(&pgraft_shared->stall, waited_for ? view->current_term : 0, due,
-										view->in_recovery ? GetXLogReplayRecPtr(NULL) : 0, now);
+	int64_t stalled = pgraft_stall_update(&pgraft_shared->stall, waited_for ? view->current_term : 0, due,
+										  view->in_recovery ? GetXLogReplayRecPtr(NULL) : 0, now);
 	int64_t hangs = view->in_recovery ? 0 : pgraft_wal_disk_hangs_ms(now);
 
 	return hangs < DISK_PATIENCE_MS ? stalled : Max(stalled, hangs);

@@ -49,7 +49,7 @@ static const char *const action_names[] = {
 	[PGRAFT_AWAIT_PROMOTION] = "awaits its promotion, node",
 	[PGRAFT_COMMIT_RECORD] = "commits the record of its promotion, node",
 	[PGRAFT_SERVE] = "is the primary, node",
-	[PGRAFT_MAKE_ROOM] = "cannot accept commits, and makes room for node",
+	[PGRAFT_GIVE_UP] = "cannot accept commits, and makes room for node",
 	[PGRAFT_FENCE] = "is no longer the primary, node",
 	[PGRAFT_DISCARD] = "was promoted by hand, node",
 };
@@ -133,7 +133,7 @@ act(PgraftTick *tick, PgraftDecision decision)
 		case PGRAFT_SERVE:
 			pgraft_step_serve(tick, decision.term);
 			break;
-		case PGRAFT_MAKE_ROOM:
+		case PGRAFT_GIVE_UP:
 			pgraft_step_make_room(tick, decision.node_id, decision.term);
 			break;
 		case PGRAFT_FENCE:
@@ -183,7 +183,7 @@ patience(const PgraftTick *tick, PgraftDecision decision)
 		case PGRAFT_EXPECT:
 		case PGRAFT_REJOIN:
 		case PGRAFT_TRANSFER:
-		case PGRAFT_MAKE_ROOM:
+		case PGRAFT_GIVE_UP:
 			return WATCH_WAIT_MS;
 		case PGRAFT_SERVE:
 			return tick->hurries				   ? BUSY_WAIT_MS
@@ -223,7 +223,7 @@ load_files(PgraftTick *tick)
 	bool incomplete = pgraft_rejoin_load(&tick->former);
 
 	pgraft_events_load();
-	pgraft_chain_load(&tick->chain);
+	pgraft_history_load(&tick->history);
 	if (incomplete && tick->former.state != PGRAFT_REJOIN_DONE)
 		ereport(ERROR, errmsg("this server's data is to be made anew, and must not be used"),
 				errhint("The entry point does it when the server has stopped."));

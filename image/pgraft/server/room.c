@@ -21,9 +21,9 @@
 static void
 tell_leader(PgraftTick *tick)
 {
-	tick->report.short_of_room = tick->role.short_of_room;
+	tick->report.low_on_disk = tick->role.low_on_disk;
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
-	pgraft_shared->report.short_of_room = tick->role.short_of_room;
+	pgraft_shared->report.low_on_disk = tick->role.low_on_disk;
 	LWLockRelease(pgraft_shared->lock);
 	pgraft_wake_consensus();
 }
@@ -32,15 +32,15 @@ void
 pgraft_watch_room(PgraftTick *tick)
 {
 	uint64_t bytes = 0;
-	bool was_short = tick->role.short_of_room;
+	bool was_short = tick->role.low_on_disk;
 
-	tick->role.short_of_room = pgraft_wal_room_is_short(was_short, &bytes);
-	if (tick->role.short_of_room != was_short)
+	tick->role.low_on_disk = pgraft_wal_room_is_short(was_short, &bytes);
+	if (tick->role.low_on_disk != was_short)
 		ereport(LOG, errmsg("pgraft: the file system of pg_wal has %s: " UINT64_FORMAT " MB are free",
-							tick->role.short_of_room ? "little room left" : "room again", bytes / (1024 * 1024)));
+							tick->role.low_on_disk ? "little room left" : "room again", bytes / (1024 * 1024)));
 	if (bytes >= WRITABLE_BYTES)
-		tick->patient = tick->role.short_of_room;
-	if (tick->report.term != 0 && tick->report.short_of_room != tick->role.short_of_room)
+		tick->patient = tick->role.low_on_disk;
+	if (tick->report.term != 0 && tick->report.low_on_disk != tick->role.low_on_disk)
 		tell_leader(tick);
 }
 
@@ -71,7 +71,7 @@ healthiest(const PgraftTick *tick)
 		int64_t lag = lag_of(voter->node_id);
 
 		others += voter->node_id != pgraft_node_id && voter->reachable;
-		if (voter->node_id == pgraft_node_id || !voter->reachable || voter->report.short_of_room || lag < 0)
+		if (voter->node_id == pgraft_node_id || !voter->reachable || voter->report.low_on_disk || lag < 0)
 			continue;
 		if (best == 0 || lag < least)
 		{
@@ -115,7 +115,7 @@ pgraft_step_flee(PgraftTick *tick)
 	int32_t node_id;
 
 	log_refusal();
-	if (!tick->role.short_of_room)
+	if (!tick->role.low_on_disk)
 		return;
 	node_id = healthiest(tick);
 	if (!tick->state.failover_enabled)

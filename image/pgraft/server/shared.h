@@ -15,7 +15,6 @@
 
 #include "core/policy.h"
 #include "core/request.h"
-#include "core/stall.h"
 #include "core/state_machine.h"
 #include "net/status.h"
 
@@ -27,7 +26,7 @@ typedef struct PgraftRoleStatus
 	uint64_t frozen_term;	 /* it has stopped streaming for this term and reported; pgraft_shared->report is for it */
 	uint64_t following_term; /* of the promotion record that it follows as a standby */
 	bool incomplete;		 /* its data is not whole yet (safety.md R3) */
-	bool short_of_room;		 /* the file system of pg_wal is nearly full (R21) */
+	bool low_on_disk;		 /* the file system of pg_wal is nearly full (R21) */
 	bool sync_in_force;
 	int32_t rejoin_node;			 /* primary: the server that may stop to rejoin, 0: none */
 	uint64_t oldest_lsn;			 /* primary: from where on it still has WAL, as of lately */

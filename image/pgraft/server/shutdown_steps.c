@@ -77,12 +77,12 @@ address_of(const PgraftTick *tick, int32_t node_id, PgraftRejoin *rejoin)
 
 /* PostgreSQL's recovery may already aim at a timeline that no WAL came of: it has to start again. */
 void
-pgraft_step_drop_unused_links(PgraftTick *tick, XLogRecPtr end)
+pgraft_step_drop_unused_entries(PgraftTick *tick, XLogRecPtr end)
 {
 	if (tick->stopping)
 		return;
-	tick->chain.n = pgraft_links_in_use(tick->chain.links, tick->chain.n, end);
-	pgraft_chain_save(&tick->chain);
+	tick->history.n = pgraft_entries_in_use(tick->history.entries, tick->history.n, end);
+	pgraft_history_save(&tick->history);
 	stop_postmaster(tick, SIGINT, "it has no WAL of the newest promotion that it followed");
 }
 
@@ -139,21 +139,21 @@ pgraft_step_rejoin(PgraftTick *tick, int32_t node_id, uint64_t term)
 
 /* Where the history of a timeline leaves the chain: nothing behind it can have been confirmed. */
 static XLogRecPtr
-end_of_chain(const PgraftChain *chain, TimeLineID timeline)
+end_of_history(const PgraftHistory *history, TimeLineID timeline)
 {
-	List *history = readTimeLineHistory(timeline);
-	TimeLineID newest = chain->n > 0 ? chain->links[chain->n - 1].timeline : 0;
+	List *timelines = readTimeLineHistory(timeline);
+	TimeLineID newest = history->n > 0 ? history->entries[history->n - 1].timeline : 0;
 	XLogRecPtr end = InvalidXLogRecPtr;
 	ListCell *cell;
 
-	foreach (cell, history)
+	foreach (cell, timelines)
 	{
-		const TimeLineHistoryEntry *entry = lfirst(cell);
+		const TimeLineHistoryEntry *timeline_entry = lfirst(cell);
 
-		if (entry->tli == newest || (newest == 0 && lnext(history, cell) == NULL))
-			end = entry->end;
+		if (timeline_entry->tli == newest || (newest == 0 && lnext(timelines, cell) == NULL))
+			end = timeline_entry->end;
 	}
-	list_free_deep(history);
+	list_free_deep(timelines);
 	return end;
 }
 
@@ -174,8 +174,8 @@ pgraft_step_discard(PgraftTick *tick)
 		rejoin.old = tick->former.old;
 	else
 	{
-		rejoin.old.end_lsn = end_of_chain(&tick->chain, GetWALInsertionTimeLine());
-		pgraft_chain_report(&tick->chain, &rejoin.old);
+		rejoin.old.end_lsn = end_of_history(&tick->history, GetWALInsertionTimeLine());
+		pgraft_history_report(&tick->history, &rejoin.old);
 	}
 	pgraft_rejoin_save(&rejoin);
 	stop_postmaster(tick, SIGQUIT, tick->role.message);

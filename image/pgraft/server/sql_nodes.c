@@ -74,7 +74,7 @@ later(int64 a, int64 b)
 
 /* The beat is as old as the last sign of life of the leader, who sends both. */
 static int64
-age_of_beat(const Members *members)
+age_of_heartbeat(const Members *members)
 {
 	for (int i = 0; i < members->raft.n_peers; i++)
 		if (members->raft.peers[i].node_id == members->raft.leader_id)
@@ -116,7 +116,7 @@ known_by_follower(const Members *members, const PgraftPeerStatus *peer)
 		known.match_index = (int64) told->match_index;
 		known.lag_bytes = told->lag_bytes;
 		if (told->heard_ms >= 0)
-			known.heard_ms = later(known.heard_ms, told->heard_ms + age_of_beat(members));
+			known.heard_ms = later(known.heard_ms, told->heard_ms + age_of_heartbeat(members));
 	}
 	return known;
 }

@@ -92,12 +92,12 @@ make_report(PgraftTick *tick, uint64_t term)
 		return;
 	if (!XLogRecPtrIsInvalid(cut.page))
 		pgraft_segment_end_record(cut.timeline, cut.page);
-	pgraft_chain_settle(&tick->chain, pgraft_newest_timeline());
+	pgraft_history_settle(&tick->history, pgraft_newest_timeline());
 
 	/* Replaced data is on the primary's newest timeline, although its WAL has not been received yet. */
-	if (!tick->role.incomplete && pgraft_links_in_use(tick->chain.links, tick->chain.n, end) < tick->chain.n)
+	if (!tick->role.incomplete && pgraft_entries_in_use(tick->history.entries, tick->history.n, end) < tick->history.n)
 	{
-		pgraft_step_drop_unused_links(tick, end);
+		pgraft_step_drop_unused_entries(tick, end);
 		return;
 	}
 	memset(report, 0, sizeof *report);
@@ -106,10 +106,10 @@ make_report(PgraftTick *tick, uint64_t term)
 	else
 	{
 		report->end_lsn = end;
-		pgraft_chain_report(&tick->chain, report);
+		pgraft_history_report(&tick->history, report);
 	}
 	report->incomplete = tick->role.incomplete;
-	report->short_of_room = tick->role.short_of_room;
+	report->low_on_disk = tick->role.low_on_disk;
 	report->term = term;
 	tick->role.frozen_term = term;
 	tick->fit_term = 0;
@@ -121,7 +121,7 @@ make_report(PgraftTick *tick, uint64_t term)
 	pgraft_wake_consensus();
 	ereport(LOG, errmsg("pgraft: frozen for term " UINT64_FORMAT ", WAL ends at %X/%X of timeline %u%s", term,
 						LSN_FORMAT_ARGS(report->end_lsn),
-						report->n_links > 0 ? report->links[report->n_links - 1].timeline : 1,
+						report->n_entries > 0 ? report->entries[report->n_entries - 1].timeline : 1,
 						report->incomplete ? " (of data that is gone)" : ""));
 }
 
@@ -154,16 +154,16 @@ pgraft_step_freeze(PgraftTick *tick, uint64_t term)
 
 /* Take over the links that the primary's chain has beyond ours, durably, before any WAL of theirs is asked for (safety.md R1). */
 static void
-adopt_chain(PgraftTick *tick)
+adopt_history(PgraftTick *tick)
 {
 	int n = tick->state.n_history;
 
-	if (tick->chain.n == n && memcmp(tick->chain.links, tick->state.history, sizeof(PgraftPromotion) * n) == 0)
+	if (tick->history.n == n && memcmp(tick->history.entries, tick->state.history, sizeof(PgraftPromotion) * n) == 0)
 		return;
-	memcpy(tick->chain.links, tick->state.history, sizeof(PgraftPromotion) * n);
-	tick->chain.n = n;
-	pgraft_chain_save(&tick->chain);
-	pgraft_chain_write_histories(&tick->chain);
+	memcpy(tick->history.entries, tick->state.history, sizeof(PgraftPromotion) * n);
+	tick->history.n = n;
+	pgraft_history_save(&tick->history);
+	pgraft_history_write_timeline_files(&tick->history);
 }
 
 static const PgraftPeerStatus *
@@ -272,7 +272,7 @@ what_else_hinders(const PgraftTick *tick)
 {
 	if (tick->role.incomplete)
 		return "its data is being completed";
-	if (tick->role.short_of_room)
+	if (tick->role.low_on_disk)
 		return "the file system of pg_wal is nearly full: make room there, it stops streaming without";
 	return "";
 }
@@ -323,7 +323,7 @@ pgraft_step_follow(PgraftTick *tick, int32_t node_id, uint64_t term)
 	}
 	if (tick->role.following_term != term)
 	{
-		adopt_chain(tick);
+		adopt_history(tick);
 		tick->followed_ms = pgraft_now_ms();
 	}
 	else

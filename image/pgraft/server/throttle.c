@@ -45,7 +45,7 @@ look_at_standbys(const PgraftTick *tick, int64_t now)
 		pgraft_application_name(member, name, sizeof name);
 		said = pgraft_stream_said(name);
 		if (!XLogRecPtrIsInvalid(said.replayed))
-			pgraft_flow_see(&flow, node_id, &said, now);
+			pgraft_flow_observe(&flow, node_id, &said, now);
 	}
 }
 

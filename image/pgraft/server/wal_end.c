@@ -18,7 +18,7 @@
 #include "storage/fd.h"
 
 #include "net/clock.h"
-#include "server/chain.h"
+#include "server/history.h"
 #include "server/wal_end.h"
 
 /* The role worker has more to do than to read WAL. */

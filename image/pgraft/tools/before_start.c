@@ -16,7 +16,7 @@
 
 #include "core/rejoin_file.h"
 #include "net/files.h"
-#include "tools/histories.h"
+#include "tools/timeline_files.h"
 #include "tools/say.h"
 #include "tools/wal_directory.h"
 
@@ -39,7 +39,7 @@ request_clone(const PgraftReport *old, const char *rejoin_file)
 
 /* Where it left the newest timeline that this data's history knows; 0: nowhere. */
 static uint64_t
-fork_of(const PgraftData *data, const PgraftHistory *history)
+fork_of(const PgraftData *data, const PgraftTimelineFile *history)
 {
 	const uint32_t newest = pgraft_data_newest_timeline(data);
 
@@ -66,12 +66,13 @@ static bool
 discard(const PgraftData *data, const char *name, void *context)
 {
 	HandMade *hand_made = context;
-	const uint32_t timeline = pgraft_history_timeline(name);
-	PgraftHistory history;
+	const uint32_t timeline = pgraft_timeline_of_file(name);
+	PgraftTimelineFile history;
 	PgraftReport old = {0};
 	uint64_t fork;
 
-	if (timeline == 0 || pgraft_history_link(data, timeline) != NULL || pgraft_wal_segments_of(data, name, false) == 0)
+	if (timeline == 0 || pgraft_timeline_promotion(data, timeline) != NULL ||
+		pgraft_wal_segments_of(data, name, false) == 0)
 		return true;
 	if (!may_be_replayed(data, timeline))
 	{
@@ -83,7 +84,7 @@ discard(const PgraftData *data, const char *name, void *context)
 		pgraft_wal_sync(data);
 		return true;
 	}
-	history = pgraft_history_read(data, name);
+	history = pgraft_timeline_file_read(data, name);
 	fork = fork_of(data, &history);
 	free(history.steps);
 	if (fork == 0)
@@ -113,9 +114,9 @@ pgraft_discard_hand_made(const PgraftData *data, const char *rejoin_file)
 static uint64_t
 left_at(const PgraftData *data, uint32_t timeline)
 {
-	for (int i = 0; i < data->n_links; i++)
-		if (data->links[i].parent == timeline)
-			return data->links[i].fork_lsn;
+	for (int i = 0; i < data->n_entries; i++)
+		if (data->entries[i].parent == timeline)
+			return data->entries[i].fork_lsn;
 	return 0;
 }
 
@@ -177,18 +178,18 @@ pgraft_remove_partial_segments(const PgraftData *data)
 {
 	bool removed = false;
 
-	for (int i = data->n_links - 1; i >= 0 && data->wal.segment_size != 0; i--)
+	for (int i = data->n_entries - 1; i >= 0 && data->wal.segment_size != 0; i--)
 	{
-		const PgraftPromotion *link = &data->links[i];
+		const PgraftPromotion *entry = &data->entries[i];
 		char newer[25];
 		char older[25];
 
-		if (!has_segment(data, link->timeline, link->fork_lsn, newer))
+		if (!has_segment(data, entry->timeline, entry->fork_lsn, newer))
 			continue;
-		if (reaches(data, link->timeline, link->fork_lsn))
+		if (reaches(data, entry->timeline, entry->fork_lsn))
 			break;
-		if (!has_segment(data, link->parent, link->fork_lsn, older) ||
-			last_record(data, link->parent, link->fork_lsn) <= last_record(data, link->timeline, link->fork_lsn))
+		if (!has_segment(data, entry->parent, entry->fork_lsn, older) ||
+			last_record(data, entry->parent, entry->fork_lsn) <= last_record(data, entry->timeline, entry->fork_lsn))
 			continue;
 		pgraft_note("removing %s: %s, of the timeline before, has more of what came before the fork", newer, older);
 		pgraft_wal_remove(data, newer);

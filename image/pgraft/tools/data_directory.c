@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "core/chain_file.h"
+#include "core/history_file.h"
 #include "core/position.h"
 #include "net/files.h"
 #include "tools/crc32c.h"
@@ -19,15 +19,15 @@
 #include "tools/say.h"
 
 static bool
-read_chain(const char *directory, PgraftData *data, char *err, size_t err_size)
+read_history(const char *directory, PgraftData *data, char *err, size_t err_size)
 {
-	static char text[PGRAFT_MAX_PROMOTIONS * 80 + 256]; /* as server/chain.c has it */
+	static char text[PGRAFT_MAX_PROMOTIONS * 80 + 256]; /* as server/history.c has it */
 	char path[PATH_MAX];
 	int rc;
 
 	(void) snprintf(path, sizeof path, "%s/pgraft.chain", directory);
 	rc = pgraft_read_file(path, text, sizeof text);
-	data->n_links = 0;
+	data->n_entries = 0;
 	if (rc == ENOENT)
 		return true;
 	if (rc == EFBIG || rc == EBADMSG)
@@ -37,8 +37,8 @@ read_chain(const char *directory, PgraftData *data, char *err, size_t err_size)
 	}
 	if (rc != 0)
 		pgraft_fail("could not read %s: %s; look at the volume's disk", path, strerror(rc));
-	data->n_links = pgraft_chain_parse(text, data->links, PGRAFT_MAX_PROMOTIONS, err, err_size);
-	return data->n_links >= 0;
+	data->n_entries = pgraft_history_parse(text, data->entries, PGRAFT_MAX_PROMOTIONS, err, err_size);
+	return data->n_entries >= 0;
 }
 
 static uint32_t
@@ -92,13 +92,13 @@ pgraft_data_read(const char *directory, PgraftData *data, char *err, size_t err_
 	if (snprintf(data->wal.directory, sizeof data->wal.directory, "%s/pg_wal", directory) > PATH_MAX - 64)
 		pgraft_fail("the path %s is too long", directory);
 	read_control_file(directory, data);
-	return read_chain(directory, data, err, err_size);
+	return read_history(directory, data, err, err_size);
 }
 
 uint32_t
 pgraft_data_newest_timeline(const PgraftData *data)
 {
-	return data->n_links > 0 ? data->links[data->n_links - 1].timeline : 1;
+	return data->n_entries > 0 ? data->entries[data->n_entries - 1].timeline : 1;
 }
 
 static uint64_t
@@ -116,34 +116,34 @@ pgraft_data_position(const PgraftData *data)
 {
 	PgraftPosition position = {0};
 	uint64_t limit = UINT64_MAX;
-	int n_known = data->n_links;
+	int n_known = data->n_entries;
 
-	for (int i = data->n_links; i >= 0; i--)
+	for (int i = data->n_entries; i >= 0; i--)
 	{
-		const PgraftPromotion *link = i > 0 ? &data->links[i - 1] : NULL;
-		const uint32_t oldest = data->n_links > 0 ? data->links[0].parent : 1;
-		const uint64_t end = smaller(pgraft_timeline_end(&data->wal, link != NULL ? link->timeline : oldest), limit);
+		const PgraftPromotion *entry = i > 0 ? &data->entries[i - 1] : NULL;
+		const uint32_t oldest = data->n_entries > 0 ? data->entries[0].parent : 1;
+		const uint64_t end = smaller(pgraft_timeline_end(&data->wal, entry != NULL ? entry->timeline : oldest), limit);
 
 		if (end > position.lsn)
 			position.lsn = end;
-		if (link == NULL || end > link->fork_lsn)
+		if (entry == NULL || end > entry->fork_lsn)
 			break;
-		if (link->fork_lsn != 0)
-			limit = link->fork_lsn;
+		if (entry->fork_lsn != 0)
+			limit = entry->fork_lsn;
 		else
 			n_known = i - 1;
 	}
-	n_known = pgraft_links_in_use(data->links, n_known, position.lsn);
-	position.term = n_known > 0 ? data->links[n_known - 1].term : 0;
+	n_known = pgraft_entries_in_use(data->entries, n_known, position.lsn);
+	position.term = n_known > 0 ? data->entries[n_known - 1].term : 0;
 	return position;
 }
 
 void
 pgraft_data_report(const PgraftData *data, uint64_t end_lsn, PgraftReport *report)
 {
-	const int n = data->n_links < PGRAFT_REPORT_LINKS ? data->n_links : PGRAFT_REPORT_LINKS;
+	const int n = data->n_entries < PGRAFT_REPORT_ENTRIES ? data->n_entries : PGRAFT_REPORT_ENTRIES;
 
 	report->end_lsn = end_lsn;
-	report->n_links = n;
-	memcpy(report->links, data->links + data->n_links - n, sizeof(PgraftPromotion) * (size_t) n);
+	report->n_entries = n;
+	memcpy(report->entries, data->entries + data->n_entries - n, sizeof(PgraftPromotion) * (size_t) n);
 }

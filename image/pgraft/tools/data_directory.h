@@ -10,8 +10,8 @@
 
 typedef struct PgraftData
 {
-	int n_links;
-	PgraftPromotion links[PGRAFT_MAX_PROMOTIONS]; /* of pgraft.chain, oldest first; none without the file */
+	int n_entries;
+	PgraftPromotion entries[PGRAFT_MAX_PROMOTIONS]; /* of pgraft.chain, oldest first; none without the file */
 	PgraftWalFiles wal;
 	uint32_t
 		timeline; /* the newest that its pages may have changes of, by pg_control; 0: that cannot be believed, or does not say */

@@ -19,7 +19,7 @@
 #include "tools/before_start.h"
 #include "tools/data_directory.h"
 #include "tools/first_timeline.h"
-#include "tools/histories.h"
+#include "tools/timeline_files.h"
 #include "tools/new_numbers.h"
 #include "tools/say.h"
 
@@ -74,7 +74,7 @@ prepare(char **arguments)
 	read_data(arguments[0]);
 	if (pgraft_discard_hand_made(&data, arguments[1]) || pgraft_discard_unreachable(&data, arguments[1]))
 		return;
-	pgraft_settle_histories(&data);
+	pgraft_repair_timeline_files(&data);
 	pgraft_remove_partial_segments(&data);
 }
 
@@ -103,7 +103,7 @@ raft_term(const char *raft_directory, const char *name)
 static uint64_t
 highest_term(const char *raft_directory)
 {
-	uint64_t highest = data.n_links > 0 ? data.links[data.n_links - 1].term : 0;
+	uint64_t highest = data.n_entries > 0 ? data.entries[data.n_entries - 1].term : 0;
 
 	for (int i = 1; i <= 2; i++)
 	{
@@ -122,7 +122,7 @@ term(char **arguments)
 	char why[256];
 
 	if (!pgraft_data_read(arguments[0], &data, why, sizeof why))
-		data.n_links = 0;
+		data.n_entries = 0;
 	printf("%" PRIu64 "\n", highest_term(arguments[1]));
 }
 
@@ -227,8 +227,8 @@ former_position(const char *raft_directory)
 	(void) snprintf(path, sizeof path, "%s/rejoin", raft_directory);
 	if (!read_rejoin(path, text, &rejoin, why, sizeof why) || why[0] != '\0')
 		return position;
-	n = pgraft_links_in_use(rejoin.old.links, rejoin.old.n_links, rejoin.old.end_lsn);
-	position.term = n > 0 ? rejoin.old.links[n - 1].term : 0;
+	n = pgraft_entries_in_use(rejoin.old.entries, rejoin.old.n_entries, rejoin.old.end_lsn);
+	position.term = n > 0 ? rejoin.old.entries[n - 1].term : 0;
 	position.lsn = rejoin.old.end_lsn;
 	return position;
 }
@@ -245,7 +245,7 @@ position(char **arguments)
 	if (!usable && strcmp(kind, "doubtful") != 0 && strcmp(kind, "none") != 0)
 		pgraft_fail("'%s' is no kind of data; give whole, incomplete, doubtful or none", kind);
 	if (!pgraft_data_read(arguments[0], &data, why, sizeof why))
-		data.n_links = 0;
+		data.n_entries = 0;
 	if (usable && !incomplete && data.wal.segment_size == 0)
 		kind = "doubtful";
 	printf("data=%s\n", kind);
@@ -262,11 +262,11 @@ report(char **arguments)
 	uint64_t end;
 
 	read_data(arguments[0]);
-	for (int i = 0; i < data.n_links; i++)
-		if (data.links[i].fork_lsn == 0)
+	for (int i = 0; i < data.n_entries; i++)
+		if (data.entries[i].fork_lsn == 0)
 			pgraft_fail("the promotion of term %" PRIu64
 						" was broken off; start PostgreSQL to learn how far the data goes",
-						data.links[i].term);
+						data.entries[i].term);
 	end = pgraft_data_position(&data).lsn;
 	if (end == 0)
 		pgraft_fail("there is no valid WAL in %s; start PostgreSQL to learn how far the data goes", data.wal.directory);

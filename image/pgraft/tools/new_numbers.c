@@ -9,15 +9,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "core/chain_file.h"
+#include "core/history_file.h"
 #include "core/position.h"
 #include "net/files.h"
 #include "tools/say.h"
 
 static int
-read_primary(const char *path, PgraftPromotion *links)
+read_primary(const char *path, PgraftPromotion *entries)
 {
-	static char text[PGRAFT_MAX_PROMOTIONS * 80 + 256]; /* as server/chain.c has it */
+	static char text[PGRAFT_MAX_PROMOTIONS * 80 + 256]; /* as server/history.c has it */
 	char why[256] = "it is empty";
 	const int rc = pgraft_read_file(path, text, sizeof text);
 	int n;
@@ -25,18 +25,18 @@ read_primary(const char *path, PgraftPromotion *links)
 	if (rc != 0)
 		pgraft_fail("could not read the primary's promotion history from %s: %s; ask the primary again", path,
 					strerror(rc));
-	n = pgraft_chain_parse(text, links, PGRAFT_MAX_PROMOTIONS, why, sizeof why);
+	n = pgraft_history_parse(text, entries, PGRAFT_MAX_PROMOTIONS, why, sizeof why);
 	if (n < 1)
 		pgraft_fail("the primary's promotion history cannot be used: %s; ask the primary again", why);
 	return n;
 }
 
 static bool
-is_in_both(const PgraftPromotion *links, int n_links, const PgraftPromotion *primary, int n_primary)
+is_in_both(const PgraftPromotion *entries, int n_entries, const PgraftPromotion *primary, int n_primary)
 {
-	for (int i = 0; i < n_links; i++)
+	for (int i = 0; i < n_entries; i++)
 		for (int j = 0; j < n_primary; j++)
-			if (links[i].timeline == primary[j].timeline)
+			if (entries[i].timeline == primary[j].timeline)
 				return true;
 	return false;
 }
@@ -46,15 +46,15 @@ pgraft_print_new_numbers(const PgraftData *data, const char *primary_file)
 {
 	static PgraftPromotion primary[PGRAFT_MAX_PROMOTIONS];
 	const int n_primary = read_primary(primary_file, primary);
-	const int common = pgraft_links_in_common(data->links, data->n_links, primary, n_primary);
+	const int common = pgraft_entries_in_common(data->entries, data->n_entries, primary, n_primary);
 	uint32_t newest = primary[n_primary - 1].timeline;
 
 	if (common < 0)
 		pgraft_fail("nobody can tell where this data left the primary's history: copy the data anew");
-	if (!is_in_both(data->links + common, data->n_links - common, primary, n_primary))
+	if (!is_in_both(data->entries + common, data->n_entries - common, primary, n_primary))
 		return;
 	if (pgraft_data_newest_timeline(data) > newest)
 		newest = pgraft_data_newest_timeline(data);
-	for (int i = common; i < data->n_links; i++)
-		printf("%" PRIu32 "=%" PRIu32 "\n", data->links[i].timeline, ++newest);
+	for (int i = common; i < data->n_entries; i++)
+		printf("%" PRIu32 "=%" PRIu32 "\n", data->entries[i].timeline, ++newest);
 }

@@ -48,7 +48,7 @@ voter_proposal_done(uint64_t ticket, bool committed)
 
 /* It is no primary: the beat stays as it was made. */
 static void
-own_beat(PgraftHeartbeat *heartbeat)
+own_heartbeat(PgraftHeartbeat *heartbeat)
 {
 	(void) heartbeat;
 }
@@ -81,7 +81,7 @@ pgraft_voter_hooks(PgraftConsensusHooks *hooks)
 	hooks->publish_state = voter_publish_state;
 	hooks->publish_lease = voter_publish_lease;
 	hooks->proposal_done = voter_proposal_done;
-	hooks->own_beat = own_beat;
+	hooks->own_heartbeat = own_heartbeat;
 	hooks->request_done = request_done;
 	hooks->want_barrier = voter_want_barrier;
 	hooks->want_switchover = voter_want_switchover;

@@ -39,13 +39,13 @@ TEST(an_outage_lasts_from_the_last_sign_of_the_old_primary_until_the_new_one_acc
 {
 	PgraftOutage outage = {0};
 
-	pgraft_outage_look(&outage, false, 1000, 1020, 500000);
-	pgraft_outage_look(&outage, false, 0, 1100, 500080);
+	pgraft_outage_update(&outage, false, 1000, 1020, 500000);
+	pgraft_outage_update(&outage, false, 0, 1100, 500080);
 	CHECK_INT(outage.began_ms, 0);
-	pgraft_outage_look(&outage, true, 1190, 1200, 500180);
+	pgraft_outage_update(&outage, true, 1190, 1200, 500180);
 	CHECK_INT(outage.length_ms, 200);
 	CHECK_INT(outage.began_ms, 499980);
-	pgraft_outage_look(&outage, true, 9000, 9010, 507990);
+	pgraft_outage_update(&outage, true, 9000, 9010, 507990);
 	CHECK_INT(outage.length_ms, 200);
 }
 
@@ -53,7 +53,7 @@ TEST(the_first_promotion_of_all_ends_no_outage)
 {
 	PgraftOutage outage = {0};
 
-	pgraft_outage_look(&outage, true, 1000, 1000, 500000);
+	pgraft_outage_update(&outage, true, 1000, 1000, 500000);
 	CHECK_INT(outage.began_ms, 0);
 }
 
@@ -61,8 +61,8 @@ TEST(a_primary_that_had_lost_its_lease_counts_from_when_a_majority_heard_it_last
 {
 	PgraftOutage outage = {0};
 
-	pgraft_outage_look(&outage, true, 1000, 1020, 500000);
-	pgraft_outage_look(&outage, false, 0, 2000, 500980);
-	pgraft_outage_look(&outage, true, 4000, 4010, 502990);
+	pgraft_outage_update(&outage, true, 1000, 1020, 500000);
+	pgraft_outage_update(&outage, false, 0, 2000, 500980);
+	pgraft_outage_update(&outage, true, 4000, 4010, 502990);
 	CHECK_INT(outage.length_ms, 3010);
 }

@@ -43,10 +43,10 @@ largest_entry(PgraftEntryType type)
 	}
 	else if (type == PGRAFT_ENTRY_RECORD || type == PGRAFT_ENTRY_RECOVERED)
 	{
-		entry.u.record.n_links = PGRAFT_MAX_PROMOTIONS;
+		entry.u.record.n_entries = PGRAFT_MAX_PROMOTIONS;
 		for (int i = 0; i < PGRAFT_MAX_PROMOTIONS; i++)
-			entry.u.record.links[i] =
-				link_of(UINT64_MAX - (uint64_t) i, INT32_MAX, UINT32_MAX, UINT32_MAX - 1, UINT64_MAX);
+			entry.u.record.entries[i] =
+				history_entry(UINT64_MAX - (uint64_t) i, INT32_MAX, UINT32_MAX, UINT32_MAX - 1, UINT64_MAX);
 	}
 	return entry;
 }
@@ -59,7 +59,7 @@ smallest_entry(PgraftEntryType type)
 	if (type == PGRAFT_ENTRY_MEMBER)
 		entry.u.member.node_id = 1;
 	if (type == PGRAFT_ENTRY_RECORD)
-		entry.u.record.n_links = 1;
+		entry.u.record.n_entries = 1;
 	if (type == PGRAFT_ENTRY_EVENT)
 		entry.u.event.type = 1;
 	return entry;
@@ -157,26 +157,26 @@ TEST(an_entry_with_a_value_out_of_range_is_not_encoded)
 	PgraftEntry no_type = entry_of((PgraftEntryType) 0, 1, 1);
 	PgraftEntry later_type = entry_of((PgraftEntryType) 10, 1, 1);
 	PgraftEntry no_end = entry_of(PGRAFT_ENTRY_CONFIG, 1, 1);
-	PgraftEntry no_links = entry_of(PGRAFT_ENTRY_RECORD, 1, 1);
-	PgraftEntry many_links = entry_of(PGRAFT_ENTRY_RECORD, 1, 1);
-	PgraftEntry negative_links = entry_of(PGRAFT_ENTRY_RECOVERED, 1, 1);
+	PgraftEntry no_entries = entry_of(PGRAFT_ENTRY_RECORD, 1, 1);
+	PgraftEntry many_entries = entry_of(PGRAFT_ENTRY_RECORD, 1, 1);
+	PgraftEntry negative_entries = entry_of(PGRAFT_ENTRY_RECOVERED, 1, 1);
 	PgraftEntry no_event = entry_of(PGRAFT_ENTRY_EVENT, 1, 1);
 	PgraftEntry endless_detail = entry_of(PGRAFT_ENTRY_EVENT, 1, 1);
 
 	memset(no_end.u.config.value, 'x', sizeof(no_end.u.config.value));
-	many_links.u.record.n_links = PGRAFT_MAX_PROMOTIONS + 1;
-	negative_links.u.record.n_links = -1;
+	many_entries.u.record.n_entries = PGRAFT_MAX_PROMOTIONS + 1;
+	negative_entries.u.record.n_entries = -1;
 	endless_detail.u.event.type = 1;
 	memset(endless_detail.u.event.detail, 'x', sizeof(endless_detail.u.event.detail));
 	CHECK_INT(pgraft_entry_encode(&no_node, encoded, sizeof(encoded)), 0);
 	CHECK_INT(pgraft_entry_encode(&no_type, encoded, sizeof(encoded)), 0);
 	CHECK_INT(pgraft_entry_encode(&later_type, encoded, sizeof(encoded)), 0);
 	CHECK_INT(pgraft_entry_encode(&no_end, encoded, sizeof(encoded)), 0);
-	CHECK_INT(pgraft_entry_encode(&no_links, encoded, sizeof(encoded)), 0);
-	CHECK_INT(pgraft_entry_encode(&many_links, encoded, sizeof(encoded)), 0);
-	many_links.type = PGRAFT_ENTRY_RECOVERED;
-	CHECK_INT(pgraft_entry_encode(&many_links, encoded, sizeof(encoded)), 0);
-	CHECK_INT(pgraft_entry_encode(&negative_links, encoded, sizeof(encoded)), 0);
+	CHECK_INT(pgraft_entry_encode(&no_entries, encoded, sizeof(encoded)), 0);
+	CHECK_INT(pgraft_entry_encode(&many_entries, encoded, sizeof(encoded)), 0);
+	many_entries.type = PGRAFT_ENTRY_RECOVERED;
+	CHECK_INT(pgraft_entry_encode(&many_entries, encoded, sizeof(encoded)), 0);
+	CHECK_INT(pgraft_entry_encode(&negative_entries, encoded, sizeof(encoded)), 0);
 	CHECK_INT(pgraft_entry_encode(&no_event, encoded, sizeof(encoded)), 0);
 	CHECK_INT(pgraft_entry_encode(&endless_detail, encoded, sizeof(encoded)), 0);
 }
@@ -220,7 +220,7 @@ TEST(an_entry_with_any_byte_changed_is_rejected_or_taken_for_what_it_says)
 		size_t size;
 
 		if (type == PGRAFT_ENTRY_RECORD || type == PGRAFT_ENTRY_RECOVERED)
-			entry.u.record.n_links = 3;
+			entry.u.record.n_entries = 3;
 		size = pgraft_entry_encode(&entry, encoded, sizeof(encoded));
 		for (size_t i = 0; i < size; i++)
 			for (int change = 1; change < 256; change++)
@@ -266,7 +266,7 @@ TEST(an_event_of_no_type_and_a_recovery_with_too_many_links_are_rejected)
 	CHECK(!pgraft_entry_decode(encoded, size, &decoded, &why));
 	CHECK_TEXT(why, "a value in the entry is out of range");
 	size = pgraft_entry_encode(&recovered, encoded, sizeof(encoded));
-	encoded[22]++; /* n_links */
+	encoded[22]++; /* n_entries */
 	CHECK(!pgraft_entry_decode(encoded, size, &decoded, &why));
 }
 

@@ -3,7 +3,7 @@
  *	  The lines of the queue of events.
  */
 #include "check.h"
-#include "core/event_line.h"
+#include "core/events.h"
 
 static PgraftEvent event;
 static char line[PGRAFT_EVENT_LINE_SIZE];

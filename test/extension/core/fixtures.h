@@ -48,7 +48,7 @@ entry_of(PgraftEntryType type, uint64_t term, int32_t node_id)
 }
 
 static inline PgraftPromotion
-link_of(uint64_t term, int32_t node_id, uint32_t timeline, uint32_t parent, uint64_t fork_lsn)
+history_entry(uint64_t term, int32_t node_id, uint32_t timeline, uint32_t parent, uint64_t fork_lsn)
 {
 	return (PgraftPromotion){
 		.term = term, .node_id = node_id, .timeline = timeline, .parent = parent, .fork_lsn = fork_lsn};
@@ -86,12 +86,12 @@ apply_intent(PgraftState *state, uint64_t term, int32_t node_id)
 
 /* The record of the last link's promotion, with the whole history. */
 static inline bool
-apply_record(PgraftState *state, const PgraftPromotion *links, int n_links)
+apply_record(PgraftState *state, const PgraftPromotion *entries, int n_entries)
 {
-	PgraftEntry entry = entry_of(PGRAFT_ENTRY_RECORD, links[n_links - 1].term, links[n_links - 1].node_id);
+	PgraftEntry entry = entry_of(PGRAFT_ENTRY_RECORD, entries[n_entries - 1].term, entries[n_entries - 1].node_id);
 
-	entry.u.record.n_links = n_links;
-	memcpy(entry.u.record.links, links, (size_t) n_links * sizeof(*links));
+	entry.u.record.n_entries = n_entries;
+	memcpy(entry.u.record.entries, entries, (size_t) n_entries * sizeof(*entries));
 	return pgraft_state_apply(state, &entry);
 }
 
@@ -99,9 +99,9 @@ apply_record(PgraftState *state, const PgraftPromotion *links, int n_links)
 static inline bool
 apply_promotion(PgraftState *state, uint64_t term, int32_t node_id, uint32_t timeline)
 {
-	PgraftPromotion link = link_of(term, node_id, timeline, timeline - 1, 0x1000 * timeline);
+	PgraftPromotion entry = history_entry(term, node_id, timeline, timeline - 1, 0x1000 * timeline);
 
-	return apply_intent(state, term, node_id) && apply_record(state, &link, 1);
+	return apply_intent(state, term, node_id) && apply_record(state, &entry, 1);
 }
 
 static inline bool
@@ -141,7 +141,7 @@ fill_state(PgraftState *state)
 	}
 	for (uint32_t i = 0; i < PGRAFT_MAX_PROMOTIONS; i++)
 	{
-		history[i] = link_of(i + 1, 1 + (int32_t) (i % PGRAFT_MAX_NODES), i + 2, i + 1, UINT64_MAX - i);
+		history[i] = history_entry(i + 1, 1 + (int32_t) (i % PGRAFT_MAX_NODES), i + 2, i + 1, UINT64_MAX - i);
 		apply_intent(state, i + 1, history[i].node_id);
 	}
 	apply_record(state, history, PGRAFT_MAX_PROMOTIONS);

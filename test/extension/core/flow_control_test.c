@@ -19,7 +19,7 @@ says(int32_t node_id, int replayed, int left, int64_t time_ms)
 		.time_ms = time_ms + 777000,
 	};
 
-	pgraft_flow_see(&flow, node_id, &said, time_ms);
+	pgraft_flow_observe(&flow, node_id, &said, time_ms);
 }
 
 /* From second 10 to 11 standby node_id replays speed MB, and always has left MB to replay. */

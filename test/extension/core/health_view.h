@@ -69,7 +69,7 @@ ask_with(const char *method, const char *path)
 
 	CHECK_INT(pgraft_http_read(bytes, (size_t) size, 0, &request), PGRAFT_HTTP_COMPLETE);
 	pgraft_text_begin(&answer_text, answer_bytes, sizeof answer_bytes);
-	return pgraft_health_answer(&view, &request, &answer_text).status;
+	return pgraft_health_respond(&view, &request, &answer_text).status;
 }
 
 static inline int

@@ -101,7 +101,7 @@ TEST(a_server_is_added_step_by_step)
 	CHECK_INT(step_of(PGRAFT_CHANGE_ADD, 2).kind, PGRAFT_STEP_CONNECT);
 	present(2, 1, false);
 	CHECK_INT(step_of(PGRAFT_CHANGE_ADD, 2).kind, PGRAFT_STEP_ADD);
-	server = configure(2, PGRAFT_SPARE);
+	server = configure(2, PGRAFT_LEARNER);
 	server->match_index = 0;
 	CHECK_INT(step_of(PGRAFT_CHANGE_ADD, 2).kind, PGRAFT_STEP_NONE);
 	name(2, 1);
@@ -164,7 +164,7 @@ TEST(r14_nothing_is_begun_while_something_is_under_way_or_the_leader_does_not_se
 	present(4, 1, false);
 	CHECK_INT(step_of(PGRAFT_CHANGE_ADD, 4).kind, PGRAFT_STEP_NONE);
 	present(3, 2, false);
-	CHECK_INT(pgraft_membership_mend(&view).kind, PGRAFT_CHANGE_NONE);
+	CHECK_INT(pgraft_membership_repair(&view).kind, PGRAFT_CHANGE_NONE);
 }
 
 TEST(no_server_is_removed_when_the_rest_would_be_no_majority)
@@ -241,7 +241,7 @@ TEST(a_server_that_does_not_come_in_time_is_given_up_with_the_reason)
 TEST(a_whole_cluster_needs_no_mending)
 {
 	cluster_of(3);
-	CHECK_INT(pgraft_membership_mend(&view).kind, PGRAFT_CHANGE_NONE);
+	CHECK_INT(pgraft_membership_repair(&view).kind, PGRAFT_CHANGE_NONE);
 }
 
 TEST(r4_a_voter_that_lost_its_state_is_removed_and_added_anew)
@@ -250,14 +250,14 @@ TEST(r4_a_voter_that_lost_its_state_is_removed_and_added_anew)
 
 	cluster_of(3);
 	present(3, 2, false);
-	change = pgraft_membership_mend(&view);
+	change = pgraft_membership_repair(&view);
 	CHECK_INT(change.kind, PGRAFT_CHANGE_ADD);
 	CHECK_INT(change.node_id, 3);
 	CHECK_INT(pgraft_membership_step(&view, &change).kind, PGRAFT_STEP_WANT_BARRIER);
 	reach_barrier(0);
 	CHECK_INT(pgraft_membership_step(&view, &change).kind, PGRAFT_STEP_REMOVE);
 	view.n_servers = 2;
-	change = pgraft_membership_mend(&view);
+	change = pgraft_membership_repair(&view);
 	CHECK_INT(change.kind, PGRAFT_CHANGE_ADD);
 	CHECK_TEXT(change.address, "node3:7000");
 	CHECK_INT(pgraft_membership_step(&view, &change).kind, PGRAFT_STEP_ADD);
@@ -267,9 +267,9 @@ TEST(r4_a_voter_is_not_taken_for_lost_while_it_is_away_or_was_never_formed)
 {
 	cluster_of(3);
 	present(3, 2, false)->fresh = false;
-	CHECK_INT(pgraft_membership_mend(&view).kind, PGRAFT_CHANGE_NONE);
+	CHECK_INT(pgraft_membership_repair(&view).kind, PGRAFT_CHANGE_NONE);
 	present(3, 1, false);
-	CHECK_INT(pgraft_membership_mend(&view).kind, PGRAFT_CHANGE_NONE);
+	CHECK_INT(pgraft_membership_repair(&view).kind, PGRAFT_CHANGE_NONE);
 }
 
 TEST(r4_a_standby_without_raft_state_is_never_invited_again)
@@ -281,7 +281,7 @@ TEST(r4_a_standby_without_raft_state_is_never_invited_again)
 	name(4, 1);
 	present(4, 1, false);
 	reach_barrier(0);
-	change = pgraft_membership_mend(&view);
+	change = pgraft_membership_repair(&view);
 	CHECK_INT(change.node_id, 4);
 	CHECK_INT(pgraft_membership_step(&view, &change).kind, PGRAFT_STEP_REMOVE);
 }
@@ -292,15 +292,15 @@ TEST(one_that_was_removed_on_purpose_is_forgotten)
 
 	cluster_of(3);
 	view.n_servers = 2;
-	change = pgraft_membership_mend(&view);
+	change = pgraft_membership_repair(&view);
 	CHECK_INT(change.kind, PGRAFT_CHANGE_REMOVE);
 	CHECK_INT(pgraft_membership_step(&view, &change).kind, PGRAFT_STEP_FORGET_MEMBER);
 	view.seen[3].fresh = false;
-	CHECK_INT(pgraft_membership_mend(&view).kind, PGRAFT_CHANGE_NONE);
+	CHECK_INT(pgraft_membership_repair(&view).kind, PGRAFT_CHANGE_NONE);
 	view.seen[3].orphaned_ms = PGRAFT_ORPHAN_MS;
-	CHECK_INT(pgraft_membership_mend(&view).kind, PGRAFT_CHANGE_REMOVE);
+	CHECK_INT(pgraft_membership_repair(&view).kind, PGRAFT_CHANGE_REMOVE);
 	present(3, 2, false);
-	CHECK_INT(pgraft_membership_mend(&view).kind, PGRAFT_CHANGE_ADD);
+	CHECK_INT(pgraft_membership_repair(&view).kind, PGRAFT_CHANGE_ADD);
 }
 
 TEST(a_new_leader_goes_on_with_a_spare_and_a_standby)
@@ -308,20 +308,20 @@ TEST(a_new_leader_goes_on_with_a_spare_and_a_standby)
 	PgraftChange change;
 
 	cluster_of(3);
-	configure(4, PGRAFT_SPARE);
+	configure(4, PGRAFT_LEARNER);
 	name(4, 1);
-	CHECK_INT(pgraft_membership_mend(&view).kind, PGRAFT_CHANGE_NONE);
+	CHECK_INT(pgraft_membership_repair(&view).kind, PGRAFT_CHANGE_NONE);
 	present(4, 1, false);
-	change = pgraft_membership_mend(&view);
+	change = pgraft_membership_repair(&view);
 	CHECK_INT(pgraft_membership_step(&view, &change).kind, PGRAFT_STEP_INVITE);
 	present(4, 1, true);
-	change = pgraft_membership_mend(&view);
+	change = pgraft_membership_repair(&view);
 	CHECK_INT(pgraft_membership_step(&view, &change).kind, PGRAFT_STEP_ASSIGN_STANDBY);
 	view.servers[3].role = PGRAFT_STANDBY;
-	change = pgraft_membership_mend(&view);
+	change = pgraft_membership_repair(&view);
 	CHECK_INT(pgraft_membership_step(&view, &change).kind, PGRAFT_STEP_WANT_BARRIER);
 	present(4, 3, true);
-	CHECK_INT(pgraft_membership_mend(&view).kind, PGRAFT_CHANGE_NONE);
+	CHECK_INT(pgraft_membership_repair(&view).kind, PGRAFT_CHANGE_NONE);
 }
 
 TEST(a_loss_is_mended_before_a_spare_is_raised)
@@ -330,9 +330,9 @@ TEST(a_loss_is_mended_before_a_spare_is_raised)
 	configure(4, PGRAFT_STANDBY);
 	name(4, 1);
 	present(4, 1, true);
-	CHECK_INT(pgraft_membership_mend(&view).node_id, 4);
+	CHECK_INT(pgraft_membership_repair(&view).node_id, 4);
 	present(3, 2, false);
-	CHECK_INT(pgraft_membership_mend(&view).node_id, 3);
+	CHECK_INT(pgraft_membership_repair(&view).node_id, 3);
 	view.servers[1].reachable = false;
-	CHECK_INT(pgraft_membership_mend(&view).node_id, 4);
+	CHECK_INT(pgraft_membership_repair(&view).node_id, 4);
 }

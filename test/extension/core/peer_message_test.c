@@ -12,7 +12,7 @@ heartbeat(void)
 	PgraftPeerMessage message;
 
 	memset(&message, 0, sizeof(message));
-	message.type = PGRAFT_PEER_BEAT;
+	message.type = PGRAFT_PEER_HEARTBEAT;
 	message.term = 7;
 	message.seq = 42;
 	message.sent_at_ms = 123456789;
@@ -26,22 +26,22 @@ heartbeat(void)
 }
 
 static PgraftPeerMessage
-answer(int n_links)
+answer(int n_entries)
 {
 	PgraftPeerMessage message;
 	PgraftReport *report = &message.u.report;
 
 	memset(&message, 0, sizeof(message));
-	message.type = PGRAFT_PEER_ANSWER;
+	message.type = PGRAFT_PEER_ACK;
 	message.term = 7;
 	message.sent_at_ms = 123456789;
 	report->term = 7;
 	report->end_lsn = UINT64_MAX;
 	report->incomplete = true;
-	report->n_links = n_links;
-	for (int i = 0; i < n_links; i++)
-		report->links[i] =
-			link_of((uint64_t) i + 1, 1 + i, (uint32_t) i + 2, (uint32_t) i + 1, 0x1000000u * (uint32_t) i);
+	report->n_entries = n_entries;
+	for (int i = 0; i < n_entries; i++)
+		report->entries[i] =
+			history_entry((uint64_t) i + 1, 1 + i, (uint32_t) i + 2, (uint32_t) i + 1, 0x1000000u * (uint32_t) i);
 	return message;
 }
 
@@ -52,7 +52,7 @@ TEST(a_beat_arrives_as_it_was_sent)
 	size_t size = encode(&sent);
 
 	CHECK(size > 0 && decode(size, &received));
-	CHECK_INT(received.type, PGRAFT_PEER_BEAT);
+	CHECK_INT(received.type, PGRAFT_PEER_HEARTBEAT);
 	CHECK_INT(received.term, 7);
 	CHECK_INT(received.seq, 42);
 	CHECK_INT(received.sent_at_ms, 123456789);
@@ -66,7 +66,7 @@ TEST(a_beat_arrives_as_it_was_sent)
 
 TEST(an_answer_arrives_with_its_report_whatever_the_number_of_links)
 {
-	for (int n = 0; n <= PGRAFT_REPORT_LINKS; n++)
+	for (int n = 0; n <= PGRAFT_REPORT_ENTRIES; n++)
 	{
 		PgraftPeerMessage sent = answer(n);
 		PgraftPeerMessage received;
@@ -103,16 +103,16 @@ TEST(reports_are_equal_only_if_every_value_is)
 	others[0].term++;
 	others[1].end_lsn--;
 	others[2].incomplete = false;
-	others[3].n_links--;
-	others[4].links[1].term++;
-	others[5].links[1].node_id++;
-	others[6].links[1].timeline++;
-	others[7].links[0].parent++;
-	others[8].links[1].fork_lsn++;
+	others[3].n_entries--;
+	others[4].entries[1].term++;
+	others[5].entries[1].node_id++;
+	others[6].entries[1].timeline++;
+	others[7].entries[0].parent++;
+	others[8].entries[1].fork_lsn++;
 	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
 		CHECK(!pgraft_report_equal(&a, &others[i]));
-	a.n_links = others[3].n_links = 1;
-	a.links[1].term = 99;
+	a.n_entries = others[3].n_entries = 1;
+	a.entries[1].term = 99;
 	CHECK(pgraft_report_equal(&a, &others[3]));
 }
 
@@ -150,12 +150,12 @@ TEST(what_no_server_would_say_is_not_encoded)
 	message.sent_at_ms = -1;
 	CHECK_INT(encode(&message), 0);
 	message = answer(0);
-	message.u.report.n_links = PGRAFT_REPORT_LINKS + 1;
+	message.u.report.n_entries = PGRAFT_REPORT_ENTRIES + 1;
 	CHECK_INT(encode(&message), 0);
 	message = answer(0);
 	message.type = (PgraftPeerMessageType) 8;
 	CHECK_INT(encode(&message), 0);
-	message = answer(PGRAFT_REPORT_LINKS);
+	message = answer(PGRAFT_REPORT_ENTRIES);
 	CHECK_INT(pgraft_peer_message_encode(&message, frame, 40), 0);
 }
 
@@ -186,12 +186,12 @@ TEST(the_same_is_refused_when_it_comes_in)
 	encode(&sent);
 	bytes[60] = 0; /* of nobody */
 	CHECK(!decode(size, &received));
-	sent = answer(PGRAFT_REPORT_LINKS);
+	sent = answer(PGRAFT_REPORT_ENTRIES);
 	size = encode(&sent);
 	bytes[42] = 8; /* flags */
 	CHECK(!decode(size, &received));
 	encode(&sent);
-	bytes[43] = PGRAFT_REPORT_LINKS + 1;
+	bytes[43] = PGRAFT_REPORT_ENTRIES + 1;
 	CHECK(!decode(size, &received));
 	encode(&sent);
 	bytes[10] = 1; /* seq of an answer */
@@ -200,7 +200,7 @@ TEST(the_same_is_refused_when_it_comes_in)
 
 TEST(a_message_that_is_cut_off_or_has_something_behind_it_is_refused)
 {
-	const PgraftPeerMessage messages[] = {heartbeat(), answer(0), answer(PGRAFT_REPORT_LINKS)};
+	const PgraftPeerMessage messages[] = {heartbeat(), answer(0), answer(PGRAFT_REPORT_ENTRIES)};
 	PgraftPeerMessage received;
 
 	for (size_t i = 0; i < sizeof(messages) / sizeof(messages[0]); i++)
@@ -217,7 +217,7 @@ TEST(a_message_that_is_cut_off_or_has_something_behind_it_is_refused)
 
 TEST(a_frame_is_whole_only_with_its_last_byte)
 {
-	PgraftPeerMessage sent = answer(PGRAFT_REPORT_LINKS);
+	PgraftPeerMessage sent = answer(PGRAFT_REPORT_ENTRIES);
 	size_t size = encode(&sent);
 	size_t found = 0;
 
@@ -226,11 +226,11 @@ TEST(a_frame_is_whole_only_with_its_last_byte)
 		uint8_t *copy = exact_copy(frame, n);
 		bool whole = n == size + PGRAFT_PEER_HEADER_SIZE;
 
-		CHECK_INT(pgraft_peer_frame(copy, n, &found), whole ? PGRAFT_FRAME_WHOLE : PGRAFT_FRAME_PARTIAL);
+		CHECK_INT(pgraft_peer_frame(copy, n, &found), whole ? PGRAFT_FRAME_COMPLETE : PGRAFT_FRAME_PARTIAL);
 		CHECK_INT(found, whole ? size : 0);
 		free(copy);
 	}
-	CHECK_INT(pgraft_peer_frame(frame, sizeof(frame), &found), PGRAFT_FRAME_WHOLE);
+	CHECK_INT(pgraft_peer_frame(frame, sizeof(frame), &found), PGRAFT_FRAME_COMPLETE);
 	CHECK_INT(found, size);
 }
 
@@ -243,9 +243,9 @@ TEST(a_length_that_no_message_has_is_impossible_as_soon_as_it_is_read)
 	size_t found;
 
 	CHECK_INT(pgraft_peer_frame(longest, 4, &found), PGRAFT_FRAME_PARTIAL);
-	CHECK_INT(pgraft_peer_frame(too_long, 4, &found), PGRAFT_FRAME_IMPOSSIBLE);
-	CHECK_INT(pgraft_peer_frame(huge, 4, &found), PGRAFT_FRAME_IMPOSSIBLE);
-	CHECK_INT(pgraft_peer_frame(none, 4, &found), PGRAFT_FRAME_IMPOSSIBLE);
+	CHECK_INT(pgraft_peer_frame(too_long, 4, &found), PGRAFT_FRAME_INVALID);
+	CHECK_INT(pgraft_peer_frame(huge, 4, &found), PGRAFT_FRAME_INVALID);
+	CHECK_INT(pgraft_peer_frame(none, 4, &found), PGRAFT_FRAME_INVALID);
 }
 
 TEST(random_bytes_are_never_read_past_their_end_nor_taken_for_what_they_are_not)
@@ -275,7 +275,7 @@ TEST(random_bytes_are_never_read_past_their_end_nor_taken_for_what_they_are_not)
 
 TEST(a_message_with_some_bytes_changed_is_refused_or_is_another_message)
 {
-	const PgraftPeerMessage messages[] = {heartbeat(), answer(0), answer(3), answer(PGRAFT_REPORT_LINKS)};
+	const PgraftPeerMessage messages[] = {heartbeat(), answer(0), answer(3), answer(PGRAFT_REPORT_ENTRIES)};
 	uint64_t seed = 6;
 
 	for (int round = 0; round < 40000; round++)

@@ -36,7 +36,7 @@ give_up(int32_t node_id, uint64_t term)
 TEST(R25_a_promotion_that_makes_no_progress_makes_room_for_another_server)
 {
 	CHECK_DECISION(stalled(awaiting_promotion(), PATIENCE_MS - 1), PGRAFT_AWAIT_PROMOTION, 2, 2);
-	CHECK_DECISION(stalled(awaiting_promotion(), PATIENCE_MS), PGRAFT_MAKE_ROOM, 1, 2);
+	CHECK_DECISION(stalled(awaiting_promotion(), PATIENCE_MS), PGRAFT_GIVE_UP, 1, 2);
 }
 
 TEST(R25_whatever_step_a_leader_is_stuck_in_it_makes_room)
@@ -47,14 +47,14 @@ TEST(R25_whatever_step_a_leader_is_stuck_in_it_makes_room)
 	view = leader(2, 2);
 	view.frozen_term = 1;
 	voters[1].report.term = 0;
-	CHECK_DECISION(stalled(view, PATIENCE_MS), PGRAFT_MAKE_ROOM, 1, 2);
-	CHECK_DECISION(stalled(leader(2, 2), PATIENCE_MS), PGRAFT_MAKE_ROOM, 1, 2);
+	CHECK_DECISION(stalled(view, PATIENCE_MS), PGRAFT_GIVE_UP, 1, 2);
+	CHECK_DECISION(stalled(leader(2, 2), PATIENCE_MS), PGRAFT_GIVE_UP, 1, 2);
 	CHECK(apply_intent(&state, 2, 2));
-	CHECK_DECISION(stalled(leader(2, 2), PATIENCE_MS), PGRAFT_MAKE_ROOM, 1, 2);
-	CHECK_DECISION(stalled(promoting(leader(2, 2), 2, false), PATIENCE_MS), PGRAFT_MAKE_ROOM, 1, 2);
+	CHECK_DECISION(stalled(leader(2, 2), PATIENCE_MS), PGRAFT_GIVE_UP, 1, 2);
+	CHECK_DECISION(stalled(promoting(leader(2, 2), 2, false), PATIENCE_MS), PGRAFT_GIVE_UP, 1, 2);
 	after_first_promotion();
 	CHECK(apply_promotion(&state, 2, 2, 3));
-	CHECK_DECISION(stalled(promoting(leader(2, 2), 2, false), PATIENCE_MS), PGRAFT_MAKE_ROOM, 1, 2);
+	CHECK_DECISION(stalled(promoting(leader(2, 2), 2, false), PATIENCE_MS), PGRAFT_GIVE_UP, 1, 2);
 }
 
 TEST(R25_once_another_server_leads_the_one_that_gave_up_is_fenced)
@@ -71,9 +71,9 @@ TEST(a_leader_makes_room_for_a_reachable_server_rather_for_one_with_whole_data)
 
 	voters[0].report.incomplete = true;
 	voters[0].report.end_lsn = 0x6000;
-	CHECK_DECISION(view, PGRAFT_MAKE_ROOM, 3, 2);
+	CHECK_DECISION(view, PGRAFT_GIVE_UP, 3, 2);
 	voters[2].reachable = false;
-	CHECK_DECISION(view, PGRAFT_MAKE_ROOM, 1, 2);
+	CHECK_DECISION(view, PGRAFT_GIVE_UP, 1, 2);
 	voters[0].report.term = 1;
 	CHECK_DECISION(view, PGRAFT_AWAIT_PROMOTION, 2, 2);
 }
@@ -94,7 +94,7 @@ TEST(of_two_servers_the_one_with_more_data_is_chosen)
 	PgraftView view = stalled(awaiting_promotion(), PATIENCE_MS);
 
 	voters[2].report.end_lsn = 0x5008;
-	CHECK_DECISION(view, PGRAFT_MAKE_ROOM, 3, 2);
+	CHECK_DECISION(view, PGRAFT_GIVE_UP, 3, 2);
 }
 
 TEST(the_patience_doubles_with_each_promotion_that_came_to_nothing)
@@ -104,7 +104,7 @@ TEST(the_patience_doubles_with_each_promotion_that_came_to_nothing)
 	CHECK(apply_intent(&state, 3, 3));
 	CHECK(apply_intent(&state, 4, 1));
 	CHECK_DECISION(stalled(promoting(leader(1, 4), 4, true), 4 * PATIENCE_MS - 1), PGRAFT_AWAIT_PROMOTION, 1, 4);
-	CHECK_DECISION(stalled(promoting(leader(1, 4), 4, true), 4 * PATIENCE_MS), PGRAFT_MAKE_ROOM, 2, 4);
+	CHECK_DECISION(stalled(promoting(leader(1, 4), 4, true), 4 * PATIENCE_MS), PGRAFT_GIVE_UP, 2, 4);
 }
 
 TEST(a_promotion_that_was_recorded_and_given_up_came_to_nothing_too)
@@ -114,9 +114,9 @@ TEST(a_promotion_that_was_recorded_and_given_up_came_to_nothing_too)
 	give_up(2, 2);
 	CHECK(apply_promotion(&state, 3, 3, 4));
 	CHECK_DECISION(stalled(promoting(leader(3, 3), 3, false), 2 * PATIENCE_MS - 1), PGRAFT_SERVE, 3, 3);
-	CHECK_DECISION(stalled(promoting(leader(3, 3), 3, false), 2 * PATIENCE_MS), PGRAFT_MAKE_ROOM, 1, 3);
+	CHECK_DECISION(stalled(promoting(leader(3, 3), 3, false), 2 * PATIENCE_MS), PGRAFT_GIVE_UP, 1, 3);
 	CHECK(apply_promotion(&state, 4, 1, 5));
-	CHECK_DECISION(stalled(promoting(leader(1, 4), 4, false), PATIENCE_MS), PGRAFT_MAKE_ROOM, 2, 4);
+	CHECK_DECISION(stalled(promoting(leader(1, 4), 4, false), PATIENCE_MS), PGRAFT_GIVE_UP, 2, 4);
 }
 
 TEST(the_patience_has_an_end)
@@ -124,7 +124,7 @@ TEST(the_patience_has_an_end)
 	after_first_promotion();
 	for (uint64_t term = 2; term < 40; term++)
 		CHECK(apply_intent(&state, term, 2));
-	CHECK_DECISION(stalled(promoting(leader(2, 39), 39, true), 16 * PATIENCE_MS), PGRAFT_MAKE_ROOM, 1, 39);
+	CHECK_DECISION(stalled(promoting(leader(2, 39), 39, true), 16 * PATIENCE_MS), PGRAFT_GIVE_UP, 1, 39);
 }
 
 TEST(nobody_makes_room_while_failover_is_paused_or_before_the_first_promotion)

@@ -9,10 +9,10 @@
 TEST(before_the_first_record_only_node_1_may_stand)
 {
 	pgraft_state_init(&state);
-	CHECK(pgraft_may_stand(&state, 1));
-	CHECK(!pgraft_may_stand(&state, 2));
+	CHECK(pgraft_may_campaign(&state, 1));
+	CHECK(!pgraft_may_campaign(&state, 2));
 	CHECK(apply_promotion(&state, 1, 1, 2));
-	CHECK(pgraft_may_stand(&state, 2));
+	CHECK(pgraft_may_campaign(&state, 2));
 }
 
 TEST(before_the_first_record_a_leader_that_is_not_node_1_transfers_to_it)
@@ -140,8 +140,8 @@ TEST(R1_who_was_promoted_by_hand_is_never_promoted_nor_handed_to)
 	PgraftView view = leader(2, 2);
 
 	after_first_promotion();
-	voters[1].report.links[0] = link_of(0, 2, 3, 2, 0x5000);
-	voters[1].report.n_links = 1;
+	voters[1].report.entries[0] = history_entry(0, 2, 3, 2, 0x5000);
+	voters[1].report.n_entries = 1;
 	voters[1].report.end_lsn = 0x5001;
 	CHECK_DECISION(view, PGRAFT_TRANSFER, 1, 2);
 	voters[0].reachable = voters[2].reachable = false;

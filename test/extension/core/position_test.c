@@ -21,11 +21,11 @@ log_has_all(void)
 }
 
 static PgraftReport
-report_of(uint64_t end_lsn, const PgraftPromotion *links, int n)
+report_of(uint64_t end_lsn, const PgraftPromotion *entries, int n)
 {
-	PgraftReport report = {.term = 8, .end_lsn = end_lsn, .n_links = n};
+	PgraftReport report = {.term = 8, .end_lsn = end_lsn, .n_entries = n};
 
-	memcpy(report.links, links, (size_t) n * sizeof(*links));
+	memcpy(report.entries, entries, (size_t) n * sizeof(*entries));
 	return report;
 }
 
@@ -63,20 +63,20 @@ TEST(R1_a_link_that_the_WAL_does_not_reach_past_does_not_count)
 
 TEST(R1_a_hand_made_link_counts_up_to_its_fork)
 {
-	PgraftPromotion links[] = {primary[0], link_of(5, 3, 3, 2, 0x180)};
-	PgraftReport report = report_of(0x900, links, 2);
+	PgraftPromotion entries[] = {primary[0], history_entry(5, 3, 3, 2, 0x180)};
+	PgraftReport report = report_of(0x900, entries, 2);
 
 	log_has_all();
 	check_position(report, 1, 0x180);
 	CHECK(pgraft_report_by_hand(&report, &state));
-	report.n_links = 1;
+	report.n_entries = 1;
 	CHECK(!pgraft_report_by_hand(&report, &state));
 }
 
 TEST(R1_the_same_term_on_another_node_or_timeline_is_hand_made)
 {
-	PgraftPromotion node[] = {link_of(1, 9, 2, 1, 0x100)};
-	PgraftPromotion timeline[] = {link_of(1, 1, 5, 1, 0x100)};
+	PgraftPromotion node[] = {history_entry(1, 9, 2, 1, 0x100)};
+	PgraftPromotion timeline[] = {history_entry(1, 1, 5, 1, 0x100)};
 
 	log_has_all();
 	check_position(report_of(0x900, node, 1), 0, 0x100);
@@ -85,16 +85,16 @@ TEST(R1_the_same_term_on_another_node_or_timeline_is_hand_made)
 
 TEST(R1_an_intent_without_record_counts_as_its_term)
 {
-	PgraftPromotion links[] = {primary[0], primary[1], primary[2], link_of(8, 3, 5, 4, 0x350)};
+	PgraftPromotion entries[] = {primary[0], primary[1], primary[2], history_entry(8, 3, 5, 4, 0x350)};
 
 	log_has_all();
 	CHECK(apply_intent(&state, 8, 3));
-	check_position(report_of(0x351, links, 4), 8, 0x351);
+	check_position(report_of(0x351, entries, 4), 8, 0x351);
 }
 
 TEST(R1_a_hand_made_link_is_not_taken_for_one_that_the_log_has_forgotten)
 {
-	PgraftPromotion by_hand[] = {link_of(0, 1, 2, 1, 0x100)};
+	PgraftPromotion by_hand[] = {history_entry(0, 1, 2, 1, 0x100)};
 	PgraftReport report = report_of(0x900, by_hand, 1);
 
 	fill_state(&state);
@@ -104,20 +104,20 @@ TEST(R1_a_hand_made_link_is_not_taken_for_one_that_the_log_has_forgotten)
 
 TEST(an_unknown_fork_and_links_that_all_count_for_nothing_cannot_be_told)
 {
-	PgraftPromotion unknown[] = {link_of(1, 1, 2, 1, 0)};
-	PgraftPromotion many[PGRAFT_REPORT_LINKS];
+	PgraftPromotion unknown[] = {history_entry(1, 1, 2, 1, 0)};
+	PgraftPromotion many[PGRAFT_REPORT_ENTRIES];
 	PgraftReport report = report_of(0x900, unknown, 1);
 	PgraftPosition position;
 
 	log_has_all();
 	CHECK(!pgraft_report_position(&report, &state, &position));
-	for (uint32_t i = 0; i < PGRAFT_REPORT_LINKS; i++)
-		many[i] = link_of(20 + i, 1, 20 + i, 19 + i, 0x1000);
-	report = report_of(0x800, many, PGRAFT_REPORT_LINKS);
+	for (uint32_t i = 0; i < PGRAFT_REPORT_ENTRIES; i++)
+		many[i] = history_entry(20 + i, 1, 20 + i, 19 + i, 0x1000);
+	report = report_of(0x800, many, PGRAFT_REPORT_ENTRIES);
 	CHECK(!pgraft_report_position(&report, &state, &position));
 }
 
-#define FIT(chain, n, end) pgraft_history_fit(chain, n, end, primary, 3)
+#define FIT(history, n, end) pgraft_history_fit(history, n, end, primary, 3)
 
 TEST(a_beginning_of_the_primarys_history_follows_up_to_the_next_fork)
 {
@@ -135,14 +135,14 @@ TEST(a_longer_history_than_the_primarys_is_rewound)
 
 TEST(R1_histories_part_at_a_promotion_that_only_one_of_them_has_whatever_its_timeline)
 {
-	PgraftPromotion chain[] = {primary[0], link_of(2, 3, 3, 2, 0x200)};
-	PgraftPromotion fork[] = {primary[0], link_of(3, 2, 3, 2, 0x201)};
+	PgraftPromotion history[] = {primary[0], history_entry(2, 3, 3, 2, 0x200)};
+	PgraftPromotion fork[] = {primary[0], history_entry(3, 2, 3, 2, 0x201)};
 
-	CHECK_INT(FIT(chain, 2, 0x250), PGRAFT_FIT_REWIND);
+	CHECK_INT(FIT(history, 2, 0x250), PGRAFT_FIT_REWIND);
 	CHECK_INT(FIT(fork, 2, 0x250), PGRAFT_FIT_REWIND);
-	CHECK_INT(pgraft_links_in_common(chain, 2, primary, 3), 1);
-	CHECK_INT(pgraft_links_in_common(primary, 2, primary, 3), 2);
-	CHECK_INT(pgraft_links_in_common(NULL, 0, primary, 3), 0);
+	CHECK_INT(pgraft_entries_in_common(history, 2, primary, 3), 1);
+	CHECK_INT(pgraft_entries_in_common(primary, 2, primary, 3), 2);
+	CHECK_INT(pgraft_entries_in_common(NULL, 0, primary, 3), 0);
 }
 
 TEST(where_two_long_histories_parted_cannot_be_told_once_both_have_dropped_their_oldest_links)
@@ -152,26 +152,26 @@ TEST(where_two_long_histories_parted_cannot_be_told_once_both_have_dropped_their
 
 	for (uint32_t i = 0; i < PGRAFT_MAX_PROMOTIONS; i++)
 	{
-		older[i] = link_of(1 + i, 1, 2 + i, 1 + i, 0x100 + i);
-		newer[i] = link_of(2000 + i, 1, 2000 + i, 1999 + i, 0x1000 + i);
+		older[i] = history_entry(1 + i, 1, 2 + i, 1 + i, 0x100 + i);
+		newer[i] = history_entry(2000 + i, 1, 2000 + i, 1999 + i, 0x1000 + i);
 	}
-	CHECK_INT(pgraft_links_in_common(older, PGRAFT_MAX_PROMOTIONS, newer, PGRAFT_MAX_PROMOTIONS), -1);
+	CHECK_INT(pgraft_entries_in_common(older, PGRAFT_MAX_PROMOTIONS, newer, PGRAFT_MAX_PROMOTIONS), -1);
 	CHECK_INT(pgraft_history_fit(older, PGRAFT_MAX_PROMOTIONS, UINT64_MAX, newer, PGRAFT_MAX_PROMOTIONS),
 			  PGRAFT_FIT_CLONE);
 }
 
 TEST(a_next_link_that_leaves_another_timeline_is_cloned)
 {
-	PgraftPromotion other[] = {primary[0], link_of(3, 2, 3, 1, 0x200)};
+	PgraftPromotion other[] = {primary[0], history_entry(3, 2, 3, 1, 0x200)};
 
 	CHECK_INT(pgraft_history_fit(primary, 1, 0x150, other, 2), PGRAFT_FIT_CLONE);
 }
 
 TEST(links_without_WAL_are_not_in_use)
 {
-	CHECK_INT(pgraft_links_in_use(primary, 3, 0x301), 3);
-	CHECK_INT(pgraft_links_in_use(primary, 3, 0x300), 2);
-	CHECK_INT(pgraft_links_in_use(primary, 3, 0x150), 1);
-	CHECK_INT(pgraft_links_in_use(primary, 3, 0x100), 0);
-	CHECK_INT(pgraft_links_in_use(NULL, 0, 0x100), 0);
+	CHECK_INT(pgraft_entries_in_use(primary, 3, 0x301), 3);
+	CHECK_INT(pgraft_entries_in_use(primary, 3, 0x300), 2);
+	CHECK_INT(pgraft_entries_in_use(primary, 3, 0x150), 1);
+	CHECK_INT(pgraft_entries_in_use(primary, 3, 0x100), 0);
+	CHECK_INT(pgraft_entries_in_use(NULL, 0, 0x100), 0);
 }

@@ -56,8 +56,8 @@ TEST(a_request_survives_a_round_trip)
 	CHECK_INT(rejoin.term, 7);
 	CHECK_INT(rejoin.until_lsn, UINT64_C(0x1600000abc));
 	CHECK_INT(rejoin.old.end_lsn, 0x3000148);
-	CHECK_INT(rejoin.old.n_links, 2);
-	CHECK_INT(rejoin.old.links[1].fork_lsn, 0x3000028);
+	CHECK_INT(rejoin.old.n_entries, 2);
+	CHECK_INT(rejoin.old.entries[1].fork_lsn, 0x3000028);
 	CHECK_INT(pgraft_rejoin_format(&rejoin, text, sizeof(text)), strlen(whole));
 	CHECK_TEXT(text, whole);
 }
@@ -71,7 +71,7 @@ TEST(a_clone_of_incomplete_data_without_a_known_primary_survives_a_round_trip)
 	CHECK(rejoin.clone && rejoin.incomplete);
 	CHECK_INT(rejoin.state, PGRAFT_REJOIN_WORKING);
 	CHECK_TEXT(rejoin.host, "");
-	CHECK_INT(rejoin.old.n_links, 0);
+	CHECK_INT(rejoin.old.n_entries, 0);
 }
 
 TEST(a_file_that_lacks_what_the_position_depends_on_is_refused)
@@ -120,7 +120,7 @@ TEST(a_host_is_one_that_can_be_dialled)
 TEST(no_more_links_are_taken_than_a_report_has)
 {
 	strcpy(text, whole);
-	for (int i = 2; i < PGRAFT_REPORT_LINKS; i++)
+	for (int i = 2; i < PGRAFT_REPORT_ENTRIES; i++)
 		strcat(text, "link 4 8 0/4000000 3 1\n");
 	CHECK(pgraft_rejoin_parse(text, &rejoin, err, sizeof(err)));
 	strcat(text, "link 4 8 0/4000000 3 1\n");

@@ -122,7 +122,7 @@ TEST(the_last_voter_and_one_whose_rest_is_no_majority_are_not_removed)
 	view.servers[2].reachable = false;
 	CHECK_INT(check_of(PGRAFT_REQUEST_REMOVE_NODE, 3), PGRAFT_OUTCOME_DONE);
 	CHECK_INT(check_of(PGRAFT_REQUEST_REMOVE_NODE, 2), PGRAFT_OUTCOME_STATE);
-	view.servers[1].role = PGRAFT_SPARE;
+	view.servers[1].role = PGRAFT_LEARNER;
 	CHECK_INT(check_of(PGRAFT_REQUEST_REMOVE_NODE, 2), PGRAFT_OUTCOME_DONE);
 }
 
@@ -152,9 +152,9 @@ TEST(leadership_goes_only_to_a_voter_that_is_there_streams_and_has_caught_up)
 	cluster_of(3);
 	view.servers[1].lag_bytes = -1;
 	CHECK_INT(check_of(PGRAFT_REQUEST_TRANSFER, 2), PGRAFT_OUTCOME_STATE);
-	view.servers[1].lag_bytes = PGRAFT_MOST_TRANSFER_LAG + 1;
+	view.servers[1].lag_bytes = PGRAFT_MAX_TRANSFER_LAG + 1;
 	CHECK_INT(check_of(PGRAFT_REQUEST_TRANSFER, 2), PGRAFT_OUTCOME_STATE);
-	view.servers[1].lag_bytes = PGRAFT_MOST_TRANSFER_LAG;
+	view.servers[1].lag_bytes = PGRAFT_MAX_TRANSFER_LAG;
 	CHECK_INT(check_of(PGRAFT_REQUEST_TRANSFER, 2), PGRAFT_OUTCOME_DONE);
 	view.servers[1].role = PGRAFT_STANDBY;
 	CHECK_INT(check_of(PGRAFT_REQUEST_TRANSFER, 2), PGRAFT_OUTCOME_STATE);

@@ -255,11 +255,11 @@ random_entry(uint64_t *seed)
 		entry.u.event.type = (int32_t) (next_random(seed) % 20);
 	else if (entry.type == PGRAFT_ENTRY_RECORD || entry.type == PGRAFT_ENTRY_RECOVERED)
 	{
-		entry.u.record.n_links = 1 + (int) (next_random(seed) % 3);
-		for (int i = 0; i < entry.u.record.n_links; i++)
-			entry.u.record.links[i] = link_of(entry.term + (uint64_t) (i + 1 - entry.u.record.n_links), entry.node_id,
-											  (uint32_t) (next_random(seed) % 5 + (uint64_t) i),
-											  (uint32_t) (next_random(seed) % 3), next_random(seed));
+		entry.u.record.n_entries = 1 + (int) (next_random(seed) % 3);
+		for (int i = 0; i < entry.u.record.n_entries; i++)
+			entry.u.record.entries[i] = history_entry(entry.term + (uint64_t) (i + 1 - entry.u.record.n_entries),
+													  entry.node_id, (uint32_t) (next_random(seed) % 5 + (uint64_t) i),
+													  (uint32_t) (next_random(seed) % 3), next_random(seed));
 	}
 	return entry;
 }

@@ -15,7 +15,7 @@ suspicion(void)
 {
 	PgraftSuspicion s = {0};
 
-	CHECK_INT(pgraft_suspicion_raise(&s, LEADER, TERM, CLOSED), PGRAFT_ASK);
+	CHECK_INT(pgraft_suspicion_raise(&s, LEADER, TERM, CLOSED), PGRAFT_PROBE);
 	return s;
 }
 
@@ -24,7 +24,7 @@ judged(void)
 {
 	PgraftSuspicion s = suspicion();
 
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_REFUSED, CLOSED), PGRAFT_DEAD);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_REFUSED, CLOSED), PGRAFT_DEAD);
 	return s;
 }
 
@@ -34,7 +34,7 @@ TEST(without_a_suspicion_nothing_follows_from_anything)
 
 	CHECK_INT(pgraft_suspicion_hear(&s, LEADER, TERM, CLOSED), PGRAFT_UNDECIDED);
 	CHECK_INT(pgraft_suspicion_hear(&s, 0, 0, CLOSED), PGRAFT_UNDECIDED);
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_REFUSED, CLOSED), PGRAFT_UNDECIDED);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_REFUSED, CLOSED), PGRAFT_UNDECIDED);
 	CHECK_INT(pgraft_suspicion_timeout(&s, 0, false, CLOSED), 0);
 	CHECK(!pgraft_suspicion_over(&s, TERM, CLOSED));
 }
@@ -51,7 +51,7 @@ TEST(refused_means_dead)
 {
 	PgraftSuspicion s = suspicion();
 
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_REFUSED, CLOSED + 1), PGRAFT_DEAD);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_REFUSED, CLOSED + 1), PGRAFT_DEAD);
 	CHECK_INT(s.judged_ms, CLOSED + 1);
 	CHECK(pgraft_suspicion_timeout(&s, 0, false, CLOSED + 1) > 0);
 }
@@ -60,23 +60,23 @@ TEST(the_end_of_the_stream_means_dead_when_its_postmaster_is_gone)
 {
 	PgraftSuspicion s = {0};
 
-	CHECK_INT(pgraft_suspicion_raise_by_stream(&s, LEADER, TERM, CLOSED), PGRAFT_ASK);
+	CHECK_INT(pgraft_suspicion_raise_by_stream(&s, LEADER, TERM, CLOSED), PGRAFT_PROBE);
 	CHECK_INT(pgraft_suspicion_timeout(&s, 0, false, CLOSED), 0);
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_REFUSED, CLOSED + 1), PGRAFT_DEAD);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_REFUSED, CLOSED + 1), PGRAFT_DEAD);
 	CHECK(pgraft_suspicion_timeout(&s, 0, false, CLOSED + 1) > 0);
 }
 
 TEST(the_end_of_the_stream_means_nothing_else)
 {
-	const PgraftProbeAnswer answers[] = {PGRAFT_PROBE_NO_ANSWER, PGRAFT_PROBE_UNREACHABLE, PGRAFT_PROBE_RESET};
+	const PgraftProbeResult answers[] = {PGRAFT_PROBE_TIMED_OUT, PGRAFT_PROBE_UNREACHABLE, PGRAFT_PROBE_RESET};
 
 	for (int i = 0; i < 3; i++)
 	{
 		PgraftSuspicion s = {0};
 
-		CHECK_INT(pgraft_suspicion_raise_by_stream(&s, LEADER, TERM, CLOSED), PGRAFT_ASK);
-		CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_ACCEPTED, CLOSED + 1), PGRAFT_UNDECIDED);
-		CHECK_INT(pgraft_suspicion_answer(&s, answers[i], CLOSED + 101), PGRAFT_UNFOUNDED);
+		CHECK_INT(pgraft_suspicion_raise_by_stream(&s, LEADER, TERM, CLOSED), PGRAFT_PROBE);
+		CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_ACCEPTED, CLOSED + 1), PGRAFT_UNDECIDED);
+		CHECK_INT(pgraft_suspicion_probed(&s, answers[i], CLOSED + 101), PGRAFT_UNFOUNDED);
 		CHECK_INT(s.leader, 0);
 	}
 }
@@ -85,10 +85,10 @@ TEST(a_dying_postmaster_accepts_and_is_asked_again)
 {
 	PgraftSuspicion s = {0};
 
-	CHECK_INT(pgraft_suspicion_raise_by_stream(&s, LEADER, TERM, CLOSED), PGRAFT_ASK);
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_ACCEPTED, CLOSED), PGRAFT_UNDECIDED);
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_RESET, CLOSED + 4), PGRAFT_ASK);
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_REFUSED, CLOSED + 6), PGRAFT_DEAD);
+	CHECK_INT(pgraft_suspicion_raise_by_stream(&s, LEADER, TERM, CLOSED), PGRAFT_PROBE);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_ACCEPTED, CLOSED), PGRAFT_UNDECIDED);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_RESET, CLOSED + 4), PGRAFT_PROBE);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_REFUSED, CLOSED + 6), PGRAFT_DEAD);
 }
 
 TEST(the_end_of_a_link_is_asked_about_whatever_the_stream_did_but_not_the_other_way_round)
@@ -96,42 +96,42 @@ TEST(the_end_of_a_link_is_asked_about_whatever_the_stream_did_but_not_the_other_
 	PgraftSuspicion s = {0};
 
 	pgraft_suspicion_raise_by_stream(&s, LEADER, TERM, CLOSED);
-	CHECK_INT(pgraft_suspicion_raise(&s, LEADER, TERM, CLOSED + 1), PGRAFT_ASK);
+	CHECK_INT(pgraft_suspicion_raise(&s, LEADER, TERM, CLOSED + 1), PGRAFT_PROBE);
 	CHECK_INT(pgraft_suspicion_raise_by_stream(&s, LEADER, TERM, CLOSED + 2), PGRAFT_UNDECIDED);
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_UNREACHABLE, CLOSED + 3), PGRAFT_DEAD);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_UNREACHABLE, CLOSED + 3), PGRAFT_DEAD);
 }
 
 TEST(no_answer_and_unreachable_mean_dead)
 {
 	PgraftSuspicion s = suspicion();
 
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_NO_ANSWER, CLOSED + 100), PGRAFT_DEAD);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_TIMED_OUT, CLOSED + 100), PGRAFT_DEAD);
 	s = suspicion();
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_UNREACHABLE, CLOSED + 1), PGRAFT_DEAD);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_UNREACHABLE, CLOSED + 1), PGRAFT_DEAD);
 }
 
 TEST(a_leader_that_lives_has_time_for_two_heartbeats_before_no_answer_means_dead)
 {
-	CHECK_INT(pgraft_no_answer_ms(10), 100);
-	CHECK_INT(pgraft_no_answer_ms(50), 100);
-	CHECK_INT(pgraft_no_answer_ms(250), 500);
+	CHECK_INT(pgraft_probe_timeout_ms(10), 100);
+	CHECK_INT(pgraft_probe_timeout_ms(50), 100);
+	CHECK_INT(pgraft_probe_timeout_ms(250), 500);
 }
 
 TEST(broken_means_ask_again)
 {
 	PgraftSuspicion s = suspicion();
 
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_RESET, CLOSED), PGRAFT_ASK);
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_RESET, CLOSED + 2), PGRAFT_ASK);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_RESET, CLOSED), PGRAFT_PROBE);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_RESET, CLOSED + 2), PGRAFT_PROBE);
 	CHECK_INT(pgraft_suspicion_timeout(&s, 0, false, CLOSED + 2), 0);
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_REFUSED, CLOSED + 4), PGRAFT_DEAD);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_REFUSED, CLOSED + 4), PGRAFT_DEAD);
 }
 
 TEST(accepted_without_a_word_of_the_leader_decides_nothing)
 {
 	PgraftSuspicion s = suspicion();
 
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_ACCEPTED, CLOSED), PGRAFT_UNDECIDED);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_ACCEPTED, CLOSED), PGRAFT_UNDECIDED);
 	CHECK_INT(pgraft_suspicion_timeout(&s, 0, false, CLOSED + 60000), 0);
 	CHECK(!pgraft_suspicion_over(&s, TERM, CLOSED + 60000));
 }
@@ -140,18 +140,18 @@ TEST(accepted_and_then_broken_is_asked_again_and_may_be_dead)
 {
 	PgraftSuspicion s = suspicion();
 
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_ACCEPTED, CLOSED), PGRAFT_UNDECIDED);
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_RESET, CLOSED + 1), PGRAFT_ASK);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_ACCEPTED, CLOSED), PGRAFT_UNDECIDED);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_RESET, CLOSED + 1), PGRAFT_PROBE);
 	CHECK_INT(pgraft_suspicion_hear(&s, LEADER, TERM, CLOSED + 30), PGRAFT_UNDECIDED);
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_REFUSED, CLOSED + 31), PGRAFT_DEAD);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_REFUSED, CLOSED + 31), PGRAFT_DEAD);
 }
 
 TEST(a_leader_that_listens_and_is_heard_lives)
 {
 	PgraftSuspicion s = suspicion();
 
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_ACCEPTED, CLOSED), PGRAFT_UNDECIDED);
-	CHECK_INT(pgraft_suspicion_hear(&s, LEADER, TERM, CLOSED + 30), PGRAFT_LIVES);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_ACCEPTED, CLOSED), PGRAFT_UNDECIDED);
+	CHECK_INT(pgraft_suspicion_hear(&s, LEADER, TERM, CLOSED + 30), PGRAFT_ALIVE);
 	CHECK_INT(s.leader, 0);
 }
 
@@ -160,7 +160,7 @@ TEST(the_same_in_the_other_order)
 	PgraftSuspicion s = suspicion();
 
 	CHECK_INT(pgraft_suspicion_hear(&s, LEADER, TERM, CLOSED + 30), PGRAFT_UNDECIDED);
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_ACCEPTED, CLOSED + 31), PGRAFT_LIVES);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_ACCEPTED, CLOSED + 31), PGRAFT_ALIVE);
 	CHECK_INT(s.leader, 0);
 }
 
@@ -178,7 +178,7 @@ TEST(a_judgement_ends_when_the_leader_is_heard)
 {
 	PgraftSuspicion s = judged();
 
-	CHECK_INT(pgraft_suspicion_hear(&s, LEADER, TERM, CLOSED + 20), PGRAFT_LIVES);
+	CHECK_INT(pgraft_suspicion_hear(&s, LEADER, TERM, CLOSED + 20), PGRAFT_ALIVE);
 	CHECK_INT(pgraft_suspicion_timeout(&s, 0, false, CLOSED + 20), 0);
 	CHECK_INT(pgraft_suspicion_timeout(&s, 0, true, CLOSED + 20), 0);
 }
@@ -197,21 +197,21 @@ TEST(one_that_was_heard_is_not_dead_for_want_of_an_answer_but_for_a_refusal)
 	PgraftSuspicion s = suspicion();
 
 	CHECK_INT(pgraft_suspicion_hear(&s, LEADER, TERM, CLOSED + 50), PGRAFT_UNDECIDED);
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_NO_ANSWER, CLOSED + 100), PGRAFT_LIVES);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_TIMED_OUT, CLOSED + 100), PGRAFT_ALIVE);
 	s = suspicion();
 	CHECK_INT(pgraft_suspicion_hear(&s, LEADER, TERM, CLOSED + 50), PGRAFT_UNDECIDED);
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_REFUSED, CLOSED + 51), PGRAFT_DEAD);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_REFUSED, CLOSED + 51), PGRAFT_DEAD);
 }
 
 TEST(the_end_of_the_second_link_asks_anew_unless_it_is_judged)
 {
 	PgraftSuspicion s = suspicion();
 
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_ACCEPTED, CLOSED), PGRAFT_UNDECIDED);
-	CHECK_INT(pgraft_suspicion_raise(&s, LEADER, TERM, CLOSED + 5), PGRAFT_ASK);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_ACCEPTED, CLOSED), PGRAFT_UNDECIDED);
+	CHECK_INT(pgraft_suspicion_raise(&s, LEADER, TERM, CLOSED + 5), PGRAFT_PROBE);
 	CHECK(!s.accepted);
 	CHECK_INT(s.since_ms, CLOSED + 5);
-	CHECK_INT(pgraft_suspicion_answer(&s, PGRAFT_PROBE_REFUSED, CLOSED + 6), PGRAFT_DEAD);
+	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_REFUSED, CLOSED + 6), PGRAFT_DEAD);
 	CHECK_INT(pgraft_suspicion_raise(&s, LEADER, TERM, CLOSED + 7), PGRAFT_UNDECIDED);
 	CHECK_INT(s.judged_ms, CLOSED + 6);
 }
@@ -241,8 +241,8 @@ TEST(the_voters_stand_one_by_one)
 
 	for (int rank = 1; rank < 8; rank++)
 	{
-		CHECK_INT(pgraft_suspicion_timeout(&s, rank, false, CLOSED + rank * PGRAFT_ONE_BY_ONE_MS - 1), 0);
-		CHECK(pgraft_suspicion_timeout(&s, rank, false, CLOSED + rank * PGRAFT_ONE_BY_ONE_MS) > 0);
+		CHECK_INT(pgraft_suspicion_timeout(&s, rank, false, CLOSED + rank * PGRAFT_ELECTION_STAGGER_MS - 1), 0);
+		CHECK(pgraft_suspicion_timeout(&s, rank, false, CLOSED + rank * PGRAFT_ELECTION_STAGGER_MS) > 0);
 	}
 }
 

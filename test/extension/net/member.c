@@ -43,7 +43,7 @@
 #define FLUSH_LSN 0x5000
 
 static PgraftRaftStatus status;
-static const PgraftPromotion data_chain[] = {
+static const PgraftPromotion data_history[] = {
 	{.term = 3, .node_id = 1, .timeline = 2, .parent = 1, .fork_lsn = 0x1000},
 	{.term = 9, .node_id = 2, .timeline = 3, .parent = 2, .fork_lsn = 0x2000},
 };
@@ -101,7 +101,7 @@ want_switchover(int32_t node_id)
 }
 
 static void
-own_beat(PgraftHeartbeat *heartbeat)
+own_heartbeat(PgraftHeartbeat *heartbeat)
 {
 	heartbeat->promotion_term = serving_term;
 	heartbeat->flush_lsn = serving_term == 0 ? 0 : FLUSH_LSN;
@@ -115,8 +115,8 @@ propose(PgraftEntryType type, uint64_t term, uint64_t ticket)
 	memset(&entry, 0, sizeof entry);
 	entry.type = type;
 	entry.term = term;
-	entry.u.record.n_links = 1;
-	entry.u.record.links[0] = (PgraftPromotion){
+	entry.u.record.n_entries = 1;
+	entry.u.record.entries[0] = (PgraftPromotion){
 		.term = term, .node_id = 1, .timeline = (uint32_t) term + 1, .parent = (uint32_t) term, .fork_lsn = 0x1000};
 	pgraft_consensus_propose(&entry, ticket);
 }
@@ -213,7 +213,8 @@ say_status(void)
 
 		printf("%s{\"id\":%d,\"voter\":%s,\"reachable\":%s,\"report\":{\"term\":%llu,\"end\":%llu,\"links\":%d}}",
 			   i == 0 ? "" : ",", peer->node_id, peer->voter ? "true" : "false", peer->reachable ? "true" : "false",
-			   (unsigned long long) peer->report.term, (unsigned long long) peer->report.end_lsn, peer->report.n_links);
+			   (unsigned long long) peer->report.term, (unsigned long long) peer->report.end_lsn,
+			   peer->report.n_entries);
 	}
 	printf("],\"progress\":[");
 	for (int i = 0; i < status.heartbeat.n_progress; i++)
@@ -230,12 +231,12 @@ say_status(void)
 }
 
 static void
-report(uint64_t term, uint64_t end_lsn, int n_links)
+report(uint64_t term, uint64_t end_lsn, int n_entries)
 {
-	PgraftReport report = {.term = term, .end_lsn = end_lsn, .n_links = n_links};
+	PgraftReport report = {.term = term, .end_lsn = end_lsn, .n_entries = n_entries};
 
-	for (int i = 0; i < n_links; i++)
-		report.links[i] = (PgraftPromotion){.term = (uint64_t) i + 1, .node_id = 1, .timeline = (uint32_t) i + 2};
+	for (int i = 0; i < n_entries; i++)
+		report.entries[i] = (PgraftPromotion){.term = (uint64_t) i + 1, .node_id = 1, .timeline = (uint32_t) i + 2};
 	pgraft_consensus_report(&report);
 }
 
@@ -292,7 +293,7 @@ misjudge(int32_t node_id)
 	PgraftSuspicion *suspicion = pgraft_detection_suspicion();
 
 	pgraft_suspicion_raise(suspicion, node_id, status.term, pgraft_now_ms());
-	if (pgraft_suspicion_answer(suspicion, PGRAFT_PROBE_REFUSED, pgraft_now_ms()) != PGRAFT_DEAD)
+	if (pgraft_suspicion_probed(suspicion, PGRAFT_PROBE_REFUSED, pgraft_now_ms()) != PGRAFT_DEAD)
 		fatal("it is not taken for dead");
 }
 
@@ -342,7 +343,7 @@ obey(const char *command)
 	unsigned long long end_lsn;
 	unsigned long long index;
 	int node_id;
-	int n_links = PGRAFT_REPORT_LINKS;
+	int n_entries = PGRAFT_REPORT_ENTRIES;
 	char word[33];
 
 	if (strcmp(command, "status") == 0)
@@ -355,8 +356,8 @@ obey(const char *command)
 		serving_term = 0;
 	else if (strncmp(command, "keys ", 5) == 0)
 		use_keys(command + 5);
-	else if (sscanf(command, "report %llu %llu %d", &term, &end_lsn, &n_links) >= 2)
-		report(term, end_lsn, n_links);
+	else if (sscanf(command, "report %llu %llu %d", &term, &end_lsn, &n_entries) >= 2)
+		report(term, end_lsn, n_entries);
 	else if (sscanf(command, "invite %d %llu %32s", &node_id, &index, word) == 3)
 		pgraft_presence_invite(node_id, index, word);
 	else if (sscanf(command, "dismiss %d %llu %32s", &node_id, &index, word) == 3)
@@ -384,8 +385,8 @@ configure(PgraftConsensusConfig *config, char **args)
 	config->snapshot_threshold = getenv("SNAPSHOTS_OFTEN") != NULL ? 8 : 1024;
 	config->trailing_entries = getenv("SNAPSHOTS_OFTEN") != NULL ? 8 : 4096;
 	config->system_identifier = 7;
-	config->n_recover_links = sizeof data_chain / sizeof data_chain[0];
-	config->recover_links = data_chain;
+	config->n_recover_entries = sizeof data_history / sizeof data_history[0];
+	config->recover_entries = data_history;
 	config->hooks = (PgraftConsensusHooks){
 		.log = log_line,
 		.fatal = fatal,
@@ -393,7 +394,7 @@ configure(PgraftConsensusConfig *config, char **args)
 		.publish_state = publish_state,
 		.proposal_done = proposal_done,
 		.publish_lease = publish_lease,
-		.own_beat = own_beat,
+		.own_heartbeat = own_heartbeat,
 		.request_done = request_done,
 		.want_barrier = want_barrier,
 		.want_switchover = want_switchover,

@@ -62,7 +62,7 @@ publish_lease(int64_t until_ms)
 }
 
 static void
-own_beat(PgraftHeartbeat *heartbeat)
+own_heartbeat(PgraftHeartbeat *heartbeat)
 {
 	heartbeat->promotion_term = serving_term;
 	for (int i = 0; i < heartbeat->n_progress; i++)
@@ -98,12 +98,12 @@ propose_promotion(PgraftEntryType type)
 	memset(&entry, 0, sizeof entry);
 	entry.type = type;
 	entry.term = promoting_term;
-	entry.u.record.n_links = 1;
-	entry.u.record.links[0] = (PgraftPromotion){.term = promoting_term,
-												.node_id = pgraft_config->self.node_id,
-												.timeline = term + 1,
-												.parent = term,
-												.fork_lsn = 0x1000};
+	entry.u.record.n_entries = 1;
+	entry.u.record.entries[0] = (PgraftPromotion){.term = promoting_term,
+												  .node_id = pgraft_config->self.node_id,
+												  .timeline = term + 1,
+												  .parent = term,
+												  .fork_lsn = 0x1000};
 	pgraft_consensus_propose(&entry, type);
 }
 
@@ -256,7 +256,7 @@ configure(PgraftConsensusConfig *config, char **args)
 		.publish_state = publish_state,
 		.proposal_done = proposal_done,
 		.publish_lease = publish_lease,
-		.own_beat = own_beat,
+		.own_heartbeat = own_heartbeat,
 		.request_done = request_done,
 		.want_barrier = want_barrier,
 		.want_switchover = want_switchover,

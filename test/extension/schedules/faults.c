@@ -103,7 +103,7 @@ switch_over(void)
 static bool
 is_hand_made(const Server *s)
 {
-	return s->n_chain > 0 && s->chain[s->n_chain - 1].term == 0;
+	return s->n_history > 0 && s->history[s->n_history - 1].term == 0;
 }
 
 /* A data directory that somebody else has as well: what only one server has cannot be kept once it was promoted by hand. */
@@ -130,8 +130,8 @@ promote_by_hand(void)
 	if (s->life != LIFE_UP || !is_spare(s) || !s->in_recovery || s->promoting_term != 0 || !data_is_whole(s) ||
 		pgraft_state_last_record(&s->state) == NULL)
 		return;
-	parent = s->n_chain > 0 ? s->chain[s->n_chain - 1].timeline : 1;
-	s->chain[s->n_chain++] =
+	parent = s->n_history > 0 ? s->history[s->n_history - 1].timeline : 1;
+	s->history[s->n_history++] =
 		(PgraftPromotion){.node_id = s->id, .timeline = parent + 1, .parent = parent, .fork_lsn = (uint64_t) s->wal.n};
 	promote_now(s);
 	if (percent(50))

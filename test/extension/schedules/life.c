@@ -18,9 +18,9 @@ PgraftReport
 own_report(const Server *s, uint64_t term)
 {
 	PgraftReport report = {.term = term, .end_lsn = (uint64_t) s->wal.n};
-	int n = s->n_chain < PGRAFT_REPORT_LINKS ? s->n_chain : PGRAFT_REPORT_LINKS;
+	int n = s->n_history < PGRAFT_REPORT_ENTRIES ? s->n_history : PGRAFT_REPORT_ENTRIES;
 
-#ifndef MUTANT_NO_WITNESS
+#ifndef MUTANT_NO_LAST_POSITION
 	if (!data_is_whole(s))
 	{
 		report = s->marker.old;
@@ -29,19 +29,19 @@ own_report(const Server *s, uint64_t term)
 		return report;
 	}
 #endif
-	report.n_links = n;
-	memcpy(report.links, s->chain + s->n_chain - n, (size_t) n * sizeof(*s->chain));
+	report.n_entries = n;
+	memcpy(report.entries, s->history + s->n_history - n, (size_t) n * sizeof(*s->history));
 	return report;
 }
 
 /* Links of timelines whose history file was not made yet, or went with the entry point's cleaning, are not taken up at the next start. */
 static void
-settle_chain(Server *s)
+settle_history(Server *s)
 {
 	if (percent(50))
 		return;
-	while (s->n_chain > 0 && s->chain[s->n_chain - 1].fork_lsn >= (uint64_t) s->wal.n)
-		s->n_chain--;
+	while (s->n_history > 0 && s->history[s->n_history - 1].fork_lsn >= (uint64_t) s->wal.n)
+		s->n_history--;
 }
 
 /* What was half rewound is cloned. */
@@ -112,9 +112,9 @@ begin_run(Server *s, Life life)
 static void
 start(Server *s)
 {
-	settle_chain(s);
+	settle_history(s);
 	begin_run(s, LIFE_UP);
-	trace("server %d starts with %d records and %d links", s->id, s->wal.n, s->n_chain);
+	trace("server %d starts with %d records and %d links", s->id, s->wal.n, s->n_history);
 }
 
 /* Without Raft state there is nothing to vote with. */
@@ -148,7 +148,7 @@ begin_rejoin(Server *s, PgraftFit fit, uint64_t term)
 	bool whole = data_is_whole(s);
 
 	/* pgraft-data finds it before a rewind */
-	bool by_hand = s->n_chain > 0 && s->chain[s->n_chain - 1].term == 0;
+	bool by_hand = s->n_history > 0 && s->history[s->n_history - 1].term == 0;
 
 	s->marker = (Marker){.state = whole ? MARKER_REQUESTED : MARKER_WORKING,
 						 .rewind = whole && fit == PGRAFT_FIT_REWIND && !by_hand,
@@ -158,7 +158,7 @@ begin_rejoin(Server *s, PgraftFit fit, uint64_t term)
 	s->rejoin_since = model.now;
 	s->rejoin_at = 0;
 	trace("server %d has to be %s: %d records, %d links", s->id, s->marker.rewind ? "rewound" : "cloned", s->wal.n,
-		  s->n_chain);
+		  s->n_history);
 	crash(s, false, MIN_DOWN_MS);
 }
 
@@ -168,8 +168,8 @@ discard(Server *s)
 {
 	PgraftReport old;
 
-	if (s->n_chain > 0 && s->chain[s->n_chain - 1].term == 0)
-		s->wal.n = s->wal.flushed = (int) s->chain[--s->n_chain].fork_lsn;
+	if (s->n_history > 0 && s->history[s->n_history - 1].term == 0)
+		s->wal.n = s->wal.flushed = (int) s->history[--s->n_history].fork_lsn;
 	old = own_report(s, 0);
 	s->marker = (Marker){.state = MARKER_WORKING, .old = old};
 	s->rejoin_from = -1;
@@ -201,8 +201,8 @@ stage(Server *s, const Server *p, int least)
 {
 	s->staged = p->wal;
 	s->staged.n = s->staged.flushed = least < p->wal.flushed ? least + below(p->wal.flushed - least + 1) : least;
-	s->n_staged_chain = p->n_chain;
-	memcpy(s->staged_chain, p->chain, (size_t) p->n_chain * sizeof(*p->chain));
+	s->n_staged_history = p->n_history;
+	memcpy(s->staged_history, p->history, (size_t) p->n_history * sizeof(*p->history));
 }
 
 static void
@@ -241,17 +241,17 @@ choose_primary(Server *s)
 static int
 rewind_point(const Server *s, const Server *p)
 {
-	const int common = pgraft_links_in_common(s->chain, s->n_chain, p->chain, p->n_chain);
+	const int common = pgraft_entries_in_common(s->history, s->n_history, p->history, p->n_history);
 	uint64_t end = UINT64_MAX;
 	int i = 0;
 
-	while (i < common && i < p->n_chain && s->chain[i].timeline == p->chain[i].timeline &&
-		   s->chain[i].fork_lsn == p->chain[i].fork_lsn)
+	while (i < common && i < p->n_history && s->history[i].timeline == p->history[i].timeline &&
+		   s->history[i].fork_lsn == p->history[i].fork_lsn)
 		i++;
-	if (i < s->n_chain)
-		end = s->chain[i].fork_lsn;
-	if (i < p->n_chain && p->chain[i].fork_lsn < end)
-		end = p->chain[i].fork_lsn;
+	if (i < s->n_history)
+		end = s->history[i].fork_lsn;
+	if (i < p->n_history && p->history[i].fork_lsn < end)
+		end = p->history[i].fork_lsn;
 	return end < (uint64_t) s->wal.n ? (int) end : s->wal.n;
 }
 
@@ -267,8 +267,8 @@ finish(Server *s, const Server *p)
 		stage(s, p, kept);
 	}
 	s->wal = s->staged;
-	s->n_chain = s->n_staged_chain;
-	memcpy(s->chain, s->staged_chain, (size_t) s->n_chain * sizeof(*s->chain));
+	s->n_history = s->n_staged_history;
+	memcpy(s->history, s->staged_history, (size_t) s->n_history * sizeof(*s->history));
 	s->marker.state = MARKER_DONE;
 	model.n_rejoined++;
 	trace("server %d is %s from server %d: %d of %d records", s->id, s->marker.rewind ? "rewound" : "cloned", p->id,

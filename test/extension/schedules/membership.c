@@ -255,7 +255,7 @@ lose_everything(Server *s)
 	crash(s, true, MIN_DOWN_MS);
 	model.n_lost++;
 	s->wal.n = s->wal.flushed = 0;
-	s->n_chain = 0;
+	s->n_history = 0;
 #ifdef MUTANT_LOST_DATA_VOTES
 	s->wal.n = s->wal.flushed = FIRST_RECORDS;
 	memset(&s->marker, 0, sizeof(s->marker));

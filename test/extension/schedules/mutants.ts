@@ -52,14 +52,14 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'R1: timelines are compared instead of terms',
     file: position,
-    from: 'position->term = link->term;',
-    to: 'position->term = link->timeline;',
+    from: 'position->term = entry->term;',
+    to: 'position->term = entry->timeline;',
     seed: 701,
   },
   {
     name: 'R1: a link made by hand counts',
     file: position,
-    from: 'return link->term != 0 && may_be_forgotten(state, link->term);',
+    from: 'return entry->term != 0 && may_be_forgotten(state, entry->term);',
     to: 'return true;',
     seed: 701,
   },
@@ -80,11 +80,11 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'R1: timelines are rewound with the numbers that the primary has given to others',
     file: position,
-    from: 'find_parting(chain, n_chain, primary, n_primary, &i, &j) ? i : -1',
-    to: 'find_parting(chain, n_chain, primary, n_primary, &i, &j) ? n_chain : -1',
+    from: 'find_parting(history, n_history, primary, n_primary, &i, &j) ? i : -1',
+    to: 'find_parting(history, n_history, primary, n_primary, &i, &j) ? n_history : -1',
     seed: 1,
   },
-  { name: 'R3: no witness', define: 'MUTANT_NO_WITNESS', mustLose: true, seed: 25601 },
+  { name: 'R3: no witness', define: 'MUTANT_NO_LAST_POSITION', mustLose: true, seed: 25601 },
   { name: 'R3: unflushed WAL is confirmed', define: 'MUTANT_CONFIRM_UNFLUSHED', seed: 351 },
   {
     name: 'R7: an old record is followed',

@@ -58,22 +58,22 @@ role_propose(Server *s, PgraftEntryType type, uint64_t term)
 		entry.u.event.type = PGRAFT_EVENT_GAVE_UP;
 	if (type == PGRAFT_ENTRY_RECORD)
 	{
-		entry.u.record.n_links = s->n_chain;
-		memcpy(entry.u.record.links, s->chain, (size_t) s->n_chain * sizeof(*s->chain));
+		entry.u.record.n_entries = s->n_history;
+		memcpy(entry.u.record.entries, s->history, (size_t) s->n_history * sizeof(*s->history));
 	}
 	group_propose(s, &entry);
 }
 
 /* Recovery may aim at a timeline that no WAL came of: it has to begin anew, before this server reports. */
 static bool
-drops_unused_links(Server *s)
+drops_unused_entries(Server *s)
 {
-	int n = pgraft_links_in_use(s->chain, s->n_chain, (uint64_t) s->wal.n);
+	int n = pgraft_entries_in_use(s->history, s->n_history, (uint64_t) s->wal.n);
 
-	if (n == s->n_chain)
+	if (n == s->n_history)
 		return false;
-	trace("server %d drops %d links that it has no WAL of", s->id, s->n_chain - n);
-	s->n_chain = n;
+	trace("server %d drops %d links that it has no WAL of", s->id, s->n_history - n);
+	s->n_history = n;
 	crash(s, false, MIN_DOWN_MS);
 	return true;
 }
@@ -93,13 +93,13 @@ freeze(Server *s, uint64_t term)
 	s->following_term = 0;
 #endif
 	s->serving = false;
-	if (drops_unused_links(s))
+	if (drops_unused_entries(s))
 		return;
 	s->frozen_term = term;
 	s->report = own_report(s, term);
 	s->answered_at = 0;
-	trace("server %d is frozen for term %d: end %d, %d links%s", s->id, (int) term, (int) s->report.end_lsn, s->n_chain,
-		  s->report.incomplete ? ", witness" : "");
+	trace("server %d is frozen for term %d: end %d, %d links%s", s->id, (int) term, (int) s->report.end_lsn,
+		  s->n_history, s->report.incomplete ? ", witness" : "");
 }
 
 /* The links first, the stream in a later turn: a crash may come between. */
@@ -108,11 +108,11 @@ follow(Server *s, int32_t node_id, uint64_t term)
 {
 	if (s->following_term == term)
 		return;
-	if (s->n_chain != s->state.n_history ||
-		memcmp(s->chain, s->state.history, (size_t) s->n_chain * sizeof(*s->chain)) != 0)
+	if (s->n_history != s->state.n_history ||
+		memcmp(s->history, s->state.history, (size_t) s->n_history * sizeof(*s->history)) != 0)
 	{
-		s->n_chain = s->state.n_history;
-		memcpy(s->chain, s->state.history, (size_t) s->n_chain * sizeof(*s->chain));
+		s->n_history = s->state.n_history;
+		memcpy(s->history, s->state.history, (size_t) s->n_history * sizeof(*s->history));
 		return;
 	}
 	s->following_term = term;
@@ -126,12 +126,12 @@ follow(Server *s, int32_t node_id, uint64_t term)
 static void
 ask_for_promotion(Server *s, uint64_t term)
 {
-	const PgraftPromotion *last = s->n_chain > 0 ? &s->chain[s->n_chain - 1] : NULL;
+	const PgraftPromotion *last = s->n_history > 0 ? &s->history[s->n_history - 1] : NULL;
 	uint32_t parent = last == NULL ? 1 : last->timeline;
 
-	if (s->n_chain == PGRAFT_MAX_PROMOTIONS)
+	if (s->n_history == PGRAFT_MAX_PROMOTIONS)
 		return;
-	s->chain[s->n_chain++] = (PgraftPromotion){
+	s->history[s->n_history++] = (PgraftPromotion){
 		.term = term, .node_id = s->id, .timeline = parent + 1, .parent = parent, .fork_lsn = (uint64_t) s->wal.n};
 	s->promoting_term = term;
 	s->promoted_at = soon_if_ever(s, model.dice.step_ms);
@@ -173,7 +173,7 @@ view_of(const Server *s, PgraftVoter *voters)
 	};
 
 	view.barrier_applied = s->barrier_term == view.current_term;
-	view.fit = pgraft_history_fit(s->chain, s->n_chain, (uint64_t) s->wal.n, s->state.history, s->state.n_history);
+	view.fit = pgraft_history_fit(s->history, s->n_history, (uint64_t) s->wal.n, s->state.history, s->state.n_history);
 	for (int i = 0; i < model.n; i++)
 	{
 		PgraftVoter *voter = &voters[view.n_voters];
@@ -227,7 +227,7 @@ decide(Server *s, PgraftView *view)
 	uint64_t term = view->leader && !accepts_commits(s) ? view->current_term : 0;
 
 	view->stalled_ms =
-		pgraft_stall_look(&s->stall, term, (int32_t) due.action, s->in_recovery ? (uint64_t) s->wal.n : 0, model.now);
+		pgraft_stall_update(&s->stall, term, (int32_t) due.action, s->in_recovery ? (uint64_t) s->wal.n : 0, model.now);
 	return pgraft_decide(view);
 }
 
@@ -283,7 +283,7 @@ act(Server *s, PgraftDecision decision, PgraftFit fit)
 			break;
 		case PGRAFT_SERVE:
 			break;
-		case PGRAFT_MAKE_ROOM:
+		case PGRAFT_GIVE_UP:
 			make_room(s, decision.node_id, decision.term);
 			break;
 		case PGRAFT_FENCE:

@@ -12,7 +12,6 @@
 
 #include "core/codec.h"
 #include "core/policy.h"
-#include "core/stall.h"
 #include "core/sync_names.h"
 
 #define MAX_SERVERS	   5
@@ -79,8 +78,8 @@ typedef struct Server
 
 	/* on disk */
 	Wal wal;
-	int n_chain;
-	PgraftPromotion chain[PGRAFT_MAX_PROMOTIONS];
+	int n_history;
+	PgraftPromotion history[PGRAFT_MAX_PROMOTIONS];
 	Marker marker;
 	int incarnation;	  /* of its data: another number whenever it is lost */
 	bool formed;		  /* it has Raft state; otherwise it waits to be added */
@@ -127,8 +126,8 @@ typedef struct Server
 	int rejoin_from; /* index, -1: none chosen */
 	unsigned rejoin_run;
 	Wal staged;
-	int n_staged_chain;
-	PgraftPromotion staged_chain[PGRAFT_MAX_PROMOTIONS];
+	int n_staged_history;
+	PgraftPromotion staged_history[PGRAFT_MAX_PROMOTIONS];
 
 	/* Raft */
 	struct raft_fsm fsm;

@@ -94,7 +94,7 @@ describe('a history file that is missing', () => {
 describe('pgraft.chain', () => {
   const links = '2 1 0/3000148 1 1\n3 7 16/ABC 2 3\n4 9 0/0 3 1\n';
   const columns = '# timeline term fork_lsn parent_timeline node_id';
-  /** As in test/extension/core/chain_file_test.c. */
+  /** As in test/extension/core/history_file_test.c. */
   const whole = `${columns}, crc32 bfb037b4\n${links}`;
 
   it.each([

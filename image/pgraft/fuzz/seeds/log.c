@@ -12,7 +12,7 @@ static ByteWriter log_of_all;
 static uint8_t log_bytes[65536];
 
 static const char incarnation[] = "00112233445566778899aabbccddeeff";
-static const PgraftPromotion links[2] = {
+static const PgraftPromotion entries[2] = {
 	{.term = 2, .node_id = 1, .timeline = 2, .parent = 1, .fork_lsn = 0x3000148},
 	{.term = 5, .node_id = 2, .timeline = 3, .parent = 2, .fork_lsn = 0x5000028},
 };
@@ -48,8 +48,8 @@ simple(const char *name, PgraftEntryType type, uint64_t term, int32_t node_id)
 	e = (PgraftEntry){.type = type, .at_ms = 1, .term = term, .node_id = node_id};
 	if (type == PGRAFT_ENTRY_RECORD || type == PGRAFT_ENTRY_RECOVERED)
 	{
-		e.u.record.n_links = type == PGRAFT_ENTRY_RECORD ? 2 : 1;
-		memcpy(e.u.record.links, links, sizeof links);
+		e.u.record.n_entries = type == PGRAFT_ENTRY_RECORD ? 2 : 1;
+		memcpy(e.u.record.entries, entries, sizeof entries);
 	}
 	else if (type == PGRAFT_ENTRY_MEMBER)
 	{
@@ -147,7 +147,7 @@ too_many_promotions(void)
 
 /* One link more than a record has room for; no encoder would write it. */
 static void
-too_many_links(void)
+too_many_entries(void)
 {
 	ByteWriter w = {.buf = log_bytes, .size = sizeof log_bytes};
 
@@ -158,7 +158,7 @@ too_many_links(void)
 	put_u32(&w, 1);
 	put_u16(&w, PGRAFT_MAX_PROMOTIONS + 1);
 	for (int i = 0; i <= PGRAFT_MAX_PROMOTIONS; i++)
-		pgraft_put_promotion(&w, &links[0]);
+		pgraft_put_promotion(&w, &entries[0]);
 	HOLDS(!w.failed);
 	save_seed("log_entry", "too-many-links", log_bytes, w.pos);
 }
@@ -169,5 +169,5 @@ write_log_seeds(void)
 	log_and_snapshot();
 	too_many_members();
 	too_many_promotions();
-	too_many_links();
+	too_many_entries();
 }

@@ -8,7 +8,7 @@
 #include "fuzz/support/weak_mac.h"
 
 static const char incarnation[] = "00112233445566778899aabbccddeeff";
-static const PgraftPromotion links[2] = {
+static const PgraftPromotion entries[2] = {
 	{.term = 2, .node_id = 1, .timeline = 2, .parent = 1, .fork_lsn = 0x3000148},
 	{.term = 5, .node_id = 2, .timeline = 3, .parent = 2, .fork_lsn = 0x5000028},
 };
@@ -26,7 +26,7 @@ save_message(const char *name, const PgraftPeerMessage *message)
 static PgraftPeerMessage
 heartbeat(void)
 {
-	PgraftPeerMessage m = {.type = PGRAFT_PEER_BEAT, .term = 5, .seq = 7, .sent_at_ms = 1};
+	PgraftPeerMessage m = {.type = PGRAFT_PEER_HEARTBEAT, .term = 5, .seq = 7, .sent_at_ms = 1};
 
 	m.u.heartbeat =
 		(PgraftHeartbeat){.term = 5, .promotion_term = 5, .flush_lsn = 9, .rejoin_node = 2, .n_progress = 1};
@@ -35,7 +35,7 @@ heartbeat(void)
 }
 
 void
-put_beat_frame(ByteWriter *w)
+put_heartbeat_frame(ByteWriter *w)
 {
 	PgraftPeerMessage m = heartbeat();
 	uint8_t frame[PGRAFT_PEER_FRAME_SIZE];
@@ -51,10 +51,10 @@ write_message_seeds(void)
 	PgraftPeerMessage m = heartbeat();
 
 	save_message("beat", &m);
-	m = (PgraftPeerMessage){.type = PGRAFT_PEER_ANSWER, .term = 5};
+	m = (PgraftPeerMessage){.type = PGRAFT_PEER_ACK, .term = 5};
 	save_message("answer-none", &m);
-	m.u.report = (PgraftReport){.term = 5, .end_lsn = 9, .incomplete = true, .n_links = 2};
-	memcpy(m.u.report.links, links, sizeof links);
+	m.u.report = (PgraftReport){.term = 5, .end_lsn = 9, .incomplete = true, .n_entries = 2};
+	memcpy(m.u.report.entries, entries, sizeof entries);
 	save_message("answer", &m);
 	m = (PgraftPeerMessage){.type = PGRAFT_PEER_PRESENT, .u.presence = {.formed = true, .system_identifier = 4}};
 	strcpy(m.u.presence.group_id, incarnation);

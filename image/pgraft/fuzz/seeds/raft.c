@@ -186,7 +186,7 @@ save_connection(const char *name, uint8_t flags, int kind)
 	for (size_t i = 0; i < N_MESSAGES && kind == 1; i++)
 		put_message(&w, i);
 	for (int i = 0; i < 20 && kind == 2; i++) /* more than a link keeps at a time */
-		put_beat_frame(&w);
+		put_heartbeat_frame(&w);
 	HOLDS(!w.failed);
 	save_seed("connection", name, bytes, w.pos);
 }

@@ -15,7 +15,7 @@ extern void save_seed(const char *target, const char *name, const void *bytes, s
 extern void write_message_seeds(void);
 extern void write_greeting_seeds(void);
 extern void put_hello(ByteWriter *w, int kind);
-extern void put_beat_frame(ByteWriter *w);
+extern void put_heartbeat_frame(ByteWriter *w);
 
 /* log.c: log_entry, state_machine, snapshot */
 extern void write_log_seeds(void);

@@ -27,7 +27,7 @@ member_message_came(int32_t from, const PgraftPeerMessage *message)
 		case PGRAFT_PEER_OUTCOME:
 			pgraft_requests_outcome(from, message->seq, &message->u.outcome);
 			break;
-		case PGRAFT_PEER_BEAT:
+		case PGRAFT_PEER_HEARTBEAT:
 			pgraft_detection_heard(from, message->term);
 			pgraft_heartbeat_came(from, message);
 			break;

@@ -106,7 +106,7 @@ remember(void)
 	health.now_ms = pgraft_wall_ms();
 	if (safe_ms == 0 || pgraft_failover_obstacle(&health) == PGRAFT_FAILOVER_SAFE)
 		safe_ms = now;
-	pgraft_outage_look(&outage, health.server.writable, served_ms(), now, health.now_ms);
+	pgraft_outage_update(&outage, health.server.writable, served_ms(), now, health.now_ms);
 	health.unsafe_ms = now - safe_ms;
 	health.outage_ms = outage.length_ms;
 	health.outage_began_ms = outage.began_ms;

@@ -12,7 +12,7 @@
 extern const PgraftHealth *pgraft_health_now(void);
 
 /* page.c: whether a browser asks for the page, and the page with what else its head has to say. */
-extern bool pgraft_page_is_wanted(const PgraftHttpRequest *request, const PgraftAnswer *answer);
+extern bool pgraft_page_is_wanted(const PgraftHttpRequest *request, const PgraftHttpResponse *answer);
 extern PgraftText pgraft_page(void);
 extern const char pgraft_page_type[];
 extern const char pgraft_page_policy[];

@@ -223,13 +223,13 @@ http_respond(HttpConnection *c, const PgraftHttpRequest *request)
 	char head_bytes[HEAD_SIZE];
 	PgraftText body;
 	PgraftText head;
-	PgraftAnswer answer;
+	PgraftHttpResponse answer;
 	const bool get = request->method == PGRAFT_HTTP_GET;
 	const bool keep_alive = request->keep_alive && request->method != PGRAFT_HTTP_OTHER;
 
 	pgraft_text_begin(&head, head_bytes, sizeof head_bytes);
 	pgraft_text_begin(&body, body_bytes, sizeof body_bytes);
-	answer = pgraft_health_answer(pgraft_health_now(), request, &body);
+	answer = pgraft_health_respond(pgraft_health_now(), request, &body);
 	if (answer.streams && get && pgraft_http_streams() >= MAX_STREAMS)
 	{
 		http_refuse(c, 503);

@@ -16,7 +16,7 @@ const char pgraft_page_policy[] =
 
 /* Refusals stay what they are. */
 bool
-pgraft_page_is_wanted(const PgraftHttpRequest *request, const PgraftAnswer *answer)
+pgraft_page_is_wanted(const PgraftHttpRequest *request, const PgraftHttpResponse *answer)
 {
 	return request->wants_html && answer->type != NULL && pgraft_span_is(request->path, "/");
 }

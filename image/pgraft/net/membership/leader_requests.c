@@ -157,7 +157,7 @@ begin_change(const PgraftRequest *request)
 	PgraftChange change = {.node_id = request->node_id, .asked = true};
 
 	change.kind = request->kind == PGRAFT_REQUEST_ADD_NODE ? PGRAFT_CHANGE_ADD : PGRAFT_CHANGE_REMOVE;
-	change.deadline_ms = pgraft_now_ms() + PGRAFT_MEET_DEADLINE_MS;
+	change.deadline_ms = pgraft_now_ms() + PGRAFT_CONTACT_TIMEOUT_MS;
 	strcpy(change.address, request->address);
 	pgraft_membership_begin(&change);
 }

@@ -248,9 +248,9 @@ pgraft_membership_tick(void)
 	if (!pgraft_membership_settled() || (m->failed_ms != 0 && now - m->failed_ms < TRY_AGAIN_MS))
 		return;
 	pgraft_membership_view(&view);
-	change = m->change.asked ? m->change : pgraft_membership_mend(&view);
+	change = m->change.asked ? m->change : pgraft_membership_repair(&view);
 	if (change.asked && view.seen[change.node_id].fresh && pgraft_view_server(&view, change.node_id) != NULL)
-		m->change.deadline_ms = change.deadline_ms = now + PGRAFT_MEET_DEADLINE_MS;
+		m->change.deadline_ms = change.deadline_ms = now + PGRAFT_CONTACT_TIMEOUT_MS;
 	step = pgraft_membership_step(&view, &change);
 	take_step(&view, &change, &step);
 }

@@ -36,7 +36,7 @@ pgraft_membership_settled(void)
 static PgraftMemberRole
 role_of(int raft_role)
 {
-	return raft_role == RAFT_VOTER ? PGRAFT_VOTER : raft_role == RAFT_STANDBY ? PGRAFT_STANDBY : PGRAFT_SPARE;
+	return raft_role == RAFT_VOTER ? PGRAFT_VOTER : raft_role == RAFT_STANDBY ? PGRAFT_STANDBY : PGRAFT_LEARNER;
 }
 
 static int64_t

@@ -83,7 +83,7 @@ wanted_timeout(void)
 		return NEVER_MS;
 	if (pgraft_log_is_established())
 		return established_timeout();
-	if (!pgraft_may_stand(pgraft_log_state(), pgraft_config->self.node_id))
+	if (!pgraft_may_campaign(pgraft_log_state(), pgraft_config->self.node_id))
 		return NEVER_MS;
 
 	/* Quick until the first election has begun: its votes take fsyncs, and a slow disk must not cost it its term. */
@@ -138,7 +138,7 @@ stand_due(uv_timer_t *unused)
 static void
 stand_in_turn(void)
 {
-	uv_timer_start(&timer, stand_due, (uint64_t) (rank() * PGRAFT_ONE_BY_ONE_MS + 1), 0);
+	uv_timer_start(&timer, stand_due, (uint64_t) (rank() * PGRAFT_ELECTION_STAGGER_MS + 1), 0);
 }
 
 static void
@@ -158,10 +158,10 @@ ask_again_due(uv_timer_t *unused)
 }
 
 static void
-answered(PgraftProbeAnswer answer, const char *why)
+answered(PgraftProbeResult answer, const char *why)
 {
 	int32_t leader = suspicion.leader;
-	PgraftVerdict verdict = pgraft_suspicion_answer(&suspicion, answer, pgraft_now_ms());
+	PgraftVerdict verdict = pgraft_suspicion_probed(&suspicion, answer, pgraft_now_ms());
 
 	/* Accepted: what becomes of that connection is an answer too; a postmaster that lives would keep it. */
 	if (answer == PGRAFT_PROBE_ACCEPTED && verdict == PGRAFT_UNDECIDED)
@@ -171,15 +171,15 @@ answered(PgraftProbeAnswer answer, const char *why)
 		return;
 	}
 	stop_asking();
-	if (verdict == PGRAFT_ASK)
-		uv_timer_start(&timer, ask_again_due, PGRAFT_ASK_AGAIN_MS, 0);
+	if (verdict == PGRAFT_PROBE)
+		uv_timer_start(&timer, ask_again_due, PGRAFT_PROBE_RETRY_MS, 0);
 	else if (verdict == PGRAFT_DEAD)
 	{
 		say_dead(why);
 		pgraft_raft_unfollow();
 		stand_in_turn();
 	}
-	else if (verdict == PGRAFT_LIVES)
+	else if (verdict == PGRAFT_ALIVE)
 		say_lives(leader);
 }
 
@@ -187,7 +187,7 @@ static void
 no_answer_came(uv_timer_t *unused)
 {
 	(void) unused;
-	answered(PGRAFT_PROBE_NO_ANSWER, "no answer");
+	answered(PGRAFT_PROBE_TIMED_OUT, "no answer");
 }
 
 /* The consensus worker's address, or the postmaster's. */
@@ -210,7 +210,7 @@ detection_ask(void)
 
 	stop_asking();
 	if (pgraft_probe_begin(loop, &address, answered))
-		uv_timer_start(&timer, no_answer_came, pgraft_no_answer_ms(pgraft_config->heartbeat_interval_ms), 0);
+		uv_timer_start(&timer, no_answer_came, pgraft_probe_timeout_ms(pgraft_config->heartbeat_interval_ms), 0);
 }
 
 static void
@@ -221,7 +221,7 @@ suspect(int32_t leader)
 	snprintf(message, sizeof message, "the link to the leader, node %d, was closed", leader);
 	pgraft_config->hooks.log(message);
 	pgraft_raft_counters()->leader_suspicions++;
-	if (pgraft_suspicion_raise(&suspicion, leader, pgraft_raft_term(), pgraft_now_ms()) == PGRAFT_ASK)
+	if (pgraft_suspicion_raise(&suspicion, leader, pgraft_raft_term(), pgraft_now_ms()) == PGRAFT_PROBE)
 		detection_ask();
 }
 
@@ -250,7 +250,7 @@ pgraft_detection_stream_ended(void)
 	int32_t leader = leader_to_ask();
 
 	if (leader != 0 && pgraft_state_member(pgraft_log_state(), leader) != NULL &&
-		pgraft_suspicion_raise_by_stream(&suspicion, leader, pgraft_raft_term(), pgraft_now_ms()) == PGRAFT_ASK)
+		pgraft_suspicion_raise_by_stream(&suspicion, leader, pgraft_raft_term(), pgraft_now_ms()) == PGRAFT_PROBE)
 		detection_ask();
 }
 
@@ -263,7 +263,7 @@ pgraft_detection_heard(int32_t from, uint64_t term)
 		return;
 	pgraft_silence_hear(&silence, from, term, now);
 	pgraft_raft_counters()->longest_leader_silence_ms = (uint64_t) silence.longest_ms;
-	if (pgraft_suspicion_hear(&suspicion, from, term, now) != PGRAFT_LIVES)
+	if (pgraft_suspicion_hear(&suspicion, from, term, now) != PGRAFT_ALIVE)
 		return;
 	stop_asking();
 	say_lives(from);

@@ -61,11 +61,11 @@ static void
 send_heartbeat(void)
 {
 	const struct raft_configuration *configuration = pgraft_raft_configuration();
-	PgraftPeerMessage message = {.type = PGRAFT_PEER_BEAT, .term = heartbeat.term, .seq = ++heartbeat.seq};
+	PgraftPeerMessage message = {.type = PGRAFT_PEER_HEARTBEAT, .term = heartbeat.term, .seq = ++heartbeat.seq};
 
 	memset(&heartbeat.newest, 0, sizeof heartbeat.newest);
 	describe_progress(&heartbeat.newest);
-	pgraft_config->hooks.own_beat(&heartbeat.newest);
+	pgraft_config->hooks.own_heartbeat(&heartbeat.newest);
 	heartbeat.newest.term = heartbeat.term;
 	message.u.heartbeat = heartbeat.newest;
 	message.sent_at_ms = pgraft_now_ms();
@@ -87,7 +87,7 @@ heartbeat_due(uv_timer_t *timer)
 static void
 acknowledge(int64_t sent_at_ms)
 {
-	PgraftPeerMessage message = {.type = PGRAFT_PEER_ANSWER, .term = heartbeat.term, .sent_at_ms = sent_at_ms};
+	PgraftPeerMessage message = {.type = PGRAFT_PEER_ACK, .term = heartbeat.term, .sent_at_ms = sent_at_ms};
 
 	message.u.report = heartbeat.own_report;
 	pgraft_peers_send(&pgraft_peers, heartbeat.leader_id, &message);
@@ -168,7 +168,7 @@ pgraft_heartbeat_came(int32_t from, const PgraftPeerMessage *message)
 {
 
 	follow_raft();
-	if (message->type == PGRAFT_PEER_ANSWER)
+	if (message->type == PGRAFT_PEER_ACK)
 		hear_acknowledgement(from, message);
 	else if (message->term == heartbeat.term && from == heartbeat.leader_id)
 		hear_heartbeat(from, message);

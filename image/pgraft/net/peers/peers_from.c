@@ -47,13 +47,13 @@ take_message(PgraftLinkFrom *link, const uint8_t *bytes, size_t size)
 	{
 		case PGRAFT_FRAME_PARTIAL:
 			return 0;
-		case PGRAFT_FRAME_WHOLE:
+		case PGRAFT_FRAME_COMPLETE:
 			if (pgraft_peer_message_decode(bytes + PGRAFT_PEER_HEADER_SIZE, message_size, &message, &why))
 				config->message(config->arg, link->node_id, &message);
 			else
 				end_for_error(link, why);
 			return PGRAFT_PEER_HEADER_SIZE + message_size;
-		case PGRAFT_FRAME_IMPOSSIBLE:
+		case PGRAFT_FRAME_INVALID:
 			end_for_error(link, "no message has that length");
 	}
 	return 0;

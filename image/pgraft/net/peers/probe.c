@@ -52,7 +52,7 @@ connection_ended(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 		probe->probed(PGRAFT_PROBE_RESET, "");
 }
 
-static PgraftProbeAnswer
+static PgraftProbeResult
 meaning(int status)
 {
 	switch (status)
@@ -66,7 +66,7 @@ meaning(int status)
 		case UV_EPIPE:
 			return PGRAFT_PROBE_RESET;
 		case UV_ETIMEDOUT:
-			return PGRAFT_PROBE_NO_ANSWER;
+			return PGRAFT_PROBE_TIMED_OUT;
 		default:
 			return PGRAFT_PROBE_UNREACHABLE;
 	}

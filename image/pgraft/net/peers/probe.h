@@ -15,7 +15,7 @@
 #include "core/suspicion.h"
 
 /* What the probe has found; a connection that was accepted and then ends is told of as well.  why: static text. */
-typedef void (*PgraftProbed)(PgraftProbeAnswer answer, const char *why);
+typedef void (*PgraftProbed)(PgraftProbeResult answer, const char *why);
 
 /* In place of the one before.  false: nothing can be learned, for want of memory or descriptors. */
 extern bool pgraft_probe_begin(uv_loop_t *loop, const struct sockaddr_in *address, PgraftProbed probed);

@@ -110,11 +110,11 @@ static void
 recover(uint64_t term)
 {
 	static const PgraftClusterSpec alone;
-	const int n = pgraft_config->n_recover_links;
+	const int n = pgraft_config->n_recover_entries;
 	char message[128];
 
-	if (n > 0 && pgraft_config->recover_links[n - 1].term > term)
-		term = pgraft_config->recover_links[n - 1].term;
+	if (n > 0 && pgraft_config->recover_entries[n - 1].term > term)
+		term = pgraft_config->recover_entries[n - 1].term;
 	snprintf(message, sizeof message,
 			 "forms a Raft group of this server alone, anew from its data, in terms above %llu",
 			 (unsigned long long) term);

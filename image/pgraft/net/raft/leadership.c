@@ -55,13 +55,13 @@ static void
 commit_history(void)
 {
 	static PgraftEntry entry;
-	int n = pgraft_config->n_recover_links;
+	int n = pgraft_config->n_recover_entries;
 
 	memset(&entry, 0, sizeof entry);
 	entry.type = PGRAFT_ENTRY_RECOVERED;
-	entry.u.record.n_links = n;
+	entry.u.record.n_entries = n;
 	if (n > 0)
-		memcpy(entry.u.record.links, pgraft_config->recover_links, (size_t) n * sizeof entry.u.record.links[0]);
+		memcpy(entry.u.record.entries, pgraft_config->recover_entries, (size_t) n * sizeof entry.u.record.entries[0]);
 	pgraft_log_propose(&entry, history_committed, 0);
 }
 

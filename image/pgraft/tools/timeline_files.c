@@ -1,11 +1,11 @@
 /*
- * histories.c
- *	  See histories.h.
+ * timeline_files.c
+ *	  See timeline_files.h.
  *
  * Timeline numbers repeat, so a .history file in pg_wal may tell of a timeline that this data never was on, and a stale one would not be fetched
  * again.  Only what pgraft.chain confirms is kept.
  */
-#include "tools/histories.h"
+#include "tools/timeline_files.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "core/text_parts.h"
-#include "core/timeline_history.h"
+#include "core/history_file.h"
 #include "net/files.h"
 #include "tools/say.h"
 #include "tools/wal_directory.h"
@@ -26,7 +26,7 @@ skip_blanks(const char **text)
 }
 
 static bool
-take_step(const char *line, PgraftHistoryStep *step)
+take_step(const char *line, PgraftTimelineSwitch *step)
 {
 	uint64_t timeline;
 
@@ -38,7 +38,7 @@ take_step(const char *line, PgraftHistoryStep *step)
 }
 
 static int
-take_steps(const char *text, PgraftHistoryStep **steps)
+take_steps(const char *text, PgraftTimelineSwitch **steps)
 {
 	int n = 0;
 	int room = 0;
@@ -60,7 +60,7 @@ take_steps(const char *text, PgraftHistoryStep **steps)
 }
 
 uint32_t
-pgraft_history_timeline(const char *name)
+pgraft_timeline_of_file(const char *name)
 {
 	char digits[TIMELINE_DIGITS + 1];
 	const char *text = digits;
@@ -74,12 +74,12 @@ pgraft_history_timeline(const char *name)
 }
 
 /* The caller frees its steps. */
-PgraftHistory
-pgraft_history_read(const PgraftData *data, const char *name)
+PgraftTimelineFile
+pgraft_timeline_file_read(const PgraftData *data, const char *name)
 {
 	static char text[1024 * 1024];
 	char path[PATH_MAX + 256];
-	PgraftHistory history = {.timeline = pgraft_history_timeline(name)};
+	PgraftTimelineFile history = {.timeline = pgraft_timeline_of_file(name)};
 	int rc;
 
 	pgraft_wal_path(data, name, path);
@@ -92,35 +92,36 @@ pgraft_history_read(const PgraftData *data, const char *name)
 }
 
 static int
-compare_timeline(const void *timeline, const void *link)
+compare_timeline(const void *timeline, const void *entry)
 {
 	const uint32_t wanted = *(const uint32_t *) timeline;
-	const uint32_t present = ((const PgraftPromotion *) link)->timeline;
+	const uint32_t present = ((const PgraftPromotion *) entry)->timeline;
 
 	return (wanted > present) - (wanted < present);
 }
 
 /* The promotion that began this timeline; NULL: none that this data went through. */
 const PgraftPromotion *
-pgraft_history_link(const PgraftData *data, uint32_t timeline)
+pgraft_timeline_promotion(const PgraftData *data, uint32_t timeline)
 {
-	return bsearch(&timeline, data->links, (size_t) data->n_links, sizeof data->links[0], compare_timeline);
+	return bsearch(&timeline, data->entries, (size_t) data->n_entries, sizeof data->entries[0], compare_timeline);
 }
 
 /* Its own timeline is in the promotion history, and no step of it, back to the first, contradicts that. */
 static bool
-is_confirmed(const PgraftData *data, const PgraftHistory *history)
+is_confirmed(const PgraftData *data, const PgraftTimelineFile *history)
 {
 	uint32_t timeline = history->timeline;
 
-	if (pgraft_history_link(data, timeline) == NULL)
+	if (pgraft_timeline_promotion(data, timeline) == NULL)
 		return false;
 	for (int i = history->n - 1; i >= 0; i--)
 	{
-		const PgraftPromotion *link = pgraft_history_link(data, timeline);
-		const PgraftHistoryStep *step = &history->steps[i];
+		const PgraftPromotion *entry = pgraft_timeline_promotion(data, timeline);
+		const PgraftTimelineSwitch *step = &history->steps[i];
 
-		if (link != NULL && (link->parent != step->timeline || (link->fork_lsn != 0 && link->fork_lsn != step->lsn)))
+		if (entry != NULL &&
+			(entry->parent != step->timeline || (entry->fork_lsn != 0 && entry->fork_lsn != step->lsn)))
 			return false;
 		timeline = step->timeline;
 	}
@@ -130,7 +131,7 @@ is_confirmed(const PgraftData *data, const PgraftHistory *history)
 static bool
 remove_unconfirmed(const PgraftData *data, const char *name, void *removed)
 {
-	PgraftHistory history = pgraft_history_read(data, name);
+	PgraftTimelineFile history = pgraft_timeline_file_read(data, name);
 
 	if (!is_confirmed(data, &history))
 	{
@@ -149,14 +150,14 @@ write_missing(const PgraftData *data)
 	static char text[PGRAFT_MAX_PROMOTIONS * 80];
 	int written = 0;
 
-	for (int n = 1; n <= data->n_links; n++)
+	for (int n = 1; n <= data->n_entries; n++)
 	{
-		const size_t size = pgraft_timeline_history_format(data->links, n, text, sizeof text);
+		const size_t size = pgraft_timeline_history_format(data->entries, n, text, sizeof text);
 		char name[TIMELINE_DIGITS + sizeof HISTORY_ENDING];
 		char path[PATH_MAX + 256];
 		int rc;
 
-		(void) snprintf(name, sizeof name, "%08" PRIX32 HISTORY_ENDING, data->links[n - 1].timeline);
+		(void) snprintf(name, sizeof name, "%08" PRIX32 HISTORY_ENDING, data->entries[n - 1].timeline);
 		pgraft_wal_path(data, name, path);
 		if (size == 0 || pgraft_file_exists(path))
 			continue;
@@ -174,7 +175,7 @@ write_missing(const PgraftData *data)
 }
 
 void
-pgraft_settle_histories(const PgraftData *data)
+pgraft_repair_timeline_files(const PgraftData *data)
 {
 	bool removed = false;
 

@@ -1,5 +1,5 @@
 /*
- * chain_file.c
+ * history_file.c
  *	  Writing and reading the text of pgraft.chain.
  *
  * Reading is strict: a chain decides what a server may stream and whether it counts, so a line that is not a link makes
@@ -7,7 +7,7 @@
  * cut off inside a number would otherwise be read as another number.  The first line has a checksum of all that follows; older
  * files, and those made by hand, have none.
  */
-#include "core/chain_file.h"
+#include "core/history_file.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -16,16 +16,16 @@
 #include "core/codec.h"
 #include "core/text_parts.h"
 
-#define CHAIN_FIELDS "timeline term fork_lsn parent_timeline node_id"
-#define LINK_FORMAT	 "%" PRIu32 " %" PRIu64 " %" PRIX32 "/%" PRIX32 " %" PRIu32 " %" PRId32 "\n"
+#define HISTORY_FIELDS "timeline term fork_lsn parent_timeline node_id"
+#define ENTRY_FORMAT   "%" PRIu32 " %" PRIu64 " %" PRIX32 "/%" PRIX32 " %" PRIu32 " %" PRId32 "\n"
 
-#define CHECK_LABEL "# " CHAIN_FIELDS ", crc32 "
+#define CHECK_LABEL "# " HISTORY_FIELDS ", crc32 "
 #define CHECK_SIZE	8 /* digits */
 
 static uint32_t
-check_of(const char *links)
+check_of(const char *entries)
 {
-	return pgraft_crc32((const uint8_t *) links, strlen(links));
+	return pgraft_crc32((const uint8_t *) entries, strlen(entries));
 }
 
 static int
@@ -36,7 +36,7 @@ write_first_line(char *buf, size_t size, uint32_t check)
 
 /* The checksum is put in when what follows is there. */
 size_t
-pgraft_chain_format(const PgraftPromotion *links, int n, char *buf, size_t size)
+pgraft_history_format(const PgraftPromotion *entries, int n, char *buf, size_t size)
 {
 	size_t used = 0;
 	int length = write_first_line(buf, size, 0);
@@ -49,9 +49,9 @@ pgraft_chain_format(const PgraftPromotion *links, int n, char *buf, size_t size)
 		used += (size_t) length;
 		if (i >= n)
 			break;
-		length = snprintf(buf + used, size - used, LINK_FORMAT, links[i].timeline, links[i].term,
-						  (uint32_t) (links[i].fork_lsn >> 32), (uint32_t) links[i].fork_lsn, links[i].parent,
-						  links[i].node_id);
+		length = snprintf(buf + used, size - used, ENTRY_FORMAT, entries[i].timeline, entries[i].term,
+						  (uint32_t) (entries[i].fork_lsn >> 32), (uint32_t) entries[i].fork_lsn, entries[i].parent,
+						  entries[i].node_id);
 	}
 	snprintf(buf + sizeof CHECK_LABEL - 1, CHECK_SIZE + 1, "%08" PRIx32, check_of(buf + first));
 	buf[first - 1] = '\n'; /* for the NUL */
@@ -100,7 +100,7 @@ is_blank(const char *line)
 
 /* One line up to its newline, *text behind it afterwards. */
 bool
-pgraft_link_take(const char **text, PgraftPromotion *link)
+pgraft_take_history_entry(const char **text, PgraftPromotion *entry)
 {
 	uint64_t timeline, term, fork_lsn, parent, node_id;
 
@@ -113,7 +113,7 @@ pgraft_link_take(const char **text, PgraftPromotion *link)
 	skip_spaces(text);
 	if (!pgraft_take_char(text, '\n'))
 		return false;
-	*link = (PgraftPromotion){
+	*entry = (PgraftPromotion){
 		.term = term,
 		.node_id = (int32_t) node_id,
 		.timeline = (uint32_t) timeline,
@@ -125,25 +125,25 @@ pgraft_link_take(const char **text, PgraftPromotion *link)
 
 /* Is link a possible successor of previous?  If not, writes why. */
 static bool
-link_follows(const PgraftPromotion *previous, const PgraftPromotion *link, int line, char *err, size_t err_size)
+entry_follows(const PgraftPromotion *previous, const PgraftPromotion *entry, int line, char *err, size_t err_size)
 {
-	if (link->parent >= link->timeline)
+	if (entry->parent >= entry->timeline)
 		(void) snprintf(err, err_size,
 						"line %d: timeline %" PRIu32 " cannot leave timeline %" PRIu32 ", which is not older", line,
-						link->timeline, link->parent);
-	else if (previous != NULL && link->term <= previous->term)
+						entry->timeline, entry->parent);
+	else if (previous != NULL && entry->term <= previous->term)
 		(void) snprintf(err, err_size, "line %d: term %" PRIu64 " is not newer than term %" PRIu64 " before it", line,
-						link->term, previous->term);
-	else if (previous != NULL && link->timeline <= previous->timeline)
+						entry->term, previous->term);
+	else if (previous != NULL && entry->timeline <= previous->timeline)
 		(void) snprintf(err, err_size, "line %d: timeline %" PRIu32 " is not newer than timeline %" PRIu32 " before it",
-						line, link->timeline, previous->timeline);
+						line, entry->timeline, previous->timeline);
 	else
 		return true;
 	return false;
 }
 
 int
-pgraft_chain_parse(const char *text, PgraftPromotion *links, int max, char *err, size_t err_size)
+pgraft_history_parse(const char *text, PgraftPromotion *entries, int max, char *err, size_t err_size)
 {
 	int n = 0;
 
@@ -161,7 +161,7 @@ pgraft_chain_parse(const char *text, PgraftPromotion *links, int max, char *err,
 	{
 		const char *end = strchr(text, '\n');
 		const char *p = text;
-		PgraftPromotion link;
+		PgraftPromotion entry;
 
 		if (end == NULL)
 		{
@@ -171,19 +171,42 @@ pgraft_chain_parse(const char *text, PgraftPromotion *links, int max, char *err,
 		text = end + 1;
 		if (is_blank(p))
 			continue;
-		if (!pgraft_link_take(&p, &link))
+		if (!pgraft_take_history_entry(&p, &entry))
 		{
-			(void) snprintf(err, err_size, "line %d is no link: expected \"" CHAIN_FIELDS "\"", line);
+			(void) snprintf(err, err_size, "line %d is no link: expected \"" HISTORY_FIELDS "\"", line);
 			return -1;
 		}
-		if (!link_follows(n > 0 ? &links[n - 1] : NULL, &link, line, err, err_size))
+		if (!entry_follows(n > 0 ? &entries[n - 1] : NULL, &entry, line, err, err_size))
 			return -1;
 		if (n >= max)
 		{
 			(void) snprintf(err, err_size, "line %d: more than %d links", line, max);
 			return -1;
 		}
-		links[n++] = link;
+		entries[n++] = entry;
 	}
 	return n;
+}
+
+#define FIRST_TIMELINE 1
+
+size_t
+pgraft_timeline_history_format(const PgraftPromotion *entries, int n, char *buf, size_t size)
+{
+	size_t used = 0;
+
+	if (n < 1 || entries[0].parent != FIRST_TIMELINE)
+		return 0;
+	for (int i = 0; i < n; i++)
+	{
+		const PgraftPromotion *entry = &entries[i];
+		const int length =
+			snprintf(buf + used, size - used, "%" PRIu32 "\t%" PRIX32 "/%" PRIX32 "\tterm %" PRIu64 "\n", entry->parent,
+					 (uint32_t) (entry->fork_lsn >> 32), (uint32_t) entry->fork_lsn, entry->term);
+
+		if (entry->fork_lsn == 0 || length < 0 || (size_t) length >= size - used)
+			return 0;
+		used += (size_t) length;
+	}
+	return used;
 }
