@@ -1,4 +1,4 @@
-/** npm run adopt: take a cluster that runs over into this checkout, when its Terraform state was lost or is in another one. */
+/** npm run adopt: adopts a running cluster whose Terraform state is lost or belongs to another checkout. */
 import { loadSettings } from '../cluster/load-settings.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';

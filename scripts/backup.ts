@@ -1,4 +1,4 @@
-/** npm run backup: a backup now, or a rehearsal of its restore. */
+/** npm run backup: makes a backup now, or rehearses a restore. */
 import prettyMs from 'pretty-ms';
 import { loadSettings } from '../cluster/load-settings.js';
 import { openCommand } from './lib/command-line.js';

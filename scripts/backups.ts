@@ -1,4 +1,4 @@
-/** npm run backups: what there is, and to which moments the cluster can be put back. */
+/** npm run backups: lists the backups and the time ranges that can be restored. */
 import { relative } from 'node:path';
 import { loadSettings } from '../cluster/load-settings.js';
 import { archivesPath, readArchives } from './lib/archives.js';

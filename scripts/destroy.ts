@@ -1,4 +1,4 @@
-/** npm run destroy: remove the cluster with everything that was made for it, its data included. */
+/** npm run destroy: removes the cluster and all its resources, including the data. */
 import { createInterface } from 'node:readline/promises';
 import prettyMs from 'pretty-ms';
 import { loadSettings } from '../cluster/load-settings.js';
@@ -56,7 +56,7 @@ async function confirmed(prefix: string, found: readonly RemovedObject[]): Promi
   );
   const terminal = createInterface({ input: process.stdin, output: process.stdout });
   const given = terminal.question(`Type the name of the cluster (${prefix}) to go on: `);
-  // Ctrl-C, which is a key here and no signal, and Ctrl-D, after which nobody answers any more
+  // readline receives Ctrl-C as a key and not as a signal; Ctrl-D closes the input without an answer
   const givenUp = new Promise<never>((_, reject) => {
     const end = () => {
       reject(new InterruptedError('SIGINT', 'interrupted: nothing was removed'));

@@ -1,4 +1,4 @@
-/** npm run docs: make the pages that follow from the code. */
+/** npm run docs: generates docs/settings.md. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import prettier from 'prettier';

@@ -1,4 +1,4 @@
-/** npm run logs: what the servers say, in one stream in time order. */
+/** npm run logs: merges the servers' logs in time order. */
 import { InvalidArgumentError } from 'commander';
 import { loadSettings } from '../cluster/load-settings.js';
 import { openCommand, serverArgument } from './lib/command-line.js';
@@ -11,7 +11,7 @@ import { mergeLines, readLogs, type LogLine } from './status/follow-logs.js';
 import { paintFor } from './status/format.js';
 import { pickNode } from './status/view.js';
 
-/** When following, a line may come in this much later (ms) than a newer one of another server and still be put before it. */
+/** With --follow, lines are buffered for this many milliseconds so that they can be sorted across servers. */
 const mergeWindow = 250;
 
 const command = openCommand('logs')
@@ -48,7 +48,7 @@ await main(async () => {
   return 0;
 });
 
-/** Aborted when somebody ends it, with Ctrl-C or otherwise. */
+/** Aborted by Ctrl-C or another termination signal. */
 function untilSignal(): AbortSignal {
   const controller = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {

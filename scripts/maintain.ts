@@ -1,4 +1,4 @@
-/** npm run maintain: one server out of service for as long as a command takes, while the others go on. */
+/** npm run maintain: stops one server for the duration of a command, while the others keep serving. */
 import { spawn } from 'node:child_process';
 import { openCommand, serverArgument } from './lib/command-line.js';
 import { main, statusOf } from './lib/command.js';
@@ -37,7 +37,7 @@ const given = rest[0] === '--' ? rest.slice(1) : rest;
 
 const run: RunCommand = async ([program = '', ...args], environment) => {
   const child = spawn(program, args, { stdio: 'inherit', env: { ...process.env, ...environment } });
-  // a signal that only this process was sent is for it, too
+  // forward the signals that reach only this process
   const pass = (name: NodeJS.Signals) => child.kill(name);
   for (const name of ['SIGTERM', 'SIGHUP'] as const) process.on(name, pass);
   try {
@@ -61,7 +61,7 @@ await main(async () => {
   });
 });
 
-/** Before a server is stopped for nothing. */
+/** Checks the command first, so that no server is stopped in vain. */
 async function expectProgram(program: string | undefined): Promise<void> {
   if (program === undefined) return;
   if (program.startsWith('-'))

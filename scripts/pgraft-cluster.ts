@@ -1,4 +1,4 @@
-/** npx pgraft_cluster, once pgraft_cluster.mjs has checked the flags: the cluster page's script, on the code of npm start. */
+/** npx pgraft_cluster: the documented cluster script, built on npm start. pgraft_cluster.mjs has checked the flags. */
 import { loadSettings } from '../cluster/load-settings.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 import { statePath } from '../cluster/state-path.js';
@@ -30,7 +30,7 @@ export async function run(call: Exclude<ClusterCall, { action: 'help' }>): Promi
 
 async function init(asked: number | undefined, progress: Progress): Promise<void> {
   const usual = loadSettings(projectDirectory);
-  // the flag wins over all other settings, also in the commands that are started from here
+  // the flag overrides all other settings, also in child processes
   if (asked !== undefined) process.env['PGRAFT_NODES'] = String(asked);
   const settings = loadSettings(projectDirectory);
   const beforeDeploy = () => {
@@ -58,7 +58,7 @@ async function destroy(progress: Progress): Promise<void> {
   progress.print('✓ Cluster destroyed');
 }
 
-/** Terraform remembers something, such as an image, of a start that failed before it made anything else. */
+/** A start that failed early may have left only a state entry, such as an image. */
 async function isDeployed({ prefix }: ClusterSettings): Promise<boolean> {
   return (await deployedIds(statePath(projectDirectory, prefix))).size > 0;
 }

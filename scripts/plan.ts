@@ -1,4 +1,4 @@
-/** npm run plan: what a deploy would mean for the cluster. Exit status 0 no change, 2 changes, 3 dangerous ones, 1 error. */
+/** npm run plan: reviews the next deploy. Exit status: 0 no change, 2 changes, 3 dangerous changes, 1 error. */
 import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { loadSettings } from '../cluster/load-settings.js';
@@ -28,7 +28,7 @@ const command = openCommand('plan')
 const { json = false, markdown, from } = command.opts<{ json?: boolean; markdown?: string; from?: string }>();
 
 await main(async () => {
-  // npm runs its scripts in the project's directory; the file is meant from where the person is
+  // npm runs scripts in the project directory, but the path is relative to the user's directory
   const file = markdown === undefined ? undefined : resolve(process.env['INIT_CWD'] ?? '.', markdown);
   if (from !== undefined) return reviewFile(from, file);
   try {
@@ -44,7 +44,7 @@ await main(async () => {
     throw error;
   }
 
-  /** Also where there is no plan, a comment of an earlier one must not stay. */
+  /** Writes the error to the outputs too, so that the comment of an earlier plan does not stay. */
   function tellError(error: Error): void {
     const cluster = prefixInUse();
     const message = cleanerOf(cluster)(error.message);
@@ -53,7 +53,7 @@ await main(async () => {
   }
 });
 
-/** The worst verdict decides. */
+/** The worst verdict decides the exit status. */
 async function reviewFile(path: string, comment: string | undefined): Promise<number> {
   const text = readTextFile(resolve(process.env['INIT_CWD'] ?? '.', path));
   if (text === undefined) throw new UserError(`there is no file ${path}; write terraform show -json tfplan > ${path}`);
@@ -69,7 +69,7 @@ async function reviewFile(path: string, comment: string | undefined): Promise<nu
   return Math.max(...reviews.map(({ level }) => exitStatusOf(level)));
 }
 
-/** The cluster that is meant, also where the settings have mistakes. */
+/** The cluster's prefix, even if the settings are invalid. */
 function prefixInUse(): string {
   try {
     return loadSettings(projectDirectory).prefix;
@@ -78,7 +78,7 @@ function prefixInUse(): string {
   }
 }
 
-/** Whatever is printed, no secret of the cluster is in it. */
+/** @returns a function that redacts the cluster's secrets */
 function cleanerOf(prefix: string): (text: string) => string {
   const secrets = knownSecrets(prefix);
   return (text) => withoutSecrets(text, secrets);

@@ -39,7 +39,7 @@ await main(async () => {
   });
 });
 
-/** Settings of the server, the database or the role may keep everybody out: whoever is to mend them gets in without. */
+/** Server, database or role settings can block every login. Override them then, so that the user can fix them. */
 async function optionsThatLetIn(container: string, docker: Docker): Promise<string> {
   const login = async (options: string) => {
     const psql = ['env', `PGOPTIONS=${options}`, ...asSuperuser, '--command', 'select 1'];
@@ -51,7 +51,7 @@ async function optionsThatLetIn(container: string, docker: Docker): Promise<stri
   return sessionOptions;
 }
 
-/** commander hands over one list; what stood before `--` is the server, what stood after it is psql's. */
+/** commander returns one list. The argument before `--` names the server, and the rest goes to psql. */
 function split(
   args: readonly string[],
   argv: readonly string[],

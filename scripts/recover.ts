@@ -1,4 +1,4 @@
-/** npm run recover: the last resort, when no majority can come back: go on from the server with the newest data. */
+/** npm run recover: the last resort when no majority can come back. Restarts from the server with the newest data. */
 import { loadSettings } from '../cluster/load-settings.js';
 import { clusterTopology } from '../cluster/topology.js';
 import { openCommand, serverArgument } from './lib/command-line.js';

@@ -1,4 +1,4 @@
-/** npm run restore: a new cluster from a backup, beside the one that it is of. */
+/** npm run restore: creates a new cluster from a backup, next to the source cluster. */
 import prettyMs from 'pretty-ms';
 import { loadSettings } from '../cluster/load-settings.js';
 import { openCommand } from './lib/command-line.js';
@@ -38,7 +38,7 @@ await main(async () => {
   const moment = momentOf(to);
   const settings = loadSettings(projectDirectory);
   const report = openReport();
-  // a mistake in it is to be told before anything is asked
+  // validate the new prefix before contacting any server
   loadSettings(projectDirectory, { ...process.env, PGRAFT_PREFIX: as });
   const prepared = await withWishes(async ({ end }) =>
     withLive(settings, async (live) => prepareRestore(live, settings, { moment, as, from, report, end })),

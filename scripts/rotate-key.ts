@@ -1,4 +1,4 @@
-/** npm run rotate-key: another key between the servers, while they run. */
+/** npm run rotate-key: rotates the Raft authentication key while the servers run. */
 import prettyMs from 'pretty-ms';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
@@ -21,7 +21,7 @@ await main(async () =>
     const begin = performance.now();
     const path = secretsPath(live.prefix);
     const remembered = readSecrets(path) !== undefined;
-    // a deploy may have noted other members meanwhile
+    // save only the keys: a deploy may have recorded other members in the meantime
     const save = (secrets: Secrets) => {
       const { raft_key, next_raft_key, former_raft_key } = secrets;
       writeSecrets(path, { ...(readSecrets(path) ?? secrets), raft_key, next_raft_key, former_raft_key });

@@ -1,6 +1,6 @@
 /**
- * `node scripts/run.mjs stacks deploy|destroy <directory>`: what `cdktf deploy` and `cdktf destroy` do, without cdktf's command line
- * (decision 0025).
+ * `node scripts/run.mjs stacks deploy|destroy <directory>`: the equivalent of `cdktf deploy` and `cdktf destroy`
+ * without the cdktf CLI (decision 0025).
  */
 import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
@@ -27,18 +27,18 @@ function argumentsOf(action: string): string[] {
   return [action === 'destroy' ? 'destroy' : 'apply', '-auto-approve', '-input=false'];
 }
 
-/** Quiet where it works: what it says is for people who call Terraform themselves. */
+/** Prints only on failure: the usual output is meant for people who run Terraform directly. */
 async function initialize(directory: string): Promise<number> {
   const init = async () => $({ cwd: directory, timeout: initLimit, input: '' })`${terraform} init -input=false`;
   if ((await init()).exitCode === 0) return 0;
-  // the provider's version, or its build, is not the one that was locked
+  // retry without the lock file, which may pin another version or build of the provider
   rmSync(join(directory, '.terraform.lock.hcl'), { force: true });
   const { exitCode, signal, stdout, stderr } = await init();
   if (exitCode !== 0) console.error(`${stdout}${stderr}`.trimEnd());
   return statusOf({ exitCode, signal });
 }
 
-/** With this process's output, so that a Terraform that outlives it can still write. */
+/** The child inherits stdout and stderr, so that Terraform can still write if it outlives this process. */
 async function run(program: string, args: readonly string[], cwd: string, env = {}): Promise<number> {
   const child = spawn(program, [...args], {
     cwd,

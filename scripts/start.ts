@@ -1,4 +1,4 @@
-/** npm start: from wherever the machine is to a running cluster, and its status. */
+/** npm start: brings the cluster up from any state and shows its status. */
 import prettyMs from 'pretty-ms';
 import { loadSettings } from '../cluster/load-settings.js';
 import { openCommand } from './lib/command-line.js';

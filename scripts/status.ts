@@ -1,4 +1,4 @@
-/** npm run status: what is up, who leads, how far each server is. Exit status 0 healthy, 1 not, 2 no cluster. */
+/** npm run status: shows the servers, the leader and the lag. Exit status: 0 healthy, 1 unhealthy, 2 no cluster. */
 import { loadSettings } from '../cluster/load-settings.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';

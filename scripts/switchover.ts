@@ -1,4 +1,4 @@
-/** npm run switchover: another server becomes the primary, as planned. */
+/** npm run switchover: a planned change of the primary. */
 import { openCommand, serverArgument } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { changeCluster } from './operations/change-cluster.js';

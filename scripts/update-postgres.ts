@@ -1,4 +1,4 @@
-/** npm run update-postgres: have the next deploy bring the newest minor release of PostgreSQL 17 to the servers. */
+/** npm run update-postgres: makes the next deploy install the newest minor release of PostgreSQL 17. */
 import { loadSettings } from '../cluster/load-settings.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';

@@ -1,4 +1,4 @@
-/** npm run url: a connection URL of the application role, password included. The one command that prints a secret. */
+/** npm run url: prints the application role's connection URL with its password. No other command prints a secret. */
 import { relative } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { loadSettings } from '../cluster/load-settings.js';
@@ -48,7 +48,7 @@ await main(async () => {
     const session = readOnly ? 'prefer-standby' : 'read-write';
     const published = containers.flatMap(({ postgres }) => postgres ?? []);
     if (await refusesApplication(published, secrets.application_password)) console.error(changedPassword(live));
-    // behind one address there is nothing to choose
+    // a pooler is a single host, so the URL needs no options for choosing one
     const form = pooled && !['jdbc', 'npgsql'].includes(driver) ? 'node-postgres' : driver;
     console.log(driverUrl(form, { endpoints, session, password: secrets.application_password }));
     return 0;
@@ -62,7 +62,7 @@ function poolerAmong(poolers: readonly Pooler[]): Pooler {
   return pooler;
 }
 
-/** A dump restored with its roles does it, for example. */
+/** The warning for a changed password, as after restoring a dump that includes roles. */
 function changedPassword({ prefix }: Live): string {
   const note = relative(process.cwd(), secretsPath(prefix));
   return (
@@ -78,7 +78,7 @@ function driverName(text: string): Driver {
   return known;
 }
 
-/** For a driver that takes one server: the one that fits now. */
+/** The server that currently has the wanted role, for a driver that takes only one host. */
 async function serverNow(containers: readonly Container[], live: Live): Promise<Container> {
   const view = await readExistingCluster(live, { askEntryPoint: false });
   const primary = primaryOf(view)?.id;

@@ -1,4 +1,4 @@
-/** Check, after a server's container was made: a member is healthy again, a newcomer answers. */
+/** Check runs after a server's container is created. It waits until a member is healthy or a new server answers. */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { openPauseNote } from '../lib/deploy-record.js';

@@ -1,4 +1,4 @@
-/** Credentials, after the servers have become a cluster: what containers of an application need to log in. */
+/** Credentials runs after the cluster has formed. It writes the login details for application containers. */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { UserError } from '../lib/errors.js';

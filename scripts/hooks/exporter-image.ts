@@ -1,4 +1,4 @@
-/** Exporter-image, before the exporter is made: its image is there. */
+/** Exporter-image runs before the exporter is created, and builds its image. */
 import { main } from '../lib/command.js';
 import { openReport } from '../lib/report.js';
 import { $ } from '../lib/shell.js';

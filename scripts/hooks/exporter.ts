@@ -1,4 +1,4 @@
-/** Exporter, after the servers have become a cluster: it learns where they are, and how to log in. */
+/** Exporter runs after the cluster has formed. It gives the exporter the server addresses and a login. */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { openReport } from '../lib/report.js';

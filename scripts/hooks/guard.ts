@@ -1,4 +1,7 @@
-/** Guard, before anything is created: nobody else has our ports or our names, a killed first deploy is cleared away, and PostgreSQL takes the settings. */
+/**
+ * Guard runs before anything is created. It cleans up after a killed first deploy, and checks that ports and names are
+ * free and that PostgreSQL accepts the settings.
+ */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { closeArchives } from '../lib/archives.js';
 import { findShortages } from '../lib/capacity.js';
@@ -19,7 +22,7 @@ await main(async () => {
   const obstacles = await findObstacles(cluster, $);
   obstacles.push(...(await findShortages(cluster, cluster.server, $)));
   if (obstacles.length > 0) throw new UserError(`nothing was created: ${obstacles.join('\n       ')}`);
-  // a cluster that has left its stack is removed without a hook
+  // no hook runs when a cluster is deleted from its stack, so its secrets and archives may still be on record
   const isNew = !(await listObjects($)).some((object) => object.cluster === cluster.prefix);
   if (isNew) {
     removeSecrets(secretsPath(cluster.prefix));

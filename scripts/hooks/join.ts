@@ -1,4 +1,4 @@
-/** Join, after all servers have been created: make them one cluster, or verify that they are. */
+/** Join runs after all servers are created. It forms the cluster, or verifies that it has formed. */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { systemClock } from '../lib/clock.js';
 import { main } from '../lib/command.js';
@@ -29,7 +29,7 @@ await main(async () => {
       load: () => readSecrets(path),
       save: (secrets) => {
         writeSecrets(path, secrets);
-        // from now on there are members, also where one of them does not become healthy
+        // the group has members from now on, even if one of them never becomes healthy
         if (secrets.formed) finishFirstDeploy(prefix);
       },
       recover: async () => recoverFromServers(docker, prefix),

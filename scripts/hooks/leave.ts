@@ -1,4 +1,4 @@
-/** Leave, before a server's container goes for good, in a cluster that goes on: the member leaves the group first. */
+/** Leave runs before a server is deleted from a running cluster. It removes the member from the Raft group. */
 import { main } from '../lib/command.js';
 import { leave } from '../operations/leave.js';
 

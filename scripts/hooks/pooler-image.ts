@@ -1,4 +1,4 @@
-/** Pooler-image, before the poolers are made: their image is there. */
+/** Pooler-image runs before the poolers are created, and builds their image. */
 import { main } from '../lib/command.js';
 import { openReport } from '../lib/report.js';
 import { $ } from '../lib/shell.js';

@@ -1,4 +1,4 @@
-/** Pooler, after the servers have become a cluster: PgBouncer learns where they are, and how to check passwords. */
+/** Pooler runs after the cluster has formed. It gives PgBouncer the server addresses and a way to check passwords. */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { openReport } from '../lib/report.js';

@@ -1,4 +1,4 @@
-/** Roll, before a server's container is replaced, in a cluster that goes on: one at a time, never the majority. */
+/** Roll runs before a container of a running cluster is replaced. It lets only one server stop at a time. */
 import { main } from '../lib/command.js';
 import { roll } from '../operations/roll.js';
 

@@ -1,4 +1,4 @@
-/** Sweep, when everything else of a cluster has gone: a volume for backups that has none goes with the cluster, one that has some stays. */
+/** Sweep runs at the end of a destroy. It removes the backup volume only if that is empty. */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { backupsVolume } from '../../cluster/topology.js';
 import { main } from '../lib/command.js';
@@ -13,7 +13,7 @@ await main(async () => {
   const options = ['--rm', '--network', 'none', '--volume', `${volume}:/backups:ro`, '--entrypoint', 'ls'];
   const looked = await quick`docker run ${options} ${cluster.server.image} -A /backups`;
   const { ok, stdout } = outcomeOf(looked, 'docker run', limit);
-  // one that cannot be looked into may have backups
+  // a volume that cannot be listed may hold backups
   if (ok && stdout.trim() === '') await quick`docker volume rm ${volume}`;
   else console.log(`its backups stay, in volume ${volume}; docker volume rm ${volume} removes them`);
   return 0;

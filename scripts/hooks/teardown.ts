@@ -1,4 +1,4 @@
-/** Teardown, at the beginning of a destroy: forget the cluster, whose volumes go with it. */
+/** Teardown runs at the start of a destroy. It deletes this machine's records of the cluster, whose volumes go too. */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { closeArchives } from '../lib/archives.js';
 import { main } from '../lib/command.js';
@@ -16,12 +16,12 @@ await main(async () => {
     console.log('not a destroy of the whole cluster: the servers leave one by one');
     return 0;
   }
-  // a container that Terraform does not know would keep a volume that it does
+  // an unmanaged container would keep Terraform from removing its volume
   await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], $);
   await sweepBeforeTeardown(prefix, $);
   forgetFormerState(prefix);
   changeRecord(prefix, { firstDeploy: undefined, failoverPaused: undefined, tried: undefined });
-  // should the destroy be broken off, a server that is left gives them back
+  // if the destroy is interrupted, the secrets can be read back from a remaining server
   removeSecrets(secretsPath(prefix));
   closeArchives(prefix);
   console.log(`cluster ${prefix} is torn down: its servers go at once, with their data`);

@@ -1,4 +1,4 @@
-/** Trial, before a server's container is made: the image is there, and PostgreSQL starts with the declared settings. */
+/** Trial runs before a server's container is created. It builds the image and tries the declared settings in it. */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { expectTried } from '../operations/expect-tried.js';

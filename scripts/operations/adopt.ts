@@ -1,4 +1,4 @@
-/** Take a cluster that runs over into this checkout, whose Terraform state does not know it: it was lost, or is elsewhere. */
+/** Adopts a running cluster into this checkout when its Terraform state is lost or belongs to another checkout. */
 import { rmSync } from 'node:fs';
 import { loadSettings } from '../../cluster/load-settings.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
@@ -25,10 +25,10 @@ import { planReview } from './plan-review.js';
 import { rebuildState, type Present } from './rebuilt-state.js';
 
 /**
- * Nothing in Docker is changed, and nothing is left of an attempt that fails.
+ * Changes nothing in Docker. A failed attempt leaves no Terraform state behind.
  *
- * @returns what the next deploy would do
- * @throws UserError when there is nothing to take over, or a deploy afterwards would delete data
+ * @returns the review of the next deploy
+ * @throws UserError when there is nothing to adopt, or the next deploy would delete data
  */
 export async function adopt({ prefix, dockerProvider }: ClusterSettings, $: Shell, report: Report): Promise<Review> {
   await refuseKnown(prefix);
@@ -40,12 +40,12 @@ export async function adopt({ prefix, dockerProvider }: ClusterSettings, $: Shel
   const undo = () => {
     rmSync(state, { force: true });
   };
-  // Ctrl-C ends it without an error
+  // Ctrl-C ends the process without reaching the catch block
   process.once('exit', undo);
   try {
     await report.step('a Terraform state is made of what runs', async () => {
       const present = await findPresent(prefix, containers, $);
-      // from where deploys come, since the state has a path from there
+      // plan in the deploy directory, because the state holds a path relative to it
       const { json } = await planStack(settings, program, $, { refresh: true, directory: deployDirectory(prefix) });
       writePrivateFile(state, rebuildState(json, present));
     });
@@ -75,7 +75,7 @@ async function refuseKnown(prefix: string): Promise<void> {
 
 interface Found extends Pick<ClusterObjects, 'containers' | 'poolers' | 'exporter'> {
   readonly secrets: Secrets;
-  /** Ids. */
+  /** Node ids. */
   readonly members: readonly number[];
 }
 
@@ -92,7 +92,10 @@ async function lookAround(live: Live): Promise<Found> {
   return { containers, poolers, exporter, secrets, members };
 }
 
-/** What the servers were made with and the code does not say: with other numbers a deploy would remove or move them. */
+/**
+ * Remembers the settings in which the running cluster differs from the declared ones. Otherwise the next deploy would
+ * remove servers or move their ports.
+ */
 function keepSettings(prefix: string, { containers, poolers = [], exporter, members }: Found): ClusterSettings {
   const declared = loadSettings(projectDirectory);
   const raft = containers.flatMap(({ node, environment = [] }) => {
@@ -101,7 +104,7 @@ function keepSettings(prefix: string, { containers, poolers = [], exporter, memb
   });
   const postgres = containers.flatMap(({ node, postgres: endpoint }) => (endpoint ? [endpoint.port - node + 1] : []));
   const health = containers.flatMap(({ node, healthPort }) => (healthPort === undefined ? [] : healthPort - node + 1));
-  // an interrupted roll leaves two
+  // an interrupted rolling update leaves two releases; the newer one wins
   const releases = containers
     .flatMap(({ release }) => release ?? [])
     .sort((one, other) => one.localeCompare(other, 'en', { numeric: true }));
@@ -131,7 +134,7 @@ async function findPresent(prefix: string, containers: readonly Container[], $: 
   const images = dockerAnswer(outcomeOf(output, 'docker image ls', 10_000), 'docker image ls')
     .split('\n')
     .map((line) => line.split('\t'))
-    // Terraform's id of an image has both
+    // Terraform identifies an image by its id followed by its tag
     .map(([name = '', id = '']) => ({ kind: 'image' as const, name, id: `${id}${name}` }));
   if (!objects.some(({ kind }) => kind === 'network')) {
     throw new UserError(

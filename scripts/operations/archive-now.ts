@@ -1,4 +1,4 @@
-/** Has the primary store all that it has written until now, so that a restore finds it. */
+/** Makes the primary archive all WAL written so far, so that a restore can use it. */
 import type { Report } from '../lib/report.js';
 import { found, notYet, waitUntil } from '../lib/wait.js';
 import type { Live } from '../status/open.js';
@@ -7,12 +7,16 @@ import { primaryOf } from '../status/view.js';
 
 const deadlines = { query: 5_000, stored: 120_000 };
 
-/** PostgreSQL finds its way to a time only where something was committed behind it. */
+/** Point-in-time recovery reaches a target time only if a commit follows it. */
 const commit = 'select pg_current_xact_id()';
 const closeSegment = 'select pg_walfile_name(pg_switch_wal()) as segment';
 const lastStored = 'select last_archived_wal as last, last_archived_wal >= $1 as stored from pg_stat_archiver';
 
-/** @returns false when no server accepts writes: the archive then ends where it ends */
+/**
+ * Makes the primary archive all WAL written so far, so that a restore can use it.
+ *
+ * @returns false when there is no writable primary to ask
+ */
 export async function archiveNow(live: Live, report: Report): Promise<boolean> {
   const { sql, clock } = live;
   const view = await readCluster(live, { askEntryPoint: false });

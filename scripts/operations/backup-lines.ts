@@ -1,14 +1,14 @@
-/** What servers are told of the store of backups: lines of `pgraft-node backup-settings`. Pure. */
+/** The input lines of `pgraft-node backup-settings`, which describe the backup repository. Pure. */
 import type { BackupSettings } from '../../cluster/backup-settings.js';
 import { backupsDirectory } from '../../cluster/topology.js';
 import type { Archive } from '../lib/archives.js';
 
-/** By which pgBackRest finds an archive and reads it. */
+/** The options that pgBackRest needs to find and read an archive. */
 export function archiveLines({ name, encryption, s3 }: Archive): string[] {
   const encrypted = ['repo1-cipher-type=aes-256-cbc', `repo1-cipher-pass=${encryption}`];
   if (s3 === undefined) return [`repo1-path=${backupsDirectory}/${name}`, ...encrypted];
   const [host = '', port] = s3.endpoint.split(':');
-  // Amazon wants the bucket in the host's name, and others seldom have a certificate for that
+  // Amazon expects the bucket in the host name; other providers rarely have a certificate for such names
   const style = host.endsWith('.amazonaws.com') ? 'host' : 'path';
   return [
     'repo1-type=s3',
@@ -25,7 +25,7 @@ export function archiveLines({ name, encryption, s3 }: Archive): string[] {
   ];
 }
 
-/** The same for a server that adds to it. */
+/** The options of a server that also writes to the archive. */
 export function backupLines(archive: Archive, { schedule, days, waiting }: BackupSettings): string[] {
   return [
     ...archiveLines(archive),

@@ -1,4 +1,4 @@
-/** What comes before a deploy or a destroy by plain cdktf, which has main.ts run first: one at a time, and what a killed one left goes. */
+/** Called by main.ts before a plain cdktf deploy or destroy: takes the lock and cleans up after a killed deploy. */
 import { resolve } from 'node:path';
 import { claimOutputDirectory } from '../../cluster/output-directory.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
@@ -6,15 +6,16 @@ import { claimDeploy } from '../lib/deploy-lock.js';
 
 /**
  * @param outdir where the stack is about to be synthesized
- * @param root the project's directory, absolute
- * @throws UserError naming what is under way, or in the way; SettingsError when `outdir` is another cluster's. Nothing was synthesized then
+ * @param root absolute path of the project
+ * @throws UserError naming the running operation or the obstacle; SettingsError when `outdir` belongs to another
+ *   cluster. In both cases nothing was synthesized
  */
 export async function beginDeploy(settings: ClusterSettings, outdir: string, root: string): Promise<void> {
   const { prefix } = settings;
   const begun = claimDeploy(prefix, { outdir: resolve(outdir) });
   claimOutputDirectory(outdir, root, prefix);
   if (begun === undefined) return;
-  // loaded only for these: most of those who synthesize only look
+  // imported lazily: most synth runs are read-only and do not need these modules
   const { $ } = await import('../lib/shell.js');
   if (begun === 'deploy') {
     const { sweepKilledDeploy } = await import('./sweep-killed.js');

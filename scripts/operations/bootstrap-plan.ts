@@ -1,4 +1,4 @@
-/** What the bootstrap has to do, decided from what every server says. Pure: it never guesses, it stops. */
+/** Decides the bootstrap's work from the state of every server. When in doubt, it stops. Pure. */
 import type { NodeState } from '../status/node-state.js';
 
 export interface AnsweredNode {
@@ -7,7 +7,7 @@ export interface AnsweredNode {
   readonly state: NodeState;
 }
 
-/** What is known beside the servers' own words. */
+/** What this machine knows in addition to the servers' states. */
 export interface Knowledge {
   /** This machine remembers that the group has formed. */
   readonly formed: boolean;
@@ -16,25 +16,25 @@ export interface Knowledge {
 export type BootstrapPlan =
   /** Nothing may be done: `reason` has the cause and the fix. */
   | { readonly kind: 'stop'; readonly reason: string }
-  /** The group has formed: add who is new, wait until it is healthy. Who has no data copies it by itself, given the secrets. */
+  /** The group has formed: add new servers and wait for health. Empty servers clone once they have the secrets. */
   | {
       readonly kind: 'verify';
-      /** Hand the secrets to these, without a token: they are new, or their volumes were lost. */
+      /** Servers that get the secrets, without a formation token: they are new or lost their volumes. */
       readonly configure: readonly number[];
-      /** Some are without data. */
+      /** At least one server has no data and must clone. */
       readonly copies: boolean;
     }
   | {
       readonly kind: 'form';
-      /** Hand secrets and the formation token to these. */
+      /** Servers that get the secrets and the formation token. */
       readonly configure: readonly number[];
-      /** Node 1 shall make the first data. */
+      /** Whether node 1 must create the initial data. */
       readonly initialize: boolean;
-      /** These shall copy the data of node 1. */
+      /** Servers that must clone node 1. */
       readonly clone: readonly number[];
     };
 
-/** Decide what to do, for all servers that are declared. An interrupted bootstrap is resumed. */
+/** `nodes` must contain every declared server. An interrupted bootstrap is resumed. */
 export function planBootstrap(nodes: readonly AnsweredNode[], knowledge: Knowledge): BootstrapPlan {
   const refusing = nodes.filter(({ state }) => state.phase === 'refused');
   if (refusing.length > 0) return stop(refusing.map(refusal).join('; '));
@@ -52,7 +52,7 @@ function planFormed(nodes: readonly AnsweredNode[]): BootstrapPlan {
         'restore the volumes from a backup and deploy again, or give the data up: npm run destroy, then npm start',
     );
   }
-  // one that still has its token was part of the bootstrap and broken off before it had its copy
+  // an empty server with a formation token was interrupted during the bootstrap, before its clone finished
   const outside = empty.filter(({ state }) => state.formation !== 'token');
   const begun = empty.filter(({ state }) => state.formation === 'token');
   if (begun.length === 0) {
@@ -64,7 +64,7 @@ function planFormed(nodes: readonly AnsweredNode[]): BootstrapPlan {
 }
 
 function planUnformed(nodes: readonly AnsweredNode[]): BootstrapPlan {
-  // the token is handed over before the first data is made: data without one is not from a bootstrap of ours
+  // the token is sent before any data is created, so data without a token does not come from our bootstrap
   const orphans = nodes.filter(({ state }) => state.data === 'present' && state.formation === 'none');
   if (orphans.length > 0) {
     return stop(

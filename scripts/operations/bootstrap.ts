@@ -1,7 +1,7 @@
 /**
- * From containers without data to a cluster: data on every server, one Raft group, a primary, standbys that stream.
+ * Turns empty containers into a cluster: data on every server, one Raft group, a primary and streaming standbys.
  *
- * It can be broken off anywhere and run again: what it has to do is decided from what the servers say.
+ * It can be interrupted at any point and run again, because its work is derived from the servers' states.
  */
 import type { ClusterTopology } from '../../cluster/topology.js';
 import type { Clock } from '../lib/clock.js';
@@ -22,9 +22,8 @@ import { sendSecrets, sendSettings } from './send-secrets.js';
 import { planBootstrap, type AnsweredNode, type BootstrapPlan } from './bootstrap-plan.js';
 import { openRefusal } from './refusal.js';
 
-/** The cluster as it is to be. */
 export interface DeclaredCluster extends ClusterTopology {
-  /** Settings that a reload can take, as lines of postgresql.conf. */
+  /** Settings that need no restart, as lines of postgresql.conf. */
   readonly reloadable: string;
 }
 
@@ -36,7 +35,7 @@ export interface BootstrapTools {
   readonly secrets: {
     load(): Secrets | undefined;
     save(secrets: Secrets): void;
-    /** From a server that has them; undefined when none has. */
+    /** Reads the secrets from a server; undefined when no server has them. */
     recover(): Promise<Secrets | undefined>;
   };
 }
@@ -46,7 +45,7 @@ const deadlines = {
   answer: 60 * seconds,
   order: 20 * seconds,
   firstData: 120 * seconds,
-  // a copy takes as long as the data is large; it is refused at once when something is wrong
+  // clone time grows with the data; a clone that cannot work fails early
   copies: 3_600 * seconds,
   group: 60 * seconds,
   healthy: 120 * seconds,
@@ -66,7 +65,7 @@ export async function bootstrap(cluster: DeclaredCluster, tools: BootstrapTools)
   const plan = planBootstrap(nodes, { formed: known?.formed ?? false });
   if (plan.kind === 'stop') throw new UserError(plan.reason);
   const secrets = known ?? generateSecrets();
-  // before any server has them: they must never be only in a server that is then lost
+  // save before sending: the only copy must never be on a server that can be lost
   store.save(secrets);
   const sql = tools.openSql(secrets.superuser_password);
   try {
@@ -74,7 +73,7 @@ export async function bootstrap(cluster: DeclaredCluster, tools: BootstrapTools)
     if (plan.kind === 'form') await run.form(plan);
     else {
       await run.mend(plan);
-      // those that the servers have may be why nobody can ask how they are
+      // reload first: the current settings may be what blocks our health queries
       await run.reload();
     }
     await run.lead();
@@ -99,14 +98,14 @@ async function answerOf(
   return waitUntil(`${container} to answer`, probe, { deadline: deadlines.answer, every: 100, fix, clock, progress });
 }
 
-/** One bootstrap under way: what it needs at every step. */
+/** The state and the steps of one bootstrap. */
 class Run {
   readonly #cluster: DeclaredCluster;
   readonly #tools: BootstrapTools;
   readonly #look: () => Promise<ClusterView | undefined>;
   readonly #sql: Sql;
   #secrets: Secrets;
-  /** Several waits look at once; they share one reading. */
+  /** The read in flight, shared by concurrent waits. */
   #reading: Promise<ClusterView | undefined> | undefined;
 
   constructor(cluster: DeclaredCluster, tools: BootstrapTools, sql: Sql, secrets: Secrets) {
@@ -136,7 +135,7 @@ class Run {
     });
   }
 
-  /** With the secrets they copy the data by themselves. A leader adds those that are members, and lost their volumes. */
+  /** Servers clone by themselves once they have the secrets. The leader re-adds members that lost their volumes. */
   async mend({ configure }: Extract<BootstrapPlan, { kind: 'verify' }>): Promise<void> {
     if (configure.length === 0) return;
     const names = configure.map((id) => this.#node(id).container).join(', ');
@@ -156,7 +155,7 @@ class Run {
     });
   }
 
-  /** Declared servers that are no members become some, one by one (S6). */
+  /** Adds the declared servers that are not yet members, one at a time (S6). */
   async grow(): Promise<void> {
     const members = membersToldBy(await this.#view());
     const newcomers = this.#cluster.nodes.filter(({ id }) => members !== undefined && !members.includes(id));
@@ -174,7 +173,7 @@ class Run {
     for (const node of newcomers) await addMember(node, { ...this.#tools, sql, look });
   }
 
-  /** Settings that a reload can take: one server says first whether they are right. */
+  /** Sends the settings that need no restart. One server goes first, so that invalid settings reach no other. */
   async reload(): Promise<void> {
     const { docker, report } = this.#tools;
     const { reloadable, nodes } = this.#cluster;
@@ -259,7 +258,7 @@ class Run {
       .map(({ container }) => `${container}: the container is missing`);
   }
 
-  /** A server that has left may still be there: Terraform removes it at the same time. */
+  /** Declared servers and members. A removed member's container may still exist while Terraform deletes it. */
   #concerned({ members }: ClusterView): number[] {
     return [...this.#cluster.nodes, ...members].map(({ id }) => id);
   }
@@ -270,11 +269,11 @@ class Run {
     return [...this.#absent(view), ...problemsOf({ ...view, nodes })].join('; ');
   }
 
-  /** The group has formed, of these. */
+  /** Records that the group has formed, and its members. */
   remember(): void {
     const members = this.#cluster.nodes.map(({ id }) => id);
     const { secrets: store } = this.#tools;
-    // as they are by now: npm run rotate-key may have changed the key meanwhile
+    // load again: npm run rotate-key may have changed the key in the meantime
     this.#secrets = { ...(store.load() ?? this.#secrets), formed: true, members };
     store.save(this.#secrets);
   }

@@ -1,4 +1,4 @@
-/** From whatever there is to a healthy cluster: what npm start and npx pgraft_cluster --init both do. */
+/** Brings a cluster from any state to a healthy one. Shared by npm start and npx pgraft_cluster --init. */
 import { imageTag } from '../../cluster/image-tag.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
 import { reloadableLines } from '../../cluster/postgres-settings.js';
@@ -29,22 +29,23 @@ import { openWayIn } from './way-in.js';
 
 export interface BringUpOptions {
   readonly report: Report;
-  /** Called when nothing stands in the way any more, before anything is created. */
+  /** Called after the preflight checks have passed, before anything is created. */
   readonly beforeDeploy?: () => void;
-  /** Hears each line that Terraform prints. */
+  /** Receives each line that Terraform prints. */
   readonly output: (line: string) => void;
 }
 
 /**
- * Create what is missing, start what was stopped, and wait until the cluster is healthy.
+ * Creates what is missing, starts stopped containers, and waits until the cluster is healthy.
  *
- * @throws UserError before anything is created when something stands in the way; later when a step fails; InterruptedError
+ * @throws UserError when a preflight check fails (nothing was created) or a later step fails; InterruptedError
  */
 export async function bringUp(settings: ClusterSettings, options: BringUpOptions): Promise<ClusterView> {
   const { prefix } = settings;
   refuseDuringOperation(prefix);
   refuseDuringDeploy(prefix);
-  // what a killed one left would stand in the way; before the first one there is nothing, nor a directory to note that in
+  // Leftovers of a killed deploy would fail the preflight checks. Before the first deploy there are none, and the
+  // directory for the record does not exist yet.
   const hasDeployed = openDeployRecord(prefix).read() !== undefined;
   if (hasDeployed) await sweep(settings, options.report);
   const terraform = await prepare(settings, options.report);
@@ -58,13 +59,13 @@ async function sweep(settings: ClusterSettings, report: Report): Promise<void> {
   for (const name of await sweepKilledDeploy(settings, $)) report.note(`removed ${name}, which a killed deploy left`);
 }
 
-/** What stands in the way; nothing is created, the directory of the lock neither. @returns the Terraform to use */
+/** Creates nothing, not even the directory of the lock. @returns the Terraform binary to use */
 async function prepare(settings: ClusterSettings, report: Report): Promise<string> {
   const { prefix } = settings;
   return report.step('ports and names are free, memory and disk suffice', async () => {
-    // after a killed first deploy the hook Guard does that, under Terraform's lock
+    // after a killed first deploy the Guard hook cleans up, under Terraform's lock
     const sweepComes = isFirstDeployUnfinished(prefix);
-    // a volume may hold data by now, so it is gone on with instead
+    // volumes may already hold data, so they are reused
     if (isDeployUnfinished(prefix) && !sweepComes) {
       await removeLeftovers(await findUnmanaged(prefix, $), ['container', 'network'], $);
     }
@@ -86,7 +87,7 @@ async function bringUpAlone(
   const { prefix } = settings;
   beforeDeploy?.();
   await startStopped(prefix, report);
-  // a server that is replaced may need it to come back
+  // a replaced server may need the replication role to rejoin
   await withLive(settings, async (live) => letIn(await readCluster(live), live, report));
   changeRecord(prefix, { unfinished: true });
   const { status, interruptedBy, cause, log } = await runStacks('deploy', settings, terraform, output);
@@ -109,7 +110,7 @@ async function bringUpAlone(
       { docker: live.docker, report: within(() => undefined) },
     );
     const view = await readCluster(live);
-    // a deploy that was killed while the primary restarted in place, and was then set back
+    // failover is still paused if a deploy was killed during the primary's in-place restart and then reverted
     if (view !== undefined) await endPause(live, view, openPauseNote(prefix));
     await letIn(view, live, report);
     return report.step('the cluster is healthy', async (progress) =>
@@ -123,7 +124,7 @@ async function letIn(view: ClusterView | undefined, live: Live, report: Report):
   if (problem !== undefined) report.note(problem);
 }
 
-/** Terraform has no hook for a volume that was emptied, or spoilt, under its container. */
+/** No Terraform hook runs when a volume is emptied or damaged while its container stays. */
 async function tellForgetful(settings: ClusterSettings, { docker, secrets }: Live, report: Report): Promise<void> {
   if (secrets?.formed !== true) return;
   const { nodes } = clusterTopology(settings);
@@ -138,14 +139,14 @@ async function tellForgetful(settings: ClusterSettings, { docker, secrets }: Liv
   }
 }
 
-/** What the servers were given by somebody else, or what was damaged: the deploy only hands over what has changed since the last one. */
+/** Repairs settings that were changed by hand or damaged. A deploy sends them only when the declaration changes. */
 async function takeBackSettings(settings: ClusterSettings, { docker }: Live, report: Report): Promise<void> {
   const reloadable = reloadableLines(settings);
   const { nodes } = clusterTopology(settings);
   await Promise.all(nodes.map(async ({ container }) => offerSettings(container, { docker, reloadable, report })));
 }
 
-/** Terraform would make a stopped container anew, since it publishes no ports (provider/README.md); so those that were stopped by hand are started here. */
+/** Terraform would recreate a stopped container because it publishes no ports (provider/README.md). */
 async function startStopped(prefix: string, report: Report): Promise<void> {
   const docker = openDocker($);
   const containers = containersOf(await docker.objects(prefix));
@@ -155,7 +156,7 @@ async function startStopped(prefix: string, report: Report): Promise<void> {
       `${paused.join(', ')}: paused, and stays so until you say otherwise; run docker unpause ${paused.join(' ')}, then npm start`,
     );
   }
-  // one that was created and could never be started is Terraform's to make anew, maybe with other settings
+  // a container that never started is left for Terraform to recreate, possibly with other settings
   const stopped = containers.filter(({ status }) => status === 'exited');
   if (stopped.length === 0) return;
   const names = stopped.map(({ container }) => container);

@@ -1,4 +1,4 @@
-/** Builds the images with the docker command, and shows how far that is. */
+/** Builds the images with the docker command and reports progress. */
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { type Companion, companionContext, companionTag, imageContext, latestImage } from '../../cluster/image-tag.js';
 import { hasImage } from '../lib/capacity.js';
@@ -9,7 +9,7 @@ import type { Report } from '../lib/report.js';
 import { outcomeOf, type Shell } from '../lib/shell.js';
 
 const limit = 1_200_000;
-/** Lines of a failed build that are told. */
+/** How many lines of a failed build are shown. */
 const told = 40;
 /** How Docker's builders, the classic one and BuildKit, announce a step. */
 const step = /^(?:Step \d+\/\d+ : |#\d+ \[[^\]]*\d+\/\d+\] )(.+)$/;
@@ -19,7 +19,7 @@ interface BuildTools {
   readonly report: Report;
 }
 
-/** That of a server. Nothing, where the image is there. @throws UserError with the end of what the build printed */
+/** Builds the server image unless it exists. @throws UserError with the end of the build output */
 export async function buildImage({ image, buildArguments }: HookCluster['server'], tools: BuildTools): Promise<void> {
   const values = Object.entries(buildArguments).flatMap(([name, value]) => ['--build-arg', `${name}=${value}`]);
   await build(
@@ -29,7 +29,7 @@ export async function buildImage({ image, buildArguments }: HookCluster['server'
   );
 }
 
-/** That of what runs beside the servers. As buildImage. */
+/** Like buildImage, for the pooler or the exporter. */
 export async function buildCompanionImage(companion: Companion, tools: BuildTools): Promise<void> {
   const image = companionTag(companion, programDirectory);
   const context = companionContext(companion, programDirectory);
@@ -72,7 +72,7 @@ async function build(
   });
 }
 
-/** Indented, as what belongs to an error. */
+/** The last lines of the output, indented for an error message. */
 function endOf({ stdout, stderr }: { readonly stdout: string; readonly stderr: string }): string {
   const lines = `${stdout.trimEnd()}\n${stderr.trimEnd()}`.split('\n').slice(-told);
   return lines.map((line) => `\n    ${line}`).join('');

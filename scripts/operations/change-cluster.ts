@@ -1,4 +1,4 @@
-/** The frame of the commands that change a cluster while it runs. */
+/** The common wrapper of all commands that change a running cluster. */
 import { loadSettings } from '../../cluster/load-settings.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
 import { refuseDuringDeploy, refuseDuringRollingUpdate, withOperation } from '../lib/operation.js';
@@ -10,16 +10,16 @@ import { withLive, type Live } from '../status/open.js';
 export interface ChangeTools {
   readonly settings: ClusterSettings;
   readonly report: Report;
-  /** What the person at the terminal asks for meanwhile. */
+  /** Signals that the user has pressed Ctrl-C. */
   readonly cancellation: Cancellation;
 }
 
 /**
- * Do `work` on the cluster of this checkout while no other command and no deploy changes it.
+ * Runs `work` on this checkout's cluster while no other command or deploy can change it.
  *
- * @param what the command line, for whoever comes meanwhile
- * @param stoppable Ctrl-C is the work's to answer; otherwise it ends the process. @default - it is
- * @throws UserError naming what is under way; nothing was changed then
+ * @param what the command line, shown by commands that find the lock taken
+ * @param stoppable whether `work` handles Ctrl-C; otherwise Ctrl-C ends the process. @default true
+ * @throws UserError naming the operation in progress; nothing was changed
  */
 export async function changeCluster<T>(
   what: string,

@@ -1,4 +1,4 @@
-/** Is a server whose container was just made in order? What that means depends on what it is to the cluster. */
+/** Checks a server whose container was just created. The check depends on whether it is a member. */
 import type { Clock } from '../lib/clock.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import { debounce } from '../lib/debounce.js';
@@ -21,50 +21,51 @@ export interface CheckTools {
   readonly docker: Docker;
   readonly clock: Clock;
   readonly report: Report;
-  /** The cluster as it is now. */
+  /** Reads the current state of the cluster. */
   readonly look: () => Promise<ClusterView | undefined>;
   /** What this machine remembers. */
   readonly known: { readonly formed: boolean; readonly members: readonly number[] };
-  /** What a member whose volume was lost is told; undefined when neither this machine nor a server has the secrets. */
+  /** Sent to a member that lost its volume; undefined when neither this machine nor a server has them. */
   readonly secrets: SecretsToSend['secrets'] | undefined;
   readonly nodes: SecretsToSend['nodes'];
   /** The lock that its Roll has taken. */
   readonly lock: RollingUpdateLock;
   readonly pause: PauseNote;
   readonly sql: Sql | undefined;
-  /** Settings that a reload can take, for a server that has none of them yet. */
+  /** Settings that need no restart, for a server that does not have them yet. */
   readonly reloadable: string;
 }
 
 export type Standing = 'member' | 'newcomer' | 'lost';
 
-// a copy takes as long as the data is large
+// clone time grows with the data
 const deadlines = { answer: 60_000, healthy: 120_000, copied: 3_600_000, hopeless: 10_000 };
 
-/** What a server is to its cluster, by its own word and by what is known of the members. Pure. */
+/** Classifies a server by its own state and the known members. Pure. */
 export function standing(
   id: number,
   state: NodeState,
   { formed, members }: { formed: boolean; members: readonly number[] },
 ): Standing {
   if (state.formation === 'consumed' && state.data === 'present') return 'member';
-  // with its token it is part of a bootstrap that is under way: Join goes on with that
+  // a server with a formation token is part of a bootstrap in progress, which the Join hook continues
   if (!formed || state.formation === 'token') return 'newcomer';
   return members.includes(id) ? 'lost' : 'newcomer';
 }
 
-/** A server whose container was just made. */
+/** A server whose container was just created. */
 export interface Checked {
   readonly id: number;
   readonly container: string;
 }
 
 /**
- * Wait until server `id` serves its part again, if it is a member, and release the lock; a newcomer only has to answer.
+ * Waits until a member is healthy again or a new server answers, then releases the rolling-update lock.
  *
- * One whose volume was lost gets the secrets again: it copies the data, and the leader adds it anew.
+ * A member that lost its volume gets the secrets again. It clones the data, and the leader re-adds it.
  *
- * @throws UserError when it refuses to start, its secrets are nowhere, or a deadline passes: then nobody has the lock in this run any more
+ * @throws UserError when the server refuses to start, the secrets are missing, or a deadline passes. No other server
+ *   gets the lock in this deploy then
  */
 export async function checkNode(node: Checked, tools: CheckTools): Promise<void> {
   const { lock } = tools;
@@ -79,7 +80,7 @@ export async function checkNode(node: Checked, tools: CheckTools): Promise<void>
   lock.release(node.id);
 }
 
-/** Where failover was paused for a replacement of the primary, that is over. */
+/** Enables failover again if it was paused to replace the primary. */
 async function endOwnPause({ look, pause, sql }: CheckTools): Promise<void> {
   const view = pause.read() ? await look() : undefined;
   if (view !== undefined) await endPause({ sql }, view, pause);
@@ -99,7 +100,7 @@ async function checkHealth({ id, container }: Checked, tools: CheckTools): Promi
     return waitUntil(`${container} to answer`, probe, options);
   });
   const standingNow = await currentStanding();
-  // before its first start: Join only hands over what has changed since
+  // needed before its first start: the Join hook sends settings only when they change
   if (standingNow !== 'member' && tools.reloadable !== '') await sendSettings(container, tools);
   if (standingNow === 'newcomer') return;
   if (standingNow === 'lost' && state.configured === 'no') {
@@ -138,19 +139,19 @@ async function checkHealth({ id, container }: Checked, tools: CheckTools): Promi
     );
   }
 
-  /** The group itself knows best who is a member; what this machine remembers is for when it does not answer. */
+  /** The Raft group's member list wins; the list on this machine is the fallback. */
   async function currentStanding(): Promise<Standing> {
     const first = standing(id, state, known);
     if (state.formation === 'token' || (first === 'member' && known.members.includes(id))) return first;
     const members = (await look())?.members.map((member) => member.id) ?? [];
     if (members.length === 0) return first;
-    // one that has its copy by now, and was never added
+    // a server may have finished its clone without ever being added
     if (first === 'member') return members.includes(id) ? 'member' : 'newcomer';
     return standing(id, state, { formed: true, members });
   }
 }
 
-/** It runs, and what is missing are others: a majority of which does not answer. They come after it, one by one. */
+/** The server runs, but no majority answers. It cannot become healthy until the others are replaced after it. */
 function isAllItCan(view: ClusterView, id: number): boolean {
   const { up, needed } = quorumOf(view);
   return up < needed && findNode(view, id)?.raft.available === true;

@@ -5,8 +5,8 @@ import type { Live } from '../status/open.js';
 import { introduceCompanions, waitForCompanion } from './introduce-companions.js';
 
 /**
- * It has pg_monitor and nothing else. That may call a function, which exporter/queries.yml asks for, since only superusers can read the files with what
- * pgBackRest said last. They are the primary's; what a former one has is out of date.
+ * The exporter has only pg_monitor. Only superusers can read the files with pgBackRest's latest result, so
+ * exporter/queries.yml calls this function. It answers on the primary only: a former primary's files are stale.
  */
 const rights = `
   grant pg_monitor to pgraft_exporter;
@@ -25,7 +25,7 @@ const rights = `
   revoke all on function pgraft_exporter.backup() from public;
   grant execute on function pgraft_exporter.backup() to pg_monitor;`;
 
-/** @throws UserError with what keeps Prometheus from getting metrics */
+/** Lets the exporter read the servers' metrics. @throws UserError when it reaches no server */
 export async function configureExporter(
   cluster: Pick<HookCluster, 'exporter' | 'nodes'>,
   live: Live,
@@ -35,7 +35,7 @@ export async function configureExporter(
   const { container, port } = cluster.exporter;
   await report.step(`${container} has the servers' metrics for Prometheus at port ${port}`, async (progress) => {
     await introduceCompanions({ companion: 'exporter', containers: [container], rights }, cluster, live);
-    // one that is down now is asked when it is back
+    // one server is enough: the exporter queries the others when they are back
     const answers = { isReady: (state: string) => state.includes('=1'), unready: 'no server answers it' };
     await waitForCompanion({ companion: 'exporter', container }, answers, { ...live, progress });
   });

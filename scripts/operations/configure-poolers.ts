@@ -4,7 +4,7 @@ import type { Report } from '../lib/report.js';
 import type { Live } from '../status/open.js';
 import { introduceCompanions, waitForCompanion } from './introduce-companions.js';
 
-/** It can log in, read passwords as PostgreSQL keeps them, and nothing else. */
+/** The pooler can log in and read password verifiers, also of roles created later, and nothing else. */
 const rights = `
   grant usage on schema pgraft_pooler to pgraft_pooler;
   create or replace function pgraft_pooler.login(role text) returns table (name text, secret text)
@@ -14,7 +14,7 @@ const rights = `
   revoke all on function pgraft_pooler.login(text) from public;
   grant execute on function pgraft_pooler.login(text) to pgraft_pooler;`;
 
-/** @throws UserError with what keeps clients from getting in through them */
+/** Lets the poolers find the servers and check passwords. @throws UserError when clients cannot connect through them */
 export async function configurePoolers(
   cluster: Pick<HookCluster, 'poolers' | 'nodes'>,
   live: Live,

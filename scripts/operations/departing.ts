@@ -13,9 +13,9 @@ export interface DepartureTools {
   readonly lock: RollingUpdateLock;
   readonly pause: PauseNote;
   readonly report: Report;
-  /** As it is to be. */
+  /** The declared cluster. */
   readonly cluster: HookCluster;
-  /** @throws UserError once the Terraform that called this hook has ended: what it has not begun is not begun any more */
+  /** Call before starting new work. @throws UserError once the Terraform that called this hook has ended */
   readonly expectRun: () => void;
   /** Milliseconds since 1970. */
   readonly now: () => number;
@@ -46,7 +46,7 @@ export function describeHolder(holder: LockHolder, waiting: string, now: number)
   );
 }
 
-/** A view there must be. */
+/** @throws UserError when the cluster has no containers */
 export function existing(view: ClusterView | undefined, prefix: string): ClusterView {
   if (view !== undefined) return view;
   throw new UserError(`no container of cluster ${prefix} is left; npm start recreates it`);

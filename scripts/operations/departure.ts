@@ -1,17 +1,17 @@
-/** Whether a server's destroy hook has anything to do in a cluster that goes on. Pure. */
+/** Decides whether a server's destroy hook has work to do while the rest of the cluster keeps running. Pure. */
 import type { HookCluster, InputOf } from '../../cluster/hook-input.js';
 import { isOutOfReach } from '../../cluster/roll-order.js';
 import type { ClusterView, NodeView } from '../status/view.js';
 
 /** What is known when a server's hook runs. */
 export interface Situation {
-  /** The Raft group has this server among its members, or does not say whether it has. */
+  /** The server is a member of the Raft group, or its membership is unknown. */
   readonly member: boolean;
-  /** The container that was deployed, by its id, still exists. */
+  /** The deployed container, identified by its id, still exists. */
   readonly containerExists: boolean;
 }
 
-/** Why a server that leaves can just go; undefined when it is a member. */
+/** Why the server needs no removal from the Raft group; undefined when it is a member. */
 export function whyLeavingIsDone(
   { present, node, container }: InputOf<'leave'>,
   { member }: Omit<Situation, 'containerExists'>,
@@ -20,7 +20,7 @@ export function whyLeavingIsDone(
   return member ? undefined : `${container} is no member of the Raft group`;
 }
 
-/** Why a server's container can be replaced at once; undefined when it is a member's, and there. */
+/** Why the container can be replaced immediately; undefined when it exists and belongs to a member. */
 export function whyRollingIsDone(
   { containerId, node, container }: InputOf<'roll'>,
   { member, containerExists }: Situation,
@@ -30,7 +30,7 @@ export function whyRollingIsDone(
   return member ? undefined : `${container} is no member of the Raft group`;
 }
 
-/** Why a member must not come back as it is declared now; undefined when the others find it where they did. */
+/** Why the others could not reach this member at its newly declared Raft address; undefined when they can. */
 export function whyUnreachable(
   { container, node, raftAddress }: InputOf<'roll'>,
   { nodes }: Pick<HookCluster, 'nodes'>,
@@ -44,10 +44,10 @@ export function whyUnreachable(
 }
 
 /**
- * Whether the group counts `id` among its members; in doubt it does. Before the group has formed nobody is one.
+ * Whether `id` is a member of the Raft group; true when in doubt, false before the group has formed.
  *
  * @param view undefined when nothing of the cluster is left in Docker
- * @param formed what this machine remembers: undefined when it remembers nothing
+ * @param formed as recorded on this machine; undefined without a record
  */
 export function isMember(view: ClusterView | undefined, id: number, formed: boolean | undefined): boolean {
   if (view === undefined) return false;
@@ -55,7 +55,7 @@ export function isMember(view: ClusterView | undefined, id: number, formed: bool
   return !view.nodes.every((node) => neverFormed(node, formed));
 }
 
-/** The server says that it has not consumed its formation token, or cannot have: it does not run, and nothing was formed. */
+/** The server has not consumed its formation token: it says so, or it is down and no group was ever formed. */
 function neverFormed({ entryPoint, docker }: NodeView, formed: boolean | undefined): boolean {
   if (entryPoint?.asked === true) return entryPoint.state.formation !== 'consumed';
   const running = ['running', 'paused', 'restarting'].includes(docker.status);

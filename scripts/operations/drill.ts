@@ -1,4 +1,4 @@
-/** The failover drill of the documentation, step by step: a planned hand-over, and everything as it was before behind it. */
+/** The documented failover drill: a leadership transfer, then checks that the cluster is healthy again. */
 import { InterruptedError, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { noCancellation, orInterrupted, stoppableClock } from '../lib/stoppable.js';
@@ -14,9 +14,9 @@ const deadlines = { call: 30_000, leads: 10_000, healthy: 60_000 };
 const fix = 'see npm run status and npm run logs';
 
 /**
- * @param end what a person wants who breaks it off
- * @returns the cluster as it is afterwards
- * @throws UserError when the cluster is not healthy, has nobody to hand over to, or a step fails
+ * @param end aborted when the user interrupts the drill
+ * @returns the cluster after the drill
+ * @throws UserError when the cluster is unhealthy, there is no candidate, or a step fails
  */
 export async function drill(live: Live, report: Report, end = noCancellation.end): Promise<ClusterView> {
   try {
@@ -93,7 +93,7 @@ function expectHealthy(view: ClusterView, { sql }: Live): ClusterView {
   );
 }
 
-/** From the primary, whichever server that is, to the voter that lags least. Pure. */
+/** The current primary, and the voter with the least lag. Pure. */
 export function partners(view: ClusterView): { primary: NodeView; target: NodeView } {
   const primary = primaryOf(view);
   if (primary === undefined) throw new UserError('no server accepts writes now; see npm run status');
@@ -107,7 +107,7 @@ export function partners(view: ClusterView): { primary: NodeView; target: NodeVi
   return { primary, target };
 }
 
-/** What a server itself says, as the documented step asks it. */
+/** One server's answer to the documented leader query. */
 export interface Answer {
   readonly container: string;
   readonly id: number;
@@ -129,7 +129,7 @@ async function asked(live: Live, nodes: readonly NodeView[]): Promise<Answer[]> 
   );
 }
 
-/** Whether all servers agree on `target`, and it serves. Pure. */
+/** Whether all servers see `candidate` as the leader, and it accepts writes. Pure. */
 export function agreement(view: ClusterView, answers: readonly Answer[], target: NodeView): Look<true> {
   const dissent = answers.find(({ id, leads, leader }) => leader !== target.id || leads !== (id === target.id));
   if (dissent !== undefined) {

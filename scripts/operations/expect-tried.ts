@@ -1,8 +1,8 @@
 /**
- * Before a deploy touches any server: the image is there, and PostgreSQL starts in it with the declared settings.
+ * Ensures that the image exists and PostgreSQL starts in it with the declared settings, before any server is touched.
  *
- * Terraform cannot order that: whatever changes waits until the servers that depend on it have gone (decision 0002). So every hook that comes before
- * a server is touched asks for it. The first one sees to it, and the others wait for that one.
+ * Terraform cannot express this order: it destroys dependent servers before it changes a resource (decision 0002). So
+ * every hook that precedes a change to a server calls this. The first caller does the work, and the others wait.
  */
 import { join } from 'node:path';
 import { readRecord, recordPath } from '../../cluster/cluster-record.js';
@@ -22,10 +22,10 @@ import { buildCompanionImage, buildImage } from './build-image.js';
 import { letClientsIn, trySettings, tryStore, type TrialTools } from './trial.js';
 
 const quiet = () => undefined;
-/** Seconds in which whoever came first has built the image and tried it. */
+/** Seconds to wait for the first caller to build and try the image. */
 const patience = 3_600;
 
-/** @throws UserError when the image cannot be built, or PostgreSQL refuses the settings; no server was touched then */
+/** @throws UserError when the build fails or PostgreSQL refuses the settings; no server was touched */
 export async function expectTried(
   cluster: HookCluster,
   tools: TrialTools = { $, docker: openDocker($), report: openReport() },
@@ -45,7 +45,7 @@ export async function expectTried(
       }
       try {
         await buildImage(server, tools);
-        // clients lose their connections when a pooler is replaced: not for as long as a build takes
+        // build now: clients are disconnected while a pooler is replaced, and must not wait for a build too
         if (cluster.poolers !== undefined) await buildCompanionImage('pooler', tools);
         if (cluster.exporter !== undefined) await buildCompanionImage('exporter', tools);
         await tools.report.step(trialTitle, async () => trySettings(cluster, tools));

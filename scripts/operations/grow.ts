@@ -1,4 +1,4 @@
-/** A server becomes a member: it has its copy of the data, is added as a spare, catches up, and votes (safety.md S6, R13). */
+/** Adds a member: the server clones the data, joins as a learner, catches up, and votes (safety.md S6, R13). */
 import type { NodeSpec } from '../../cluster/topology.js';
 import type { Clock } from '../lib/clock.js';
 import { messageOf, UserError } from '../lib/errors.js';
@@ -18,18 +18,18 @@ export interface GrowTools {
 
 type Newcomer = Pick<NodeSpec, 'id' | 'container' | 'hostname' | 'raftPort'>;
 
-// a copy takes as long as the data is large, and so does what was written meanwhile
+// clone and catch-up times grow with the data
 const deadlines = { member: 3_600_000, call: 60_000, refused: 60_000, failing: 60_000 };
 
-/** Ids of the members as the leader tells; undefined when there is none to tell. */
+/** The member ids as the leader reports them; undefined without a leader. */
 export function membersToldBy(view: ClusterView): number[] | undefined {
   return leaderOf(view) === undefined || view.members.length === 0 ? undefined : view.members.map(({ id }) => id);
 }
 
 /**
- * Make `node` a voter that streams.
+ * Makes `node` a streaming voter.
  *
- * @throws UserError naming it and what keeps it; the others go on as before, and the next deploy goes on from here
+ * @throws UserError naming the server and the cause; the cluster keeps running, and the next deploy resumes here
  */
 export async function addMember(node: Newcomer, { sql, clock, report, look }: GrowTools): Promise<void> {
   const { id, container, hostname, raftPort } = node;
@@ -45,7 +45,7 @@ export async function addMember(node: Newcomer, { sql, clock, report, look }: Gr
     waitUntil(`${container} to be a member`, async () => joined(await look()), { ...options, progress }),
   );
 
-  /** A spare becomes a voter without being asked for again. */
+  /** The leader makes a learner a voter without a second request. */
   async function joined(view: ClusterView): Promise<Look<true>> {
     const primary = primaryOf(view);
     if (primary?.endpoint === undefined) return notYet('no server accepts writes');
@@ -80,7 +80,7 @@ export async function addMember(node: Newcomer, { sql, clock, report, look }: Gr
     const { phase, message } = entryPoint.state;
     if (phase === 'refused') throw new UserError(`${container} refuses to start: ${message}; ${fix}`);
     if (phase === 'waiting') {
-      // it waits before each attempt, too, so what counts is that there have been some
+      // the server also waits before each attempt, so fail only after it has had time for several
       waitingSince ??= clock.now();
       if (clock.now() - waitingSince >= deadlines.failing) {
         throw new UserError(`${container} gets no copy of the data: ${message}; ${fix}`);

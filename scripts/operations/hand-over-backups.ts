@@ -1,4 +1,4 @@
-/** Tells the servers where backups go. They take that as they run: the primary opens the archive, and makes the first backup by itself. */
+/** Sends the backup settings to the running servers. The primary then opens the archive and makes the first backup. */
 import { relative } from 'node:path';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { archiveOf, archivesPath, closeArchives, currentArchive, keepArchive, openArchive } from '../lib/archives.js';
@@ -15,7 +15,7 @@ export interface HandOverTools {
 
 const deadline = 60_000;
 
-/** @throws UserError with the server, and what it says of the store */
+/** @throws UserError naming the server and its error about the repository */
 export async function handOverBackups(
   { prefix, nodes, backup }: Pick<HookCluster, 'prefix' | 'nodes' | 'backup'>,
   { docker, report }: HandOverTools,
@@ -54,7 +54,7 @@ async function tell(containers: readonly string[], lines: readonly string[], doc
   );
 }
 
-/** Where this machine has lost its notes, the servers still have the newest. */
+/** Recovers the newest archive's details from a server, for a machine that has lost its record of them. */
 export async function findArchive(prefix: string, containers: readonly string[], docker: Docker): Promise<void> {
   const answers = await Promise.all(
     containers.map(async (container) =>

@@ -1,15 +1,15 @@
-/** The documented lines of `pgraft_cluster --init`, and when each of them has come true. Pure. */
+/** The documented output lines of `pgraft_cluster --init`, and when each may be printed. Pure. */
 import type { ClusterTopology } from '../../cluster/topology.js';
 import { bootstrapTitles, trialTitle } from './bootstrap-titles.js';
 import { terraformLine } from './deploy-lines.js';
 
 export interface InitLine {
   readonly id: 'begin' | 'network' | 'image' | 'primary' | `replica${number}` | 'election' | 'end';
-  /** As on the page, without the tick. */
+  /** As documented, without the check mark. */
   readonly text: string;
 }
 
-/** The lines for a cluster of any size, in the page's order. */
+/** The lines for a cluster of any size, in the documented order. */
 export function initLines({ nodes }: ClusterTopology): InitLine[] {
   const [first, ...others] = nodes;
   const replicas = others.length === 1 ? '1 replica' : `${others.length} replicas`;
@@ -28,10 +28,10 @@ export function initLines({ nodes }: ClusterTopology): InitLine[] {
 }
 
 /**
- * The lines that have come true by a line that cdktf printed.
+ * The lines whose steps are complete, judging by one line of deploy output.
  *
- * Later steps prove the earlier ones, which had nothing to do where an interrupted start is gone on with. Only image and
- * network come in any order.
+ * A later step implies the earlier ones, which print nothing when an interrupted start is resumed. Only the image and
+ * the network can finish in either order.
  */
 export function provenBy(printed: string, { nodes }: ClusterTopology): InitLine['id'][] {
   const line = terraformLine(printed);

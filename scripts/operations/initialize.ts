@@ -1,4 +1,4 @@
-/** `pgraft_cluster --init`: bring a cluster up with the documented lines; one that runs is left as it is. */
+/** `pgraft_cluster --init`: brings a cluster up with the documented output. A healthy cluster is left unchanged. */
 import type { ClusterSettings } from '../../cluster/settings.js';
 import { clusterTopology, type ClusterTopology } from '../../cluster/topology.js';
 import { UserError } from '../lib/errors.js';
@@ -14,14 +14,14 @@ import { initLines, provenBy, type InitLine } from './init-page.js';
 
 export interface InitOptions {
   readonly progress: Progress;
-  /** Called when nothing stands in the way any more, before anything is created. */
+  /** Called after the preflight checks have passed, before anything is created. */
   readonly beforeDeploy: () => void;
 }
 
 /**
- * A cluster that is not whole (its first start was broken off, servers were stopped) is gone on with, as npm start does.
+ * Like npm start, this resumes an interrupted first start and starts stopped servers.
  *
- * @throws UserError when a cluster of another size is there, or a step fails
+ * @throws UserError when a cluster of another size exists, or a step fails
  */
 export async function initialize(settings: ClusterSettings, { progress, beforeDeploy }: InitOptions): Promise<void> {
   const present = await lookAround(settings);
@@ -69,7 +69,7 @@ function otherSize(prefix: string, size: number, nodes: number): string {
   );
 }
 
-/** The steps of npm start are shown as what is being worked on. */
+/** Shows the steps of npm start only as progress details. */
 function quietReport(progress: Progress): Report {
   return {
     note: () => undefined,
@@ -80,7 +80,7 @@ function quietReport(progress: Progress): Report {
   };
 }
 
-/** Prints each line of the page as soon as it and all lines before it have come true. */
+/** Prints each documented line as soon as its step and all earlier steps are complete. */
 function openPage(cluster: ClusterTopology, progress: Progress) {
   const waiting = initLines(cluster);
   const proven = new Set<InitLine['id']>();

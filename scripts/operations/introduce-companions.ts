@@ -1,4 +1,7 @@
-/** Tells containers beside the servers where these are, and gives them a role with a new password, which nobody else ever knows. */
+/**
+ * Configures the companions, which are the poolers and the exporter. Each gets the server addresses, and a role with a
+ * new password that is stored nowhere else.
+ */
 import { createHash, createHmac, pbkdf2Sync, randomBytes } from 'node:crypto';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import type { Companion } from '../../cluster/image-tag.js';
@@ -12,14 +15,14 @@ const deadlines = { query: 10_000, tell: 10_000, ready: 60_000 };
 const fix = 'see docker logs of that container, then deploy again';
 
 export interface Introduced {
-  /** Its program in each container is `pgraft-<companion>`, its role `pgraft_<companion>`, as is the schema of what that role may call. */
+  /** Its program is `pgraft-<companion>`. Its role and the schema of its functions are `pgraft_<companion>`. */
   readonly companion: Companion;
   readonly containers: readonly string[];
-  /** SQL: what the role may do. */
+  /** SQL that grants the role its privileges. */
   readonly rights: string;
 }
 
-/** @throws UserError when no server accepts writes, or a container does not take it */
+/** @throws UserError when no server accepts writes, or a container rejects the configuration */
 export async function introduceCompanions(
   { companion, containers, rights }: Introduced,
   { nodes }: Pick<HookCluster, 'nodes'>,
@@ -50,7 +53,7 @@ export async function introduceCompanions(
   }
 }
 
-/** @param isReady looks at what the program says of its state; otherwise `unready` tells what is the matter */
+/** Polls the companion's `state` command until `isReady` accepts the output. `unready` is reported until then. */
 export async function waitForCompanion(
   { companion, container }: { readonly companion: Companion; readonly container: string },
   { isReady, unready }: { readonly isReady: (state: string) => boolean; readonly unready: string },

@@ -1,13 +1,13 @@
-/** Whether a member may leave now, and who leads in its place. Pure. */
+/** Decides whether a member can be removed now, and which server takes over as leader. Pure. */
 import { fewestLeft, majority } from '../../cluster/quorum.js';
 import { whyNoPrimary } from '../status/failover.js';
 import { problemOf, votersOf } from '../status/health.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type NodeView } from '../status/view.js';
 
 /**
- * Why this deploy must not begin: the volumes that go with its servers are those of a majority. Undefined when they are not, or may go.
+ * The error for a deploy that would delete a majority of the voters' volumes; undefined if it would not, or may.
  *
- * @param declared ids of the servers that are to stay
+ * @param declared ids of the servers that stay
  */
 export function majorityGuard(
   view: ClusterView,
@@ -26,7 +26,7 @@ export function majorityGuard(
   );
 }
 
-/** Why server `id` cannot leave yet; undefined when the live voters that remain are a majority of the new membership. */
+/** Why server `id` cannot be removed yet; undefined when a majority of the remaining voters is healthy. */
 export function whyStay(view: ClusterView, id: number): string | undefined {
   if (primaryOf(view) === undefined) {
     return `no server accepts writes: ${whyNoPrimary(view)}`;
@@ -42,7 +42,7 @@ export function whyStay(view: ClusterView, id: number): string | undefined {
   return `${live} of the ${remaining.length} voters that remain are healthy, and ${needed} must be: ${troubles.join('; ')}`;
 }
 
-/** Those of the others without which server `id` cannot leave, and whose containers were stopped. */
+/** The stopped voters that block the removal of server `id`. */
 export function stoppedFor(view: ClusterView, id: number): NodeView[] {
   if (whyStay(view, id) === undefined) return [];
   const others = votersOf(view).flatMap((other) => (other === id ? [] : (findNode(view, other) ?? [])));
@@ -53,9 +53,9 @@ export function stoppedFor(view: ClusterView, id: number): NodeView[] {
 }
 
 /**
- * The server that leads in place of `id`: of the voters that stay, the healthy one that lacks least.
+ * The candidate to take over from `id`: the healthy remaining voter with the least lag.
  *
- * @param declared ids of the servers that are to stay
+ * @param declared ids of the servers that stay
  */
 export function candidateFor(view: ClusterView, id: number, declared: readonly number[]): NodeView | undefined {
   const primary = primaryOf(view);

@@ -1,4 +1,4 @@
-/** A server leaves for good, in a cluster that goes on: leadership goes elsewhere, then it is no member, then its container may go. */
+/** Removes a member from a running cluster, after a switchover if it leads. Terraform then deletes its container. */
 import { readHookCall, type InputOf } from '../../cluster/hook-input.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import { debounce } from '../lib/debounce.js';
@@ -18,11 +18,11 @@ import { endPause } from './pause.js';
 import { otherMembers } from './roll-plan.js';
 import { switchover } from './switchover.js';
 
-/** Others may be replaced, and so down, before; every one of them has a deadline of its own. */
+/** The removal may have to wait while other servers are replaced, each under its own deadline. */
 const deadlines = { leaving: 300_000, call: 60_000, settled: 60_000, lock: 180_000, stopped: 20_000 };
 const fix = 'it was not removed and goes on; fix that (npm run status tells more), then deploy again';
 
-/** What the hook Leave does. @throws UserError when the server cannot leave: it is still a member then, or its group has no majority */
+/** The Leave hook. @throws UserError when the server is still a member, or its group has no majority */
 export async function leave(env: Readonly<Record<string, string | undefined>>): Promise<number> {
   const { input, cluster } = readHookCall('leave', env);
   if (input.present === 'yes') await expectTried(cluster);
@@ -100,7 +100,7 @@ export async function leaveCluster(input: InputOf<'leave'>, tools: DepartureTool
     return remove(now);
   }
 
-  /** While another is replaced its container does not run either, so a look or two prove nothing. */
+  /** A container is also down while it is replaced, so fail only if it stays stopped. */
   function keep(now: ClusterView, reason: string): Look<never> {
     const idle = lock.holder() === undefined;
     const stopped = idle ? stoppedFor(now, id) : [];

@@ -1,19 +1,17 @@
-/** Whether a server may be taken out of service for a while, or why not now. Pure. */
+/** Decides whether a server can be taken out of service now. Pure. */
 import { majority } from '../../cluster/quorum.js';
 import { UserError } from '../lib/errors.js';
 import { whyNoPrimary } from '../status/failover.js';
 import { problemOf, problemsOf, votersOf } from '../status/health.js';
 import { primaryOf, type ClusterView, type NodeView } from '../status/view.js';
 
-/**
- * @throws UserError when writes would not go on while `node` is away, or anything else is wrong with the cluster
- */
+/** @throws UserError when writes would stop without `node`, or the cluster is unhealthy */
 export function expectSpared(view: ClusterView, node: NodeView): void {
   const reason = whyNeeded(view, node);
   if (reason !== undefined) throw new UserError(`${node.container} cannot go out of service now: ${reason}`);
 }
 
-/** Why `node` cannot be spared; undefined when it can. */
+/** Why `node` must stay in service; undefined when it can be stopped. */
 export function whyNeeded(view: ClusterView, node: NodeView): string | undefined {
   const voters = votersOf(view);
   const unchanged = 'it was not touched';

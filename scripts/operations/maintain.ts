@@ -1,6 +1,6 @@
 /**
- * Rolling maintenance of one server, by the five steps of the documentation: clients leave, it follows, it has everything, it is out of
- * service while something is done to it, and it streams and counts again. Once it is out of service, nothing keeps it from coming back.
+ * Maintenance of one server in the five documented steps: drain clients, switch over, catch up, stop the server and run
+ * the command, rejoin. Once the server is stopped, it is always started again.
  */
 import prettyMs from 'pretty-ms';
 import { volumeName } from '../../cluster/topology.js';
@@ -27,13 +27,13 @@ import { switchover } from './switchover.js';
 const deadlines = { look: 900, clients: 10_000, caughtUp: 60_000 };
 const fix = 'see npm run status and npm run logs';
 
-/** Runs a command on this machine to its end. @returns its exit status */
+/** Runs a command on this machine. @returns its exit status */
 export type RunCommand = (command: readonly string[], environment: Readonly<Record<string, string>>) => Promise<number>;
 
 export interface MaintainOptions {
   /** Name, container or id of the server. */
   readonly node: string;
-  /** What is done while it is out of service; empty: only that. */
+  /** Runs while the server is stopped; empty for a plain restart. */
   readonly command: readonly string[];
   readonly run: RunCommand;
   readonly report: Report;
@@ -42,18 +42,18 @@ export interface MaintainOptions {
 
 export interface Maintained {
   readonly node: NodeView;
-  /** Of the command; 0 without one. */
+  /** Exit status of the command; 0 without one. */
   readonly status: number;
   /** Milliseconds of each step, in order. */
   readonly steps: readonly { readonly title: string; readonly took: number }[];
-  /** Milliseconds that its server was out of service, until it streamed and counted again. */
+  /** Milliseconds from the stop until the server streamed and counted toward the quorum again. */
   readonly away: number;
 }
 
 /**
- * What npm run maintain does.
+ * Implements npm run maintain.
  *
- * @throws UserError when the server cannot be spared (it was not touched then), or does not come back; InterruptedError
+ * @throws UserError when the cluster needs the server (it was not touched) or it does not rejoin; InterruptedError
  */
 export async function maintain(live: Live, options: MaintainOptions): Promise<Maintained> {
   const run = new Run(live, options);
@@ -83,7 +83,7 @@ class Run {
     return node;
   }
 
-  /** Until it may be stopped; interrupted meanwhile, it is in service as before. */
+  /** Steps 1 to 3. An interruption here leaves the server in service. */
   async prepare(node: NodeView): Promise<void> {
     try {
       await orInterrupted(this.#cancellation.end, this.#ready(node));
@@ -99,7 +99,7 @@ class Run {
     await this.#clientsLeave(node);
     await this.#follow(node);
     await this.#catchUp(node);
-    // things may have changed since the first look
+    // the cluster may have changed since the first check
     expectSpared(await readExistingCluster(this.live), node);
   }
 
@@ -113,7 +113,7 @@ class Run {
       const nothing = command.length === 0 || this.#cancellation.end.aborted;
       ended = nothing ? 0 : await this.#run(node);
     } catch (error) {
-      // at a terminal docker hears Ctrl-C, too
+      // in a terminal, Ctrl-C also ends the docker command
       if (!(await isAborted(this.#cancellation.end))) throw error;
     } finally {
       await this.#comeBack(node, ended);
@@ -127,7 +127,7 @@ class Run {
     return { node, status: ended ?? 0, steps: this.#steps, away };
   }
 
-  /** What they are at may end; who comes anew is not kept away. */
+  /** Gives open transactions time to finish. New connections are not blocked. */
   async #clientsLeave(node: NodeView): Promise<void> {
     const { clock } = this.live;
     await unlessAborted(this.#cancellation.end, spareStandby(this.live, node));
@@ -156,7 +156,7 @@ class Run {
     );
   }
 
-  /** Everything that was written until now: under a load there is always something newer. */
+  /** Waits for the WAL written up to now, because under load the lag may never reach zero. */
   async #catchUp(node: NodeView): Promise<void> {
     await this.#step(`3. ${node.container} has everything`, async (progress) => {
       const primary = primaryOf(await readExistingCluster(this.live));
@@ -172,7 +172,7 @@ class Run {
     });
   }
 
-  /** Its own output comes in between, so this is no step of the report. */
+  /** Not a step of the report, because the command prints its own output. */
   async #run(node: NodeView): Promise<number> {
     const { command, report, run } = this.options;
     report.note(`  $ ${command.join(' ')}`);
@@ -202,7 +202,7 @@ class Run {
         const watch = openWatch(this.live, clock);
         const look = async () =>
           watch().catch(async (error: unknown) => {
-            // at a terminal Ctrl-C has ended the docker that was asked, too, and the wait goes on
+            // in a terminal, Ctrl-C also ends the docker command; keep waiting
             if (!(await isAborted(this.#cancellation.end))) throw error;
             return watch();
           });
@@ -243,7 +243,7 @@ const transactionsQuery = `
   select count(*)::int as transactions from pg_stat_activity
    where ${clients} and xact_start <= $1::timestamptz`;
 
-/** Sentences with the times. */
+/** The closing summary, with durations. */
 export function maintainedSentence({ node, status, steps, away }: Maintained): string {
   const longest = steps.reduce((one, other) => (other.took > one.took ? other : one));
   const failed = status === 0 ? '' : ` The command ended with status ${status}.`;

@@ -1,4 +1,4 @@
-/** Makes a backup now, and shows how far it is. */
+/** Makes a backup or archives WAL on demand, and reports progress. */
 import prettyMs from 'pretty-ms';
 import { UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
@@ -13,13 +13,13 @@ const day = 86_400_000;
 const lookEvery = 1_000;
 
 export interface MakeBackupOptions {
-  /** One that needs no other. @default - pgBackRest's choice */
+  /** Forces a full backup. @default - pgBackRest's choice */
   readonly full: boolean;
   readonly report: Report;
   readonly end?: AbortSignal;
 }
 
-/** @throws UserError with why there is none */
+/** @throws UserError when the backup fails */
 export async function makeBackup(
   live: Live,
   { full, report, end = noCancellation.end }: MakeBackupOptions,
@@ -49,7 +49,7 @@ export async function makeBackup(
   });
 }
 
-/** Do `meanwhile` again and again until `work` has come to its end, whichever. */
+/** Repeats `meanwhile` until `work` settles. */
 async function whileWaiting(work: Promise<unknown>, meanwhile: () => Promise<void>): Promise<void> {
   const ended = work.then(
     () => true,
@@ -58,7 +58,7 @@ async function whileWaiting(work: Promise<unknown>, meanwhile: () => Promise<voi
   while (!(await Promise.race([ended, meanwhile().then(() => false)])));
 }
 
-/** Where backups are made, and asked for. @throws UserError when there is no primary */
+/** The primary's container, which makes and lists the backups. @throws UserError when there is no primary */
 export async function backupServer(live: Live): Promise<string> {
   const primary = primaryOf(await readExistingCluster(live, { askEntryPoint: false }));
   if (primary === undefined)

@@ -1,4 +1,4 @@
-/** What running servers hold that they would not survive a new container with. */
+/** Finds objects on running servers that would not survive the replacement of their containers. */
 import { UserError } from '../lib/errors.js';
 import type { ClusterObjects, Docker } from '../status/docker.js';
 import { asSuperuser } from '../status/sql.js';
@@ -9,9 +9,9 @@ export const volumeDirectory = '/var/lib/postgresql';
 const deadline = 10_000;
 
 interface Obstacle {
-  /** One line with what there is; empty when there is nothing. */
+  /** Returns one line that lists the objects; empty when there are none. */
   readonly query: string;
-  /** What follows the container's name. */
+  /** The error message, to follow the container's name. */
   readonly explain: (found: string) => string;
 }
 
@@ -22,7 +22,7 @@ const logicalSlots: Obstacle = {
     'keep that in postgresSettings, or drop them with pg_drop_replication_slot()',
 };
 
-/** The extension refuses to make them; an older version of it did not. */
+/** The extension refuses tablespaces outside the volume, but an older version allowed them. */
 const tablespaces: Obstacle = {
   query: `select string_agg(format('%I in %s', spcname, pg_tablespace_location(oid)), ', ') from pg_tablespace
     where pg_tablespace_location(oid) like '/%' and pg_tablespace_location(oid) not like '${volumeDirectory}/%'`,
@@ -31,7 +31,7 @@ const tablespaces: Obstacle = {
     '(ALTER TABLE ALL IN TABLESPACE ... SET TABLESPACE pg_default, in each database), then DROP TABLESPACE',
 };
 
-/** @throws UserError naming the server and what to do; no server was touched then */
+/** @throws UserError naming the server and the fix; no server was touched */
 export async function refuseObstacles(
   containers: ClusterObjects['containers'],
   { environment, docker }: { readonly environment: readonly string[]; readonly docker: Docker },

@@ -6,7 +6,12 @@ import { sessionOptions } from '../status/sql.js';
 const deadline = 10_000;
 const question = 'select writable from pgraft_get_cluster_status()';
 
-/** The containers among `containers` that do; one that does not answer is none of them. @throws UserError when Docker does not answer */
+/**
+ * The containers that report that they accept writes. The query runs inside each container, so it does not depend on
+ * published ports or passwords.
+ *
+ * @throws UserError when Docker does not answer
+ */
 export async function whoAcceptsWrites(docker: Docker, containers: readonly string[]): Promise<string[]> {
   const psql = ['psql', '--no-psqlrc', '--no-align', '--tuples-only', '--dbname=postgres', `--command=${question}`];
   const asked = containers.map(async (container) => {

@@ -1,4 +1,4 @@
-/** Failover paused while the primary restarts in place (safety.md R18, R20). */
+/** Pauses failover while the primary restarts in place (safety.md R18, R20). */
 import { UserError } from '../lib/errors.js';
 import type { PauseNote } from '../lib/deploy-record.js';
 import type { Sources } from '../status/read.js';
@@ -6,15 +6,15 @@ import { primaryOf, type ClusterView, type NodeView } from '../status/view.js';
 
 const deadline = 20_000;
 
-/** Pause failover, unless somebody has: then it is for them to enable it again. */
+/** Pauses failover. A pause that the user has set stays theirs to end. */
 export async function pauseFailover({ sql }: Sources, primary: NodeView, note: PauseNote): Promise<void> {
   if (!primary.raft.available || !primary.raft.failoverEnabled) return;
-  // first: a pause that nobody knows to be ours would stay
+  // record it first: an unrecorded pause would never be ended
   note.write(true);
   await setFailover({ sql }, primary, false);
 }
 
-/** End a pause of ours that is left, once there is a primary to ask. */
+/** Ends a pause that we have set, provided that there is a primary. */
 export async function endPause({ sql }: Pick<Sources, 'sql'>, view: ClusterView, note: PauseNote): Promise<void> {
   if (!note.read()) return;
   const primary = primaryOf(view);

@@ -1,4 +1,4 @@
-/** Gathers what a review of a plan needs: Terraform's plan, the running cluster, and what stands in the way. Changes nothing. */
+/** Gathers the input of a plan review: Terraform's plan, the running cluster and any obstacles. Read-only. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { claimOutputDirectory } from '../../cluster/output-directory.js';
@@ -31,13 +31,13 @@ import { readPlan } from '../plan/terraform-plan.js';
 export async function planReview(settings: ClusterSettings): Promise<{ review: Review; raw: string }> {
   const { prefix, shrinkBelowMajority } = settings;
   const firstUnfinished = isFirstDeployUnfinished(prefix);
-  // before our own Terraform runs
+  // check before our own Terraform runs, which would look like a deploy
   const remarks = remarksNow(settings);
   const [program] = await Promise.all([findTerraform($), expectOwnStates(prefix)]);
   // the servers are asked while the stack is synthesized
   const situating = readSituation(settings);
   const refresh = situating.then((found) => found.kind !== 'unknown' || !found.withoutDocker);
-  // who has not come to wait for it hears of the failure through the situation
+  // avoids an unhandled rejection; the same error surfaces through the situation
   refresh.catch(() => undefined);
   const [situation, others, plan] = await Promise.all([
     situating,
@@ -52,7 +52,7 @@ export async function planReview(settings: ClusterSettings): Promise<{ review: R
   };
 }
 
-/** Of a plan that somebody else has made, for each cluster in it. @param json what `terraform show -json` prints of it */
+/** Reviews each cluster in a user's own plan. @param json the output of `terraform show -json` */
 export async function reviewsOf(json: string): Promise<readonly Review[]> {
   const clusters = clustersIn(json);
   if (clusters.length === 0)
@@ -72,7 +72,7 @@ async function readSituation(settings: Pick<ClusterSettings, 'prefix'>): Promise
   try {
     return await withLive(settings, async (live) => {
       const look = async () => readCluster(live);
-      // the servers of an unfinished first deploy wait for the next one, not for a leader
+      // after an unfinished first deploy no leader is elected until the next deploy
       const view = isFirstDeployUnfinished(settings.prefix) ? await look() : await waitForLeader(look, live.clock);
       if (view === undefined) return { kind: 'absent' };
       if (live.sql !== undefined) return { kind: 'live', view };
@@ -92,7 +92,7 @@ async function obstaclesTo(settings: ClusterSettings, { nodes }: ClusterChanges)
   return findObstacles(clusterTopology(settings), $, options);
 }
 
-/** What else is to be known of this checkout. */
+/** Remarks on the state of this checkout. */
 function remarksNow({ prefix }: ClusterSettings): string[] {
   const remarks: string[] = [];
   try {
@@ -104,7 +104,7 @@ function remarksNow({ prefix }: ClusterSettings): string[] {
   return [...remarks, ...outputRemarks(prefix)];
 }
 
-/** Plain cdktf synthesizes the default cluster to cdktf.out, and refuses where that was another's. */
+/** Plain cdktf synthesizes the default cluster to cdktf.out, and refuses if that belongs to another cluster. */
 function outputRemarks(prefix: string): string[] {
   if (isInstalled || usualPrefix(projectDirectory) !== prefix) return [];
   try {

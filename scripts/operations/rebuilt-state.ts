@@ -1,9 +1,9 @@
 /**
- * A Terraform state for a cluster that runs while its own state is lost. Pure.
+ * Rebuilds the lost Terraform state of a running cluster. Pure.
  *
- * It is made of the plan that would create everything: what that declares, with the ids that Docker has. Importing each resource would not
- * do: `terraform_data` comes out of an import without the input that the hooks need, and would be replaced, hooks and all. Where a server
- * is not as declared, the state says what it is, so that the next deploy replaces it like any other.
+ * The state combines the attributes of a plan that would create everything with the ids found in Docker. An import does
+ * not work: an imported `terraform_data` lacks the hook's input, so Terraform would replace it and run its hooks. A
+ * server that differs from its declaration is recorded as it is, so that the next deploy replaces it normally.
  */
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
@@ -14,7 +14,7 @@ import type { Container } from '../status/docker.js';
 const values = z.record(z.string(), z.unknown());
 const addressed = z.object({ address: z.string() });
 
-/** What is read of `terraform show -json` of a plan. */
+/** The parts of `terraform show -json` that we read. */
 const planSchema = z.object({
   terraform_version: z.string(),
   planned_values: z.object({
@@ -44,16 +44,16 @@ type Plan = z.infer<typeof planSchema>;
 type Planned = Plan['resource_changes'][number];
 type Values = Readonly<Record<string, unknown>>;
 
-/** What of the cluster there is in Docker. */
+/** The cluster's objects in Docker. */
 export interface Present {
-  /** Also the images, by their tags. */
+  /** Includes images, named by their tags. */
   readonly objects: readonly (Omit<NamedObject, 'kind' | 'cluster'> & {
     readonly kind: NamedObject['kind'] | 'image';
   })[];
   readonly containers: readonly Container[];
 }
 
-/** @param planJson of a stack that has no state @returns the text of the state, in which only what is present stands */
+/** @param planJson the plan of a stack without state @returns the state file's text, with existing objects only */
 export function rebuildState(planJson: string, present: Present): string {
   const plan = planSchema.parse(JSON.parse(planJson));
   const ids = new Map(plan.resource_changes.map(({ address }) => [address, randomUUID() as string]));
@@ -86,7 +86,7 @@ export function rebuildState(planJson: string, present: Present): string {
   return `${JSON.stringify(state, undefined, 2)}\n`;
 }
 
-/** Undefined where there is none. */
+/** The attributes of a Docker resource; undefined when the object does not exist. */
 function dockerObject({ type, change }: Planned, { objects, containers }: Present): Values | undefined {
   const after = change.after ?? {};
   const found = objects.find(({ kind, name }) => type === `docker_${kind}` && name === after['name']);
@@ -95,7 +95,7 @@ function dockerObject({ type, change }: Planned, { objects, containers }: Presen
   return { ...after, ...(container && asItIs(after, container)), id: found.id };
 }
 
-/** What tells a container of another definition from the declared one, and why it is another. */
+/** The actual attributes that show whether, and why, a container differs from its declaration. */
 function asItIs(declared: Values, { image, environment, definition }: Container): Values {
   const labels = (declared['labels'] as readonly { label: string; value: string }[]).flatMap((label) => {
     if (label.label !== definitionLabel) return [label];
@@ -104,7 +104,7 @@ function asItIs(declared: Values, { image, environment, definition }: Container)
   return { labels, ...(image !== undefined && { image }), ...(environment !== undefined && { env: environment }) };
 }
 
-/** A hook that has run. That of a server without a container has not: the deploy that makes it runs it. */
+/** The attributes of a hook that has run. The Check of a missing container is omitted, so the next deploy runs it. */
 function hook({ address, change }: Planned, ids: ReadonlyMap<string, string>, present: Present): Values | undefined {
   const after = change.after ?? {};
   const declared = after['input'] as Values;
@@ -130,7 +130,7 @@ function hook({ address, change }: Planned, ids: ReadonlyMap<string, string>, pr
   };
 }
 
-/** The containers of which a hook tells where the servers are, in the order in which they are declared. */
+/** The containers that each companion hook configures, in declaration order. */
 const companionNames: Readonly<Record<string, readonly string[]>> = { pooler: ['rw', 'ro'], exporter: ['exporter'] };
 
 function companionIds(prefix: string, names: readonly string[], { objects }: Present): string {
@@ -140,7 +140,7 @@ function companionIds(prefix: string, names: readonly string[], { objects }: Pre
     .join(',');
 }
 
-/** A value whose type the state has to tell. */
+/** A dynamically typed value, which the state stores with its type. */
 function dynamic(value: unknown) {
   return { value, type: typeOf(value) };
 }
@@ -151,7 +151,7 @@ function typeOf(value: unknown): unknown {
   return ['object', Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, typeOf(inner)]))];
 }
 
-/** What each resource needs, directly or not: Terraform destroys in the opposite order. */
+/** The transitive dependencies of each resource. Terraform destroys in the opposite order. */
 function dependenciesIn(plan: Plan): (address: string) => string[] {
   const addresses = new Set(plan.resource_changes.map(({ address }) => address));
   const direct = new Map(

@@ -1,18 +1,18 @@
-/** From which server a cluster without a majority can go on: decided from what every server says, never guessed. Pure. */
+/** Chooses the server from which a cluster without a majority is recovered. When in doubt, it stops. Pure. */
 import { majority } from '../../cluster/quorum.js';
 import { hasLostState } from '../status/health.js';
 import type { NodeState } from '../status/node-state.js';
 
 /** How far a server's data goes, as `pgraft-node position` says (safety.md R1). */
 export interface Position {
-  /** incomplete: rewound or cloned, and not yet as far as that was to go; doubtful: must not be started, may be half of something. */
+  /** incomplete: has not caught up after a rewind or clone; doubtful: may be half-written, must not be started. */
   readonly data: 'whole' | 'incomplete' | 'doubtful' | 'none';
-  /** Of the last promotion in its history. */
+  /** Term of the last promotion in its history. */
   readonly term: number;
   readonly lsn: string;
-  /** What an incomplete one had before it was rewound or cloned (R3); that is gone. */
+  /** An incomplete standby's last known position before its rewind or clone (R3). That data is gone. */
   readonly witness?: { readonly term: number; readonly lsn: string } | undefined;
-  /** The highest that its Raft state or its history knows. */
+  /** The highest term in its Raft state or its promotion history. */
   readonly raftTerm: number;
 }
 
@@ -20,11 +20,11 @@ export interface Surveyed {
   readonly id: number;
   readonly name: string;
   readonly container: string;
-  /** Docker's word, or `missing`. */
+  /** Docker's container status, or `missing`. */
   readonly status: string;
   /** Its volume, if there is one. */
   readonly volume?: string | undefined;
-  /** Undefined for one that does not run. */
+  /** Undefined when the server is down or does not answer. */
   readonly found: { readonly state: NodeState; readonly position: Position } | undefined;
 }
 
@@ -36,10 +36,10 @@ export interface Leader {
 
 export interface Survey {
   readonly voters: readonly number[];
-  /** Of the group that there is now, spares too; empty when nobody tells. */
+  /** The current members, including learners; empty when no server reports them. */
   readonly members: readonly number[];
   readonly leader: Leader | undefined;
-  /** A majority of whole servers was given time, and elected nobody; or the only voter was, and did not become the primary. */
+  /** The survey waited for an intact majority to elect a leader, or for the only voter to become the primary. */
   readonly gaveTime: boolean;
   readonly servers: readonly Surveyed[];
 }
@@ -47,25 +47,25 @@ export interface Survey {
 export type RecoverPlan =
   /** Nothing may be done: `reason` has the cause and the fix. */
   | { readonly kind: 'stop'; readonly reason: string }
-  /** The chosen one leads the new group already: what a run before has not come to. */
+  /** The chosen server already leads the new group. An earlier run stopped before it had added the others. */
   | { readonly kind: 'add'; readonly chosen: Surveyed; readonly others: readonly Surveyed[] }
   | {
       readonly kind: 'recover';
       readonly chosen: Surveyed;
-      /** The others that run: they forget their group, and are added to the new one. */
+      /** The other running servers. They forget the old group and are added to the new one. */
       readonly others: readonly Surveyed[];
-      /** Which of all these leads a group of its own without ever serving: it forgets first. */
+      /** A server that leads its own group but never becomes the primary. It forgets its group first. */
       readonly stuck: Surveyed | undefined;
-      /** Above every term of the old group. */
+      /** The highest term of the old group. The new group starts above it. */
       readonly term: number;
     };
 
-/** @param given the server that the person names; undefined when none was named yet */
+/** @param given the server that the user named, if any */
 export function planRecovery(survey: Survey, given: Surveyed | undefined): RecoverPlan {
   const { voters, leader, gaveTime, servers } = survey;
   const leading = servers.find(({ id }) => id === leader?.id);
   const stuck = isStuck(survey) ? leading : undefined;
-  // named itself it is waited for: to begin anew with the same data would help nobody
+  // if the user names the stuck leader, keep its group: starting over with the same data would not help
   if (leader !== undefined && (stuck === undefined || stuck === given)) return planAdding(survey, leader, given);
   const obstacle = obstacleOf(survey);
   if (obstacle !== undefined) return stop(obstacle);
@@ -78,7 +78,7 @@ export function planRecovery(survey: Survey, given: Surveyed | undefined): Recov
   }
   const newest = newestOf(servers);
   if (newest.length === 0) return stop('no server has whole data: restore a backup; nothing was changed');
-  // what leads and does not serve may never do so
+  // a stuck leader may never serve, so the next newest server is allowed too
   const next = stuck === undefined ? [] : newestOf(servers.filter((server) => server !== stuck));
   if (given === undefined || ![...newest, ...next].includes(given)) {
     return stop(choice(given, { newest, stuck, next, servers }));
@@ -88,7 +88,7 @@ export function planRecovery(survey: Survey, given: Surveyed | undefined): Recov
   return { kind: 'recover', chosen: given, others, stuck, term };
 }
 
-/** Whether the only voter leads a group of its own, and had time enough to become its primary. */
+/** Whether the only voter leads, but has not become the primary in time. */
 function isStuck({ voters, leader, gaveTime }: Survey): boolean {
   return leader !== undefined && isAlone(voters, leader) && !leader.writable && gaveTime;
 }
@@ -98,7 +98,7 @@ export function isAlone(voters: readonly number[], leader: Leader): boolean {
   return voters.length === 1 && voters[0] === leader.id;
 }
 
-/** With a leader nothing is recovered. Those that no group knows any more, and that wait, may be added to the one that there is. */
+/** A group with a leader needs no recovery, but waiting non-members can be added to it. */
 function planAdding(survey: Survey, { id, writable }: Leader, given: Surveyed | undefined): RecoverPlan {
   const { members, servers } = survey;
   const chosen = servers.find((server) => server.id === id);
@@ -120,7 +120,7 @@ function planAdding(survey: Survey, { id, writable }: Leader, given: Surveyed | 
 
 const isWaiting = ({ found }: Surveyed) => found !== undefined && hasLostState(found.state);
 
-/** What may hide newer data than any that was seen, and how to bring it back. */
+/** The error, with its fix, when a server that we could not inspect may have the newest data. */
 function obstacleOf({ servers }: Survey): string | undefined {
   const down = servers.filter(({ status }) => status !== 'running' && status !== 'missing');
   if (down.length > 0) {
@@ -143,12 +143,12 @@ function obstacleOf({ servers }: Survey): string | undefined {
   return `${list(silent)} cannot be asked how far its data goes; see npm run logs, then run this again`;
 }
 
-/** Those that run and have all that a member needs. */
+/** The running voters that have both their data and their Raft state. */
 export function wholeVoters({ voters, servers }: Pick<Survey, 'voters' | 'servers'>): Surveyed[] {
   return servers.filter(({ id, found }) => voters.includes(id) && found !== undefined && isWhole(found));
 }
 
-/** What each server has, a line each. */
+/** One line for each server. */
 export function describeSurvey({ servers }: Survey): string[] {
   const width = Math.max(0, ...servers.map(({ container }) => container.length));
   const newest = newestOf(servers);
@@ -175,14 +175,14 @@ function witnessed({ witness }: Position): string {
     : ` (before it was rewound or cloned it had data up to ${witness.lsn} after the promotion of term ${witness.term})`;
 }
 
-/** A server whose data is not complete votes, and its old position counts (R3). */
+/** An incomplete standby votes too, and its last known position counts (R3). */
 function isWhole({ state, position }: NonNullable<Surveyed['found']>): boolean {
   return ['whole', 'incomplete'].includes(position.data) && state.raft === 'present' && !hasLostState(state);
 }
 
 /**
- * R1: by the term of the last promotion, then by the LSN; several when they are equal. One that is not complete may miss what it had once
- * confirmed, or never come to a consistent state alone, so it counts only where nobody has whole data.
+ * The servers with the newest data, by the term of the last promotion and then by LSN (R1). An incomplete standby may
+ * lack acknowledged WAL or never reach consistency alone, so it counts only if no server has complete data.
  */
 function newestOf(servers: readonly Surveyed[]): Surveyed[] {
   const known = servers.filter(({ found }) => found !== undefined && found.position.lsn !== '');
@@ -208,7 +208,7 @@ function lsnNumber(lsn: string): bigint {
 interface Choice {
   readonly newest: readonly Surveyed[];
   readonly stuck: Surveyed | undefined;
-  /** The newest but for the one that is stuck. */
+  /** The newest servers apart from the stuck leader. */
   readonly next: readonly Surveyed[];
   readonly servers: readonly Surveyed[];
 }
@@ -230,7 +230,7 @@ function choice(given: Surveyed | undefined, { newest, stuck, next, servers }: C
   return `${given.name} has not the newest data, ${names} has: going on from ${given.name} would lose what was acknowledged${rest}; say ${command}`;
 }
 
-/** What those had that are no longer complete: it may have been acknowledged, and is gone. */
+/** The last known positions of incomplete standbys. That data is gone, and may have been acknowledged. */
 function formerly(servers: readonly Surveyed[]): string {
   return servers
     .flatMap(({ name, found }) =>

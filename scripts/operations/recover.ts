@@ -1,6 +1,8 @@
 /**
- * The last resort: no majority of the Raft group can come back, and one server's data is to go on as a new group. Every step may be run
- * again: a server that has forgotten its group has nothing left to forget, and once the chosen one leads only the adding is left.
+ * The last resort when no majority can come back: starts a new Raft group from one server's data.
+ *
+ * Every step can be repeated. Forgetting a group is idempotent, and once the chosen server leads, a rerun only adds the
+ * others.
  */
 import type { ClusterTopology, NodeSpec } from '../../cluster/topology.js';
 import { messageOf, UserError } from '../lib/errors.js';
@@ -23,7 +25,7 @@ const deadlines = {
   order: 20 * seconds,
   forgotten: 60 * seconds,
   serves: 120 * seconds,
-  // a copy takes as long as the data is large
+  // clone time grows with the data
   copied: 3_600 * seconds,
   added: 600 * seconds,
   healthy: 120 * seconds,
@@ -54,10 +56,10 @@ class Run {
     this.#look = openWatch(live, live.clock);
   }
 
-  /** The others forget first, so that the old group can have no majority behind our back. */
+  /** The others forget the old group first, so that it cannot regain a majority during the recovery. */
   async begin(plan: Recovery): Promise<void> {
     const { others, stuck } = plan;
-    // while it leads, those that it leads have a majority
+    // the stuck leader goes first: its followers have a majority as long as it leads
     if (stuck !== undefined) await this.#forget([stuck]);
     const rest = others.filter((other) => other !== stuck);
     if (rest.length > 0) await this.#forget(rest);
@@ -102,7 +104,7 @@ class Run {
     });
   }
 
-  /** A member is made a voter by the leader alone, also when whoever asked for it was interrupted. */
+  /** The leader makes a learner a voter by itself, even if the request that added it was interrupted. */
   async #addOnce(id: number, chosen: Surveyed): Promise<Look<true>> {
     const view = await this.#view();
     const member = view.members.find((candidate) => candidate.id === id);
@@ -150,7 +152,7 @@ class Run {
     await this.#wait(`${container} to forget its group`, forgotten, deadlines.forgotten, progress);
   }
 
-  /** One whose volume was lost has none; told the same again it changes nothing. */
+  /** A server that lost its volume has no secrets. Sending them twice is harmless. */
   async #tellSecrets({ container, found: was }: Surveyed): Promise<void> {
     const { docker, secrets } = this.live;
     if (was?.state.configured !== 'no' || secrets === undefined) return;
@@ -182,10 +184,10 @@ class Run {
   }
 }
 
-/** 55000, 55006, 57P03: not now, see docs/sql.md; the rest: no answer, or one that says nothing of what became of it. */
+/** 55000, 55006 and 57P03 mean "try later" (docs/sql.md). The others mean that the outcome is unknown. */
 const passing = /^(?:55000|55006|57P0[1-3]|40003|08...)$/;
 
-/** Whether what pgraft_add_node() failed with may be gone at the next attempt; an error without an SQLSTATE is the connection's. */
+/** Whether a retry of pgraft_add_node() may succeed. An error without an SQLSTATE is a connection error. */
 export function mayPass(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : '';
   return !/^[0-9A-Z]{5}$/.test(code) || passing.test(code);

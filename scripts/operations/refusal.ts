@@ -3,10 +3,10 @@ import type { Clock } from '../lib/clock.js';
 import { debounce } from '../lib/debounce.js';
 import type { NodeAnswer } from '../status/node-state.js';
 
-/** Milliseconds: a server that ended at every start for so long will not recover by itself. */
+/** Milliseconds of crash looping after which a server is not expected to recover. */
 const crashing = 10_000;
 
-/** @returns a function that hears each answer of a server's entry point, and tells why the server refuses to start, once it does */
+/** @returns a function that takes each state of a server, and returns the reason once the server refuses to start */
 export function openRefusal(clock: Clock): (answer: NodeAnswer | undefined) => string | undefined {
   const lasts = debounce(crashing, clock);
   return (answer) => {

@@ -1,4 +1,4 @@
-/** Restores the newest backup into a container of its own, looks through it, and notes at the backup that it can be restored. */
+/** Restores the newest backup into a temporary container, checks the data, and annotates the backup as restorable. */
 import { imageTag } from '../../cluster/image-tag.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
 import { hookCluster } from '../../constructs/hook-context.js';
@@ -20,7 +20,7 @@ export interface Rehearsal extends RestoredData {
 
 const deadline = 60_000;
 
-/** @throws UserError with what is wrong with the backup */
+/** @throws UserError when the backup cannot be restored */
 export async function rehearse(
   live: Live,
   settings: ClusterSettings,

@@ -1,4 +1,4 @@
-/** Has a container of its own make data of a backup, and tells how far that is. */
+/** Restores a backup in a temporary container and reports progress. */
 import prettyMs from 'pretty-ms';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume } from '../../cluster/topology.js';
@@ -10,12 +10,12 @@ import { archiveLines } from './backup-lines.js';
 
 export interface RestoreDataOptions {
   readonly archive: Archive;
-  /** The cluster that the backups are of. */
+  /** The cluster that made the backups. */
   readonly prefix: string;
   readonly moment: Moment;
-  /** What its servers are made of. */
+  /** The image and environment of that cluster's servers. */
   readonly server: Pick<HookCluster['server'], 'image' | 'environment'>;
-  /** Volume that gets the data. @default - it is looked through, and thrown away */
+  /** Volume that receives the data. @default - the data is checked and discarded */
   readonly volume?: string;
   readonly report: Report;
   readonly end: AbortSignal;
@@ -23,14 +23,14 @@ export interface RestoreDataOptions {
 
 export interface RestoredData {
   readonly bytes: number;
-  /** Time of the last commit in it, as PostgreSQL writes it; empty when there was none behind the backup. */
+  /** Time of the last replayed commit, in PostgreSQL's format; empty when no commit followed the backup. */
   readonly lastCommit: string;
 }
 
-/** Milliseconds between two lines about how far it is. */
+/** Milliseconds between progress lines. */
 const tellEvery = 2_000;
 
-/** @throws UserError with why it cannot be restored; InterruptedError */
+/** @throws UserError when the restore fails; InterruptedError */
 export async function restoreData(options: RestoreDataOptions): Promise<RestoredData> {
   const { archive, prefix, moment, server, volume, report, end } = options;
   const libraries = server.environment.filter((variable) => variable.startsWith('PGRAFT_PRELOAD_LIBRARIES='));

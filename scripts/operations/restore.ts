@@ -1,4 +1,4 @@
-/** A new cluster from a backup of another, which is left as it is. */
+/** Creates a new cluster from a backup. The source cluster is left unchanged. */
 import { imageTag } from '../../cluster/image-tag.js';
 import { loadSettings } from '../../cluster/load-settings.js';
 import { variableOf, type ClusterSettings } from '../../cluster/settings.js';
@@ -40,17 +40,17 @@ export interface RestoreOptions {
 export interface PreparedRestore {
   readonly settings: ClusterSettings;
   readonly restored: RestoredData;
-  /** By which commands find the new cluster, whatever else this shell has. */
+  /** Environment variables that point commands at the new cluster, overriding those of this shell. */
   readonly variables: Readonly<Record<string, string>>;
 }
 
 const limit = 30_000;
 
 /**
- * Put the data of `moment` into the first volume of cluster `as`: its first deploy takes that in place of empty data.
+ * Restores `moment` into the first volume of cluster `as`, whose first deploy then uses that data.
  *
- * @returns the settings of that cluster, for its deploy
- * @throws UserError before anything is created, or with nothing left of it
+ * @returns the settings for that deploy
+ * @throws UserError; nothing of the new cluster is left behind
  */
 export async function prepareRestore(
   live: Live,
@@ -68,7 +68,7 @@ export async function prepareRestore(
     await expectInRange(live, moment, report);
   }
   const ports = await freePorts(settings);
-  // those of the environment win over what is remembered, also in what is started from here
+  // environment variables override remembered settings, also in child processes, so those that are set must change
   const given = Object.entries(ports.variables).filter(([name]) => Boolean(process.env[name]));
   const variables = { PGRAFT_PREFIX: as, ...Object.fromEntries(given) };
   Object.assign(process.env, variables);
@@ -96,7 +96,7 @@ export async function prepareRestore(
   }
 }
 
-/** The new cluster stores its own backups in the same place, whose keys nobody may have at hand. */
+/** The new cluster backs up to the same bucket, and the user may not have its keys at hand. */
 function lendKeys({ s3 }: Archive, { backup }: ClusterSettings): void {
   if (s3 === undefined || backup?.s3?.bucket !== s3.bucket || backup.s3.endpoint !== s3.endpoint) return;
   process.env['PGRAFT_S3_KEY'] ||= s3.key;
@@ -121,7 +121,7 @@ function expectRestorable(moment: Moment, now: number): void {
     throw new UserError(`--to ${momentText(moment.at)}: that is yet to come; write latest for the newest moment`);
 }
 
-/** Where the primary answers, it also stores what it has until now. */
+/** Also makes the primary archive its latest WAL. Without a primary nothing is checked. */
 async function expectInRange(live: Live, moment: Moment, report: Report): Promise<void> {
   if (!(await archiveNow(live, report)) || live.sql === undefined || moment.kind !== 'time') return;
   const view = await readCluster(live, { askEntryPoint: false });
@@ -137,7 +137,7 @@ async function expectInRange(live: Live, moment: Moment, report: Report): Promis
   );
 }
 
-/** The declared ones are those of the cluster that goes on. */
+/** Finds ports for the new cluster, because the source cluster keeps the declared ones. */
 async function freePorts(settings: ClusterSettings) {
   const { postgresPort, raftPort, healthPort, pooler, exporter, bindAddress } = settings;
   for (let away = 100; away <= 2000; away += 100) {

@@ -1,4 +1,4 @@
-/** In which order containers are replaced, and whether one may go now. Pure. */
+/** Decides the order in which containers are replaced, and whether one can be stopped now. Pure. */
 import type { limitChanges, LimitChange } from '../../cluster/postgres-settings.js';
 import { rollOrder } from '../../cluster/roll-order.js';
 import { UserError } from '../lib/errors.js';
@@ -21,7 +21,7 @@ export function isPrimaryFirst({ lowered, raised, primaryFirst, conflict }: Retu
   );
 }
 
-/** Ids of the members whose containers are not made as they are declared now. */
+/** Ids of the members whose containers differ from the declaration. */
 export function outdatedMembers(
   view: ClusterView,
   containers: readonly Pick<Container, 'node' | 'definition'>[],
@@ -34,7 +34,7 @@ export function outdatedMembers(
   return outdated.map(({ node }) => node);
 }
 
-/** Those of `outdated` that have to be replaced before `id`. */
+/** The servers in `outdated` that must be replaced before `id`. */
 export function predecessors(
   view: ClusterView,
   id: number,
@@ -47,17 +47,17 @@ export function predecessors(
   return rolled.filter((node) => earlier.includes(node));
 }
 
-/** Why the container of member `id` has to stay for now; undefined when nobody misses it. */
+/** Why the container of member `id` must keep running; undefined when it can be stopped. */
 export function whyKeep(view: ClusterView, id: number): string | undefined {
   const node = findNode(view, id);
-  // it gives nothing that could be lost
+  // stopping a server that does not serve costs nothing
   if (node === undefined || !serves(node)) return undefined;
   if (votersOf(view).length === 1 && primaryOf(view)?.id === id) return undefined;
   const problems = problemsOfMembers(view, id);
   return problems.length === 0 ? undefined : problems.join('; ');
 }
 
-/** Ids of the members but `id`. */
+/** Ids of all members except `id`. */
 export function otherMembers({ members }: ClusterView, id: number): number[] {
   return members.map((member) => member.id).filter((other) => other !== id);
 }

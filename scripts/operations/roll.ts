@@ -1,4 +1,4 @@
-/** A server's container is replaced, in a cluster that goes on: one at a time, and nobody who is needed. */
+/** Prepares the replacement of a container in a running cluster: one at a time, and never one that is needed. */
 import { readHookCall, type InputOf } from '../../cluster/hook-input.js';
 import { limitChanges, standbyLimits } from '../../cluster/postgres-settings.js';
 import { messageOf, UserError } from '../lib/errors.js';
@@ -21,7 +21,7 @@ import { isPrimaryFirst, otherMembers, outdatedMembers, predecessors, whyKeep } 
 import { switchover } from './switchover.js';
 
 const deadlines = {
-  // each of the others may take long; that they go on at all is watched over
+  // each of the other servers may take long; `idle` and their own deadlines detect a stall
   lock: 6 * 3_600_000,
   idle: 60_000,
   healthy: 120_000,
@@ -40,7 +40,7 @@ function nobodyWrites(view: ClusterView): string {
   return `no server accepts writes (${whyNoPrimary(view)})`;
 }
 
-/** What the hook Roll does. @throws UserError when the container must not go: it goes on unchanged then */
+/** The Roll hook. @throws UserError when the container must not be replaced; it keeps running unchanged */
 export async function roll(env: Readonly<Record<string, string | undefined>>): Promise<number> {
   const { input, cluster } = readHookCall('roll', env);
   if (input.containerId === '') {
@@ -79,7 +79,7 @@ export async function letRoll(input: InputOf<'roll'>, tools: DepartureTools): Pr
     await run.letGo();
     lock.update(id, { what: 'is replaced', limit: deadlines.replaced });
   } catch (error) {
-    // nobody else goes on as if nothing were wrong
+    // stops the rolling update for the other servers too
     lock.update(id, { what: 'was to be replaced,', failed: messageOf(error) });
     throw error;
   }
@@ -105,7 +105,7 @@ class Run {
     this.#idleLasts = debounce(deadlines.idle, tools.live.clock);
   }
 
-  /** @returns whether there is nothing to wait for any more */
+  /** @returns true when the container is gone or no longer a member, so that nothing is left to do */
   async awaitLock(progress: (line: string) => void): Promise<boolean> {
     const { clock } = this.tools.live;
     const probe = async () => this.#tryToTake();
@@ -191,7 +191,7 @@ class Run {
     return reason === undefined ? found(view) : notYetIn(view, reason, otherMembers(view, this.input.node));
   }
 
-  /** By the limits that the primary has now; where none can be asked there is no order to keep. */
+  /** Compares the declared limits with those of the primary. Without a primary the order does not matter. */
   async #isPrimaryFirst(view: ClusterView): Promise<boolean> {
     const { live, cluster } = this.tools;
     const endpoint = primaryOf(view)?.endpoint;

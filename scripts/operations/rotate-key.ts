@@ -1,11 +1,11 @@
 /**
- * The key that the servers prove to each other is changed while they run. A server makes its challenges with the first of its keys and
- * accepts both, so servers of two neighbouring steps understand each other, and each step is seen on all servers before the next:
+ * Rotates the Raft authentication key while the servers run. A server challenges with its first key and accepts both,
+ * so servers one step apart can still connect. Every server confirms a step before the next begins:
  *
  *   former -> former, new -> new, former -> new
  *
- * What is to be done is remembered before any server hears of it, so that whoever was interrupted goes on: while the secrets have a next
- * key all servers still challenge with the one before, and once they have a former one all servers know both.
+ * The keys are saved before they are sent, so an interrupted rotation can be resumed. While the secrets hold a next
+ * key, all servers still challenge with the old one. Once they hold a former key, all servers know both.
  */
 import { createHmac } from 'node:crypto';
 import { InterruptedError, messageOf, UserError } from '../lib/errors.js';
@@ -24,26 +24,26 @@ const fingerprintsQuery = 'select key_fingerprints from pgraft_log_get_stats()';
 
 export interface RotateOptions {
   readonly report: Report;
-  /** The secrets are those that this machine remembers; otherwise a server gave them. */
+  /** Whether the secrets come from this machine's file and not from a server. */
   readonly remembered: boolean;
   /** Durable when it returns. */
   readonly save: (secrets: Secrets) => void;
   readonly generate?: () => string;
-  /** Aborted with an InterruptedError when nobody wants to wait any longer. @default - never */
+  /** Aborted with an InterruptedError when the user interrupts. @default - never */
   readonly end?: AbortSignal;
 }
 
-/** What everybody may know of a key: pgraft_log_get_stats().key_fingerprints. */
+/** The public fingerprint of a key, as in pgraft_log_get_stats().key_fingerprints. */
 export function fingerprintOf(key: string): string {
   const mac = createHmac('sha256', Buffer.from(key, 'hex')).update('pgraft key fingerprint').digest('hex');
   return mac.slice(0, 8);
 }
 
 /**
- * What npm run rotate-key does.
+ * Implements npm run rotate-key.
  *
  * @returns the fingerprint of the key that all servers have now
- * @throws UserError naming the server and what to do, before anything was changed where a server does not answer; InterruptedError
+ * @throws UserError naming the server and the fix, before any change if a server is down; InterruptedError
  */
 export async function rotateKey(live: Live, options: RotateOptions): Promise<{ fingerprint: string }> {
   const { end = noCancellation.end } = options;
@@ -74,20 +74,20 @@ class Run {
     const interrupted = raftKeys(secrets).length > 1;
     if (interrupted) report.note('An earlier change of the key was not finished: it is resumed.');
     if (secrets.former_raft_key !== undefined) secrets = await this.#finish(nodes, secrets);
-    // one that was interrupted is the one that was asked for, unless nobody remembers which of its keys was the new one
+    // finishing an interrupted rotation is enough, unless there is no record of which key was the new one
     if (!interrupted || !this.options.remembered || secrets.next_raft_key !== undefined) {
       secrets = await this.#change(nodes, secrets);
     }
     return { fingerprint: fingerprintOf(secrets.raft_key) };
   }
 
-  /** For whoever was interrupted. */
+  /** Describes the state of the keys after an interruption. */
   standing(): string {
     if (this.#secrets === undefined || raftKeys(this.#secrets).length === 1) return 'the key is as it was';
     return 'the servers go on with both keys; npm run rotate-key goes on from here';
   }
 
-  /** @throws UserError, nothing changed, unless every server can be led through all of it */
+  /** @throws UserError, before any change, unless every server answers and uses a known key */
   async #begin(): Promise<readonly NodeView[]> {
     const { secrets } = this.live;
     if (secrets === undefined) {
@@ -102,12 +102,12 @@ class Run {
     for (const [index, { container }] of nodes.entries()) expectKnown(container, held[index]?.[0], known);
     const members = secrets.members.length > 0 ? secrets.members : view.members.map(({ id }) => id);
     this.#secrets = { ...secrets, formed: true, members };
-    // a second key that nobody remembers: who uses the first one understands everybody
+    // drop a second key that is not on record; this is safe because every server challenges with the first
     if (known.length === 1 && held.some((keys) => keys.length > 1)) await this.#give(nodes, [secrets.raft_key]);
     return nodes;
   }
 
-  /** From one key to another. */
+  /** Steps 2 to 4. */
   async #change(nodes: readonly NodeView[], before: Secrets): Promise<Secrets> {
     const { report, generate = generateRaftKey } = this.options;
     const former = before.raft_key;
@@ -120,7 +120,7 @@ class Run {
     return this.#finish(nodes, this.#save(both));
   }
 
-  /** Every server knows both keys: the first of them is to be the only one. */
+  /** Steps 3 and 4: every server knows both keys, and the new one becomes the only one. */
   async #finish(nodes: readonly NodeView[], both: Secrets): Promise<Secrets> {
     const { report } = this.options;
     const keys = raftKeys(both);
@@ -134,7 +134,7 @@ class Run {
     return this.#save({ ...both, former_raft_key: undefined });
   }
 
-  /** Give all servers these keys, and see that they have taken them. */
+  /** Sends `keys` to all servers and waits until they report them. */
   async #give(nodes: readonly NodeView[], keys: readonly string[], progress?: (line: string) => void): Promise<void> {
     this.end.throwIfAborted();
     const { docker, clock } = this.live;
@@ -154,7 +154,7 @@ class Run {
     await waitUntil(`every server to have the keys ${wanted}`, taken, waiting);
   }
 
-  /** The fingerprints that each server tells. */
+  /** The key fingerprints of each server. */
   async #look(nodes: readonly NodeView[]): Promise<string[][]> {
     return Promise.all(nodes.map(async (node) => this.#ask(node)));
   }
@@ -183,7 +183,7 @@ class Run {
   }
 }
 
-/** @param used fingerprint of the key that the server's challenges are made with; undefined when it has none */
+/** @param used fingerprint of the key that the server challenges with; undefined when it has none */
 function expectKnown(container: string, used: string | undefined, known: readonly string[]): void {
   if (used === undefined) {
     throw new UserError(
@@ -197,7 +197,7 @@ function expectKnown(container: string, used: string | undefined, known: readonl
   );
 }
 
-/** Members and those that wait to be added alike: each has the key. @throws UserError naming those that do not answer */
+/** All servers, because those waiting to be added have the key too. @throws UserError when one does not answer */
 function serversOf({ prefix, nodes, members }: ClusterView): readonly NodeView[] {
   const absent = members
     .filter(({ id }) => !nodes.some((node) => node.id === id))

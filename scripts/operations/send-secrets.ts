@@ -10,13 +10,17 @@ export interface SecretsToSend {
   readonly secrets: Secrets;
   /** Every declared server. */
   readonly nodes: readonly Pick<NodeSpec, 'name' | 'raftAddress'>[];
-  /** With the token that allows to form the group once. @default false */
+  /** Also sends the token that allows the group to form once. @default false */
   readonly form?: boolean;
 }
 
 const deadline = 20_000;
 
-/** @throws UserError with the container and what its entry point says */
+/**
+ * Provisions a new or emptied server. In a formed cluster it then clones the data by itself.
+ *
+ * @throws UserError naming the container and its error
+ */
 export async function sendSecrets(container: string, { docker, secrets, nodes, form = false }: SecretsToSend) {
   const initialCluster = nodes.map(({ name, raftAddress }) => `${name}=${raftAddress}`).join(',');
   const input = configureLines(secrets, { initialCluster, form });
@@ -26,9 +30,9 @@ export async function sendSecrets(container: string, { docker, secrets, nodes, f
 }
 
 /**
- * Give a server the settings that a reload can take: it keeps them, and takes them at once if it runs.
+ * Sends the settings that need no restart. The server stores them, and reloads if it is running.
  *
- * @throws UserError with what PostgreSQL says of them; the server goes on with those that it had
+ * @throws UserError with PostgreSQL's error; the server keeps its previous settings
  */
 export async function sendSettings(
   container: string,
@@ -40,7 +44,7 @@ export async function sendSettings(
   throw new UserError(`${container}, settings of PostgreSQL: ${outcome.problem.replace(/^pgraft-node: /, '')}`);
 }
 
-/** The same for one that may be in no state to take them: why not is noted, and whoever waits for it tells more. */
+/** Like sendSettings, but only reports a failure. The server may be broken, which a later health check explains. */
 export async function offerSettings(
   container: string,
   { report, ...tools }: Parameters<typeof sendSettings>[1] & { readonly report: Report },

@@ -1,4 +1,4 @@
-/** Until the cluster is healthy, in case Terraform had nothing to wait for: servers were only started again, or emptied. */
+/** Waits for a healthy cluster when no Terraform hook does, as after servers were only restarted or emptied. */
 import type { Clock } from '../lib/clock.js';
 import { UserError } from '../lib/errors.js';
 import { found, waitUntil } from '../lib/wait.js';
@@ -6,10 +6,10 @@ import { problemsOf } from '../status/health.js';
 import { notYetIn } from '../status/outlook.js';
 import type { ClusterView } from '../status/view.js';
 
-// a copy takes as long as the data is large
+// clone time grows with the data
 const deadlines = { healthy: 120_000, copied: 3_600_000 };
 
-/** @throws UserError when a server cannot come back by itself, or two minutes after anybody was last seen making its data fit */
+/** @throws UserError when a server cannot recover by itself, or after two minutes without a clone or rewind */
 export async function settle(
   look: () => Promise<ClusterView | undefined>,
   clock: Clock,

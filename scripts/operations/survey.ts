@@ -1,4 +1,4 @@
-/** What every server has, for a cluster that has no majority: asked of the entry points, which answer without PostgreSQL. */
+/** Collects each server's state and position for a recovery, from the entry points, which need no PostgreSQL. */
 import { z } from 'zod';
 import { volumeName } from '../../cluster/topology.js';
 import { majority } from '../../cluster/quorum.js';
@@ -21,7 +21,7 @@ const schema = z.object({
   raft_term: z.coerce.number(),
 });
 
-/** Nothing is changed by it. */
+/** Read-only. */
 export async function survey(live: Live, first: ClusterView): Promise<Survey> {
   const { volumes } = await live.docker.objects(live.prefix);
   const servers = await Promise.all(first.nodes.map(async (node) => surveyOne(live, node, volumes)));
@@ -30,13 +30,13 @@ export async function survey(live: Live, first: ClusterView): Promise<Survey> {
   const votersIn = (view: ClusterView) =>
     view.members.length === 0 && remembered.length > 0 ? remembered : votersOf(view);
   const limit = timeToGive(servers, votersIn(first), serving ?? leaderIn(first));
-  // what comes of it is newer than what was seen first
+  // after a wait, the first view is stale
   const view = limit === 0 ? first : await awaitBetter(live, first, limit);
   const members = view.members.map(({ id }) => id);
   return { voters: votersIn(view), members, leader: serving ?? leaderIn(view), gaveTime: limit > 0, servers };
 }
 
-/** Who accepts writes leads, also where its port does not answer us. */
+/** A server that accepts writes is the leader, even if we cannot reach its port. */
 async function findServing({ docker }: Live, servers: readonly Surveyed[]): Promise<Leader | undefined> {
   const running = servers.filter(({ status }) => status === 'running').map(({ container }) => container);
   const [serving] = await whoAcceptsWrites(docker, running);
@@ -44,13 +44,13 @@ async function findServing({ docker }: Live, servers: readonly Surveyed[]): Prom
   return server && { id: server.id, writable: true };
 }
 
-/** Milliseconds that a whole majority needs to elect a leader, or the only voter to become the primary; 0: neither is to come. */
+/** Milliseconds to wait for an intact majority's election or the only voter's promotion; 0 if neither is due. */
 function timeToGive(servers: readonly Surveyed[], voters: readonly number[], leader: Leader | undefined): number {
   if (leader !== undefined) return isAlone(voters, leader) && !leader.writable ? deadlines.promotion : 0;
   return wholeVoters({ voters, servers }).length >= majority(voters.length) ? deadlines.election : 0;
 }
 
-/** The cluster when it has a leader that serves, or as it is when the time is up. */
+/** The cluster as soon as its leader accepts writes, or as it is after `limit`. */
 async function awaitBetter({ clock, ...live }: Live, first: ClusterView, limit: number): Promise<ClusterView> {
   const until = clock.now() + limit;
   const look = openWatch(live, clock);
@@ -82,7 +82,7 @@ async function surveyOne({ docker, prefix }: Live, node: NodeView, volumes: read
   return { ...surveyed, found };
 }
 
-/** From the `key=value` lines of `pgraft-node position`; undefined when they are not those. */
+/** Parses the `key=value` lines of `pgraft-node position`; undefined when they are invalid. */
 export function readPosition(text: string): Position | undefined {
   const result = schema.safeParse(Object.fromEntries(text.split('\n').map((line) => line.split('='))));
   if (!result.success) return undefined;

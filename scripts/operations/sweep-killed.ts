@@ -1,6 +1,6 @@
 /**
- * Remove the containers that a killed deploy of a running cluster made, and whose making Terraform did not get to note: it would try
- * to make them again under the same names. Their volumes stay, and so does what belongs to somebody else.
+ * Removes containers that a killed deploy of a running cluster created but did not record in Terraform's state. The
+ * next deploy would fail on their names. Their volumes and all foreign containers stay.
  */
 import { statePath } from '../../cluster/state-path.js';
 import { isFirstDeployUnfinished } from '../lib/first-deploy.js';
@@ -20,10 +20,10 @@ import { otherMembers, whyKeep } from './roll-plan.js';
 const deadlines = { spared: 60_000, remove: 30_000 };
 
 /**
- * Only with the lock of operations, and while no Terraform works on this cluster.
+ * The caller holds the operation lock, and no Terraform may be working on this cluster.
  *
- * @returns the names of what was removed
- * @throws UserError when Terraform's state is damaged, or another cluster's: nothing was changed then
+ * @returns the names of the removed containers
+ * @throws UserError when Terraform's state is damaged or belongs to another cluster; nothing was changed
  */
 export async function sweepKilledDeploy(
   settings: { readonly prefix: string },
@@ -42,7 +42,7 @@ export async function sweepKilledDeploy(
     await spare(name);
     await remove({ name, id }, [], $);
   }
-  // before there is anything, the hook Guard begins the record
+  // for a new cluster, the Guard hook creates the record
   if (record.read() !== undefined || (await deployedIds(clusterState(prefix))).size > 0) {
     record.write(unmanaged.filter((found) => !leftovers.includes(found)).map(({ id }) => id));
   }
@@ -51,11 +51,11 @@ export async function sweepKilledDeploy(
 
 export interface SweepTools {
   readonly record?: DeployRecord;
-  /** Ends once the container has been stopped. */
+  /** Resolves once the container is stopped. */
   readonly spare?: (container: string) => Promise<void>;
 }
 
-/** When the whole cluster goes, and nobody has to be spared. */
+/** Removes the leftovers without regard for availability, because the cluster is being destroyed. */
 export async function sweepBeforeTeardown(
   prefix: string,
   $: Shell,
@@ -71,8 +71,8 @@ async function containersUnknown(prefix: string, $: Shell): Promise<NamedObject[
 }
 
 /**
- * Those that were not there when the last deploy began. Nobody knows whose they are before the first one, nor where the cluster's network
- * is not ours; before the cluster has formed the hook Guard does that.
+ * The unmanaged containers that have appeared since the last deploy began. Their owner is unknown before the first
+ * deploy, or when the network is not ours. Until the cluster has formed, the Guard hook cleans up instead.
  */
 async function leftoversOf(
   prefix: string,
@@ -107,7 +107,7 @@ async function remove(
   required(outcome, `docker container rm ${name}`, 'see docker ps --all, then deploy again');
 }
 
-/** Stop it as a Roll would: the others are healthy; a server that leads hands leadership over when it is stopped. */
+/** Stops a container once the others are healthy, as the Roll hook would. A leader switches over as it stops. */
 export async function letGo(container: string, live: Live): Promise<void> {
   const { containers } = await live.docker.objects(live.prefix);
   const server = containers.find((one) => one.container === container);

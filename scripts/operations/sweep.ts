@@ -1,7 +1,4 @@
-/**
- * Remove what a deploy that was stopped or killed leaves behind: an object that Docker was just making then exists, and Terraform's state
- * does not know it.
- */
+/** Removes Docker objects that an interrupted deploy created but did not record in Terraform's state. */
 import { isFirstDeployUnfinished } from '../lib/first-deploy.js';
 import { findUnmanaged, type NamedObject } from '../lib/guards.js';
 import type { Shell } from '../lib/shell.js';
@@ -12,9 +9,10 @@ const limit = 30_000;
 const answerLimit = 5_000;
 
 /**
- * What a first deploy left. Only under Terraform's lock: what another run is just making looks the same. Nothing happens once the cluster has formed.
+ * Removes the leftovers of an unfinished first deploy; does nothing once the cluster has formed. Call it only under
+ * Terraform's lock, because objects that another run is creating look the same.
  *
- * @param kinds a deploy leaves volumes alone: Terraform takes them over, with whatever the servers have written by then
+ * @param kinds a deploy omits volumes: Terraform adopts them with the data written so far
  */
 export async function sweepFirstDeploy(prefix: string, kinds: readonly NamedObject['kind'][], $: Shell): Promise<void> {
   if (!isFirstDeployUnfinished(prefix)) return;
@@ -24,7 +22,7 @@ export async function sweepFirstDeploy(prefix: string, kinds: readonly NamedObje
   await removeLeftovers(unmanaged, kinds, $);
 }
 
-/** Containers that run and say themselves that they never were part of a formed cluster. */
+/** Running containers that report that they never belonged to a formed cluster. */
 async function startedAndUnformed(unmanaged: readonly NamedObject[], $: Shell): Promise<string[]> {
   const docker = openDocker($);
   const containers = unmanaged.filter(({ kind }) => kind === 'container');
@@ -36,9 +34,10 @@ async function startedAndUnformed(unmanaged: readonly NamedObject[], $: Shell): 
 }
 
 /**
- * Remove those of `unmanaged` (what carries the cluster's label and is not in Terraform's state) that are of the given kinds and
- * nobody uses. A container that was ever started is none of an unfinished deploy, and stays. What cannot be removed stays, too:
- * the guards name it.
+ * Removes unused objects of the given kinds. A container that was ever started is no leftover and stays. So does an
+ * object that Docker cannot remove; the preflight checks report it.
+ *
+ * @param unmanaged objects with the cluster's label that are not in Terraform's state
  */
 export async function removeLeftovers(
   unmanaged: readonly NamedObject[],
@@ -48,7 +47,7 @@ export async function removeLeftovers(
   const quick = $({ timeout: limit, input: '' });
   const listed = await quick`docker ps --all --quiet --no-trunc --filter status=created`;
   const neverStarted = new Set(listed.stdout.split('\n'));
-  // networks and volumes in use are refused by Docker: containers go first
+  // containers go first, because Docker refuses to remove networks and volumes in use
   for (const kind of ['container', 'volume', 'network'] as const) {
     const ids = unmanaged
       .filter((object) => object.kind === kind && (kind !== 'container' || neverStarted.has(object.id)))

@@ -1,4 +1,4 @@
-/** Who hands leadership to whom, or why nobody may now. Pure. */
+/** Decides whether a switchover is possible now, and between which servers. Pure. */
 import { majority } from '../../cluster/quorum.js';
 import { UserError } from '../lib/errors.js';
 import { whyNoPrimary } from '../status/failover.js';
@@ -6,20 +6,20 @@ import { problemOf, quorumOf, votersOf } from '../status/health.js';
 import { sizeText } from '../status/format.js';
 import { primaryOf, streamOf, type ClusterView, type NodeView } from '../status/view.js';
 
-/** What a standby may lack (bytes) when leadership is handed to it: PGRAFT_MOST_TRANSFER_LAG of the extension. */
+/** The maximum lag of a candidate in bytes; equals PGRAFT_MOST_TRANSFER_LAG of the extension. */
 const mostLag = 16 * 1024 * 1024;
 
 export interface SwitchoverPlan {
   readonly from: NodeView;
-  /** Undefined: whichever suits the servers best. */
+  /** Undefined lets the leader choose the candidate. */
   readonly to: NodeView | undefined;
   /** Every server but `from`. */
   readonly others: readonly NodeView[];
 }
 
 /**
- * @param to the server that is to lead
- * @throws UserError with what stands in the way, and what to do
+ * @param to the requested candidate
+ * @throws UserError with the obstacle and the fix
  */
 export function planSwitchover(view: ClusterView, to?: NodeView): SwitchoverPlan {
   const unchanged = 'nothing was changed';
@@ -79,7 +79,7 @@ function canTakeOver(view: ClusterView, from: NodeView, node: NodeView): boolean
   return problemOf(view, node.id) === undefined && (streamOf(from, node)?.flushLagBytes ?? 0) <= mostLag;
 }
 
-/** When nobody at all can take over: why, server by server. */
+/** The reason for each standby when none can take over; undefined when one can. */
 function nobody(view: ClusterView, from: NodeView): string | undefined {
   const others = serversBut(view, from);
   if (others.some((node) => canTakeOver(view, from, node))) return undefined;
@@ -90,13 +90,13 @@ function nobody(view: ClusterView, from: NodeView): string | undefined {
   return `no standby can take over from ${from.container}: ${reasons.join('; ')}`;
 }
 
-/** The old primary stops for a moment: where the others are no majority without it, they would wait for it. */
+/** The old primary stops briefly. Writes would wait for it unless the others are a majority. */
 function majorityObstacle(view: ClusterView, from: NodeView): string | undefined {
   const voters = votersOf(view);
   const others = voters.filter((id) => id !== from.id);
   const down = others.filter((id) => view.nodes.find((node) => node.id === id)?.raft.available !== true);
   const needed = majority(voters.length);
-  // of two servers each needs the other in any case
+  // two servers always need each other, so the pause cannot be avoided
   if (voters.length === 2 || others.length - down.length >= needed) return undefined;
   const problems = down.map((id) => problemOf(view, id) ?? `node ${id} does not answer`);
   return (

@@ -1,4 +1,4 @@
-/** Remove a cluster with everything that was made for it: what npm run destroy and npx pgraft_cluster --destroy both do. */
+/** Removes a cluster and all its resources. Shared by npm run destroy and npx pgraft_cluster --destroy. */
 import type { ClusterSettings } from '../../cluster/settings.js';
 import { refuseWhileAttached } from '../lib/attached.js';
 import { forgetRecord, isDeployUnfinished } from '../lib/deploy-record.js';
@@ -17,15 +17,15 @@ import { removeLeftovers } from './sweep.js';
 export type RemovedObject = Pick<NamedObject, 'kind' | 'name'>;
 
 export interface TakeDownOptions {
-  /** Decides with what there is now whether it may go. @default - it may */
+  /** Confirms the removal of the objects found. @default - no confirmation is needed */
   readonly confirmed?: (found: readonly RemovedObject[]) => Promise<boolean>;
-  /** Hears each line that Terraform prints. */
+  /** Receives each line that Terraform prints. */
   readonly output: (line: string) => void;
 }
 
 /**
- * @returns what was removed; undefined when it may not go
- * @throws UserError when something of it is left; InterruptedError
+ * @returns the removed objects; undefined when the removal was not confirmed
+ * @throws UserError when any object is left; InterruptedError
  */
 export async function takeDown(
   settings: ClusterSettings,
@@ -45,7 +45,7 @@ async function remove(
   output: TakeDownOptions['output'],
 ): Promise<readonly RemovedObject[]> {
   await expectOwnStates(settings.prefix);
-  // the hook Teardown forgets that
+  // read it now: the Teardown hook changes the record
   const unfinished = isDeployUnfinished(settings.prefix);
   const { status, interruptedBy, cause, log } = await runStacks('destroy', settings, program, output);
   let left = await objectsOf(settings.prefix);

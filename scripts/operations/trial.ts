@@ -1,6 +1,6 @@
 /**
- * Try an image with settings before any server gets them: what PostgreSQL takes at a reload it may refuse at its next start, or at the next
- * login, and then for all servers one after the other.
+ * Tries an image and its settings before any server gets them. PostgreSQL may accept a setting at a reload and refuse
+ * it at the next start or login, which would break one server after the other.
  */
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { archiveFor } from '../lib/archives.js';
@@ -22,7 +22,7 @@ export interface TrialTools {
 
 const deadlines = { try: 300_000, login: 10_000 };
 
-/** @throws UserError with what PostgreSQL says of the settings; no server was touched then */
+/** @throws UserError with PostgreSQL's error about the settings; no server was touched */
 export async function trySettings(cluster: HookCluster, { $, docker }: TrialTools): Promise<void> {
   const { image, memory, environment } = cluster.server;
   const { containers, volumes } = await docker.objects(cluster.prefix);
@@ -40,11 +40,11 @@ export async function trySettings(cluster: HookCluster, { $, docker }: TrialTool
   for (const mount of mounts) await tryOnce([...options, ...mount, image, 'try-settings'], input, $);
 }
 
-/** The store of backups takes a file, and gives it back. @throws UserError when it does not; no server was touched then */
+/** Writes a file to the backup repository and reads it back. @throws UserError on failure; no server was touched */
 export async function tryStore({ prefix, backup, server }: HookCluster, { $, docker }: TrialTools): Promise<void> {
   if (backup?.s3 === undefined) return;
   const input = backupLines(archiveFor(prefix, backup).archive, backup).map((line) => `${line}\n`);
-  // it may be a container that the servers know by its name
+  // the S3 endpoint may be a container on the cluster's network
   const { networks } = await docker.objects(prefix);
   const network = networks.slice(0, 1).flatMap((name) => ['--network', name]);
   const options = ['run', '--rm', '--interactive', '--no-healthcheck', ...network];
@@ -63,8 +63,8 @@ async function tryOnce(args: readonly string[], input: string, $: Shell): Promis
 }
 
 /**
- * Give the settings that a reload can take to those servers that let nobody in, maybe for the ones that they have. The others get them once
- * all servers have the image that these may need.
+ * Sends the reloadable settings early to servers that refuse logins, because their current settings may be the cause.
+ * The other servers get them after the rolling update, since the settings may need the new image.
  */
 export async function letClientsIn(
   { prefix, reloadable }: HookCluster,

@@ -1,4 +1,4 @@
-/** Look for a newer release of PostgreSQL 17 than the image has, and ask for it. */
+/** Finds a newer minor release of PostgreSQL 17 and requests it for the next deploy. */
 import { imageTag } from '../../cluster/image-tag.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
 import { image as baseImage } from '../../setup/base-image.mjs';
@@ -8,7 +8,7 @@ import { rememberSettings } from '../lib/remembered-settings.js';
 import { outcomeOf, required, type Shell } from '../lib/shell.js';
 
 export interface Releases {
-  /** What the image of these settings has; undefined where it is not built yet. */
+  /** The release in the current image; undefined when the image is not built yet. */
   readonly installed: string | undefined;
   /** What a build would install now; never older than `installed`. */
   readonly newest: string;
@@ -16,10 +16,10 @@ export interface Releases {
 
 const limits = { inspect: 30_000, look: 120_000 };
 const variable = 'PGRAFT_POSTGRES_RELEASE';
-/** Without --error-on an index that cannot be fetched is a warning only, and what is installed would pass for the newest. */
+/** Without --error-on, a failed index download is only a warning, and the installed release looks like the newest. */
 const lookUp = 'apt-get update --quiet=2 --error-on=any >&2 && apt-cache policy postgresql-17';
 
-/** @throws UserError when Debian's packages cannot be looked at */
+/** @throws UserError when Debian's package index cannot be read */
 export async function findReleases(settings: ClusterSettings, $: Shell): Promise<Releases> {
   const image = await imageToLookFrom(settings, $);
   // as root, since apt writes its lists
@@ -32,13 +32,13 @@ export async function findReleases(settings: ClusterSettings, $: Shell): Promise
   return { installed, newest };
 }
 
-/** Pure: the versions in what `apt-cache policy` prints of one package. */
+/** Parses the output of `apt-cache policy` for one package. Pure. */
 export function readPolicy(text: string): { installed: string | undefined; newest: string | undefined } {
   const version = (name: string) => new RegExp(`^ *${name}: (\\d\\S*)$`, 'm').exec(text)?.[1];
   return { installed: version('Installed'), newest: version('Candidate') };
 }
 
-/** The image of these settings; before it is built, the one that it will be built from. */
+/** The image of these settings, or its base image if it is not built yet. */
 async function imageToLookFrom({ packages, postgresRelease }: ClusterSettings, $: Shell): Promise<string> {
   const built = imageTag(programDirectory, packages, postgresRelease);
   const quick = $({ timeout: limits.inspect, input: '' });
@@ -50,11 +50,7 @@ async function imageToLookFrom({ packages, postgresRelease }: ClusterSettings, $
   );
 }
 
-/**
- * Have the next deploy build an image with `release`.
- *
- * @throws UserError when a variable says otherwise
- */
+/** Makes the next deploy build an image with `release`. @throws UserError when a variable overrides the release */
 export function askFor(release: string, prefix: string): void {
   const given = process.env[variable];
   if (given !== undefined && given !== '') {

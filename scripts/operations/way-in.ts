@@ -1,6 +1,6 @@
 /**
- * What the servers log in to each other with: the role pgraft_replication, its password and its rights. The primary gives it what it lacks by
- * itself, but not one of an older version, which standbys of this one have to reach while the cluster is upgraded.
+ * Repairs the password and privileges of pgraft_replication, the role with which servers log in to each other. A
+ * current primary does this itself. An older one does not, and upgraded standbys must reach it during an upgrade.
  */
 import { createHash, createHmac, pbkdf2Sync, randomBytes, timingSafeEqual } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -19,11 +19,7 @@ export interface WayInTools {
   readonly secrets: Pick<Secrets, 'replication_password'> | undefined;
 }
 
-/**
- * Have the primary give the role what it lacks; nothing where no server accepts writes.
- *
- * @returns why it could not; undefined when all is well
- */
+/** Does nothing when no server accepts writes. @returns why the repair failed; otherwise undefined */
 export async function openWayIn(view: ClusterView, { sql, secrets }: WayInTools): Promise<string | undefined> {
   const primary = primaryOf(view);
   if (sql === undefined || secrets === undefined || primary?.endpoint === undefined) return undefined;
@@ -32,7 +28,7 @@ export async function openWayIn(view: ClusterView, { sql, secrets }: WayInTools)
     const text = 'select rolpassword from pg_authid where rolname = $1';
     const [row] = await sql.query(endpoint, text, { values: [role], deadline });
     const statements = [
-      // the standby that is to get in may be the one that would confirm it
+      // the locked-out standby may be the one that would have to acknowledge this commit
       'set local synchronous_commit = local',
       readFileSync(join(programDirectory, 'image/pgraft/pgraft-way-in.sql'), 'utf8').trimEnd().replace(/;$/, ''),
       ...(fits(row?.['rolpassword'], secrets.replication_password)
@@ -46,7 +42,10 @@ export async function openWayIn(view: ClusterView, { sql, secrets }: WayInTools)
   }
 }
 
-/** What PostgreSQL keeps of a password, made here so that no log of statements has the password. One round: it is random (image/node/initialize.sh). */
+/**
+ * The SCRAM verifier of a password (RFC 5803), computed here so that statement logs never contain the password. One
+ * round is enough for a random password (image/node/initialize.sh).
+ */
 export function verifierOf(password: string, salt = randomBytes(16), rounds = 1): string {
   const salted = pbkdf2Sync(password, salt, rounds, 32, 'sha256');
   const mac = (text: string) => createHmac('sha256', salted).update(text).digest();
@@ -54,7 +53,7 @@ export function verifierOf(password: string, salt = randomBytes(16), rounds = 1)
   return `SCRAM-SHA-256$${rounds}:${salt.toString('base64')}$${stored}:${mac('Server Key').toString('base64')}`;
 }
 
-/** Whether `verifier`, as pg_authid has it, is that of `password`. */
+/** Whether `verifier`, read from pg_authid, matches `password`. */
 export function fits(verifier: unknown, password: string): boolean {
   if (typeof verifier !== 'string') return false;
   const [, rounds, salt] = /^SCRAM-SHA-256\$(\d+):([^$]+)\$/.exec(verifier) ?? [];

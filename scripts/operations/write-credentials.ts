@@ -1,4 +1,4 @@
-/** Fill the volume that containers of an application read: `url` and `password` of role `app`, and `pooler_url` where there are poolers. */
+/** Fills the volume that application containers read: `url` and `password` of role `app`, and any `pooler_url`. */
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { credentialsVolume, postgresPortInside } from '../../cluster/topology.js';
 import { UserError } from '../lib/errors.js';
@@ -8,7 +8,7 @@ import { driverUrl } from '../status/driver-urls.js';
 
 const deadline = 60_000;
 
-/** Each file is replaced as a whole. Every user of a container that mounts the volume can read it. */
+/** Each file is replaced atomically. Every user of a container that mounts the volume can read it. */
 const write = `cd /credentials && umask 022 &&
   while read -r name value; do printf %s "$value" >"$name.new" && mv "$name.new" "$name" || exit 1; done`;
 
