@@ -15,7 +15,7 @@ import { fileProblem } from './setup/file-problem.mjs';
 import { withLock } from './setup/lock.mjs';
 import { ensurePackages } from './setup/packages.mjs';
 import { SetupError } from './setup/report.mjs';
-import { setUp } from './setup/set-up.mjs';
+import { runSetup } from './setup/subprocess.mjs';
 
 const [first = ''] = process.argv.slice(2);
 const tell = (/** @type {string} */ line) => console.error(line);
@@ -53,7 +53,7 @@ async function documented() {
   }
   // a new cluster may need anything; the other commands only read or remove what is there
   if (call.action === 'init') {
-    process.exitCode = setUp(2);
+    process.exitCode = runSetup(2);
     if (process.exitCode !== 0) return;
   } else if (!isInstalled) await installPackages();
   /** @type {typeof import('./scripts/pgraft-cluster.ts')} */

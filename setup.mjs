@@ -5,19 +5,19 @@
  * Every step says in one line what it found or did and how long that took. With nothing to do it takes well under a second.
  */
 import { join } from 'node:path';
-import { ensureBaseImage } from './setup/base-image.mjs';
-import { endCommandsOnSignals } from './setup/command.mjs';
-import { speakAsInstalled } from './setup/commands.mjs';
+import { printAsInstalled } from './setup/commands.mjs';
 import { isInstalled, programDirectory, projectDirectory } from './setup/directories.mjs';
-import { ensureEngine } from './setup/docker.mjs';
+import { ensureBaseImage, ensureEngine } from './setup/docker.mjs';
 import { withLock } from './setup/lock.mjs';
-import { checkNode, ensurePackages } from './setup/packages.mjs';
+import { ensurePackages } from './setup/packages.mjs';
 import { ensureProvider } from './setup/provider.mjs';
 import { Report } from './setup/report.mjs';
+import { checkNode } from './setup/requirements.mjs';
+import { endCommandsOnSignals } from './setup/subprocess.mjs';
 import { findTerraform } from './setup/terraform.mjs';
 
 const root = projectDirectory;
-if (isInstalled) speakAsInstalled();
+if (isInstalled) printAsInstalled();
 const report = new Report();
 endCommandsOnSignals();
 // the servers are of this machine's kind

@@ -2,8 +2,8 @@
  * `npm start`: sets up what is missing, then goes on in scripts/start.ts. Plain Node without dependencies, since it works before
  * `npm ci` ever has; a wrong argument is refused before anything is set up.
  */
-import { isRunByNpm } from './setup/run-by-npm.mjs';
-import { setUp } from './setup/set-up.mjs';
+import { isRunByNpm } from './setup/commands.mjs';
+import { runSetup } from './setup/subprocess.mjs';
 
 /** npm keeps for itself what stands before `--`: these would have another deploy than the one that was asked for. */
 const kept = ['dry_run', 'nodes'].filter((name) => {
@@ -24,7 +24,7 @@ if (help) {
   );
   process.exitCode = 1;
 } else {
-  process.exitCode = setUp(1);
+  process.exitCode = runSetup(1);
   if (process.exitCode === 0) {
     // only now are the packages sure to be there
     const { load } = await import('./scripts/lib/load.mjs');

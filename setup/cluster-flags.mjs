@@ -43,12 +43,15 @@ export function readClusterFlags(args) {
   const asked = actions.filter((action) => values[action]);
   const [action] = asked;
   if (action === undefined)
-    throw mistake('nothing to do', 'say --init, --status or --destroy, or a command: see npx pgraft_cluster --help');
+    throw new SetupError(
+      'nothing to do',
+      'say --init, --status or --destroy, or a command: see npx pgraft_cluster --help',
+    );
   if (asked.length > 1) {
-    throw mistake(`${asked.map((name) => `--${name}`).join(' and ')} exclude each other`, 'give one of them');
+    throw new SetupError(`${asked.map((name) => `--${name}`).join(' and ')} exclude each other`, 'give one of them');
   }
   if (values.nodes !== undefined && action !== 'init') {
-    throw mistake(
+    throw new SetupError(
       `--nodes belongs to --init, not to --${action}`,
       `leave it out: --${action} is about the cluster that is there`,
     );
@@ -68,7 +71,7 @@ function parse(args) {
   } catch (error) {
     // only the first sentence is about the mistake, the others are Node's advice
     const [cause = ''] = (error instanceof Error ? error.message : String(error)).split(/\. |\n/);
-    throw mistake(cause, 'see npx pgraft_cluster --help');
+    throw new SetupError(cause, 'see npx pgraft_cluster --help');
   }
 }
 
@@ -76,13 +79,8 @@ function parse(args) {
 function numberOfNodes(text) {
   const fits = /^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= mostNodes;
   if (fits) return Number(text);
-  throw mistake(
+  throw new SetupError(
     `--nodes ${JSON.stringify(text)} is no number of servers`,
     `choose a whole number from 1 to ${mostNodes}`,
   );
-}
-
-/** @param {string} problem @param {string} fix */
-function mistake(problem, fix) {
-  return new SetupError(problem, fix);
 }

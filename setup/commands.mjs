@@ -45,7 +45,7 @@ export function asInstalled(text) {
 }
 
 /** Have everything that this process prints from now on name the commands of an installed program. */
-export function speakAsInstalled() {
+export function printAsInstalled() {
   for (const stream of [process.stdout, process.stderr]) {
     const write = stream.write.bind(stream);
     stream.write = /** @type {typeof stream.write} */ (
@@ -53,4 +53,15 @@ export function speakAsInstalled() {
         write(typeof chunk === 'string' ? asInstalled(chunk) : chunk, ...rest)
     );
   }
+}
+
+/**
+ * Whether npm runs this command of ours, in a script of whatever name: then it has kept the options that were typed before `--`, in variables.
+ *
+ * @param {string} command such as status
+ * @param {Readonly<Record<string, string | undefined>>} [environment]
+ */
+export function isRunByNpm(command, environment = process.env) {
+  const { npm_lifecycle_event: event, npm_lifecycle_script: script = '' } = environment;
+  return event === command || new RegExp(`pgraft[-_]cluster(\\.mjs)?["']? ["']?${command}\\b`).test(script);
 }

@@ -3,9 +3,9 @@ import { spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { tail } from './command.mjs';
 import { isAlive, ownerOf } from './lock.mjs';
 import { SetupError } from './report.mjs';
+import { tail } from './subprocess.mjs';
 
 const pollMilliseconds = 200;
 const stopSeconds = 60;

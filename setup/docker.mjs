@@ -1,10 +1,9 @@
 /** The Docker engine: used as it is when it runs, installed and started only by root on Debian or Ubuntu. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { aptInstall, attempt, mayInstall, tail, which } from './command.mjs';
 import { startDaemon, untilReady } from './daemon.mjs';
-import { fixOfMissingRight } from './docker-right.mjs';
 import { SetupError } from './report.mjs';
+import { aptInstall, attempt, mayInstall, run, tail, which } from './subprocess.mjs';
 
 const readySeconds = 60;
 
@@ -86,7 +85,7 @@ async function currentContext() {
  * @param {{ host: string | undefined, context: string, mayInstall: boolean }} machine
  */
 export function describeFix(problem, { host, context, mayInstall }) {
-  const right = fixOfMissingRight(problem);
+  const right = permissionFix(problem);
   if (right !== undefined) return right;
   if (host) return `start the engine that DOCKER_HOST (${host}) names, or unset DOCKER_HOST`;
   if (context !== 'default') {
@@ -110,4 +109,49 @@ async function startEngine(root, note) {
   note('starting dockerd in the background');
   const version = await startDaemon({ directory: join(root, '.pgraft'), ask: engineVersion, seconds: readySeconds });
   return `engine ${version} started, log in .pgraft/dockerd.log`;
+}
+
+/**
+ * What a user does who has no right to use Docker; undefined when `problem`, what docker said, is another one.
+ *
+ * @param {string} problem
+ */
+export function permissionFix(problem) {
+  // not ssh's "Permission denied (publickey)", with which no group helps
+  if (!/permission denied while trying to connect to the docker|connect: permission denied/i.test(problem)) {
+    return undefined;
+  }
+  return 'run as a user who may use Docker: root, or a member of the group docker (`sudo usermod -aG docker $USER`, then log in again)';
+}
+
+export const baseImage = 'debian:trixie-slim';
+const release = 'trixie';
+const pullSeconds = 180;
+
+/**
+ * Pull the base image, or build it from Debian's packages if Docker Hub is unreachable.
+ *
+ * @param {(line: string) => void} note
+ */
+export async function ensureBaseImage(note) {
+  const present = await attempt('docker', ['image', 'inspect', '--format', '{{.Id}}', baseImage], { seconds: 15 });
+  if (present.code === 0) return `${baseImage} is present`;
+  note(`pulling ${baseImage}`);
+  const pull = await attempt('docker', ['pull', '--quiet', baseImage], { seconds: pullSeconds });
+  if (pull.code === 0) return `${baseImage} pulled`;
+  const why = pull.timedOut ? `no answer within ${pullSeconds} s` : tail(pull.stderr).split('\n').at(-1);
+  if (!mayInstall()) {
+    throw new SetupError(
+      `${baseImage} cannot be pulled: ${why}`,
+      `give this machine a way to Docker Hub, or load that image with \`docker load\`; setup makes it itself only as root on Debian or Ubuntu`,
+    );
+  }
+  note(`cannot be pulled (${why}); making it from Debian packages`);
+  if (which('mmdebstrap') === undefined) await aptInstall(['mmdebstrap', 'debian-archive-keyring']);
+  const make = `set -o pipefail; mmdebstrap --quiet --variant=minbase --include=ca-certificates ${release} - | docker import --change 'CMD ["bash"]' - ${baseImage}`;
+  await run('bash', ['-c', make], {
+    seconds: 600,
+    fix: 'see that the Debian mirror of this machine works (`apt-get update`), then run this again',
+  });
+  return `${baseImage} made with mmdebstrap`;
 }

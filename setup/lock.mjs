@@ -46,7 +46,7 @@ export async function withLock(file, work, note, seconds = 1200) {
  * @param {(owner: Owner) => Error} refusal what is thrown when somebody else has it
  * @returns {Promise<Result>}
  */
-export async function withLockAtOnce(file, what, work, refusal) {
+export async function withLockOrFail(file, what, work, refusal) {
   const mine = JSON.stringify({ ...ownerOf(process.pid), what });
   const owner = tryAcquire(file, mine, () => undefined);
   if (owner !== undefined) throw refusal(owner);

@@ -1,22 +1,9 @@
 /** Node.js itself and the npm packages of the lock file. */
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { run, tail } from './command.mjs';
 import { isInstalled } from './directories.mjs';
 import { SetupError } from './report.mjs';
-import { isOlder, oldestVersion } from './requirements.mjs';
-
-/**
- * @param {string} version such as 20.20.2
- * @returns {string}
- */
-export function checkNode(version) {
-  const oldest = oldestVersion('node');
-  if (isOlder(version, oldest)) {
-    throw new SetupError(`Node.js ${version} is too old`, `install Node.js ${oldest} or newer`);
-  }
-  return `v${version}`;
-}
+import { run, tail } from './subprocess.mjs';
 
 /** @param {string} root @param {(line: string) => void} note */
 export async function ensurePackages(root, note) {
@@ -51,7 +38,6 @@ function npmErrors(output) {
 
 /** @param {string} file @returns {Packages | undefined} */
 function readLock(file) {
-  if (!existsSync(file)) return undefined;
   try {
     return JSON.parse(readFileSync(file, 'utf8')).packages;
   } catch {

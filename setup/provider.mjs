@@ -6,14 +6,13 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { forgetChecksums } from './checksums.mjs';
-import { missingMirror } from './cli-configuration.mjs';
-import { run, which } from './command.mjs';
 import { programDirectory } from './directories.mjs';
 import { readEnvFile, updateEnvFile } from './env-file.mjs';
 import { registryReachable } from './registry.mjs';
 import { SetupError } from './report.mjs';
-import { terraformBinary } from './terraform.mjs';
+import { run, which } from './subprocess.mjs';
+import { forgetChecksums, terraformBinary } from './terraform.mjs';
+import { readTextFile } from './text-file.mjs';
 
 const choices = ['registry', 'embedded'];
 
@@ -156,7 +155,7 @@ export function sourceHash(code) {
 
 /** @param {ReturnType<typeof pluginPlace>} place @param {string} hash of the sources */
 function isBuilt(place, hash) {
-  return existsSync(place.program) && readIfPresent(place.stamp) === hash;
+  return existsSync(place.program) && readTextFile(place.stamp) === hash;
 }
 
 function requireGo() {
@@ -196,14 +195,30 @@ async function build(code, program) {
 export function forgetOtherBuilds(root, build) {
   const state = join(root, '.pgraft');
   const used = join(state, 'provider.build');
-  if (readIfPresent(used) === build) return;
+  if (readTextFile(used) === build) return;
   mkdirSync(state, { recursive: true });
   forgetChecksums(join(root, 'cdktf.out'));
   for (const prefix of readdirSync(state)) forgetChecksums(join(state, prefix, 'cdktf.out'));
   writeFileSync(used, build);
 }
 
-/** @param {string} file */
-function readIfPresent(file) {
-  return existsSync(file) ? readFileSync(file, 'utf8') : undefined;
+/**
+ * What to add to which file, where Terraform would not look in its own directory of plugins.
+ *
+ * @param {string} address of the provider, such as pgraft.local/embedded/docker
+ * @param {{ environment?: Record<string, string | undefined>, home?: string }} machine
+ * @returns {string | undefined} undefined where it does look there
+ */
+export function missingMirror(address, { environment = process.env, home = homedir() } = {}) {
+  const path = environment['TF_CLI_CONFIG_FILE'] || join(home, '.terraformrc');
+  const text = readTextFile(path)?.replace(/^\s*(#|\/\/).*$/gm, '') ?? '';
+  const plugins = join(home, '.terraform.d', 'plugins');
+  // a block of that name takes the place of all usual directories
+  if (!/^\s*provider_installation\s*\{/m.test(text) || /\.terraform\.d\/plugins|pgraft\.local/.test(text)) {
+    return undefined;
+  }
+  return (
+    `Terraform will not find it, because of provider_installation in ${path}: add a filesystem_mirror block there, ` +
+    `with path = "${plugins}" and include = ["${address}"]`
+  );
 }

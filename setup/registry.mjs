@@ -5,8 +5,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { attempt } from './command.mjs';
-import { withoutForeign } from './foreign-variables.mjs';
+import { attempt } from './subprocess.mjs';
+import { withoutForeign } from './terraform.mjs';
 
 /** What the stacks ask for. 3.9.0: the bindings ask for 3.6.2, which panics on `cpus`. */
 export const registryVersion = '3.9.0';

@@ -34,3 +34,15 @@ export function isOlder(version, oldest) {
   }
   return false;
 }
+
+/**
+ * @param {string} version such as 20.20.2
+ * @returns {string}
+ */
+export function checkNode(version) {
+  const oldest = oldestVersion('node');
+  if (isOlder(version, oldest)) {
+    throw new SetupError(`Node.js ${version} is too old`, `install Node.js ${oldest} or newer`);
+  }
+  return `v${version}`;
+}

@@ -1,9 +1,10 @@
 /** Terraform, else OpenTofu: what plans and applies the stacks. */
-import { attempt, tail, which } from './command.mjs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { readEnvFile, updateEnvFile } from './env-file.mjs';
-import { withoutForeign } from './foreign-variables.mjs';
 import { SetupError } from './report.mjs';
 import { isOlder, oldestVersion } from './requirements.mjs';
+import { attempt, tail, which } from './subprocess.mjs';
 
 const answerSeconds = 30;
 const whereToGet = () =>
@@ -67,4 +68,29 @@ async function versionOf(path) {
   if (code === 0 && version !== undefined) return version;
   const why = timedOut ? `no answer within ${answerSeconds} s` : tail(stderr || stdout) || `status ${code}`;
   throw new SetupError(`\`${path} version\` does not say its version: ${why}`, `see that it runs, or ${whereToGet()}`);
+}
+
+/** What a shell may have for other projects, and would have Terraform do something else here. */
+const foreign = /^TF_(CLI_ARGS(_.*)?|DATA_DIR|ENCRYPTION|WORKSPACE)$/;
+
+/**
+ * Those of `environment`, emptied: to be added to that of a Terraform of ours.
+ *
+ * @param {Readonly<Record<string, string | undefined>>} [environment]
+ * @returns {Record<string, string>}
+ */
+export function withoutForeign(environment = process.env) {
+  return Object.fromEntries(Object.keys(environment).flatMap((name) => (foreign.test(name) ? [[name, '']] : [])));
+}
+
+/**
+ * Forget the checksums of the stacks that were synthesized to `output`.
+ *
+ * @param {string} output a directory such as cdktf.out; it may be missing
+ */
+export function forgetChecksums(output) {
+  const stacks = join(output, 'stacks');
+  for (const stack of existsSync(stacks) ? readdirSync(stacks) : []) {
+    rmSync(join(stacks, stack, '.terraform.lock.hcl'), { force: true });
+  }
 }

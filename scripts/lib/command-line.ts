@@ -1,6 +1,6 @@
 /** What our commands have in common in their arguments: a mistake names the value, the cause and where to read on. */
 import { Command, InvalidArgumentError, type Option } from 'commander';
-import { isRunByNpm } from '../../setup/run-by-npm.mjs';
+import { isRunByNpm } from '../../setup/commands.mjs';
 
 /** The longest name of a container, and more than any other way to name a server. */
 const longestName = 63;

@@ -1,4 +1,4 @@
-import { fixOfMissingRight } from '../../setup/docker-right.mjs';
+import { permissionFix } from '../../setup/docker.mjs';
 import { UserError } from './errors.js';
 import { outcomeOf, type Outcome, type Shell } from './shell.js';
 
@@ -7,7 +7,7 @@ import { outcomeOf, type Outcome, type Shell } from './shell.js';
  * else.
  */
 export function engineProblem(problem: string): string | undefined {
-  const right = fixOfMissingRight(problem);
+  const right = permissionFix(problem);
   if (right !== undefined) return `this user has no right to use Docker: ${problem}; ${right}`;
   return silence.test(problem) ? unanswered(problem) : undefined;
 }

@@ -18,7 +18,7 @@ import {
 import { isBuiltin } from 'node:module';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { speakAsInstalled } from '../../setup/commands.mjs';
+import { printAsInstalled } from '../../setup/commands.mjs';
 import { isInstalled, programDirectory, projectDirectory } from '../../setup/directories.mjs';
 import { parseEnvText } from '../../setup/env-syntax.mjs';
 import { readTextFile } from '../../setup/text-file.mjs';
@@ -55,7 +55,7 @@ export async function load(file) {
   // for other projects of this shell: pg would look for a package that is not here, docker for our image in a registry, and the image would stay in a builder
   for (const name of ['NODE_PG_FORCE_NATIVE', 'DOCKER_DEFAULT_PLATFORM', 'DOCKER_CONTENT_TRUST', 'BUILDX_BUILDER'])
     delete process.env[name];
-  if (isInstalled) speakAsInstalled();
+  if (isInstalled) printAsInstalled();
   const home = homeInEnvFile();
   if (home) process.env['PGRAFT_HOME'] ??= home;
   const compiled = await compile().catch(() => undefined);

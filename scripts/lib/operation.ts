@@ -5,7 +5,7 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { lockInfoPath, statePath } from '../../cluster/state-path.js';
-import { holderOf, withLockAtOnce } from '../../setup/lock.mjs';
+import { holderOf, withLockOrFail } from '../../setup/lock.mjs';
 import { terraformWithin, underWay, type workingTerraform } from './deploy-lock.js';
 import { UserError } from './errors.js';
 import { clusterDirectory, projectDirectory } from './paths.js';
@@ -24,7 +24,7 @@ export async function withOperation<T>(
   directory = clusterDirectory(prefix),
 ): Promise<T> {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
-  return withLockAtOnce(lockPath(directory), what, work, (owner) => underWay(prefix, owner));
+  return withLockOrFail(lockPath(directory), what, work, (owner) => underWay(prefix, owner));
 }
 
 /** For whoever looks before anything is created. @throws UserError naming what is under way */

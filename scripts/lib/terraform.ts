@@ -6,8 +6,7 @@ import { projectEnvironment, usualPrefix } from '../../cluster/load-settings.js'
 import { claimOutputDirectory } from '../../cluster/output-directory.js';
 import { SettingsError, type ClusterSettings } from '../../cluster/settings.js';
 import { stateDirectory } from '../../cluster/state-path.js';
-import { forgetChecksums } from '../../setup/checksums.mjs';
-import { withoutForeign } from '../../setup/foreign-variables.mjs';
+import { forgetChecksums, withoutForeign } from '../../setup/terraform.mjs';
 import { oldestVersion } from '../../setup/requirements.mjs';
 import { hasColours, withoutColours } from './colours.js';
 import { UserError } from './errors.js';

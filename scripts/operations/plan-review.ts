@@ -5,7 +5,7 @@ import { claimOutputDirectory } from '../../cluster/output-directory.js';
 import { usualPrefix } from '../../cluster/load-settings.js';
 import { SettingsError, type ClusterSettings } from '../../cluster/settings.js';
 import { clusterTopology } from '../../cluster/topology.js';
-import { withLockAtOnce } from '../../setup/lock.mjs';
+import { withLockOrFail } from '../../setup/lock.mjs';
 import { askWhetherDockerAnswers } from '../lib/docker-answer.js';
 import { UserError } from '../lib/errors.js';
 import { isFirstDeployUnfinished } from '../lib/first-deploy.js';
@@ -118,7 +118,7 @@ function outputRemarks(prefix: string): string[] {
 
 async function onePlanAtATime<T>(prefix: string, work: () => Promise<T>): Promise<T> {
   mkdirSync(clusterDirectory(prefix), { recursive: true, mode: 0o700 });
-  return withLockAtOnce(`${planDirectory(prefix)}.lock`, 'npm run plan', work, ({ pid }) => {
+  return withLockOrFail(`${planDirectory(prefix)}.lock`, 'npm run plan', work, ({ pid }) => {
     return new UserError(
       `another npm run plan of cluster ${prefix} is under way (process ${pid}); run this again when that has ended`,
     );

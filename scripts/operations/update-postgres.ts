@@ -1,7 +1,7 @@
 /** Finds a newer minor release of PostgreSQL 17 and requests it for the next deploy. */
 import { imageTag } from '../../cluster/image-tag.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
-import { image as baseImage } from '../../setup/base-image.mjs';
+import { baseImage } from '../../setup/docker.mjs';
 import { UserError } from '../lib/errors.js';
 import { programDirectory } from '../lib/paths.js';
 import { rememberSettings } from '../lib/remembered-settings.js';

@@ -84,7 +84,7 @@ describe('a Docker engine of our own', () => {
   test('is stopped again when setup is interrupted before it answers', async () => {
     const module = (name: string) => JSON.stringify(join(import.meta.dirname, '..', '..', '..', 'setup', name));
     const script = `
-      import { endCommandsOnSignals } from ${module('command.mjs')};
+      import { endCommandsOnSignals } from ${module('subprocess.mjs')};
       import { startDaemon } from ${module('daemon.mjs')};
       endCommandsOnSignals();
       const ask = async () => (console.log('asked'), { problem: 'nobody answers' });

@@ -1,14 +1,24 @@
-import { chmodSync, lstatSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  lstatSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { attempt, isDebianLike, run, which } from '../../../setup/command.mjs';
 import { describeFix, installEngine, versionIn } from '../../../setup/docker.mjs';
 import { mergeEnv, readEnvFile, updateEnvFile } from '../../../setup/env-file.mjs';
-import { checkNode, staleReason } from '../../../setup/packages.mjs';
+import { staleReason } from '../../../setup/packages.mjs';
 import { registryReachable } from '../../../setup/registry.mjs';
 import { duration } from '../../../setup/report.mjs';
-import { isOlder } from '../../../setup/requirements.mjs';
+import { checkNode, isOlder } from '../../../setup/requirements.mjs';
+import { attempt, isDebianLike, run, which } from '../../../setup/subprocess.mjs';
 import { findTerraform } from '../../../setup/terraform.mjs';
 
 let directory: string;
@@ -285,24 +295,7 @@ describe('commands', () => {
 describe('setup.mjs', () => {
   test('has no dependencies, since it runs before npm ci', () => {
     const root = join(import.meta.dirname, '..', '..', '..');
-    const modules = [
-      'setup.mjs',
-      ...[
-        'base-image',
-        'checksums',
-        'command',
-        'daemon',
-        'docker',
-        'env-file',
-        'lock',
-        'packages',
-        'provider',
-        'registry',
-        'report',
-        'requirements',
-        'terraform',
-      ].map((name) => `setup/${name}.mjs`),
-    ];
+    const modules = ['setup.mjs', ...readdirSync(join(root, 'setup')).map((name) => `setup/${name}`)];
     for (const module of modules) {
       const imports = [...readFileSync(join(root, module), 'utf8').matchAll(/^import .*?from '([^']+)';$/gms)].map(
         (found) => found[1],

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { readEnvFile, updateEnvFile } from '../../../setup/env-file.mjs';
-import { chooseProvider, forgetOtherBuilds, pluginPlace, sourceHash } from '../../../setup/provider.mjs';
+import { chooseProvider, forgetOtherBuilds, missingMirror, pluginPlace, sourceHash } from '../../../setup/provider.mjs';
 
 let directory: string;
 
@@ -139,5 +139,31 @@ describe('the embedded provider', () => {
     expect(changed).not.toBe(before);
     write('internal/b.go', '');
     expect(sourceHash(directory)).not.toBe(changed);
+  });
+});
+
+describe("Terraform's CLI configuration", () => {
+  const address = 'pgraft.local/embedded/docker';
+
+  test.each([
+    ['there is no configuration', undefined],
+    ['it is about other things', 'plugin_cache_dir = "/cache"\n'],
+    ['the block is a comment', '# provider_installation {\n# }\n'],
+    [
+      'the block names the directory',
+      'provider_installation {\n  filesystem_mirror {\n    path = "/root/.terraform.d/plugins"\n  }\n}\n',
+    ],
+  ])('Terraform finds the embedded provider where %s', (_, text) => {
+    if (text !== undefined) writeFileSync(join(directory, '.terraformrc'), text);
+    expect(missingMirror(address, { environment: {}, home: directory })).toBeUndefined();
+  });
+
+  test('what hides the embedded provider is named, with what to add', () => {
+    const file = join(directory, 'company.tfrc');
+    writeFileSync(file, 'provider_installation {\n  network_mirror {\n    url = "https://mirror.example/"\n  }\n}\n');
+    expect(missingMirror(address, { environment: { TF_CLI_CONFIG_FILE: file }, home: directory })).toBe(
+      `Terraform will not find it, because of provider_installation in ${file}: add a filesystem_mirror block there, ` +
+        `with path = "${directory}/.terraform.d/plugins" and include = ["${address}"]`,
+    );
   });
 });

@@ -1,8 +1,10 @@
 /** Commands of the machine: each with a deadline, none with its output lost when it fails. */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { accessSync, constants, readFileSync, statSync } from 'node:fs';
+import os from 'node:os';
 import { delimiter, join } from 'node:path';
 import { clearTimeout, setTimeout } from 'node:timers';
+import { programDirectory } from './directories.mjs';
 import { SetupError } from './report.mjs';
 
 const tailLines = 15;
@@ -164,4 +166,23 @@ export async function aptInstall(packages) {
     fix,
     env,
   });
+}
+
+/**
+ * Run setup.mjs as a child process and wait for it.
+ *
+ * @param {1 | 2} output where what the setup says goes: standard output or standard error
+ * @returns {number} its exit status
+ */
+export function runSetup(output) {
+  // Ctrl-C is the setup's, which ends in order; whoever waits for it must still be there then
+  const stay = () => undefined;
+  process.on('SIGINT', stay);
+  try {
+    const program = join(programDirectory, 'setup.mjs');
+    const { status, signal } = spawnSync(process.execPath, [program], { stdio: ['ignore', output, 2] });
+    return signal === null ? (status ?? 1) : 128 + os.constants.signals[signal];
+  } finally {
+    process.off('SIGINT', stay);
+  }
 }
