@@ -2,10 +2,10 @@
  * answer.c
  *	  See answer.h.
  *
- * Not by whereToSendOutput: an error before the commit record has to reach the client, and with the extended protocol CommandComplete lies
- * in libpq's buffer already, which whatever flushes it next would send.  So the methods of libpq's output are replaced: held, they
- * neither add to the buffer nor flush it.  Everything that reaches a client goes through them, the notice of an immediate
- * shutdown (in a signal handler) included; so nothing here allocates memory.
+ * Changing whereToSendOutput is not enough.  An error before the commit record must reach the client, and with the
+ * extended protocol CommandComplete is already in libpq's buffer, where the next flush would send it.  So we replace
+ * libpq's output methods with ones that neither append to the buffer nor flush it.  All client output goes through
+ * them, including the notice of an immediate shutdown.  That is sent from a signal handler, so nothing here allocates.
  */
 #include "postgres.h"
 
@@ -23,15 +23,15 @@
 
 typedef enum AnswerState
 {
-	ANSWER_FREE,	 /* as usual */
-	ANSWER_HELD,	 /* the record's fate is not known */
+	ANSWER_FREE,	 /* normal output */
+	ANSWER_HELD,	 /* the outcome is not known yet */
 	ANSWER_DISCARDED /* it is not confirmed: the session ends */
 } AnswerState;
 
 static AnswerState state = ANSWER_FREE;
 static PgraftRecordKind held_kind;
-static XLogRecPtr wal_before; /* end of this transaction's WAL when it was held */
-static PgraftAsking asking;	  /* then */
+static XLogRecPtr wal_before; /* end of this transaction's WAL at the start of the hold */
+static PgraftAsking asking;	  /* taken at the start of the hold */
 static bool record_written;
 static const PQcommMethods *usual;
 
@@ -42,7 +42,7 @@ go_on(void)
 	state = ANSWER_FREE;
 }
 
-/* As after pg_terminate_backend(): at the next check for interrupts. */
+/* Like pg_terminate_backend(): takes effect at the next check for interrupts. */
 static void
 end_session(void)
 {
@@ -53,9 +53,9 @@ end_session(void)
 }
 
 /*
- * Can the record be in the WAL?  A transaction that commits or is prepared leaves TRANS_INPROGRESS just before it writes its record: what it writes
- * earlier is that of its temporary tables.  To be prepared can still fail then, as to finish a prepared one can at any time: all WAL that this
- * transaction has written since is taken for the record.
+ * Could the record be in the WAL?  A transaction leaves TRANS_INPROGRESS just before it writes its commit or prepare
+ * record; WAL written earlier is for its temporary tables.  PREPARE can still fail after that point, and finishing a
+ * prepared transaction can fail at any time.  For those, any WAL written since the hold began counts as the record.
  */
 static bool
 may_be_written(void)
@@ -138,7 +138,10 @@ pgraft_answer_hold(PgraftRecordKind kind)
 		return;
 	if (synchronous_commit < SYNCHRONOUS_COMMIT_REMOTE_FLUSH)
 		return;
-	/* An id without WAL (temporary and unlogged tables, pg_current_xact_id()): PostgreSQL neither flushes its record nor waits for anybody. */
+	/*
+	 * A transaction with an id but no WAL (temporary or unlogged tables, pg_current_xact_id()): PostgreSQL neither
+	 * flushes its record nor waits for standbys.
+	 */
 	if (kind == PGRAFT_RECORD_COMMIT && XLogRecPtrIsInvalid(XactLastRecEnd))
 		return;
 	held_kind = kind;
@@ -184,7 +187,7 @@ pgraft_answer_rolled_back(void)
 {
 	if (state != ANSWER_HELD)
 		return;
-	/* A prepared transaction outlives the one that prepares it: what became of it is not known. */
+	/* A prepared transaction can survive this abort, so its outcome is unknown. */
 	if (held_kind == PGRAFT_RECORD_COMMIT)
 		go_on();
 	else

@@ -1,9 +1,9 @@
 /*
  * answer.h
- *	  What a client hears of its commit: nothing before it is confirmed (safety.md R16).
+ *	  Holds back the reply to a commit until a majority has confirmed it (safety.md R16).
  *
- * Held from before the commit record is written until its fate is known: then either everything goes on as usual, or the session ends without
- * having sent another byte.
+ * The hold starts before the commit record is written and lasts until the outcome is known.  Then the session either
+ * continues, or ends without sending another byte.
  */
 #ifndef PGRAFT_ANSWER_H
 #define PGRAFT_ANSWER_H
@@ -20,14 +20,14 @@ typedef enum PgraftRecordKind
 } PgraftRecordKind;
 
 /*
- * Send nothing from now on, but for an error that comes before the record of this kind is written.  Only for sessions of clients that wait, and
- * for transactions that have written WAL: nobody confirms others.
+ * Stops all output to the client, except for an error raised before the record is written.  Applies only to client
+ * sessions with synchronous commit, and to transactions that wrote WAL: standbys confirm no others.
  */
 extern void pgraft_answer_hold(PgraftRecordKind kind);
 
 extern bool pgraft_answer_is_held(void);
 
-/* The record ends at end: go on if that is confirmed, otherwise end the session without an answer.  Nothing if nothing is held. */
+/* Releases the reply if WAL up to end is confirmed, otherwise ends the session silently.  No-op without a hold. */
 extern void pgraft_answer_settle(XLogRecPtr end);
 
 /* The transaction was rolled back. */

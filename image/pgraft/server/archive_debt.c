@@ -1,9 +1,9 @@
 /*
  * archive_debt.c
- *	  WAL that the archive may lack after a failover.
+ *	  Archives the WAL that a failed primary did not get to archive.
  *
- * A standby takes each segment that it has received for archived, as its primary does that.  What a primary had not archived when it died would then be
- * archived by nobody.  Its successor has all of it that counts: standbys keep what the primary keeps.
+ * A standby marks every received segment as archived, because archiving is the primary's job.  After a failover that
+ * would leave a gap.  The new primary can fill it, since standbys retain the same WAL as their primary.
  */
 #include "postgres.h"
 
@@ -47,8 +47,8 @@ is_whole_in(List *history, TimeLineID timeline, XLogSegNo segment)
 }
 
 /*
- * An archive that has a segment already says so: to offer it again is the way to know.  WAL that left the history is nobody's business any more, and may
- * differ from what its primary has archived under the same name.
+ * The only way to learn whether the archive has a segment is to submit it again.  WAL outside the history is skipped:
+ * it is no longer needed, and may differ from what the old primary archived under the same name.
  */
 static void
 settle_file(const char *name, List *history, TimeLineID current)
@@ -72,7 +72,7 @@ settle_file(const char *name, List *history, TimeLineID current)
 		change_status(name, ".ready", ".done");
 }
 
-/* pgBackRest takes a segment again.  A command of the user's own may refuse one that it has, for ever, as PostgreSQL's documentation asks it to. */
+/* pgBackRest accepts a segment twice.  A user's own command may refuse it forever, as PostgreSQL's manual advises. */
 static bool
 takes_again(void)
 {
@@ -98,8 +98,8 @@ pgraft_owe_archive(TimeLineID current)
 }
 
 /*
- * With archiving on, a promotion renames the segment in which the old timeline ends to .partial.  A standby that was away since the timeline before asks
- * for it by its own name, whenever both ended in the same segment, and would ask for ever.
+ * With archiving on, a promotion renames the last segment of the old timeline to .partial.  If the timeline before that
+ * ended in the same segment, a standby still on it requests the segment by its original name, and would retry forever.
  */
 void
 pgraft_keep_fork_segment(TimeLineID parent, XLogRecPtr fork)

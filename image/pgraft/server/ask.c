@@ -1,6 +1,6 @@
 /*
  * ask.c
- *	  See ask.h: the side of those who ask.
+ *	  See ask.h: the requesting side.
  */
 #include "postgres.h"
 
@@ -59,7 +59,7 @@ enqueue(const PgraftRequest *request)
 	return ask;
 }
 
-/* Nobody waits any more.  true: the change may still be made. */
+/* Stops waiting for the outcome.  Returns true if the change may still be made. */
 static bool
 give_up(PgraftAsk *ask)
 {
@@ -84,7 +84,7 @@ give_up_loudly(PgraftAsk *ask)
 			errhint("SELECT * FROM pgraft_get_nodes() and pgraft_get_config() tell."));
 }
 
-/* An ERROR or FATAL got in between, a recovery conflict for example. */
+/* Cleanup after an ERROR or FATAL during the wait, such as a recovery conflict. */
 static void
 interrupted(int code, Datum arg)
 {
@@ -96,7 +96,7 @@ interrupted(int code, Datum arg)
 		give_up_loudly(ask);
 }
 
-/* What a slot says now; the outcome is read once. */
+/* Returns the state of the mailbox.  An outcome is returned only once. */
 static PgraftAskState
 look_at(PgraftAsk *ask, PgraftOutcome *outcome)
 {
@@ -215,7 +215,7 @@ pgraft_ask_background_outcome(int slot, PgraftOutcome *outcome)
 	return look_at(&pgraft_shared->asks[slot], outcome) == PGRAFT_ASK_DONE;
 }
 
-/* What moves leadership away is answered when the new leader is known, a moment after this server has stopped leading. */
+/* A request that moves leadership completes when the new leader is known, shortly after this server steps down. */
 static bool
 is_pending(const PgraftAsk *ask)
 {

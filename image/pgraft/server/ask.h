@@ -1,9 +1,10 @@
 /*
  * ask.h
- *	  Asking the leader for a change, wherever it is: slots in shared memory between a process of this server and its consensus worker.
+ *	  Sends requests for cluster changes to the leader, through mailboxes in shared memory.
  *
- * The owner of a slot fills it in and wakes the consensus worker, which takes it, hands it to the leader, and writes the outcome once this server
- * has applied what was changed.  Who stops waiting before that says so: the change may still be made.
+ * A process fills in a mailbox and wakes the consensus worker.  The worker forwards the request to the leader, and
+ * stores the outcome once this server has applied the change.  A process that stops waiting abandons its mailbox; the
+ * change may still be made.  All functions take the shared lock themselves.
  */
 #ifndef PGRAFT_ASK_H
 #define PGRAFT_ASK_H
@@ -12,22 +13,19 @@
 #include "net/status.h"
 #include "server/shared.h"
 
-/* Ask and wait, interruptibly; DONE, or ERROR with the outcome's SQLSTATE, message and hint. */
+/* Submits a request and waits, interruptibly.  On failure, ERROR with the outcome's SQLSTATE, message and hint. */
 extern void pgraft_ask(const PgraftRequest *request);
 
-/* In a slot of the role worker's own, without waiting.  false: it is in use. */
+/* Role worker: submits a request in one of its own mailboxes, without waiting.  False if that one is in use. */
 extern bool pgraft_ask_in_background(int slot, const PgraftRequest *request);
 
-/* The outcome of such a slot, which is free afterwards.  false: there is none. */
+/* Role worker: reads the outcome and frees the mailbox.  False if there is no outcome yet. */
 extern bool pgraft_ask_background_outcome(int slot, PgraftOutcome *outcome);
 
-/*
- * Is there an outcome that a session of this server has not been able to tell its client yet?  It has when it waits for the client's
- * next command.
- */
+/* Does a session still owe its client an outcome?  It counts as sent once the session waits for the next command. */
 extern bool pgraft_answers_pending(void);
 
-/* For the consensus worker: at its start; the next request to take; the outcome; what this server has applied; at its end. */
+/* Consensus worker: start up, take the next request, store an outcome, report applied entries, shut down. */
 extern void pgraft_asks_begin(void);
 extern bool pgraft_asks_take(PgraftRequest *request, uint64 *ticket, bool *given_up);
 extern void pgraft_asks_settle(uint64_t ticket, const PgraftOutcome *outcome);

@@ -1,17 +1,18 @@
 /*
  * ask_worker.c
- *	  See ask.h: the side of the consensus worker.
+ *	  See ask.h: the consensus worker's side.
  *
- * What a lost worker had taken is answered as unsure, when it ends or when the next begins; what it had not seen yet is taken by the next.
+ * If the worker exits, the requests it had taken get the outcome "unsure", at its exit or when the next worker starts.
+ * The next worker takes the remaining ones.
  */
 #include "postgres.h"
 
 #include "server/ask.h"
 
-/* Slots that wait for the log. */
+/* Number of mailboxes that wait for the log to be applied. */
 static int n_settled;
 
-/* Under the lock. */
+/* Caller holds the lock. */
 static void
 finish(PgraftAsk *ask)
 {
@@ -57,7 +58,7 @@ void
 pgraft_asks_begin(void)
 {
 	pgraft_asks_end();
-	n_settled = 0; /* counted by an earlier worker, whose memory is gone */
+	n_settled = 0; /* the previous worker counted them, in its own memory */
 }
 
 bool
@@ -109,7 +110,7 @@ pgraft_asks_settle(uint64_t ticket, const PgraftOutcome *outcome)
 	LWLockRelease(pgraft_shared->lock);
 }
 
-/* A server that is no member any more applies nothing. */
+/* A removed server applies no more entries, so its requests do not wait for the log. */
 void
 pgraft_asks_applied(const PgraftRaftStatus *raft)
 {

@@ -1,10 +1,10 @@
 /*
  * barrier.c
- *	  The WAL barrier before a change of membership (safety.md R13), from the primary's side.
+ *	  The primary's side of the WAL barrier before a membership change (safety.md R13).
  *
- * What was acknowledged so far was confirmed under whichever setting was in force then.  Once a majority of the present voters has flushed the
- * WAL up to a point taken after their own setting came into force, all of it is on a majority of them.  Each server is counted by
- * its own stream: PostgreSQL's count may be one of an older setting.
+ * Earlier commits were confirmed under the synchronous setting of their time.  We note a WAL position once the setting
+ * for the current voters is in force.  When a majority of them has flushed that position, it has every acknowledged
+ * commit.  Each server is checked by its own stream, because PostgreSQL's count may come from an older setting.
  */
 #include "postgres.h"
 

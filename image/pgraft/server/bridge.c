@@ -2,7 +2,8 @@
  * bridge.c
  *	  See bridge.h.
  *
- * The hooks run inside libuv's and libraft's callbacks: no ereport(ERROR) here, nothing that waits, and the lock only for copies.
+ * The hooks run inside libuv and libraft callbacks.  They must not block or ereport(ERROR), and take the lock only to
+ * copy data.
  */
 #include "postgres.h"
 
@@ -97,7 +98,7 @@ publish_lease(int64_t until_ms)
 	pg_atomic_write_u64(&pgraft_shared->lease_until_ms, (uint64) until_ms);
 }
 
-/* Under the lock. */
+/* Caller holds the lock. */
 static int64_t
 lag_of(int32_t node_id)
 {
@@ -109,7 +110,7 @@ lag_of(int32_t node_id)
 	return -1;
 }
 
-/* What the others hear of this server while it leads. */
+/* Adds the primary's state to the heartbeat that this server sends as leader. */
 static void
 describe_self(PgraftHeartbeat *heartbeat)
 {
@@ -152,7 +153,7 @@ want_switchover(int32_t node_id)
 	wake_role_worker();
 }
 
-/* The entry point reads the file, and starts the server again as one that waits to be added. */
+/* The entry point finds the file and restarts the server, which then waits to be added again. */
 static void
 raft_state_lost(const char *why)
 {

@@ -1,16 +1,16 @@
 /*
  * bridge.h
- *	  The consensus worker's bridge to shared memory: what Raft tells goes to the other processes, what they ask for goes to Raft.
+ *	  Connects the consensus worker to shared memory: publishes Raft's state, and passes requests on to Raft.
  */
 #ifndef PGRAFT_BRIDGE_H
 #define PGRAFT_BRIDGE_H
 
 #include "net/consensus/consensus.h"
 
-/* All hooks but fatal. */
+/* Fills in all hooks except fatal. */
 extern void pgraft_bridge_hooks(PgraftConsensusHooks *hooks);
 
-/* At the start of the worker, before libraft; whenever it was woken; and at its end. */
+/* Called when the worker starts (before libraft), on every wake-up, and when it exits. */
 extern void pgraft_bridge_begin(void);
 extern void pgraft_bridge_serve(void);
 extern void pgraft_bridge_end(void);

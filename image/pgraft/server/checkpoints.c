@@ -1,9 +1,9 @@
 /*
  * checkpoints.c
- *	  Checkpoints for servers that come back, earlier than PostgreSQL makes them.
+ *	  Early checkpoints, so that a failed server rejoins quickly.
  *
- * A server that was killed replays all WAL since the redo point of its last checkpoint; one that is rewound, since that of the last checkpoint that it
- * has in common with the primary.  PostgreSQL lets that be max_wal_size.
+ * A killed server replays all WAL since the redo point of its last checkpoint.  A rewound server replays from the last
+ * checkpoint it shares with the primary.  PostgreSQL by itself lets that grow to max_wal_size.
  */
 #include "postgres.h"
 
@@ -15,20 +15,21 @@
 #include "net/clock.h"
 #include "server/role_steps.h"
 
-/* Until clients that have waited for a promotion have what they waited for. */
+/* Delay of the first checkpoint, so that clients that waited for the promotion are served first. */
 #define AFTER_PROMOTION_MS 500
 
-/* WAL behind the last redo point that is much to replay: a second or two. */
+/* Replaying this much WAL takes a second or two. */
 #define MUCH_TO_REPLAY ((uint64) 128 * 1024 * 1024)
 #define AGAIN_MS	   2000
 
-/* What there was when this redo point was new. */
+/* The latest redo point, and the WAL statistics from when we first saw it. */
 static XLogRecPtr redo;
 static PgStat_WalStats before;
 
 /*
- * Each checkpoint costs an image of every old page that is changed after it.  Bulk writes change few of them, and are what makes so much WAL.  A session
- * tells of its WAL when its transaction ends: what is not told of yet comes from a long one.
+ * A checkpoint costs a full-page image of every existing page that changes afterwards.  Bulk writes, the usual cause of
+ * this much WAL, change few such pages.  Sessions report WAL statistics at transaction end, so unreported WAL comes
+ * from a long transaction.
  */
 static bool
 costs_little(uint64 written)
@@ -56,16 +57,13 @@ is_much_to_replay(void)
 	return written >= MUCH_TO_REPLAY && costs_little(written);
 }
 
-/*
- * PostgreSQL takes minutes for the checkpoint after a promotion, before which nobody can be rewound.  Clients that have waited for the promotion come
- * first.
- */
+/* No server can be rewound before the first checkpoint after a promotion, which PostgreSQL spreads over minutes. */
 void
 pgraft_step_checkpoint(PgraftTick *tick, uint64_t term)
 {
 	const int64_t now = pgraft_now_ms();
 
-	/* Looked at in each turn: most images of pages come right after a redo point. */
+	/* Checked on every tick, because most full-page images come right after a redo point. */
 	const bool much = is_much_to_replay();
 
 	if (tick->serving_term != term)
@@ -84,8 +82,8 @@ pgraft_step_checkpoint(PgraftTick *tick, uint64_t term)
 }
 
 /*
- * A standby follows the checkpoints of its primary as soon, not only after max_wal_size: what it has not written by then competes with the first commits
- * after its promotion for the disk.
+ * A standby makes restartpoints just as early, instead of after max_wal_size.  Otherwise its dirty pages would compete
+ * for the disk with the first commits after its promotion.
  */
 void
 pgraft_step_restartpoint(PgraftTick *tick)

@@ -2,8 +2,8 @@
  * commit_hold.c
  *	  See commit_hold.h.
  *
- * A process says that its commit is under way before it looks whether commits are held, and the role worker says that they are held before
- * it looks who is under way: one of the two sees the other.
+ * No lock is needed.  A backend marks its commit as under way and then checks the hold; the role worker sets the hold
+ * and then checks the backends.  At least one of them sees the other.
  */
 #include "postgres.h"
 
@@ -51,7 +51,7 @@ pgraft_commit_begin(void)
 		enter(PGRAFT_COMMIT_WAITS);
 		await_release();
 
-		/* In vain.  It counts as waiting until its client has the error and it is rolled back. */
+		/* The commit will fail.  It counts as waiting until the error is sent and it is rolled back. */
 		if (!pgraft_commits_open())
 			return;
 		enter(PGRAFT_COMMIT_UNDER_WAY);

@@ -19,7 +19,7 @@
 #include "server/confirm.h"
 #include "server/sync_setting.h"
 
-/* Between two looks at whether the checkpointer has read the new setting. */
+/* How often to check whether the checkpointer has read the new setting. */
 #define LOOK_MS 10
 
 bool
@@ -35,7 +35,7 @@ pgraft_is_confirmed(XLogRecPtr end)
 	return flushed >= end || pgraft_sync_asks_nobody();
 }
 
-/* The releases first: one that comes later shows in their number. */
+/* Read the counter first, so that any later release changes it. */
 void
 pgraft_note_asking(PgraftAsking *asking)
 {
@@ -75,7 +75,7 @@ pgraft_await_new_setting(XLogRecPtr end)
 	return confirmed;
 }
 
-/* PostgreSQL keeps it to itself: it is read from the WAL, which has just been flushed. */
+/* PostgreSQL does not expose this position, so read the record that was just flushed. */
 XLogRecPtr
 pgraft_prepare_end(void)
 {

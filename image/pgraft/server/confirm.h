@@ -10,31 +10,31 @@
 #include "access/xlogdefs.h"
 
 /*
- * Has a majority flushed everything up to end?  The walsenders have counted so, under the setting that they apply, or the setting that asks for
- * nobody (a cluster of one server) is wanted and in force.  That a waiting commit was let go is no proof (safety.md R11, R16).
- * To be asked once for an answer: where nobody is asked at first, somebody may be a moment later.
+ * Has a majority flushed the WAL up to end?  True if the walsenders say so under their current setting, or if the empty
+ * setting of a single-server cluster is both wanted and in force.  That PostgreSQL released a waiting commit proves
+ * nothing (safety.md R11, R16).  Call once per reply: the empty setting may be replaced a moment later.
  */
 extern bool pgraft_is_confirmed(XLogRecPtr end);
 
-/* Before a commit waits: what tells afterwards whether it was let go without a confirmation. */
+/* Taken before a commit waits, to find out afterwards whether PostgreSQL released it unconfirmed. */
 typedef struct PgraftAsking
 {
-	bool nobody; /* is asked */
+	bool nobody; /* synchronous_standby_names was empty */
 	uint32 releases;
 } PgraftAsking;
 
 extern void pgraft_note_asking(PgraftAsking *asking);
 
 /*
- * Nobody was asked then, or somewhen since, as in a cluster of one server.  Otherwise a commit that waits no more and is not confirmed was
- * cancelled.
+ * Was synchronous_standby_names empty at the snapshot or at any time since, as in a single-server cluster?  If not, an
+ * unconfirmed commit that stopped waiting was cancelled.
  */
 extern bool pgraft_may_be_let_go(const PgraftAsking *asking);
 
-/* For a commit that was let go: wait as the setting that is in force by now asks for.  Was it confirmed? */
+/* Makes a released commit wait again, under the current setting.  Returns whether it was confirmed. */
 extern bool pgraft_await_new_setting(XLogRecPtr end);
 
-/* End of the PREPARE record that this process has just written, 0 if its last record is none. */
+/* End of the PREPARE record that this process just wrote; 0 if its last record is of another kind. */
 extern XLogRecPtr pgraft_prepare_end(void);
 
 #endif

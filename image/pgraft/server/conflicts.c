@@ -2,9 +2,9 @@
  * conflicts.c
  *	  See conflicts.h.
  *
- * A query that is cancelled because of a recovery conflict ends at its next check for interrupts.  A session that is blocked in a write to
- * its client makes no such check: there PostgreSQL heeds nothing but a termination.  So whoever still writes some time after the
- * cancellation has a client that does not read, and is terminated.
+ * A query cancelled by a recovery conflict ends at its next check for interrupts.  A session that is blocked writing to
+ * its client makes no such check, and reacts only to termination.  So we terminate sessions that are still writing some
+ * time after the cancel.
  */
 #include "postgres.h"
 
@@ -21,14 +21,14 @@
 #include "server/process_text.h"
 #include "server/shared.h"
 
-/* For a cancelled query to end, and between two looks that belong to the same wait. */
+/* Time for a cancelled query to end, and the longest gap between two checks that count as the same wait. */
 #define CANCEL_MS 50
 #define SAME_MS	  1000
 
-/* For a client that is only slow. */
+/* Grace period for a client that is merely slow. */
 #define OVERDUE_MS 5000
 
-static int64_t waits_since_ms; /* the startup process, or since sessions were terminated */
+static int64_t waits_since_ms; /* start of the startup process's wait, or the last termination */
 
 const PGPROC *
 pgraft_startup_process(void)
@@ -38,7 +38,7 @@ pgraft_startup_process(void)
 	return number == 0 ? NULL : GetPGProcByNumber((ProcNumber) number - 1);
 }
 
-/* Of these, the startup process waits for queries. */
+/* Wait events that mean the startup process is blocked by queries. */
 static bool
 is_conflict(uint32 event)
 {
@@ -52,7 +52,7 @@ writes_to_client(const PGPROC *proc)
 	return proc->pid != 0 && proc->wait_event_info == WAIT_EVENT_CLIENT_WRITE;
 }
 
-/* PostgreSQL has told it to end. */
+/* Is a session that PostgreSQL has cancelled still writing to its client? */
 static bool
 has_overdue_writer(void)
 {
@@ -66,14 +66,14 @@ has_overdue_writer(void)
 	return false;
 }
 
-/* For sessions of a database that is dropped the startup process only sleeps, again and again, and shows no event. */
+/* While it waits for the sessions of a dropped database, the startup process sleeps without a wait event. */
 static bool
 awaits_end_of_session(uint32 event)
 {
 	return event == 0 && has_overdue_writer();
 }
 
-/* How long the startup process has been seen waiting for sessions since then, ms. */
+/* How long the startup process has been seen waiting for sessions. */
 static int64_t
 waiting_ms(bool waits)
 {
@@ -87,8 +87,8 @@ waiting_ms(bool waits)
 }
 
 /*
- * A session without a database (a base backup) has no snapshot and no lock, but every process has to take part in a barrier.  told: only those that
- * PostgreSQL itself has told to end.
+ * A session without a database (a base backup) holds no snapshot or lock, but can still block a signal barrier.  With
+ * only_cancelled, terminates only sessions that PostgreSQL itself has cancelled.
  */
 static void
 terminate_blocked_writers(bool barrier, bool told)
@@ -112,8 +112,8 @@ terminate_blocked_writers(bool barrier, bool told)
 }
 
 /*
- * Of a snapshot's end nobody tells the startup process: it looks again after a sleep that has doubled up to a second, unless a signal ends
- * that.
+ * The startup process is not notified when a snapshot ends.  It polls with a backoff of up to a second, which our
+ * signal cuts short.
  */
 void
 pgraft_end_conflicts(void)
@@ -127,7 +127,7 @@ pgraft_end_conflicts(void)
 		terminate_blocked_writers(barrier, !barrier && !conflict);
 	if (!conflict)
 		return;
-	/* Not marked: PostgreSQL's marks tell of whom it wants to be rid. */
+	/* Do not set recoveryConflictPending: we rely on it to identify PostgreSQL's own cancels. */
 	CancelDBBackends(InvalidOid, PROCSIG_RECOVERY_CONFLICT_SNAPSHOT, false);
 	kill(startup->pid, SIGUSR1);
 }

@@ -1,10 +1,11 @@
 /*
  * consensus_worker.c
- *	  Background worker "pgraft consensus": the libuv loop with everything that libraft does.  bridge.c connects it to shared memory.
+ *	  Background worker "pgraft consensus": runs libraft in a libuv loop.  bridge.c connects it to shared memory.
  *
- * It starts with the postmaster, also in recovery, never blocks and never touches a database.  No ereport(ERROR) leaves a libuv or libraft
- * callback: an error that cannot be mended ends the process with status 1, which PostgreSQL answers by starting it anew, not by restarting
- * the server.  libuv's threads must not run PostgreSQL's signal handlers: they are made while all signals are blocked.
+ * It starts with the postmaster, also in recovery, never blocks and never touches a database.  No ereport(ERROR) may
+ * escape a libuv or libraft callback.  An unrecoverable error exits with status 1, so that PostgreSQL restarts the
+ * worker and not the server.  libuv's threads must not run PostgreSQL's signal handlers, so they are created while all
+ * signals are blocked.
  */
 #include "postgres.h"
 
@@ -40,7 +41,7 @@ request_stop(SIGNAL_ARGS)
 	pgraft_wake_consensus();
 }
 
-/* The key file may have changed: the rest of what this worker was told holds until it starts anew. */
+/* A reload rereads only the key file.  All other configuration is fixed until the worker restarts. */
 static void
 request_reload(SIGNAL_ARGS)
 {
@@ -74,7 +75,7 @@ woken(uv_poll_t *poll, int status, int events)
 {
 	uint64 count;
 
-	/* The counter only says that there is something; a failed read finds nothing to do. */
+	/* The count is irrelevant.  A failed read means that there is nothing to do. */
 	if (read(pgraft_wake_fd(), &count, sizeof count) < 0)
 		return;
 	if (stop_requested)
@@ -106,7 +107,7 @@ nothing_done(uv_work_t *work, int status)
 {
 }
 
-/* libuv makes its pool at the first use, with the signal mask of that moment. */
+/* libuv creates its thread pool on first use, with the signal mask of that moment. */
 static void
 make_pool(uv_loop_t *loop)
 {
@@ -116,7 +117,7 @@ make_pool(uv_loop_t *loop)
 	uv_queue_work(loop, &work, nothing, nothing_done);
 }
 
-/* A group that is formed anew from this server's data begins with its promotions.  Otherwise nobody here asks for them. */
+/* A group that is recovered from this server's data starts with its promotion history.  Only recovery needs it here. */
 static void
 configure_recovery(PgraftConsensusConfig *config)
 {
@@ -168,8 +169,9 @@ forget(int code, Datum arg)
 }
 
 /*
- * Without PostgreSQL another program is this member (voter/main.c).  The entry point ends it before it starts PostgreSQL; two at once would vote
- * twice.  A directory that is missing has nothing to be locked yet.
+ * While PostgreSQL is down, pgraft-voter acts as this member (voter/main.c), and the entry point stops it before
+ * starting PostgreSQL.  The lock ensures that: two processes could vote twice.  A missing directory has no state to
+ * lock.
  */
 static void
 become_member(void)
@@ -182,7 +184,7 @@ become_member(void)
 		fatal(psprintf("could not lock \"%s\": %s", pgraft_data_dir, strerror(rc)));
 }
 
-/* libuv would wait for its threads at exit(), and one may hang in a name that does not resolve. */
+/* At exit() libuv would join its threads, and one may be stuck in a DNS lookup. */
 static void
 leave_at_once(int code, Datum arg)
 {
@@ -219,6 +221,6 @@ pgraft_consensus_main(Datum arg)
 	pgraft_wake_consensus();
 	uv_run(&loop, UV_RUN_DEFAULT);
 
-	/* Status 1: a worker that somebody terminated comes back; at a shutdown it does not. */
+	/* Status 1 makes the postmaster restart a terminated worker, except during shutdown. */
 	proc_exit(1);
 }

@@ -1,13 +1,13 @@
 /*
  * describe_server.h
- *	  What the consensus worker answers over HTTP about PostgreSQL.
+ *	  The facts about PostgreSQL that the consensus worker serves over HTTP.
  */
 #ifndef PGRAFT_DESCRIBE_SERVER_H
 #define PGRAFT_DESCRIBE_SERVER_H
 
 #include "core/health.h"
 
-/* From shared memory only, and so also where nobody can log in.  By the consensus worker. */
+/* Consensus worker.  Reads only shared memory, so it also works while logins are impossible. */
 extern void pgraft_describe_server(PgraftServerFacts *server);
 
 #endif

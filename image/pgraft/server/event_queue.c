@@ -2,8 +2,8 @@
  * event_queue.c
  *	  See event_queue.h.
  *
- * One line an event (core/events.h).  An event may be handed over twice when an answer is lost; what the log has
- * already, is not sent again.
+ * The file has one line per event (core/events.h).  An event may be sent twice if a reply is lost, but not once it is
+ * in the log.
  */
 #include "postgres.h"
 
@@ -23,7 +23,7 @@
 static PgraftEvent queue[MAX_EVENTS]; /* oldest first */
 static int n_queue;
 static bool unsaved;
-static bool submitting; /* the oldest */
+static bool submitting; /* the oldest event is in the mailbox */
 static int64 retry_ms;
 
 void
@@ -116,7 +116,7 @@ write_file(void)
 	error = pgraft_write_durably(path, text, length);
 	unsaved = false;
 	errno = error;
-	/* Tried again when there is something new: it must not keep this server from its role. */
+	/* Retried with the next event.  A failure must not keep this server from its role. */
 	if (error != 0)
 		ereport(LOG, errcode_for_file_access(), errmsg("pgraft: could not write \"%s\": %m", path));
 }

@@ -1,9 +1,10 @@
 /*
  * fit.c
- *	  How this server's data fits the history of the primary.
+ *	  Decides whether this server's data can follow the primary, or needs a rewind or a clone.
  *
- * Data that was rewound or copied a moment ago has pages of all that its source had written by then.  If that primary dies at once, its successor may
- * lack the last of it: such pages are on nobody's history, and PostgreSQL would wait for ever for the WAL that belongs to them.
+ * Freshly rewound or cloned data contains pages as new as its source's.  If that primary fails right away, the next one
+ * may lack the last of its WAL.  Such pages belong to no surviving history, and PostgreSQL would wait forever for their
+ * WAL.
  */
 #include "postgres.h"
 
@@ -21,7 +22,10 @@ pgraft_wal_is_gone(const PgraftTick *tick, uint64_t term, XLogRecPtr position)
 	return heartbeat->promotion_term == term && position - position % wal_segment_size < heartbeat->oldest_lsn;
 }
 
-/* The primary told its position when a copy was whole, or a rewind began; how far that went pg_rewind leaves to PostgreSQL. */
+/*
+ * until_lsn is the primary's position at the end of a clone, but at the start of a rewind.  pg_rewind records how far
+ * it got in minRecoveryPoint.
+ */
 XLogRecPtr
 pgraft_new_data_end(const PgraftRejoin *former)
 {
@@ -32,7 +36,7 @@ pgraft_new_data_end(const PgraftRejoin *former)
 	return end;
 }
 
-/* Once PostgreSQL answers queries, its own WAL has all that its pages have. */
+/* Once PostgreSQL accepts queries it is consistent: its own WAL covers all its pages. */
 static bool
 has_pages_of_others(const PgraftTick *tick)
 {

@@ -2,13 +2,15 @@
  * gate.c
  *	  See gate.h.
  *
- * Commits: a primary accepts them only once the record of its promotion is committed and its synchronous setting is in force (safety.md R1,
- * R11), and while it holds the lease of the leader (S5, R15).  While leadership is handed over they wait (commit_hold.c), and so they do at a
- * server that is just being promoted: PostgreSQL lets clients write a moment before the others know.  The check sits in
- * PRE_COMMIT, so no client or setting goes around it;
- * from there until the commit is confirmed the client hears nothing (R16, answer.c).
+ * A primary accepts commits only after its promotion record is committed and its synchronous setting is in force
+ * (safety.md R1, R11), and only while it holds the leader's lease (S5, R15).  Commits wait during a switchover
+ * (commit_hold.c).  They also wait at the end of a promotion, because PostgreSQL allows writes shortly before the other
+ * members know of it.
  *
- * WAL: who may stream it, and whose confirmations count, is stream.c's.
+ * The check runs in PRE_COMMIT, so no client or setting can bypass it.  From there until the commit is confirmed, the
+ * client receives nothing (R16, answer.c).
+ *
+ * stream.c decides who may stream WAL, and whose confirmations count.
  */
 #include "postgres.h"
 
@@ -33,7 +35,7 @@
 #include "server/stream.h"
 #include "server/subscriptions.h"
 
-/* For a promotion, and how often its state is looked at meanwhile. */
+/* How long a commit waits for a promotion to finish, and how often it checks. */
 #define PROMOTION_PATIENCE_MS 2000
 #define PROMOTION_LOOK_MS	  100
 
@@ -52,7 +54,7 @@ pgraft_commits_open(void)
 	return pg_atomic_read_u32(&pgraft_shared->commits_open) != 0 && has_lease();
 }
 
-/* What keeps this server from accepting commits, NULL if nothing. */
+/* The reason why this server refuses commits; NULL if it accepts them. */
 static const char *
 commit_obstacle(PgraftRoleStatus *role)
 {
@@ -67,7 +69,7 @@ commit_obstacle(PgraftRoleStatus *role)
 	return NULL;
 }
 
-/* PostgreSQL has left recovery.  The role worker publishes what it does at the end of an iteration, so its status may still say otherwise. */
+/* Called after recovery has ended.  The role worker publishes at the end of a tick, so its action may lag behind. */
 static bool
 is_being_promoted(void)
 {
@@ -80,7 +82,7 @@ is_being_promoted(void)
 			role.action == PGRAFT_SERVE);
 }
 
-/* Nothing is written yet: what the wait ends with is checked afterwards. */
+/* The commit record is not written yet.  The caller checks the gate afterwards, however the wait ended. */
 static void
 await_promotion(void)
 {
@@ -179,7 +181,7 @@ run_utility(PlannedStmt *statement, const char *query, bool read_only, ProcessUt
 		standard_ProcessUtility(statement, query, read_only, context, params, environment, dest, completion);
 }
 
-/* The end of a prepared transaction is written by a command, whose own transaction has no id. */
+/* COMMIT PREPARED and ROLLBACK PREPARED run in a transaction without an id, which before_record() skips. */
 static void
 process_utility(PlannedStmt *statement, const char *query, bool read_only, ProcessUtilityContext context,
 				ParamListInfo params, QueryEnvironment *environment, DestReceiver *dest, QueryCompletion *completion)

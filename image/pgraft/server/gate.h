@@ -1,6 +1,6 @@
 /*
  * gate.h
- *	  What a server refuses by itself: commits before its promotion is recorded or without the lease, and WAL to standbys of another promotion.
+ *	  Refuses commits until the promotion is recorded or without a lease, and WAL to standbys of another promotion.
  */
 #ifndef PGRAFT_GATE_H
 #define PGRAFT_GATE_H
@@ -8,7 +8,7 @@
 /* From _PG_init. */
 extern void pgraft_gate_install(void);
 
-/* Would a commit of this moment be accepted? */
+/* Would a commit be accepted right now?  Any process; takes no lock. */
 extern bool pgraft_commits_open(void);
 
 #endif

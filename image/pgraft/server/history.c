@@ -15,7 +15,7 @@
 #include "net/files.h"
 #include "server/history.h"
 
-/* A link takes at most 70 characters. */
+/* An entry takes at most 70 characters. */
 #define HISTORY_TEXT_SIZE (PGRAFT_MAX_PROMOTIONS * 80 + 256)
 
 static const char *
@@ -68,7 +68,7 @@ pgraft_history_write_timeline_files(const PgraftHistory *history)
 {
 	char *text;
 
-	/* The primary has archived its own, which PostgreSQL would fetch as it is: another text of the same name may be refused. */
+	/* Let PostgreSQL fetch the primary's file: that one is archived, and the archive may refuse different content. */
 	if (XLogArchiveMode == ARCHIVE_MODE_ALWAYS)
 		return;
 	text = palloc(HISTORY_TEXT_SIZE);
@@ -108,8 +108,8 @@ pgraft_history_append(PgraftHistory *history, const PgraftPromotion *entry)
 }
 
 /*
- * Timeline and fork as PostgreSQL's history has them.  It lists the newest timeline first, and each begins where its parent, the
- * next one, ended.  false: the timeline is not in it.
+ * Copies parent and fork point from PostgreSQL's timeline history, which lists each timeline before its parent.
+ * Returns false if the timeline is not in it.
  */
 static bool
 take_from_timelines(List *timelines, PgraftPromotion *entry)

@@ -1,6 +1,6 @@
 /*
  * history.h
- *	  This server's own chain: the promotions in the history of its data (safety.md R1), in <data directory>/pgraft.chain.
+ *	  The promotion history of this server's data (safety.md R1), stored in <data directory>/pgraft.chain.
  */
 #ifndef PGRAFT_HISTORY_H
 #define PGRAFT_HISTORY_H
@@ -13,33 +13,33 @@ typedef struct PgraftHistory
 	PgraftPromotion entries[PGRAFT_MAX_PROMOTIONS]; /* oldest first */
 } PgraftHistory;
 
-/* ERROR if the file is there and cannot be read as a chain; no file is an empty chain. */
+/* A missing file is an empty history.  ERROR if the file is unreadable or damaged. */
 extern void pgraft_history_load(PgraftHistory *history);
 
-/* Durable when it returns; ERROR if it cannot be. */
+/* Writes the file durably.  ERROR on failure. */
 extern void pgraft_history_save(const PgraftHistory *history);
 
 /*
- * The history files of timelines that this server is going to stream, so that its WAL receiver need not fetch them, with several fsyncs.  Not durable:
- * before a start they are written again, from the chain (tools/timeline_files.c).
+ * Writes the timeline history files that this server is about to need, which saves the WAL receiver a fetch and several
+ * fsyncs.  Not durable: tools/timeline_files.c rewrites them from the promotion history before each start.
  */
 extern void pgraft_history_write_timeline_files(const PgraftHistory *history);
 
-/* The newest links, as many as a report carries. */
+/* Copies the newest entries into the report, as many as fit. */
 extern void pgraft_history_report(const PgraftHistory *history, PgraftReport *report);
 
-/* Adds a link at the end; the oldest goes when there are too many. */
+/* Appends an entry, and drops the oldest one if the history is full. */
 extern void pgraft_history_append(PgraftHistory *history, const PgraftPromotion *entry);
 
 /*
- * Drops the links of promotions that never happened (their timeline is not in the history of current), and takes parents and exact
- * forks from PostgreSQL's own history.
+ * Drops the entries of promotions that never happened (their timeline is not in the history of current_timeline), and
+ * takes parents and exact fork points from PostgreSQL's timeline history.
  */
 extern void pgraft_history_settle(PgraftHistory *history, uint32_t current_timeline);
 
 /*
- * The newest timeline that this data has a history of.  Replay may still be on an older one: after a crash it starts on the checkpoint's.
- * Only in recovery, once replay has begun.
+ * The newest timeline for which there is a history file.  Replay may still be on an older one, since it starts on the
+ * checkpoint's timeline after a crash.  Call only in recovery, after replay has begun.
  */
 extern uint32_t pgraft_newest_timeline(void);
 

@@ -10,7 +10,7 @@
 /* The incarnation stays "" when the data directory has no incarnation file. */
 extern void pgraft_own_identity(PgraftIdentity *identity);
 
-/* false with a reason, which quotes no key: no file, not hex, less than 16 bytes, more than two. */
+/* On failure (no file, not hex, under 16 bytes, more than two keys) returns false and a reason that quotes no key. */
 extern bool pgraft_read_keys(PgraftKeys *keys, char *why, size_t why_size);
 
 #endif

@@ -2,9 +2,9 @@
  * inherited_files.c
  *	  See inherited_files.h.
  *
- * The entry point locks the data directory through a file that every process of the postmaster inherits: whoever gets the lock knows that
- * none of them is left.  A program that one of them has started (archive_command, COPY ... TO PROGRAM) may outlive the server, and must
- * not keep it from being started again.
+ * The entry point locks the data directory through a file that every process of the postmaster inherits: whoever gets
+ * the lock knows that none of them is left.  A program that one of them has started (archive_command, COPY ...  TO
+ * PROGRAM) may outlive the server, and must not keep it from being started again.
  */
 #include "postgres.h"
 

@@ -9,7 +9,7 @@
 #include "server/event_queue.h"
 #include "server/leadership_events.h"
 
-static bool announced;			/* that this worker has started */
+static bool announced;			/* this worker's start was noted */
 static uint64 majority_lost_in; /* newest term in which this server led and lost its majority */
 
 static void

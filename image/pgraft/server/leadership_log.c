@@ -11,7 +11,7 @@
 #include "server/leadership_log.h"
 #include "server/settings.h"
 
-/* With pre-vote, a server first asks in the old term whether it could win, and stands in a new one only then. */
+/* With pre-vote, a server first asks in the old term whether it could win, and only then starts a new term. */
 static void
 log_candidacy(const PgraftRaftStatus *before, const PgraftRaftStatus *now)
 {
@@ -50,7 +50,7 @@ had_reported(const PgraftRaftStatus *before, const PgraftPeerStatus *peer)
 	return false;
 }
 
-/* Only a leader hears them. */
+/* Only the leader receives reports. */
 static void
 log_reports(const PgraftRaftStatus *before, const PgraftRaftStatus *now)
 {
@@ -67,7 +67,7 @@ log_reports(const PgraftRaftStatus *before, const PgraftRaftStatus *now)
 void
 pgraft_log_leadership(const PgraftRaftStatus *before, const PgraftRaftStatus *now)
 {
-	/* What a worker reads from its disk when it starts is no news. */
+	/* The state that a starting worker loads from disk is not a change. */
 	if (before->role == PGRAFT_RAFT_UNAVAILABLE || now->role == PGRAFT_RAFT_UNAVAILABLE)
 		return;
 	log_candidacy(before, now);

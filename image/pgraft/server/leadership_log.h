@@ -1,6 +1,6 @@
 /*
  * leadership_log.h
- *	  The lines of the server's log that tell an election step by step: each once, as it becomes known to this server.
+ *	  Reports elections and leadership changes: step by step in the server log, and as events.
  */
 #ifndef PGRAFT_LEADERSHIP_LOG_H
 #define PGRAFT_LEADERSHIP_LOG_H

@@ -9,7 +9,7 @@
 #include "net/clock.h"
 #include "server/login_hold.h"
 
-/* From the election on: a promotion takes a tenth of a second, and one that is held up must not keep readers out. */
+/* Counted from the election.  A promotion takes about 0.1 s, and a stalled one must not lock readers out. */
 #define PATIENCE_MS 500
 
 static bool

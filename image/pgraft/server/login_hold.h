@@ -1,19 +1,19 @@
 /*
  * login_hold.h
- *	  New sessions wait at a server that was just elected, until it is the primary.
+ *	  Delays logins at a newly elected server until it is the primary.
  *
- * A client that looks for the primary would be told "read only", try the next server, and come again: every failover begins with a crowd of
- * them, who take the processors that the promotion needs.  Who waits has found it.
+ * Otherwise a client in search of the primary would find it read-only, try the next server and come back.  That
+ * reconnect storm takes the CPU time that the promotion needs.
  */
 #ifndef PGRAFT_LOGIN_HOLD_H
 #define PGRAFT_LOGIN_HOLD_H
 
 #include "server/role_steps.h"
 
-/* In a session that has proved who it is: returns when this server accepts commits, when it will not, or after half a second. */
+/* Call after authentication.  Returns when commits are accepted, the promotion is called off, or after 0.5 s. */
 extern void pgraft_login_await_promotion(void);
 
-/* From the role worker, in each iteration. */
+/* Role worker, on each tick. */
 extern void pgraft_logins_tick(const PgraftTick *tick, PgraftAction action);
 
 #endif

@@ -1,9 +1,9 @@
 /*
  * make_room.c
- *	  A leader that cannot accept commits: what keeps it from it, and giving up leadership.
+ *	  A leader that cannot accept commits reports the cause and steps down.
  *
- * core/policy.c decides when.  A server that was asked to promote cannot be called back: it is fenced once another one leads, which ends whatever
- * held it up, and comes back as a standby.
+ * core/policy.c decides when.  A promotion cannot be cancelled, so the server is fenced once another one leads.  That
+ * also ends whatever blocked it, and it restarts as a standby.
  */
 #include "postgres.h"
 
@@ -20,7 +20,10 @@
 #include "server/sync_setting.h"
 #include "server/wal_disk.h"
 
-/* Until the cause is told: clients wait as long for a promotion (gate.c).  And for the log to have it before leadership goes. */
+/*
+ * When the cause is first reported (commits wait just as long, see gate.c), how often it is refreshed, and how long the
+ * transfer waits for it to reach the Raft log.
+ */
 #define TELL_MS		 2000
 #define LOOK_MS		 500
 #define COMMITTED_MS 500
@@ -63,7 +66,7 @@ describe_setting(char *buf, size_t size)
 	snprintf(buf, size, "the synchronous setting is not applied yet by %s", text);
 }
 
-/* What keeps this server from accepting commits, as far as can be seen from here. */
+/* Describes the most likely reason why this server accepts no commits. */
 static void
 describe_cause(PgraftAction due, char *buf, size_t size)
 {
@@ -109,7 +112,7 @@ is_in_log(const PgraftState *state, uint64_t term)
 	return false;
 }
 
-/* The next leader is the more patient the more have given up before it, so the log is told first. */
+/* Log the event before the transfer: the more leaders have given up, the longer the next one keeps trying. */
 static bool
 is_told(PgraftTick *tick, uint64_t term)
 {

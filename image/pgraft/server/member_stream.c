@@ -2,7 +2,7 @@
  * member_stream.c
  *	  See member_stream.h.
  *
- * A name is in shared memory from a stream's admission until its walsender has let go of everything, and no two streams have the same.
+ * A stream's name is unique.  It stays in shared memory from admission until the walsender has finished its cleanup.
  */
 #include "postgres.h"
 
@@ -72,7 +72,7 @@ pgraft_stream_said(const char *name)
 		said = said_by(GetPGProcByNumber(i)->pid);
 		pg_memory_barrier();
 
-		/* Otherwise it has ended meanwhile, and the process may be another one. */
+		/* If the name changed, the stream has ended and the pid may be another process's. */
 		return name_of(i) == hash ? said : nothing;
 	}
 	return nothing;

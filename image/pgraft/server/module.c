@@ -2,9 +2,10 @@
  * module.c
  *	  pgraft: Raft inside PostgreSQL servers, so that they agree which of them is the primary.
  *
- * Two background workers do it: "pgraft consensus" (consensus_worker.c) speaks Raft with the other members, "pgraft role" (role_worker.c)
- * makes this server primary or standby.  They, and the SQL functions (sql_status.c, sql_admin.c), share one struct (shared.h).
- * Decisions are pure functions in core/; net/ does sockets and libraft and does not know PostgreSQL.
+ * Two background workers do it: "pgraft consensus" (consensus_worker.c) speaks Raft with the other members, "pgraft
+ * role" (role_worker.c) makes this server primary or standby.  They, and the SQL functions (sql_status.c, sql_admin.c),
+ * share one struct (shared.h).  Decisions are pure functions in core/; net/ does sockets and libraft and does not know
+ * PostgreSQL.
  */
 #include "postgres.h"
 
@@ -24,7 +25,7 @@
 
 PG_MODULE_MAGIC;
 
-/* Seconds before a worker that stopped on an error is started anew. */
+/* Delay before a failed worker is restarted. */
 #define RESTART_SECONDS 1
 
 static void
@@ -44,8 +45,8 @@ register_worker(const char *name, const char *function)
 }
 
 /*
- * The server's structs are read by the layout and the meaning that the headers give them.  A minor release only adds to these: so a newer server
- * will do, and an older one may lack what was compiled in.  PostgreSQL itself compares the major version only.
+ * We read the server's structs as the headers define them.  Minor releases only add to them, so a newer server is fine,
+ * but an older one may lack what we compiled against.  PostgreSQL itself checks only the major version.
  */
 static void
 refuse_older_server(void)
@@ -63,8 +64,8 @@ _PG_init(void)
 {
 	refuse_older_server();
 	/*
-	 * Loaded later by a session (CREATE EXTENSION, a function call) there is no shared memory to be had.  A single-user server (initdb,
-	 * initialisation of a new cluster) has no workers, and needs none.
+	 * When a session loads the library (CREATE EXTENSION, a function call), it is too late to request shared memory.  A
+	 * single-user server (initdb, setting up a new cluster) has no workers and needs none.
 	 */
 	if (!process_shared_preload_libraries_in_progress || !IsPostmasterEnvironment)
 		return;

@@ -1,9 +1,10 @@
 /*
  * primary_steps.c
- *	  On the way to being the primary: hand over, intent, promotion, record, and serving.
+ *	  The leader's steps: transfer leadership, commit the intent, promote, commit the record, serve.
  *
- * The order is safety.md R1's: the intent is committed, the link is on disk beside the data, PostgreSQL promotes, the record with the exact
- * fork is committed, the synchronous setting is in force, and only then commits are accepted.
+ * The order follows safety.md R1: the intent is committed, the history entry is saved beside the data, PostgreSQL
+ * promotes, the record with the exact fork point is committed, and the synchronous setting comes into force.  Only then
+ * are commits accepted.
  */
 #include "postgres.h"
 
@@ -36,10 +37,10 @@
 #define TRANSFER_RETRY_MS 500
 #define SLOTS_AGAIN_MS	  1000
 
-/* What an old primary may have used up in WAL that nobody else has: each value that is stored out of line takes one. */
+/* How many OIDs an old primary may have used in unreplicated WAL.  Each TOASTed value takes one. */
 #define OBJECT_IDS_LOST (128 * 1024)
 
-/* While one server's data is made anew, another one whose data has to be waits, though nobody can write without it. */
+/* How long one server's rejoin may delay another's, if writes are impossible without the second. */
 #define REJOIN_PATIENCE_MS 10000
 
 void
@@ -98,8 +99,8 @@ pgraft_make_slots(PgraftTick *tick)
 	int64_t now = pgraft_now_ms();
 
 	/*
-	 * Making a slot takes a lock that a session may keep until its WAL is written; and one that cannot be made releases all locks of this
-	 * process, that of the WAL as well.
+	 * Creating a slot takes a lock that a session may hold until its WAL is written.  Also, a failed attempt releases
+	 * all locks of this process, including WALWriteLock.
 	 */
 	if (pgraft_wal_is_held())
 		return;
@@ -116,7 +117,7 @@ pgraft_keep_wal_as_primary(const PgraftTick *tick)
 	XLogRecPtr from =
 		heartbeat->promotion_term == tick->role.following_term ? heartbeat->oldest_lsn : InvalidXLogRecPtr;
 
-	/* A primary whose disk is full of it has to find a server with room. */
+	/* Free the retained WAL: a primary whose disk is full of it needs a candidate with space. */
 	if (tick->role.low_on_disk)
 		from = GetRedoRecPtr();
 	if (!XLogRecPtrIsInvalid(from))
@@ -130,8 +131,8 @@ own_entry(PgraftTick *tick)
 }
 
 /*
- * What PostgreSQL will do when it promotes: leave the newest timeline that the data has a history of, which replay may not have reached yet.
- * Where exactly it leaves it is known only afterwards.
+ * Predicts the promotion: PostgreSQL forks from the newest timeline it has a history file for, even if replay has not
+ * reached it yet.  The exact fork point is known only afterwards.
  */
 static void
 write_own_entry(PgraftTick *tick, uint64_t term)
@@ -150,7 +151,7 @@ write_own_entry(PgraftTick *tick, uint64_t term)
 	pgraft_history_save(&tick->history);
 }
 
-/* As pg_promote() does it, without its wait. */
+/* Like pg_promote(), but does not wait. */
 static void
 ask_postmaster_to_promote(void)
 {
@@ -174,7 +175,7 @@ set_promoting_term(PgraftTick *tick, uint64_t term)
 	LWLockRelease(pgraft_shared->lock);
 }
 
-/* R11: nobody is asked for only by a configuration that is committed. */
+/* R11: commits may go without a standby only if the single-voter configuration is committed. */
 static bool
 is_alone_in_doubt(const PgraftTick *tick)
 {
@@ -208,19 +209,19 @@ pgraft_step_promote(PgraftTick *tick, uint64_t term)
 	if (!XLogRecPtrIsInvalid(tick->wal_end))
 		pgraft_spare_segments_rename(tick->wal_end, own_entry(tick)->timeline);
 
-	/* Before the signal: a worker that dies in between must not think that somebody else promoted this server. */
+	/* Before the signal, or a worker restarted in between would mistake this for a manual promotion. */
 	set_promoting_term(tick, term);
 	ask_postmaster_to_promote();
 
-	/* Meanwhile: nobody asks for the slots before the record, and no commit gets as far as the setting. */
+	/* These can overlap with the promotion: no standby needs a slot and no commit passes before the record. */
 	pgraft_make_slots(tick);
 	serving_conf(tick, &conf);
 	pgraft_role_conf_apply(&conf);
 }
 
 /*
- * R9: promotion waits for no reader.  With archiving on it waits for the WAL summarizer, which sleeps for up to 30 s on a standby that gets no WAL
- * unless it is woken.
+ * R9: a promotion waits for no reader.  With archiving on it waits for the WAL summarizer, which sleeps for up to 30 s
+ * on an idle standby unless we wake it.
  */
 void
 pgraft_step_await_promotion(void)
@@ -231,8 +232,8 @@ pgraft_step_await_promotion(void)
 }
 
 /*
- * After the promotion PostgreSQL's own history tells the exact timeline and forks.  A link without its fork is as good after a crash, so that one is
- * saved once clients need not wait for it.
+ * Takes the actual timeline and fork points from PostgreSQL's history.  An entry without its fork point is enough after
+ * a crash, so the fork point is saved later, when clients no longer wait.
  */
 static void
 correct_own_entry(PgraftTick *tick, TimeLineID timeline)
@@ -250,8 +251,8 @@ correct_own_entry(PgraftTick *tick, TimeLineID timeline)
 }
 
 /*
- * R26: a relation's file is there before its WAL is.  An old primary that follows without a rewind keeps such files, and would take them for relations that
- * are created here under the same numbers.
+ * R26: a relation's file is created before its WAL.  An old primary that follows without a rewind keeps such files, and
+ * would confuse them with relations created here under the same numbers.
  */
 static void
 pass_over_object_ids(void)
@@ -283,7 +284,7 @@ pgraft_step_commit_record(PgraftTick *tick, uint64_t term)
 	pgraft_propose(tick, &entry);
 }
 
-/* ALTER SYSTEM wins over an include file: what is in force then is not what the membership asks for (safety.md R12). */
+/* ALTER SYSTEM overrides an include file.  The setting then no longer matches the membership (safety.md R12). */
 static bool
 is_overridden(const PgraftRoleConf *conf, int generation)
 {
@@ -296,7 +297,7 @@ open_commits(uint64_t term, const PgraftRoleConf *conf)
 	if (pg_atomic_read_u32(&pgraft_shared->commits_open) != 0)
 		return;
 
-	/* Who sees that commits are open sees a primary, too: the rest of this iteration may take a while. */
+	/* Publish the role first, so that open commits imply a primary.  The rest of this tick may take a while. */
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
 	pgraft_shared->role.action = PGRAFT_SERVE;
 	LWLockRelease(pgraft_shared->lock);
@@ -308,7 +309,7 @@ open_commits(uint64_t term, const PgraftRoleConf *conf)
 						term, conf->synchronous_standby_names));
 }
 
-/* Once a promotion: for a server that stays away it need not be kept again and again. */
+/* Once per promotion, so that WAL is not reserved again and again for a server that stays away. */
 static void
 keep_wal_for_others(PgraftTick *tick, uint64_t term)
 {
@@ -321,7 +322,7 @@ keep_wal_for_others(PgraftTick *tick, uint64_t term)
 	tick->kept_wal_term = term;
 }
 
-/* A rewind takes seconds, a copy up to hours, and one for which there is no room never ends. */
+/* The grant can expire: a rewind takes seconds, but a clone takes up to hours and never ends on a full disk. */
 static void
 grant_rejoin(PgraftTick *tick)
 {

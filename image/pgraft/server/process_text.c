@@ -2,7 +2,7 @@
  * process_text.c
  *	  See process_text.h.
  *
- * The title is the only place that has a session's user by name for a process without a database connection.
+ * Without a database connection, the process title is our only source for a session's user name.
  */
 #include "postgres.h"
 

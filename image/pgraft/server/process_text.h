@@ -1,6 +1,6 @@
 /*
  * process_text.h
- *	  One of the server's processes in words, for logs and status.
+ *	  Describes a server process, for logs and status.
  */
 #ifndef PGRAFT_PROCESS_TEXT_H
 #define PGRAFT_PROCESS_TEXT_H
@@ -8,8 +8,8 @@
 #include "storage/proc.h"
 
 /*
- * "process 123 (app app 172.18.0.5(40112) COPY, ClientWrite)": its id; user, database, address and command as its title has them; and its wait
- * event.  From any process; the process may end meanwhile, and then only its id is told.
+ * Writes "process 123 (app app 172.18.0.5(40112) COPY, ClientWrite)": pid, process title (user, database, address,
+ * command) and wait event.  Any process may call it.  If the process has exited, only the pid is written.
  */
 extern void pgraft_process_text(const PGPROC *proc, char *buf, size_t size);
 

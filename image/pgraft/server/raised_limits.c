@@ -2,8 +2,9 @@
  * raised_limits.c
  *	  A standby whose primary has raised max_connections or another of the limits that it needs, too (safety.md R20).
  *
- * PostgreSQL pauses replay then, for as long as nobody resumes it, and ends when somebody does.  The entry point starts it with what its data asks
- * for.  A deploy restarts standbys first; a failover in the middle of it may make one of them the primary.
+ * PostgreSQL pauses replay then, for as long as nobody resumes it, and ends when somebody does.  The entry point starts
+ * it with what its data asks for.  A deploy restarts standbys first; a failover in the middle of it may make one of
+ * them the primary.
  */
 #include "postgres.h"
 

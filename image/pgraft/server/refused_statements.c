@@ -11,7 +11,7 @@
 
 #include "server/refused_statements.h"
 
-/* The list that the deploy and the entry point read, too. */
+/* Generated from owned_settings, which the deploy and the entry point also read. */
 static const struct
 {
 	const char *name;
@@ -48,7 +48,7 @@ refuse_owned(VariableSetStmt *set)
 					errdetail("It belongs to the cluster: %s.", owned[i].reason), errhint("%s", hint_for(i)));
 }
 
-/* What a session may choose for itself may be its role's or database's choice, too.  The streams of the servers read neither. */
+/* A session may set these, so they are allowed as role or database defaults.  Members' streams ignore such defaults. */
 static void
 refuse_default(VariableSetStmt *set)
 {
@@ -60,7 +60,7 @@ refuse_default(VariableSetStmt *set)
 	refuse_owned(set);
 }
 
-/* Servers that come back, the health check and all commands log in as role postgres to database postgres. */
+/* Rejoining servers, the health check and all commands log in as role postgres to database postgres. */
 static void
 refuse_loss(const char *name)
 {
@@ -69,7 +69,7 @@ refuse_loss(const char *name)
 				errmsg("\"postgres\" cannot be dropped or renamed: the servers of the cluster log in with it"));
 }
 
-/* PostgreSQL says itself what is wrong with other paths. */
+/* PostgreSQL has its own errors for other paths. */
 static bool
 is_directory(const char *path)
 {
@@ -79,8 +79,8 @@ is_directory(const char *path)
 }
 
 /*
- * Its files would be outside of the data directory, where nothing copies, rewinds or keeps them, and a standby that replays the statement ends when
- * it does not have the directory.
+ * The files would be outside the data directory, where they are not cloned, rewound or persisted.  A standby without
+ * the directory would also stop when it replays the statement.
  */
 static void
 refuse_location(const CreateTableSpaceStmt *statement)

@@ -1,13 +1,13 @@
 /*
  * refused_statements.h
- *	  Statements that would do to one server what has to be the same on all.
+ *	  Refuses statements that would change on one server what must be the same on all.
  */
 #ifndef PGRAFT_REFUSED_STATEMENTS_H
 #define PGRAFT_REFUSED_STATEMENTS_H
 
 /*
- * From _PG_init(): refuse a value for a setting of owned_settings in ALTER SYSTEM, ALTER DATABASE and ALTER ROLE, and a location in CREATE
- * TABLESPACE.
+ * From _PG_init(): refuse a value for a setting of owned_settings in ALTER SYSTEM, ALTER DATABASE and ALTER ROLE, and a
+ * location in CREATE TABLESPACE.
  */
 extern void pgraft_refuse_statements(void);
 

@@ -2,8 +2,8 @@
  * role_settings.c
  *	  See role_settings.h.
  *
- * The wanted values are compared by their hashes, which every process can read without a lock: the postmaster reads configuration files
- * too, and must never wait.
+ * The wanted values are compared by their hashes, which every process can read without a lock: the postmaster reads
+ * configuration files too, and must never wait.
  */
 #include "postgres.h"
 
@@ -34,7 +34,10 @@ pgraft_value_hash(const char *value)
 	return hash_bytes_extended((const unsigned char *) value, (int) strlen(value), 0) | 1;
 }
 
-/* A parallel worker copies its leader's settings, which may be older; the log's process has let go of shared memory.  Neither applies them. */
+/*
+ * Parallel workers copy their leader's settings, which may be stale, and the logger is detached from shared memory.
+ * Neither acts on these settings.
+ */
 static bool
 applies_settings(void)
 {

@@ -1,6 +1,9 @@
 /*
  * role_steps.h
- *	  The steps that core/policy.c names, each idempotent: it is asked for again in every iteration until the view has changed.
+ *	  The role worker's state, and the steps that core/policy.c chooses from.
+ *
+ * Every step is idempotent, because it is repeated on each tick until the view changes.  Only the role worker calls
+ * these functions, and without holding the shared lock.
  */
 #ifndef PGRAFT_ROLE_STEPS_H
 #define PGRAFT_ROLE_STEPS_H
@@ -13,24 +16,24 @@
 
 typedef enum PgraftSwitchoverStage
 {
-	PGRAFT_SWITCHOVER_DRAIN = 1,   /* commits under way are confirmed */
-	PGRAFT_SWITCHOVER_END_STREAMS, /* but that of the server that takes over */
-	PGRAFT_SWITCHOVER_CATCH_UP,	   /* that one gets the rest */
-	PGRAFT_SWITCHOVER_ASKED,	   /* Raft's leadership is transferred */
+	PGRAFT_SWITCHOVER_DRAIN = 1,   /* wait for running commits to be confirmed */
+	PGRAFT_SWITCHOVER_END_STREAMS, /* end all streams but the candidate's */
+	PGRAFT_SWITCHOVER_CATCH_UP,	   /* wait for the candidate to flush all WAL */
+	PGRAFT_SWITCHOVER_ASKED,	   /* Raft is transferring leadership */
 	PGRAFT_SWITCHOVER_GIVEN_UP
 } PgraftSwitchoverStage;
 
-/* The way of leadership to another server (switchover.c). */
+/* Progress of a switchover (switchover.c). */
 typedef struct PgraftSwitchover
 {
-	int32_t to;	 /* 0: none */
-	uint64 wish; /* that it follows: the same server may be named again */
+	int32_t to;	 /* the candidate; 0: no switchover */
+	uint64 wish; /* of the request, since a candidate may be named twice */
 	PgraftSwitchoverStage stage;
-	int64_t since_ms; /* began, or was asked for */
-	XLogRecPtr end;	  /* that the server that takes over has to have */
+	int64_t since_ms; /* start of the switchover, later of the transfer */
+	XLogRecPtr end;	  /* WAL position that the candidate must flush */
 } PgraftSwitchover;
 
-/* What the role worker knows in one iteration; the steps change role, report, chain and former. */
+/* The role worker's state.  The copies of shared memory are refreshed on each tick; the rest carries over. */
 typedef struct PgraftTick
 {
 	PgraftRaftStatus raft;
@@ -41,43 +44,42 @@ typedef struct PgraftTick
 	PgraftVoter voters[PGRAFT_MAX_NODES];
 	int n_learners;
 	PgraftVoter learners[PGRAFT_MAX_NODES]; /* members that do not vote */
-	PgraftReport report;					/* of this server's data, for role.frozen_term */
+	PgraftReport report;					/* this server's position, for role.frozen_term */
 	PgraftHistory history;					/* as on disk */
-	bool fork_unsaved;						/* of the last link: the file does not have it yet */
-	PgraftRejoin former;					/* role.incomplete: what the data that is gone was worth */
-	uint64 fit_term;						/* of the promotion that fit was computed for */
+	bool fork_unsaved;						/* the file lacks the last entry's fork point */
+	PgraftRejoin former;					/* if role.incomplete: has the last known position */
+	uint64 fit_term;						/* promotion term that fit was computed for */
 	PgraftFit fit;
-	bool wal_is_gone;	 /* that its data would need from the primary */
-	int64_t followed_ms; /* since when it follows whom it follows */
-	int64_t
-		whole_ms; /* since when its new data is complete, though it still streams under another name; 0: it is not */
-	XLogRecPtr wal_end;		   /* when it froze last; 0: not in this run of the worker */
-	int64_t tidied_ms;		   /* when the primary looked at its WAL, streams and slots last */
+	bool wal_is_gone;		   /* the primary no longer has the WAL that we need */
+	int64_t followed_ms;	   /* when it began to follow the current primary */
+	int64_t whole_ms;		   /* when the new data became complete; 0: not yet */
+	XLogRecPtr wal_end;		   /* at the last freeze; 0: none by this worker */
+	int64_t tidied_ms;		   /* last cleanup of streams and slots (upkeep.c) */
 	bool proposal_settled;	   /* no proposal of ours is under way */
-	int64_t asked_transfer_ms; /* when a transfer was asked for last */
-	int64_t lease_good_ms;	   /* until when the lease was good, or when it was first asked for */
-	int64_t fenced_ms;		   /* since when this server is no longer the primary; 0: it is, or never was */
-	bool stopping;			   /* the postmaster was told to stop */
-	bool hurries;			   /* something is under way that nobody wakes us for */
-	PgraftBarrier barrier;	   /* that is wanted */
-	uint64 barrier_reached;	   /* ticket */
-	uint64 barrier_ticket;	   /* that barrier_end is for */
+	int64_t asked_transfer_ms; /* last request for a transfer */
+	int64_t lease_good_ms;	   /* latest lease expiry, or start of the promotion */
+	int64_t fenced_ms;		   /* when it was deposed; 0: it was not */
+	bool stopping;			   /* the postmaster was signalled to stop */
+	bool hurries;			   /* waiting for something that does not set our latch */
+	PgraftBarrier barrier;	   /* requested by the consensus worker */
+	uint64 barrier_reached;	   /* ticket of the last barrier reached */
+	uint64 barrier_ticket;	   /* ticket that barrier_end belongs to */
 	XLogRecPtr barrier_end;
-	int64_t granted_ms;	   /* since when role.rejoin_node is who it is */
-	int32_t switchover_to; /* wanted; 0: nobody */
+	int64_t granted_ms;	   /* last change of role.rejoin_node */
+	int32_t switchover_to; /* requested candidate; 0: none */
 	uint64 switchover_serial;
 	PgraftSwitchover switchover;
-	int64_t fled_ms;			   /* when leadership was asked away for want of room last */
-	bool patient;				   /* a stream would end again for want of room, as often as it is begun */
-	int64_t slotless_ms;		   /* when a slot could not be made last; 0: never */
-	uint64 kept_wal_term;		   /* of the promotion since which WAL is kept for servers that do not stream */
-	uint64 serving_term;		   /* of the promotion since which this server serves */
-	bool checkpoint_owed;		   /* that promotion has no checkpoint yet from which others can be rewound */
-	int64_t checkpoint_ms;		   /* none is made for those that come back before this */
-	PgraftAction due;			   /* what there was to do, had it not lasted */
-	int64_t stalled_ms;			   /* as a leader that accepts no commits: nothing has moved for so long */
-	char cause[PGRAFT_VALUE_SIZE]; /* of that; "": not told yet */
-	int64_t cause_ms;			   /* when it was looked for last */
+	int64_t fled_ms;			   /* last switchover request for lack of disk space */
+	bool patient;				   /* disk nearly full: a restarted stream would fail again */
+	int64_t slotless_ms;		   /* last failure to create a slot; 0: none */
+	uint64 kept_wal_term;		   /* promotion for which WAL was reserved for absent members */
+	uint64 serving_term;		   /* promotion under which this server serves */
+	bool checkpoint_owed;		   /* no checkpoint since the promotion; rewinds need one */
+	int64_t checkpoint_ms;		   /* earliest time for our next checkpoint */
+	PgraftAction due;			   /* the policy's action, ignoring any stall */
+	int64_t stalled_ms;			   /* time without progress as a leader that cannot commit */
+	char cause[PGRAFT_VALUE_SIZE]; /* of the stall; "": not reported yet */
+	int64_t cause_ms;			   /* last refresh of cause */
 	uint64_t gave_up_term;		   /* newest term in which this server gave up leadership */
 	int64_t gave_up_ms;
 } PgraftTick;
@@ -92,7 +94,7 @@ extern void pgraft_step_freeze(PgraftTick *tick, uint64_t term);
 extern void pgraft_step_expect(PgraftTick *tick, int32_t node_id, uint64_t term);
 extern void pgraft_step_follow(PgraftTick *tick, int32_t node_id, uint64_t term);
 
-/* Stream from nobody, and let nobody's confirmation count.  Returns the generation of that setting. */
+/* Configures no upstream server and an unsatisfiable synchronous setting.  Returns that setting's generation. */
 extern int pgraft_stand_alone(PgraftTick *tick);
 
 /* shutdown_steps.c */
@@ -101,61 +103,61 @@ extern void pgraft_step_drop_unused_entries(PgraftTick *tick, XLogRecPtr end);
 extern void pgraft_step_fence(PgraftTick *tick);
 extern void pgraft_step_discard(PgraftTick *tick);
 
-/* make_room.c: names in role.message what keeps a leader from accepting commits, once that lasts; and gives up leadership. */
+/* make_room.c: puts the cause of a lasting stall into role.message; gives up leadership. */
 extern void pgraft_tell_stall(PgraftTick *tick);
 extern void pgraft_step_make_room(PgraftTick *tick, int32_t node_id, uint64_t term);
 
 /* primary_steps.c */
-/* Nothing while an earlier proposal is under way. */
+/* Passes an entry to the consensus worker.  No-op while an earlier proposal is pending. */
 extern void pgraft_propose(PgraftTick *tick, const PgraftEntry *entry);
 extern void pgraft_step_transfer(PgraftTick *tick, int32_t node_id);
 extern void pgraft_step_commit_intent(PgraftTick *tick, uint64_t term);
 extern void pgraft_step_promote(PgraftTick *tick, uint64_t term);
 extern void pgraft_step_await_promotion(void);
 extern void pgraft_step_commit_record(PgraftTick *tick, uint64_t term);
-/* For the streams of the other members: they are there before they are needed (safety.md R10). */
+/* Creates the other members' replication slots ahead of need (safety.md R10). */
 extern void pgraft_make_slots(PgraftTick *tick);
-/* On a standby: what its primary keeps for members that are away. */
+/* On a standby: retains the WAL that the primary retains for absent members. */
 extern void pgraft_keep_wal_as_primary(const PgraftTick *tick);
 extern void pgraft_step_serve(PgraftTick *tick, uint64_t term);
 
-/* archive_debt.c: on a new primary, with its timeline. */
+/* archive_debt.c: on a new primary, queues the WAL of earlier timelines for archiving. */
 extern void pgraft_owe_archive(TimeLineID current);
 
-/* The segment in which timeline parent ends, at fork. */
+/* Keeps the last segment of timeline parent available under its original name. */
 extern void pgraft_keep_fork_segment(TimeLineID parent, XLogRecPtr fork);
 
-/* barrier.c: once the setting of this iteration is in force or not.  true: it has to be looked at again soon. */
+/* barrier.c: call after updating role.sync_in_force.  Returns true if it needs another tick soon. */
 extern bool pgraft_step_barrier(PgraftTick *tick);
 
-/* switchover.c: the same; and everything goes on as it did before. */
+/* switchover.c: the first returns true if it needs another tick soon; the second releases commits and streams. */
 extern bool pgraft_step_prepare_switchover(PgraftTick *tick);
 extern void pgraft_switchover_end(void);
 
-/* checkpoints.c: on the primary, for those that come back; and on a standby. */
+/* checkpoints.c: on the primary; on a standby. */
 extern void pgraft_step_checkpoint(PgraftTick *tick, uint64_t term);
 extern void pgraft_step_restartpoint(PgraftTick *tick);
 
 /* raised_limits.c: on a standby. */
 extern void pgraft_step_raise_limits(void);
 
-/* upkeep.c: the lags of the standbys, and now and then what members that are gone have left. */
+/* upkeep.c: publishes the standbys' lags, and periodically cleans up after removed members. */
 extern void pgraft_step_upkeep(PgraftTick *tick);
 
 /* room.c: on every server; and on the primary. */
 extern void pgraft_watch_room(PgraftTick *tick);
 extern void pgraft_step_flee(PgraftTick *tick);
 
-/* Accept no commits from now on, for this reason; it is logged when it is new. */
+/* Closes the commit gate and publishes the reason.  A new reason is also logged. */
 extern void pgraft_refuse_commits(PgraftTick *tick, const char *message);
 
 /* fit.c: how this server's data fits the history of the newest record; only when frozen. */
 extern PgraftFit pgraft_compute_fit(PgraftTick *tick);
 
-/* Streaming begins with the segment that position is in: does the primary of term no longer have it? */
+/* Has the primary of term removed the segment that contains position, where streaming would start? */
 extern bool pgraft_wal_is_gone(const PgraftTick *tick, uint64_t term, XLogRecPtr position);
 
-/* How far the pages go of data that was rewound or copied. */
+/* The WAL position up to which the pages of rewound or cloned data may reach. */
 extern XLogRecPtr pgraft_new_data_end(const PgraftRejoin *former);
 
 #endif

@@ -1,6 +1,6 @@
 /*
  * role_view.c
- *	  What the role worker knows in one iteration, and what core/policy.c decides from it.
+ *	  Builds the role worker's view for one tick, and has core/policy.c decide on it.
  */
 #include "postgres.h"
 
@@ -12,7 +12,7 @@
 #include "server/settings.h"
 #include "server/wal_disk.h"
 
-/* Longer than a busy disk may keep everybody waiting: a failover ends all sessions, and the other servers' disks may be as busy. */
+/* Longer than the stalls of a merely busy disk: a failover ends all sessions, and other disks may be just as busy. */
 #define DISK_PATIENCE_MS 10000
 
 static void
@@ -35,7 +35,7 @@ read_shared(PgraftTick *tick)
 	LWLockRelease(pgraft_shared->lock);
 }
 
-/* The lease is out for longer than a stall of this server's own processes may last. */
+/* Has the lease been expired for longer than a local scheduling stall can explain? */
 static bool
 lease_is_lost(PgraftTick *tick)
 {
@@ -67,7 +67,7 @@ pgraft_role_look(PgraftTick *tick)
 	list_members(tick);
 }
 
-/* In shared memory, so that a role worker that ends with an error again and again counts as one that gets no further. */
+/* The stall is tracked in shared memory, so that a role worker in a restart loop counts as stalled too. */
 static int64_t
 stalled_ms(const PgraftView *view, PgraftAction due)
 {

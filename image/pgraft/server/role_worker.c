@@ -1,10 +1,10 @@
 /*
  * role_worker.c
- *	  Background worker "pgraft role": makes this server what Raft says it is.
+ *	  Background worker "pgraft role": makes this server the primary or a standby, as Raft has decided.
  *
- * Each iteration looks at what is known (a PgraftView), asks core/policy.c, and does the one step that it names.  It has no socket and no database
- * connection: what it proposes goes through shared memory to the consensus worker.  An ERROR in a step ends the process with
- * status 1; it is restarted after a second, and what it did so far is in shared memory and in files.
+ * Each tick builds a PgraftView, asks core/policy.c for a decision, and performs that one step.  The worker has no
+ * socket and no database connection; its proposals reach the consensus worker through shared memory.  An ERROR in a
+ * step exits with status 1.  The worker restarts after a second and resumes from shared memory and its files.
  */
 #include "postgres.h"
 
@@ -30,7 +30,7 @@
 #include "server/wal_hold.h"
 #include "server/workers.h"
 
-/* While a step is under way that nobody wakes us for (promotion, reload), and otherwise. */
+/* Time between ticks.  It is short while we wait for something that does not set our latch (promotion, reload). */
 #define BUSY_WAIT_MS  5
 #define WATCH_WAIT_MS 50
 #define LEASE_WAIT_MS 200
@@ -54,7 +54,7 @@ static const char *const action_names[] = {
 	[PGRAFT_DISCARD] = "was promoted by hand, node",
 };
 
-/* Only to see whether the synchronous setting that is in force is ours. */
+/* Needed only to detect an overridden synchronous_standby_names. */
 static void
 read_settings_again(void)
 {
@@ -65,8 +65,8 @@ read_settings_again(void)
 }
 
 /*
- * Once per life of the server, after PostgreSQL has restored the slots of the last one, which is before replay begins: they would pin WAL for
- * members that may be gone (safety.md R10).
+ * Slots from the previous run would pin WAL for members that may be gone (safety.md R10).  They are dropped once per
+ * server start.  PostgreSQL has restored them by the time replay begins.
  */
 static void
 drop_old_slots(void)
@@ -92,7 +92,7 @@ log_change(const PgraftTick *tick, PgraftDecision decision)
 static void
 act(PgraftTick *tick, PgraftDecision decision)
 {
-	/* A primary that has handed over keeps it until it is stopped. */
+	/* After a switchover the old primary keeps holding its WAL until it stops. */
 	if (tick->switchover.to == 0 && decision.action != PGRAFT_FENCE)
 		pgraft_wal_release();
 	switch (decision.action)
@@ -161,12 +161,12 @@ publish(const PgraftTick *tick, PgraftDecision decision)
 	LWLockRelease(pgraft_shared->lock);
 	ConditionVariableBroadcast(&pgraft_shared->news);
 
-	/* It tells those who follow the roles over HTTP. */
+	/* The consensus worker pushes role changes to HTTP subscribers. */
 	if (now != before)
 		pgraft_wake_consensus();
 }
 
-/* How long to wait, ms, when nobody wakes this process. */
+/* How long to sleep unless the latch is set. */
 static int
 patience(const PgraftTick *tick, PgraftDecision decision)
 {
@@ -198,7 +198,7 @@ patience(const PgraftTick *tick, PgraftDecision decision)
 static void
 forget(int code, Datum arg)
 {
-	/* What its successor begins with. */
+	/* The next worker expects that nothing is held. */
 	pgraft_wal_release();
 	pgraft_switchover_end();
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
@@ -230,7 +230,7 @@ load_files(PgraftTick *tick)
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
 	pgraft_shared->role.incomplete = incomplete;
 
-	/* Only the worker that froze this server knew where its WAL ends, and without that its data seems to need a copy. */
+	/* Freeze again.  Only the previous worker knew where WAL ends, and without that the data seems to need a clone. */
 	if (RecoveryInProgress() && pgraft_shared->role.promoting_term == 0)
 		pgraft_shared->role.frozen_term = 0;
 	LWLockRelease(pgraft_shared->lock);
@@ -268,11 +268,11 @@ pgraft_role_main(Datum arg)
 		pgraft_tell_stall(&tick);
 		publish(&tick, decision);
 
-		/* It writes files: what a deposed primary has to do must not wait for them. */
+		/* Last, because it writes files, and fencing a deposed primary must not wait for that. */
 		pgraft_events_tick(tick.raft.leader_id, &tick.state);
 		WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, patience(&tick, decision), wait_event);
 		ResetLatch(MyLatch);
 	}
-	/* Status 1: a worker that somebody terminated comes back; at a shutdown it does not. */
+	/* Status 1 makes the postmaster restart a terminated worker, except during shutdown. */
 	proc_exit(1);
 }

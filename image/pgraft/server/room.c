@@ -1,8 +1,9 @@
 /*
  * room.c
- *	  See wal_room.h: each server says when it is short of room, and a primary that is hands leadership over while it still can (safety.md R21).
+ *	  Watches the free space for pg_wal, because a primary that runs out of it panics (safety.md R21).
  *
- * Not while failover is paused: then somebody wants the primary to stay where it is.
+ * Every server reports when it is low on space, and a primary then switches over while it still can.  It does not while
+ * failover is paused, since the operator wants the primary to stay.
  */
 #include "postgres.h"
 
@@ -12,10 +13,10 @@
 #include "server/settings.h"
 #include "server/wal_room.h"
 
-/* When nobody could take over, or it came to nothing. */
+/* Delay after a refused or failed switchover. */
 #define RETRY_MS 10000
 
-/* For the file that says it (sync_setting.h): when there is none left, it stays as it is. */
+/* Space needed to rewrite the include file (sync_setting.h).  With less, the retry interval is left unchanged. */
 #define WRITABLE_BYTES (1024 * 1024)
 
 static void
@@ -44,7 +45,7 @@ pgraft_watch_room(PgraftTick *tick)
 		tell_leader(tick);
 }
 
-/* As far as this server knows; the leader looks at everything else. */
+/* Only for ranking candidates.  The consensus worker checks the rest before it transfers. */
 static int64_t
 lag_of(int32_t node_id)
 {
@@ -79,7 +80,7 @@ healthiest(const PgraftTick *tick)
 			least = lag;
 		}
 	}
-	/* They need this server again otherwise, which comes back with the newest WAL, and leads again. */
+	/* If the others are no majority they need this server, which would return with the newest WAL and lead again. */
 	return others > tick->n_voters / 2 ? best : 0;
 }
 

@@ -2,11 +2,13 @@
  * segment_file.c
  *	  See segment_file.h.
  *
- * A promotion ends WAL at the last whole record, but its standbys may have received a part of the next one.  PostgreSQL's recovery then waits for
- * the segment that the rest would be in, and would ask the new primary for that segment, not for the one before, where the new timeline began.
+ * A promotion forks after the last complete record, but a standby may have received part of the next one.  Its recovery
+ * then waits for the segment with the rest of that record.  It would request that segment from the new primary, and
+ * skip the previous one, where the new timeline begins.
  *
- * The first segment of a timeline repeats the WAL of its parent up to the fork.  PostgreSQL prefers the newer timeline's file, and receives it
- * from its beginning: promoted or restarted before it has come to the fork again, it would find zeros where its last record was.
+ * The first segment of a timeline repeats the parent's WAL up to the fork.  PostgreSQL prefers the newer timeline's
+ * file, and receives it from the start.  A standby that is promoted or restarted before the stream reaches the fork
+ * would find zeros in place of its last record.
  */
 #include "postgres.h"
 
@@ -21,7 +23,7 @@
 
 #include "server/segment_file.h"
 
-/* false: there is no such segment, or less of it. */
+/* Returns false if the segment is missing or too short. */
 static bool
 read_beginning(TimeLineID timeline, XLogSegNo segment, char *buf, size_t size)
 {
@@ -38,7 +40,9 @@ read_beginning(TimeLineID timeline, XLogSegNo segment, char *buf, size_t size)
 	return whole;
 }
 
-/* Zeros behind the content; durable, and in place of what is there.  PostgreSQL removes files of the temporary name when it starts. */
+/*
+ * Durably replaces the segment with content, padded with zeros.  PostgreSQL removes leftover xlogtemp files at startup.
+ */
 static void
 install(TimeLineID timeline, XLogSegNo segment, const char *content, size_t size)
 {
@@ -66,7 +70,7 @@ install(TimeLineID timeline, XLogSegNo segment, const char *content, size_t size
 	(void) durable_rename(aside, path, ERROR);
 }
 
-/* Its fork; history has the newest timeline first. */
+/* Where the newest timeline begins; it is the first in the list. */
 static XLogRecPtr
 fork_of(const List *history)
 {
@@ -84,7 +88,7 @@ repeat_parent(const List *history, XLogSegNo segment, size_t size)
 	for (int i = 1; i < list_length(history) && !found; i++)
 		found = read_beginning(((const TimeLineHistoryEntry *) list_nth(history, i))->tli, segment, wanted, size);
 
-	/* What is there of this timeline behind the fork may have been confirmed: it stays. */
+	/* Keep a file that already matches: its WAL after the fork may have been confirmed. */
 	if (found && !(read_beginning(timeline, segment, present, size) && memcmp(wanted, present, size) == 0))
 		install(timeline, segment, wanted, size);
 	pfree(wanted);

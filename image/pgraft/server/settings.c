@@ -2,9 +2,9 @@
  * settings.c
  *	  See settings.h.
  *
- * PostgreSQL only warns about a bad value of a custom setting that the configuration file gave before the module was loaded, and goes on with the
- * default.  A member with another identity or timeout than it was told must not start: so each definition looks at the
- * text that was there before, and at whether it was taken.
+ * If the configuration file has an invalid value for a custom setting, PostgreSQL only warns when the module defines
+ * it, and uses the default.  A member must not start with the wrong identity or timeout, so each definition checks that
+ * the configured value was accepted.
  */
 #include "postgres.h"
 
@@ -21,7 +21,7 @@
 #include "server/settings.h"
 #include "server/sync_setting.h"
 
-/* ALTER SYSTEM would win over the configuration file that the node writes at each start. */
+/* ALTER SYSTEM would override the configuration file that the entry point writes at each start. */
 #define SETTING_FLAGS GUC_DISALLOW_IN_AUTO_FILE
 
 char *pgraft_name;
@@ -41,7 +41,7 @@ char *pgraft_replication_user;
 char *pgraft_replication_passfile;
 int pgraft_sync_generation;
 
-static char *follow_term; /* only said by WAL receivers, see gate.c */
+static char *follow_term; /* set only by WAL receivers, see stream.c */
 
 static bool
 check_name(char **value, void **extra, GucSource source)
@@ -66,7 +66,7 @@ check_address(char **value, void **extra, GucSource source)
 	return false;
 }
 
-/* The listener binds to an address of this machine: a name could stand for another one, or for none yet. */
+/* The listener needs a local address.  A host name could resolve to another machine, or not resolve yet. */
 static bool
 check_listen_address(char **value, void **extra, GucSource source)
 {
@@ -113,7 +113,7 @@ check_path(char **value, void **extra, GucSource source)
 	return false;
 }
 
-/* Was there a text for this setting before it was defined?  It has to have been taken. */
+/* FATAL if a value was configured but PostgreSQL fell back to the default. */
 static void
 insist(const char *name, const char *given)
 {
@@ -125,7 +125,7 @@ insist(const char *name, const char *given)
 				errhint("The warning above says why. Correct the setting in postgresql.conf."));
 }
 
-/* The value text before the definition, copied, NULL if none. */
+/* A copy of the configured value of a setting that is not defined yet; NULL if there is none. */
 static char *
 text_before(const char *name)
 {
@@ -154,7 +154,7 @@ define_int(const char *name, const char *description, int *variable, int boot, i
 	insist(name, given);
 }
 
-/* The only one that may change while the server runs: for the hours of an import, say. */
+/* The only user setting that a reload can change, for example during a long import. */
 static void
 define_replay_target(void)
 {
@@ -236,7 +236,7 @@ check_identity(void)
 			   "Both have to be the address that the other members dial.");
 }
 
-/* So many heartbeats fit into an election timeout, which is also how long the lease of a leader lasts, at least. */
+/* Minimum number of heartbeats per election timeout, which is also the duration of the leader's lease. */
 #define LEAST_HEARTBEATS 4
 
 static void

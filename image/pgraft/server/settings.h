@@ -24,7 +24,7 @@ extern char *pgraft_replication_user;
 extern char *pgraft_replication_passfile;
 extern int pgraft_sync_generation;
 
-/* Defines them all; FATAL, with the name, value and cause, for a bad one and for a set that does not fit together. */
+/* Defines all settings.  FATAL, with name, value and cause, for an invalid value or an inconsistent combination. */
 extern void pgraft_define_settings(void);
 
 /* pgraft.initial_cluster, parsed; it was checked when set. */

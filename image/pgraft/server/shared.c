@@ -21,7 +21,10 @@ static shmem_request_hook_type previous_request_hook;
 static shmem_startup_hook_type previous_startup_hook;
 static int wake_fd = -1;
 
-/* Auxiliary processes and prepared transactions have numbers too; MaxBackends is known only after all modules are loaded. */
+/*
+ * Auxiliary processes and prepared transactions have numbers too; MaxBackends is known only after all modules are
+ * loaded.
+ */
 int
 pgraft_process_slots(void)
 {

@@ -2,8 +2,8 @@
  * shared.h
  *	  The one struct in shared memory, and the wake-up of the consensus worker.
  *
- * One lock; fields are grouped by who writes them.  Take, copy, release, then report.  The consensus worker sleeps in its libuv loop, so it is
- * woken through an eventfd made before the fork; the role worker sleeps on its latch.
+ * One lock; fields are grouped by who writes them.  Take, copy, release, then report.  The consensus worker sleeps in
+ * its libuv loop, so it is woken through an eventfd made before the fork; the role worker sleeps on its latch.
  */
 #ifndef PGRAFT_SHARED_H
 #define PGRAFT_SHARED_H
@@ -22,15 +22,15 @@ typedef struct PgraftRoleStatus
 {
 	PgraftAction action;
 	int32_t node_id;		 /* of the decision */
-	uint64_t promoting_term; /* this run of the server was asked to promote for it */
-	uint64_t frozen_term;	 /* it has stopped streaming for this term and reported; pgraft_shared->report is for it */
-	uint64_t following_term; /* of the promotion record that it follows as a standby */
-	bool incomplete;		 /* its data is not whole yet (safety.md R3) */
+	uint64_t promoting_term; /* term for which this run of the server began to promote */
+	uint64_t frozen_term;	 /* term for which it stopped streaming and made its report */
+	uint64_t following_term; /* promotion that it follows as a standby */
+	bool incomplete;		 /* its data has not caught up after a rejoin (safety.md R3) */
 	bool low_on_disk;		 /* the file system of pg_wal is nearly full (R21) */
 	bool sync_in_force;
 	int32_t rejoin_node;			 /* primary: the server that may stop to rejoin, 0: none */
-	uint64_t oldest_lsn;			 /* primary: from where on it still has WAL, as of lately */
-	char message[PGRAFT_VALUE_SIZE]; /* what keeps it from its role, "" if nothing */
+	uint64_t oldest_lsn;			 /* primary: start of its oldest WAL, refreshed periodically */
+	char message[PGRAFT_VALUE_SIZE]; /* why it cannot perform its role; "" if it can */
 } PgraftRoleStatus;
 
 /* Settings that only the role worker sets (role_settings.h). */
@@ -46,11 +46,11 @@ typedef enum PgraftGuarded
 typedef enum PgraftCommitStage
 {
 	PGRAFT_COMMIT_NONE = 0,
-	PGRAFT_COMMIT_WAITS,	/* commits are held: nothing of it is written */
-	PGRAFT_COMMIT_UNDER_WAY /* until its fate is known */
+	PGRAFT_COMMIT_WAITS,	/* held, before its record is written */
+	PGRAFT_COMMIT_UNDER_WAY /* until the outcome is known */
 } PgraftCommitStage;
 
-/* What a process has to say of itself; 0: nothing. */
+/* What each process publishes about itself; 0: nothing. */
 typedef struct PgraftProcess
 {
 	pg_atomic_uint64 sync;	 /* walsender: hash of the synchronous_standby_names that it applies (R12) */
@@ -58,15 +58,15 @@ typedef struct PgraftProcess
 	pg_atomic_uint32 commit; /* PgraftCommitStage */
 } PgraftProcess;
 
-/* A change that this server asks the leader for (ask.h). */
+/* State of a request to the leader (ask.h). */
 typedef enum PgraftAskState
 {
 	PGRAFT_ASK_FREE = 0,
-	PGRAFT_ASK_ASKED,	 /* by its owner: the consensus worker has not seen it */
+	PGRAFT_ASK_ASKED,	 /* not yet seen by the consensus worker */
 	PGRAFT_ASK_TAKEN,	 /* by the consensus worker, which will answer */
 	PGRAFT_ASK_GIVEN_UP, /* after it was taken: the consensus worker frees it */
-	PGRAFT_ASK_DONE,	 /* the outcome is there, for its owner */
-	PGRAFT_ASK_ANSWERED	 /* its owner has read it; as good as free, but the client may not have heard of it yet */
+	PGRAFT_ASK_DONE,	 /* the outcome is ready for the owner */
+	PGRAFT_ASK_ANSWERED	 /* by the owner; reusable, but the client may not have the reply yet */
 } PgraftAskState;
 
 typedef struct PgraftAsk
@@ -78,23 +78,23 @@ typedef struct PgraftAsk
 	Latch *latch;
 	PgraftRequest request;
 	PgraftOutcome outcome;
-	bool settled; /* the outcome is known, and waits until this server has applied the log up to its index */
+	bool settled; /* has an outcome, but waits for the log to be applied up to its index */
 } PgraftAsk;
 
-/* Slots: those of backends come first, then the role worker's own, each for one purpose. */
+/* The backends' mailboxes come first, then one for each purpose of the role worker. */
 #define PGRAFT_CLIENT_ASKS	  8
-#define PGRAFT_ASK_EVENT	  PGRAFT_CLIENT_ASKS	   /* of its queue of events */
-#define PGRAFT_ASK_SWITCHOVER (PGRAFT_CLIENT_ASKS + 1) /* it is short of room (wal_room.h) */
+#define PGRAFT_ASK_EVENT	  PGRAFT_CLIENT_ASKS	   /* event_queue.c */
+#define PGRAFT_ASK_SWITCHOVER (PGRAFT_CLIENT_ASKS + 1) /* room.c */
 #define PGRAFT_ASKS			  (PGRAFT_CLIENT_ASKS + 2)
 
-/* Events of this server that the role worker has not written down yet (event_queue.h). */
+/* Capacity for events that the role worker has not saved yet (event_queue.h). */
 #define PGRAFT_NOTES 16
 
-/* How far behind a standby that streams is. */
+/* Replication lag of a streaming standby. */
 typedef struct PgraftLag
 {
 	int32_t node_id;
-	int64_t lag_bytes; /* WAL that it has not flushed yet, -1 while its data is not whole */
+	int64_t lag_bytes; /* WAL that it has not flushed yet; -1 while it is incomplete */
 } PgraftLag;
 
 typedef struct PgraftShared
@@ -112,33 +112,32 @@ typedef struct PgraftShared
 	char form_error[PGRAFT_VALUE_SIZE];
 	PgraftBarrier barrier;	  /* ticket 0: none is wanted */
 	uint64 switchover_serial; /* counts the changes of switchover_to */
-	int32_t switchover_to; /* prepare the primary for its taking over, then set transfer_to; 0: nobody, or given up */
+	int32_t switchover_to;	  /* candidate to prepare for, before setting transfer_to; 0: none */
 
 	/* written by the role worker */
 	pid_t role_pid;
 	Latch *role_latch;
 	PgraftRoleStatus role;
-	uint64 proposal_ticket; /* of the entry in proposal; newer than proposal_taken: to be proposed */
+	uint64 proposal_ticket; /* incremented for each new proposal */
 	PgraftEntry proposal;
-	int32_t transfer_to;					  /* 0: nothing asked */
-	PgraftStall stall;						  /* of this server as the leader; read by nobody else */
-	bool slots_dropped;						  /* those of an earlier life of the server */
+	int32_t transfer_to;					  /* requests a leadership transfer; 0: none */
+	PgraftStall stall;						  /* as leader; private to the role worker */
+	bool slots_dropped;						  /* the slots of the server's previous run */
 	int sync_generation;					  /* of the newest include file */
-	uint64 barrier_reached;					  /* ticket; wake the consensus worker */
-	char switchover_error[PGRAFT_VALUE_SIZE]; /* why the primary could not be prepared; "": nothing to tell */
+	uint64 barrier_reached;					  /* ticket; wake the consensus worker after a change */
+	char switchover_error[PGRAFT_VALUE_SIZE]; /* why the preparation failed; "": it did not */
 	int n_lags;
-	PgraftLag lags[PGRAFT_MAX_NODES]; /* of the standbys that stream from this primary, as of its newest iteration */
-	PgraftReport
-		report; /* of this server's data; its term is the one that this run of the server is frozen for, or follows */
+	PgraftLag lags[PGRAFT_MAX_NODES]; /* of the streaming standbys, as of the last tick */
+	PgraftReport report;			  /* our position, for the term we are frozen for or follow */
 
 	/* written by backends */
 	uint64 form_requested;
 
-	/* written by the process that the state names */
+	/* written by a mailbox's owner or by the consensus worker, depending on its state */
 	uint64 ask_ticket; /* newest */
 	PgraftAsk asks[PGRAFT_ASKS];
 
-	/* written by everybody, taken by the role worker */
+	/* written by any process, consumed by the role worker */
 	int n_notes;
 	PgraftEvent notes[PGRAFT_NOTES]; /* oldest first */
 
@@ -148,20 +147,20 @@ typedef struct PgraftShared
 	/* without the lock */
 	ConditionVariable request_settled;
 	pg_atomic_uint32 commits_open;
-	pg_atomic_uint32 commits_held; /* those that come wait, while leadership is handed over */
+	pg_atomic_uint32 commits_held; /* new commits wait, during a switchover */
 	ConditionVariable commits_released;
-	ConditionVariable news;				   /* of state or role: for streams that wait (stream.c, wal_receiver.c) */
-	pg_atomic_uint64 logins_held_until_ms; /* CLOCK_BOOTTIME; for this server's promotion (login_hold.h) */
-	pg_atomic_uint64 only_stream;	 /* hash of the name of the one standby that may stream meanwhile; 0: all may */
-	pg_atomic_uint64 lease_until_ms; /* CLOCK_BOOTTIME; written by the consensus worker, read before each commit (S5) */
-	pg_atomic_uint32 startup_generation; /* the startup process has read this one (R5) */
-	pg_atomic_uint32 startup_proc;		 /* its ProcNumber + 1, 0 while unknown */
-	pg_atomic_uint64 startup_conninfo;	 /* hash of the primary_conninfo that it applies */
-	pg_atomic_uint32 streams_ended;		 /* those of this server's WAL receivers that nobody here ended, counted */
-	pg_atomic_uint32 stopped_receiver;	 /* process id of the newest one that the role worker ended */
-	pg_atomic_uint32 commit_releases;	 /* how often the checkpointer has read that nobody is asked to confirm */
-	pg_atomic_uint64 checkpointer_sync;	 /* hash of the synchronous_standby_names that it applies (R12) */
-	pg_atomic_uint32 reload_sent; /* newest generation that the postmaster has told every walsender to read (R12) */
+	ConditionVariable news;				   /* state or role changed (stream.c, wal_receiver.c) */
+	pg_atomic_uint64 logins_held_until_ms; /* CLOCK_BOOTTIME (login_hold.h) */
+	pg_atomic_uint64 only_stream;		   /* in a switchover: hash of the candidate's name; 0: all may stream */
+	pg_atomic_uint64 lease_until_ms;	   /* CLOCK_BOOTTIME; set by the consensus worker, read at commit (S5) */
+	pg_atomic_uint32 startup_generation;   /* generation that the startup process has read (R5) */
+	pg_atomic_uint32 startup_proc;		   /* its ProcNumber + 1, 0 while unknown */
+	pg_atomic_uint64 startup_conninfo;	   /* hash of the primary_conninfo that it applies */
+	pg_atomic_uint32 streams_ended;		   /* counts WAL receivers that ended without our request */
+	pg_atomic_uint32 stopped_receiver;	   /* pid of the last one that the role worker stopped */
+	pg_atomic_uint32 commit_releases;	   /* how often the checkpointer read an empty synchronous setting */
+	pg_atomic_uint64 checkpointer_sync;	   /* hash of the synchronous_standby_names that it applies (R12) */
+	pg_atomic_uint32 reload_sent;		   /* newest generation signalled to all walsenders (R12) */
 	PgraftProcess processes[FLEXIBLE_ARRAY_MEMBER]; /* by ProcNumber */
 } PgraftShared;
 
@@ -180,7 +179,7 @@ extern int pgraft_wake_fd(void);
 /* ERROR, with a hint, when the module was not loaded by shared_preload_libraries. */
 extern void pgraft_require_shared(void);
 
-/* Copies under the lock. */
+/* Each takes the lock, copies, and releases it. */
 extern void pgraft_copy_raft(PgraftRaftStatus *raft);
 extern void pgraft_copy_state(PgraftState *state);
 extern void pgraft_copy_role(PgraftRoleStatus *role);

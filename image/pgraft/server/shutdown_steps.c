@@ -1,6 +1,6 @@
 /*
  * shutdown_steps.c
- *	  Stopping the server, so that the entry point starts it again in recovery: with its data as it is, rewound, or cloned.
+ *	  Steps that stop the server.  The entry point restarts it in recovery, after a rewind or clone if one is requested.
  */
 #include "postgres.h"
 
@@ -18,7 +18,7 @@
 #include "server/role_steps.h"
 #include "server/settings.h"
 
-/* A deposed primary accepts no commits; it can afford this. */
+/* Time to send pending replies.  The delay is safe, because a deposed primary accepts no commits. */
 #define ANSWER_MS 300
 
 static void
@@ -32,14 +32,14 @@ stop_postmaster(PgraftTick *tick, int signal, const char *why)
 		ereport(ERROR, errmsg("could not signal the postmaster: %m"));
 }
 
-/* A session that gave leadership away, and those whose commits waited meanwhile, still have to hear what came of it. */
+/* The session that requested the switchover, and those whose commits were held, still need their replies. */
 static bool
 owes_answers(const PgraftTick *tick)
 {
 	return pgraft_now_ms() - tick->fenced_ms < ANSWER_MS && (pgraft_commits_waiting() || pgraft_answers_pending());
 }
 
-/* R17: at once; a fast shutdown would wait for a checkpoint and for the walsenders. */
+/* R17: an immediate shutdown, because a fast one would wait for a checkpoint and for the walsenders. */
 void
 pgraft_step_fence(PgraftTick *tick)
 {
@@ -75,7 +75,7 @@ address_of(const PgraftTick *tick, int32_t node_id, PgraftRejoin *rejoin)
 	}
 }
 
-/* PostgreSQL's recovery may already aim at a timeline that no WAL came of: it has to start again. */
+/* Recovery may already target a timeline for which no WAL arrived, so the server must restart. */
 void
 pgraft_step_drop_unused_entries(PgraftTick *tick, XLogRecPtr end)
 {
@@ -86,7 +86,10 @@ pgraft_step_drop_unused_entries(PgraftTick *tick, XLogRecPtr end)
 	stop_postmaster(tick, SIGINT, "it has no WAL of the newest promotion that it followed");
 }
 
-/* The primary has heard of the wish and grants it (whole data only, R23), and how far the new data has to reach is known. */
+/*
+ * Asks to rejoin.  True once we know the position that the new data must reach, and the primary has granted the
+ * request.  An incomplete standby needs no grant (R23).
+ */
 static bool
 may_stop(PgraftTick *tick, uint64_t term)
 {
@@ -137,7 +140,7 @@ pgraft_step_rejoin(PgraftTick *tick, int32_t node_id, uint64_t term)
 	stop_postmaster(tick, SIGINT, tick->role.message);
 }
 
-/* Where the history of a timeline leaves the chain: nothing behind it can have been confirmed. */
+/* Where timeline forks off the promotion history.  No WAL after that point can have been confirmed. */
 static XLogRecPtr
 end_of_history(const PgraftHistory *history, TimeLineID timeline)
 {
@@ -157,7 +160,7 @@ end_of_history(const PgraftHistory *history, TimeLineID timeline)
 	return end;
 }
 
-/* R17: promoted by hand.  It can have committed nothing; its pages may hold what no other server has, so the data goes. */
+/* R17: after a manual promotion.  Nothing was committed, but pages may hold changes that no other server has. */
 void
 pgraft_step_discard(PgraftTick *tick)
 {

@@ -74,7 +74,7 @@ pgraft_slots_drop_all(void)
 	pgraft_slots_drop_but(NULL, 0);
 }
 
-/* An invalidated slot holds no WAL any more, though PostgreSQL lets a standby stream on it: it makes way for a new one. */
+/* An invalidated slot retains no WAL, although a standby can still stream on it.  Drop it, so that it is recreated. */
 static bool
 is_usable(const char *name)
 {
@@ -100,7 +100,7 @@ is_usable(const char *name)
 	return slot != NULL;
 }
 
-/* An error would end the caller's process, which has more to do than this: PostgreSQL says why, and goes on as after any. */
+/* An ERROR would end the role worker, which has other duties.  Log it and clean up instead. */
 static bool
 create(const char *name)
 {
@@ -139,7 +139,7 @@ pgraft_slots_create(const int32_t *node_ids, int n)
 	return true;
 }
 
-/* false: nothing has changed, or its server streams. */
+/* Returns false if nothing changed, which includes a slot that is in use. */
 static bool
 reserve(ReplicationSlot *slot, XLogRecPtr from, bool again)
 {
@@ -159,8 +159,8 @@ reserve(ReplicationSlot *slot, XLogRecPtr from, bool again)
 }
 
 /*
- * As ReplicationSlotReserveWal() does it, but without acquiring the slots: their servers may come for them at any moment.  A checkpoint that removes WAL
- * meanwhile costs the older part of it.
+ * Like ReplicationSlotReserveWal(), but without acquiring the slots, because their standbys may connect at any moment.
+ * A concurrent checkpoint may still remove the oldest of that WAL.
  */
 static void
 reserve_all(const int32_t *node_ids, int n, XLogRecPtr from, bool again)

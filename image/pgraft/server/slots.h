@@ -1,6 +1,8 @@
 /*
  * slots.h
- *	  One physical replication slot per other member (safety.md R10): a slot has one active user, so that nobody confirms twice.
+ *	  One physical replication slot per other member (safety.md R10).
+ *
+ * A slot has only one active user, so no member can confirm twice.
  */
 #ifndef PGRAFT_SLOTS_H
 #define PGRAFT_SLOTS_H
@@ -13,27 +15,25 @@
 
 extern void pgraft_slot_name(int32_t node_id, char *buf, size_t size);
 
-/* Drops our slots: those of an earlier life would pin WAL until the disk is full.  A slot in use is left alone. */
+/* Drops our inactive slots.  Slots from a previous run would pin WAL until the disk is full. */
 extern void pgraft_slots_drop_all(void);
 
-/* The same, but for the slots of these members. */
+/* The same, but keeps the slots of these members. */
 extern void pgraft_slots_drop_but(const int32_t *node_ids, int n);
 
-/* Creates what is missing for these members, without reserving WAL.  false: one could not be made, as on a full disk; the log has the reason. */
+/* Creates the missing slots, without reserving WAL.  On failure, such as a full disk, logs why and returns false. */
 extern bool pgraft_slots_create(const int32_t *node_ids, int n);
 
 /*
- * On a new primary: keep the WAL since the last checkpoint for those of these members that do not stream, and have none kept yet: the old primary has to
- * be rewound, and then streams from where it was copied.  As for every slot no more than max_slot_wal_keep_size.
+ * On a new primary: retains WAL since the last checkpoint for those members that neither stream nor have WAL reserved.
+ * The old primary needs it after its rewind.  As for any slot, max_slot_wal_keep_size is the limit.
  */
 extern void pgraft_slots_reserve(const int32_t *node_ids, int n);
 
-/* On a standby: keep WAL from this position on, as its primary does, for members that are away and come back after a failover. */
+/* On a standby: retains WAL from this position, like the primary, for members that return after a failover. */
 extern void pgraft_slots_keep(const int32_t *node_ids, int n, uint64_t from);
 
-/*
- * Bytes of WAL that the member has not flushed yet, by the walsender on its slot and the flush position; -1 if it is not connected.
- */
+/* How many bytes the member on this slot is behind flushed; -1 if it is not connected. */
 extern int64_t pgraft_slot_lag(int32_t node_id, uint64_t flushed);
 
 #endif

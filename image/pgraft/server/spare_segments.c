@@ -2,8 +2,9 @@
  * spare_segments.c
  *	  See spare_segments.h.
  *
- * WAL that is confirmed must not lie in a file that has its old name after a crash.  PostgreSQL writes to the first segment of a timeline before, which
- * it has to make: that makes all names in the directory durable.  Only where the first one is there already, it is done here.
+ * Confirmed WAL must not be in a file that reverts to its old name after a crash.  PostgreSQL creates a timeline's
+ * first segment before it writes to later ones, and that syncs the directory.  We sync it only if the first segment
+ * already exists.
  */
 #include "postgres.h"
 
@@ -17,7 +18,7 @@
 
 #include "server/spare_segments.h"
 
-/* Old WAL, whose pages are those of an earlier segment.  Under the new name, WAL of this very place would be taken for the new timeline's. */
+/* A recycled file has the pages of an earlier segment.  Real WAL, once renamed, would pass for the new timeline's. */
 static bool
 is_spare(const char *path, XLogSegNo segment)
 {
@@ -32,8 +33,8 @@ is_spare(const char *path, XLogSegNo segment)
 }
 
 /*
- * There are hundreds, and clients wait: to look for a file that is not there takes as long as to rename one.  A new timeline has no segments, unless a
- * promotion to it has failed.
+ * One scan saves hundreds of existence checks, each as slow as a rename, while clients wait.  A new timeline has
+ * segments only if an earlier promotion to it failed.
  */
 static bool
 has_segments(TimeLineID timeline)
@@ -56,7 +57,7 @@ has_segments(TimeLineID timeline)
 	return found;
 }
 
-/* false: it keeps its name. */
+/* Returns whether the file was renamed. */
 static bool
 give_timeline(const char *name, XLogSegNo segment, TimeLineID timeline, bool has_some)
 {
@@ -66,7 +67,7 @@ give_timeline(const char *name, XLogSegNo segment, TimeLineID timeline, bool has
 	snprintf(path, sizeof path, XLOGDIR "/%s", name);
 	XLogFilePath(new_path, timeline, segment, wal_segment_size);
 
-	/* Archiving may still want one that had the name before. */
+	/* The archiver may still want a file of this name. */
 	if (!is_spare(path, segment) || (XLogArchivingActive() && XLogArchiveIsReady(name)) ||
 		(has_some && access(new_path, F_OK) == 0))
 		return false;

@@ -1,6 +1,7 @@
 /*
  * sql_admin.c
- *	  The SQL functions that change something: they hand a request to the consensus worker and wait for its answer.
+ *	  The SQL functions that change the cluster.  Each sends a request to the consensus worker and waits for the
+ *	  outcome.
  */
 #include "postgres.h"
 
@@ -49,7 +50,7 @@ request_formation(void)
 	return ticket;
 }
 
-/* Several may ask at a time; the answer to the newest answers all. */
+/* Sessions may ask concurrently.  The result of the newest request applies to all. */
 static bool
 formation_settled(uint64 ticket, bool *ok, char *why, size_t why_size)
 {
@@ -225,7 +226,7 @@ pgraft_remove_node(PG_FUNCTION_ARGS)
 	PG_RETURN_BOOL(true);
 }
 
-/* NULL, and no argument: to whoever suits best. */
+/* With NULL or no argument, the leader picks the best candidate. */
 Datum
 pgraft_transfer_leadership(PG_FUNCTION_ARGS)
 {

@@ -1,6 +1,6 @@
 /*
  * sql_log.c
- *	  The SQL functions that read what stands in the Raft log, and how it grows.
+ *	  The SQL functions that read the Raft log's contents and statistics.
  */
 #include "postgres.h"
 
@@ -24,7 +24,7 @@ PG_FUNCTION_INFO_V1(pgraft_get_events);
 #define CONFIG_COLUMNS 2
 #define EVENT_COLUMNS  5
 
-/* Kinds of messages that libraft has; status.h has room for more. */
+/* Number of libraft's message types; status.h allows for more. */
 #define RPC_KINDS	 6
 #define STAT_COLUMNS (20 + 2 * RPC_KINDS)
 
@@ -55,7 +55,7 @@ pgraft_get_config(PG_FUNCTION_ARGS)
 	return (Datum) 0;
 }
 
-/* The one in use first; empty while there is no consensus worker that could have any. */
+/* The active key comes first.  Empty while no consensus worker runs. */
 static Datum
 fingerprints(const PgraftRaftStatus *raft)
 {
@@ -66,7 +66,7 @@ fingerprints(const PgraftRaftStatus *raft)
 	return PointerGetDatum(construct_array_builtin(texts, raft->n_keys, TEXTOID));
 }
 
-/* Counts are of this run of the consensus worker, which applies at its start what its log has behind the newest snapshot. */
+/* Counters cover this run of the consensus worker, which starts by applying the entries after the newest snapshot. */
 static void
 fill_stats(Datum *values, const PgraftRaftStatus *raft)
 {
@@ -117,7 +117,10 @@ pgraft_log_get_stats(PG_FUNCTION_ARGS)
 	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(description), values, nulls)));
 }
 
-/* Oldest first, by the clocks of those who saw them; those of the same moment as they stand in the log, which is nearly sorted. */
+/*
+ * Oldest first, by the reporting servers' clocks.  An insertion sort: ties keep log order, and the log is nearly
+ * sorted.
+ */
 static void
 sort_by_time(PgraftEvent *events, int n)
 {

@@ -2,7 +2,7 @@
  * sql_nodes.c
  *	  pgraft_get_nodes(): the members as this server sees them.
  *
- * What only the leader or the primary knows of the others it tells with its beats; so a follower's answer is a heartbeat old.
+ * Followers learn the other members' progress from the leader's heartbeats, so their result is one heartbeat old.
  */
 #include "postgres.h"
 
@@ -31,11 +31,11 @@ typedef struct Members
 	int64 now;
 } Members;
 
-/* What is known of one; -1: it is not. */
+/* A member's progress; -1: unknown. */
 typedef struct Known
 {
 	int64 match_index;
-	int64 heard_ms; /* so long ago */
+	int64 heard_ms; /* time since the last contact */
 	int64 lag_bytes;
 } Known;
 
@@ -65,14 +65,14 @@ since(const Members *members, int64 then)
 	return then == 0 ? -1 : Max(members->now - then, 0);
 }
 
-/* The sooner of two times ago. */
+/* The smaller of two ages, ignoring unknown ones. */
 static int64
 later(int64 a, int64 b)
 {
 	return a < 0 ? b : b < 0 ? a : Min(a, b);
 }
 
-/* The beat is as old as the last sign of life of the leader, who sends both. */
+/* The heartbeat is as old as the last contact with the leader. */
 static int64
 age_of_heartbeat(const Members *members)
 {

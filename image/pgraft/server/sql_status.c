@@ -1,6 +1,6 @@
 /*
  * sql_status.c
- *	  The SQL functions that read this server's own status: each copies what it needs under the lock, and reports after.
+ *	  The SQL functions that read this server's status.  Each copies what it needs under the lock, then reports.
  */
 #include "postgres.h"
 
@@ -27,13 +27,13 @@ PG_FUNCTION_INFO_V1(pgraft_get_cluster_status);
 
 #define STATUS_COLUMNS 21
 
-/* What there is to say of the replicated state: it is large, and the lock is short. */
+/* The part of the replicated state that we report.  Copying all of it would hold the lock too long. */
 typedef struct Summary
 {
 	char cluster_name[PGRAFT_VALUE_SIZE];
 	bool failover_enabled;
 	bool promoted;
-	PgraftPromotion last; /* promoted */
+	PgraftPromotion last; /* valid if promoted */
 } Summary;
 
 static PgraftRaftStatus

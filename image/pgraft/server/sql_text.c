@@ -13,7 +13,7 @@
 
 #define EXCERPT 80
 
-/* false: the database's encoding does not have all of it. */
+/* Returns false if the database's encoding cannot represent the text. */
 static bool
 convert(const char *utf8, int length, char *result, int size)
 {

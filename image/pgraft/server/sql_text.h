@@ -1,6 +1,6 @@
 /*
  * sql_text.h
- *	  Text between SQL and the log, which is UTF-8, in databases of any encoding.
+ *	  Arguments and text results of the SQL functions.  The Raft log is UTF-8; a database may have any encoding.
  */
 #ifndef PGRAFT_SQL_TEXT_H
 #define PGRAFT_SQL_TEXT_H
@@ -9,14 +9,14 @@
 
 #include "fmgr.h"
 
-/* For a result.  What was cut in the middle of a character loses it; what the database's encoding does not have becomes "?". */
+/* Converts text for a result.  Drops a truncated last character; uses "?" where the encoding cannot represent it. */
 extern Datum pgraft_text_datum(const char *utf8);
 
-/* An argument, a text in the database's encoding.  ERROR, with the argument's name, if it is NULL. */
+/* Fetch an argument; text is in the database's encoding.  ERROR, naming the argument, if it is NULL. */
 extern char *pgraft_text_argument(FunctionCallInfo fcinfo, int number, const char *name);
 extern int32 pgraft_int_argument(FunctionCallInfo fcinfo, int number, const char *name);
 
-/* As much of a text as is worth showing in a message. */
+/* Shortens text for use in a message. */
 extern const char *pgraft_excerpt(const char *text);
 
 #endif

@@ -1,9 +1,9 @@
 /*
  * standby_steps.c
- *	  Being a standby: waiting, freezing for a newer term, and streaming from the server of its promotion record.
+ *	  A standby's steps: wait, freeze for a new term, and stream from the recorded primary.
  *
- * The freeze is safety.md S2 and R5: a setting without a primary, proven to be in the startup process, no WAL receiver left and none
- * that could be started; only then is the report of this server's position made.
+ * The freeze follows safety.md S2 and R5.  We clear primary_conninfo, verify that the startup process has applied that
+ * and so cannot start a WAL receiver, and stop the running one.  Only then does the server report its position.
  */
 #include "postgres.h"
 
@@ -24,10 +24,12 @@
 #include "server/conflicts.h"
 #include "server/wal_receiver.h"
 
-/* A new standby first has to confirm what clients wait for; should it be promoted sooner, the slots are made then. */
+/*
+ * Creating slots is deferred, so that a new standby first confirms waiting commits.  A promotion creates them anyway.
+ */
 #define SLOTS_AFTER_MS 1000
 
-/* Bytes of WAL that take replay some ten milliseconds, and how long it may take to have no more than that before it. */
+/* A backlog that replays in some tens of milliseconds, and how long we wait for it to get that small. */
 #define REPLAYED_AT_ONCE (4 * 1024 * 1024)
 #define CATCH_UP_MS		 10000
 
@@ -41,7 +43,7 @@ pgraft_refuse_commits(PgraftTick *tick, const char *message)
 		ereport(LOG, errmsg("pgraft: %s", message));
 	strlcpy(tick->role.message, message, sizeof tick->role.message);
 
-	/* Those that have waited in vain are told why. */
+	/* Publish the reason before held commits are released, so that their errors include it. */
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
 	strlcpy(pgraft_shared->role.message, message, sizeof pgraft_shared->role.message);
 	LWLockRelease(pgraft_shared->lock);
@@ -66,12 +68,12 @@ pgraft_step_wait(PgraftTick *tick)
 	pgraft_refuse_commits(tick, "");
 	pgraft_stand_alone(tick);
 
-	/* A server that was removed: its slots would pin WAL for members that it knows no more (R10). */
+	/* This server was removed.  Its slots would pin WAL for former peers (R10). */
 	if (tick->raft.n_peers == 0 && pgraft_shared->slots_dropped)
 		pgraft_slots_drop_all();
 }
 
-/* Then nobody is elected by this server's position any more. */
+/* Once the term has a primary, no election depends on this server's position. */
 static bool
 has_primary(const PgraftTick *tick, uint64_t term)
 {
@@ -125,7 +127,7 @@ make_report(PgraftTick *tick, uint64_t term)
 						report->incomplete ? " (of data that is gone)" : ""));
 }
 
-/* What keeps a standby from its role: what somebody else has set, or else what it waits for. */
+/* The status message of a standby.  An overridden primary_conninfo takes precedence. */
 static const char *
 obstacle(int generation, const char *otherwise)
 {
@@ -152,7 +154,7 @@ pgraft_step_freeze(PgraftTick *tick, uint64_t term)
 		make_report(tick, term);
 }
 
-/* Take over the links that the primary's chain has beyond ours, durably, before any WAL of theirs is asked for (safety.md R1). */
+/* Durably adopts the primary's promotion history before any WAL of the new entries is requested (safety.md R1). */
 static void
 adopt_history(PgraftTick *tick)
 {
@@ -175,7 +177,7 @@ find_peer(const PgraftRaftStatus *raft, int32_t node_id)
 	return NULL;
 }
 
-/* A server whose data is not whole streams under a name that nobody waits for (R3). */
+/* An incomplete standby streams under a name that no commit waits for (R3). */
 static void
 application_name(const PgraftTick *tick, const PgraftMember *self, char *buf, size_t size)
 {
@@ -208,7 +210,7 @@ primary_conninfo(const PgraftTick *tick, int32_t node_id, uint64_t term, char *b
 	return true;
 }
 
-/* How far this standby's WAL goes that recovery or the receiver knows of. */
+/* The furthest WAL position known to recovery or to the WAL receiver. */
 static XLogRecPtr
 known_position(void)
 {
@@ -216,8 +218,8 @@ known_position(void)
 }
 
 /*
- * With its own name a standby has to begin its stream again, and PostgreSQL first replays what it has received: not while that is much, unless replay
- * never catches up.
+ * Switching to its own name restarts the standby's stream, and PostgreSQL first replays everything received.  So wait
+ * for a small backlog, unless replay never catches up.
  */
 static bool
 may_take_its_name(PgraftTick *tick)
@@ -230,7 +232,7 @@ may_take_its_name(PgraftTick *tick)
 		   now - tick->whole_ms > CATCH_UP_MS;
 }
 
-/* R3: complete up to where the primary's WAL ended when the work began, and what its pages have is in its own WAL. */
+/* R3: the data is complete once its WAL reaches the primary's position at the rejoin, and covers all its pages. */
 static void
 complete_if_whole(PgraftTick *tick)
 {
@@ -242,7 +244,7 @@ complete_if_whole(PgraftTick *tick)
 	ereport(LOG, errmsg("pgraft: the new data is whole, past %X/%X", LSN_FORMAT_ARGS(tick->former.until_lsn)));
 }
 
-/* The new data has to be completed from another primary than the one it was begun with: up to where that one's WAL ends now. */
+/* If the primary changed during the rejoin, the new goal is the current end of the new primary's WAL. */
 static bool
 aim_again(PgraftTick *tick, int32_t node_id, uint64_t term)
 {
@@ -266,7 +268,7 @@ has_fallen_behind(const PgraftTick *tick, uint64_t term)
 		   pgraft_wal_is_gone(tick, term, Max(tick->wal_end, known_position()));
 }
 
-/* A standby, beside what is wrong with its settings; nothing when it can stream. */
+/* A standby's status message, apart from bad settings; empty if all is well. */
 static const char *
 what_else_hinders(const PgraftTick *tick)
 {
@@ -277,7 +279,7 @@ what_else_hinders(const PgraftTick *tick)
 	return "";
 }
 
-/* To stream from node_id once it is the primary of term.  false: the log does not have its name, or this server's, yet. */
+/* The settings to stream from node_id as primary of term.  False if the log lacks either server's name so far. */
 static bool
 follow_conf(const PgraftTick *tick, int32_t node_id, uint64_t term, PgraftRoleConf *conf)
 {
@@ -290,7 +292,7 @@ follow_conf(const PgraftTick *tick, int32_t node_id, uint64_t term, PgraftRoleCo
 	return true;
 }
 
-/* The WAL receiver connects while PostgreSQL is promoted there, and asks for nothing before this server follows (wal_receiver.c). */
+/* Lets the WAL receiver connect during the promotion.  It requests no WAL until we follow (wal_receiver.c). */
 void
 pgraft_step_expect(PgraftTick *tick, int32_t node_id, uint64_t term)
 {

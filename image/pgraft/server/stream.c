@@ -2,11 +2,11 @@
  * stream.c
  *	  See stream.h.
  *
- * A standby has written the link of the promotion that it follows beside its data before it connects.  A primary that has promoted again since,
- * which the standby may not know yet, hangs up, so that nobody receives WAL of a timeline that is not in its chain (R1).
+ * A standby saves the promotion that it follows in its history before it streams.  If the primary has been promoted
+ * again since, it rejects the connection.  So no standby receives WAL of a timeline outside its history (R1).
  *
- * 'ANY k' counts connections by their name, whoever is at the other end: a copy of a standby, or pg_receivewal under its name, would stand for a
- * server that has nothing.  The slot alone does not help, since PostgreSQL counts streams without one as well.
+ * 'ANY k' counts connections by name only.  A copy of a standby, or pg_receivewal under its name, would confirm for a
+ * server that lacks the WAL.  Slots alone do not prevent that, because PostgreSQL also counts streams without a slot.
  */
 #include "postgres.h"
 
@@ -23,7 +23,7 @@
 #include "server/stream.h"
 #include "server/sync_setting.h"
 
-/* For the record of a promotion under way, and how often it is looked for. */
+/* How long a stream waits for the record of a running promotion, and how often it checks. */
 #define RECORD_PATIENCE_MS 2000
 #define RECORD_LOOK_MS	   50
 
@@ -63,7 +63,7 @@ is_being_promoted_for(uint64 term)
 	return found;
 }
 
-/* Standbys come as soon as they know the intent (PGRAFT_EXPECT), so that they need not connect when the record is there. */
+/* Standbys connect as soon as they see the intent (PGRAFT_EXPECT), to be ready when the record is committed. */
 static void
 await_record(uint64 term)
 {
@@ -80,14 +80,14 @@ await_record(uint64 term)
 	ConditionVariableCancelSleep();
 }
 
-/* After WalSndKill(): until then the stream still counts. */
+/* Runs after WalSndKill(), because the stream counts until then. */
 static void
 release_name(int code, Datum arg)
 {
 	pg_atomic_write_u64(&pgraft_shared->processes[MyProcNumber].member, 0);
 }
 
-/* Two that come at the same time both see each other, and both have to try again. */
+/* Two simultaneous claims may see each other.  Then both fail and retry. */
 static void
 claim_name(const char *name)
 {
@@ -102,7 +102,7 @@ claim_name(const char *name)
 					errdetail("Each standby confirms commits once, so it has one stream."),
 					errhint("The standby tries again; another client has to take another application_name."));
 
-	/* After the name is there: the process that sets this ends the streams whose names it sees afterwards. */
+	/* Check after publishing the name: the role worker sets only_stream first, then ends the streams it sees. */
 	only = pg_atomic_read_u64(&pgraft_shared->only_stream);
 	if (only != 0 && only != own)
 		ereport(FATAL, errcode(ERRCODE_CANNOT_CONNECT_NOW),
@@ -110,7 +110,7 @@ claim_name(const char *name)
 				errhint("The standby connects again in a moment."));
 }
 
-/* A role that somebody made for backups stands for no member, whatever it says. */
+/* Other roles, such as one for backups, never represent a member, whatever options they pass. */
 static bool
 is_member(const Port *port)
 {
@@ -124,7 +124,7 @@ pgraft_stream_admit(const Port *port)
 
 	await_record(followed);
 	pgraft_publish_inherited_sync();
-	/* With a database it could change its name later. */
+	/* A walsender with a database could change its name later. */
 	if (followed == 0 || am_db_walsender || port->application_name == NULL)
 		pgraft_sync_confirm_nothing();
 	else if (followed != serving_term())

@@ -2,13 +2,13 @@
  * subscriptions.c
  *	  See subscriptions.h.
  *
- * A subscription commits with synchronous_commit = off unless it was told otherwise, and its worker reports to the publisher whatever this server
- * has flushed.  That is right for one server.  Here another one may take over without those rows, and the publisher would not send them
- * again.  So the workers that apply changes wait for the standbys, whatever the subscription says, and a worker whose wait was cut short ends before it
- * reports.  The next one begins with telling the publisher that everything before is here, so it waits for that first.
+ * By default a subscription commits with synchronous_commit = off, and its worker reports to the publisher what this
+ * server has flushed.  In a cluster, another server may take over without those rows, and the publisher would not
+ * resend them.  So apply workers always wait for the standbys, and exit before reporting if that wait is interrupted.
+ * A new worker starts by confirming all earlier changes, so it first waits for those.
  *
- * They would also take a publisher for dead that is busy with a transaction of which they get nothing: the cluster's wal_receiver_timeout is made for
- * its own servers.
+ * Workers also get a longer wal_receiver_timeout.  The cluster's value is meant for its own servers, and would expire
+ * while a publisher decodes a long transaction that sends nothing.
  */
 #include "postgres.h"
 
@@ -41,7 +41,7 @@ check_receiver_timeout(int *value, void **extra, GucSource source)
 	return check_timeout_before == NULL || check_timeout_before(value, extra, source);
 }
 
-/* A worker sets it when it begins. */
+/* Every apply worker sets synchronous_commit at startup, which runs this hook. */
 static bool
 check_synchronous_commit(int *value, void **extra, GucSource source)
 {
@@ -79,8 +79,8 @@ pgraft_subscription_begin(void)
 }
 
 /*
- * Not for everything PostgreSQL has waited before (unlogged tables).  After a commit nothing may fail any more.  PostgreSQL does not look at
- * ProcDiePending alone, which is all that it sets when the postmaster is dead.
+ * PostgreSQL does not wait for every commit (unlogged tables), so wait here.  An ERROR is not allowed after a commit.
+ * Set both flags: on postmaster death PostgreSQL sets only ProcDiePending, which has no effect alone.
  */
 static void
 settle(XLogRecPtr end)

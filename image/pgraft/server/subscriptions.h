@@ -1,6 +1,6 @@
 /*
  * subscriptions.h
- *	  Logical subscriptions of this cluster's databases tell their publisher no more than a majority of the servers has.
+ *	  Keeps logical subscriptions from confirming more to their publisher than a majority of the servers has.
  */
 #ifndef PGRAFT_SUBSCRIPTIONS_H
 #define PGRAFT_SUBSCRIPTIONS_H
@@ -8,10 +8,12 @@
 /* From _PG_init. */
 extern void pgraft_subscriptions_guard(void);
 
-/* Before the first transaction of a worker ends: what was applied before is on a majority. */
+/* Call before each commit.  A worker's first one waits until all earlier changes are on a majority. */
 extern void pgraft_subscription_begin(void);
 
-/* After each commit and each PREPARE TRANSACTION: a worker whose wait for a majority was cut short ends before it reports. */
+/*
+ * Call after each commit or PREPARE.  If the wait for a majority was interrupted, the worker exits without reporting.
+ */
 extern void pgraft_subscription_committed(void);
 extern void pgraft_subscription_prepared(void);
 

@@ -1,11 +1,11 @@
 /*
  * switchover.c
- *	  Preparing the primary for giving leadership to another server without a lost answer.
+ *	  Prepares the primary to transfer leadership without leaving any commit in doubt.
  *
- * Commits that come wait; those under way are confirmed; then only the server that takes over goes on streaming, so that nobody can be ahead
- * of it, and no more WAL reaches the disk here, so that this server is not either; when it has everything, Raft's leadership is transferred.
- * This server is deposed by that: the commits that waited fail without a trace, and it stops as it is and follows, with nothing to rewind.
- * Whatever takes too long, everything goes on as before.
+ * New commits are held, and running ones are confirmed.  Then all streams but the candidate's end, and WAL stops
+ * reaching the local disk, so that no server can get ahead of the candidate.  Once it has all WAL, Raft transfers
+ * leadership.  That deposes this server: the held commits fail cleanly, and it restarts as a standby with nothing to
+ * rewind.  On a timeout the switchover is aborted and this server stays the primary.
  */
 #include "postgres.h"
 
@@ -77,13 +77,13 @@ drain(PgraftSwitchover *switchover, const char *name)
 	if (pgraft_commits_under_way())
 		return;
 
-	/* Commits that waited for nobody may still be in buffers that end with this server: a record behind them is flushed with them. */
+	/* Asynchronous commits may still be only in the WAL buffers.  Flushing a later record flushes them too. */
 	LogLogicalMessage("pgraft", "", 0, false, true);
 	pg_atomic_exchange_u64(&pgraft_shared->only_stream, pgraft_stream_hash(name));
 	switchover->stage = PGRAFT_SWITCHOVER_END_STREAMS;
 }
 
-/* Once they have ended nobody else can have more than what is flushed here. */
+/* Once they have ended, no standby can have more WAL than is flushed here. */
 static void
 end_other_streams(PgraftSwitchover *switchover, const char *name)
 {
@@ -130,7 +130,7 @@ is_due(const PgraftSwitchover *switchover)
 {
 	int64_t limit = PREPARE_MS;
 
-	/* libraft gives a transfer up after one election timeout. */
+	/* libraft abandons a transfer after one election timeout. */
 	if (switchover->stage == PGRAFT_SWITCHOVER_ASKED)
 		limit = 2 * (int64_t) pgraft_election_timeout;
 	return pgraft_now_ms() - switchover->since_ms > limit;

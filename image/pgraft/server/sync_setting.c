@@ -24,7 +24,7 @@ static PgraftRoleConf applied;
 static int applied_generation; /* 0: nothing applied in this run of the worker */
 static bool confirms_nothing;  /* this walsender */
 
-/* A value as postgresql.conf wants it: quotes doubled. */
+/* Quotes the value for postgresql.conf. */
 static void
 append_setting(StringInfo text, const char *name, const char *value)
 {
@@ -64,17 +64,17 @@ pgraft_role_conf_apply(const PgraftRoleConf *conf)
 	appendStringInfoString(&text, "# Written by pgraft for its role of the moment. Changes are overwritten.\n");
 	append_setting(&text, "primary_conninfo", conf->primary_conninfo);
 	append_setting(&text, "primary_slot_name", conf->primary_slot_name);
-	/* Without a primary the startup process only looks, and says so, until it is told of one. */
+	/* Without a primary, each retry of the startup process only adds a log line. */
 	if (conf->primary_conninfo[0] == '\0' || conf->patient)
 		append_setting(&text, "wal_retrieve_retry_interval", "5s");
-	/* A restart point that is spread out would free segments too late to use them again (decision 0026). */
+	/* A spread restartpoint would free segments too late to recycle them (decision 0026). */
 	if (conf->primary_conninfo[0] != '\0')
 		append_setting(&text, "checkpoint_completion_target", "0.1");
 	append_setting(&text, "synchronous_standby_names", conf->synchronous_standby_names);
 	applied_generation = next_generation();
 	appendStringInfo(&text, "pgraft.sync_generation = %d\n", applied_generation);
 	snprintf(path, sizeof path, "%s/role.conf", pgraft_data_dir);
-	/* Every start of the server begins with another one (image/node/prepare.sh): nothing of it has to outlast a power cut. */
+	/* The file need not be durable: it is replaced at every start (image/node/prepare.sh). */
 	rc = pgraft_write_for_now(path, text.data, text.len);
 	pfree(text.data);
 	if (rc != 0)
@@ -89,7 +89,10 @@ pgraft_role_conf_apply(const PgraftRoleConf *conf)
 	return applied_generation;
 }
 
-/* Streams of others than the members confirm nothing (stream.c), and one that decodes a long transaction reads no setting until its end. */
+/*
+ * Ignores streams of non-members.  They confirm nothing (stream.c), and do not reload while decoding a long
+ * transaction.
+ */
 static bool
 applies(pid_t pid, uint64 wanted)
 {
@@ -103,8 +106,8 @@ applies(pid_t pid, uint64 wanted)
 }
 
 /*
- * Under its mutex: can this walsender release a waiting commit, or be counted by one that does?  An idle replication connection and a base
- * backup can not, and read no setting for as long as they last.  Before they stream they apply what they were told to reload.
+ * Can this walsender release a waiting commit, or be counted by one that does?  Idle replication connections and base
+ * backups cannot.  They do not reload either, but apply a pending reload before they stream.  Caller holds the mutex.
  */
 static bool
 is_counted(const WalSnd *walsender)
@@ -113,7 +116,7 @@ is_counted(const WalSnd *walsender)
 								   walsender->state == WALSNDSTATE_STOPPING || walsender->sync_standby_priority > 0);
 }
 
-/* Process id of a walsender that counts and does not apply it yet, 0 if all do. */
+/* The pid of a counted walsender that has not applied the setting; 0 if there is none. */
 static pid_t
 straggler(uint64 wanted)
 {
@@ -140,8 +143,8 @@ pgraft_sync_straggler(void)
 }
 
 /*
- * All that it applies is whether anybody is asked, which is in its flags a moment after it has read the setting.  It reads none while it is busy
- * with a checkpoint, so between two settings that ask somebody it is not waited for.
+ * The checkpointer only tracks whether the setting is empty, and updates its flags shortly after a reload.  It does not
+ * reload while busy with a checkpoint, so a change between two non-empty settings does not wait for it.
  */
 static bool
 checkpointer_applies(uint64 wanted)
@@ -186,7 +189,7 @@ pgraft_sync_releases(void)
 	return pg_atomic_read_u32(&pgraft_shared->commit_releases);
 }
 
-/* The flag follows the setting that the checkpointer has read. */
+/* Checks both, because the flag lags behind the setting that the checkpointer has read. */
 bool
 pgraft_sync_releases_now(void)
 {
@@ -226,7 +229,7 @@ pgraft_startup_is_misled(int generation)
 	return startup_has_read(generation) && !startup_applies_wanted();
 }
 
-/* Counted last: a process that reads the new number sees the new setting, too. */
+/* Increment last, so that a process that sees the new count also sees the new setting. */
 static void
 publish_checkpointers(const char *value)
 {
@@ -248,7 +251,7 @@ pgraft_sync_applied(const char *value)
 		publish_checkpointers(value);
 	else if (is_published_by(B_WAL_SENDER))
 	{
-		/* PostgreSQL then finds its name in no list. */
+		/* Without a parsed list, PostgreSQL matches this walsender's name to no standby. */
 		if (confirms_nothing)
 			SyncRepConfig = NULL;
 		pg_atomic_write_u64(&pgraft_shared->processes[MyProcNumber].sync, pgraft_value_hash(value));
@@ -276,8 +279,8 @@ pgraft_conninfo_applied(const char *value)
 }
 
 /*
- * The postmaster signals these three after all walsenders.  So once one of them has read a file, each walsender has been told to reload it, or was
- * started with it.
+ * The postmaster signals the checkpointer, background writer and WAL writer after all walsenders.  Once one of the
+ * three has read a file, every walsender has been signalled to reload it, or was started with it.
  */
 static void
 note_reload_sent(uint32 generation)
@@ -288,7 +291,7 @@ note_reload_sent(uint32 generation)
 		continue;
 }
 
-/* It stands last in the file: what else the file says is applied by now. */
+/* The generation is the file's last line, so the other settings are applied by now. */
 void
 pgraft_sync_generation_assign(int newval, void *extra)
 {

@@ -1,10 +1,11 @@
 /*
  * sync_setting.h
- *	  The include file of the role worker, and when its settings are in force.
+ *	  Writes the role worker's include file, and determines when its settings are in force.
  *
- * A setting is in force when the processes that apply it say so: for synchronous_standby_names the walsenders that stream, and the checkpointer as
- * far as it matters, not the backends (safety.md R12); for primary_conninfo the startup process (R5).  Each publishes the hash of the value that
- * it applies, not of one that it has read and refused.  The include file carries a number beside them, pgraft.sync_generation.
+ * A setting is in force once the processes that act on it have applied it.  For synchronous_standby_names these are the
+ * streaming walsenders and, where it matters, the checkpointer, but not the backends (safety.md R12).  For
+ * primary_conninfo it is the startup process (R5).  Each publishes the hash of the value it has applied, never of one
+ * it rejected.  Each version of the file is numbered by pgraft.sync_generation.
  */
 #ifndef PGRAFT_SYNC_SETTING_H
 #define PGRAFT_SYNC_SETTING_H
@@ -14,36 +15,36 @@
 
 #include "storage/proc.h"
 
-/* A setting that nobody can satisfy: for whenever it is not known who has to confirm (R11). */
+/* An unsatisfiable setting, used whenever it is unknown which standbys must confirm (R11). */
 #define PGRAFT_NOBODY "ANY 1 (\"pgraft_nobody\")"
 
-/* What the include file says. */
+/* Contents of the include file. */
 typedef struct PgraftRoleConf
 {
 	char primary_conninfo[1024];
 	char primary_slot_name[64];
 	char synchronous_standby_names[1024];
-	bool patient; /* a stream that ends is not begun again at once */
+	bool patient; /* pause before restarting a stream that ended */
 } PgraftRoleConf;
 
 /*
- * Make conf the server's: nothing if it is already; otherwise the file is written under a new generation and all
- * processes are told to reload.  Returns the generation.  ERROR if the file cannot be written.
+ * Role worker: unless conf is unchanged, writes the file with a new generation and requests a reload.  Returns the
+ * generation.  ERROR if the file cannot be written.
  */
 extern int pgraft_role_conf_apply(const PgraftRoleConf *conf);
 
-/* Do all that apply synchronous_standby_names apply the wanted one? */
+/* Have all relevant processes applied the wanted synchronous_standby_names? */
 extern bool pgraft_sync_in_force(int generation);
 
-/* A walsender that does not apply the wanted one yet; NULL if there is none. */
+/* A walsender that has not applied it yet; NULL if there is none. */
 extern const PGPROC *pgraft_sync_straggler(void);
 
-/* Is a setting that asks for nobody's confirmation wanted, and in force, too? */
+/* Is an empty synchronous_standby_names both wanted and in force? */
 extern bool pgraft_sync_asks_nobody(void);
 
 /*
- * Under such a setting the checkpointer lets all commits go that wait: how often it has, and whether a commit of this moment may be let go, or not
- * even wait.
+ * With an empty setting the checkpointer releases all waiting commits.  These return how often it has done so, and
+ * whether a commit could be released, or skip the wait, right now.
  */
 extern uint32 pgraft_sync_releases(void);
 extern bool pgraft_sync_releases_now(void);
@@ -51,7 +52,7 @@ extern bool pgraft_sync_releases_now(void);
 /* Has the startup process read the file of this generation, and does it apply its primary_conninfo? */
 extern bool pgraft_startup_has(int generation);
 
-/* Has it read that file, and applies another primary_conninfo, because postgresql.auto.conf wins? */
+/* Has it read that file but kept another primary_conninfo, because postgresql.auto.conf overrides it? */
 extern bool pgraft_startup_is_misled(int generation);
 
 /* From the assign hooks. */
@@ -59,10 +60,10 @@ extern void pgraft_sync_generation_assign(int newval, void *extra);
 extern void pgraft_sync_applied(const char *value);
 extern void pgraft_conninfo_applied(const char *value);
 
-/* This walsender is of no standby of ours: whatever its name is, it confirms nothing (R10). */
+/* Makes this walsender confirm nothing, whatever its name, because it serves no member (R10). */
 extern void pgraft_sync_confirm_nothing(void);
 
-/* A new walsender inherits what the postmaster applies: publish that. */
+/* Publishes the value that a new walsender inherited from the postmaster. */
 extern void pgraft_publish_inherited_sync(void);
 
 #endif

@@ -1,9 +1,9 @@
 /*
  * throttle.c
- *	  While the standbys fall behind with replaying, clients write WAL no faster than that (core/flow_control.h).
+ *	  Limits WAL writes to the standbys' replay rate while they fall behind (core/flow_control.h).
  *
- * Whoever begins a new page of WAL takes one lock for it, which nobody keeps while the disk is busy.  This process takes it for some milliseconds at a
- * time.  Then every other write may have to wait for theirs: so it is never for long.
+ * Starting a new WAL page needs WALBufMappingLock, which is never held during disk I/O.  The role worker takes it for a
+ * few milliseconds at a time.  The pauses must be short, because all other writes may queue behind the blocked ones.
  */
 #include "postgres.h"
 
@@ -24,7 +24,7 @@
 
 #define TELL_AGAIN_MS 60000
 
-/* Clients wait for each of its steps. */
+/* Clients are waiting during a switchover, so its ticks must not be delayed. */
 #define LONGEST_IN_SWITCHOVER_MS 5
 
 static PgraftFlow flow;
@@ -78,7 +78,7 @@ pgraft_step_throttle(const PgraftTick *tick)
 
 	look_at_standbys(tick, now);
 
-	/* Standbys that are to be behind replay as fast as clients wrote a while ago. */
+	/* No limit for delayed standbys: their replay rate only mirrors an earlier write rate. */
 	pgraft_flow_limit(&flow, recovery_min_apply_delay > 0 ? 0 : pgraft_replay_target, now);
 	pause = pgraft_flow_pause(&flow, GetXLogInsertRecPtr(), now);
 	if (tick->switchover.to != 0)

@@ -1,6 +1,6 @@
 /*
  * upkeep.c
- *	  What a primary looks at while it serves: how far its standbys are, how far back its WAL goes, and what removed members have left.
+ *	  The primary's periodic work: tracks standby lag and its oldest WAL, and cleans up after removed members.
  */
 #include "postgres.h"
 
@@ -17,7 +17,7 @@
 
 #define TIDY_MS 1000
 
-/* A standby whose data is not whole has one lag, that it is not: -1. */
+/* Returns false if the standby does not stream.  An incomplete standby has a lag of -1. */
 static bool
 lag_of(const PgraftTick *tick, int32_t node_id, XLogRecPtr end, PgraftLag *lag)
 {
@@ -57,7 +57,7 @@ publish_lags(const PgraftTick *tick)
 	LWLockRelease(pgraft_shared->lock);
 }
 
-/* Streams under the name of a server, or of data, that belongs to the cluster no more. */
+/* Ends the streams of removed members and of old incarnations. */
 static void
 end_streams_of_others(const PgraftTick *tick)
 {

@@ -2,7 +2,7 @@
  * wal_disk.c
  *	  See wal_disk.h.
  *
- * A disk that hangs returns no error: whoever writes waits, and everybody else for the lock that it holds.
+ * A hung disk returns no error.  The writing process blocks, and the others wait for its WALWriteLock.
  */
 #include "postgres.h"
 

@@ -2,7 +2,8 @@
  * wal_end.c
  *	  See wal_end.h.
  *
- * Shared memory does not know it: after a restart the WAL receiver's flush position is 0, and replay lags behind what is on disk.
+ * Shared memory does not know it: after a restart the WAL receiver's flush position is 0, and replay lags behind what
+ * is on disk.
  */
 #include "postgres.h"
 
@@ -21,9 +22,9 @@
 #include "server/history.h"
 #include "server/wal_end.h"
 
-/* The role worker has more to do than to read WAL. */
+/* Time limit per call, since the role worker has other duties. */
 #define READ_MS		 50
-#define RECORDS_READ 1000 /* between two looks at the clock */
+#define RECORDS_READ 1000 /* between two clock checks */
 
 typedef struct WalScan
 {
@@ -66,7 +67,7 @@ open_segment(WalScan *scan, XLogSegNo segment)
 	}
 }
 
-/* Segments that are to be written again keep the pages that they had under their old name. */
+/* A recycled segment still contains the pages from its old position. */
 static bool
 is_page_of(const char *buf, XLogRecPtr page)
 {
@@ -97,7 +98,7 @@ pgraft_replay_has_begun(void)
 	return !XLogRecPtrIsInvalid(GetXLogReplayRecPtr(NULL));
 }
 
-/* Does WAL go on in segment, the one after that which is open?  What an older timeline has there is of a branch that was left. */
+/* Does WAL continue in segment, the one after the open one?  A file of an older timeline is an abandoned branch. */
 static bool
 goes_on(WalScan *scan, XLogSegNo segment)
 {
@@ -110,8 +111,8 @@ goes_on(WalScan *scan, XLogSegNo segment)
 }
 
 /*
- * A record near the end of WAL, not before position.  PostgreSQL flushes a segment before it begins the next one, so only what is in the last
- * segment can be torn: the record that reaches into it has to be read from its beginning.
+ * Finds a record near the end of WAL, not before position.  PostgreSQL flushes a segment before it starts the next, so
+ * only the last segment can be torn.  The record that crosses into it must be read from its start.
  */
 static XLogRecPtr
 near_end(WalScan *scan, XLogReaderState *reader, XLogRecPtr position)
@@ -133,16 +134,17 @@ near_end(WalScan *scan, XLogReaderState *reader, XLogRecPtr position)
 }
 
 /*
- * A record before position, to begin with.  Of the first record that is read only its own checksum is looked at; each one after it has to name the one
- * before.  A segment that was written before has kept such records from its old place, and one of them may begin exactly where WAL ends.  Where no
- * record before position is here nothing was replayed yet, and recovery itself begins there.
+ * Finds a record before position to start the scan.  The first record read is validated only by its checksum; later
+ * ones must also point to their predecessor.  That matters because a recycled segment contains old records, and one may
+ * start exactly where WAL ends.  If there is no earlier record, nothing was replayed yet and recovery also starts at
+ * position.
  */
 static XLogRecPtr
 record_before(XLogReaderState *reader, XLogRecPtr position)
 {
 	XLogRecPtr page = position - 1 - (position - 1) % XLOG_BLCKSZ;
 
-	/* A record may be longer than many pages. */
+	/* A record may span many pages. */
 	for (XLogRecPtr step = XLOG_BLCKSZ;; step *= 2)
 	{
 		XLogRecPtr record = XLogFindNextRecord(reader, page);
@@ -155,7 +157,7 @@ record_before(XLogReaderState *reader, XLogRecPtr position)
 	}
 }
 
-/* false: there may be more behind *end. */
+/* Returns false if time ran out, so that more WAL may follow *end. */
 static bool
 read_on(XLogReaderState *reader, XLogRecPtr begin, XLogRecPtr *end)
 {
@@ -199,7 +201,7 @@ pgraft_wal_end(bool trusted, XLogRecPtr *end, PgraftCutRecord *cut)
 	return found;
 }
 
-/* Whose file has that segment for a standby that asks for it: where a timeline ends, the next one has what came before as well. */
+/* The timeline from whose file a standby gets this segment.  A timeline's first segment includes the parent's part. */
 static TimeLineID
 timeline_of(List *history, XLogSegNo segment)
 {

@@ -9,22 +9,24 @@
 
 #include "access/xlogdefs.h"
 
-/* Before, this server's position is not known to shared memory. */
+/* Until replay has begun, shared memory does not have this server's position. */
 extern bool pgraft_replay_has_begun(void);
 
-/* A record of which only the beginning is on disk, up to the end of a segment. */
+/* A record that is cut off at a segment boundary. */
 typedef struct PgraftCutRecord
 {
 	TimeLineID timeline;
-	XLogRecPtr page; /* that it goes on in, the first of the next segment; 0: there is no such record */
+	XLogRecPtr page; /* first page of the next segment; 0: no record is cut off */
 } PgraftCutRecord;
 
 /*
- * End of the last whole record on disk: read from where replay is, segment by segment, each of the newest timeline of this data's history
- * that has it, as recovery itself chooses.  Only in recovery, once replay has begun and while no WAL receiver writes.
+ * Finds the end of the last complete record on disk.  Reads from the replay position and, like recovery, takes each
+ * segment from the newest timeline that has it.  Call only in recovery, after replay has begun, and while no WAL
+ * receiver runs.
  *
- * After bulk writes that takes seconds, so each call reads for a moment: false until the end is found.  With `trusted` only the last segments are read:
- * damage before them goes unnoticed, so that no election may depend on it.
+ * The scan can take seconds after bulk writes, so each call reads briefly and returns false until the end is found.
+ * With `trusted`, only the last segments are read.  Earlier damage then goes unnoticed, so no election may depend on
+ * the result.
  */
 extern bool pgraft_wal_end(bool trusted, XLogRecPtr *end, PgraftCutRecord *cut);
 

@@ -2,10 +2,12 @@
  * wal_hold.c
  *	  See wal_hold.h.
  *
- * PostgreSQL writes and flushes WAL under one lock.  Changed pages follow their WAL, so that with the lock held nothing at all of what is not yet flushed
- * reaches the disk: a server that is stopped then, without a shutdown's checkpoint, ends exactly at the flush position.  Almost:
- * WAL is written in whole pages, and the last one may have held records that were not to be flushed yet.  Those are wiped from the
- * file; should the server go on, its next write of the page brings them back.
+ * PostgreSQL writes and flushes WAL under WALWriteLock, and writes a data page only after its WAL.  While we hold the
+ * lock, no unflushed change reaches the disk.  A server stopped then, without a shutdown checkpoint, ends exactly at
+ * the flush position.
+ *
+ * There is one exception.  WAL is written in full pages, so the last page may contain records past the flush position.
+ * We zero those in the file.  If the server continues, its next write of that page restores them.
  */
 #include "postgres.h"
 
@@ -74,7 +76,7 @@ pgraft_wal_release(void)
 		return;
 	held = false;
 
-	/* An error, and the end of a process, release all locks themselves. */
+	/* An error or process exit may have released all locks already. */
 	if (LWLockHeldByMe(WALWriteLock))
 		LWLockRelease(WALWriteLock);
 }

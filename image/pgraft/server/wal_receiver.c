@@ -19,11 +19,11 @@
 #include "server/stream.h"
 #include "server/wal_receiver.h"
 
-/* For this server to follow whom it has connected to, and how often that is looked at. */
+/* How long a connected receiver waits for this server to follow that primary, and how often it checks. */
 #define FOLLOW_PATIENCE_MS 2000
 #define FOLLOW_LOOK_MS	   10
 
-/* libpqwalreceiver's own, but for the two ends of a connection, where streaming begins, and how soon it can end. */
+/* libpqwalreceiver's function table with four functions wrapped, and their originals. */
 static WalReceiverFunctionsType receiver_functions;
 static walrcv_connect_fn plain_connect;
 static walrcv_startstreaming_fn plain_startstreaming;
@@ -39,7 +39,7 @@ follows(uint64 term)
 	return role.following_term == term;
 }
 
-/* safety.md R1: WAL is asked for only when the link of the promotion is durable beside the data, which is when this server says that it follows. */
+/* safety.md R1: request WAL only after the promotion's history entry is durable. following_term is set after that. */
 static bool
 await_following(uint64 term)
 {
@@ -51,7 +51,7 @@ await_following(uint64 term)
 	ConditionVariablePrepareToSleep(&pgraft_shared->news);
 	while (!follows(term) && pgraft_now_ms() < deadline)
 	{
-		/* Which a request to stop does not end. */
+		/* A stop request does not end this sleep. */
 		ConditionVariableTimedSleep(&pgraft_shared->news, FOLLOW_LOOK_MS, wait_event);
 		ProcessWalRcvInterrupts();
 	}
@@ -89,8 +89,8 @@ start_streaming(WalReceiverConn *conn, const WalRcvStreamOptions *options)
 }
 
 /*
- * PostgreSQL looks for a request to end only once nothing is left to receive: behind a primary that writes much, seconds later.  What is left has not
- * been confirmed to anybody.
+ * PostgreSQL checks for a stop request only when nothing is left to receive, which can take seconds with a busy
+ * primary.  Stopping earlier is safe, because unreceived WAL has not been confirmed.
  */
 static int
 receive(WalReceiverConn *conn, char **buffer, pgsocket *wait_fd)
@@ -126,7 +126,7 @@ pgraft_wal_receiver_preload(void)
 	WalReceiverFunctions = &receiver_functions;
 }
 
-/* As ShutdownWalRcv() does it, without its wait: the receiver may hang in a stopped process or in a write to a slow disk. */
+/* Like ShutdownWalRcv(), but does not wait: the receiver may be suspended, or blocked on a slow disk. */
 bool
 pgraft_wal_receiver_stop(void)
 {

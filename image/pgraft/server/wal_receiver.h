@@ -1,6 +1,6 @@
 /*
  * wal_receiver.h
- *	  Stopping the WAL receiver for good (safety.md R5), and hearing of its end.
+ *	  Stops the WAL receiver (safety.md R5), and hooks into its connections.
  */
 #ifndef PGRAFT_WAL_RECEIVER_H
 #define PGRAFT_WAL_RECEIVER_H
@@ -8,12 +8,12 @@
 #include <stdbool.h>
 
 /*
- * From _PG_init: its library is loaded with the server, once, instead of by each receiver when the first standby of a new primary is waited for; and
- * the consensus worker hears of each stream that the other side has ended.
+ * From _PG_init.  Preloads libpqwalreceiver, so that receivers need not load it while a new primary waits for its first
+ * standby.  Also installs the hooks, which notify the consensus worker when the other side ends a stream.
  */
 extern void pgraft_wal_receiver_preload(void);
 
-/* Asks it to stop; true once there is none.  Does not wait. */
+/* Signals the WAL receiver to stop, without waiting.  Returns true once none is running. */
 extern bool pgraft_wal_receiver_stop(void);
 
 #endif

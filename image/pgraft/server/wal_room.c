@@ -2,8 +2,9 @@
  * wal_room.c
  *	  See wal_room.h.
  *
- * PostgreSQL makes the next segment before it needs it, whole and filled with zeros, when no recycled ones are left: two of 16 MB have to fit,
- * which is the largest that initdb makes here, and half as much for what else is written there until leadership is elsewhere.
+ * PostgreSQL makes the next segment before it needs it, whole and filled with zeros, when no recycled ones are left:
+ * two of 16 MB have to fit, which is the largest that initdb makes here, and half as much for what else is written
+ * there until leadership is elsewhere.
  */
 #include "postgres.h"
 

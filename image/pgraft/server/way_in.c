@@ -2,9 +2,10 @@
  * way_in.c
  *	  See way_in.h.
  *
- * A restored dump changes the password of pgraft_replication, and whoever takes rights away or drops the extension shuts the others out.  Nobody
- * notices before a standby connects again, and then they cannot say so.  So the primary looks every few seconds, in a worker of its own
- * that ends at once: one that stayed would keep others from using database postgres as a template.  It writes only what is missing.
+ * Restoring a dump changes the password of pgraft_replication.  Revoking privileges or dropping the extension also
+ * locks the standbys out.  That goes unnoticed until a standby reconnects, and then it cannot report the problem.  So
+ * the primary checks every few seconds, and writes only what is missing.  The worker exits after each check, because a
+ * permanent session would prevent using database postgres as a template.
  */
 #include "postgres.h"
 
@@ -30,7 +31,7 @@
 #define LOOK_MS		  10000
 #define PASSWORD_SIZE 1024
 
-/* What this session needs, whatever is set for everybody or for the database. */
+/* Overrides any server-wide or per-database defaults. */
 static const char *const session_settings[][2] = {
 	{"search_path", "public"},
 	{"event_triggers", "off"},
@@ -39,7 +40,7 @@ static const char *const session_settings[][2] = {
 	{"statement_timeout", "0"},
 	{"lock_timeout", "5s"},
 	{"transaction_timeout", "0"},
-	/* The standby that would confirm it may be the one that cannot get in. */
+	/* The standby that would confirm the commit may be the one that is locked out. */
 	{"synchronous_commit", "local"},
 	/* The password is random: more rounds protect nothing, and cost each stream time. */
 	{"scram_iterations", "1"},
@@ -73,12 +74,12 @@ pgraft_keep_way_in(void)
 	last = NULL;
 	caller = MemoryContextSwitchTo(TopMemoryContext);
 
-	/* Without a free slot for workers it is for the next time. */
+	/* If no worker slot is free, the next check tries again. */
 	(void) RegisterDynamicBackgroundWorker(&worker, &last);
 	MemoryContextSwitchTo(caller);
 }
 
-/* The statements that stand beside the extension. */
+/* Reads the SQL script that is installed with the extension. */
 static char *
 read_statements(void)
 {
@@ -101,7 +102,7 @@ read_statements(void)
 	return text.data;
 }
 
-/* Of a line `*:*:*:<role>:<password>` of libpq, in which ':' and '\' have a backslash before them.  False without one. */
+/* Parses the passfile line `*:*:*:<role>:<password>`, in which ':' and '\' are escaped.  False without a password. */
 static bool
 read_password(char *password, size_t size)
 {
@@ -136,7 +137,7 @@ execute(const char *statements)
 		elog(ERROR, "SPI_execute returned %s", SPI_result_code_string(result));
 }
 
-/* A file that is damaged or gone is handed over again by npm start. */
+/* Does nothing if the passfile is damaged or missing: npm start provisions it again. */
 static void
 set_password(void)
 {

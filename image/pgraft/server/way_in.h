@@ -1,11 +1,11 @@
 /*
  * way_in.h
- *	  What the other members log in to the primary with: looked over by the primary itself, so that a standby comes back whatever was done to it.
+ *	  Repairs the replication role on the primary, so that standbys can always log in again.
  */
 #ifndef PGRAFT_WAY_IN_H
 #define PGRAFT_WAY_IN_H
 
-/* From the role worker of a primary that accepts commits, in each iteration: every few seconds it starts a worker that does it. */
+/* Role worker, on each tick while commits are accepted.  Starts the repair worker every few seconds. */
 extern void pgraft_keep_way_in(void);
 
 #endif
