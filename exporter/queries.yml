@@ -14,7 +14,7 @@ pgraft_archive:
         usage: GAUGE
         description: WAL that is not archived yet.
 
-# scripts/operations/configure-exporter.ts makes the function
+# scripts/operations/companions.ts makes the function
 pgraft_backup:
   query: select last_timestamp_seconds, failed from pgraft_exporter.backup()
   metrics:

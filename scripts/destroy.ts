@@ -8,7 +8,6 @@ import { InterruptedError, UserError } from './lib/errors.js';
 import { listed } from './lib/guards.js';
 import { projectDirectory } from './lib/paths.js';
 import { openProgress } from './lib/progress.js';
-import { noteIn, progressIn } from './operations/deploy-lines.js';
 import { takeDown, type RemovedObject } from './operations/take-down.js';
 
 const command = openCommand('destroy')
@@ -29,12 +28,7 @@ await main(async () => {
       if (may) progress.working(`Removing cluster ${prefix}`);
       return may;
     },
-    output(line) {
-      const note = noteIn(line);
-      if (note !== undefined) progress.print(note);
-      const detail = progressIn(line);
-      if (detail !== undefined) progress.detail(detail);
-    },
+    progress,
   }).finally(() => {
     progress.end();
   });

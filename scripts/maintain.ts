@@ -1,7 +1,7 @@
 /** npm run maintain: stops one server for the duration of a command, while the others keep serving. */
 import { spawn } from 'node:child_process';
 import { openCommand, serverArgument } from './lib/command-line.js';
-import { main, statusOf } from './lib/command.js';
+import { main, waitForExit } from './lib/command.js';
 import { UserError } from './lib/errors.js';
 import { $ } from './lib/shell.js';
 import { changeCluster } from './operations/change-cluster.js';
@@ -41,12 +41,7 @@ const run: RunCommand = async ([program = '', ...args], environment) => {
   const pass = (name: NodeJS.Signals) => child.kill(name);
   for (const name of ['SIGTERM', 'SIGHUP'] as const) process.on(name, pass);
   try {
-    return await new Promise((resolve, reject) => {
-      child.once('error', reject);
-      child.once('close', (exitCode, signal) => {
-        resolve(statusOf({ exitCode, signal }));
-      });
-    });
+    return await waitForExit(child);
   } finally {
     for (const name of ['SIGTERM', 'SIGHUP'] as const) process.off(name, pass);
   }

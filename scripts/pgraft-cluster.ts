@@ -9,10 +9,9 @@ import { projectDirectory } from './lib/paths.js';
 import { openProgress, type Progress } from './lib/progress.js';
 import { rememberSettings } from './lib/remembered-settings.js';
 import { deployedIds } from './lib/terraform-state.js';
-import { printStatus } from './status/show-status.js';
-import { noteIn, progressIn } from './operations/deploy-lines.js';
 import { initialize } from './operations/initialize.js';
 import { objectsOf, takeDown } from './operations/take-down.js';
+import { printStatus } from './status/show-status.js';
 
 /** Do what the flags ask for, and set the exit status. */
 export async function run(call: Exclude<ClusterCall, { action: 'help' }>): Promise<void> {
@@ -47,13 +46,7 @@ async function destroy(progress: Progress): Promise<void> {
     return;
   }
   progress.working(`Destroying cluster ${prefix}...`);
-  const output = (line: string) => {
-    const note = noteIn(line);
-    if (note !== undefined) progress.print(note);
-    const detail = progressIn(line);
-    if (detail !== undefined) progress.detail(detail);
-  };
-  const removed = (await takeDown(settings, { output })) ?? [];
+  const removed = (await takeDown(settings, { progress })) ?? [];
   for (const object of removed) progress.print(`✓ Removed ${listed([object])}`);
   progress.print('✓ Cluster destroyed');
 }

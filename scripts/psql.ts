@@ -2,14 +2,14 @@
 import { spawn } from 'node:child_process';
 import { loadSettings } from '../cluster/load-settings.js';
 import { openCommand } from './lib/command-line.js';
-import { main, statusOf } from './lib/command.js';
+import { main, waitForExit } from './lib/command.js';
 import { UserError } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
 import type { Docker } from './status/docker.js';
 import { withLive } from './status/open.js';
-import { pickNode, pickPrimary } from './status/view.js';
 import { readExistingCluster } from './status/read.js';
 import { asSuperuser, sessionOptions } from './status/sql.js';
+import { pickNode, pickPrimary } from './status/view.js';
 
 const command = openCommand('psql')
   .description('Open psql on a server, by default the one that accepts writes.')
@@ -31,12 +31,7 @@ await main(async () => {
   const environment = options === '' ? [] : ['--env', `PGOPTIONS=${options}`];
   const args = ['exec', '--interactive', ...terminal, ...environment, container, 'psql', '-U', 'postgres', ...rest];
   const child = spawn('docker', args, { stdio: 'inherit' });
-  return new Promise((resolve, reject) => {
-    child.once('error', reject);
-    child.once('close', (exitCode, signal) => {
-      resolve(statusOf({ exitCode, signal }));
-    });
-  });
+  return waitForExit(child);
 });
 
 /** Server, database or role settings can block every login. Override them then, so that the user can fix them. */

@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { stackId } from '../cluster/state-path.js';
-import { main, statusOf } from './lib/command.js';
+import { main, statusOf, waitForExit } from './lib/command.js';
 import { programDirectory, projectDirectory } from './lib/paths.js';
 import { $ } from './lib/shell.js';
 
@@ -45,10 +45,5 @@ async function run(program: string, args: readonly string[], cwd: string, env = 
     env: { ...process.env, ...env },
     stdio: ['ignore', 'inherit', 'inherit'],
   });
-  return new Promise((resolve, reject) => {
-    child.once('error', reject);
-    child.once('close', (exitCode, signal) => {
-      resolve(statusOf({ exitCode, signal }));
-    });
-  });
+  return waitForExit(child);
 }

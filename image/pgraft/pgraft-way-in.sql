@@ -1,5 +1,5 @@
 -- What the servers log in to each other with: the extension in database postgres, and the role pgraft_replication with rights of its own, whatever
--- is taken from PUBLIC. It is run there when a cluster is made, by the primary now and then (server/way_in.c), and by scripts/operations/way-in.ts, and
+-- is taken from PUBLIC. It is run there when a cluster is made, by the primary now and then (server/way_in.c), and by scripts/operations/replication-role.ts, and
 -- writes only what is missing. A base backup lets the role read all files anyway; pg_rewind reads them with functions.
 -- No line ends with a semicolon but the last: the single-user server of image/node/initialize.sh takes it as one statement.
 DO $way_in$

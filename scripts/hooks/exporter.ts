@@ -2,8 +2,8 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { openReport } from '../lib/report.js';
+import { configureExporter } from '../operations/companions.js';
 import { withLive } from '../status/open.js';
-import { configureExporter } from '../operations/configure-exporter.js';
 
 await main(async () => {
   const { cluster } = readHookCall('exporter', process.env);

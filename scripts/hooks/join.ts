@@ -7,10 +7,10 @@ import { openReport } from '../lib/report.js';
 import { readSecrets, secretsPath, writeSecrets } from '../lib/secrets.js';
 import { $ } from '../lib/shell.js';
 import { backUpState, forgetFormerState } from '../lib/terraform-state.js';
+import { handOverBackups } from '../operations/backup-settings.js';
+import { bootstrap } from '../operations/bootstrap.js';
 import { openDocker } from '../status/docker.js';
 import { openClusterSql, recoverFromServers } from '../status/open.js';
-import { bootstrap } from '../operations/bootstrap.js';
-import { handOverBackups } from '../operations/hand-over-backups.js';
 
 await main(async () => {
   const { cluster } = readHookCall('join', process.env);

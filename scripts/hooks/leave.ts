@@ -1,5 +1,17 @@
 /** Leave runs before a server is deleted from a running cluster. It removes the member from the Raft group. */
+import { readHookCall } from '../../cluster/hook-input.js';
+import { ownerOf } from '../../setup/lock.mjs';
 import { main } from '../lib/command.js';
-import { leave } from '../operations/leave.js';
+import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
+import { withDepartureTools } from '../operations/departure-tools.js';
+import { expectTried } from '../operations/expect-tried.js';
+import { leaveCluster } from '../operations/remove-member.js';
 
-await main(async () => leave(process.env));
+await main(async () => {
+  const { input, cluster } = readHookCall('leave', process.env);
+  if (input.present === 'yes') await expectTried(cluster);
+  // this process owns the lock, because no later hook continues the removal
+  const lock = openRollingUpdateLock(cluster.prefix, ownerOf(process.pid));
+  await withDepartureTools(cluster, lock, async (tools) => leaveCluster(input, tools));
+  return 0;
+});

@@ -2,8 +2,8 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { openReport } from '../lib/report.js';
+import { configurePoolers } from '../operations/companions.js';
 import { withLive } from '../status/open.js';
-import { configurePoolers } from '../operations/configure-poolers.js';
 
 await main(async () => {
   const { cluster } = readHookCall('pooler', process.env);

@@ -1,5 +1,18 @@
 /** Roll runs before a container of a running cluster is replaced. It lets only one server stop at a time. */
+import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
-import { roll } from '../operations/roll.js';
+import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
+import { withDepartureTools } from '../operations/departure-tools.js';
+import { expectTried } from '../operations/expect-tried.js';
+import { letRoll } from '../operations/roll.js';
 
-await main(async () => roll(process.env));
+await main(async () => {
+  const { input, cluster } = readHookCall('roll', process.env);
+  if (input.containerId === '') {
+    console.log(`nothing to do: slot ${input.node} was empty`);
+    return 0;
+  }
+  await expectTried(cluster);
+  await withDepartureTools(cluster, openRollingUpdateLock(cluster.prefix), async (tools) => letRoll(input, tools));
+  return 0;
+});

@@ -1,3 +1,5 @@
+import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { constants } from 'node:os';
 import { SettingsError } from '../../cluster/settings.js';
 import { fileProblem } from '../../setup/file-problem.mjs';
@@ -31,4 +33,10 @@ function explain(error: unknown): string {
 export function statusOf({ exitCode, signal }: { exitCode: number | null; signal: NodeJS.Signals | null }): number {
   if (exitCode !== null) return exitCode;
   return signal === null ? 1 : 128 + constants.signals[signal];
+}
+
+/** Waits for `child` to end. @returns its exit status @throws when it cannot be started */
+export async function waitForExit(child: ChildProcess): Promise<number> {
+  const [exitCode, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
+  return statusOf({ exitCode, signal });
 }

@@ -13,14 +13,13 @@ import type { Docker } from '../status/docker.js';
 import { problemsOf } from '../status/health.js';
 import { askState } from '../status/node-state.js';
 import { notYetIn } from '../status/outlook.js';
+import { openWatch } from '../status/read.js';
 import type { Sql } from '../status/sql.js';
 import { findNode, leaderOf, type ClusterView } from '../status/view.js';
-import { openWatch } from '../status/read.js';
-import { bootstrapTitles } from './bootstrap-titles.js';
-import { addMember, membersToldBy } from './grow.js';
-import { sendSecrets, sendSettings } from './send-secrets.js';
+import { addMember, membersToldBy } from './add-member.js';
 import { planBootstrap, type AnsweredNode, type BootstrapPlan } from './bootstrap-plan.js';
-import { openRefusal } from './refusal.js';
+import { bootstrapTitles } from './deploy-lines.js';
+import { openRefusal, runNodeCommand, sendSecrets, sendSettings, waitForState } from './node-commands.js';
 
 export interface DeclaredCluster extends ClusterTopology {
   /** Settings that need no restart, as lines of postgresql.conf. */
@@ -43,7 +42,7 @@ export interface BootstrapTools {
 const seconds = 1_000;
 const deadlines = {
   answer: 60 * seconds,
-  order: 20 * seconds,
+  state: 20 * seconds,
   firstData: 120 * seconds,
   // clone time grows with the data; a clone that cannot work fails early
   copies: 3_600 * seconds,
@@ -90,12 +89,9 @@ async function answerOf(
   { docker, clock }: BootstrapTools,
   progress: (line: string) => void,
 ): Promise<AnsweredNode> {
-  const probe = async () => {
-    const answer = await askState(docker, container, 5 * seconds);
-    return answer.asked ? found({ id, container, state: answer.state }) : notYet(answer.problem);
-  };
   const fix = `a server that cannot be asked counts as having data, so nothing was initialised; see docker logs ${container}`;
-  return waitUntil(`${container} to answer`, probe, { deadline: deadlines.answer, every: 100, fix, clock, progress });
+  const state = await waitForState(container, docker, { deadline: deadlines.answer, fix, clock, progress });
+  return { id, container, state };
 }
 
 /** The state and the steps of one bootstrap. */
@@ -118,18 +114,19 @@ class Run {
   }
 
   async form({ configure, initialize, clone }: Extract<BootstrapPlan, { kind: 'form' }>): Promise<void> {
-    const { report } = this.#tools;
+    const { docker, report } = this.#tools;
     const first = this.#node(1);
     if (configure.length > 0) {
       await report.step('secrets handed over', async () => this.#configure(configure, { form: true }));
     }
     await report.step(bootstrapTitles.first(first.container), async (progress) => {
-      if (initialize) await this.#order(1, ['initialize']);
+      if (initialize) await runNodeCommand(first.container, ['initialize'], { docker });
       await this.#accepting(1, deadlines.firstData, progress);
     });
     if (this.#cluster.nodes.length === 1) return;
     await report.step(bootstrapTitles.others, async (progress) => {
-      await Promise.all(clone.map(async (id) => this.#order(id, ['clone', first.hostname, '5432'])));
+      const command = ['clone', first.hostname, '5432'];
+      await Promise.all(clone.map(async (id) => runNodeCommand(this.#node(id).container, command, { docker })));
       const others = this.#cluster.nodes.filter(({ id }) => id !== 1);
       await Promise.all(others.map(async ({ id }) => this.#accepting(id, deadlines.copies, progress)));
     });
@@ -163,7 +160,7 @@ class Run {
     const { docker } = this.#tools;
     const untold = await Promise.all(
       newcomers.map(async ({ id, container }) => {
-        const answer = await askState(docker, container, deadlines.order);
+        const answer = await askState(docker, container, deadlines.state);
         return answer.asked && answer.state.configured === 'no' ? [id] : [];
       }),
     );
@@ -201,16 +198,6 @@ class Run {
     const { docker } = this.#tools;
     const handOver = { docker, secrets: this.#secrets, nodes: this.#cluster.nodes, form };
     await Promise.all(ids.map(async (id) => sendSecrets(this.#node(id).container, handOver)));
-  }
-
-  /** A command of pgraft-node that must work. */
-  async #order(id: number, command: readonly string[]): Promise<void> {
-    const { container } = this.#node(id);
-    const { docker } = this.#tools;
-    const outcome = await docker.exec(container, ['pgraft-node', ...command], { deadline: deadlines.order });
-    if (outcome.ok) return;
-    const { problem } = outcome;
-    throw new UserError(`${container}, pgraft-node ${command.join(' ')}: ${problem}; see docker logs ${container}`);
   }
 
   async #accepting(id: number, deadline: number, progress: (line: string) => void): Promise<void> {

@@ -1,7 +1,7 @@
 /** Brings a cluster from any state to a healthy one. Shared by npm start and npx pgraft_cluster --init. */
 import { imageTag } from '../../cluster/image-tag.js';
-import type { ClusterSettings } from '../../cluster/settings.js';
 import { reloadableLines } from '../../cluster/postgres-settings.js';
+import type { ClusterSettings } from '../../cluster/settings.js';
 import { clusterTopology } from '../../cluster/topology.js';
 import { findShortages } from '../lib/capacity.js';
 import { changeRecord, isDeployUnfinished, openDeployRecord, openPauseNote } from '../lib/deploy-record.js';
@@ -19,13 +19,13 @@ import { askState } from '../status/node-state.js';
 import { withLive, type Live } from '../status/open.js';
 import { openWatch, readCluster } from '../status/read.js';
 import type { ClusterView } from '../status/view.js';
-import { handOverBackups } from './hand-over-backups.js';
-import { sendSecrets, offerSettings } from './send-secrets.js';
+import { handOverBackups } from './backup-settings.js';
+import { offerSettings, sendSecrets } from './node-commands.js';
 import { endPause } from './pause.js';
+import { openWayIn } from './replication-role.js';
 import { settle } from './settle.js';
-import { removeLeftovers } from './sweep.js';
 import { sweepKilledDeploy } from './sweep-killed.js';
-import { openWayIn } from './way-in.js';
+import { removeLeftovers } from './sweep.js';
 
 export interface BringUpOptions {
   readonly report: Report;

@@ -1,6 +1,6 @@
 /** Builds the images with the docker command and reports progress. */
 import type { HookCluster } from '../../cluster/hook-input.js';
-import { type Companion, companionContext, companionTag, imageContext, latestImage } from '../../cluster/image-tag.js';
+import { companionContext, companionTag, imageContext, latestImage, type Companion } from '../../cluster/image-tag.js';
 import { hasImage } from '../lib/capacity.js';
 import { engineProblem } from '../lib/docker-answer.js';
 import { UserError } from '../lib/errors.js';
@@ -36,15 +36,13 @@ export async function buildCompanionImage(companion: Companion, tools: BuildTool
   await build(`the ${companion}'s image is built`, { image, context, options: [] }, tools);
 }
 
-async function build(
-  title: string,
-  {
-    image,
-    context,
-    options,
-  }: { readonly image: string; readonly context: string; readonly options: readonly string[] },
-  { $, report }: BuildTools,
-): Promise<void> {
+interface Build {
+  readonly image: string;
+  readonly context: string;
+  readonly options: readonly string[];
+}
+
+async function build(title: string, { image, context, options }: Build, { $, report }: BuildTools): Promise<void> {
   if (await hasImage(image, $)) return;
   await report.step(title, async (progress) => {
     const building = $({

@@ -1,21 +1,20 @@
 /** Checks a server whose container was just created. The check depends on whether it is a member. */
 import type { Clock } from '../lib/clock.js';
-import { messageOf, UserError } from '../lib/errors.js';
 import { debounce } from '../lib/debounce.js';
 import type { PauseNote } from '../lib/deploy-record.js';
+import { messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import type { RollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { found, notYet, waitUntil } from '../lib/wait.js';
 import type { Docker } from '../status/docker.js';
 import { hopelessSentence, problemOf, quorumOf, votersOf } from '../status/health.js';
-import { askState, type NodeState } from '../status/node-state.js';
+import type { NodeState } from '../status/node-state.js';
 import { notYetIn } from '../status/outlook.js';
 import type { Sql } from '../status/sql.js';
 import { findNode, primaryOf, type ClusterView } from '../status/view.js';
-import { sendSecrets, sendSettings, type SecretsToSend } from './send-secrets.js';
+import { openRefusal, sendSecrets, sendSettings, waitForState, type SecretsToSend } from './node-commands.js';
 import { endPause } from './pause.js';
-import { openRefusal } from './refusal.js';
-import { openWayIn } from './way-in.js';
+import { openWayIn } from './replication-role.js';
 
 export interface CheckTools {
   readonly docker: Docker;
@@ -91,14 +90,9 @@ async function checkHealth({ id, container }: Checked, tools: CheckTools): Promi
   const seeLog = `see docker logs ${container}`;
   const mend = `${seeLog}; no other server was replaced after it: fix that, or set back what was changed, then deploy again`;
   const refusal = openRefusal(clock);
-  const state = await report.step(`${container} answers`, async (progress) => {
-    const probe = async () => {
-      const answer = await askState(docker, container, 5_000);
-      return answer.asked ? found(answer.state) : notYet(answer.problem);
-    };
-    const options = { deadline: deadlines.answer, every: 100, fix: seeLog, clock, progress };
-    return waitUntil(`${container} to answer`, probe, options);
-  });
+  const state = await report.step(`${container} answers`, async (progress) =>
+    waitForState(container, docker, { deadline: deadlines.answer, fix: seeLog, clock, progress }),
+  );
   const standingNow = await currentStanding();
   // needed before its first start: the Join hook sends settings only when they change
   if (standingNow !== 'member' && tools.reloadable !== '') await sendSettings(container, tools);
@@ -112,7 +106,7 @@ async function checkHealth({ id, container }: Checked, tools: CheckTools): Promi
     const probe = async () => {
       const view = await look();
       if (view === undefined) return notYet('no container of the cluster is left');
-      const node = view.nodes.find((candidate) => candidate.id === id);
+      const node = findNode(view, id);
       const refused = refusal(node?.entryPoint);
       if (refused !== undefined) throw new UserError(`${container} refuses to start: ${refused}; ${mend}`);
       const hopeless = view.members.length > 0 ? hopelessSentence(view, votersOf(view)) : undefined;

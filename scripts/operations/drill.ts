@@ -6,9 +6,9 @@ import { found, notYet, waitUntil, type Look } from '../lib/wait.js';
 import { problemsOf, votersOf } from '../status/health.js';
 import type { Live } from '../status/open.js';
 import { notYetIn } from '../status/outlook.js';
+import { openWatch } from '../status/read.js';
 import type { SqlRow } from '../status/sql.js';
 import { leaderOf, primaryOf, streamOf, type ClusterView, type NodeView } from '../status/view.js';
-import { openWatch } from '../status/read.js';
 
 const deadlines = { call: 30_000, leads: 10_000, healthy: 60_000 };
 const fix = 'see npm run status and npm run logs';
@@ -36,6 +36,7 @@ async function play(live: Live, report: Report): Promise<ClusterView> {
     if (seen === undefined) throw new UserError(`there is no cluster ${live.prefix}; npm start makes one`);
     return seen;
   };
+  const waiting = { deadline: deadlines.healthy, fix, clock: live.clock };
   const before = await report.step('1. The cluster is healthy', async () => expectHealthy(await view(), live));
   const { primary, target } = partners(before);
   await report.step(`2. Leadership goes from ${primary.container} to ${target.container}`, async () => {
@@ -43,12 +44,7 @@ async function play(live: Live, report: Report): Promise<ClusterView> {
   });
   await report.step(`3. Every server says that ${target.container} leads, and it accepts writes`, async (progress) => {
     const agreed = async () => agreement(await view(), await asked(live, before.nodes), target);
-    await waitUntil(`${target.container} to lead`, agreed, {
-      deadline: deadlines.leads,
-      fix,
-      clock: live.clock,
-      progress,
-    });
+    await waitUntil(`${target.container} to lead`, agreed, { ...waiting, deadline: deadlines.leads, progress });
   });
   await report.step('4. Automatic failover is enabled on every server', async (progress) => {
     await call(live, target, "select pgraft_set_config('failover_enabled', 'true')");
@@ -58,12 +54,7 @@ async function play(live: Live, report: Report): Promise<ClusterView> {
         ? found(true)
         : notYet(`not on ${paused.map(({ container }) => container).join(', ')}`);
     };
-    await waitUntil('failover_enabled to be true', enabled, {
-      deadline: deadlines.healthy,
-      fix,
-      clock: live.clock,
-      progress,
-    });
+    await waitUntil('failover_enabled to be true', enabled, { ...waiting, progress });
   });
   return report.step(
     `5. ${primary.container} streams from ${target.container}: the cluster is healthy`,
@@ -73,7 +64,7 @@ async function play(live: Live, report: Report): Promise<ClusterView> {
         const [problem] = problemsOf(seen);
         return problem === undefined ? found(seen) : notYetIn(seen, problem);
       };
-      return waitUntil('a healthy cluster', healthy, { deadline: deadlines.healthy, fix, clock: live.clock, progress });
+      return waitUntil('a healthy cluster', healthy, { ...waiting, progress });
     },
   );
 }

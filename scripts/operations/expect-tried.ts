@@ -14,11 +14,11 @@ import { changeRecord } from '../lib/deploy-record.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import { clusterDirectory, projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
-import { $ } from '../lib/shell.js';
 import { ownerOfRun } from '../lib/rolling-update-lock.js';
+import { $ } from '../lib/shell.js';
 import { openDocker } from '../status/docker.js';
-import { trialTitle } from './bootstrap-titles.js';
 import { buildCompanionImage, buildImage } from './build-image.js';
+import { trialTitle } from './deploy-lines.js';
 import { letClientsIn, trySettings, tryStore, type TrialTools } from './trial.js';
 
 const quiet = () => undefined;

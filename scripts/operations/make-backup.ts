@@ -3,13 +3,14 @@ import prettyMs from 'pretty-ms';
 import { UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { noCancellation, unlessAborted } from '../lib/stoppable.js';
+import { found, notYet, waitUntil } from '../lib/wait.js';
 import { readInfo, type Backup } from '../status/backups.js';
-import type { Live } from '../status/open.js';
-import { readExistingCluster } from '../status/read.js';
 import { sizeText } from '../status/format.js';
+import type { Live } from '../status/open.js';
+import { readCluster, readExistingCluster } from '../status/read.js';
 import { primaryOf } from '../status/view.js';
 
-const day = 86_400_000;
+const deadlines = { backup: 86_400_000, list: 60_000, query: 5_000, stored: 120_000 };
 const lookEvery = 1_000;
 
 export interface MakeBackupOptions {
@@ -29,7 +30,7 @@ export async function makeBackup(
     const { docker, clock } = live;
     const begun = clock.now();
     const command = ['pgraft-node', 'backup', ...(full ? ['full'] : [])];
-    const making = docker.exec(container, command, { deadline: day });
+    const making = docker.exec(container, command, { deadline: deadlines.backup });
     const tell = async () => {
       const { underWay } = await readBackupsOf(live, container);
       if (underWay !== undefined && underWay.copied > 0) progress(progressText(underWay, clock.now() - begun));
@@ -68,7 +69,7 @@ export async function backupServer(live: Live): Promise<string> {
 
 /** @throws UserError when the cluster has no backups, or the store does not answer */
 export async function readBackupsOf({ docker }: Live, container: string) {
-  const outcome = await docker.exec(container, ['pgraft-node', 'backups'], { deadline: 60_000 });
+  const outcome = await docker.exec(container, ['pgraft-node', 'backups'], { deadline: deadlines.list });
   if (!outcome.ok) throw new UserError(outcome.problem.replace(/^.*pgraft-node: /, ''));
   return readInfo(outcome.stdout);
 }
@@ -81,4 +82,34 @@ export function progressText(
   const rate = copied / (took / 1000);
   const left = prettyMs(((size - copied) / rate) * 1000, { secondsDecimalDigits: 0 });
   return `${sizeText(copied)} of ${sizeText(size)}, ${sizeText(Math.round(rate))} a second, ${left} left`;
+}
+
+/** Point-in-time recovery reaches a target time only if a commit follows it. */
+const commit = 'select pg_current_xact_id()';
+const closeSegment = 'select pg_walfile_name(pg_switch_wal()) as segment';
+const lastStored = 'select last_archived_wal as last, last_archived_wal >= $1 as stored from pg_stat_archiver';
+
+/**
+ * Makes the primary archive all WAL written so far, so that a restore can use it.
+ *
+ * @returns false when there is no writable primary to ask
+ */
+export async function archiveNow(live: Live, report: Report): Promise<boolean> {
+  const { sql, clock } = live;
+  const view = await readCluster(live, { askEntryPoint: false });
+  const endpoint = view === undefined ? undefined : primaryOf(view)?.endpoint;
+  if (sql === undefined || endpoint === undefined) return false;
+  const ask = async (text: string, values: readonly unknown[] = []) =>
+    (await sql.query(endpoint, text, { values, deadline: deadlines.query }))[0];
+  await report.step('the newest WAL is stored', async (progress) => {
+    await ask(commit);
+    const segment = (await ask(closeSegment))?.['segment'];
+    const isStored = async () => {
+      const answer = await ask(lastStored, [segment]);
+      return answer?.['stored'] === true ? found(true) : notYet(`the last one stored is ${String(answer?.['last'])}`);
+    };
+    const fix = 'npm run status tells what is wrong with the store';
+    await waitUntil(`segment ${String(segment)}`, isStored, { deadline: deadlines.stored, fix, clock, progress });
+  });
+  return true;
 }

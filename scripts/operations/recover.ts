@@ -12,9 +12,9 @@ import { hasLostState, problemOf } from '../status/health.js';
 import { askState } from '../status/node-state.js';
 import type { Live } from '../status/open.js';
 import { notYetIn } from '../status/outlook.js';
-import { findNode, primaryOf, type ClusterView } from '../status/view.js';
 import { openWatch } from '../status/read.js';
-import { sendSecrets } from './send-secrets.js';
+import { findNode, primaryOf, type ClusterView } from '../status/view.js';
+import { runNodeCommand, sendSecrets } from './node-commands.js';
 import { isIncomplete, type RecoverPlan, type Surveyed } from './recover-plan.js';
 
 type Recovery = Extract<RecoverPlan, { kind: 'recover' }>;
@@ -22,7 +22,6 @@ type Adding = Extract<RecoverPlan, { kind: 'add' }>;
 
 const seconds = 1_000;
 const deadlines = {
-  order: 20 * seconds,
   forgotten: 60 * seconds,
   serves: 120 * seconds,
   // clone time grows with the data
@@ -76,7 +75,7 @@ class Run {
   async #goOn({ chosen, term }: Recovery): Promise<void> {
     await this.report.step(`${chosen.container} goes on alone and accepts writes`, async (progress) => {
       const word = isIncomplete(chosen) ? ['incomplete'] : [];
-      await this.#order(chosen.container, ['recover', String(term), ...word]);
+      await runNodeCommand(chosen.container, ['recover', String(term), ...word], { docker: this.live.docker });
       const serves = async () => {
         const view = await this.#view();
         return primaryOf(view)?.id === chosen.id
@@ -142,7 +141,7 @@ class Run {
     const { docker } = this.live;
     const { container } = server;
     await this.#tellSecrets(server);
-    await this.#order(container, ['forget']);
+    await runNodeCommand(container, ['forget'], { docker });
     const forgotten = async () => {
       const answer = await askState(docker, container, 5 * seconds);
       if (!answer.asked) return notYet(answer.problem);
@@ -157,12 +156,6 @@ class Run {
     const { docker, secrets } = this.live;
     if (was?.state.configured !== 'no' || secrets === undefined) return;
     await sendSecrets(container, { docker, secrets, nodes: this.cluster.nodes });
-  }
-
-  async #order(container: string, command: readonly string[]): Promise<void> {
-    const { docker } = this.live;
-    const outcome = await docker.exec(container, ['pgraft-node', ...command], { deadline: deadlines.order });
-    if (!outcome.ok) throw new UserError(`${container}, pgraft-node ${command.join(' ')}: ${outcome.problem}`);
   }
 
   async #wait<T>(what: string, probe: () => Promise<Look<T>>, deadline: number, progress: (line: string) => void) {

@@ -8,8 +8,7 @@ import { programDirectory } from '../lib/paths.js';
 import type { Report } from '../lib/report.js';
 import { rehearsalNote } from '../status/backups.js';
 import type { Live } from '../status/open.js';
-import { archiveNow } from './archive-now.js';
-import { backupServer, readBackupsOf } from './make-backup.js';
+import { archiveNow, backupServer, readBackupsOf } from './make-backup.js';
 import { restoreData, type RestoredData } from './restore-data.js';
 
 export interface Rehearsal extends RestoredData {

@@ -6,7 +6,7 @@ import type { Archive } from '../lib/archives.js';
 import { dockerLines } from '../lib/docker-lines.js';
 import { momentLine, type Moment } from '../lib/moment.js';
 import type { Report } from '../lib/report.js';
-import { archiveLines } from './backup-lines.js';
+import { archiveLines } from './backup-settings.js';
 
 export interface RestoreDataOptions {
   readonly archive: Archive;

@@ -1,22 +1,21 @@
 /** Prepares the replacement of a container in a running cluster: one at a time, and never one that is needed. */
-import { readHookCall, type InputOf } from '../../cluster/hook-input.js';
+import type { InputOf } from '../../cluster/hook-input.js';
 import { limitChanges, standbyLimits } from '../../cluster/postgres-settings.js';
-import { messageOf, UserError } from '../lib/errors.js';
 import { debounce } from '../lib/debounce.js';
+import { messageOf, UserError } from '../lib/errors.js';
 import { within } from '../lib/report.js';
-import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { found, notYet, waitUntil, type Look } from '../lib/wait.js';
+import type { Container } from '../status/docker.js';
 import { whyNoPrimary } from '../status/failover.js';
 import { votersOf } from '../status/health.js';
-import type { Container } from '../status/docker.js';
 import { notYetIn } from '../status/outlook.js';
 import { openWatch, readCluster } from '../status/read.js';
 import { findNode, primaryOf, type ClusterView } from '../status/view.js';
+import { describeHolder, existing, type DepartureTools } from './departure-tools.js';
 import { isMember, whyRollingIsDone, whyUnreachable } from './departure.js';
-import { describeHolder, existing, withDepartureTools, type DepartureTools } from './departing.js';
-import { expectTried } from './expect-tried.js';
 import { spareStandby } from './hold-clients.js';
-import { pauseFailover, endPause } from './pause.js';
+import { runNodeCommand } from './node-commands.js';
+import { endPause, pauseFailover } from './pause.js';
 import { isPrimaryFirst, otherMembers, outdatedMembers, predecessors, whyKeep } from './roll-plan.js';
 import { switchover } from './switchover.js';
 
@@ -26,7 +25,6 @@ const deadlines = {
   idle: 60_000,
   healthy: 120_000,
   look: 2_000,
-  order: 20_000,
   // of the lock: until the container is let go, and from then until the new one answers
   leaving: 300_000,
   replaced: 240_000,
@@ -40,18 +38,7 @@ function nobodyWrites(view: ClusterView): string {
   return `no server accepts writes (${whyNoPrimary(view)})`;
 }
 
-/** The Roll hook. @throws UserError when the container must not be replaced; it keeps running unchanged */
-export async function roll(env: Readonly<Record<string, string | undefined>>): Promise<number> {
-  const { input, cluster } = readHookCall('roll', env);
-  if (input.containerId === '') {
-    console.log(`nothing to do: slot ${input.node} was empty`);
-    return 0;
-  }
-  await expectTried(cluster);
-  await withDepartureTools(cluster, openRollingUpdateLock, async (tools) => letRoll(input, tools));
-  return 0;
-}
-
+/** @throws UserError when the container must not be replaced; it keeps running unchanged */
 export async function letRoll(input: InputOf<'roll'>, tools: DepartureTools): Promise<void> {
   const { report, lock, live } = tools;
   const { node: id, container } = input;
@@ -130,7 +117,7 @@ class Run {
     if (await this.#isPrimaryFirst(view)) {
       await report.step(`${container} takes its lowered settings without handing over`, async () => {
         await pauseFailover(live, primary, pause);
-        await this.#order('lower');
+        await runNodeCommand(container, ['lower'], { docker: live.docker, fix });
       });
     } else if (votersOf(view).length > 1) {
       await report.step(`another server takes over from ${container}`, async (progress) =>
@@ -149,7 +136,7 @@ class Run {
     const view = existing(await this.#look(), cluster.prefix);
     if (this.#isDone(view, containers)) return found(true);
     const first = await this.#first(view, containers);
-    if (first !== undefined) return this.#idle(`${first.join(', ')} first`, orderRemedy);
+    if (first.length > 0) return this.#idle(`${first.join(', ')} first`, orderRemedy);
     if (primaryOf(view) === undefined && whyKeep(view, id) !== undefined) return this.#idle(nobodyWrites(view), fix);
     const other = lock.take({ node: id, container, what: 'is about to be replaced' }, deadlines.leaving);
     if (other !== undefined && other.node !== id) return this.#busy(describeHolder(other, container, now()));
@@ -162,14 +149,13 @@ class Run {
     return !containers.some(({ id }) => id === containerId) || !isMember(view, node, true);
   }
 
-  /** The servers that go before this one; undefined: nobody's. */
-  async #first(view: ClusterView, containers: readonly Container[]): Promise<readonly string[] | undefined> {
+  /** The containers that must be replaced before this one. */
+  async #first(view: ClusterView, containers: readonly Container[]): Promise<string[]> {
     const { cluster } = this.tools;
     const { node: id } = this.input;
     const outdated = outdatedMembers(view, containers, cluster.definitions);
     const primaryFirst = await this.#isPrimaryFirst(view);
-    const names = predecessors(view, id, { outdated, primaryFirst }).map(({ container }) => container);
-    return names.length === 0 ? undefined : names;
+    return predecessors(view, id, { outdated, primaryFirst }).map(({ container }) => container);
   }
 
   #busy(seen: string): Look<never> {
@@ -203,12 +189,5 @@ class Run {
       return { name, from: String(row['setting']), to: cluster.limits[name] };
     });
     return isPrimaryFirst(limitChanges(changes));
-  }
-
-  async #order(command: string): Promise<void> {
-    const { docker } = this.tools.live;
-    const { container } = this.input;
-    const outcome = await docker.exec(container, ['pgraft-node', command], { deadline: deadlines.order });
-    if (!outcome.ok) throw new UserError(`${container}, pgraft-node ${command}: ${outcome.problem}; ${fix}`);
   }
 }

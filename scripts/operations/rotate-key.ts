@@ -16,8 +16,9 @@ import { found, notYet, waitUntil } from '../lib/wait.js';
 import type { Live } from '../status/open.js';
 import { readExistingCluster } from '../status/read.js';
 import type { ClusterView, NodeView } from '../status/view.js';
+import { runNodeCommand } from './node-commands.js';
 
-const deadlines = { ask: 5_000, give: 20_000, inUse: 30_000 };
+const deadlines = { ask: 5_000, inUse: 30_000 };
 const again = 'the cluster goes on with both keys; fix that, then run npm run rotate-key again: it goes on from here';
 
 const fingerprintsQuery = 'select key_fingerprints from pgraft_log_get_stats()';
@@ -67,10 +68,11 @@ class Run {
 
   async perform(): Promise<{ fingerprint: string }> {
     const { report } = this.options;
-    const nodes = await report.step('1. Every server answers, with a key that is known here', async () =>
-      this.#begin(),
+    const { nodes, secrets: known } = await report.step(
+      '1. Every server answers, with a key that is known here',
+      async () => this.#begin(),
     );
-    let secrets = this.#known();
+    let secrets = known;
     const interrupted = raftKeys(secrets).length > 1;
     if (interrupted) report.note('An earlier change of the key was not finished: it is resumed.');
     if (secrets.former_raft_key !== undefined) secrets = await this.#finish(nodes, secrets);
@@ -88,7 +90,7 @@ class Run {
   }
 
   /** @throws UserError, before any change, unless every server answers and uses a known key */
-  async #begin(): Promise<readonly NodeView[]> {
+  async #begin(): Promise<{ nodes: readonly NodeView[]; secrets: Secrets }> {
     const { secrets } = this.live;
     if (secrets === undefined) {
       throw new UserError('the secrets of this cluster are neither here nor given by a server; run npm start');
@@ -104,7 +106,7 @@ class Run {
     this.#secrets = { ...secrets, formed: true, members };
     // drop a second key that is not on record; this is safe because every server challenges with the first
     if (known.length === 1 && held.some((keys) => keys.length > 1)) await this.#give(nodes, [secrets.raft_key]);
-    return nodes;
+    return { nodes, secrets: this.#secrets };
   }
 
   /** Steps 2 to 4. */
@@ -139,11 +141,9 @@ class Run {
     this.end.throwIfAborted();
     const { docker, clock } = this.live;
     const input = keys.map((key) => `${key}\n`).join('');
-    const told = nodes.map(async ({ container }) => {
-      const outcome = await docker.exec(container, ['pgraft-node', 'raft-key'], { input, deadline: deadlines.give });
-      if (!outcome.ok) throw new UserError(`${container}, pgraft-node raft-key: ${outcome.problem}; ${again}`);
-    });
-    await Promise.all(told);
+    await Promise.all(
+      nodes.map(async ({ container }) => runNodeCommand(container, ['raft-key'], { docker, input, fix: again })),
+    );
     const wanted = keys.map(fingerprintOf).join(', ');
     const taken = async () => {
       const held = await this.#look(nodes);
@@ -175,11 +175,6 @@ class Run {
     this.options.save(secrets);
     this.#secrets = secrets;
     return secrets;
-  }
-
-  #known(): Secrets {
-    if (this.#secrets === undefined) throw new Error('the secrets are known once every server has answered');
-    return this.#secrets;
   }
 }
 

@@ -1,16 +1,18 @@
 /** Collects each server's state and position for a recovery, from the entry points, which need no PostgreSQL. */
 import { z } from 'zod';
-import { volumeName } from '../../cluster/topology.js';
 import { majority } from '../../cluster/quorum.js';
+import { volumeName } from '../../cluster/topology.js';
+import type { Docker } from '../status/docker.js';
 import { votersOf } from '../status/health.js';
 import { askState } from '../status/node-state.js';
 import type { Live } from '../status/open.js';
-import { leaderOf, type ClusterView, type NodeView } from '../status/view.js';
 import { openWatch } from '../status/read.js';
-import { whoAcceptsWrites } from './own-word.js';
+import { sessionOptions } from '../status/sql.js';
+import { leaderOf, type ClusterView, type NodeView } from '../status/view.js';
 import { isAlone, wholeVoters, type Leader, type Position, type Survey, type Surveyed } from './recover-plan.js';
 
-const deadlines = { state: 5_000, position: 60_000, election: 30_000, promotion: 60_000 };
+// `psql` includes the time that docker needs to start a process in the container
+const deadlines = { psql: 10_000, state: 5_000, position: 60_000, election: 30_000, promotion: 60_000 };
 
 const schema = z.object({
   data: z.enum(['whole', 'incomplete', 'doubtful', 'none']),
@@ -88,4 +90,22 @@ export function readPosition(text: string): Position | undefined {
   if (!result.success) return undefined;
   const { data, term, lsn, raft_term: raftTerm, witness_term: old, witness_lsn: end } = result.data;
   return { data, term, lsn, raftTerm, witness: end === '' ? undefined : { term: old, lsn: end } };
+}
+
+/**
+ * The containers that report that they accept writes. The query runs inside each container, so it does not depend on
+ * published ports or passwords.
+ *
+ * @throws UserError when Docker does not answer
+ */
+async function whoAcceptsWrites(docker: Docker, containers: readonly string[]): Promise<string[]> {
+  const query = 'select writable from pgraft_get_cluster_status()';
+  const psql = ['psql', '--no-psqlrc', '--no-align', '--tuples-only', '--dbname=postgres', `--command=${query}`];
+  const asked = containers.map(async (container) => {
+    const answer = await docker.exec(container, ['env', `PGOPTIONS=${sessionOptions}`, ...psql], {
+      deadline: deadlines.psql,
+    });
+    return answer.ok && answer.stdout.trim() === 't' ? [container] : [];
+  });
+  return (await Promise.all(asked)).flat();
 }

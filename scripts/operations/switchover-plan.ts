@@ -2,9 +2,9 @@
 import { majority } from '../../cluster/quorum.js';
 import { UserError } from '../lib/errors.js';
 import { whyNoPrimary } from '../status/failover.js';
-import { problemOf, quorumOf, votersOf } from '../status/health.js';
 import { sizeText } from '../status/format.js';
-import { primaryOf, streamOf, type ClusterView, type NodeView } from '../status/view.js';
+import { problemOf, quorumOf, votersOf } from '../status/health.js';
+import { findNode, primaryOf, streamOf, type ClusterView, type NodeView } from '../status/view.js';
 
 /** The maximum lag of a candidate in bytes; equals PGRAFT_MOST_TRANSFER_LAG of the extension. */
 const mostLag = 16 * 1024 * 1024;
@@ -94,7 +94,7 @@ function nobody(view: ClusterView, from: NodeView): string | undefined {
 function majorityObstacle(view: ClusterView, from: NodeView): string | undefined {
   const voters = votersOf(view);
   const others = voters.filter((id) => id !== from.id);
-  const down = others.filter((id) => view.nodes.find((node) => node.id === id)?.raft.available !== true);
+  const down = others.filter((id) => findNode(view, id)?.raft.available !== true);
   const needed = majority(voters.length);
   // two servers always need each other, so the pause cannot be avoided
   if (voters.length === 2 || others.length - down.length >= needed) return undefined;

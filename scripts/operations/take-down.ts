@@ -6,12 +6,14 @@ import { askWhetherDockerAnswers } from '../lib/docker-answer.js';
 import { InterruptedError, UserError } from '../lib/errors.js';
 import { findUnmanaged, listed, removalCommands, type NamedObject } from '../lib/guards.js';
 import { withOperation } from '../lib/operation.js';
+import type { Progress } from '../lib/progress.js';
 import { forgetSettings } from '../lib/remembered-settings.js';
 import { removeSecrets, secretsPath } from '../lib/secrets.js';
 import { $ } from '../lib/shell.js';
-import { findTerraform, runStacks } from '../lib/terraform.js';
 import { expectOwnStates } from '../lib/terraform-state.js';
+import { findTerraform, runStacks } from '../lib/terraform.js';
 import { containersOf, openDocker } from '../status/docker.js';
+import { noteIn, progressIn } from './deploy-lines.js';
 import { removeLeftovers } from './sweep.js';
 
 export type RemovedObject = Pick<NamedObject, 'kind' | 'name'>;
@@ -19,8 +21,7 @@ export type RemovedObject = Pick<NamedObject, 'kind' | 'name'>;
 export interface TakeDownOptions {
   /** Confirms the removal of the objects found. @default - no confirmation is needed */
   readonly confirmed?: (found: readonly RemovedObject[]) => Promise<boolean>;
-  /** Receives each line that Terraform prints. */
-  readonly output: (line: string) => void;
+  readonly progress: Progress;
 }
 
 /**
@@ -29,33 +30,38 @@ export interface TakeDownOptions {
  */
 export async function takeDown(
   settings: ClusterSettings,
-  { confirmed, output }: TakeDownOptions,
+  { confirmed, progress }: TakeDownOptions,
 ): Promise<readonly RemovedObject[] | undefined> {
   const program = await findTerraform($);
   const before = await objectsOf(settings.prefix);
   await refuseWhileAttached(settings.prefix, $);
   if (confirmed !== undefined && !(await confirmed(before))) return undefined;
-  return withOperation(settings.prefix, 'npm run destroy', async () => remove(settings, program, before, output));
+  return withOperation(settings.prefix, 'npm run destroy', async () => remove(settings, program, before, progress));
 }
 
 async function remove(
   settings: ClusterSettings,
   program: string,
   before: readonly RemovedObject[],
-  output: TakeDownOptions['output'],
+  progress: Progress,
 ): Promise<readonly RemovedObject[]> {
   await expectOwnStates(settings.prefix);
   // read it now: the Teardown hook changes the record
   const unfinished = isDeployUnfinished(settings.prefix);
+  const output = (line: string) => {
+    const note = noteIn(line);
+    if (note !== undefined) progress.print(note);
+    const detail = progressIn(line);
+    if (detail !== undefined) progress.detail(detail);
+  };
   const { status, interruptedBy, cause, log } = await runStacks('destroy', settings, program, output);
   let left = await objectsOf(settings.prefix);
+  const rest = left.length === 0 ? 'nothing is left in Docker' : `still there: ${listed(left)}`;
   if (status !== 0 && interruptedBy !== undefined) {
-    const rest = left.length === 0 ? 'nothing is left in Docker' : `still there: ${listed(left)}`;
     throw new InterruptedError(interruptedBy, `interrupted: ${rest}; run npm run destroy again, it removes the rest`);
   }
   if (status !== 0) {
     const why = (await askWhetherDockerAnswers($)) ?? cause;
-    const rest = left.length === 0 ? 'nothing is left in Docker' : `still there: ${listed(left)}`;
     throw new UserError(`${why}\n${rest}; run it again. All that Terraform said is in ${log}`);
   }
   if (left.length > 0 && unfinished) {

@@ -10,9 +10,9 @@ import type { Report } from '../lib/report.js';
 import { dockerWithInput, outcomeOf, type Shell } from '../lib/shell.js';
 import type { Docker } from '../status/docker.js';
 import { asSuperuser } from '../status/sql.js';
-import { backupLines } from './backup-lines.js';
+import { backupLines } from './backup-settings.js';
+import { offerSettings } from './node-commands.js';
 import { refuseObstacles, volumeDirectory } from './obstacles.js';
-import { offerSettings } from './send-secrets.js';
 
 export interface TrialTools {
   readonly $: Shell;

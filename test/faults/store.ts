@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Archive } from '../../scripts/lib/archives.js';
 import { momentLine, type Moment } from '../../scripts/lib/moment.js';
-import { archiveLines, backupLines } from '../../scripts/operations/backup-lines.js';
+import { archiveLines, backupLines } from '../../scripts/operations/backup-settings.js';
 import { readInfo } from '../../scripts/status/backups.js';
 import { eventually } from '../support/eventually.js';
 import { ensureImage } from '../support/image.js';

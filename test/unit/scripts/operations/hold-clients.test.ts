@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { scramSecret } from '../../../../scripts/operations/introduce-companions.js';
 import { spareStandby, withClientsHeld } from '../../../../scripts/operations/hold-clients.js';
-import type { Live } from '../../../../scripts/status/open.js';
 import type { Pooler } from '../../../../scripts/status/docker.js';
+import type { Live } from '../../../../scripts/status/open.js';
 import { container, fakeClock, fakeDocker, healthyView, ok, silentReport } from '../fakes.js';
 
 const pooler = (leads: Pooler['leads']): Pooler => ({
@@ -85,13 +84,5 @@ describe('a standby that goes', () => {
     const { done, live, primary } = clusterWith([pooler('standby')], [['app'], ['app'], []]);
     await spareStandby(live, primary);
     expect(done.filter((line) => line !== 'change')).toEqual(['pgraft-ro spare pgraft-primary 120']);
-  });
-});
-
-describe('a password as PostgreSQL keeps it', () => {
-  it('is that of RFC 7677 for its example', () => {
-    expect(scramSecret('pencil', Buffer.from('W22ZaJ0SNY7soEsUEjb6gQ==', 'base64'))).toBe(
-      'SCRAM-SHA-256$4096:W22ZaJ0SNY7soEsUEjb6gQ==$WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4qY=:wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU=',
-    );
   });
 });

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { clusterTopology } from '../../../../cluster/topology.js';
 import { parseSettings } from '../../../../cluster/settings.js';
-import { bootstrapTitles, trialTitle } from '../../../../scripts/operations/bootstrap-titles.js';
+import { clusterTopology } from '../../../../cluster/topology.js';
+import { bootstrapTitles, trialTitle } from '../../../../scripts/operations/deploy-lines.js';
 import { initLines, provenBy } from '../../../../scripts/operations/init-page.js';
 import { pageCommands, pageOutput, translated } from '../../../cluster/pages/page.js';
 

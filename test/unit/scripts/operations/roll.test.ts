@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { limitChanges } from '../../../../cluster/postgres-settings.js';
 import { containerName } from '../../../../cluster/topology.js';
-import type { DepartureTools } from '../../../../scripts/operations/departing.js';
-import { letRoll } from '../../../../scripts/operations/roll.js';
+import type { DepartureTools } from '../../../../scripts/operations/departure-tools.js';
 import { isPrimaryFirst, outdatedMembers, predecessors, whyKeep } from '../../../../scripts/operations/roll-plan.js';
-import { declared, FakeGroup, fakePause, fakeLock, type FakeLock } from '../fake-group.js';
+import { letRoll } from '../../../../scripts/operations/roll.js';
+import { declared, FakeGroup, fakeLock, fakePause, type FakeLock } from '../fake-group.js';
 import { healthyView, silentReport, withNode } from '../fakes.js';
 
 const down = {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { leaveCluster } from '../../../../scripts/operations/leave.js';
-import { candidateFor, majorityGuard, whyStay } from '../../../../scripts/operations/leave-plan.js';
-import type { DepartureTools } from '../../../../scripts/operations/departing.js';
 import { containerName } from '../../../../cluster/topology.js';
-import { declared, FakeGroup, fakePause, fakeLock } from '../fake-group.js';
+import type { DepartureTools } from '../../../../scripts/operations/departure-tools.js';
+import { candidateFor, majorityGuard, whyStay } from '../../../../scripts/operations/remove-member-plan.js';
+import { leaveCluster } from '../../../../scripts/operations/remove-member.js';
+import { declared, FakeGroup, fakeLock, fakePause } from '../fake-group.js';
 import { healthyView, silentReport, withNode } from '../fakes.js';
 
 const down = {

@@ -1,20 +1,17 @@
 /** Removes a member from a running cluster, after a switchover if it leads. Terraform then deletes its container. */
-import { readHookCall, type InputOf } from '../../cluster/hook-input.js';
-import { messageOf, UserError } from '../lib/errors.js';
+import type { InputOf } from '../../cluster/hook-input.js';
 import { debounce } from '../lib/debounce.js';
-import { ownerOf } from '../../setup/lock.mjs';
+import { messageOf, UserError } from '../lib/errors.js';
 import { within } from '../lib/report.js';
-import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { found, notYet, waitUntil, type Look } from '../lib/wait.js';
 import { notYetIn } from '../status/outlook.js';
 import { openWatch, readCluster } from '../status/read.js';
 import { findNode, primaryOf, type ClusterView } from '../status/view.js';
+import { describeHolder, existing, type DepartureTools } from './departure-tools.js';
 import { isMember, whyLeavingIsDone } from './departure.js';
-import { describeHolder, existing, withDepartureTools, type DepartureTools } from './departing.js';
-import { expectTried } from './expect-tried.js';
 import { spareStandby } from './hold-clients.js';
-import { candidateFor, majorityGuard, stoppedFor, whyStay } from './leave-plan.js';
 import { endPause } from './pause.js';
+import { candidateFor, majorityGuard, stoppedFor, whyStay } from './remove-member-plan.js';
 import { otherMembers } from './roll-plan.js';
 import { switchover } from './switchover.js';
 
@@ -22,16 +19,7 @@ import { switchover } from './switchover.js';
 const deadlines = { leaving: 300_000, call: 60_000, settled: 60_000, lock: 180_000, stopped: 20_000 };
 const fix = 'it was not removed and goes on; fix that (npm run status tells more), then deploy again';
 
-/** The Leave hook. @throws UserError when the server is still a member, or its group has no majority */
-export async function leave(env: Readonly<Record<string, string | undefined>>): Promise<number> {
-  const { input, cluster } = readHookCall('leave', env);
-  if (input.present === 'yes') await expectTried(cluster);
-  // the removal ends within this process, and so does its lock
-  const lock = (prefix: string) => openRollingUpdateLock(prefix, ownerOf(process.pid));
-  await withDepartureTools(cluster, lock, async (tools) => leaveCluster(input, tools));
-  return 0;
-}
-
+/** @throws UserError when the server is still a member, or its group has no majority */
 export async function leaveCluster(input: InputOf<'leave'>, tools: DepartureTools): Promise<void> {
   const { live, report, cluster, lock, pause } = tools;
   const { node: id, container } = input;
@@ -48,11 +36,8 @@ export async function leaveCluster(input: InputOf<'leave'>, tools: DepartureTool
     );
   }
   const first = existing(view, cluster.prefix);
-  const guard = majorityGuard(
-    first,
-    cluster.nodes.map((node) => node.id),
-    cluster,
-  );
+  const declared = cluster.nodes.map((node) => node.id);
+  const guard = majorityGuard(first, declared, cluster);
   if (guard !== undefined) throw new UserError(guard);
   await endPause(live, first, pause);
   const node = findNode(first, id);
@@ -113,11 +98,7 @@ export async function leaveCluster(input: InputOf<'leave'>, tools: DepartureTool
   }
 
   async function handOver(now: ClusterView, progress: (line: string) => void): Promise<void> {
-    const candidate = candidateFor(
-      now,
-      id,
-      cluster.nodes.map((node) => node.id),
-    );
+    const candidate = candidateFor(now, id, declared);
     if (candidate === undefined) throw new Error(`${container} leads, and no server that stays can take over`);
     await switchover(live, { to: candidate.name, report: within(progress) });
   }

@@ -1,9 +1,13 @@
-/** A member whose volume was lost has no secrets any more. With them it copies the data by itself, and a leader adds it anew. */
+/** Runs commands of `pgraft-node`, the entry point, in a server's container. */
 import type { NodeSpec } from '../../cluster/topology.js';
+import type { Clock } from '../lib/clock.js';
+import { debounce } from '../lib/debounce.js';
 import { UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { configureLines, type Secrets } from '../lib/secrets.js';
+import { found, notYet, waitUntil, type WaitOptions } from '../lib/wait.js';
 import type { Docker } from '../status/docker.js';
+import { askState, type NodeAnswer, type NodeState } from '../status/node-state.js';
 
 export interface SecretsToSend {
   readonly docker: Docker;
@@ -16,6 +20,32 @@ export interface SecretsToSend {
 
 const deadline = 20_000;
 
+interface NodeCommandOptions {
+  readonly docker: Docker;
+  readonly input?: string;
+  /** Ends the error message. @default - a pointer to the container's log */
+  readonly fix?: string;
+}
+
+/** @throws UserError naming the container, the command and its error */
+export async function runNodeCommand(
+  container: string,
+  command: readonly string[],
+  { docker, fix = `see docker logs ${container}`, ...options }: NodeCommandOptions,
+): Promise<void> {
+  const { ok, problem } = await docker.exec(container, ['pgraft-node', ...command], { ...options, deadline });
+  if (!ok) throw new UserError(`${container}, pgraft-node ${command.join(' ')}: ${problem}; ${fix}`);
+}
+
+/** Waits until the entry point of a new container answers. */
+export async function waitForState(container: string, docker: Docker, options: WaitOptions): Promise<NodeState> {
+  const probe = async () => {
+    const answer = await askState(docker, container, 5_000);
+    return answer.asked ? found(answer.state) : notYet(answer.problem);
+  };
+  return waitUntil(`${container} to answer`, probe, { every: 100, ...options });
+}
+
 /**
  * Provisions a new or emptied server. In a formed cluster it then clones the data by itself.
  *
@@ -24,9 +54,7 @@ const deadline = 20_000;
 export async function sendSecrets(container: string, { docker, secrets, nodes, form = false }: SecretsToSend) {
   const initialCluster = nodes.map(({ name, raftAddress }) => `${name}=${raftAddress}`).join(',');
   const input = configureLines(secrets, { initialCluster, form });
-  const outcome = await docker.exec(container, ['pgraft-node', 'configure'], { input, deadline });
-  if (outcome.ok) return;
-  throw new UserError(`${container}, pgraft-node configure: ${outcome.problem}; see docker logs ${container}`);
+  await runNodeCommand(container, ['configure'], { docker, input });
 }
 
 /**
@@ -55,4 +83,18 @@ export async function offerSettings(
     if (!(error instanceof UserError)) throw error;
     report.note(error.message);
   }
+}
+
+/** Milliseconds of crash looping after which a server is not expected to recover. */
+const crashing = 10_000;
+
+/** @returns a function that takes each state of a server, and returns the reason once the server refuses to start */
+export function openRefusal(clock: Clock): (answer: NodeAnswer | undefined) => string | undefined {
+  const lasts = debounce(crashing, clock);
+  return (answer) => {
+    if (answer?.asked !== true) return undefined;
+    const { phase, reason, message } = answer.state;
+    if (phase === 'refused') return message;
+    return lasts(reason === 'crashing') ? message : undefined;
+  };
 }

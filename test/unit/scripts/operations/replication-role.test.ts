@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { fits, openWayIn, verifierOf } from '../../../../scripts/operations/way-in.js';
+import { fits, openWayIn, verifierOf } from '../../../../scripts/operations/replication-role.js';
 import { healthyView, withNode } from '../fakes.js';
 
 /** From RFC 7677, whose password is `pencil`. */
@@ -19,6 +19,10 @@ async function given(row: Record<string, unknown> | undefined): Promise<string> 
 }
 
 describe('the password of pgraft_replication', () => {
+  it('has the verifier of the example in RFC 7677', () => {
+    expect(verifierOf('pencil', Buffer.from('W22ZaJ0SNY7soEsUEjb6gQ==', 'base64'), 4096)).toBe(known);
+  });
+
   it('is known by what PostgreSQL keeps of it', () => {
     expect(fits(known, 'pencil')).toBe(true);
     expect(fits(known, 'pen')).toBe(false);

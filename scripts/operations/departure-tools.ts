@@ -1,8 +1,8 @@
 /** What the hooks Leave and Roll share. */
-import { isAlive } from '../../setup/lock.mjs';
 import type { HookCluster } from '../../cluster/hook-input.js';
-import { UserError } from '../lib/errors.js';
+import { isAlive } from '../../setup/lock.mjs';
 import { openPauseNote, type PauseNote } from '../lib/deploy-record.js';
+import { UserError } from '../lib/errors.js';
 import { openReport, type Report } from '../lib/report.js';
 import { ownerOfRun, whyStuck, type LockHolder, type RollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { withLive, type Live } from '../status/open.js';
@@ -23,7 +23,7 @@ export interface DepartureTools {
 
 export async function withDepartureTools<T>(
   cluster: HookCluster,
-  lock: (prefix: string) => RollingUpdateLock,
+  lock: RollingUpdateLock,
   work: (tools: DepartureTools) => Promise<T>,
 ): Promise<T> {
   const { prefix } = cluster;
@@ -33,7 +33,7 @@ export async function withDepartureTools<T>(
   };
   return withLive({ prefix }, async (live) => {
     const [report, pause] = [openReport(), openPauseNote(prefix)];
-    return work({ live, lock: lock(prefix), pause, report, cluster, expectRun, now: () => Date.now() });
+    return work({ live, lock, pause, report, cluster, expectRun, now: () => Date.now() });
   });
 }
 
