@@ -1,19 +1,9 @@
 /** What a node's container is made of, as plain values, and the hash that tells one definition from another. Pure. */
 import { createHash } from 'node:crypto';
 import type { HookCluster } from './hook-input.js';
-import { postgresConfLines, splitPostgresSettings } from './postgres-settings.js';
+import { declaredLimits, postgresConfLines, reloadableLines, splitPostgresSettings } from './postgres-settings.js';
 import type { ClusterSettings } from './settings.js';
-import {
-  clusterLabel,
-  type ClusterTopology,
-  definitionLabel,
-  healthPortInside,
-  nodeLabel,
-  type NodeSpec,
-  packagesLabel,
-  postgresPortInside,
-  releaseLabel,
-} from './topology.js';
+import { clusterLabel, clusterTopology, definitionLabel, healthPortInside, nodeLabel, packagesLabel, postgresPortInside, releaseLabel, type ClusterTopology, type NodeSpec } from './topology.js';
 
 /** Seconds from SIGTERM to SIGKILL: a hand-over of leadership and a fast shutdown fit. */
 const stopSeconds = 60;
@@ -94,4 +84,30 @@ export function trialHash({
 /** Another one for each definition that differs. */
 export function definitionHash(definition: object): string {
   return createHash('sha256').update(JSON.stringify(definition)).digest('hex').slice(0, 12);
+}
+
+
+/** @param image tag of the node image */
+export function hookCluster(settings: ClusterSettings, image: string): HookCluster {
+  const topology = clusterTopology(settings);
+  const [first] = topology.nodes;
+  if (first === undefined) throw new Error('a cluster has one server at least');
+  const { packages, postgresRelease, memory = 0 } = settings;
+  return {
+    ...topology,
+    definitions: declaredDefinitions(topology, settings, image),
+    server: {
+      image,
+      buildArguments: {
+        ...(packages.length > 0 && { PACKAGES: packages.join(' ') }),
+        ...(postgresRelease !== undefined && { POSTGRES_RELEASE: postgresRelease }),
+      },
+      memory,
+      environment: containerDefinition(first, settings, image).env,
+    },
+    reloadable: reloadableLines(settings),
+    ...(settings.backup !== undefined && { backup: settings.backup }),
+    limits: declaredLimits(settings.postgresSettings),
+    shrinkBelowMajority: settings.shrinkBelowMajority,
+  };
 }

@@ -1,6 +1,6 @@
 /** The setting `exporter`, and the container that it stands for. Pure. */
 import { z } from 'zod';
-import { numberBetween, optional } from './option.js';
+import { numberBetween, optional } from './setting-types.js';
 
 const settings = z.strictObject(
   { port: numberBetween(1, 65535, 'the port that Prometheus asks').optional() },

@@ -1,6 +1,6 @@
 /** The setting `pooler`, and the containers that it stands for. Pure. */
 import { z } from 'zod';
-import { numberBetween, optional } from './option.js';
+import { numberBetween, optional } from './setting-types.js';
 
 const settings = z.strictObject(
   {

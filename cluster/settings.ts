@@ -9,7 +9,7 @@ import { isIP } from 'node:net';
 import { z } from 'zod';
 import { archivingSettings, backupSettings } from './backup-settings.js';
 import { exporterSettings } from './exporter.js';
-import { libraryList, namesFromText, packageList } from './name-list.js';
+import { libraryList, namesFromText, packageList } from './setting-types.js';
 import { poolerSettings } from './pooler.js';
 import { ownedPostgresSetting, refusedValue } from './postgres-settings.js';
 import { clusterTopology, hostPorts, maximumNodes, postgresPortInside } from './topology.js';

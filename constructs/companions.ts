@@ -1,9 +1,11 @@
 /** Containers beside the servers, with an image of their own: they come, go and change without a change of any server. */
 import type { TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
+import { exporterPortInside, type ExporterSpec } from '../cluster/exporter.js';
 import { type Companion, companionTag } from '../cluster/image-tag.js';
+import type { PoolerSettings } from '../cluster/pooler.js';
 import type { ClusterSettings } from '../cluster/settings.js';
-import { clusterLabel } from '../cluster/topology.js';
+import { clusterLabel, exporterLabel, poolerLabel, postgresPortInside } from '../cluster/topology.js';
 import { declareHook, type HookContext } from './hook.js';
 import { declareResource } from './resource.js';
 
@@ -82,5 +84,36 @@ export class Companions extends Construct {
       },
       dependsOn: [join, ...declared],
     });
+  }
+}
+
+
+/** One container that exports the metrics of all servers to Prometheus. */
+export class Exporter extends Companions {
+  constructor(scope: Construct, id: string, site: CompanionSite, { container, port }: ExporterSpec) {
+    const only = {
+      name: 'exporter',
+      container,
+      environment: [],
+      label: { label: exporterLabel, value: 'prometheus' },
+      port: { internal: exporterPortInside, external: port },
+    };
+    super(scope, id, site, { companion: 'exporter', containers: [only] });
+  }
+}
+
+
+/** Two PgBouncer containers, one for writes and one for reads. They follow role changes by themselves. */
+export class Poolers extends Companions {
+  constructor(scope: Construct, id: string, site: CompanionSite, { connections }: PoolerSettings) {
+    const { poolers = [] } = site.context.cluster;
+    const containers = poolers.map(({ name, container, leads, port }) => ({
+      name,
+      container,
+      environment: [`PGRAFT_POOLER=${leads}`, `PGRAFT_POOL_SIZE=${connections}`],
+      label: { label: poolerLabel, value: leads },
+      port: { internal: postgresPortInside, external: port },
+    }));
+    super(scope, id, site, { companion: 'pooler', containers });
   }
 }

@@ -4,8 +4,7 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 import type { ITerraformDependable, LocalExecProvisioner, TerraformResource } from 'cdktf';
 import type { Construct } from 'constructs';
 import { type HookCluster, hookClusterVariable, type HookInput, hookInputVariable } from '../cluster/hook-input.js';
-import { terraformLiteral } from '../cluster/terraform-literal.js';
-import { declareResource, stackOf } from './resource.js';
+import { declareResource, stackOf, terraformLiteral } from './resource.js';
 
 export interface HookContext {
   /** The cluster as it is to be. */

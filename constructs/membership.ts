@@ -3,7 +3,7 @@ import type { TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
 import { declareHook, type HookContext } from './hook.js';
 import type { NodeHooks } from './node-hooks.js';
-import { terraformLiteral } from '../cluster/terraform-literal.js';
+import { terraformLiteral } from './resource.js';
 
 export interface MembershipProps {
   readonly context: HookContext;

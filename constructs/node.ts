@@ -4,10 +4,9 @@ import { Construct } from 'constructs';
 import { containerDefinition, trialHash } from '../cluster/container-definition.js';
 import { limitsSwap } from '../cluster/docker-engine.js';
 import type { ClusterSettings } from '../cluster/settings.js';
-import { terraformLiteral } from '../cluster/terraform-literal.js';
+import { declareResource, terraformLiteral } from './resource.js';
 import { backupsDirectory, backupsVolume, clusterLabel, type NodeSpec } from '../cluster/topology.js';
 import { declareHook, type HookContext } from './hook.js';
-import { declareResource } from './resource.js';
 
 /** Where the volume is mounted: data, Raft state and secrets live there. */
 const home = '/var/lib/postgresql';

@@ -13,19 +13,17 @@ import {
   type ClusterTopology,
   type TargetSession,
 } from '../cluster/topology.js';
-import { terraformLiteral } from '../cluster/terraform-literal.js';
+import { declareResource, stackOf, terraformLiteral } from './resource.js';
 import type { PgraftCredentials, PgraftServer } from '../index.js';
 import { programDirectory, projectDirectory } from '../setup/directories.mjs';
-import { hookCluster } from './hook-context.js';
+import { hookCluster } from '../cluster/container-definition.js';
 import { Credentials } from './credentials.js';
 import { declareHook, realPath, stackDirectory, type HookContext } from './hook.js';
 import { Membership } from './membership.js';
 import { memorySwapOf, Node } from './node.js';
-import { Exporter } from './exporter.js';
-import { Poolers } from './poolers.js';
+import { Exporter, Poolers } from './companions.js';
 import { NodeHooks } from './node-hooks.js';
 import type { PgraftClusterProps } from './props.js';
-import { declareResource, stackOf } from './resource.js';
 
 /** Key of CDK's context with what main.ts and tests know better than the defaults; see Place. */
 export const placeKey = 'pgraft-cluster';

@@ -72,3 +72,8 @@ function load(place: string, name: string): Core | undefined {
     return undefined;
   }
 }
+
+/** Text that Terraform must take as it is: `${` and `%{` begin templates. */
+export function terraformLiteral(text: string): string {
+  return text.replaceAll(/[$%](?=\{)/g, (sign) => sign + sign);
+}

@@ -1,11 +1,18 @@
 /** The stack of this project: a cluster by its settings, with the state and the provider of this machine, and the addresses for clients. */
-import { TerraformOutput, TerraformStack, type App } from 'cdktf';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { DockerProvider, type DockerProviderConfig } from '@cdktf/provider-docker/lib/provider/index.js';
+import { LocalBackend, TerraformOutput, TerraformStack, type App } from 'cdktf';
 import { currentAttempt, readRecord, recordPath } from '../cluster/cluster-record.js';
+import { chosenEngine } from '../cluster/docker-engine.js';
 import type { ClusterSettings } from '../cluster/settings.js';
-import { stackId } from '../cluster/state-path.js';
+import { stackId, statePath } from '../cluster/state-path.js';
 import { clusterTopology } from '../cluster/topology.js';
+import { programDirectory } from '../setup/directories.mjs';
+import { sourceAddress } from '../setup/provider.mjs';
+import { registryVersion } from '../setup/registry.mjs';
+import { oldestVersion } from '../setup/requirements.mjs';
 import { PgraftCluster, placeKey, type Place } from './pgraft-cluster.js';
-import { declareTerraform } from './terraform-block.js';
 
 /**
  * @param root the project's directory, absolute
@@ -31,4 +38,37 @@ export function declareStack(app: App, settings: ClusterSettings, root: string, 
       ]),
     ),
   );
+}
+
+/**
+ * Fill in the `terraform` block of `stack`; nothing else in it depends on where the provider comes from.
+ *
+ * @param root the project's directory, absolute, since Terraform runs in the directory of the synthesized stack
+ */
+export function declareTerraform(stack: TerraformStack, settings: ClusterSettings, root: string): void {
+  new LocalBackend(stack, { path: statePath(root, settings.prefix) });
+  new DockerProvider(stack, 'docker', engineOfContext());
+  stack.addOverride('terraform.required_version', `>=${oldestVersion('terraform')}`);
+  for (const [key, value] of Object.entries(dockerProvider(settings.dockerProvider))) {
+    stack.addOverride(`terraform.required_providers.docker.${key}`, value);
+  }
+}
+
+/** DOCKER_HOST the provider knows by itself. */
+function engineOfContext(): DockerProviderConfig {
+  const engine = process.env['DOCKER_HOST'] ? undefined : chosenEngine();
+  if (engine === undefined) return {};
+  return { host: engine.host, ...(engine.certificates !== undefined && { certPath: engine.certificates }) };
+}
+
+function dockerProvider(choice: ClusterSettings['dockerProvider']): Readonly<Record<string, string>> {
+  return choice === 'registry'
+    ? { version: registryVersion }
+    : { source: sourceAddress(join(programDirectory, 'provider')), version: embeddedVersion() };
+}
+
+/** The version that provider/ builds and setup.mjs installs; all three read the same file. */
+function embeddedVersion(): string {
+  const text = readFileSync(join(programDirectory, 'provider', 'version.json'), 'utf8');
+  return (JSON.parse(text) as { version: string }).version;
 }

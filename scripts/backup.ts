@@ -5,7 +5,7 @@ import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { projectDirectory } from './lib/paths.js';
 import { openReport } from './lib/report.js';
-import { withWishes } from './lib/stoppable.js';
+import { withCancellation } from './lib/cancellation.js';
 import { makeBackup } from './operations/make-backup.js';
 import { rehearse } from './operations/rehearse.js';
 import { withLive } from './status/open.js';
@@ -22,7 +22,7 @@ const { full = false, rehearse: only = false } = command.opts<{ full?: boolean; 
 await main(async () => {
   const settings = loadSettings(projectDirectory);
   const report = openReport();
-  return withWishes(async ({ end }) =>
+  return withCancellation(async ({ end }) =>
     withLive(settings, async (live) => {
       if (only) {
         const { backup, bytes, took, lastCommit } = await rehearse(live, settings, { report, end });

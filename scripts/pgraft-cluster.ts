@@ -7,7 +7,7 @@ import { main } from './lib/command.js';
 import { listed } from './lib/guards.js';
 import { projectDirectory } from './lib/paths.js';
 import { openProgress, type Progress } from './lib/progress.js';
-import { rememberSettings } from './lib/remembered-settings.js';
+import { rememberSettings } from './lib/deploy-record.js';
 import { deployedIds } from './lib/terraform-state.js';
 import { initialize } from './operations/initialize.js';
 import { objectsOf, takeDown } from './operations/take-down.js';

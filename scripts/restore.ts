@@ -3,10 +3,10 @@ import prettyMs from 'pretty-ms';
 import { loadSettings } from '../cluster/load-settings.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
-import { momentOf } from './lib/moment.js';
+import { parseRecoveryTarget } from './lib/recovery-target.js';
 import { projectDirectory } from './lib/paths.js';
 import { openReport } from './lib/report.js';
-import { withWishes } from './lib/stoppable.js';
+import { withCancellation } from './lib/cancellation.js';
 import { bringUp } from './operations/bring-up.js';
 import { finishedIn } from './operations/deploy-lines.js';
 import { prepareRestore } from './operations/restore.js';
@@ -35,12 +35,12 @@ const { to, as, from } = command.opts<{ to: string; as: string; from?: string }>
 
 await main(async () => {
   const begun = performance.now();
-  const moment = momentOf(to);
+  const moment = parseRecoveryTarget(to);
   const settings = loadSettings(projectDirectory);
   const report = openReport();
   // validate the new prefix before contacting any server
   loadSettings(projectDirectory, { ...process.env, PGRAFT_PREFIX: as });
-  const prepared = await withWishes(async ({ end }) =>
+  const prepared = await withCancellation(async ({ end }) =>
     withLive(settings, async (live) => prepareRestore(live, settings, { moment, as, from, report, end })),
   );
   const { bytes, lastCommit } = prepared.restored;

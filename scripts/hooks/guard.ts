@@ -7,7 +7,7 @@ import { closeArchives } from '../lib/archives.js';
 import { findShortages } from '../lib/capacity.js';
 import { main } from '../lib/command.js';
 import { UserError } from '../lib/errors.js';
-import { beginFirstDeploy } from '../lib/first-deploy.js';
+import { beginFirstDeploy } from '../lib/deploy-record.js';
 import { findObstacles, listObjects } from '../lib/guards.js';
 import { removeSecrets, secretsPath } from '../lib/secrets.js';
 import { $ } from '../lib/shell.js';

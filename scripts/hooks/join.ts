@@ -2,7 +2,7 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { systemClock } from '../lib/clock.js';
 import { main } from '../lib/command.js';
-import { finishFirstDeploy } from '../lib/first-deploy.js';
+import { finishFirstDeploy } from '../lib/deploy-record.js';
 import { openReport } from '../lib/report.js';
 import { readSecrets, secretsPath, writeSecrets } from '../lib/secrets.js';
 import { $ } from '../lib/shell.js';

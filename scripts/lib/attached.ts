@@ -1,6 +1,6 @@
 /** Containers of somebody else that use a cluster's network or volumes: Docker removes neither while they do. */
 import { clusterLabel, networkName } from '../../cluster/topology.js';
-import { dockerAnswer } from './docker-answer.js';
+import { dockerAnswer } from './docker-command.js';
 import { UserError } from './errors.js';
 import { outcomeOf, type Shell } from './shell.js';
 

@@ -8,7 +8,7 @@ import { freemem, hostname, totalmem } from 'node:os';
 import { z } from 'zod';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import type { ClusterTopology } from '../../cluster/topology.js';
-import { dockerAnswer } from './docker-answer.js';
+import { dockerAnswer } from './docker-command.js';
 import { listObjects, type NamedObject } from './guards.js';
 import { outcomeOf, type Shell } from './shell.js';
 
@@ -19,7 +19,7 @@ export const diskOfServer = 256;
 export const diskOfImage = 2048;
 
 /** What Docker's machine has, in MiB. */
-export interface Room {
+export interface Capacity {
   readonly memory: number;
   /** Whether its kernel can limit the memory of a container. @default true */
   readonly limitsMemory?: boolean;
@@ -58,7 +58,7 @@ export async function findShortages(
   { image, memory }: Pick<HookCluster['server'], 'image' | 'memory'>,
   $: Shell,
 ): Promise<string[]> {
-  const [objects, isBuilt, room] = await Promise.all([listObjects($), hasImage(image, $), readRoom($)]);
+  const [objects, isBuilt, room] = await Promise.all([listObjects($), hasImage(image, $), readCapacity($)]);
   return shortages(room, {
     ...missingOf(objects, topology),
     image: !isBuilt,
@@ -88,7 +88,7 @@ export async function hasImage(tag: string, $: Shell): Promise<boolean> {
   return (await ask($, ['image', 'ls', '--quiet', tag])) !== '';
 }
 
-async function readRoom($: Shell): Promise<Room> {
+async function readCapacity($: Shell): Promise<Capacity> {
   const engine = info.parse(JSON.parse(await ask($, ['info', '--format', '{{json .}}'])));
   const local = engine.Name === hostname() && engine.MemTotal === totalmem();
   return {
@@ -111,12 +111,12 @@ export async function freeSpace(directory: string): Promise<number | undefined> 
 }
 
 /** Pure: what there is too little of, a sentence each. */
-export function shortages(room: Room, need: Need): string[] {
+export function shortages(room: Capacity, need: Need): string[] {
   return [...shortagesOfMemory(room, need), ...shortagesOfDisk(room, need)];
 }
 
 function shortagesOfMemory(
-  { memory, limitsMemory = true, freeMemory }: Room,
+  { memory, limitsMemory = true, freeMemory }: Capacity,
   { containers, memoryLimit }: Need,
 ): string[] {
   if (containers === 0) return [];
@@ -145,7 +145,7 @@ function shortagesOfMemory(
   return found;
 }
 
-function shortagesOfDisk({ directory, freeDisk }: Room, { volumes, image }: Need): string[] {
+function shortagesOfDisk({ directory, freeDisk }: Capacity, { volumes, image }: Need): string[] {
   const needed = volumes * diskOfServer + (image ? diskOfImage : 0);
   if (freeDisk === undefined || freeDisk >= needed) return [];
   const parts = [

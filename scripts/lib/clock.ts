@@ -33,3 +33,13 @@ export async function within<T>(ms: number, what: string, work: Promise<T>): Pro
     work.catch(() => undefined);
   }
 }
+
+
+/** @returns a function that hears at every look whether something holds, and tells whether it has held at all of them for `ms` milliseconds */
+export function debounce(ms: number, clock: Clock): (holds: boolean) => boolean {
+  let since: number | undefined;
+  return (holds) => {
+    since = holds ? (since ?? clock.now()) : undefined;
+    return since !== undefined && clock.now() - since >= ms;
+  };
+}

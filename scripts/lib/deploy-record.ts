@@ -1,7 +1,10 @@
 /** Writes what this machine remembers of a cluster: see cluster/cluster-record.ts. */
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { formerNotes, readRecord, recordPath, type ClusterRecord } from '../../cluster/cluster-record.js';
+import { currentAttempt, formerNotes, readRecord, recordPath, type ClusterRecord } from '../../cluster/cluster-record.js';
+import { rememberedSettingsPath } from '../../cluster/load-settings.js';
+import type { ClusterSettings } from '../../cluster/settings.js';
+import { readTextFile } from '../../setup/text-file.mjs';
 import { projectDirectory, removePrivateFile, writePrivateFile } from './paths.js';
 
 /**
@@ -63,4 +66,34 @@ function openNote<K extends keyof ClusterRecord>(prefix: string, field: K): Note
     changeRecord(prefix, { [field]: value });
   };
   return { read: () => readRecord(recordPath(projectDirectory, prefix))[field] ?? undefined, write, forget: write };
+}
+
+
+/** Only where the guards have just found nothing in the way: what is unknown to Terraform from now on is of this deploy. */
+export function beginFirstDeploy(prefix: string, root = projectDirectory): void {
+  const attempt = currentAttempt(readRecord(recordPath(root, prefix)).firstDeploy);
+  changeRecord(prefix, { firstDeploy: { attempt, finished: false }, unmanaged: [] }, root);
+}
+
+/** The servers are a cluster now. One that is older than this record has none. */
+export function finishFirstDeploy(prefix: string, root = projectDirectory): void {
+  const { firstDeploy } = readRecord(recordPath(root, prefix));
+  if (firstDeploy !== undefined) changeRecord(prefix, { firstDeploy: { ...firstDeploy, finished: true } }, root);
+}
+
+/** Whether a first deploy of this checkout has begun, and the servers have not become a cluster. */
+export function isFirstDeployUnfinished(prefix: string, root = projectDirectory): boolean {
+  return readRecord(recordPath(root, prefix)).firstDeploy?.finished === false;
+}
+
+
+/** Remember settings of cluster `prefix` beside those that are remembered already: loadSettings finds them, until the cluster is destroyed. */
+export function rememberSettings(prefix: string, settings: Partial<ClusterSettings>): void {
+  const path = rememberedSettingsPath(projectDirectory, prefix);
+  const before = JSON.parse(readTextFile(path) ?? '{}') as Partial<ClusterSettings>;
+  writePrivateFile(path, `${JSON.stringify({ ...before, ...settings })}\n`);
+}
+
+export function forgetSettings(prefix: string): void {
+  rmSync(rememberedSettingsPath(projectDirectory, prefix), { force: true });
 }

@@ -4,7 +4,7 @@ import { statePath } from '../../cluster/state-path.js';
 import { variableOf } from '../../cluster/settings.js';
 import { clusterLabel, hostPorts, type ClusterTopology } from '../../cluster/topology.js';
 import { isDeployUnfinished } from './deploy-record.js';
-import { dockerAnswer } from './docker-answer.js';
+import { dockerAnswer } from './docker-command.js';
 import { projectDirectory } from './paths.js';
 import { outcomeOf, type Shell } from './shell.js';
 import { deployedIds } from './terraform-state.js';

@@ -43,7 +43,7 @@ export interface Command {
  * @param source where signals come from
  * @param tell hears once that the end was asked for
  */
-export async function runToItsEnd(
+export async function runToCompletion(
   { program, args, cwd, env, terraform, output }: Command,
   tell: (line: string) => void,
   source: SignalSource = process,

@@ -1,7 +1,6 @@
 /** Finished lines on standard output, and beside them, on standard error, what goes on now. */
 import { createLogUpdate } from 'log-update';
 import prettyMs from 'pretty-ms';
-import type { Report } from './report.js';
 
 export interface Progress {
   /** What is being worked on, until something else is. */
@@ -22,24 +21,6 @@ const detailEvery = 10_000;
 /** On a terminal one line that changes, else a line for a detail now and then. */
 export function openProgress(output: NodeJS.WriteStream, aside: NodeJS.WriteStream): Progress {
   return aside.isTTY ? movingProgress(output, aside) : plainProgress(output, aside);
-}
-
-/** Steps as finished lines, and as what is being worked on until then. */
-export function progressReport(progress: Progress): Report {
-  return {
-    note: (line) => {
-      progress.print(line);
-    },
-    async step(title, work) {
-      const begun = performance.now();
-      progress.working(title);
-      const value = await work((line) => {
-        progress.detail(line);
-      });
-      progress.print(`✓ ${title} (${prettyMs(performance.now() - begun)})`);
-      return value;
-    },
-  };
 }
 
 function plainProgress(output: NodeJS.WriteStream, aside: NodeJS.WriteStream): Progress {
@@ -92,3 +73,13 @@ function movingProgress(output: NodeJS.WriteStream, aside: NodeJS.WriteStream): 
     },
   };
 }
+
+/**
+ * Whether output has colours: where it is a terminal that has them and the person has not refused them (NO_COLOR; FORCE_COLOR asks for
+ * them everywhere).
+ */
+export function hasColours(terminal: boolean, { NO_COLOR, FORCE_COLOR, TERM }: NodeJS.ProcessEnv = process.env): boolean {
+  if ((NO_COLOR ?? '') !== '' || FORCE_COLOR === '0') return false;
+  return (FORCE_COLOR ?? '') !== '' || (terminal && TERM !== 'dumb');
+}
+

@@ -1,5 +1,5 @@
 import prettyMs from 'pretty-ms';
-import { openProgress } from './progress.js';
+import { openProgress, type Progress } from './progress.js';
 
 /** Where the person hears what is done, step by step. */
 export interface Report {
@@ -36,7 +36,7 @@ export function lineReport(write: (line: string) => void): Report {
 }
 
 /** A report of steps within a step. */
-export function within(progress: (line: string) => void): Report {
+export function nestedReport(progress: (line: string) => void): Report {
   return {
     note: progress,
     step: async (title, work) => {
@@ -65,6 +65,24 @@ function terminalReport(output: NodeJS.WriteStream): Report {
       } finally {
         progress.end();
       }
+    },
+  };
+}
+
+/** Steps as finished lines, and as what is being worked on until then. */
+export function progressReport(progress: Progress): Report {
+  return {
+    note: (line) => {
+      progress.print(line);
+    },
+    async step(title, work) {
+      const begun = performance.now();
+      progress.working(title);
+      const value = await work((line) => {
+        progress.detail(line);
+      });
+      progress.print(`✓ ${title} (${prettyMs(performance.now() - begun)})`);
+      return value;
     },
   };
 }

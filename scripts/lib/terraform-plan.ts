@@ -1,5 +1,7 @@
 /** Plans the stack without changing anything: synthesized to a directory of its own, without a lock on the state. */
-import { mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { projectEnvironment } from '../../cluster/load-settings.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
@@ -7,7 +9,6 @@ import { stackId } from '../../cluster/state-path.js';
 import { UserError } from './errors.js';
 import { clusterDirectory, programDirectory, projectDirectory } from './paths.js';
 import { outcomeOf, type Outcome, type Shell } from './shell.js';
-import { withDockerStandIn } from './docker-stand-in.js';
 import { forgetElsewhere, terraformEnvironment } from './terraform.js';
 
 export interface StackPlan {
@@ -108,4 +109,35 @@ export function changesOnly(text: string): string {
   const lines = text.split('\n').filter((line) => !/: (Refreshing state\.\.\.|Reading\.\.\.|Read complete)/.test(line));
   const end = lines.findIndex((line) => /^─{20,}$/.test(line));
   return (end === -1 ? lines : lines.slice(0, end)).join('\n').trim();
+}
+
+/** The oldest that the engines have which we support (20.10). */
+const apiVersion = '1.41';
+
+/** Do `work` with an environment in which a Docker engine answers pings. */
+export async function withDockerStandIn<T>(work: (env: Readonly<Record<string, string>>) => Promise<T>): Promise<T> {
+  // short: the path of a socket may have some hundred characters only
+  const directory = mkdtempSync(join(tmpdir(), 'pgraft-'));
+  const socket = join(directory, 'docker.sock');
+  const server = createServer(({ url = '' }, response) => {
+    const ping = /^(\/v[\d.]+)?\/_ping$/.test(url);
+    response.writeHead(ping ? 200 : 503, { 'api-version': apiVersion, ostype: 'linux' });
+    response.end(ping ? 'OK' : JSON.stringify({ message: 'Docker is out of reach' }));
+  });
+  try {
+    await new Promise<void>((resolve, reject) => {
+      server.once('error', reject).listen(socket, resolve);
+    });
+    // an empty one counts as none
+    return await work({
+      DOCKER_HOST: `unix://${socket}`,
+      DOCKER_TLS_VERIFY: '',
+      DOCKER_CERT_PATH: '',
+      DOCKER_CONTEXT: '',
+    });
+  } finally {
+    server.closeAllConnections();
+    server.close();
+    rmSync(directory, { recursive: true, force: true });
+  }
 }

@@ -4,15 +4,15 @@
  * Terraform writes a state in place, so that half of one is left when it is killed meanwhile. Hooks keep the backup near to what there is;
  * who reads half a state next, and finds nobody writing it, puts the backup in its place.
  */
-import { accessSync, constants, existsSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { accessSync, constants, existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import { lockInfoPath, statePath } from '../../cluster/state-path.js';
 import { systemClock, type Clock } from './clock.js';
-import { terraformWithin } from './deploy-lock.js';
+import { terraformWithin } from './operation.js';
 import { UserError } from './errors.js';
 import { projectDirectory, writePrivateFile } from './paths.js';
-import { found, notYet, waitUntil, type Look } from './wait.js';
+import { found, notYet, waitUntil, type ProbeResult } from './wait.js';
 
 /** What OpenTofu writes in the place of a state when TF_ENCRYPTION tells it to. */
 const encrypted = z.object({ encrypted_data: z.string() });
@@ -152,7 +152,7 @@ class EncryptedStateError extends UserError {
 }
 
 /** @throws EncryptedStateError since that would pass for the state of a cluster that has nothing */
-function lookAt(path: string): Look<State> {
+function lookAt(path: string): ProbeResult<State> {
   const text = readFileSync(path, 'utf8');
   const content = parsed(text);
   if (encrypted.safeParse(content).success) throw new EncryptedStateError(path);
@@ -179,4 +179,28 @@ function restore(path: string): State | undefined {
   if (!look.done) return undefined;
   writePrivateFile(path, look.value.text);
   return look.value;
+}
+
+export interface DeployedCluster {
+  readonly prefix: string;
+  /** Names of its containers, and of its volumes. */
+  readonly servers: readonly string[];
+  readonly volumes: readonly string[];
+}
+
+/** Those beside cluster `prefix` of which Terraform still has something; one whose state is damaged is left out. */
+export async function otherClusters(prefix: string, root = projectDirectory): Promise<DeployedCluster[]> {
+  const directory = dirname(dirname(statePath(root, prefix)));
+  const others = existsSync(directory) ? readdirSync(directory).filter((name) => name !== prefix) : [];
+  const read = await Promise.all(others.map(async (other) => deployedCluster(root, other)));
+  return read.filter(({ servers, volumes }) => servers.length + volumes.length > 0);
+}
+
+async function deployedCluster(root: string, prefix: string): Promise<DeployedCluster> {
+  const objects = await deployedObjects(statePath(root, prefix)).catch((error: unknown) => {
+    if (error instanceof UserError) return [];
+    throw error;
+  });
+  const names = (type: string) => objects.filter((object) => object.type === type).map(({ name }) => name);
+  return { prefix, servers: names('docker_container').sort(), volumes: names('docker_volume').sort() };
 }

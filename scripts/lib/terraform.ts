@@ -3,14 +3,13 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { engineVariables } from '../../cluster/docker-engine.js';
 import { projectEnvironment, usualPrefix } from '../../cluster/load-settings.js';
-import { claimOutputDirectory } from '../../cluster/output-directory.js';
+import { claimOutputDirectory, stateDirectory } from '../../cluster/state-path.js';
 import { SettingsError, type ClusterSettings } from '../../cluster/settings.js';
-import { stateDirectory } from '../../cluster/state-path.js';
 import { forgetChecksums, withoutForeign } from '../../setup/terraform.mjs';
 import { oldestVersion } from '../../setup/requirements.mjs';
-import { hasColours, withoutColours } from './colours.js';
+import { hasColours } from './progress.js';
 import { UserError } from './errors.js';
-import { runToItsEnd, type Ended } from './interruption.js';
+import { runToCompletion, type Ended } from './interruption.js';
 import { clusterDirectory, isInstalled, programDirectory, projectDirectory } from './paths.js';
 import type { Shell } from './shell.js';
 import { openTranscript } from './transcript.js';
@@ -82,6 +81,12 @@ function isOwn(directory: string, root: string, prefix: string): boolean {
   }
 }
 
+/** Added to the environment of what synthesizes the stacks, and of Terraform, which has a flag for it and no variable. */
+export const withoutColours: Readonly<Record<string, string>> = {
+  FORCE_COLOR: '0',
+  ...Object.fromEntries(['init', 'plan', 'apply', 'destroy'].map((command) => [`TF_CLI_ARGS_${command}`, '-no-color'])),
+};
+
 /** What is added to the environment of Terraform, and of what synthesizes the stacks. */
 export function terraformEnvironment(
   program: string,
@@ -116,7 +121,7 @@ export async function runStacks(
   if (settings.dockerProvider === 'embedded') forgetChecksums(outdir);
   const log = join(stateDirectory(settings.prefix), 'cdktf.log');
   const transcript = openTranscript(resolve(projectDirectory, log));
-  const ended = await runToItsEnd(
+  const ended = await runToCompletion(
     {
       program: process.execPath,
       args: [join(programDirectory, 'scripts/run.mjs'), 'stacks', action, outdir],

@@ -3,7 +3,7 @@ import { within, type Clock } from './clock.js';
 import { messageOf, UserError } from './errors.js';
 
 /** What one look found: the value waited for, or what was there instead. */
-export type Look<T> =
+export type ProbeResult<T> =
   { readonly done: true; readonly value: T } | ({ readonly done: false; readonly seen: string } & Outlook);
 
 /** Whether there is use in waiting. */
@@ -23,8 +23,8 @@ export interface Hindrance {
   readonly patience: number;
 }
 
-export const found = <T>(value: T): Look<T> => ({ done: true, value });
-export const notYet = (seen: string, outlook: Outlook = {}): Look<never> => ({ done: false, seen, ...outlook });
+export const found = <T>(value: T): ProbeResult<T> => ({ done: true, value });
+export const notYet = (seen: string, outlook: Outlook = {}): ProbeResult<never> => ({ done: false, seen, ...outlook });
 
 export interface WaitOptions {
   /** How long to wait at most, in milliseconds; a function may say more or less after each look. */
@@ -61,7 +61,11 @@ const grace = 2_000;
  * @param what completes the sentence "waited 30s for ..."
  * @throws UserError with what was waited for, how long, the last thing seen and the fix
  */
-export async function waitUntil<T>(what: string, probe: () => Promise<Look<T>>, options: WaitOptions): Promise<T> {
+export async function waitUntil<T>(
+  what: string,
+  probe: () => Promise<ProbeResult<T>>,
+  options: WaitOptions,
+): Promise<T> {
   const { clock, deadline, every = 75, longestPause = 500, progress } = options;
   const given = typeof deadline === 'number' ? () => deadline : deadline;
   const start = clock.now();
@@ -92,7 +96,7 @@ export async function waitUntil<T>(what: string, probe: () => Promise<Look<T>>, 
   }
 }
 
-async function lookOnce<T>(probe: () => Promise<Look<T>>, limit: number): Promise<Look<T>> {
+async function lookOnce<T>(probe: () => Promise<ProbeResult<T>>, limit: number): Promise<ProbeResult<T>> {
   try {
     return await within(limit, 'the probe', probe());
   } catch (error) {

@@ -3,7 +3,7 @@ import type { NodeSpec } from '../../cluster/topology.js';
 import type { Clock } from '../lib/clock.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
-import { found, notYet, waitUntil, type Look } from '../lib/wait.js';
+import { found, notYet, waitUntil, type ProbeResult } from '../lib/wait.js';
 import { problemOf } from '../status/health.js';
 import { notYetIn } from '../status/outlook.js';
 import type { Sql } from '../status/sql.js';
@@ -46,7 +46,7 @@ export async function addMember(node: Newcomer, { sql, clock, report, look }: Gr
   );
 
   /** The leader makes a learner a voter without a second request. */
-  async function joined(view: ClusterView): Promise<Look<true>> {
+  async function joined(view: ClusterView): Promise<ProbeResult<true>> {
     const primary = primaryOf(view);
     if (primary?.endpoint === undefined) return notYet('no server accepts writes');
     const member = view.members.find((one) => one.id === id);
@@ -56,7 +56,7 @@ export async function addMember(node: Newcomer, { sql, clock, report, look }: Gr
     return problem === undefined ? found(true) : notYetIn(view, problem, [id]);
   }
 
-  async function ask(endpoint: NonNullable<NodeView['endpoint']>): Promise<Look<never>> {
+  async function ask(endpoint: NonNullable<NodeView['endpoint']>): Promise<ProbeResult<never>> {
     const values = [id, hostname, raftPort];
     try {
       await sql.query(endpoint, 'select pgraft_add_node($1, $2, $3)', { values, deadline: deadlines.call });
@@ -70,7 +70,7 @@ export async function addMember(node: Newcomer, { sql, clock, report, look }: Gr
     }
   }
 
-  function copied(view: ClusterView): Look<true> {
+  function copied(view: ClusterView): ProbeResult<true> {
     const newcomer = findNode(view, id);
     if (newcomer === undefined) return notYet('the container is missing');
     if (newcomer.postgres.accepting) return found(true as const);

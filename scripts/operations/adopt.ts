@@ -3,13 +3,17 @@ import { rmSync } from 'node:fs';
 import { loadSettings } from '../../cluster/load-settings.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
 import { statePath } from '../../cluster/state-path.js';
-import { openDeployRecord } from '../lib/deploy-record.js';
-import { dockerAnswer } from '../lib/docker-answer.js';
+import {
+  beginFirstDeploy,
+  finishFirstDeploy,
+  isFirstDeployUnfinished,
+  openDeployRecord,
+  rememberSettings,
+} from '../lib/deploy-record.js';
+import { dockerAnswer } from '../lib/docker-command.js';
 import { UserError } from '../lib/errors.js';
-import { beginFirstDeploy, finishFirstDeploy, isFirstDeployUnfinished } from '../lib/first-deploy.js';
 import { findUnmanaged, listed } from '../lib/guards.js';
 import { projectDirectory, writePrivateFile } from '../lib/paths.js';
-import { rememberSettings } from '../lib/remembered-settings.js';
 import type { Report } from '../lib/report.js';
 import { secretsPath, writeSecrets, type Secrets } from '../lib/secrets.js';
 import { outcomeOf, type Shell } from '../lib/shell.js';

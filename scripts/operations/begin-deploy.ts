@@ -1,8 +1,8 @@
 /** Called by main.ts before a plain cdktf deploy or destroy: takes the lock and cleans up after a killed deploy. */
 import { resolve } from 'node:path';
-import { claimOutputDirectory } from '../../cluster/output-directory.js';
+import { claimOutputDirectory } from '../../cluster/state-path.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
-import { claimDeploy } from '../lib/deploy-lock.js';
+import { claimDeploy } from '../lib/operation.js';
 
 /**
  * @param outdir where the stack is about to be synthesized

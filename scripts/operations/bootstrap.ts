@@ -8,7 +8,7 @@ import type { Clock } from '../lib/clock.js';
 import { UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { generateSecrets, type Secrets } from '../lib/secrets.js';
-import { found, notYet, waitUntil, type Look } from '../lib/wait.js';
+import { found, notYet, waitUntil, type ProbeResult } from '../lib/wait.js';
 import type { Docker } from '../status/docker.js';
 import { problemsOf } from '../status/health.js';
 import { askState } from '../status/node-state.js';
@@ -204,7 +204,7 @@ class Run {
     const { container } = this.#node(id);
     const { clock } = this.#tools;
     const refusal = openRefusal(clock);
-    const accepts = async (): Promise<Look<true>> => {
+    const accepts = async (): Promise<ProbeResult<true>> => {
       const view = await this.#view();
       const node = findNode(view, id);
       if (node === undefined) return notYet('the container is missing');
@@ -223,7 +223,7 @@ class Run {
 
   async #wait<T>(
     what: string,
-    probe: () => Promise<Look<T>>,
+    probe: () => Promise<ProbeResult<T>>,
     deadline: number,
     progress: (line: string) => void,
     container = this.#node(1).container,

@@ -4,14 +4,19 @@ import { reloadableLines } from '../../cluster/postgres-settings.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
 import { clusterTopology } from '../../cluster/topology.js';
 import { findShortages } from '../lib/capacity.js';
-import { changeRecord, isDeployUnfinished, openDeployRecord, openPauseNote } from '../lib/deploy-record.js';
-import { askWhetherDockerAnswers } from '../lib/docker-answer.js';
+import {
+  changeRecord,
+  isDeployUnfinished,
+  isFirstDeployUnfinished,
+  openDeployRecord,
+  openPauseNote,
+} from '../lib/deploy-record.js';
+import { askWhetherDockerAnswers } from '../lib/docker-command.js';
 import { InterruptedError, UserError } from '../lib/errors.js';
-import { isFirstDeployUnfinished } from '../lib/first-deploy.js';
 import { findObstacles, findUnmanaged } from '../lib/guards.js';
 import { refuseDuringDeploy, refuseDuringOperation, withOperation } from '../lib/operation.js';
 import { programDirectory } from '../lib/paths.js';
-import { within, type Report } from '../lib/report.js';
+import { nestedReport, type Report } from '../lib/report.js';
 import { $ } from '../lib/shell.js';
 import { findTerraform, runStacks } from '../lib/terraform.js';
 import { containersOf, openDocker } from '../status/docker.js';
@@ -107,7 +112,7 @@ async function bringUpAlone(
     await takeBackSettings(settings, live, report);
     await handOverBackups(
       { prefix, nodes: clusterTopology(settings).nodes, backup: settings.backup },
-      { docker: live.docker, report: within(() => undefined) },
+      { docker: live.docker, report: nestedReport(() => undefined) },
     );
     const view = await readCluster(live);
     // failover is still paused if a deploy was killed during the primary's in-place restart and then reverted

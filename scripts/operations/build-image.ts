@@ -2,7 +2,7 @@
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { companionContext, companionTag, imageContext, latestImage, type Companion } from '../../cluster/image-tag.js';
 import { hasImage } from '../lib/capacity.js';
-import { engineProblem } from '../lib/docker-answer.js';
+import { engineProblem } from '../lib/docker-command.js';
 import { UserError } from '../lib/errors.js';
 import { programDirectory } from '../lib/paths.js';
 import type { Report } from '../lib/report.js';

@@ -4,7 +4,7 @@ import type { ClusterSettings } from '../../cluster/settings.js';
 import { refuseDuringDeploy, refuseDuringRollingUpdate, withOperation } from '../lib/operation.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport, type Report } from '../lib/report.js';
-import { noCancellation, withWishes, type Cancellation } from '../lib/stoppable.js';
+import { noCancellation, withCancellation, type Cancellation } from '../lib/cancellation.js';
 import { withLive, type Live } from '../status/open.js';
 
 export interface ChangeTools {
@@ -32,6 +32,6 @@ export async function changeCluster<T>(
   return withOperation(settings.prefix, what, async () => {
     refuseDuringDeploy(settings.prefix);
     refuseDuringRollingUpdate(settings.prefix);
-    return stoppable ? withWishes(opened) : opened(noCancellation);
+    return stoppable ? withCancellation(opened) : opened(noCancellation);
   });
 }

@@ -1,6 +1,5 @@
 /** Checks a server whose container was just created. The check depends on whether it is a member. */
-import type { Clock } from '../lib/clock.js';
-import { debounce } from '../lib/debounce.js';
+import { debounce, type Clock } from '../lib/clock.js';
 import type { PauseNote } from '../lib/deploy-record.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';

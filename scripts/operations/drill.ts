@@ -1,8 +1,8 @@
 /** The documented failover drill: a leadership transfer, then checks that the cluster is healthy again. */
 import { InterruptedError, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
-import { noCancellation, orInterrupted, stoppableClock } from '../lib/stoppable.js';
-import { found, notYet, waitUntil, type Look } from '../lib/wait.js';
+import { noCancellation, orInterrupted, stoppableClock } from '../lib/cancellation.js';
+import { found, notYet, waitUntil, type ProbeResult } from '../lib/wait.js';
 import { problemsOf, votersOf } from '../status/health.js';
 import type { Live } from '../status/open.js';
 import { notYetIn } from '../status/outlook.js';
@@ -121,7 +121,7 @@ async function asked(live: Live, nodes: readonly NodeView[]): Promise<Answer[]> 
 }
 
 /** Whether all servers see `candidate` as the leader, and it accepts writes. Pure. */
-export function agreement(view: ClusterView, answers: readonly Answer[], target: NodeView): Look<true> {
+export function agreement(view: ClusterView, answers: readonly Answer[], target: NodeView): ProbeResult<true> {
   const dissent = answers.find(({ id, leads, leader }) => leader !== target.id || leads !== (id === target.id));
   if (dissent !== undefined) {
     const { container, leads, leader } = dissent;

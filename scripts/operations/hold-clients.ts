@@ -3,7 +3,7 @@
  * goes on for long is waited for, and nobody else waits meanwhile.
  */
 import type { Report } from '../lib/report.js';
-import { found, notYet, waitUntil, type Look } from '../lib/wait.js';
+import { found, notYet, waitUntil, type ProbeResult } from '../lib/wait.js';
 import type { Pooler } from '../status/docker.js';
 import type { Live } from '../status/open.js';
 import type { NodeView } from '../status/view.js';
@@ -36,7 +36,7 @@ export async function withClientsHeld<T>(
   const pooler = await poolerOf(live, 'primary');
   if (pooler === undefined) return change();
   const { clock } = live;
-  const hold = async (): Promise<Look<true>> => {
+  const hold = async (): Promise<ProbeResult<true>> => {
     const long = await sessions(live, { node: primary, pooler, age: short });
     if (long.length > 0) return notYet(long.join('; '));
     const wasBusy = (await sessions(live, { node: primary, pooler, age: 0 })).length > 0;

@@ -5,7 +5,7 @@
 import prettyMs from 'pretty-ms';
 import { volumeName } from '../../cluster/topology.js';
 import { InterruptedError, messageOf, UserError } from '../lib/errors.js';
-import { within, type Report } from '../lib/report.js';
+import { nestedReport, type Report } from '../lib/report.js';
 import {
   isAborted,
   noCancellation,
@@ -13,7 +13,7 @@ import {
   stoppableClock,
   unlessAborted,
   type Cancellation,
-} from '../lib/stoppable.js';
+} from '../lib/cancellation.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../lib/wait.js';
 import { problemOf } from '../status/health.js';
 import type { Live } from '../status/open.js';
@@ -151,7 +151,7 @@ class Run {
       leads ? `2. Another server takes over from ${node.container}` : `2. ${node.container} follows`,
       async (progress) => {
         if (!leads) return;
-        await switchover(this.live, { report: within(progress), end: this.#cancellation.end });
+        await switchover(this.live, { report: nestedReport(progress), end: this.#cancellation.end });
       },
     );
   }

@@ -2,7 +2,7 @@
 import prettyMs from 'pretty-ms';
 import { UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
-import { noCancellation, unlessAborted } from '../lib/stoppable.js';
+import { noCancellation, unlessAborted } from '../lib/cancellation.js';
 import { found, notYet, waitUntil } from '../lib/wait.js';
 import { readInfo, type Backup } from '../status/backups.js';
 import { sizeText } from '../status/format.js';

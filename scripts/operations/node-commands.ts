@@ -1,7 +1,6 @@
 /** Runs commands of `pgraft-node`, the entry point, in a server's container. */
 import type { NodeSpec } from '../../cluster/topology.js';
-import type { Clock } from '../lib/clock.js';
-import { debounce } from '../lib/debounce.js';
+import { debounce, type Clock } from '../lib/clock.js';
 import { UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { configureLines, type Secrets } from '../lib/secrets.js';

@@ -1,22 +1,21 @@
 /** Gathers the input of a plan review: Terraform's plan, the running cluster and any obstacles. Read-only. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { claimOutputDirectory } from '../../cluster/output-directory.js';
+import { claimOutputDirectory } from '../../cluster/state-path.js';
 import { usualPrefix } from '../../cluster/load-settings.js';
 import { SettingsError, type ClusterSettings } from '../../cluster/settings.js';
 import { clusterTopology } from '../../cluster/topology.js';
 import { withLockOrFail } from '../../setup/lock.mjs';
-import { askWhetherDockerAnswers } from '../lib/docker-answer.js';
+import { askWhetherDockerAnswers } from '../lib/docker-command.js';
 import { UserError } from '../lib/errors.js';
-import { isFirstDeployUnfinished } from '../lib/first-deploy.js';
+import { isFirstDeployUnfinished } from '../lib/deploy-record.js';
 import { findObstacles } from '../lib/guards.js';
 import { refuseDuringDeploy } from '../lib/operation.js';
-import { otherClusters } from '../lib/other-clusters.js';
+import { expectOwnStates, otherClusters } from '../lib/terraform-state.js';
 import { clusterDirectory, isInstalled, projectDirectory } from '../lib/paths.js';
 import { $ } from '../lib/shell.js';
 import { findTerraform } from '../lib/terraform.js';
 import { planDirectory, planStack } from '../lib/terraform-plan.js';
-import { expectOwnStates } from '../lib/terraform-state.js';
 import { waitForLeader } from '../status/wait-for-leader.js';
 import { withLive } from '../status/open.js';
 import { readCluster } from '../status/read.js';

@@ -7,7 +7,7 @@
 import type { ClusterTopology, NodeSpec } from '../../cluster/topology.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
-import { found, notYet, waitUntil, type Look } from '../lib/wait.js';
+import { found, notYet, waitUntil, type ProbeResult } from '../lib/wait.js';
 import { hasLostState, problemOf } from '../status/health.js';
 import { askState } from '../status/node-state.js';
 import type { Live } from '../status/open.js';
@@ -104,7 +104,7 @@ class Run {
   }
 
   /** The leader makes a learner a voter by itself, even if the request that added it was interrupted. */
-  async #addOnce(id: number, chosen: Surveyed): Promise<Look<true>> {
+  async #addOnce(id: number, chosen: Surveyed): Promise<ProbeResult<true>> {
     const view = await this.#view();
     const member = view.members.find((candidate) => candidate.id === id);
     if (member?.voter === true) return found(true);
@@ -158,7 +158,12 @@ class Run {
     await sendSecrets(container, { docker, secrets, nodes: this.cluster.nodes });
   }
 
-  async #wait<T>(what: string, probe: () => Promise<Look<T>>, deadline: number, progress: (line: string) => void) {
+  async #wait<T>(
+    what: string,
+    probe: () => Promise<ProbeResult<T>>,
+    deadline: number,
+    progress: (line: string) => void,
+  ) {
     return waitUntil(what, probe, { deadline, fix, clock: this.live.clock, progress });
   }
 

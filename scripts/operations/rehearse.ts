@@ -1,7 +1,7 @@
 /** Restores the newest backup into a temporary container, checks the data, and annotates the backup as restorable. */
 import { imageTag } from '../../cluster/image-tag.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
-import { hookCluster } from '../../constructs/hook-context.js';
+import { hookCluster } from '../../cluster/container-definition.js';
 import { currentArchive } from '../lib/archives.js';
 import { UserError } from '../lib/errors.js';
 import { programDirectory } from '../lib/paths.js';

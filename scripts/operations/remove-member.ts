@@ -1,9 +1,9 @@
 /** Removes a member from a running cluster, after a switchover if it leads. Terraform then deletes its container. */
 import type { InputOf } from '../../cluster/hook-input.js';
-import { debounce } from '../lib/debounce.js';
+import { debounce } from '../lib/clock.js';
 import { messageOf, UserError } from '../lib/errors.js';
-import { within } from '../lib/report.js';
-import { found, notYet, waitUntil, type Look } from '../lib/wait.js';
+import { nestedReport } from '../lib/report.js';
+import { found, notYet, waitUntil, type ProbeResult } from '../lib/wait.js';
 import { notYetIn } from '../status/outlook.js';
 import { openWatch, readCluster } from '../status/read.js';
 import { findNode, primaryOf, type ClusterView } from '../status/view.js';
@@ -65,7 +65,7 @@ export async function leaveCluster(input: InputOf<'leave'>, tools: DepartureTool
     lock.release(id);
   }
 
-  async function tryToLeave(progress: (line: string) => void): Promise<Look<true>> {
+  async function tryToLeave(progress: (line: string) => void): Promise<ProbeResult<true>> {
     tools.expectRun();
     const now = existing(await look(), cluster.prefix);
     if (!isMember(now, id, true)) return found(true);
@@ -86,7 +86,7 @@ export async function leaveCluster(input: InputOf<'leave'>, tools: DepartureTool
   }
 
   /** A container is also down while it is replaced, so fail only if it stays stopped. */
-  function keep(now: ClusterView, reason: string): Look<never> {
+  function keep(now: ClusterView, reason: string): ProbeResult<never> {
     const idle = lock.holder() === undefined;
     const stopped = idle ? stoppedFor(now, id) : [];
     if (!staysStopped(stopped.length > 0)) return notYetIn(now, reason, idle ? otherMembers(now, id) : []);
@@ -100,11 +100,11 @@ export async function leaveCluster(input: InputOf<'leave'>, tools: DepartureTool
   async function handOver(now: ClusterView, progress: (line: string) => void): Promise<void> {
     const candidate = candidateFor(now, id, declared);
     if (candidate === undefined) throw new Error(`${container} leads, and no server that stays can take over`);
-    await switchover(live, { to: candidate.name, report: within(progress) });
+    await switchover(live, { to: candidate.name, report: nestedReport(progress) });
   }
 
   /** The leader waits for the WAL barrier (R13) before it answers. */
-  async function remove(now: ClusterView): Promise<Look<true>> {
+  async function remove(now: ClusterView): Promise<ProbeResult<true>> {
     const endpoint = primaryOf(now)?.endpoint;
     if (live.sql === undefined || endpoint === undefined) return notYet('the primary cannot be asked');
     try {
@@ -115,7 +115,7 @@ export async function leaveCluster(input: InputOf<'leave'>, tools: DepartureTool
     return notYet('its removal is committed, and not seen yet');
   }
 
-  async function settled(): Promise<Look<true>> {
+  async function settled(): Promise<ProbeResult<true>> {
     const now = existing(await look(), cluster.prefix);
     if (isMember(now, id, true)) return notYet('it is a member still');
     const primary = primaryOf(now);

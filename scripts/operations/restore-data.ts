@@ -3,8 +3,8 @@ import prettyMs from 'pretty-ms';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume } from '../../cluster/topology.js';
 import type { Archive } from '../lib/archives.js';
-import { dockerLines } from '../lib/docker-lines.js';
-import { momentLine, type Moment } from '../lib/moment.js';
+import { dockerLines } from '../lib/docker-command.js';
+import { recoveryTargetLine, type RecoveryTarget } from '../lib/recovery-target.js';
 import type { Report } from '../lib/report.js';
 import { archiveLines } from './backup-settings.js';
 
@@ -12,7 +12,7 @@ export interface RestoreDataOptions {
   readonly archive: Archive;
   /** The cluster that made the backups. */
   readonly prefix: string;
-  readonly moment: Moment;
+  readonly moment: RecoveryTarget;
   /** The image and environment of that cluster's servers. */
   readonly server: Pick<HookCluster['server'], 'image' | 'environment'>;
   /** Volume that receives the data. @default - the data is checked and discarded */
@@ -35,7 +35,7 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
   const { archive, prefix, moment, server, volume, report, end } = options;
   const libraries = server.environment.filter((variable) => variable.startsWith('PGRAFT_PRELOAD_LIBRARIES='));
   const said = new Map<string, string>();
-  const lines = [...archiveLines(archive), momentLine(moment), ...(volume === undefined ? ['check=yes'] : [])];
+  const lines = [...archiveLines(archive), recoveryTargetLine(moment), ...(volume === undefined ? ['check=yes'] : [])];
   const args = [
     ...['run', '--rm', '--interactive', '--no-healthcheck'],
     ...(archive.s3 === undefined

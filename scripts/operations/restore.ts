@@ -3,15 +3,14 @@ import { imageTag } from '../../cluster/image-tag.js';
 import { loadSettings } from '../../cluster/load-settings.js';
 import { variableOf, type ClusterSettings } from '../../cluster/settings.js';
 import { clusterLabel, clusterTopology, hostPorts, volumeName } from '../../cluster/topology.js';
-import { hookCluster } from '../../constructs/hook-context.js';
+import { hookCluster } from '../../cluster/container-definition.js';
 import { currentArchive, readArchives, type Archive } from '../lib/archives.js';
-import { changeRecord, forgetRecord } from '../lib/deploy-record.js';
-import { dockerAnswer } from '../lib/docker-answer.js';
+import { changeRecord, forgetRecord, forgetSettings, rememberSettings } from '../lib/deploy-record.js';
+import { dockerAnswer } from '../lib/docker-command.js';
 import { UserError } from '../lib/errors.js';
 import { isFree, listed } from '../lib/guards.js';
-import type { Moment } from '../lib/moment.js';
+import type { RecoveryTarget } from '../lib/recovery-target.js';
 import { programDirectory, projectDirectory } from '../lib/paths.js';
-import { forgetSettings, rememberSettings } from '../lib/remembered-settings.js';
 import type { Report } from '../lib/report.js';
 import { $, outcomeOf } from '../lib/shell.js';
 import { momentText } from '../status/backup-lines.js';
@@ -26,7 +25,7 @@ import { restoreData, type RestoredData } from './restore-data.js';
 import { objectsOf } from './take-down.js';
 
 export interface RestoreOptions {
-  readonly moment: Moment;
+  readonly moment: RecoveryTarget;
   /** Prefix of the new cluster. */
   readonly as: string;
   /** Name of the archive. @default - the newest */
@@ -114,13 +113,13 @@ async function archiveFor(live: Live, { prefix }: ClusterSettings, from: string 
   throw new UserError(`--from ${from}: there is no such archive; npm run backups names those that there are`);
 }
 
-function expectRestorable(moment: Moment, now: number): void {
+function expectRestorable(moment: RecoveryTarget, now: number): void {
   if (moment.kind === 'time' && moment.at > now)
     throw new UserError(`--to ${momentText(moment.at)}: that is yet to come; write latest for the newest moment`);
 }
 
 /** Also makes the primary archive its latest WAL. Without a primary nothing is checked. */
-async function expectInRange(live: Live, moment: Moment, report: Report): Promise<void> {
+async function expectInRange(live: Live, moment: RecoveryTarget, report: Report): Promise<void> {
   if (!(await archiveNow(live, report)) || live.sql === undefined || moment.kind !== 'time') return;
   const view = await readCluster(live, { askEntryPoint: false });
   const primary = view === undefined ? undefined : primaryOf(view);

@@ -1,10 +1,10 @@
 /** Prepares the replacement of a container in a running cluster: one at a time, and never one that is needed. */
 import type { InputOf } from '../../cluster/hook-input.js';
 import { limitChanges, standbyLimits } from '../../cluster/postgres-settings.js';
-import { debounce } from '../lib/debounce.js';
+import { debounce } from '../lib/clock.js';
 import { messageOf, UserError } from '../lib/errors.js';
-import { within } from '../lib/report.js';
-import { found, notYet, waitUntil, type Look } from '../lib/wait.js';
+import { nestedReport } from '../lib/report.js';
+import { found, notYet, waitUntil, type ProbeResult } from '../lib/wait.js';
 import type { Container } from '../status/docker.js';
 import { whyNoPrimary } from '../status/failover.js';
 import { votersOf } from '../status/health.js';
@@ -121,12 +121,12 @@ class Run {
       });
     } else if (votersOf(view).length > 1) {
       await report.step(`another server takes over from ${container}`, async (progress) =>
-        switchover(live, { report: within(progress) }),
+        switchover(live, { report: nestedReport(progress) }),
       );
     }
   }
 
-  async #tryToTake(): Promise<Look<boolean>> {
+  async #tryToTake(): Promise<ProbeResult<boolean>> {
     const { lock, live, now, pause, cluster, expectRun } = this.tools;
     const { node: id, container } = this.input;
     expectRun();
@@ -158,20 +158,20 @@ class Run {
     return predecessors(view, id, { outdated, primaryFirst }).map(({ container }) => container);
   }
 
-  #busy(seen: string): Look<never> {
+  #busy(seen: string): ProbeResult<never> {
     this.#idleLasts(false);
     return notYet(seen);
   }
 
   /** Nobody has the lock, and this server must not take it: for a while that is in order. */
-  #idle(seen: string, remedy: string): Look<never> {
+  #idle(seen: string, remedy: string): ProbeResult<never> {
     if (!this.#idleLasts(true)) return notYet(seen);
     throw new UserError(
       `${this.input.container} waits for the rolling-update lock, which has been free for ${deadlines.idle / 1000} s: ${seen}; ${remedy}`,
     );
   }
 
-  async #spared(): Promise<Look<ClusterView>> {
+  async #spared(): Promise<ProbeResult<ClusterView>> {
     const view = existing(await this.#look(), this.tools.cluster.prefix);
     const reason = whyKeep(view, this.input.node);
     return reason === undefined ? found(view) : notYetIn(view, reason, otherMembers(view, this.input.node));

@@ -11,7 +11,7 @@ import { createHmac } from 'node:crypto';
 import { InterruptedError, messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { generateRaftKey, raftKeys, type Secrets } from '../lib/secrets.js';
-import { noCancellation, orInterrupted, stoppableClock } from '../lib/stoppable.js';
+import { noCancellation, orInterrupted, stoppableClock } from '../lib/cancellation.js';
 import { found, notYet, waitUntil } from '../lib/wait.js';
 import type { Live } from '../status/open.js';
 import { readExistingCluster } from '../status/read.js';

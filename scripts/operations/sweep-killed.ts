@@ -3,8 +3,7 @@
  * next deploy would fail on their names. Their volumes and all foreign containers stay.
  */
 import { statePath } from '../../cluster/state-path.js';
-import { isFirstDeployUnfinished } from '../lib/first-deploy.js';
-import { openDeployRecord, type DeployRecord } from '../lib/deploy-record.js';
+import { isFirstDeployUnfinished, openDeployRecord, type DeployRecord } from '../lib/deploy-record.js';
 import { UserError } from '../lib/errors.js';
 import { findUnmanaged, listObjects, type NamedObject } from '../lib/guards.js';
 import { projectDirectory } from '../lib/paths.js';

@@ -1,5 +1,5 @@
 /** Removes Docker objects that an interrupted deploy created but did not record in Terraform's state. */
-import { isFirstDeployUnfinished } from '../lib/first-deploy.js';
+import { isFirstDeployUnfinished } from '../lib/deploy-record.js';
 import { findUnmanaged, type NamedObject } from '../lib/guards.js';
 import type { Shell } from '../lib/shell.js';
 import { openDocker } from '../status/docker.js';

@@ -2,7 +2,7 @@
 import prettyMs from 'pretty-ms';
 import { InterruptedError, messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
-import { isAborted, noCancellation, orInterrupted, stoppableClock, unlessAborted } from '../lib/stoppable.js';
+import { isAborted, noCancellation, orInterrupted, stoppableClock, unlessAborted } from '../lib/cancellation.js';
 import { found, notYet, waitUntil } from '../lib/wait.js';
 import { problemOf } from '../status/health.js';
 import type { Live } from '../status/open.js';

@@ -1,13 +1,12 @@
 /** Removes a cluster and all its resources. Shared by npm run destroy and npx pgraft_cluster --destroy. */
 import type { ClusterSettings } from '../../cluster/settings.js';
 import { refuseWhileAttached } from '../lib/attached.js';
-import { forgetRecord, isDeployUnfinished } from '../lib/deploy-record.js';
-import { askWhetherDockerAnswers } from '../lib/docker-answer.js';
+import { forgetRecord, forgetSettings, isDeployUnfinished } from '../lib/deploy-record.js';
+import { askWhetherDockerAnswers } from '../lib/docker-command.js';
 import { InterruptedError, UserError } from '../lib/errors.js';
 import { findUnmanaged, listed, removalCommands, type NamedObject } from '../lib/guards.js';
 import { withOperation } from '../lib/operation.js';
 import type { Progress } from '../lib/progress.js';
-import { forgetSettings } from '../lib/remembered-settings.js';
 import { removeSecrets, secretsPath } from '../lib/secrets.js';
 import { $ } from '../lib/shell.js';
 import { expectOwnStates } from '../lib/terraform-state.js';

@@ -4,7 +4,7 @@
  */
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { archiveFor } from '../lib/archives.js';
-import { engineProblem } from '../lib/docker-answer.js';
+import { engineProblem } from '../lib/docker-command.js';
 import { UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { dockerWithInput, outcomeOf, type Shell } from '../lib/shell.js';

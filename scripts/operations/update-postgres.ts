@@ -4,7 +4,7 @@ import type { ClusterSettings } from '../../cluster/settings.js';
 import { baseImage } from '../../setup/docker.mjs';
 import { UserError } from '../lib/errors.js';
 import { programDirectory } from '../lib/paths.js';
-import { rememberSettings } from '../lib/remembered-settings.js';
+import { rememberSettings } from '../lib/deploy-record.js';
 import { outcomeOf, required, type Shell } from '../lib/shell.js';
 
 export interface Releases {

@@ -13,7 +13,7 @@ import {
   releaseLabel,
 } from '../../cluster/topology.js';
 import type { Leads } from '../../cluster/pooler.js';
-import { askWhetherDockerAnswers, dockerAnswer, engineProblem } from '../lib/docker-answer.js';
+import { askWhetherDockerAnswers, dockerAnswer, engineProblem } from '../lib/docker-command.js';
 import { UserError } from '../lib/errors.js';
 import { dockerWithInput, outcomeOf, type Outcome, type Shell } from '../lib/shell.js';
 

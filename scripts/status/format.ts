@@ -1,6 +1,6 @@
 /** Colours by meaning. */
 import pc from 'picocolors';
-import { hasColours } from '../lib/colours.js';
+import { hasColours } from '../lib/progress.js';
 
 export interface Paint {
   readonly heading: (text: string) => string;

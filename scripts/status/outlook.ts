@@ -1,12 +1,12 @@
 /** What keeps a server from serving its part, and whether that can end by itself: for everybody who waits for one. Pure. */
-import { notYet, type Hindrance, type Look, type Outlook } from '../lib/wait.js';
+import { notYet, type Hindrance, type ProbeResult, type Outlook } from '../lib/wait.js';
 import { hopelessSentence, problemOf, votersOf } from './health.js';
 import type { ClusterView, NodeView } from './view.js';
 
 const seconds = 1_000;
 
 /** The state of a server that is waited for: what was seen, and whether there is use in waiting. @param ids the servers that matter; the whole group by default */
-export function notYetIn(view: ClusterView, seen: string, ids?: readonly number[]): Look<never> {
+export function notYetIn(view: ClusterView, seen: string, ids?: readonly number[]): ProbeResult<never> {
   return notYet(seen, outlookOf(view, ids));
 }
 

@@ -1,7 +1,7 @@
 /** Backups of a cluster that is broken: where they go, and what a restore of them has. */
 import { randomBytes } from 'node:crypto';
 import type { Archive } from '../../scripts/lib/archives.js';
-import { momentLine, type Moment } from '../../scripts/lib/moment.js';
+import { recoveryTargetLine, type RecoveryTarget } from '../../scripts/lib/recovery-target.js';
 import { archiveLines, backupLines } from '../../scripts/operations/backup-settings.js';
 import { readInfo } from '../../scripts/status/backups.js';
 import { eventually } from '../support/eventually.js';
@@ -78,7 +78,7 @@ export class Store {
   }
 
   /** Rows of table `writes` at that moment. */
-  async rowsAt(moment: Moment): Promise<Range[]> {
+  async rowsAt(moment: RecoveryTarget): Promise<Range[]> {
     return this.#restored(moment, async (volume) => {
       const options = [
         '--rm',
@@ -104,9 +104,9 @@ export class Store {
     await this.#restored({ kind: 'latest' }, async () => Promise.resolve());
   }
 
-  async #restored<T>(moment: Moment, look: (volume: string) => Promise<T>): Promise<T> {
+  async #restored<T>(moment: RecoveryTarget, look: (volume: string) => Promise<T>): Promise<T> {
     const volume = `${this.cluster.store}-restored`;
-    const input = [...archiveLines(this.#archive), momentLine(moment)].map((line) => `${line}\n`).join('');
+    const input = [...archiveLines(this.#archive), recoveryTargetLine(moment)].map((line) => `${line}\n`).join('');
     const options = ['--rm', '--interactive', '--network', 'none', '--volume', `${volume}:/var/lib/postgresql`];
     const from = ['--volume', `${this.cluster.store}:/var/lib/pgbackrest:ro`];
     try {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type HookName, readHookCall } from '../../cluster/hook-input.js';
 import { parseSettings } from '../../cluster/settings.js';
 import { clusterTopology } from '../../cluster/topology.js';
-import { beginFirstDeploy, finishFirstDeploy } from '../../scripts/lib/first-deploy.js';
+import { beginFirstDeploy, finishFirstDeploy } from '../../scripts/lib/deploy-record.js';
 import { type Block, resources, synthesize } from './synthesize.js';
 
 interface Hook {

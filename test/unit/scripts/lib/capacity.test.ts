@@ -11,11 +11,11 @@ import {
   missingOf,
   shortages,
   type Need,
-  type Room,
+  type Capacity,
 } from '../../../../scripts/lib/capacity.js';
-import { dockerAnswer } from '../../../../scripts/lib/docker-answer.js';
+import { dockerAnswer } from '../../../../scripts/lib/docker-command.js';
 
-const room: Room = { memory: 8000, freeMemory: 6000, directory: '/var/lib/docker', freeDisk: 50_000 };
+const room: Capacity = { memory: 8000, freeMemory: 6000, directory: '/var/lib/docker', freeDisk: 50_000 };
 const three: Need = { containers: 3, volumes: 3, image: false, memoryLimit: undefined };
 
 describe('room for the servers', () => {

@@ -3,10 +3,10 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { runToItsEnd } from '../../../../scripts/lib/interruption.js';
+import { runToCompletion } from '../../../../scripts/lib/interruption.js';
 import { eventually } from '../../../support/eventually.js';
 
-describe('runToItsEnd', () => {
+describe('runToCompletion', () => {
   let directory: string;
   let source: EventEmitter;
   let told: string[];
@@ -29,7 +29,7 @@ describe('runToItsEnd', () => {
   async function run(script: string) {
     writeFileSync(file('cdktf.sh'), script);
     const command = { program: 'bash', args: ['cdktf.sh'], cwd: directory, env: process.env, terraform: 'terraform' };
-    return runToItsEnd(command, (line) => told.push(line), source);
+    return runToCompletion(command, (line) => told.push(line), source);
   }
 
   /** In place of terraform: on the first interruption it finishes its work, which takes until the file `go` is there. */
@@ -78,7 +78,7 @@ describe('runToItsEnd', () => {
 
   it('fails when the program is not there', async () => {
     const command = { program: file('nothing'), args: [], cwd: directory, env: {}, terraform: 'terraform' };
-    await expect(runToItsEnd(command, () => undefined, source)).rejects.toThrow('ENOENT');
+    await expect(runToCompletion(command, () => undefined, source)).rejects.toThrow('ENOENT');
     expect(source.eventNames()).toEqual([]);
   });
 });

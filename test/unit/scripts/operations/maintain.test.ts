@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { InterruptedError, UserError } from '../../../../scripts/lib/errors.js';
-import type { Cancellation } from '../../../../scripts/lib/stoppable.js';
+import type { Cancellation } from '../../../../scripts/lib/cancellation.js';
 import type { Live } from '../../../../scripts/status/open.js';
 import type { ClusterView, NodeView } from '../../../../scripts/status/view.js';
 import { whyNeeded } from '../../../../scripts/operations/maintain-plan.js';

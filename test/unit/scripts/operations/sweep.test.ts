@@ -1,7 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { afterEach, describe, expect, it } from 'vitest';
-import { forgetRecord } from '../../../../scripts/lib/deploy-record.js';
-import { beginFirstDeploy, finishFirstDeploy } from '../../../../scripts/lib/first-deploy.js';
+import { beginFirstDeploy, finishFirstDeploy, forgetRecord } from '../../../../scripts/lib/deploy-record.js';
 import type { NamedObject } from '../../../../scripts/lib/guards.js';
 import type { Shell } from '../../../../scripts/lib/shell.js';
 import { removeLeftovers, sweepFirstDeploy } from '../../../../scripts/operations/sweep.js';

@@ -3,8 +3,14 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { currentAttempt, readRecord, recordPath } from '../../../../cluster/cluster-record.js';
-import { changeRecord, forgetRecord, isDeployUnfinished } from '../../../../scripts/lib/deploy-record.js';
-import { beginFirstDeploy, finishFirstDeploy, isFirstDeployUnfinished } from '../../../../scripts/lib/first-deploy.js';
+import {
+  beginFirstDeploy,
+  changeRecord,
+  finishFirstDeploy,
+  forgetRecord,
+  isDeployUnfinished,
+  isFirstDeployUnfinished,
+} from '../../../../scripts/lib/deploy-record.js';
 
 describe('the record of a cluster', () => {
   let root: string;

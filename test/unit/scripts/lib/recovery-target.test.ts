@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { momentLine, momentOf } from '../../../../scripts/lib/moment.js';
+import { recoveryTargetLine, parseRecoveryTarget } from '../../../../scripts/lib/recovery-target.js';
 
 const at = (text: string) => {
-  const moment = momentOf(text);
+  const moment = parseRecoveryTarget(text);
   return moment.kind === 'time' ? new Date(moment.at).toISOString() : moment.kind;
 };
 
@@ -20,13 +20,13 @@ describe('a moment to restore', () => {
   });
 
   it('may be the newest, a backup, or a restore point, as PostgreSQL and pgBackRest name them', () => {
-    expect(momentLine(momentOf(' latest '))).toBe('to=latest');
-    expect(momentLine(momentOf('20261221-183000F'))).toBe('to=backup 20261221-183000F');
-    expect(momentLine(momentOf('20261221-183000F_20261222-020000I'))).toBe(
+    expect(recoveryTargetLine(parseRecoveryTarget(' latest '))).toBe('to=latest');
+    expect(recoveryTargetLine(parseRecoveryTarget('20261221-183000F'))).toBe('to=backup 20261221-183000F');
+    expect(recoveryTargetLine(parseRecoveryTarget('20261221-183000F_20261222-020000I'))).toBe(
       'to=backup 20261221-183000F_20261222-020000I',
     );
-    expect(momentLine(momentOf('before release 7'))).toBe('to=name before release 7');
-    expect(momentLine(momentOf('2026-12-21 18:00:00Z'))).toBe('to=time 2026-12-21 18:00:00.000+00');
+    expect(recoveryTargetLine(parseRecoveryTarget('before release 7'))).toBe('to=name before release 7');
+    expect(recoveryTargetLine(parseRecoveryTarget('2026-12-21 18:00:00Z'))).toBe('to=time 2026-12-21 18:00:00.000+00');
   });
 
   it.each([
@@ -37,6 +37,6 @@ describe('a moment to restore', () => {
     ['x'.repeat(64), 'is no moment'],
     ['a\nrepo1-path=/', 'is no moment'],
   ])('is not %j', (text, cause) => {
-    expect(() => momentOf(text)).toThrow(cause);
+    expect(() => parseRecoveryTarget(text)).toThrow(cause);
   });
 });

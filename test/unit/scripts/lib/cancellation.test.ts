@@ -1,15 +1,20 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { InterruptedError } from '../../../../scripts/lib/errors.js';
-import { orInterrupted, stoppableClock, unlessAborted, withWishes } from '../../../../scripts/lib/stoppable.js';
+import {
+  orInterrupted,
+  stoppableClock,
+  unlessAborted,
+  withCancellation,
+} from '../../../../scripts/lib/cancellation.js';
 import { fakeClock } from '../fakes.js';
 
 const never = new Promise<void>(() => undefined);
 
-describe('withWishes', () => {
+describe('withCancellation', () => {
   it('hears the first signal as the wish to end', async () => {
     const source = new EventEmitter();
-    await withWishes(async ({ end, insist }) => {
+    await withCancellation(async ({ end, insist }) => {
       expect(end.aborted).toBe(false);
       source.emit('SIGTERM', 'SIGTERM');
       expect(end.reason).toBeInstanceOf(InterruptedError);
@@ -26,7 +31,7 @@ describe('withWishes', () => {
       now = at;
       source.emit('SIGINT', 'SIGINT');
     };
-    await withWishes(
+    await withCancellation(
       async ({ insist }) => {
         press(5_000);
         press(5_900);
@@ -42,7 +47,7 @@ describe('withWishes', () => {
 
   it('leaves signals alone afterwards, also when the work fails', async () => {
     const source = new EventEmitter();
-    await expect(withWishes(async () => Promise.reject(new Error('no')), source)).rejects.toThrow('no');
+    await expect(withCancellation(async () => Promise.reject(new Error('no')), source)).rejects.toThrow('no');
     expect(source.eventNames()).toEqual([]);
   });
 });

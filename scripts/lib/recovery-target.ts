@@ -1,7 +1,7 @@
 /** The moment that somebody wants a cluster put back to, as he writes it. Pure. */
 import { UserError } from './errors.js';
 
-export type Moment =
+export type RecoveryTarget =
   | { readonly kind: 'latest' }
   /** Milliseconds since 1970. */
   | { readonly kind: 'time'; readonly at: number }
@@ -15,7 +15,7 @@ const time = /^(\d{4}-\d{2}-\d{2})[T ](\d{1,2}:\d{2}(?::\d{2}(?:\.\d+)?)?) ?(Z|U
 const longestName = 63;
 
 /** A time without a zone is one of this machine. @throws UserError */
-export function momentOf(text: string): Moment {
+export function parseRecoveryTarget(text: string): RecoveryTarget {
   const given = text.trim();
   if (given.toLowerCase() === 'latest') return { kind: 'latest' };
   if (backupName.test(given)) return { kind: 'backup', name: given };
@@ -40,7 +40,7 @@ export function momentOf(text: string): Moment {
 }
 
 /** As `pgraft-node restore` takes it. */
-export function momentLine(moment: Moment): string {
+export function recoveryTargetLine(moment: RecoveryTarget): string {
   if (moment.kind === 'latest') return 'to=latest';
   if (moment.kind !== 'time') return `to=${moment.kind} ${moment.name}`;
   return `to=time ${new Date(moment.at).toISOString().replace('T', ' ').replace('Z', '+00')}`;

@@ -19,7 +19,7 @@ export interface Cancellation {
 export const noCancellation: Cancellation = { end: new AbortController().signal, insist: new AbortController().signal };
 
 /** Run `work`, and hear meanwhile what the person wants. */
-export async function withWishes<T>(
+export async function withCancellation<T>(
   work: (cancellation: Cancellation) => Promise<T>,
   source: SignalSource = process,
   now = () => performance.now(),

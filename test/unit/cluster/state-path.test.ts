@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { foreignState, statePath } from '../../cluster/state-path.js';
+import { foreignState, statePath } from '../../../cluster/state-path.js';
 
 describe('a shell in which plain cdktf would keep the state elsewhere', () => {
   it.each([

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { debounce } from '../../../../scripts/lib/debounce.js';
+import { debounce } from '../../../../scripts/lib/clock.js';
 
 describe('debounce', () => {
   let time = 0;
