@@ -12,15 +12,14 @@
 #include "access/xlog.h"
 #include "miscadmin.h"
 
+#include "core/peer_message.h"
 #include "net/files.h"
 #include "server/ask.h"
 #include "server/bridge.h"
 #include "server/describe_server.h"
-#include "server/leadership_events.h"
 #include "server/leadership_log.h"
 #include "server/settings.h"
 #include "server/shared.h"
-#include "server/status_change.h"
 
 static uint64 proposal_taken;
 static uint64 barrier_told;
@@ -50,6 +49,33 @@ wake_role_worker(void)
 		SetLatch(latch);
 }
 
+static bool
+peers_matter(const PgraftRaftStatus *a, const PgraftRaftStatus *b)
+{
+	if (a->n_peers != b->n_peers)
+		return true;
+	for (int i = 0; i < a->n_peers; i++)
+	{
+		const PgraftPeerStatus *before = &a->peers[i];
+		const PgraftPeerStatus *now = &b->peers[i];
+
+		if (before->node_id != now->node_id || before->voter != now->voter || before->reachable != now->reachable ||
+			!pgraft_report_equal(&before->report, &now->report))
+			return true;
+	}
+	return false;
+}
+
+/* Raft's status is published many times a second.  Only these changes wake the role worker. */
+static bool
+matters_to_role_worker(const PgraftRaftStatus *a, const PgraftRaftStatus *b)
+{
+	return a->role != b->role || a->term != b->term || a->leader_id != b->leader_id || a->quorum != b->quorum ||
+		   a->barrier_term != b->barrier_term || a->heartbeat.promotion_term != b->heartbeat.promotion_term ||
+		   a->configuration_index != b->configuration_index ||
+		   a->configuration_committed != b->configuration_committed || peers_matter(a, b);
+}
+
 static void
 publish_status(const PgraftRaftStatus *status)
 {
@@ -60,7 +86,7 @@ publish_status(const PgraftRaftStatus *status)
 	before = pgraft_shared->raft;
 	pgraft_shared->raft = *status;
 	LWLockRelease(pgraft_shared->lock);
-	wake = pgraft_matters_to_roles(&before, status);
+	wake = matters_to_role_worker(&before, status);
 	if (wake)
 		pgraft_note_leadership(&before, status);
 	pgraft_log_leadership(&before, status);

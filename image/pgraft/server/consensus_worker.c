@@ -29,7 +29,8 @@
 #include "server/identity.h"
 #include "server/settings.h"
 #include "server/shared.h"
-#include "server/workers.h"
+
+PGDLLEXPORT void pgraft_consensus_main(Datum arg) pg_attribute_noreturn();
 
 static volatile sig_atomic_t stop_requested;
 static volatile sig_atomic_t reload_requested;

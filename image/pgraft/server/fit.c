@@ -11,7 +11,6 @@
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
 
-#include "server/control_file.h"
 #include "server/role_steps.h"
 
 bool
@@ -20,20 +19,6 @@ pgraft_wal_is_gone(const PgraftTick *tick, uint64_t term, XLogRecPtr position)
 	const PgraftHeartbeat *heartbeat = &tick->raft.heartbeat;
 
 	return heartbeat->promotion_term == term && position - position % wal_segment_size < heartbeat->oldest_lsn;
-}
-
-/*
- * until_lsn is the primary's position at the end of a clone, but at the start of a rewind.  pg_rewind records how far
- * it got in minRecoveryPoint.
- */
-XLogRecPtr
-pgraft_new_data_end(const PgraftRejoin *former)
-{
-	ControlFileData *control = pgraft_control_file();
-	XLogRecPtr end = former->clone ? Max(former->until_lsn, control->minRecoveryPoint) : control->minRecoveryPoint;
-
-	pfree(control);
-	return end;
 }
 
 /* Once PostgreSQL accepts queries it is consistent: its own WAL covers all its pages. */

@@ -8,8 +8,12 @@
 
 #include "access/xlogdefs.h"
 
+#include "server/event_queue.h"
 #include "server/leadership_log.h"
 #include "server/settings.h"
+
+static bool announced;			/* this worker's start was noted */
+static uint64 majority_lost_in; /* newest term in which this server led and lost its majority */
 
 /* With pre-vote, a server first asks in the old term whether it could win, and only then starts a new term. */
 static void
@@ -74,4 +78,42 @@ pgraft_log_leadership(const PgraftRaftStatus *before, const PgraftRaftStatus *no
 	log_vote(before, now);
 	log_leader(before, now);
 	log_reports(before, now);
+}
+
+static void
+note_majority_lost(const PgraftRaftStatus *before)
+{
+	if (majority_lost_in == before->term)
+		return;
+	majority_lost_in = before->term;
+	pgraft_note_event(PGRAFT_EVENT_MAJORITY_LOST, before->term, "no majority has answered this leader lately");
+}
+
+static void
+note_stepped_down(const PgraftRaftStatus *now)
+{
+	char detail[PGRAFT_DETAIL_SIZE];
+
+	if (now->leader_id == 0)
+		strlcpy(detail, "no leader is known yet", sizeof detail);
+	else
+		snprintf(detail, sizeof detail, "node %d leads", now->leader_id);
+	pgraft_note_event(PGRAFT_EVENT_STEPPED_DOWN, now->term, detail);
+}
+
+/* libraft deposes a leader without a majority within the same term, so both events may come in one change. */
+void
+pgraft_note_leadership(const PgraftRaftStatus *before, const PgraftRaftStatus *now)
+{
+	if (now->role == PGRAFT_RAFT_UNAVAILABLE)
+		return;
+	if (!announced)
+		pgraft_note_event(PGRAFT_EVENT_WORKER_STARTED, now->term, "the consensus worker of this server");
+	announced = true;
+	if (before->role != PGRAFT_RAFT_LEADER)
+		return;
+	if (now->term == before->term && before->quorum && !now->quorum)
+		note_majority_lost(before);
+	if (now->role != PGRAFT_RAFT_LEADER)
+		note_stepped_down(now);
 }

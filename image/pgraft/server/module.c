@@ -9,13 +9,16 @@
  */
 #include "postgres.h"
 
+#include <dirent.h>
+#include <fcntl.h>
+#include <unistd.h>
+
 #include "fmgr.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
 #include "utils/guc.h"
 
 #include "server/gate.h"
-#include "server/inherited_files.h"
 #include "server/refused_statements.h"
 #include "server/role_settings.h"
 #include "server/settings.h"
@@ -27,6 +30,8 @@ PG_MODULE_MAGIC;
 
 /* Delay before a failed worker is restarted. */
 #define RESTART_SECONDS 1
+
+#define OPEN_FILES "/proc/self/fd"
 
 static void
 register_worker(const char *name, const char *function)
@@ -59,6 +64,26 @@ refuse_older_server(void)
 			errhint("Build the image anew, so that the server and its headers are of one release."));
 }
 
+/* The entry point locks the data directory through a descriptor that all server processes inherit, so a free lock proves that they have all exited. Programs that they start (archive_command, COPY ... TO PROGRAM) may outlive the server, and must not keep the lock. */
+static void
+close_files_on_exec(void)
+{
+	DIR *directory = opendir(OPEN_FILES);
+	struct dirent *entry;
+
+	if (directory == NULL)
+		ereport(FATAL, errcode_for_file_access(), errmsg("could not open directory \"%s\": %m", OPEN_FILES));
+	while ((entry = readdir(directory)) != NULL)
+	{
+		int file = atoi(entry->d_name);
+		int flags = file > STDERR_FILENO ? fcntl(file, F_GETFD) : -1;
+
+		if (flags >= 0)
+			(void) fcntl(file, F_SETFD, flags | FD_CLOEXEC);
+	}
+	closedir(directory);
+}
+
 void
 _PG_init(void)
 {
@@ -69,7 +94,7 @@ _PG_init(void)
 	 */
 	if (!process_shared_preload_libraries_in_progress || !IsPostmasterEnvironment)
 		return;
-	pgraft_close_files_on_exec();
+	close_files_on_exec();
 	pgraft_define_settings();
 	pgraft_shared_request();
 	pgraft_gate_install();

@@ -28,7 +28,6 @@
 #include "server/slots.h"
 #include "server/spare_segments.h"
 #include "server/sync_setting.h"
-#include "server/throttle.h"
 #include "server/wal_end.h"
 #include "server/wal_hold.h"
 #include "server/conflicts.h"

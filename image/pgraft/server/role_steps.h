@@ -97,6 +97,9 @@ extern void pgraft_step_follow(PgraftTick *tick, int32_t node_id, uint64_t term)
 /* Configures no upstream server and an unsatisfiable synchronous setting.  Returns that setting's generation. */
 extern int pgraft_stand_alone(PgraftTick *tick);
 
+/* Closes the commit gate and publishes the reason.  A new reason is also logged. */
+extern void pgraft_refuse_commits(PgraftTick *tick, const char *message);
+
 /* shutdown_steps.c */
 extern void pgraft_step_rejoin(PgraftTick *tick, int32_t node_id, uint64_t term);
 extern void pgraft_step_drop_unused_entries(PgraftTick *tick, XLogRecPtr end);
@@ -138,8 +141,14 @@ extern void pgraft_switchover_end(void);
 extern void pgraft_step_checkpoint(PgraftTick *tick, uint64_t term);
 extern void pgraft_step_restartpoint(PgraftTick *tick);
 
-/* raised_limits.c: on a standby. */
+/* control_file.c: restarts a standby whose limits are below the primary's. */
 extern void pgraft_step_raise_limits(void);
+
+/* The WAL position up to which the pages of rewound or cloned data may reach. */
+extern XLogRecPtr pgraft_new_data_end(const PgraftRejoin *former);
+
+/* throttle.c: call on each tick while commits are accepted.  Returns true if it needs another tick soon. */
+extern bool pgraft_step_throttle(const PgraftTick *tick);
 
 /* upkeep.c: publishes the standbys' lags, and periodically cleans up after removed members. */
 extern void pgraft_step_upkeep(PgraftTick *tick);
@@ -148,16 +157,10 @@ extern void pgraft_step_upkeep(PgraftTick *tick);
 extern void pgraft_watch_room(PgraftTick *tick);
 extern void pgraft_step_flee(PgraftTick *tick);
 
-/* Closes the commit gate and publishes the reason.  A new reason is also logged. */
-extern void pgraft_refuse_commits(PgraftTick *tick, const char *message);
-
 /* fit.c: how this server's data fits the history of the newest record; only when frozen. */
 extern PgraftFit pgraft_compute_fit(PgraftTick *tick);
 
 /* Has the primary of term removed the segment that contains position, where streaming would start? */
 extern bool pgraft_wal_is_gone(const PgraftTick *tick, uint64_t term, XLogRecPtr position);
-
-/* The WAL position up to which the pages of rewound or cloned data may reach. */
-extern XLogRecPtr pgraft_new_data_end(const PgraftRejoin *former);
 
 #endif

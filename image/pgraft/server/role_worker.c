@@ -28,7 +28,8 @@
 #include "server/slots.h"
 #include "server/wal_end.h"
 #include "server/wal_hold.h"
-#include "server/workers.h"
+
+PGDLLEXPORT void pgraft_role_main(Datum arg) pg_attribute_noreturn();
 
 /* Time between ticks.  It is short while we wait for something that does not set our latch (promotion, reload). */
 #define BUSY_WAIT_MS  5

@@ -7,17 +7,41 @@
  */
 #include "postgres.h"
 
+#include <sys/statvfs.h>
+
+#include "access/xlog.h"
+#include "access/xlog_internal.h"
+
 #include "net/clock.h"
 #include "server/ask.h"
 #include "server/role_steps.h"
 #include "server/settings.h"
-#include "server/wal_room.h"
 
 /* Delay after a refused or failed switchover. */
 #define RETRY_MS 10000
 
 /* Space needed to rewrite the include file (sync_setting.h).  With less, the retry interval is left unchanged. */
 #define WRITABLE_BYTES (1024 * 1024)
+
+/* Without recycled segments PostgreSQL preallocates the next one in full. So two segments of 16 MB (the largest that initdb makes here) must fit, plus half as much for other writes until leadership has moved. The second, higher limit ends the shortage. */
+#define SHORT_BYTES (48 * 1024 * 1024)
+#define AMPLE_BYTES (64 * 1024 * 1024)
+
+/* Is the file system of pg_wal nearly full?  Sets *bytes to its free space. */
+static bool
+is_low_on_disk(bool was_short, uint64_t *bytes)
+{
+	struct statvfs room;
+	uint64_t wanted = was_short ? AMPLE_BYTES : SHORT_BYTES;
+
+	if (statvfs(XLOGDIR, &room) != 0)
+	{
+		ereport(LOG, errcode_for_file_access(), errmsg("could not look at the file system of \"%s\": %m", XLOGDIR));
+		return was_short;
+	}
+	*bytes = (uint64_t) room.f_bavail * room.f_frsize;
+	return *bytes < wanted;
+}
 
 static void
 tell_leader(PgraftTick *tick)
@@ -35,7 +59,7 @@ pgraft_watch_room(PgraftTick *tick)
 	uint64_t bytes = 0;
 	bool was_short = tick->role.low_on_disk;
 
-	tick->role.low_on_disk = pgraft_wal_room_is_short(was_short, &bytes);
+	tick->role.low_on_disk = is_low_on_disk(was_short, &bytes);
 	if (tick->role.low_on_disk != was_short)
 		ereport(LOG, errmsg("pgraft: the file system of pg_wal has %s: " UINT64_FORMAT " MB are free",
 							tick->role.low_on_disk ? "little room left" : "room again", bytes / (1024 * 1024)));

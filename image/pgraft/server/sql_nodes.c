@@ -17,7 +17,7 @@
 #include "server/settings.h"
 #include "server/shared.h"
 #include "server/slots.h"
-#include "server/sql_status.h"
+#include "server/sql_text.h"
 
 PG_FUNCTION_INFO_V1(pgraft_get_nodes);
 

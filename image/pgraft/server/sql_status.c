@@ -14,7 +14,6 @@
 #include "server/gate.h"
 #include "server/settings.h"
 #include "server/shared.h"
-#include "server/sql_status.h"
 #include "server/sql_text.h"
 
 PG_FUNCTION_INFO_V1(pgraft_is_leader);
@@ -61,23 +60,6 @@ copy_summary(Summary *summary)
 	if (last != NULL)
 		summary->last = *last;
 	LWLockRelease(pgraft_shared->lock);
-}
-
-const char *
-pgraft_raft_role_name(PgraftRaftRole role)
-{
-	switch (role)
-	{
-		case PGRAFT_RAFT_LEADER:
-			return "leader";
-		case PGRAFT_RAFT_FOLLOWER:
-			return "follower";
-		case PGRAFT_RAFT_CANDIDATE:
-			return "candidate";
-		case PGRAFT_RAFT_UNAVAILABLE:
-			break;
-	}
-	return "unavailable";
 }
 
 Datum

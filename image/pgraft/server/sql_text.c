@@ -78,3 +78,20 @@ pgraft_excerpt(const char *text)
 
 	return clipped == length ? text : psprintf("%.*s...", clipped, text);
 }
+
+const char *
+pgraft_raft_role_name(PgraftRaftRole role)
+{
+	switch (role)
+	{
+		case PGRAFT_RAFT_LEADER:
+			return "leader";
+		case PGRAFT_RAFT_FOLLOWER:
+			return "follower";
+		case PGRAFT_RAFT_CANDIDATE:
+			return "candidate";
+		case PGRAFT_RAFT_UNAVAILABLE:
+			break;
+	}
+	return "unavailable";
+}

@@ -9,6 +9,8 @@
 
 #include "fmgr.h"
 
+#include "net/status.h"
+
 /* Converts text for a result.  Drops a truncated last character; uses "?" where the encoding cannot represent it. */
 extern Datum pgraft_text_datum(const char *utf8);
 
@@ -18,5 +20,7 @@ extern int32 pgraft_int_argument(FunctionCallInfo fcinfo, int number, const char
 
 /* Shortens text for use in a message. */
 extern const char *pgraft_excerpt(const char *text);
+
+extern const char *pgraft_raft_role_name(PgraftRaftRole role);
 
 #endif

@@ -20,7 +20,6 @@
 #include "server/member_stream.h"
 #include "server/role_steps.h"
 #include "server/settings.h"
-#include "server/throttle.h"
 
 #define TELL_AGAIN_MS 60000
 

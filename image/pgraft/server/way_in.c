@@ -26,7 +26,8 @@
 #include "net/clock.h"
 #include "server/settings.h"
 #include "server/way_in.h"
-#include "server/workers.h"
+
+PGDLLEXPORT void pgraft_way_in_main(Datum arg) pg_attribute_noreturn();
 
 #define LOOK_MS		  10000
 #define PASSWORD_SIZE 1024
