@@ -10,7 +10,6 @@
 
 #include "access/xlog.h"
 
-#include "core/sync_names.h"
 #include "server/member_stream.h"
 #include "server/role_steps.h"
 #include "server/settings.h"
@@ -18,15 +17,11 @@
 static bool
 has_flushed(const PgraftTick *tick, int32_t node_id, XLogRecPtr end)
 {
-	const PgraftMember *member = pgraft_state_member(&tick->state, node_id);
 	char name[NAMEDATALEN];
 
 	if (node_id == pgraft_node_id)
 		return GetFlushRecPtr(NULL) >= end;
-	if (member == NULL || member->incarnation[0] == '\0')
-		return false;
-	pgraft_application_name(member, name, sizeof name);
-	return pgraft_stream_flushed(name) >= end;
+	return pgraft_stream_name(&tick->state, node_id, name, sizeof name) && pgraft_stream_flushed(name) >= end;
 }
 
 static bool

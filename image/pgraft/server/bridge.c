@@ -124,18 +124,6 @@ publish_lease(int64_t until_ms)
 	pg_atomic_write_u64(&pgraft_shared->lease_until_ms, (uint64) until_ms);
 }
 
-/* Caller holds the lock. */
-static int64_t
-lag_of(int32_t node_id)
-{
-	if (node_id == pgraft_node_id)
-		return 0;
-	for (int i = 0; i < pgraft_shared->n_lags; i++)
-		if (pgraft_shared->lags[i].node_id == node_id)
-			return pgraft_shared->lags[i].lag_bytes;
-	return -1;
-}
-
 /* Adds the primary's state to the heartbeat that this server sends as leader. */
 static void
 describe_self(PgraftHeartbeat *heartbeat)
@@ -151,7 +139,7 @@ describe_self(PgraftHeartbeat *heartbeat)
 		heartbeat->rejoin_node = pgraft_shared->role.rejoin_node;
 	}
 	for (int i = 0; i < heartbeat->n_progress; i++)
-		heartbeat->progress[i].lag_bytes = serves ? lag_of(heartbeat->progress[i].node_id) : -1;
+		heartbeat->progress[i].lag_bytes = serves ? pgraft_shared_lag(heartbeat->progress[i].node_id) : -1;
 	LWLockRelease(pgraft_shared->lock);
 	if (heartbeat->promotion_term != 0 && !RecoveryInProgress())
 		heartbeat->flush_lsn = GetFlushRecPtr(NULL);

@@ -118,14 +118,19 @@ is_gated(void)
 }
 
 static void
-before_record(PgraftRecordKind kind)
+pass_gate(PgraftRecordKind kind)
 {
-	if (!is_gated() || !TransactionIdIsValid(GetTopTransactionIdIfAny()))
-		return;
 	await_promotion();
 	pgraft_commit_begin();
 	require_open_commits();
 	pgraft_answer_hold(kind);
+}
+
+static void
+before_record(PgraftRecordKind kind)
+{
+	if (is_gated() && TransactionIdIsValid(GetTopTransactionIdIfAny()))
+		pass_gate(kind);
 }
 
 static void
@@ -171,16 +176,6 @@ finishes_prepared(Node *statement)
 	return kind == TRANS_STMT_COMMIT_PREPARED || kind == TRANS_STMT_ROLLBACK_PREPARED;
 }
 
-static void
-run_utility(PlannedStmt *statement, const char *query, bool read_only, ProcessUtilityContext context,
-			ParamListInfo params, QueryEnvironment *environment, DestReceiver *dest, QueryCompletion *completion)
-{
-	if (previous_utility_hook)
-		previous_utility_hook(statement, query, read_only, context, params, environment, dest, completion);
-	else
-		standard_ProcessUtility(statement, query, read_only, context, params, environment, dest, completion);
-}
-
 /* COMMIT PREPARED and ROLLBACK PREPARED run in a transaction without an id, which before_record() skips. */
 static void
 process_utility(PlannedStmt *statement, const char *query, bool read_only, ProcessUtilityContext context,
@@ -189,13 +184,11 @@ process_utility(PlannedStmt *statement, const char *query, bool read_only, Proce
 	bool gated = finishes_prepared(statement->utilityStmt) && is_gated();
 
 	if (gated)
-	{
-		await_promotion();
-		pgraft_commit_begin();
-		require_open_commits();
-		pgraft_answer_hold(PGRAFT_RECORD_FINISH_PREPARED);
-	}
-	run_utility(statement, query, read_only, context, params, environment, dest, completion);
+		pass_gate(PGRAFT_RECORD_FINISH_PREPARED);
+	if (previous_utility_hook)
+		previous_utility_hook(statement, query, read_only, context, params, environment, dest, completion);
+	else
+		standard_ProcessUtility(statement, query, read_only, context, params, environment, dest, completion);
 	if (gated)
 	{
 		pgraft_answer_settle(XactLastRecEnd);

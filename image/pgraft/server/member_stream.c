@@ -14,6 +14,7 @@
 #include "storage/spin.h"
 #include "utils/formatting.h"
 
+#include "core/sync_names.h"
 #include "server/member_stream.h"
 #include "server/role_settings.h"
 #include "server/shared.h"
@@ -22,6 +23,17 @@ uint64
 pgraft_stream_hash(const char *name)
 {
 	return pgraft_value_hash(asc_tolower(name, strlen(name)));
+}
+
+bool
+pgraft_stream_name(const PgraftState *state, int32_t node_id, char *buf, size_t size)
+{
+	const PgraftMember *member = pgraft_state_member(state, node_id);
+
+	if (member == NULL || member->incarnation[0] == '\0')
+		return false;
+	pgraft_application_name(member, buf, size);
+	return true;
 }
 
 void

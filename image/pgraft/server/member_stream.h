@@ -8,10 +8,14 @@
 #include "access/xlogdefs.h"
 
 #include "core/flow_control.h"
+#include "core/state_machine.h"
 #include "core/types.h"
 
 /* Hashes a stream's name, ignoring case as synchronous_standby_names does. */
 extern uint64 pgraft_stream_hash(const char *name);
+
+/* The name under which a member confirms commits.  False if the log does not have its incarnation yet. */
+extern bool pgraft_stream_name(const PgraftState *state, int32_t node_id, char *buf, size_t size);
 
 /* The name under which an incomplete standby streams.  No commit waits for it (safety.md R3). */
 extern void pgraft_incomplete_name(int32_t node_id, char *buf, size_t size);

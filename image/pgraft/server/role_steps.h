@@ -88,6 +88,9 @@ typedef struct PgraftTick
 extern void pgraft_role_look(PgraftTick *tick);
 extern PgraftDecision pgraft_role_decide(PgraftTick *tick);
 
+/* The host of a member's Raft address.  False if it is not in the configuration. */
+extern bool pgraft_member_host(const PgraftTick *tick, int32_t node_id, char *host, size_t size);
+
 /* standby_steps.c */
 extern void pgraft_step_wait(PgraftTick *tick);
 extern void pgraft_step_freeze(PgraftTick *tick, uint64_t term);

@@ -7,6 +7,7 @@
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
 
+#include "core/cluster_spec.h"
 #include "net/clock.h"
 #include "server/role_steps.h"
 #include "server/settings.h"
@@ -108,4 +109,16 @@ pgraft_role_decide(PgraftTick *tick)
 	tick->due = due.action;
 	tick->stalled_ms = view.stalled_ms = stalled_ms(&view, due.action);
 	return view.stalled_ms == 0 ? due : pgraft_decide(&view);
+}
+
+bool
+pgraft_member_host(const PgraftTick *tick, int32_t node_id, char *host, size_t size)
+{
+	uint16_t raft_port;
+	char why[256];
+
+	for (int i = 0; i < tick->raft.n_peers; i++)
+		if (tick->raft.peers[i].node_id == node_id)
+			return pgraft_address_parse(tick->raft.peers[i].address, host, size, &raft_port, why, sizeof why);
+	return false;
 }

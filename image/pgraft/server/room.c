@@ -73,12 +73,10 @@ pgraft_watch_room(PgraftTick *tick)
 static int64_t
 lag_of(int32_t node_id)
 {
-	int64_t lag = -1;
+	int64_t lag;
 
 	LWLockAcquire(pgraft_shared->lock, LW_SHARED);
-	for (int i = 0; i < pgraft_shared->n_lags; i++)
-		if (pgraft_shared->lags[i].node_id == node_id)
-			lag = pgraft_shared->lags[i].lag_bytes;
+	lag = pgraft_shared_lag(node_id);
 	LWLockRelease(pgraft_shared->lock);
 	return lag;
 }

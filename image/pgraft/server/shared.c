@@ -13,6 +13,7 @@
 #include "storage/shmem.h"
 
 #include "server/role_settings.h"
+#include "server/settings.h"
 #include "server/shared.h"
 
 PgraftShared *pgraft_shared;
@@ -147,4 +148,15 @@ pgraft_copy_role(PgraftRoleStatus *role)
 	LWLockAcquire(pgraft_shared->lock, LW_SHARED);
 	*role = pgraft_shared->role;
 	LWLockRelease(pgraft_shared->lock);
+}
+
+int64_t
+pgraft_shared_lag(int32_t node_id)
+{
+	if (node_id == pgraft_node_id)
+		return 0;
+	for (int i = 0; i < pgraft_shared->n_lags; i++)
+		if (pgraft_shared->lags[i].node_id == node_id)
+			return pgraft_shared->lags[i].lag_bytes;
+	return -1;
 }

@@ -184,4 +184,7 @@ extern void pgraft_copy_raft(PgraftRaftStatus *raft);
 extern void pgraft_copy_state(PgraftState *state);
 extern void pgraft_copy_role(PgraftRoleStatus *role);
 
+/* On the primary: a member's lag in bytes; -1 if it is incomplete or does not stream.  Caller holds the lock. */
+extern int64_t pgraft_shared_lag(int32_t node_id);
+
 #endif

@@ -10,7 +10,6 @@
 #include "access/xlog.h"
 #include "miscadmin.h"
 
-#include "core/cluster_spec.h"
 #include "net/clock.h"
 #include "server/ask.h"
 #include "server/commit_hold.h"
@@ -58,21 +57,11 @@ static void
 address_of(const PgraftTick *tick, int32_t node_id, PgraftRejoin *rejoin)
 {
 	const PgraftMember *member = pgraft_state_member(&tick->state, node_id);
-	uint16_t raft_port;
-	char why[256];
 
-	if (member == NULL)
+	if (member == NULL || !pgraft_member_host(tick, node_id, rejoin->host, sizeof rejoin->host))
 		return;
-	for (int i = 0; i < tick->raft.n_peers; i++)
-	{
-		const PgraftPeerStatus *peer = &tick->raft.peers[i];
-
-		if (peer->node_id != node_id ||
-			!pgraft_address_parse(peer->address, rejoin->host, sizeof rejoin->host, &raft_port, why, sizeof why))
-			continue;
-		rejoin->node_id = node_id;
-		rejoin->port = member->postgres_port;
-	}
+	rejoin->node_id = node_id;
+	rejoin->port = member->postgres_port;
 }
 
 /* Recovery may already target a timeline for which no WAL arrived, so the server must restart. */

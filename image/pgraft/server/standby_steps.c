@@ -11,7 +11,6 @@
 #include "miscadmin.h"
 #include "replication/walreceiver.h"
 
-#include "core/cluster_spec.h"
 #include "core/sync_names.h"
 #include "net/clock.h"
 #include "server/member_stream.h"
@@ -168,15 +167,6 @@ adopt_history(PgraftTick *tick)
 	pgraft_history_write_timeline_files(&tick->history);
 }
 
-static const PgraftPeerStatus *
-find_peer(const PgraftRaftStatus *raft, int32_t node_id)
-{
-	for (int i = 0; i < raft->n_peers; i++)
-		if (raft->peers[i].node_id == node_id)
-			return &raft->peers[i];
-	return NULL;
-}
-
 /* An incomplete standby streams under a name that no commit waits for (R3). */
 static void
 application_name(const PgraftTick *tick, const PgraftMember *self, char *buf, size_t size)
@@ -192,14 +182,10 @@ primary_conninfo(const PgraftTick *tick, int32_t node_id, uint64_t term, char *b
 {
 	const PgraftMember *primary = pgraft_state_member(&tick->state, node_id);
 	const PgraftMember *self = pgraft_state_member(&tick->state, pgraft_node_id);
-	const PgraftPeerStatus *peer = find_peer(&tick->raft, node_id);
 	char name[NAMEDATALEN];
 	char host[PGRAFT_ADDRESS_SIZE];
-	char why[256];
-	uint16_t raft_port;
 
-	if (primary == NULL || self == NULL || peer == NULL ||
-		!pgraft_address_parse(peer->address, host, sizeof host, &raft_port, why, sizeof why))
+	if (primary == NULL || self == NULL || !pgraft_member_host(tick, node_id, host, sizeof host))
 		return false;
 	application_name(tick, self, name, sizeof name);
 	snprintf(buf, size,

@@ -12,7 +12,6 @@
 #include "access/xlog.h"
 #include "replication/message.h"
 
-#include "core/sync_names.h"
 #include "net/clock.h"
 #include "server/commit_hold.h"
 #include "server/member_stream.h"
@@ -22,16 +21,10 @@
 
 #define PREPARE_MS 2000
 
-static void
-let_all_stream(void)
-{
-	pg_atomic_write_u64(&pgraft_shared->only_stream, 0);
-}
-
 void
 pgraft_switchover_end(void)
 {
-	let_all_stream();
+	pg_atomic_write_u64(&pgraft_shared->only_stream, 0);
 	pgraft_commits_release();
 }
 
@@ -57,18 +50,6 @@ begin(PgraftSwitchover *switchover, int32_t to)
 	switchover->since_ms = pgraft_now_ms();
 	pgraft_commits_hold();
 	ereport(LOG, errmsg("pgraft: leadership is handed over to node %d: commits wait meanwhile", to));
-}
-
-/* Of the one that takes over; false: the log does not know it. */
-static bool
-name_of_target(const PgraftTick *tick, char *name, size_t size)
-{
-	const PgraftMember *member = pgraft_state_member(&tick->state, tick->switchover.to);
-
-	if (member == NULL || member->incarnation[0] == '\0')
-		return false;
-	pgraft_application_name(member, name, size);
-	return true;
 }
 
 static void
@@ -161,7 +142,7 @@ pgraft_step_prepare_switchover(PgraftTick *tick)
 	follow_wish(tick);
 	if (switchover->to == 0 || switchover->stage == PGRAFT_SWITCHOVER_GIVEN_UP)
 		return false;
-	if (!name_of_target(tick, name, sizeof name))
+	if (!pgraft_stream_name(&tick->state, switchover->to, name, sizeof name))
 	{
 		give_up(switchover, "the log does not have its name");
 		return false;

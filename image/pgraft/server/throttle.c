@@ -15,7 +15,6 @@
 #include "utils/wait_event.h"
 
 #include "core/flow_control.h"
-#include "core/sync_names.h"
 #include "net/clock.h"
 #include "server/member_stream.h"
 #include "server/role_steps.h"
@@ -35,13 +34,11 @@ look_at_standbys(const PgraftTick *tick, int64_t now)
 	for (int i = 0; i < tick->n_voters; i++)
 	{
 		const int32_t node_id = tick->voters[i].node_id;
-		const PgraftMember *member = pgraft_state_member(&tick->state, node_id);
 		char name[NAMEDATALEN];
 		PgraftReplayed said;
 
-		if (node_id == pgraft_node_id || member == NULL || member->incarnation[0] == '\0')
+		if (node_id == pgraft_node_id || !pgraft_stream_name(&tick->state, node_id, name, sizeof name))
 			continue;
-		pgraft_application_name(member, name, sizeof name);
 		said = pgraft_stream_said(name);
 		if (!XLogRecPtrIsInvalid(said.replayed))
 			pgraft_flow_observe(&flow, node_id, &said, now);

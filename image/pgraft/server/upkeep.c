@@ -21,17 +21,13 @@
 static bool
 lag_of(const PgraftTick *tick, int32_t node_id, XLogRecPtr end, PgraftLag *lag)
 {
-	const PgraftMember *member = pgraft_state_member(&tick->state, node_id);
 	char name[NAMEDATALEN];
 	XLogRecPtr flushed = InvalidXLogRecPtr;
 
 	lag->node_id = node_id;
 	lag->lag_bytes = -1;
-	if (member != NULL && member->incarnation[0] != '\0')
-	{
-		pgraft_application_name(member, name, sizeof name);
+	if (pgraft_stream_name(&tick->state, node_id, name, sizeof name))
 		flushed = pgraft_stream_flushed(name);
-	}
 	if (!XLogRecPtrIsInvalid(flushed))
 	{
 		lag->lag_bytes = end > flushed ? (int64_t) (end - flushed) : 0;
