@@ -30,7 +30,7 @@ include $(PGXS)
 
 # server/ and rewind/ depend on more of PostgreSQL than extensions may: another major version can compile, and lose data.
 ifneq ($(MAJORVERSION),17)
-$(error pgraft is written for PostgreSQL 17, and $(PG_CONFIG) is that of $(MAJORVERSION). Compare with the new version: how a commit is answered (server/answer.c), how WAL is held and where it ends (server/wal_hold.c, server/wal_end.c), and the formats that rewind/ reads. Then change this check)
+$(error pgraft is written for PostgreSQL 17, and $(PG_CONFIG) is that of $(MAJORVERSION). Compare with the new version: how a commit is answered (server/reply_hold.c), how WAL is held and where it ends (server/wal_hold.c, server/wal_end.c), and the formats that rewind/ reads. Then change this check)
 endif
 
 all: $(PROGRAMS) $(REWIND_LIBRARY)

@@ -14,16 +14,16 @@
 
 #include "core/peer_message.h"
 #include "net/files.h"
-#include "server/ask.h"
 #include "server/bridge.h"
 #include "server/describe_server.h"
 #include "server/leadership_log.h"
+#include "server/mailbox.h"
 #include "server/settings.h"
 #include "server/shared.h"
 
 static uint64 proposal_taken;
-static uint64 barrier_told;
-static uint32 streams_told;
+static uint64 barrier_reported;
+static uint32 streams_reported;
 
 static void
 log_line(const char *message)
@@ -90,7 +90,7 @@ publish_status(const PgraftRaftStatus *status)
 	if (wake)
 		pgraft_note_leadership(&before, status);
 	pgraft_log_leadership(&before, status);
-	pgraft_asks_applied(status);
+	pgraft_mailboxes_applied(status);
 	if (wake)
 		wake_role_worker();
 }
@@ -102,7 +102,7 @@ publish_state(const PgraftState *state)
 	pgraft_shared->state = *state;
 	pgraft_shared->state_generation++;
 	LWLockRelease(pgraft_shared->lock);
-	ConditionVariableBroadcast(&pgraft_shared->news);
+	ConditionVariableBroadcast(&pgraft_shared->state_changed);
 	wake_role_worker();
 }
 
@@ -235,9 +235,9 @@ serve_role_worker(void)
 		proposal_taken = ticket;
 		pgraft_consensus_propose(&entry, ticket);
 	}
-	if (barrier != barrier_told)
+	if (barrier != barrier_reported)
 	{
-		barrier_told = barrier;
+		barrier_reported = barrier;
 		pgraft_consensus_barrier_reached(barrier);
 	}
 	if (transfer_to != 0)
@@ -247,15 +247,15 @@ serve_role_worker(void)
 }
 
 static void
-serve_asks(void)
+serve_mailboxes(void)
 {
 	PgraftRequest request;
 	uint64 ticket;
-	bool given_up;
+	bool abandoned;
 
-	while (pgraft_asks_take(&request, &ticket, &given_up))
+	while (pgraft_mailboxes_take(&request, &ticket, &abandoned))
 	{
-		if (given_up)
+		if (abandoned)
 			pgraft_consensus_forget_request(ticket);
 		else
 			pgraft_consensus_request(&request, ticket);
@@ -263,23 +263,23 @@ serve_asks(void)
 }
 
 static void
-tell_of_streams(void)
+report_ended_streams(void)
 {
 	uint32 ended = pg_atomic_read_u32(&pgraft_shared->streams_ended);
 
-	if (ended == streams_told)
+	if (ended == streams_reported)
 		return;
-	streams_told = ended;
+	streams_reported = ended;
 	pgraft_consensus_stream_ended();
 }
 
 void
 pgraft_bridge_serve(void)
 {
-	tell_of_streams();
+	report_ended_streams();
 	serve_formation();
 	serve_role_worker();
-	serve_asks();
+	serve_mailboxes();
 }
 
 void
@@ -292,7 +292,7 @@ pgraft_bridge_hooks(PgraftConsensusHooks *hooks)
 	hooks->proposal_done = proposal_settled;
 	hooks->publish_lease = publish_lease;
 	hooks->own_heartbeat = describe_self;
-	hooks->request_done = pgraft_asks_settle;
+	hooks->request_done = pgraft_mailboxes_settle;
 	hooks->want_barrier = want_barrier;
 	hooks->want_switchover = want_switchover;
 	hooks->lost = raft_state_lost;
@@ -305,10 +305,10 @@ pgraft_bridge_begin(void)
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
 	pgraft_shared->consensus_pid = MyProcPid;
 	proposal_taken = pgraft_shared->proposal_settled = pgraft_shared->proposal_ticket;
-	barrier_told = pgraft_shared->barrier_reached;
+	barrier_reported = pgraft_shared->barrier_reached;
 	LWLockRelease(pgraft_shared->lock);
-	streams_told = pg_atomic_read_u32(&pgraft_shared->streams_ended);
-	pgraft_asks_begin();
+	streams_reported = pg_atomic_read_u32(&pgraft_shared->streams_ended);
+	pgraft_mailboxes_begin();
 }
 
 void
@@ -326,6 +326,6 @@ pgraft_bridge_end(void)
 	pgraft_shared->switchover_serial++;
 	LWLockRelease(pgraft_shared->lock);
 	publish_lease(0);
-	pgraft_asks_end();
+	pgraft_mailboxes_end();
 	wake_role_worker();
 }

@@ -19,8 +19,8 @@
 #define AFTER_PROMOTION_MS 500
 
 /* Replaying this much WAL takes a second or two. */
-#define MUCH_TO_REPLAY ((uint64) 128 * 1024 * 1024)
-#define AGAIN_MS	   2000
+#define MUCH_TO_REPLAY	((uint64) 128 * 1024 * 1024)
+#define MIN_INTERVAL_MS 2000
 
 /* The latest redo point, and the WAL statistics from when we first saw it. */
 static XLogRecPtr redo;
@@ -78,7 +78,7 @@ pgraft_step_checkpoint(PgraftTick *tick, uint64_t term)
 		return;
 	RequestCheckpoint(CHECKPOINT_IMMEDIATE | (tick->checkpoint_owed ? CHECKPOINT_FORCE : 0));
 	tick->checkpoint_owed = false;
-	tick->checkpoint_ms = now + AGAIN_MS;
+	tick->checkpoint_ms = now + MIN_INTERVAL_MS;
 }
 
 /*
@@ -93,5 +93,5 @@ pgraft_step_restartpoint(PgraftTick *tick)
 	if (now < tick->checkpoint_ms || GetXLogReplayRecPtr(NULL) < GetRedoRecPtr() + MUCH_TO_REPLAY)
 		return;
 	RequestCheckpoint(0);
-	tick->checkpoint_ms = now + AGAIN_MS;
+	tick->checkpoint_ms = now + MIN_INTERVAL_MS;
 }

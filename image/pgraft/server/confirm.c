@@ -20,7 +20,7 @@
 #include "server/sync_setting.h"
 
 /* How often to check whether the checkpointer has read the new setting. */
-#define LOOK_MS 10
+#define POLL_MS 10
 
 bool
 pgraft_is_confirmed(XLogRecPtr end)
@@ -32,27 +32,27 @@ pgraft_is_confirmed(XLogRecPtr end)
 	LWLockAcquire(SyncRepLock, LW_SHARED);
 	flushed = WalSndCtl->lsn[SYNC_REP_WAIT_FLUSH];
 	LWLockRelease(SyncRepLock);
-	return flushed >= end || pgraft_sync_asks_nobody();
+	return flushed >= end || pgraft_sync_is_empty();
 }
 
 /* Read the counter first, so that any later release changes it. */
 void
-pgraft_note_asking(PgraftAsking *asking)
+pgraft_take_sync_snapshot(PgraftSyncSnapshot *snapshot)
 {
-	asking->releases = pgraft_sync_releases();
-	asking->nobody = pgraft_sync_releases_now();
+	snapshot->releases = pgraft_sync_releases();
+	snapshot->empty = pgraft_sync_releases_now();
 }
 
 bool
-pgraft_may_be_let_go(const PgraftAsking *asking)
+pgraft_may_be_released(const PgraftSyncSnapshot *snapshot)
 {
-	return asking->nobody || asking->releases != pgraft_sync_releases();
+	return snapshot->empty || snapshot->releases != pgraft_sync_releases();
 }
 
 static bool
 is_interrupted(void)
 {
-	int rc = WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_POSTMASTER_DEATH, LOOK_MS, PG_WAIT_EXTENSION);
+	int rc = WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_POSTMASTER_DEATH, POLL_MS, PG_WAIT_EXTENSION);
 
 	ResetLatch(MyLatch);
 	return (rc & WL_POSTMASTER_DEATH) != 0 || ProcDiePending || QueryCancelPending;
@@ -61,16 +61,16 @@ is_interrupted(void)
 bool
 pgraft_await_new_setting(XLogRecPtr end)
 {
-	PgraftAsking asking;
+	PgraftSyncSnapshot snapshot;
 	bool confirmed;
 
 	HOLD_INTERRUPTS();
 	do
 	{
-		pgraft_note_asking(&asking);
+		pgraft_take_sync_snapshot(&snapshot);
 		SyncRepWaitForLSN(end, true);
 		confirmed = pgraft_is_confirmed(end);
-	} while (!confirmed && pgraft_may_be_let_go(&asking) && !is_interrupted());
+	} while (!confirmed && pgraft_may_be_released(&snapshot) && !is_interrupted());
 	RESUME_INTERRUPTS();
 	return confirmed;
 }

@@ -17,19 +17,19 @@
 extern bool pgraft_is_confirmed(XLogRecPtr end);
 
 /* Taken before a commit waits, to find out afterwards whether PostgreSQL released it unconfirmed. */
-typedef struct PgraftAsking
+typedef struct PgraftSyncSnapshot
 {
-	bool nobody; /* synchronous_standby_names was empty */
+	bool empty; /* synchronous_standby_names was empty */
 	uint32 releases;
-} PgraftAsking;
+} PgraftSyncSnapshot;
 
-extern void pgraft_note_asking(PgraftAsking *asking);
+extern void pgraft_take_sync_snapshot(PgraftSyncSnapshot *snapshot);
 
 /*
  * Was synchronous_standby_names empty at the snapshot or at any time since, as in a single-server cluster?  If not, an
  * unconfirmed commit that stopped waiting was cancelled.
  */
-extern bool pgraft_may_be_let_go(const PgraftAsking *asking);
+extern bool pgraft_may_be_released(const PgraftSyncSnapshot *snapshot);
 
 /* Makes a released commit wait again, under the current setting.  Returns whether it was confirmed. */
 extern bool pgraft_await_new_setting(XLogRecPtr end);

@@ -22,8 +22,8 @@
 #include "server/shared.h"
 
 /* Time for a cancelled query to end, and the longest gap between two checks that count as the same wait. */
-#define CANCEL_MS 50
-#define SAME_MS	  1000
+#define CANCEL_MS	 50
+#define SAME_WAIT_MS 1000
 
 /* Grace period for a client that is merely slow. */
 #define OVERDUE_MS 5000
@@ -77,12 +77,12 @@ awaits_end_of_session(uint32 event)
 static int64_t
 waiting_ms(bool waits)
 {
-	static int64_t looked_ms;
+	static int64_t checked_ms;
 	int64_t now = pgraft_now_ms();
 
-	if (!waits || now - looked_ms > SAME_MS)
+	if (!waits || now - checked_ms > SAME_WAIT_MS)
 		waits_since_ms = now;
-	looked_ms = now;
+	checked_ms = now;
 	return now - waits_since_ms;
 }
 
@@ -91,7 +91,7 @@ waiting_ms(bool waits)
  * only_cancelled, terminates only sessions that PostgreSQL itself has cancelled.
  */
 static void
-terminate_blocked_writers(bool barrier, bool told)
+terminate_blocked_writers(bool barrier, bool only_cancelled)
 {
 	char text[256];
 
@@ -101,7 +101,7 @@ terminate_blocked_writers(bool barrier, bool told)
 		pid_t pid = proc->pid;
 
 		if (pid == 0 || !writes_to_client(proc) || (proc->databaseId == InvalidOid && !barrier) ||
-			(told && !proc->recoveryConflictPending))
+			(only_cancelled && !proc->recoveryConflictPending))
 			continue;
 		pgraft_process_text(proc, text, sizeof text);
 		kill(pid, SIGTERM);

@@ -24,8 +24,8 @@
 #include "net/consensus/consensus.h"
 #include "net/files.h"
 #include "server/bridge.h"
-#include "server/history.h"
 #include "server/crypto.h"
+#include "server/history.h"
 #include "server/identity.h"
 #include "server/settings.h"
 #include "server/shared.h"
@@ -164,7 +164,7 @@ configure(PgraftConsensusConfig *config)
 }
 
 static void
-forget(int code, Datum arg)
+on_worker_exit(int code, Datum arg)
 {
 	pgraft_bridge_end();
 }
@@ -187,7 +187,7 @@ become_member(void)
 
 /* At exit() libuv would join its threads, and one may be stuck in a DNS lookup. */
 static void
-leave_at_once(int code, Datum arg)
+exit_immediately(int code, Datum arg)
 {
 	_exit(code);
 }
@@ -200,7 +200,7 @@ pgraft_consensus_main(Datum arg)
 	uv_poll_t wake;
 	uv_poll_t death;
 
-	on_proc_exit(leave_at_once, (Datum) 0);
+	on_proc_exit(exit_immediately, (Datum) 0);
 	pqsignal(SIGTERM, request_stop);
 	pqsignal(SIGHUP, request_reload);
 	if (uv_loop_init(&loop) != 0)
@@ -209,7 +209,7 @@ pgraft_consensus_main(Datum arg)
 	BackgroundWorkerUnblockSignals();
 
 	CurrentResourceOwner = ResourceOwnerCreate(NULL, "pgraft consensus");
-	before_shmem_exit(forget, (Datum) 0);
+	before_shmem_exit(on_worker_exit, (Datum) 0);
 	pgraft_bridge_begin();
 
 	become_member();

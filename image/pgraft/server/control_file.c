@@ -46,14 +46,18 @@ pgraft_new_data_end(const PgraftRejoin *former)
 }
 
 static bool
-asks_for_more(const ControlFileData *control)
+requires_higher_limits(const ControlFileData *control)
 {
 	return control->MaxConnections > MaxConnections || control->max_worker_processes > max_worker_processes ||
 		   control->max_wal_senders > max_wal_senders || control->max_prepared_xacts > max_prepared_xacts ||
 		   control->max_locks_per_xact > max_locks_per_xact;
 }
 
-/* safety.md R20: when the primary has a higher max_connections or similar limit, PostgreSQL pauses replay, and shuts down if it is resumed. We resume it, and the entry point restarts the server with the required limits. This happens after a failover in the middle of a deploy, which restarts the standbys first. */
+/*
+ * safety.md R20: when the primary has a higher max_connections or similar limit, PostgreSQL pauses replay, and shuts
+ * down if it is resumed.  We resume it, and the entry point restarts the server with the required limits.  This happens
+ * after a failover in the middle of a deploy, which restarts the standbys first.
+ */
 void
 pgraft_step_raise_limits(void)
 {
@@ -62,7 +66,7 @@ pgraft_step_raise_limits(void)
 	if (GetRecoveryPauseState() != RECOVERY_PAUSED)
 		return;
 	control = read_control_file();
-	if (asks_for_more(control))
+	if (requires_higher_limits(control))
 	{
 		ereport(LOG, errmsg("pgraft: the primary has raised its limits: this server is started again, with the same"));
 		SetRecoveryPause(false);

@@ -12,8 +12,8 @@
 #include "core/events.h"
 #include "net/clock.h"
 #include "net/files.h"
-#include "server/ask.h"
 #include "server/event_queue.h"
+#include "server/mailbox.h"
 #include "server/settings.h"
 #include "server/shared.h"
 
@@ -152,11 +152,11 @@ is_in_log(const PgraftState *state, const PgraftEvent *event)
 }
 
 static void
-read_answer(void)
+read_outcome(void)
 {
 	PgraftOutcome outcome;
 
-	if (!pgraft_ask_background_outcome(PGRAFT_ASK_EVENT, &outcome) || !submitting)
+	if (!pgraft_mailbox_poll(PGRAFT_EVENT_MAILBOX, &outcome) || !submitting)
 		return;
 	submitting = false;
 	if (outcome.code == PGRAFT_OUTCOME_DONE || outcome.code == PGRAFT_OUTCOME_INVALID)
@@ -177,14 +177,14 @@ submit(const PgraftEvent *event)
 	};
 
 	strlcpy(request.value, event->detail, sizeof request.value);
-	submitting = pgraft_ask_in_background(PGRAFT_ASK_EVENT, &request);
+	submitting = pgraft_mailbox_post(PGRAFT_EVENT_MAILBOX, &request);
 }
 
 void
 pgraft_events_tick(int32_t leader_id, const PgraftState *state)
 {
 	pgraft_events_save();
-	read_answer();
+	read_outcome();
 	while (n_queue > 0 && !submitting && is_in_log(state, &queue[0]))
 		drop_oldest();
 	if (unsaved && n_queue == 0)

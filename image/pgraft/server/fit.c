@@ -23,7 +23,7 @@ pgraft_wal_is_gone(const PgraftTick *tick, uint64_t term, XLogRecPtr position)
 
 /* Once PostgreSQL accepts queries it is consistent: its own WAL covers all its pages. */
 static bool
-has_pages_of_others(const PgraftTick *tick)
+has_orphaned_pages(const PgraftTick *tick)
 {
 	const PgraftState *state = &tick->state;
 	XLogRecPtr end;
@@ -47,7 +47,7 @@ pgraft_compute_fit(PgraftTick *tick)
 		tick->fit = pgraft_history_fit(tick->history.entries, tick->history.n, tick->wal_end, tick->state.history,
 									   tick->state.n_history);
 		tick->wal_is_gone = pgraft_wal_is_gone(tick, last->term, tick->wal_end);
-		if (tick->wal_is_gone || has_pages_of_others(tick))
+		if (tick->wal_is_gone || has_orphaned_pages(tick))
 			tick->fit = PGRAFT_FIT_CLONE;
 		tick->fit_term = last->term;
 	}

@@ -8,7 +8,7 @@
  * members know of it.
  *
  * The check runs in PRE_COMMIT, so no client or setting can bypass it.  From there until the commit is confirmed, the
- * client receives nothing (R16, answer.c).
+ * client receives nothing (R16, reply_hold.c).
  *
  * stream.c decides who may stream WAL, and whose confirmations count.
  */
@@ -26,18 +26,18 @@
 #include "utils/wait_event.h"
 
 #include "net/clock.h"
-#include "server/answer.h"
 #include "server/commit_hold.h"
 #include "server/confirm.h"
 #include "server/gate.h"
 #include "server/login_hold.h"
+#include "server/reply_hold.h"
 #include "server/shared.h"
 #include "server/stream.h"
 #include "server/subscriptions.h"
 
 /* How long a commit waits for a promotion to finish, and how often it checks. */
-#define PROMOTION_PATIENCE_MS 2000
-#define PROMOTION_LOOK_MS	  100
+#define PROMOTION_TIMEOUT_MS 2000
+#define PROMOTION_POLL_MS	 100
 
 static ClientAuthentication_hook_type previous_authentication_hook;
 static ProcessUtility_hook_type previous_utility_hook;
@@ -87,7 +87,7 @@ static void
 await_promotion(void)
 {
 	static uint32 wait_event;
-	int64_t deadline = pgraft_now_ms() + PROMOTION_PATIENCE_MS;
+	int64_t deadline = pgraft_now_ms() + PROMOTION_TIMEOUT_MS;
 
 	if (pg_atomic_read_u32(&pgraft_shared->commits_open) != 0)
 		return;
@@ -95,7 +95,7 @@ await_promotion(void)
 		wait_event = WaitEventExtensionNew("PgraftPromotion");
 	ConditionVariablePrepareToSleep(&pgraft_shared->commits_released);
 	while (pg_atomic_read_u32(&pgraft_shared->commits_open) == 0 && is_being_promoted() && pgraft_now_ms() < deadline)
-		ConditionVariableTimedSleep(&pgraft_shared->commits_released, PROMOTION_LOOK_MS, wait_event);
+		ConditionVariableTimedSleep(&pgraft_shared->commits_released, PROMOTION_POLL_MS, wait_event);
 	ConditionVariableCancelSleep();
 }
 
@@ -123,7 +123,7 @@ pass_gate(PgraftRecordKind kind)
 	await_promotion();
 	pgraft_commit_begin();
 	require_open_commits();
-	pgraft_answer_hold(kind);
+	pgraft_reply_hold(kind);
 }
 
 static void
@@ -146,18 +146,18 @@ check_transaction(XactEvent event, void *arg)
 			before_record(PGRAFT_RECORD_PREPARE);
 			break;
 		case XACT_EVENT_COMMIT:
-			pgraft_answer_settle(XactLastCommitEnd);
+			pgraft_reply_settle(XactLastCommitEnd);
 			pgraft_subscription_committed();
 			pgraft_commit_end();
 			break;
 		case XACT_EVENT_PREPARE:
-			if (pgraft_answer_is_held())
-				pgraft_answer_settle(pgraft_prepare_end());
+			if (pgraft_reply_is_held())
+				pgraft_reply_settle(pgraft_prepare_end());
 			pgraft_subscription_prepared();
 			pgraft_commit_end();
 			break;
 		case XACT_EVENT_ABORT:
-			pgraft_answer_rolled_back();
+			pgraft_reply_rolled_back();
 			pgraft_commit_end();
 			break;
 		default:
@@ -191,7 +191,7 @@ process_utility(PlannedStmt *statement, const char *query, bool read_only, Proce
 		standard_ProcessUtility(statement, query, read_only, context, params, environment, dest, completion);
 	if (gated)
 	{
-		pgraft_answer_settle(XactLastRecEnd);
+		pgraft_reply_settle(XactLastRecEnd);
 		pgraft_commit_end();
 	}
 }

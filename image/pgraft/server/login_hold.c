@@ -10,7 +10,7 @@
 #include "server/login_hold.h"
 
 /* Counted from the election.  A promotion takes about 0.1 s, and a stalled one must not lock readers out. */
-#define PATIENCE_MS 500
+#define MAX_HOLD_MS 500
 
 static bool
 is_awaited(void)
@@ -30,7 +30,7 @@ pgraft_login_await_promotion(void)
 		wait_event = WaitEventExtensionNew("PgraftLogin");
 	ConditionVariablePrepareToSleep(&pgraft_shared->commits_released);
 	while (is_awaited())
-		ConditionVariableTimedSleep(&pgraft_shared->commits_released, PATIENCE_MS, wait_event);
+		ConditionVariableTimedSleep(&pgraft_shared->commits_released, MAX_HOLD_MS, wait_event);
 	ConditionVariableCancelSleep();
 }
 
@@ -65,6 +65,6 @@ pgraft_logins_tick(const PgraftTick *tick, PgraftAction action)
 	else if (tick->raft.term != held_term)
 	{
 		held_term = tick->raft.term;
-		pg_atomic_write_u64(&pgraft_shared->logins_held_until_ms, pgraft_now_ms() + PATIENCE_MS);
+		pg_atomic_write_u64(&pgraft_shared->logins_held_until_ms, pgraft_now_ms() + MAX_HOLD_MS);
 	}
 }

@@ -51,41 +51,41 @@ name_of(ProcNumber number)
 static const PgraftReplayed nothing;
 
 static PgraftReplayed
-said_by(pid_t pid)
+walsender_progress(pid_t pid)
 {
 	for (int i = 0; i < max_wal_senders; i++)
 	{
 		WalSnd *walsender = &WalSndCtl->walsnds[i];
-		PgraftReplayed said;
+		PgraftReplayed progress;
 		bool found;
 
 		SpinLockAcquire(&walsender->mutex);
 		found = walsender->pid == pid;
-		said = (PgraftReplayed){
+		progress = (PgraftReplayed){
 			.flushed = walsender->flush, .replayed = walsender->apply, .time_ms = walsender->replyTime / 1000};
 		SpinLockRelease(&walsender->mutex);
 		if (found)
-			return said;
+			return progress;
 	}
 	return nothing;
 }
 
 PgraftReplayed
-pgraft_stream_said(const char *name)
+pgraft_stream_progress(const char *name)
 {
 	uint64 hash = pgraft_stream_hash(name);
 
 	for (ProcNumber i = 0; i < pgraft_process_slots(); i++)
 	{
-		PgraftReplayed said;
+		PgraftReplayed progress;
 
 		if (name_of(i) != hash)
 			continue;
-		said = said_by(GetPGProcByNumber(i)->pid);
+		progress = walsender_progress(GetPGProcByNumber(i)->pid);
 		pg_memory_barrier();
 
 		/* If the name changed, the stream has ended and the pid may be another process's. */
-		return name_of(i) == hash ? said : nothing;
+		return name_of(i) == hash ? progress : nothing;
 	}
 	return nothing;
 }
@@ -93,7 +93,7 @@ pgraft_stream_said(const char *name)
 XLogRecPtr
 pgraft_stream_flushed(const char *name)
 {
-	return pgraft_stream_said(name).flushed;
+	return pgraft_stream_progress(name).flushed;
 }
 
 static bool
@@ -106,7 +106,7 @@ contains(const uint64 *hashes, int n, uint64 hash)
 }
 
 bool
-pgraft_streams_end_but(const uint64 *kept, int n)
+pgraft_streams_end_except(const uint64 *kept, int n)
 {
 	bool left = false;
 

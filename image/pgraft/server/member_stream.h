@@ -21,10 +21,10 @@ extern bool pgraft_stream_name(const PgraftState *state, int32_t node_id, char *
 extern void pgraft_incomplete_name(int32_t node_id, char *buf, size_t size);
 
 /* The positions that this standby last reported on its stream.  All 0 if it is not connected or has not reported. */
-extern PgraftReplayed pgraft_stream_said(const char *name);
+extern PgraftReplayed pgraft_stream_progress(const char *name);
 extern XLogRecPtr pgraft_stream_flushed(const char *name);
 
 /* Signals all members' streams to end, except those with these hashes.  Returns true once no other is left. */
-extern bool pgraft_streams_end_but(const uint64 *kept, int n);
+extern bool pgraft_streams_end_except(const uint64 *kept, int n);
 
 #endif

@@ -64,7 +64,11 @@ refuse_older_server(void)
 			errhint("Build the image anew, so that the server and its headers are of one release."));
 }
 
-/* The entry point locks the data directory through a descriptor that all server processes inherit, so a free lock proves that they have all exited. Programs that they start (archive_command, COPY ... TO PROGRAM) may outlive the server, and must not keep the lock. */
+/*
+ * The entry point locks the data directory through a descriptor that all server processes inherit, so a free lock
+ * proves that they have all exited.  Programs that they start (archive_command, COPY ...  TO PROGRAM) may outlive the
+ * server, and must not keep the lock.
+ */
 static void
 close_files_on_exec(void)
 {

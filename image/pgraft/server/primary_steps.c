@@ -23,24 +23,24 @@
 
 #include "core/sync_names.h"
 #include "net/clock.h"
+#include "server/conflicts.h"
+#include "server/recycled_segments.h"
 #include "server/role_steps.h"
 #include "server/settings.h"
 #include "server/slots.h"
-#include "server/spare_segments.h"
 #include "server/sync_setting.h"
 #include "server/wal_end.h"
 #include "server/wal_hold.h"
-#include "server/conflicts.h"
 #include "server/way_in.h"
 
 #define TRANSFER_RETRY_MS 500
-#define SLOTS_AGAIN_MS	  1000
+#define SLOTS_RETRY_MS	  1000
 
 /* How many OIDs an old primary may have used in unreplicated WAL.  Each TOASTed value takes one. */
 #define OBJECT_IDS_LOST (128 * 1024)
 
 /* How long one server's rejoin may delay another's, if writes are impossible without the second. */
-#define REJOIN_PATIENCE_MS 10000
+#define REJOIN_GRANT_MS 10000
 
 void
 pgraft_propose(PgraftTick *tick, const PgraftEntry *entry)
@@ -103,13 +103,13 @@ pgraft_make_slots(PgraftTick *tick)
 	 */
 	if (pgraft_wal_is_held())
 		return;
-	if (tick->slotless_ms != 0 && now - tick->slotless_ms < SLOTS_AGAIN_MS)
+	if (tick->slot_failed_ms != 0 && now - tick->slot_failed_ms < SLOTS_RETRY_MS)
 		return;
-	tick->slotless_ms = pgraft_slots_create(ids, other_members(&tick->raft, ids)) ? 0 : now;
+	tick->slot_failed_ms = pgraft_slots_create(ids, other_members(&tick->raft, ids)) ? 0 : now;
 }
 
 void
-pgraft_keep_wal_as_primary(const PgraftTick *tick)
+pgraft_keep_wal_like_primary(const PgraftTick *tick)
 {
 	const PgraftHeartbeat *heartbeat = &tick->raft.heartbeat;
 	int32_t ids[PGRAFT_MAX_NODES];
@@ -176,7 +176,7 @@ set_promoting_term(PgraftTick *tick, uint64_t term)
 
 /* R11: commits may go without a standby only if the single-voter configuration is committed. */
 static bool
-is_alone_in_doubt(const PgraftTick *tick)
+is_uncommitted_sole_voter(const PgraftTick *tick)
 {
 	return tick->n_voters == 1 && !tick->raft.configuration_committed;
 }
@@ -190,7 +190,7 @@ serving_conf(const PgraftTick *tick, PgraftRoleConf *conf)
 	for (int i = 0; i < n; i++)
 		ids[i] = tick->voters[i].node_id;
 	memset(conf, 0, sizeof *conf);
-	if (n == 0 || is_alone_in_doubt(tick) ||
+	if (n == 0 || is_uncommitted_sole_voter(tick) ||
 		pgraft_format_sync_names(&tick->state, pgraft_node_id, ids, n, conf->synchronous_standby_names,
 								 sizeof conf->synchronous_standby_names) < 0)
 		strlcpy(conf->synchronous_standby_names, PGRAFT_NOBODY, sizeof conf->synchronous_standby_names);
@@ -206,7 +206,7 @@ pgraft_step_promote(PgraftTick *tick, uint64_t term)
 	tick->lease_good_ms = pgraft_now_ms();
 	write_own_entry(tick, term);
 	if (!XLogRecPtrIsInvalid(tick->wal_end))
-		pgraft_spare_segments_rename(tick->wal_end, own_entry(tick)->timeline);
+		pgraft_recycled_segments_rename(tick->wal_end, own_entry(tick)->timeline);
 
 	/* Before the signal, or a worker restarted in between would mistake this for a manual promotion. */
 	set_promoting_term(tick, term);
@@ -254,7 +254,7 @@ correct_own_entry(PgraftTick *tick, TimeLineID timeline)
  * would confuse them with relations created here under the same numbers.
  */
 static void
-pass_over_object_ids(void)
+skip_object_ids(void)
 {
 	LWLockAcquire(OidGenLock, LW_EXCLUSIVE);
 	TransamVariables->nextOid += OBJECT_IDS_LOST;
@@ -274,7 +274,7 @@ pgraft_step_commit_record(PgraftTick *tick, uint64_t term)
 				errmsg("the chain beside the data does not end with the promotion of term " UINT64_FORMAT, term));
 	correct_own_entry(tick, GetWALInsertionTimeLine());
 	pgraft_keep_fork_segment(own_entry(tick)->parent, own_entry(tick)->fork_lsn);
-	pass_over_object_ids();
+	skip_object_ids();
 	memset(&entry, 0, sizeof entry);
 	entry.type = PGRAFT_ENTRY_RECORD;
 	entry.term = term;
@@ -317,7 +317,7 @@ keep_wal_for_others(PgraftTick *tick, uint64_t term)
 	if (tick->kept_wal_term == term)
 		return;
 	pgraft_slots_reserve(ids, other_members(&tick->raft, ids));
-	pgraft_owe_archive(own_entry(tick)->timeline);
+	pgraft_backfill_archive(own_entry(tick)->timeline);
 	tick->kept_wal_term = term;
 }
 
@@ -330,7 +330,7 @@ grant_rejoin(PgraftTick *tick)
 
 	tick->role.rejoin_node =
 		pgraft_grant_rejoin(tick->voters, tick->n_voters, tick->learners, tick->n_learners, pgraft_node_id, granted,
-							granted != 0 && now - tick->granted_ms > REJOIN_PATIENCE_MS);
+							granted != 0 && now - tick->granted_ms > REJOIN_GRANT_MS);
 	if (tick->role.rejoin_node != granted)
 		tick->granted_ms = now;
 }
@@ -359,8 +359,8 @@ pgraft_step_serve(PgraftTick *tick, uint64_t term)
 	tick->role.message[0] = '\0';
 	grant_rejoin(tick);
 	pgraft_step_upkeep(tick);
-	pgraft_step_flee(tick);
-	tick->hurries = pgraft_step_barrier(tick);
+	pgraft_step_disk_switchover(tick);
+	tick->busy = pgraft_step_barrier(tick);
 	if (!tick->role.sync_in_force)
 		return;
 	open_commits(term, &conf);
@@ -370,7 +370,7 @@ pgraft_step_serve(PgraftTick *tick, uint64_t term)
 	if (tick->fork_unsaved)
 		pgraft_history_save(&tick->history);
 	tick->fork_unsaved = false;
-	tick->hurries |= pgraft_step_prepare_switchover(tick);
+	tick->busy |= pgraft_step_prepare_switchover(tick);
 	if (!pgraft_wal_is_held())
-		tick->hurries |= pgraft_step_throttle(tick);
+		tick->busy |= pgraft_step_throttle(tick);
 }

@@ -19,15 +19,15 @@ typedef enum PgraftSwitchoverStage
 	PGRAFT_SWITCHOVER_DRAIN = 1,   /* wait for running commits to be confirmed */
 	PGRAFT_SWITCHOVER_END_STREAMS, /* end all streams but the candidate's */
 	PGRAFT_SWITCHOVER_CATCH_UP,	   /* wait for the candidate to flush all WAL */
-	PGRAFT_SWITCHOVER_ASKED,	   /* Raft is transferring leadership */
-	PGRAFT_SWITCHOVER_GIVEN_UP
+	PGRAFT_SWITCHOVER_TRANSFER,	   /* Raft is transferring leadership */
+	PGRAFT_SWITCHOVER_ABORTED
 } PgraftSwitchoverStage;
 
 /* Progress of a switchover (switchover.c). */
 typedef struct PgraftSwitchover
 {
-	int32_t to;	 /* the candidate; 0: no switchover */
-	uint64 wish; /* of the request, since a candidate may be named twice */
+	int32_t to;	   /* the candidate; 0: no switchover */
+	uint64 serial; /* of the request, since a candidate may be named twice */
 	PgraftSwitchoverStage stage;
 	int64_t since_ms; /* start of the switchover, later of the transfer */
 	XLogRecPtr end;	  /* WAL position that the candidate must flush */
@@ -52,7 +52,7 @@ typedef struct PgraftTick
 	PgraftFit fit;
 	bool wal_is_gone;		   /* the primary no longer has the WAL that we need */
 	int64_t followed_ms;	   /* when it began to follow the current primary */
-	int64_t whole_ms;		   /* when the new data became complete; 0: not yet */
+	int64_t complete_ms;	   /* when the new data became complete; 0: not yet */
 	XLogRecPtr wal_end;		   /* at the last freeze; 0: none by this worker */
 	int64_t tidied_ms;		   /* last cleanup of streams and slots (upkeep.c) */
 	bool proposal_settled;	   /* no proposal of ours is under way */
@@ -60,7 +60,7 @@ typedef struct PgraftTick
 	int64_t lease_good_ms;	   /* latest lease expiry, or start of the promotion */
 	int64_t fenced_ms;		   /* when it was deposed; 0: it was not */
 	bool stopping;			   /* the postmaster was signalled to stop */
-	bool hurries;			   /* waiting for something that does not set our latch */
+	bool busy;				   /* waiting for something that does not set our latch */
 	PgraftBarrier barrier;	   /* requested by the consensus worker */
 	uint64 barrier_reached;	   /* ticket of the last barrier reached */
 	uint64 barrier_ticket;	   /* ticket that barrier_end belongs to */
@@ -69,9 +69,9 @@ typedef struct PgraftTick
 	int32_t switchover_to; /* requested candidate; 0: none */
 	uint64 switchover_serial;
 	PgraftSwitchover switchover;
-	int64_t fled_ms;			   /* last switchover request for lack of disk space */
-	bool patient;				   /* disk nearly full: a restarted stream would fail again */
-	int64_t slotless_ms;		   /* last failure to create a slot; 0: none */
+	int64_t disk_switchover_ms;	   /* last switchover request for lack of disk space */
+	bool slow_retry;			   /* disk nearly full: a restarted stream would fail again */
+	int64_t slot_failed_ms;		   /* last failure to create a slot; 0: none */
 	uint64 kept_wal_term;		   /* promotion for which WAL was reserved for absent members */
 	uint64 serving_term;		   /* promotion under which this server serves */
 	bool checkpoint_owed;		   /* no checkpoint since the promotion; rewinds need one */
@@ -85,7 +85,7 @@ typedef struct PgraftTick
 } PgraftTick;
 
 /* role_view.c */
-extern void pgraft_role_look(PgraftTick *tick);
+extern void pgraft_role_refresh(PgraftTick *tick);
 extern PgraftDecision pgraft_role_decide(PgraftTick *tick);
 
 /* The host of a member's Raft address.  False if it is not in the configuration. */
@@ -109,9 +109,9 @@ extern void pgraft_step_drop_unused_entries(PgraftTick *tick, XLogRecPtr end);
 extern void pgraft_step_fence(PgraftTick *tick);
 extern void pgraft_step_discard(PgraftTick *tick);
 
-/* make_room.c: puts the cause of a lasting stall into role.message; gives up leadership. */
-extern void pgraft_tell_stall(PgraftTick *tick);
-extern void pgraft_step_make_room(PgraftTick *tick, int32_t node_id, uint64_t term);
+/* stalled_leader.c: puts the cause of a lasting stall into role.message; gives up leadership. */
+extern void pgraft_report_stall(PgraftTick *tick);
+extern void pgraft_step_give_up(PgraftTick *tick, int32_t node_id, uint64_t term);
 
 /* primary_steps.c */
 /* Passes an entry to the consensus worker.  No-op while an earlier proposal is pending. */
@@ -124,11 +124,11 @@ extern void pgraft_step_commit_record(PgraftTick *tick, uint64_t term);
 /* Creates the other members' replication slots ahead of need (safety.md R10). */
 extern void pgraft_make_slots(PgraftTick *tick);
 /* On a standby: retains the WAL that the primary retains for absent members. */
-extern void pgraft_keep_wal_as_primary(const PgraftTick *tick);
+extern void pgraft_keep_wal_like_primary(const PgraftTick *tick);
 extern void pgraft_step_serve(PgraftTick *tick, uint64_t term);
 
-/* archive_debt.c: on a new primary, queues the WAL of earlier timelines for archiving. */
-extern void pgraft_owe_archive(TimeLineID current);
+/* archive_backfill.c: on a new primary, queues the WAL of earlier timelines for archiving. */
+extern void pgraft_backfill_archive(TimeLineID current);
 
 /* Keeps the last segment of timeline parent available under its original name. */
 extern void pgraft_keep_fork_segment(TimeLineID parent, XLogRecPtr fork);
@@ -156,9 +156,9 @@ extern bool pgraft_step_throttle(const PgraftTick *tick);
 /* upkeep.c: publishes the standbys' lags, and periodically cleans up after removed members. */
 extern void pgraft_step_upkeep(PgraftTick *tick);
 
-/* room.c: on every server; and on the primary. */
-extern void pgraft_watch_room(PgraftTick *tick);
-extern void pgraft_step_flee(PgraftTick *tick);
+/* disk_space.c: on every server; and on the primary. */
+extern void pgraft_watch_disk_space(PgraftTick *tick);
+extern void pgraft_step_disk_switchover(PgraftTick *tick);
 
 /* fit.c: how this server's data fits the history of the newest record; only when frozen. */
 extern PgraftFit pgraft_compute_fit(PgraftTick *tick);

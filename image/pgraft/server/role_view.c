@@ -14,7 +14,7 @@
 #include "server/wal_disk.h"
 
 /* Longer than the stalls of a merely busy disk: a failover ends all sessions, and other disks may be just as busy. */
-#define DISK_PATIENCE_MS 10000
+#define DISK_TIMEOUT_MS 10000
 
 static void
 read_shared(PgraftTick *tick)
@@ -62,7 +62,7 @@ list_members(PgraftTick *tick)
 }
 
 void
-pgraft_role_look(PgraftTick *tick)
+pgraft_role_refresh(PgraftTick *tick)
 {
 	read_shared(tick);
 	list_members(tick);
@@ -79,7 +79,7 @@ stalled_ms(const PgraftView *view, PgraftAction due)
 										  view->in_recovery ? GetXLogReplayRecPtr(NULL) : 0, now);
 	int64_t hangs = view->in_recovery ? 0 : pgraft_wal_disk_hangs_ms(now);
 
-	return hangs < DISK_PATIENCE_MS ? stalled : Max(stalled, hangs);
+	return hangs < DISK_TIMEOUT_MS ? stalled : Max(stalled, hangs);
 }
 
 PgraftDecision

@@ -135,7 +135,7 @@ act(PgraftTick *tick, PgraftDecision decision)
 			pgraft_step_serve(tick, decision.term);
 			break;
 		case PGRAFT_GIVE_UP:
-			pgraft_step_make_room(tick, decision.node_id, decision.term);
+			pgraft_step_give_up(tick, decision.node_id, decision.term);
 			break;
 		case PGRAFT_FENCE:
 			pgraft_step_fence(tick);
@@ -160,7 +160,7 @@ publish(const PgraftTick *tick, PgraftDecision decision)
 	role->node_id = decision.node_id;
 	now = pgraft_server_role(role->action, role->following_term);
 	LWLockRelease(pgraft_shared->lock);
-	ConditionVariableBroadcast(&pgraft_shared->news);
+	ConditionVariableBroadcast(&pgraft_shared->state_changed);
 
 	/* The consensus worker pushes role changes to HTTP subscribers. */
 	if (now != before)
@@ -169,7 +169,7 @@ publish(const PgraftTick *tick, PgraftDecision decision)
 
 /* How long to sleep unless the latch is set. */
 static int
-patience(const PgraftTick *tick, PgraftDecision decision)
+sleep_ms(const PgraftTick *tick, PgraftDecision decision)
 {
 	switch (decision.action)
 	{
@@ -187,7 +187,7 @@ patience(const PgraftTick *tick, PgraftDecision decision)
 		case PGRAFT_GIVE_UP:
 			return WATCH_WAIT_MS;
 		case PGRAFT_SERVE:
-			return tick->hurries				   ? BUSY_WAIT_MS
+			return tick->busy					   ? BUSY_WAIT_MS
 				   : tick->role.sync_in_force	   ? LEASE_WAIT_MS
 				   : tick->role.message[0] == '\0' ? BUSY_WAIT_MS
 												   : WATCH_WAIT_MS;
@@ -197,7 +197,7 @@ patience(const PgraftTick *tick, PgraftDecision decision)
 }
 
 static void
-forget(int code, Datum arg)
+on_worker_exit(int code, Datum arg)
 {
 	/* The next worker expects that nothing is held. */
 	pgraft_wal_release();
@@ -211,7 +211,7 @@ forget(int code, Datum arg)
 static void
 announce(void)
 {
-	before_shmem_exit(forget, (Datum) 0);
+	before_shmem_exit(on_worker_exit, (Datum) 0);
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
 	pgraft_shared->role_pid = MyProcPid;
 	pgraft_shared->role_latch = MyLatch;
@@ -260,18 +260,18 @@ pgraft_role_main(Datum arg)
 		MemoryContextReset(per_iteration);
 		read_settings_again();
 		drop_old_slots();
-		pgraft_role_look(&tick);
-		pgraft_watch_room(&tick);
+		pgraft_role_refresh(&tick);
+		pgraft_watch_disk_space(&tick);
 		decision = pgraft_role_decide(&tick);
 		pgraft_logins_tick(&tick, decision.action);
 		log_change(&tick, decision);
 		act(&tick, decision);
-		pgraft_tell_stall(&tick);
+		pgraft_report_stall(&tick);
 		publish(&tick, decision);
 
 		/* Last, because it writes files, and fencing a deposed primary must not wait for that. */
 		pgraft_events_tick(tick.raft.leader_id, &tick.state);
-		WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, patience(&tick, decision), wait_event);
+		WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, sleep_ms(&tick, decision), wait_event);
 		ResetLatch(MyLatch);
 	}
 	/* Status 1 makes the postmaster restart a terminated worker, except during shutdown. */

@@ -29,15 +29,15 @@ read_beginning(TimeLineID timeline, XLogSegNo segment, char *buf, size_t size)
 {
 	char path[MAXPGPATH];
 	int fd;
-	bool whole;
+	bool complete;
 
 	XLogFilePath(path, timeline, segment, wal_segment_size);
 	fd = OpenTransientFile(path, O_RDONLY | PG_BINARY);
 	if (fd < 0)
 		return false;
-	whole = pg_pread(fd, buf, size, 0) == (ssize_t) size;
+	complete = pg_pread(fd, buf, size, 0) == (ssize_t) size;
 	CloseTransientFile(fd);
-	return whole;
+	return complete;
 }
 
 /*

@@ -115,7 +115,7 @@ check_path(char **value, void **extra, GucSource source)
 
 /* FATAL if a value was configured but PostgreSQL fell back to the default. */
 static void
-insist(const char *name, const char *given)
+require_accepted(const char *name, const char *given)
 {
 	struct config_generic *setting = find_option(name, false, true, ERROR);
 
@@ -141,7 +141,7 @@ define_string(const char *name, const char *description, char **variable, const 
 
 	DefineCustomStringVariable(name, description, NULL, variable, boot, PGC_POSTMASTER, SETTING_FLAGS, check, NULL,
 							   NULL);
-	insist(name, given);
+	require_accepted(name, given);
 }
 
 static void
@@ -151,7 +151,7 @@ define_int(const char *name, const char *description, int *variable, int boot, i
 
 	DefineCustomIntVariable(name, description, NULL, variable, boot, min, max, PGC_POSTMASTER, flags | SETTING_FLAGS,
 							NULL, NULL, NULL);
-	insist(name, given);
+	require_accepted(name, given);
 }
 
 /* The only user setting that a reload can change, for example during a long import. */
@@ -164,7 +164,7 @@ define_replay_target(void)
 							"Clients that write faster wait. 0: they never do.", &pgraft_replay_target,
 							PGRAFT_REPLAY_TARGET_MS, 0, 60000, PGC_SIGHUP, GUC_UNIT_MS | SETTING_FLAGS, NULL, NULL,
 							NULL);
-	insist("pgraft.replay_target", given);
+	require_accepted("pgraft.replay_target", given);
 }
 
 static void
@@ -237,7 +237,7 @@ check_identity(void)
 }
 
 /* Minimum number of heartbeats per election timeout, which is also the duration of the leader's lease. */
-#define LEAST_HEARTBEATS 4
+#define MIN_HEARTBEATS 4
 
 static void
 check_times(void)
@@ -249,13 +249,13 @@ check_times(void)
 		refuse_for(psprintf("pgraft.heartbeat_interval is %d ms, which is not a multiple of 10 ms", interval),
 				   "Heartbeats are sent at ticks of a clock that comes every 10 ms.",
 				   psprintf("Set it to %d ms.", Max(10, (interval + 5) / 10 * 10)));
-	if (timeout < LEAST_HEARTBEATS * interval)
+	if (timeout < MIN_HEARTBEATS * interval)
 		refuse_for(
 			psprintf("pgraft.election_timeout (%d ms) is less than four times pgraft.heartbeat_interval (%d ms)",
 					 timeout, interval),
 			"A few lost heartbeats must neither look like a dead leader nor let the lease of the leader run out.",
 			psprintf("Set pgraft.election_timeout to %d ms or more, or pgraft.heartbeat_interval to %d ms or less.",
-					 LEAST_HEARTBEATS * interval, timeout / LEAST_HEARTBEATS / 10 * 10));
+					 MIN_HEARTBEATS * interval, timeout / MIN_HEARTBEATS / 10 * 10));
 }
 
 void

@@ -63,7 +63,7 @@ startup_shared(void)
 		pgraft_state_init(&pgraft_shared->state);
 		ConditionVariableInit(&pgraft_shared->request_settled);
 		ConditionVariableInit(&pgraft_shared->commits_released);
-		ConditionVariableInit(&pgraft_shared->news);
+		ConditionVariableInit(&pgraft_shared->state_changed);
 		pg_atomic_init_u32(&pgraft_shared->commits_open, 0);
 		pg_atomic_init_u32(&pgraft_shared->commits_held, 0);
 		pg_atomic_init_u64(&pgraft_shared->logins_held_until_ms, 0);

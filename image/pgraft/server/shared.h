@@ -58,20 +58,20 @@ typedef struct PgraftProcess
 	pg_atomic_uint32 commit; /* PgraftCommitStage */
 } PgraftProcess;
 
-/* State of a request to the leader (ask.h). */
-typedef enum PgraftAskState
+/* State of a request to the leader (mailbox.h). */
+typedef enum PgraftMailboxState
 {
-	PGRAFT_ASK_FREE = 0,
-	PGRAFT_ASK_ASKED,	 /* not yet seen by the consensus worker */
-	PGRAFT_ASK_TAKEN,	 /* by the consensus worker, which will answer */
-	PGRAFT_ASK_GIVEN_UP, /* after it was taken: the consensus worker frees it */
-	PGRAFT_ASK_DONE,	 /* the outcome is ready for the owner */
-	PGRAFT_ASK_ANSWERED	 /* by the owner; reusable, but the client may not have the reply yet */
-} PgraftAskState;
+	PGRAFT_MAILBOX_FREE = 0,
+	PGRAFT_MAILBOX_POSTED,	  /* not yet seen by the consensus worker */
+	PGRAFT_MAILBOX_TAKEN,	  /* by the consensus worker, which will answer */
+	PGRAFT_MAILBOX_ABANDONED, /* after it was taken: the consensus worker frees it */
+	PGRAFT_MAILBOX_DONE,	  /* the outcome is ready for the owner */
+	PGRAFT_MAILBOX_READ		  /* by the owner; reusable, but the client may not have the reply yet */
+} PgraftMailboxState;
 
-typedef struct PgraftAsk
+typedef struct PgraftMailbox
 {
-	PgraftAskState state;
+	PgraftMailboxState state;
 	uint64 ticket; /* unique in this run of the server */
 	ProcNumber proc;
 	pid_t pid;
@@ -79,13 +79,13 @@ typedef struct PgraftAsk
 	PgraftRequest request;
 	PgraftOutcome outcome;
 	bool settled; /* has an outcome, but waits for the log to be applied up to its index */
-} PgraftAsk;
+} PgraftMailbox;
 
 /* The backends' mailboxes come first, then one for each purpose of the role worker. */
-#define PGRAFT_CLIENT_ASKS	  8
-#define PGRAFT_ASK_EVENT	  PGRAFT_CLIENT_ASKS	   /* event_queue.c */
-#define PGRAFT_ASK_SWITCHOVER (PGRAFT_CLIENT_ASKS + 1) /* room.c */
-#define PGRAFT_ASKS			  (PGRAFT_CLIENT_ASKS + 2)
+#define PGRAFT_CLIENT_MAILBOXES	  8
+#define PGRAFT_EVENT_MAILBOX	  PGRAFT_CLIENT_MAILBOXES		/* event_queue.c */
+#define PGRAFT_SWITCHOVER_MAILBOX (PGRAFT_CLIENT_MAILBOXES + 1) /* disk_space.c */
+#define PGRAFT_MAILBOXES		  (PGRAFT_CLIENT_MAILBOXES + 2)
 
 /* Capacity for events that the role worker has not saved yet (event_queue.h). */
 #define PGRAFT_NOTES 16
@@ -134,8 +134,8 @@ typedef struct PgraftShared
 	uint64 form_requested;
 
 	/* written by a mailbox's owner or by the consensus worker, depending on its state */
-	uint64 ask_ticket; /* newest */
-	PgraftAsk asks[PGRAFT_ASKS];
+	uint64 mailbox_ticket; /* newest */
+	PgraftMailbox mailboxes[PGRAFT_MAILBOXES];
 
 	/* written by any process, consumed by the role worker */
 	int n_notes;
@@ -149,7 +149,7 @@ typedef struct PgraftShared
 	pg_atomic_uint32 commits_open;
 	pg_atomic_uint32 commits_held; /* new commits wait, during a switchover */
 	ConditionVariable commits_released;
-	ConditionVariable news;				   /* state or role changed (stream.c, wal_receiver.c) */
+	ConditionVariable state_changed;	   /* state or role changed (stream.c, wal_receiver.c) */
 	pg_atomic_uint64 logins_held_until_ms; /* CLOCK_BOOTTIME (login_hold.h) */
 	pg_atomic_uint64 only_stream;		   /* in a switchover: hash of the candidate's name; 0: all may stream */
 	pg_atomic_uint64 lease_until_ms;	   /* CLOCK_BOOTTIME; set by the consensus worker, read at commit (S5) */

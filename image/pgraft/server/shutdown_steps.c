@@ -11,14 +11,14 @@
 #include "miscadmin.h"
 
 #include "net/clock.h"
-#include "server/ask.h"
 #include "server/commit_hold.h"
 #include "server/event_queue.h"
+#include "server/mailbox.h"
 #include "server/role_steps.h"
 #include "server/settings.h"
 
 /* Time to send pending replies.  The delay is safe, because a deposed primary accepts no commits. */
-#define ANSWER_MS 300
+#define REPLY_GRACE_MS 300
 
 static void
 stop_postmaster(PgraftTick *tick, int signal, const char *why)
@@ -33,9 +33,10 @@ stop_postmaster(PgraftTick *tick, int signal, const char *why)
 
 /* The session that requested the switchover, and those whose commits were held, still need their replies. */
 static bool
-owes_answers(const PgraftTick *tick)
+owes_replies(const PgraftTick *tick)
 {
-	return pgraft_now_ms() - tick->fenced_ms < ANSWER_MS && (pgraft_commits_waiting() || pgraft_answers_pending());
+	return pgraft_now_ms() - tick->fenced_ms < REPLY_GRACE_MS &&
+		   (pgraft_commits_waiting() || pgraft_mailbox_replies_pending());
 }
 
 /* R17: an immediate shutdown, because a fast one would wait for a checkpoint and for the walsenders. */
@@ -49,7 +50,7 @@ pgraft_step_fence(PgraftTick *tick)
 		pgraft_note_event(PGRAFT_EVENT_FENCED, tick->role.promoting_term, tick->role.message);
 		pgraft_events_save();
 	}
-	if (!owes_answers(tick))
+	if (!owes_replies(tick))
 		stop_postmaster(tick, SIGQUIT, tick->role.message);
 }
 

@@ -57,7 +57,7 @@ is_of(const char *slot, const int32_t *node_ids, int n)
 }
 
 void
-pgraft_slots_drop_but(const int32_t *node_ids, int n)
+pgraft_slots_drop_except(const int32_t *node_ids, int n)
 {
 	NameData name;
 	bool active;
@@ -71,7 +71,7 @@ pgraft_slots_drop_but(const int32_t *node_ids, int n)
 void
 pgraft_slots_drop_all(void)
 {
-	pgraft_slots_drop_but(NULL, 0);
+	pgraft_slots_drop_except(NULL, 0);
 }
 
 /* An invalidated slot retains no WAL, although a standby can still stream on it.  Drop it, so that it is recreated. */

@@ -19,7 +19,7 @@ extern void pgraft_slot_name(int32_t node_id, char *buf, size_t size);
 extern void pgraft_slots_drop_all(void);
 
 /* The same, but keeps the slots of these members. */
-extern void pgraft_slots_drop_but(const int32_t *node_ids, int n);
+extern void pgraft_slots_drop_except(const int32_t *node_ids, int n);
 
 /* Creates the missing slots, without reserving WAL.  On failure, such as a full disk, logs why and returns false. */
 extern bool pgraft_slots_create(const int32_t *node_ids, int n);

@@ -14,7 +14,7 @@
 #include "utils/wait_event.h"
 
 #include "core/cluster_spec.h"
-#include "server/ask.h"
+#include "server/mailbox.h"
 #include "server/shared.h"
 #include "server/sql_text.h"
 
@@ -102,7 +102,7 @@ pgraft_init(PG_FUNCTION_ARGS)
 }
 
 static void
-begin(PgraftRequest *request, PgraftRequestKind kind)
+begin_request(PgraftRequest *request, PgraftRequestKind kind)
 {
 	pgraft_require_shared();
 	require_admin();
@@ -150,7 +150,7 @@ pgraft_set_config(PG_FUNCTION_ARGS)
 	char *key;
 	char *value;
 
-	begin(&request, PGRAFT_REQUEST_SET_CONFIG);
+	begin_request(&request, PGRAFT_REQUEST_SET_CONFIG);
 	key = pgraft_text_argument(fcinfo, 0, "key");
 	value = pgraft_text_argument(fcinfo, 1, "value");
 	if (strcmp(key, "cluster_name") == 0)
@@ -162,7 +162,7 @@ pgraft_set_config(PG_FUNCTION_ARGS)
 				errmsg("unrecognized cluster setting \"%s\"", pgraft_excerpt(key)),
 				errhint("The settings are cluster_name and failover_enabled."));
 	strlcpy(request.key, key, sizeof request.key);
-	pgraft_ask(&request);
+	pgraft_mailbox_call(&request);
 	PG_RETURN_BOOL(true);
 }
 
@@ -201,7 +201,7 @@ pgraft_add_node(PG_FUNCTION_ARGS)
 	char *address;
 	int32 port;
 
-	begin(&request, PGRAFT_REQUEST_ADD_NODE);
+	begin_request(&request, PGRAFT_REQUEST_ADD_NODE);
 	request.node_id = node_id_argument(fcinfo);
 	host = pgraft_text_argument(fcinfo, 1, "address");
 	port = pgraft_int_argument(fcinfo, 2, "port");
@@ -211,7 +211,7 @@ pgraft_add_node(PG_FUNCTION_ARGS)
 	address = psprintf("%s:%d", host, port);
 	check_address(host, address);
 	strlcpy(request.address, address, sizeof request.address);
-	pgraft_ask(&request);
+	pgraft_mailbox_call(&request);
 	PG_RETURN_BOOL(true);
 }
 
@@ -220,9 +220,9 @@ pgraft_remove_node(PG_FUNCTION_ARGS)
 {
 	PgraftRequest request;
 
-	begin(&request, PGRAFT_REQUEST_REMOVE_NODE);
+	begin_request(&request, PGRAFT_REQUEST_REMOVE_NODE);
 	request.node_id = node_id_argument(fcinfo);
-	pgraft_ask(&request);
+	pgraft_mailbox_call(&request);
 	PG_RETURN_BOOL(true);
 }
 
@@ -232,9 +232,9 @@ pgraft_transfer_leadership(PG_FUNCTION_ARGS)
 {
 	PgraftRequest request;
 
-	begin(&request, PGRAFT_REQUEST_TRANSFER);
+	begin_request(&request, PGRAFT_REQUEST_TRANSFER);
 	if (!PG_ARGISNULL(0))
 		request.node_id = node_id_argument(fcinfo);
-	pgraft_ask(&request);
+	pgraft_mailbox_call(&request);
 	PG_RETURN_BOOL(true);
 }

@@ -40,7 +40,7 @@ typedef struct Known
 } Known;
 
 static void
-look(Members *members)
+copy_members(Members *members)
 {
 	LWLockAcquire(pgraft_shared->lock, LW_SHARED);
 	members->raft = pgraft_shared->raft;
@@ -108,15 +108,15 @@ known_by_leader(const Members *members, const PgraftPeerStatus *peer)
 static Known
 known_by_follower(const Members *members, const PgraftPeerStatus *peer)
 {
-	const PgraftProgress *told = progress_of(&members->raft, peer->node_id);
+	const PgraftProgress *progress = progress_of(&members->raft, peer->node_id);
 	Known known = {.match_index = -1, .heard_ms = since(members, peer->last_seen_ms), .lag_bytes = -1};
 
-	if (told != NULL)
+	if (progress != NULL)
 	{
-		known.match_index = (int64) told->match_index;
-		known.lag_bytes = told->lag_bytes;
-		if (told->heard_ms >= 0)
-			known.heard_ms = later(known.heard_ms, told->heard_ms + age_of_heartbeat(members));
+		known.match_index = (int64) progress->match_index;
+		known.lag_bytes = progress->lag_bytes;
+		if (progress->heard_ms >= 0)
+			known.heard_ms = later(known.heard_ms, progress->heard_ms + age_of_heartbeat(members));
 	}
 	return known;
 }
@@ -190,7 +190,7 @@ pgraft_get_nodes(PG_FUNCTION_ARGS)
 	Members members;
 
 	pgraft_require_shared();
-	look(&members);
+	copy_members(&members);
 	InitMaterializedSRF(fcinfo, 0);
 	for (int i = 0; i < members.raft.n_peers; i++)
 	{

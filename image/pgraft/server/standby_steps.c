@@ -13,6 +13,7 @@
 
 #include "core/sync_names.h"
 #include "net/clock.h"
+#include "server/conflicts.h"
 #include "server/member_stream.h"
 #include "server/role_steps.h"
 #include "server/segment_file.h"
@@ -20,7 +21,6 @@
 #include "server/slots.h"
 #include "server/sync_setting.h"
 #include "server/wal_end.h"
-#include "server/conflicts.h"
 #include "server/wal_receiver.h"
 
 /*
@@ -29,8 +29,8 @@
 #define SLOTS_AFTER_MS 1000
 
 /* A backlog that replays in some tens of milliseconds, and how long we wait for it to get that small. */
-#define REPLAYED_AT_ONCE (4 * 1024 * 1024)
-#define CATCH_UP_MS		 10000
+#define SMALL_BACKLOG_BYTES (4 * 1024 * 1024)
+#define CATCH_UP_MS			10000
 
 void
 pgraft_refuse_commits(PgraftTick *tick, const char *message)
@@ -130,7 +130,7 @@ make_report(PgraftTick *tick, uint64_t term)
 static const char *
 obstacle(int generation, const char *otherwise)
 {
-	return pgraft_startup_is_misled(generation)
+	return pgraft_conninfo_is_overridden(generation)
 			   ? "primary_conninfo is not pgraft's: take it out of postgresql.auto.conf, and reload"
 			   : otherwise;
 }
@@ -212,15 +212,15 @@ may_take_its_name(PgraftTick *tick)
 {
 	int64_t now = pgraft_now_ms();
 
-	if (tick->whole_ms == 0)
-		tick->whole_ms = now;
-	return GetXLogReplayRecPtr(NULL) + REPLAYED_AT_ONCE >= GetWalRcvFlushRecPtr(NULL, NULL) ||
-		   now - tick->whole_ms > CATCH_UP_MS;
+	if (tick->complete_ms == 0)
+		tick->complete_ms = now;
+	return GetXLogReplayRecPtr(NULL) + SMALL_BACKLOG_BYTES >= GetWalRcvFlushRecPtr(NULL, NULL) ||
+		   now - tick->complete_ms > CATCH_UP_MS;
 }
 
 /* R3: the data is complete once its WAL reaches the primary's position at the rejoin, and covers all its pages. */
 static void
-complete_if_whole(PgraftTick *tick)
+finish_rejoin_if_complete(PgraftTick *tick)
 {
 	if (!tick->role.incomplete || known_position() < Max(tick->former.until_lsn, pgraft_new_data_end(&tick->former)) ||
 		!may_take_its_name(tick))
@@ -232,7 +232,7 @@ complete_if_whole(PgraftTick *tick)
 
 /* If the primary changed during the rejoin, the new goal is the current end of the new primary's WAL. */
 static bool
-aim_again(PgraftTick *tick, int32_t node_id, uint64_t term)
+update_rejoin_goal(PgraftTick *tick, int32_t node_id, uint64_t term)
 {
 	const PgraftHeartbeat *heartbeat = &tick->raft.heartbeat;
 
@@ -256,7 +256,7 @@ has_fallen_behind(const PgraftTick *tick, uint64_t term)
 
 /* A standby's status message, apart from bad settings; empty if all is well. */
 static const char *
-what_else_hinders(const PgraftTick *tick)
+standby_message(const PgraftTick *tick)
 {
 	if (tick->role.incomplete)
 		return "its data is being completed";
@@ -274,7 +274,7 @@ follow_conf(const PgraftTick *tick, int32_t node_id, uint64_t term, PgraftRoleCo
 		return false;
 	pgraft_slot_name(pgraft_node_id, conf->primary_slot_name, sizeof conf->primary_slot_name);
 	strlcpy(conf->synchronous_standby_names, PGRAFT_NOBODY, sizeof conf->synchronous_standby_names);
-	conf->patient = tick->patient;
+	conf->slow_retry = tick->slow_retry;
 	return true;
 }
 
@@ -300,7 +300,7 @@ pgraft_step_follow(PgraftTick *tick, int32_t node_id, uint64_t term)
 	PgraftRoleConf conf;
 	int generation;
 
-	if (!aim_again(tick, node_id, term))
+	if (!update_rejoin_goal(tick, node_id, term))
 		return;
 	if (has_fallen_behind(tick, term))
 	{
@@ -316,14 +316,14 @@ pgraft_step_follow(PgraftTick *tick, int32_t node_id, uint64_t term)
 	}
 	else
 	{
-		complete_if_whole(tick);
+		finish_rejoin_if_complete(tick);
 		pgraft_step_restartpoint(tick);
 		pgraft_step_raise_limits();
 		pgraft_end_overdue_writers();
 		if (pgraft_now_ms() - tick->followed_ms > SLOTS_AFTER_MS)
 		{
 			pgraft_make_slots(tick);
-			pgraft_keep_wal_as_primary(tick);
+			pgraft_keep_wal_like_primary(tick);
 		}
 	}
 	if (!follow_conf(tick, node_id, term, &conf))
@@ -332,6 +332,6 @@ pgraft_step_follow(PgraftTick *tick, int32_t node_id, uint64_t term)
 		return;
 	}
 	generation = pgraft_role_conf_apply(&conf);
-	pgraft_refuse_commits(tick, obstacle(generation, what_else_hinders(tick)));
+	pgraft_refuse_commits(tick, obstacle(generation, standby_message(tick)));
 	tick->role.following_term = term;
 }

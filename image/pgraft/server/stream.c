@@ -24,8 +24,8 @@
 #include "server/sync_setting.h"
 
 /* How long a stream waits for the record of a running promotion, and how often it checks. */
-#define RECORD_PATIENCE_MS 2000
-#define RECORD_LOOK_MS	   50
+#define RECORD_TIMEOUT_MS 2000
+#define RECORD_POLL_MS	  50
 
 uint64
 pgraft_followed_term(const char *options)
@@ -68,15 +68,15 @@ static void
 await_record(uint64 term)
 {
 	static uint32 wait_event;
-	int64_t deadline = pgraft_now_ms() + RECORD_PATIENCE_MS;
+	int64_t deadline = pgraft_now_ms() + RECORD_TIMEOUT_MS;
 
 	if (!is_being_promoted_for(term))
 		return;
 	if (wait_event == 0)
 		wait_event = WaitEventExtensionNew("PgraftRecord");
-	ConditionVariablePrepareToSleep(&pgraft_shared->news);
+	ConditionVariablePrepareToSleep(&pgraft_shared->state_changed);
 	while (is_being_promoted_for(term) && pgraft_now_ms() < deadline)
-		ConditionVariableTimedSleep(&pgraft_shared->news, RECORD_LOOK_MS, wait_event);
+		ConditionVariableTimedSleep(&pgraft_shared->state_changed, RECORD_POLL_MS, wait_event);
 	ConditionVariableCancelSleep();
 }
 

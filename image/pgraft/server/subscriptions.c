@@ -29,7 +29,7 @@ static GucEnumCheckHook check_before;
 static GucIntCheckHook check_timeout_before;
 
 static int
-patience(int timeout)
+receiver_timeout(int timeout)
 {
 	return timeout > 0 && IsLogicalWorker() ? Max(timeout, PUBLISHER_TIMEOUT_MS) : timeout;
 }
@@ -37,7 +37,7 @@ patience(int timeout)
 static bool
 check_receiver_timeout(int *value, void **extra, GucSource source)
 {
-	*value = patience(*value);
+	*value = receiver_timeout(*value);
 	return check_timeout_before == NULL || check_timeout_before(value, extra, source);
 }
 
@@ -47,7 +47,7 @@ check_synchronous_commit(int *value, void **extra, GucSource source)
 {
 	if (IsLogicalWorker() && *value < SYNCHRONOUS_COMMIT_REMOTE_FLUSH)
 		*value = SYNCHRONOUS_COMMIT_REMOTE_FLUSH;
-	wal_receiver_timeout = patience(wal_receiver_timeout);
+	wal_receiver_timeout = receiver_timeout(wal_receiver_timeout);
 	return check_before == NULL || check_before(value, extra, source);
 }
 

@@ -29,11 +29,11 @@ pgraft_switchover_end(void)
 }
 
 static void
-give_up(PgraftSwitchover *switchover, const char *why)
+abort_switchover(PgraftSwitchover *switchover, const char *why)
 {
 	pgraft_wal_release();
 	pgraft_switchover_end();
-	switchover->stage = PGRAFT_SWITCHOVER_GIVEN_UP;
+	switchover->stage = PGRAFT_SWITCHOVER_ABORTED;
 	ereport(LOG, errmsg("pgraft: leadership stays here, and is not handed over to node %d: %s", switchover->to, why));
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
 	if (pgraft_shared->switchover_to == switchover->to)
@@ -43,7 +43,7 @@ give_up(PgraftSwitchover *switchover, const char *why)
 }
 
 static void
-begin(PgraftSwitchover *switchover, int32_t to)
+begin_switchover(PgraftSwitchover *switchover, int32_t to)
 {
 	switchover->to = to;
 	switchover->stage = PGRAFT_SWITCHOVER_DRAIN;
@@ -70,7 +70,7 @@ end_other_streams(PgraftSwitchover *switchover, const char *name)
 {
 	uint64 kept = pgraft_stream_hash(name);
 
-	if (!pgraft_streams_end_but(&kept, 1) || !pgraft_wal_hold())
+	if (!pgraft_streams_end_except(&kept, 1) || !pgraft_wal_hold())
 		return;
 	switchover->end = GetFlushRecPtr(NULL);
 	switchover->stage = PGRAFT_SWITCHOVER_CATCH_UP;
@@ -81,7 +81,7 @@ catch_up(PgraftSwitchover *switchover, const char *name)
 {
 	if (pgraft_stream_flushed(name) < switchover->end)
 		return;
-	switchover->stage = PGRAFT_SWITCHOVER_ASKED;
+	switchover->stage = PGRAFT_SWITCHOVER_TRANSFER;
 	switchover->since_ms = pgraft_now_ms();
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
 	if (pgraft_shared->switchover_to == switchover->to)
@@ -91,7 +91,7 @@ catch_up(PgraftSwitchover *switchover, const char *name)
 }
 
 static const char *
-too_late(const PgraftSwitchover *switchover)
+timeout_reason(const PgraftSwitchover *switchover)
 {
 	switch (switchover->stage)
 	{
@@ -107,30 +107,30 @@ too_late(const PgraftSwitchover *switchover)
 }
 
 static bool
-is_due(const PgraftSwitchover *switchover)
+has_timed_out(const PgraftSwitchover *switchover)
 {
 	int64_t limit = PREPARE_MS;
 
 	/* libraft abandons a transfer after one election timeout. */
-	if (switchover->stage == PGRAFT_SWITCHOVER_ASKED)
+	if (switchover->stage == PGRAFT_SWITCHOVER_TRANSFER)
 		limit = 2 * (int64_t) pgraft_election_timeout;
 	return pgraft_now_ms() - switchover->since_ms > limit;
 }
 
 static void
-follow_wish(PgraftTick *tick)
+apply_request(PgraftTick *tick)
 {
 	PgraftSwitchover *switchover = &tick->switchover;
-	bool under_way = switchover->to != 0 && switchover->stage != PGRAFT_SWITCHOVER_GIVEN_UP;
+	bool under_way = switchover->to != 0 && switchover->stage != PGRAFT_SWITCHOVER_ABORTED;
 
-	if (switchover->wish == tick->switchover_serial)
+	if (switchover->serial == tick->switchover_serial)
 		return;
-	switchover->wish = tick->switchover_serial;
+	switchover->serial = tick->switchover_serial;
 	if (under_way)
-		give_up(switchover, "it was called off");
+		abort_switchover(switchover, "it was called off");
 	switchover->to = 0;
 	if (tick->switchover_to != 0)
-		begin(switchover, tick->switchover_to);
+		begin_switchover(switchover, tick->switchover_to);
 }
 
 bool
@@ -139,17 +139,17 @@ pgraft_step_prepare_switchover(PgraftTick *tick)
 	PgraftSwitchover *switchover = &tick->switchover;
 	char name[NAMEDATALEN];
 
-	follow_wish(tick);
-	if (switchover->to == 0 || switchover->stage == PGRAFT_SWITCHOVER_GIVEN_UP)
+	apply_request(tick);
+	if (switchover->to == 0 || switchover->stage == PGRAFT_SWITCHOVER_ABORTED)
 		return false;
 	if (!pgraft_stream_name(&tick->state, switchover->to, name, sizeof name))
 	{
-		give_up(switchover, "the log does not have its name");
+		abort_switchover(switchover, "the log does not have its name");
 		return false;
 	}
-	if (is_due(switchover))
+	if (has_timed_out(switchover))
 	{
-		give_up(switchover, too_late(switchover));
+		abort_switchover(switchover, timeout_reason(switchover));
 		return false;
 	}
 	if (switchover->stage == PGRAFT_SWITCHOVER_DRAIN)

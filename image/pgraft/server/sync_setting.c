@@ -65,7 +65,7 @@ pgraft_role_conf_apply(const PgraftRoleConf *conf)
 	append_setting(&text, "primary_conninfo", conf->primary_conninfo);
 	append_setting(&text, "primary_slot_name", conf->primary_slot_name);
 	/* Without a primary, each retry of the startup process only adds a log line. */
-	if (conf->primary_conninfo[0] == '\0' || conf->patient)
+	if (conf->primary_conninfo[0] == '\0' || conf->slow_retry)
 		append_setting(&text, "wal_retrieve_retry_interval", "5s");
 	/* A spread restartpoint would free segments too late to recycle them (decision 0026). */
 	if (conf->primary_conninfo[0] != '\0')
@@ -149,12 +149,12 @@ pgraft_sync_straggler(void)
 static bool
 checkpointer_applies(uint64 wanted)
 {
-	uint64 nobody = pgraft_value_hash("");
+	uint64 empty = pgraft_value_hash("");
 	uint64 read = pg_atomic_read_u64(&pgraft_shared->checkpointer_sync);
-	bits8 expected = SYNC_STANDBY_INIT | (wanted == nobody ? 0 : SYNC_STANDBY_DEFINED);
+	bits8 expected = SYNC_STANDBY_INIT | (wanted == empty ? 0 : SYNC_STANDBY_DEFINED);
 	bits8 status;
 
-	if (wanted == nobody ? read != nobody : read == nobody)
+	if (wanted == empty ? read != empty : read == empty)
 		return false;
 	LWLockAcquire(SyncRepLock, LW_SHARED);
 	status = WalSndCtl->sync_standbys_status;
@@ -176,11 +176,11 @@ pgraft_sync_in_force(int generation)
 }
 
 bool
-pgraft_sync_asks_nobody(void)
+pgraft_sync_is_empty(void)
 {
-	uint64 nobody = pgraft_value_hash("");
+	uint64 empty = pgraft_value_hash("");
 
-	return pg_atomic_read_u64(&pgraft_shared->wanted[PGRAFT_GUARDED_SYNC]) == nobody && all_apply(nobody);
+	return pg_atomic_read_u64(&pgraft_shared->wanted[PGRAFT_GUARDED_SYNC]) == empty && all_apply(empty);
 }
 
 uint32
@@ -193,15 +193,15 @@ pgraft_sync_releases(void)
 bool
 pgraft_sync_releases_now(void)
 {
-	bool asked;
+	bool defined;
 
 	pg_memory_barrier();
 	if (pg_atomic_read_u64(&pgraft_shared->checkpointer_sync) == pgraft_value_hash(""))
 		return true;
 	LWLockAcquire(SyncRepLock, LW_SHARED);
-	asked = (WalSndCtl->sync_standbys_status & SYNC_STANDBY_DEFINED) != 0;
+	defined = (WalSndCtl->sync_standbys_status & SYNC_STANDBY_DEFINED) != 0;
 	LWLockRelease(SyncRepLock);
-	return !asked;
+	return !defined;
 }
 
 static bool
@@ -224,7 +224,7 @@ pgraft_startup_has(int generation)
 }
 
 bool
-pgraft_startup_is_misled(int generation)
+pgraft_conninfo_is_overridden(int generation)
 {
 	return startup_has_read(generation) && !startup_applies_wanted();
 }

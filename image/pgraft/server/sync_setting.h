@@ -24,7 +24,7 @@ typedef struct PgraftRoleConf
 	char primary_conninfo[1024];
 	char primary_slot_name[64];
 	char synchronous_standby_names[1024];
-	bool patient; /* pause before restarting a stream that ended */
+	bool slow_retry; /* pause before restarting a stream that ended */
 } PgraftRoleConf;
 
 /*
@@ -40,7 +40,7 @@ extern bool pgraft_sync_in_force(int generation);
 extern const PGPROC *pgraft_sync_straggler(void);
 
 /* Is an empty synchronous_standby_names both wanted and in force? */
-extern bool pgraft_sync_asks_nobody(void);
+extern bool pgraft_sync_is_empty(void);
 
 /*
  * With an empty setting the checkpointer releases all waiting commits.  These return how often it has done so, and
@@ -53,7 +53,7 @@ extern bool pgraft_sync_releases_now(void);
 extern bool pgraft_startup_has(int generation);
 
 /* Has it read that file but kept another primary_conninfo, because postgresql.auto.conf overrides it? */
-extern bool pgraft_startup_is_misled(int generation);
+extern bool pgraft_conninfo_is_overridden(int generation);
 
 /* From the assign hooks. */
 extern void pgraft_sync_generation_assign(int newval, void *extra);

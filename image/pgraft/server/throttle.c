@@ -20,37 +20,37 @@
 #include "server/role_steps.h"
 #include "server/settings.h"
 
-#define TELL_AGAIN_MS 60000
+#define LOG_INTERVAL_MS 60000
 
 /* Clients are waiting during a switchover, so its ticks must not be delayed. */
 #define LONGEST_IN_SWITCHOVER_MS 5
 
 static PgraftFlow flow;
-static int64_t told_ms; /* 0: never */
+static int64_t logged_ms; /* 0: never */
 
 static void
-look_at_standbys(const PgraftTick *tick, int64_t now)
+observe_standbys(const PgraftTick *tick, int64_t now)
 {
 	for (int i = 0; i < tick->n_voters; i++)
 	{
 		const int32_t node_id = tick->voters[i].node_id;
 		char name[NAMEDATALEN];
-		PgraftReplayed said;
+		PgraftReplayed progress;
 
 		if (node_id == pgraft_node_id || !pgraft_stream_name(&tick->state, node_id, name, sizeof name))
 			continue;
-		said = pgraft_stream_said(name);
-		if (!XLogRecPtrIsInvalid(said.replayed))
-			pgraft_flow_observe(&flow, node_id, &said, now);
+		progress = pgraft_stream_progress(name);
+		if (!XLogRecPtrIsInvalid(progress.replayed))
+			pgraft_flow_observe(&flow, node_id, &progress, now);
 	}
 }
 
 static void
-tell(int64_t now)
+log_throttling(int64_t now)
 {
-	if (told_ms != 0 && now - told_ms < TELL_AGAIN_MS)
+	if (logged_ms != 0 && now - logged_ms < LOG_INTERVAL_MS)
 		return;
-	told_ms = now;
+	logged_ms = now;
 	ereport(
 		LOG,
 		errmsg("pgraft: clients may write %d kB of WAL a second, since the standbys replay no faster",
@@ -72,7 +72,7 @@ pgraft_step_throttle(const PgraftTick *tick)
 	const int64_t now = pgraft_now_ms();
 	int64_t pause;
 
-	look_at_standbys(tick, now);
+	observe_standbys(tick, now);
 
 	/* No limit for delayed standbys: their replay rate only mirrors an earlier write rate. */
 	pgraft_flow_limit(&flow, recovery_min_apply_delay > 0 ? 0 : pgraft_replay_target, now);
@@ -83,7 +83,7 @@ pgraft_step_throttle(const PgraftTick *tick)
 		return false;
 	if (pause > 0)
 	{
-		tell(now);
+		log_throttling(now);
 		keep_writers_waiting(pause);
 	}
 	return true;

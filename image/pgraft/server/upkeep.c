@@ -19,7 +19,7 @@
 
 /* Returns false if the standby does not stream.  An incomplete standby has a lag of -1. */
 static bool
-lag_of(const PgraftTick *tick, int32_t node_id, XLogRecPtr end, PgraftLag *lag)
+measure_lag(const PgraftTick *tick, int32_t node_id, XLogRecPtr end, PgraftLag *lag)
 {
 	char name[NAMEDATALEN];
 	XLogRecPtr flushed = InvalidXLogRecPtr;
@@ -45,7 +45,8 @@ publish_lags(const PgraftTick *tick)
 	int n = 0;
 
 	for (int i = 0; i < tick->raft.n_peers; i++)
-		if (tick->raft.peers[i].node_id != pgraft_node_id && lag_of(tick, tick->raft.peers[i].node_id, end, &lags[n]))
+		if (tick->raft.peers[i].node_id != pgraft_node_id &&
+			measure_lag(tick, tick->raft.peers[i].node_id, end, &lags[n]))
 			n++;
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
 	memcpy(pgraft_shared->lags, lags, sizeof(PgraftLag) * n);
@@ -74,7 +75,7 @@ end_streams_of_others(const PgraftTick *tick)
 		pgraft_incomplete_name(node_id, name, sizeof name);
 		kept[n++] = pgraft_stream_hash(name);
 	}
-	pgraft_streams_end_but(kept, n);
+	pgraft_streams_end_except(kept, n);
 }
 
 static void
@@ -84,7 +85,7 @@ drop_slots_of_others(const PgraftTick *tick)
 
 	for (int i = 0; i < tick->raft.n_peers; i++)
 		ids[i] = tick->raft.peers[i].node_id;
-	pgraft_slots_drop_but(ids, tick->raft.n_peers);
+	pgraft_slots_drop_except(ids, tick->raft.n_peers);
 }
 
 void

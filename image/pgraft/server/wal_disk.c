@@ -29,7 +29,7 @@ waits_for_disk(uint32 event)
 }
 
 static bool
-somebody_waits(void)
+any_process_waits(void)
 {
 	for (uint32 i = 0; i < ProcGlobal->allProcCount; i++)
 	{
@@ -48,7 +48,7 @@ pgraft_wal_disk_hangs_ms(int64_t now_ms)
 	static int64_t since_ms;
 	XLogRecPtr end = GetFlushRecPtr(NULL);
 
-	if (end != flushed || !somebody_waits())
+	if (end != flushed || !any_process_waits())
 	{
 		flushed = end;
 		since_ms = now_ms;

@@ -100,7 +100,7 @@ pgraft_replay_has_begun(void)
 
 /* Does WAL continue in segment, the one after the open one?  A file of an older timeline is an abandoned branch. */
 static bool
-goes_on(WalScan *scan, XLogSegNo segment)
+continues_in(WalScan *scan, XLogSegNo segment)
 {
 	PGAlignedXLogBlock block;
 	TimeLineID before = scan->timeline;
@@ -121,7 +121,7 @@ near_end(WalScan *scan, XLogReaderState *reader, XLogRecPtr position)
 	XLogSegNo last = first;
 
 	open_segment(scan, first);
-	while (goes_on(scan, last + 1))
+	while (continues_in(scan, last + 1))
 		last++;
 	for (XLogSegNo segment = last; segment-- > first + 1;)
 	{
@@ -159,7 +159,7 @@ record_before(XLogReaderState *reader, XLogRecPtr position)
 
 /* Returns false if time ran out, so that more WAL may follow *end. */
 static bool
-read_on(XLogReaderState *reader, XLogRecPtr begin, XLogRecPtr *end)
+read_records(XLogReaderState *reader, XLogRecPtr begin, XLogRecPtr *end)
 {
 	int64_t until = pgraft_now_ms() + READ_MS;
 	char *error;
@@ -191,7 +191,7 @@ pgraft_wal_end(bool trusted, XLogRecPtr *end, PgraftCutRecord *cut)
 		*end = near_end(&scan, reader, *end);
 	begin = record_before(reader, *end);
 	scan.cut = (PgraftCutRecord){0};
-	found = read_on(reader, begin, end);
+	found = read_records(reader, begin, end);
 	if (!trusted)
 		verified = *end;
 	XLogReaderFree(reader);

@@ -13,15 +13,15 @@
 #include "utils/wait_event.h"
 
 #include "net/clock.h"
+#include "server/recycled_segments.h"
 #include "server/segment_file.h"
 #include "server/shared.h"
-#include "server/spare_segments.h"
 #include "server/stream.h"
 #include "server/wal_receiver.h"
 
 /* How long a connected receiver waits for this server to follow that primary, and how often it checks. */
-#define FOLLOW_PATIENCE_MS 2000
-#define FOLLOW_LOOK_MS	   10
+#define FOLLOW_TIMEOUT_MS 2000
+#define FOLLOW_POLL_MS	  10
 
 /* libpqwalreceiver's function table with four functions wrapped, and their originals. */
 static WalReceiverFunctionsType receiver_functions;
@@ -44,15 +44,15 @@ static bool
 await_following(uint64 term)
 {
 	static uint32 wait_event;
-	int64_t deadline = pgraft_now_ms() + FOLLOW_PATIENCE_MS;
+	int64_t deadline = pgraft_now_ms() + FOLLOW_TIMEOUT_MS;
 
 	if (wait_event == 0)
 		wait_event = WaitEventExtensionNew("PgraftFollow");
-	ConditionVariablePrepareToSleep(&pgraft_shared->news);
+	ConditionVariablePrepareToSleep(&pgraft_shared->state_changed);
 	while (!follows(term) && pgraft_now_ms() < deadline)
 	{
 		/* A stop request does not end this sleep. */
-		ConditionVariableTimedSleep(&pgraft_shared->news, FOLLOW_LOOK_MS, wait_event);
+		ConditionVariableTimedSleep(&pgraft_shared->state_changed, FOLLOW_POLL_MS, wait_event);
 		ProcessWalRcvInterrupts();
 	}
 	ConditionVariableCancelSleep();
@@ -82,7 +82,7 @@ start_streaming(WalReceiverConn *conn, const WalRcvStreamOptions *options)
 	{
 		TimeLineID timeline = options->proto.physical.startpointTLI;
 
-		pgraft_spare_segments_rename(options->startpoint, timeline);
+		pgraft_recycled_segments_rename(options->startpoint, timeline);
 		adjusted.startpoint = pgraft_segment_begin_timeline(timeline, options->startpoint);
 	}
 	return plain_startstreaming(conn, &adjusted);

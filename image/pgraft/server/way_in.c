@@ -29,7 +29,7 @@
 
 PGDLLEXPORT void pgraft_way_in_main(Datum arg) pg_attribute_noreturn();
 
-#define LOOK_MS		  10000
+#define POLL_MS		  10000
 #define PASSWORD_SIZE 1024
 
 /* Overrides any server-wide or per-database defaults. */
@@ -50,7 +50,7 @@ static const char *const session_settings[][2] = {
 void
 pgraft_keep_way_in(void)
 {
-	static int64_t looked_ms;
+	static int64_t checked_ms;
 	static BackgroundWorkerHandle *last;
 	BackgroundWorker worker = {
 		.bgw_name = "pgraft way in",
@@ -65,9 +65,9 @@ pgraft_keep_way_in(void)
 	MemoryContext caller;
 	pid_t pid;
 
-	if (looked_ms != 0 && now - looked_ms < LOOK_MS)
+	if (checked_ms != 0 && now - checked_ms < POLL_MS)
 		return;
-	looked_ms = now;
+	checked_ms = now;
 	if (last != NULL && GetBackgroundWorkerPid(last, &pid) != BGWH_STOPPED)
 		return;
 	if (last != NULL)

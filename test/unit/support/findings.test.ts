@@ -7,7 +7,7 @@ describe('in the log of a server', () => {
   it.each([
     ['a memory error', '==7==ERROR: AddressSanitizer: heap-use-after-free on address 0x50 at pc 0x7f bp 0x7f sp 0x7f'],
     ['a signal that ends a process', '==7==ERROR: AddressSanitizer: SEGV on unknown address 0x000000000000'],
-    ['undefined behaviour', "server/ask.c:7:5: runtime error: index 9 out of bounds for type 'char [9]'"],
+    ['undefined behaviour', "server/mailbox.c:7:5: runtime error: index 9 out of bounds for type 'char [9]'"],
     ['what a fortified function finds', '*** buffer overflow detected ***: terminated'],
     ['a broken canary', '*** stack smashing detected ***: terminated'],
   ])('%s is a finding, told with the lines behind it', (_, line) => {

@@ -1,12 +1,12 @@
 /*
- * answer.h
+ * reply_hold.h
  *	  Holds back the reply to a commit until a majority has confirmed it (safety.md R16).
  *
  * The hold starts before the commit record is written and lasts until the outcome is known.  Then the session either
  * continues, or ends without sending another byte.
  */
-#ifndef PGRAFT_ANSWER_H
-#define PGRAFT_ANSWER_H
+#ifndef PGRAFT_REPLY_HOLD_H
+#define PGRAFT_REPLY_HOLD_H
 
 #include <stdbool.h>
 
@@ -23,14 +23,14 @@ typedef enum PgraftRecordKind
  * Stops all output to the client, except for an error raised before the record is written.  Applies only to client
  * sessions with synchronous commit, and to transactions that wrote WAL: standbys confirm no others.
  */
-extern void pgraft_answer_hold(PgraftRecordKind kind);
+extern void pgraft_reply_hold(PgraftRecordKind kind);
 
-extern bool pgraft_answer_is_held(void);
+extern bool pgraft_reply_is_held(void);
 
 /* Releases the reply if WAL up to end is confirmed, otherwise ends the session silently.  No-op without a hold. */
-extern void pgraft_answer_settle(XLogRecPtr end);
+extern void pgraft_reply_settle(XLogRecPtr end);
 
 /* The transaction was rolled back. */
-extern void pgraft_answer_rolled_back(void);
+extern void pgraft_reply_rolled_back(void);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * make_room.c
+ * stalled_leader.c
  *	  A leader that cannot accept commits reports the cause and steps down.
  *
  * core/policy.c decides when.  A promotion cannot be cancelled, so the server is fenced once another one leads.  That
@@ -24,9 +24,9 @@
  * When the cause is first reported (commits wait just as long, see gate.c), how often it is refreshed, and how long the
  * transfer waits for it to reach the Raft log.
  */
-#define TELL_MS		 2000
-#define LOOK_MS		 500
-#define COMMITTED_MS 500
+#define REPORT_AFTER_MS 2000
+#define POLL_MS			500
+#define COMMITTED_MS	500
 
 static void
 describe_replay(char *buf, size_t size)
@@ -72,7 +72,7 @@ describe_cause(PgraftAction due, char *buf, size_t size)
 {
 	if (RecoveryInProgress() && due != PGRAFT_COMMIT_INTENT)
 		describe_replay(buf, size);
-	else if (!RecoveryInProgress() && pgraft_wal_disk_hangs_ms(pgraft_now_ms()) > TELL_MS)
+	else if (!RecoveryInProgress() && pgraft_wal_disk_hangs_ms(pgraft_now_ms()) > REPORT_AFTER_MS)
 		strlcpy(buf, "the disk of pg_wal hangs: nothing written to it comes to an end", size);
 	else if (due == PGRAFT_SERVE)
 		describe_setting(buf, size);
@@ -81,16 +81,16 @@ describe_cause(PgraftAction due, char *buf, size_t size)
 }
 
 void
-pgraft_tell_stall(PgraftTick *tick)
+pgraft_report_stall(PgraftTick *tick)
 {
 	int64_t now = pgraft_now_ms();
 
-	if (tick->stalled_ms < TELL_MS)
+	if (tick->stalled_ms < REPORT_AFTER_MS)
 	{
 		tick->cause[0] = '\0';
 		return;
 	}
-	if (tick->cause[0] == '\0' || now - tick->cause_ms > LOOK_MS)
+	if (tick->cause[0] == '\0' || now - tick->cause_ms > POLL_MS)
 	{
 		bool new = tick->cause[0] == '\0';
 
@@ -114,7 +114,7 @@ is_in_log(const PgraftState *state, uint64_t term)
 
 /* Log the event before the transfer: the more leaders have given up, the longer the next one keeps trying. */
 static bool
-is_told(PgraftTick *tick, uint64_t term)
+record_giving_up(PgraftTick *tick, uint64_t term)
 {
 	static PgraftEntry entry;
 	int64_t now = pgraft_now_ms();
@@ -137,7 +137,7 @@ is_told(PgraftTick *tick, uint64_t term)
 }
 
 void
-pgraft_step_make_room(PgraftTick *tick, int32_t node_id, uint64_t term)
+pgraft_step_give_up(PgraftTick *tick, int32_t node_id, uint64_t term)
 {
 	char message[PGRAFT_VALUE_SIZE];
 
@@ -146,6 +146,6 @@ pgraft_step_make_room(PgraftTick *tick, int32_t node_id, uint64_t term)
 	snprintf(message, sizeof message, "leadership goes to node %d, since this server cannot accept commits: %s",
 			 node_id, tick->cause);
 	pgraft_refuse_commits(tick, message);
-	if (is_told(tick, term))
+	if (record_giving_up(tick, term))
 		pgraft_step_transfer(tick, node_id);
 }

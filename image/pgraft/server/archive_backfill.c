@@ -1,5 +1,5 @@
 /*
- * archive_debt.c
+ * archive_backfill.c
  *	  Archives the WAL that a failed primary did not get to archive.
  *
  * A standby marks every received segment as archived, because archiving is the primary's job.  After a failover that
@@ -32,7 +32,7 @@ change_status(const char *name, const char *from, const char *to)
 
 /* The segment in which a timeline ends is part of the next one, too, and is archived as that. */
 static bool
-is_whole_in(List *history, TimeLineID timeline, XLogSegNo segment)
+is_complete_in(List *history, TimeLineID timeline, XLogSegNo segment)
 {
 	ListCell *cell;
 
@@ -66,7 +66,7 @@ settle_file(const char *name, List *history, TimeLineID current)
 	XLogFromFileName(name, &timeline, &segment, wal_segment_size);
 	if (timeline == current)
 		return;
-	if (is_whole_in(history, timeline, segment))
+	if (is_complete_in(history, timeline, segment))
 		change_status(name, ".done", ".ready");
 	else
 		change_status(name, ".ready", ".done");
@@ -74,19 +74,19 @@ settle_file(const char *name, List *history, TimeLineID current)
 
 /* pgBackRest accepts a segment twice.  A user's own command may refuse it forever, as PostgreSQL's manual advises. */
 static bool
-takes_again(void)
+archive_is_idempotent(void)
 {
 	return XLogArchivingActive() && strstr(XLogArchiveCommand, "pgraft-archive") != NULL;
 }
 
 void
-pgraft_owe_archive(TimeLineID current)
+pgraft_backfill_archive(TimeLineID current)
 {
 	DIR *dir;
 	struct dirent *entry;
 	List *history;
 
-	if (!takes_again())
+	if (!archive_is_idempotent())
 		return;
 	history = readTimeLineHistory(current);
 	dir = AllocateDir(XLOGDIR);

@@ -1,5 +1,5 @@
 /*
- * room.c
+ * disk_space.c
  *	  Watches the free space for pg_wal, because a primary that runs out of it panics (safety.md R21).
  *
  * Every server reports when it is low on space, and a primary then switches over while it still can.  It does not while
@@ -13,7 +13,7 @@
 #include "access/xlog_internal.h"
 
 #include "net/clock.h"
-#include "server/ask.h"
+#include "server/mailbox.h"
 #include "server/role_steps.h"
 #include "server/settings.h"
 
@@ -23,28 +23,32 @@
 /* Space needed to rewrite the include file (sync_setting.h).  With less, the retry interval is left unchanged. */
 #define WRITABLE_BYTES (1024 * 1024)
 
-/* Without recycled segments PostgreSQL preallocates the next one in full. So two segments of 16 MB (the largest that initdb makes here) must fit, plus half as much for other writes until leadership has moved. The second, higher limit ends the shortage. */
-#define SHORT_BYTES (48 * 1024 * 1024)
+/*
+ * Without recycled segments PostgreSQL preallocates the next one in full.  So two segments of 16 MB (the largest that
+ * initdb makes here) must fit, plus half as much for other writes until leadership has moved.  The second, higher limit
+ * ends the shortage.
+ */
+#define LOW_BYTES	(48 * 1024 * 1024)
 #define AMPLE_BYTES (64 * 1024 * 1024)
 
 /* Is the file system of pg_wal nearly full?  Sets *bytes to its free space. */
 static bool
-is_low_on_disk(bool was_short, uint64_t *bytes)
+is_low_on_disk(bool was_low, uint64_t *bytes)
 {
-	struct statvfs room;
-	uint64_t wanted = was_short ? AMPLE_BYTES : SHORT_BYTES;
+	struct statvfs stats;
+	uint64_t wanted = was_low ? AMPLE_BYTES : LOW_BYTES;
 
-	if (statvfs(XLOGDIR, &room) != 0)
+	if (statvfs(XLOGDIR, &stats) != 0)
 	{
 		ereport(LOG, errcode_for_file_access(), errmsg("could not look at the file system of \"%s\": %m", XLOGDIR));
-		return was_short;
+		return was_low;
 	}
-	*bytes = (uint64_t) room.f_bavail * room.f_frsize;
+	*bytes = (uint64_t) stats.f_bavail * stats.f_frsize;
 	return *bytes < wanted;
 }
 
 static void
-tell_leader(PgraftTick *tick)
+report_to_leader(PgraftTick *tick)
 {
 	tick->report.low_on_disk = tick->role.low_on_disk;
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
@@ -54,19 +58,19 @@ tell_leader(PgraftTick *tick)
 }
 
 void
-pgraft_watch_room(PgraftTick *tick)
+pgraft_watch_disk_space(PgraftTick *tick)
 {
 	uint64_t bytes = 0;
-	bool was_short = tick->role.low_on_disk;
+	bool was_low = tick->role.low_on_disk;
 
-	tick->role.low_on_disk = is_low_on_disk(was_short, &bytes);
-	if (tick->role.low_on_disk != was_short)
+	tick->role.low_on_disk = is_low_on_disk(was_low, &bytes);
+	if (tick->role.low_on_disk != was_low)
 		ereport(LOG, errmsg("pgraft: the file system of pg_wal has %s: " UINT64_FORMAT " MB are free",
 							tick->role.low_on_disk ? "little room left" : "room again", bytes / (1024 * 1024)));
 	if (bytes >= WRITABLE_BYTES)
-		tick->patient = tick->role.low_on_disk;
+		tick->slow_retry = tick->role.low_on_disk;
 	if (tick->report.term != 0 && tick->report.low_on_disk != tick->role.low_on_disk)
-		tell_leader(tick);
+		report_to_leader(tick);
 }
 
 /* Only for ranking candidates.  The consensus worker checks the rest before it transfers. */
@@ -82,7 +86,7 @@ lag_of(int32_t node_id)
 }
 
 static int32_t
-healthiest(const PgraftTick *tick)
+best_candidate(const PgraftTick *tick)
 {
 	int64_t least = -1;
 	int32_t best = 0;
@@ -107,19 +111,19 @@ healthiest(const PgraftTick *tick)
 }
 
 static void
-say(PgraftTick *tick, const char *what)
+set_message(PgraftTick *tick, const char *what)
 {
 	snprintf(tick->role.message, sizeof tick->role.message, "the file system of pg_wal is nearly full: %s", what);
 }
 
 static void
-ask(PgraftTick *tick, int32_t node_id)
+request_switchover(PgraftTick *tick, int32_t node_id)
 {
 	PgraftRequest request = {.kind = PGRAFT_REQUEST_TRANSFER, .node_id = node_id};
 
-	if (!pgraft_ask_in_background(PGRAFT_ASK_SWITCHOVER, &request))
+	if (!pgraft_mailbox_post(PGRAFT_SWITCHOVER_MAILBOX, &request))
 		return;
-	tick->fled_ms = pgraft_now_ms();
+	tick->disk_switchover_ms = pgraft_now_ms();
 	ereport(LOG, errmsg("pgraft: %s: leadership is to go to node %d", tick->role.message, node_id));
 }
 
@@ -128,27 +132,27 @@ log_refusal(void)
 {
 	PgraftOutcome outcome;
 
-	if (pgraft_ask_background_outcome(PGRAFT_ASK_SWITCHOVER, &outcome) && outcome.code != PGRAFT_OUTCOME_DONE)
+	if (pgraft_mailbox_poll(PGRAFT_SWITCHOVER_MAILBOX, &outcome) && outcome.code != PGRAFT_OUTCOME_DONE)
 		ereport(LOG, errmsg("pgraft: leadership could not go to a server with more room: %s", outcome.message));
 }
 
 void
-pgraft_step_flee(PgraftTick *tick)
+pgraft_step_disk_switchover(PgraftTick *tick)
 {
 	int32_t node_id;
 
 	log_refusal();
 	if (!tick->role.low_on_disk)
 		return;
-	node_id = healthiest(tick);
+	node_id = best_candidate(tick);
 	if (!tick->state.failover_enabled)
-		say(tick, "leadership stays here, since failover is paused");
+		set_message(tick, "leadership stays here, since failover is paused");
 	else if (node_id == 0)
-		say(tick, "no other server can take over");
+		set_message(tick, "no other server can take over");
 	else
 	{
-		say(tick, "leadership is handed over");
-		if (tick->fled_ms == 0 || pgraft_now_ms() - tick->fled_ms > RETRY_MS)
-			ask(tick, node_id);
+		set_message(tick, "leadership is handed over");
+		if (tick->disk_switchover_ms == 0 || pgraft_now_ms() - tick->disk_switchover_ms > RETRY_MS)
+			request_switchover(tick, node_id);
 	}
 }

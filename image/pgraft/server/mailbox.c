@@ -1,6 +1,6 @@
 /*
- * ask.c
- *	  See ask.h: the requesting side.
+ * mailbox.c
+ *	  See mailbox.h: the requesting side.
  */
 #include "postgres.h"
 
@@ -10,74 +10,74 @@
 #include "utils/timestamp.h"
 #include "utils/wait_event.h"
 
-#include "server/ask.h"
+#include "server/mailbox.h"
 
 /* A consensus worker that was just restarted needs a second. */
 #define TAKE_TIMEOUT_MS 15000
 
 static bool
-answer_is_out(const PgraftAsk *ask)
+reply_is_sent(const PgraftMailbox *mailbox)
 {
-	PGPROC *owner = GetPGProcByNumber(ask->proc);
+	PGPROC *owner = GetPGProcByNumber(mailbox->proc);
 
-	return owner->pid != ask->pid || owner->wait_event_info == WAIT_EVENT_CLIENT_READ;
+	return owner->pid != mailbox->pid || owner->wait_event_info == WAIT_EVENT_CLIENT_READ;
 }
 
 static bool
-is_free(const PgraftAsk *ask)
+is_free(const PgraftMailbox *mailbox)
 {
-	return ask->state == PGRAFT_ASK_FREE || ask->state == PGRAFT_ASK_ANSWERED;
+	return mailbox->state == PGRAFT_MAILBOX_FREE || mailbox->state == PGRAFT_MAILBOX_READ;
 }
 
 static void
-fill_in(PgraftAsk *ask, const PgraftRequest *request)
+fill_in(PgraftMailbox *mailbox, const PgraftRequest *request)
 {
-	memset(ask, 0, sizeof *ask);
-	ask->ticket = ++pgraft_shared->ask_ticket;
-	ask->proc = MyProcNumber;
-	ask->pid = MyProcPid;
-	ask->latch = MyLatch;
-	ask->request = *request;
-	ask->state = PGRAFT_ASK_ASKED;
+	memset(mailbox, 0, sizeof *mailbox);
+	mailbox->ticket = ++pgraft_shared->mailbox_ticket;
+	mailbox->proc = MyProcNumber;
+	mailbox->pid = MyProcPid;
+	mailbox->latch = MyLatch;
+	mailbox->request = *request;
+	mailbox->state = PGRAFT_MAILBOX_POSTED;
 }
 
 /* NULL: all are in use. */
-static PgraftAsk *
+static PgraftMailbox *
 enqueue(const PgraftRequest *request)
 {
-	PgraftAsk *ask = NULL;
+	PgraftMailbox *mailbox = NULL;
 
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
-	for (int i = 0; i < PGRAFT_CLIENT_ASKS && (ask == NULL || ask->state != PGRAFT_ASK_FREE); i++)
-		if (is_free(&pgraft_shared->asks[i]))
-			ask = &pgraft_shared->asks[i];
-	if (ask != NULL)
-		fill_in(ask, request);
+	for (int i = 0; i < PGRAFT_CLIENT_MAILBOXES && (mailbox == NULL || mailbox->state != PGRAFT_MAILBOX_FREE); i++)
+		if (is_free(&pgraft_shared->mailboxes[i]))
+			mailbox = &pgraft_shared->mailboxes[i];
+	if (mailbox != NULL)
+		fill_in(mailbox, request);
 	LWLockRelease(pgraft_shared->lock);
-	if (ask != NULL)
+	if (mailbox != NULL)
 		pgraft_wake_consensus();
-	return ask;
+	return mailbox;
 }
 
 /* Stops waiting for the outcome.  Returns true if the change may still be made. */
 static bool
-give_up(PgraftAsk *ask)
+abandon(PgraftMailbox *mailbox)
 {
-	PgraftAskState state;
+	PgraftMailboxState state;
 
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
-	state = ask->state;
-	ask->state = state == PGRAFT_ASK_TAKEN ? PGRAFT_ASK_GIVEN_UP : PGRAFT_ASK_FREE;
+	state = mailbox->state;
+	mailbox->state = state == PGRAFT_MAILBOX_TAKEN ? PGRAFT_MAILBOX_ABANDONED : PGRAFT_MAILBOX_FREE;
 	LWLockRelease(pgraft_shared->lock);
-	if (state == PGRAFT_ASK_TAKEN)
+	if (state == PGRAFT_MAILBOX_TAKEN)
 		pgraft_wake_consensus();
-	return state == PGRAFT_ASK_TAKEN || state == PGRAFT_ASK_DONE;
+	return state == PGRAFT_MAILBOX_TAKEN || state == PGRAFT_MAILBOX_DONE;
 }
 
 static void
-give_up_loudly(PgraftAsk *ask)
+abandon_with_warning(PgraftMailbox *mailbox)
 {
-	if (give_up(ask))
+	if (abandon(mailbox))
 		ereport(
 			WARNING, errcode(ERRCODE_T_R_STATEMENT_COMPLETION_UNKNOWN),
 			errmsg("nobody waits for the change of the cluster any more; it may have been made, or may still be made"),
@@ -88,33 +88,33 @@ give_up_loudly(PgraftAsk *ask)
 static void
 interrupted(int code, Datum arg)
 {
-	PgraftAsk *ask = (PgraftAsk *) DatumGetPointer(arg);
+	PgraftMailbox *mailbox = (PgraftMailbox *) DatumGetPointer(arg);
 
 	if (proc_exit_inprogress)
-		give_up(ask);
+		abandon(mailbox);
 	else
-		give_up_loudly(ask);
+		abandon_with_warning(mailbox);
 }
 
 /* Returns the state of the mailbox.  An outcome is returned only once. */
-static PgraftAskState
-look_at(PgraftAsk *ask, PgraftOutcome *outcome)
+static PgraftMailboxState
+read_mailbox(PgraftMailbox *mailbox, PgraftOutcome *outcome)
 {
-	PgraftAskState state;
+	PgraftMailboxState state;
 
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
-	state = ask->state;
-	if (state == PGRAFT_ASK_DONE)
+	state = mailbox->state;
+	if (state == PGRAFT_MAILBOX_DONE)
 	{
-		*outcome = ask->outcome;
-		ask->state = PGRAFT_ASK_ANSWERED;
+		*outcome = mailbox->outcome;
+		mailbox->state = PGRAFT_MAILBOX_READ;
 	}
 	LWLockRelease(pgraft_shared->lock);
 	return state;
 }
 
 static void
-heed_interrupts(void)
+check_interrupts(void)
 {
 	/* FATAL ends the session before its cleanup could warn. */
 	if (ProcDiePending)
@@ -124,17 +124,17 @@ heed_interrupts(void)
 }
 
 static void
-await(PgraftAsk *ask, PgraftOutcome *outcome)
+await(PgraftMailbox *mailbox, PgraftOutcome *outcome)
 {
 	static uint32 wait_event;
 	TimestampTz deadline = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), TAKE_TIMEOUT_MS);
-	PgraftAskState state;
+	PgraftMailboxState state;
 
 	if (wait_event == 0)
 		wait_event = WaitEventExtensionNew("PgraftChange");
-	while ((state = look_at(ask, outcome)) != PGRAFT_ASK_DONE)
+	while ((state = read_mailbox(mailbox, outcome)) != PGRAFT_MAILBOX_DONE)
 	{
-		bool taken = state == PGRAFT_ASK_TAKEN;
+		bool taken = state == PGRAFT_MAILBOX_TAKEN;
 		long left = TimestampDifferenceMilliseconds(GetCurrentTimestamp(), deadline);
 
 		if (!taken && left <= 0)
@@ -144,7 +144,7 @@ await(PgraftAsk *ask, PgraftOutcome *outcome)
 					errdetail("Nothing was changed."), errhint("See pgraft_get_worker_state() and the server's log."));
 		WaitLatch(MyLatch, WL_LATCH_SET | WL_EXIT_ON_PM_DEATH | (taken ? 0 : WL_TIMEOUT), left, wait_event);
 		ResetLatch(MyLatch);
-		heed_interrupts();
+		check_interrupts();
 	}
 }
 
@@ -174,74 +174,75 @@ sqlstate_of(PgraftOutcomeCode code)
 }
 
 void
-pgraft_ask(const PgraftRequest *request)
+pgraft_mailbox_call(const PgraftRequest *request)
 {
-	PgraftAsk *ask = enqueue(request);
+	PgraftMailbox *mailbox = enqueue(request);
 	PgraftOutcome outcome;
 
-	if (ask == NULL)
+	if (mailbox == NULL)
 		ereport(ERROR, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				errmsg("%d sessions of this server wait for changes of the cluster already", PGRAFT_CLIENT_ASKS),
+				errmsg("%d sessions of this server wait for changes of the cluster already", PGRAFT_CLIENT_MAILBOXES),
 				errhint("Try again when one of them has ended."));
-	PG_ENSURE_ERROR_CLEANUP(interrupted, PointerGetDatum(ask));
+	PG_ENSURE_ERROR_CLEANUP(interrupted, PointerGetDatum(mailbox));
 	{
-		await(ask, &outcome);
+		await(mailbox, &outcome);
 	}
-	PG_END_ENSURE_ERROR_CLEANUP(interrupted, PointerGetDatum(ask));
+	PG_END_ENSURE_ERROR_CLEANUP(interrupted, PointerGetDatum(mailbox));
 	if (outcome.code != PGRAFT_OUTCOME_DONE)
 		ereport(ERROR, errcode(sqlstate_of(outcome.code)), errmsg("%s", outcome.message),
 				outcome.hint[0] != '\0' ? errhint("%s", outcome.hint) : 0);
 }
 
 bool
-pgraft_ask_in_background(int slot, const PgraftRequest *request)
+pgraft_mailbox_post(int index, const PgraftRequest *request)
 {
-	PgraftAsk *ask = &pgraft_shared->asks[slot];
-	bool asked;
+	PgraftMailbox *mailbox = &pgraft_shared->mailboxes[index];
+	bool posted;
 
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
-	asked = is_free(ask);
-	if (asked)
-		fill_in(ask, request);
+	posted = is_free(mailbox);
+	if (posted)
+		fill_in(mailbox, request);
 	LWLockRelease(pgraft_shared->lock);
-	if (asked)
+	if (posted)
 		pgraft_wake_consensus();
-	return asked;
+	return posted;
 }
 
 bool
-pgraft_ask_background_outcome(int slot, PgraftOutcome *outcome)
+pgraft_mailbox_poll(int index, PgraftOutcome *outcome)
 {
-	return look_at(&pgraft_shared->asks[slot], outcome) == PGRAFT_ASK_DONE;
+	return read_mailbox(&pgraft_shared->mailboxes[index], outcome) == PGRAFT_MAILBOX_DONE;
 }
 
 /* A request that moves leadership completes when the new leader is known, shortly after this server steps down. */
 static bool
-is_pending(const PgraftAsk *ask)
+is_pending(const PgraftMailbox *mailbox)
 {
-	switch (ask->state)
+	switch (mailbox->state)
 	{
-		case PGRAFT_ASK_FREE:
-		case PGRAFT_ASK_GIVEN_UP:
+		case PGRAFT_MAILBOX_FREE:
+		case PGRAFT_MAILBOX_ABANDONED:
 			return false;
-		case PGRAFT_ASK_ASKED:
-		case PGRAFT_ASK_TAKEN:
-			return ask->request.kind == PGRAFT_REQUEST_TRANSFER || ask->request.kind == PGRAFT_REQUEST_REMOVE_NODE;
-		case PGRAFT_ASK_DONE:
-		case PGRAFT_ASK_ANSWERED:
+		case PGRAFT_MAILBOX_POSTED:
+		case PGRAFT_MAILBOX_TAKEN:
+			return mailbox->request.kind == PGRAFT_REQUEST_TRANSFER ||
+				   mailbox->request.kind == PGRAFT_REQUEST_REMOVE_NODE;
+		case PGRAFT_MAILBOX_DONE:
+		case PGRAFT_MAILBOX_READ:
 			break;
 	}
-	return !answer_is_out(ask);
+	return !reply_is_sent(mailbox);
 }
 
 bool
-pgraft_answers_pending(void)
+pgraft_mailbox_replies_pending(void)
 {
 	bool pending = false;
 
 	LWLockAcquire(pgraft_shared->lock, LW_SHARED);
-	for (int i = 0; i < PGRAFT_CLIENT_ASKS; i++)
-		pending = pending || is_pending(&pgraft_shared->asks[i]);
+	for (int i = 0; i < PGRAFT_CLIENT_MAILBOXES; i++)
+		pending = pending || is_pending(&pgraft_shared->mailboxes[i]);
 	LWLockRelease(pgraft_shared->lock);
 	return pending;
 }

@@ -1,6 +1,6 @@
 /*
- * answer.c
- *	  See answer.h.
+ * reply_hold.c
+ *	  See reply_hold.h.
  *
  * Changing whereToSendOutput is not enough.  An error before the commit record must reach the client, and with the
  * extended protocol CommandComplete is already in libpq's buffer, where the next flush would send it.  So we replace
@@ -18,35 +18,35 @@
 #include "storage/latch.h"
 #include "tcop/tcopprot.h"
 
-#include "server/answer.h"
 #include "server/confirm.h"
+#include "server/reply_hold.h"
 
-typedef enum AnswerState
+typedef enum ReplyState
 {
-	ANSWER_FREE,	 /* normal output */
-	ANSWER_HELD,	 /* the outcome is not known yet */
-	ANSWER_DISCARDED /* it is not confirmed: the session ends */
-} AnswerState;
+	REPLY_FREE,		/* normal output */
+	REPLY_HELD,		/* the outcome is not known yet */
+	REPLY_DISCARDED /* it is not confirmed: the session ends */
+} ReplyState;
 
-static AnswerState state = ANSWER_FREE;
+static ReplyState state = REPLY_FREE;
 static PgraftRecordKind held_kind;
-static XLogRecPtr wal_before; /* end of this transaction's WAL at the start of the hold */
-static PgraftAsking asking;	  /* taken at the start of the hold */
+static XLogRecPtr wal_before;		/* end of this transaction's WAL at the start of the hold */
+static PgraftSyncSnapshot snapshot; /* taken at the start of the hold */
 static bool record_written;
-static const PQcommMethods *usual;
+static const PQcommMethods *original_methods;
 
 static void
-go_on(void)
+release_output(void)
 {
-	PqCommMethods = usual;
-	state = ANSWER_FREE;
+	PqCommMethods = original_methods;
+	state = REPLY_FREE;
 }
 
 /* Like pg_terminate_backend(): takes effect at the next check for interrupts. */
 static void
 end_session(void)
 {
-	state = ANSWER_DISCARDED;
+	state = REPLY_DISCARDED;
 	ProcDiePending = true;
 	InterruptPending = true;
 	SetLatch(MyLatch);
@@ -80,21 +80,21 @@ may_be_written(void)
 static bool
 lets_through(char type)
 {
-	if (state != ANSWER_HELD || type != PqMsg_ErrorResponse)
+	if (state != REPLY_HELD || type != PqMsg_ErrorResponse)
 		return false;
 	if (may_be_written())
 	{
 		end_session();
 		return false;
 	}
-	go_on();
+	release_output();
 	return true;
 }
 
 static void
 reset(void)
 {
-	usual->comm_reset();
+	original_methods->comm_reset();
 }
 
 static int
@@ -112,14 +112,14 @@ is_send_pending(void)
 static int
 put(char type, const char *bytes, size_t length)
 {
-	return lets_through(type) ? usual->putmessage(type, bytes, length) : 0;
+	return lets_through(type) ? original_methods->putmessage(type, bytes, length) : 0;
 }
 
 static void
 put_without_blocking(char type, const char *bytes, size_t length)
 {
 	if (lets_through(type))
-		usual->putmessage_noblock(type, bytes, length);
+		original_methods->putmessage_noblock(type, bytes, length);
 }
 
 static const PQcommMethods holding = {
@@ -132,9 +132,9 @@ static const PQcommMethods holding = {
 };
 
 void
-pgraft_answer_hold(PgraftRecordKind kind)
+pgraft_reply_hold(PgraftRecordKind kind)
 {
-	if (state != ANSWER_FREE || whereToSendOutput != DestRemote || MyProcPort == NULL)
+	if (state != REPLY_FREE || whereToSendOutput != DestRemote || MyProcPort == NULL)
 		return;
 	if (synchronous_commit < SYNCHRONOUS_COMMIT_REMOTE_FLUSH)
 		return;
@@ -146,33 +146,33 @@ pgraft_answer_hold(PgraftRecordKind kind)
 		return;
 	held_kind = kind;
 	wal_before = XactLastRecEnd;
-	pgraft_note_asking(&asking);
+	pgraft_take_sync_snapshot(&snapshot);
 	record_written = false;
-	usual = PqCommMethods;
+	original_methods = PqCommMethods;
 	PqCommMethods = &holding;
-	state = ANSWER_HELD;
+	state = REPLY_HELD;
 }
 
 bool
-pgraft_answer_is_held(void)
+pgraft_reply_is_held(void)
 {
-	return state == ANSWER_HELD;
+	return state == REPLY_HELD;
 }
 
 void
-pgraft_answer_settle(XLogRecPtr end)
+pgraft_reply_settle(XLogRecPtr end)
 {
 	bool confirmed;
 
-	if (state != ANSWER_HELD)
+	if (state != REPLY_HELD)
 		return;
 	record_written = true;
 	confirmed = pgraft_is_confirmed(end);
-	if (!confirmed && pgraft_may_be_let_go(&asking))
+	if (!confirmed && pgraft_may_be_released(&snapshot))
 		confirmed = pgraft_await_new_setting(end);
 	if (confirmed)
 	{
-		go_on();
+		release_output();
 		return;
 	}
 	end_session();
@@ -183,13 +183,13 @@ pgraft_answer_settle(XLogRecPtr end)
 }
 
 void
-pgraft_answer_rolled_back(void)
+pgraft_reply_rolled_back(void)
 {
-	if (state != ANSWER_HELD)
+	if (state != REPLY_HELD)
 		return;
 	/* A prepared transaction can survive this abort, so its outcome is unknown. */
 	if (held_kind == PGRAFT_RECORD_COMMIT)
-		go_on();
+		release_output();
 	else
 		end_session();
 }

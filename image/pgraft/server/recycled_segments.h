@@ -1,9 +1,9 @@
 /*
- * spare_segments.h
+ * recycled_segments.h
  *	  Moves recycled WAL segments to a new timeline.
  */
-#ifndef PGRAFT_SPARE_SEGMENTS_H
-#define PGRAFT_SPARE_SEGMENTS_H
+#ifndef PGRAFT_RECYCLED_SEGMENTS_H
+#define PGRAFT_RECYCLED_SEGMENTS_H
 
 #include "access/xlogdefs.h"
 
@@ -12,6 +12,6 @@
  * not use under an older timeline's name.  In a promotion it would rename them itself before accepting writes, at two
  * fsyncs each, and bulk writes leave hundreds.  On a standby it would remove them and create as many new ones.
  */
-extern void pgraft_spare_segments_rename(XLogRecPtr begin, TimeLineID timeline);
+extern void pgraft_recycled_segments_rename(XLogRecPtr begin, TimeLineID timeline);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * spare_segments.c
- *	  See spare_segments.h.
+ * recycled_segments.c
+ *	  See recycled_segments.h.
  *
  * Confirmed WAL must not be in a file that reverts to its old name after a crash.  PostgreSQL creates a timeline's
  * first segment before it writes to later ones, and that syncs the directory.  We sync it only if the first segment
@@ -16,20 +16,20 @@
 #include "access/xlogarchive.h"
 #include "storage/fd.h"
 
-#include "server/spare_segments.h"
+#include "server/recycled_segments.h"
 
 /* A recycled file has the pages of an earlier segment.  Real WAL, once renamed, would pass for the new timeline's. */
 static bool
-is_spare(const char *path, XLogSegNo segment)
+is_recycled(const char *path, XLogSegNo segment)
 {
 	XLogPageHeaderData header;
 	int fd = open(path, O_RDONLY | O_CLOEXEC | PG_BINARY);
-	bool spare = fd >= 0 && pg_pread(fd, &header, sizeof header, 0) == (ssize_t) sizeof header &&
-				 header.xlp_pageaddr != segment * wal_segment_size;
+	bool recycled = fd >= 0 && pg_pread(fd, &header, sizeof header, 0) == (ssize_t) sizeof header &&
+					header.xlp_pageaddr != segment * wal_segment_size;
 
 	if (fd >= 0)
 		close(fd);
-	return spare;
+	return recycled;
 }
 
 /*
@@ -68,7 +68,7 @@ give_timeline(const char *name, XLogSegNo segment, TimeLineID timeline, bool has
 	XLogFilePath(new_path, timeline, segment, wal_segment_size);
 
 	/* The archiver may still want a file of this name. */
-	if (!is_spare(path, segment) || (XLogArchivingActive() && XLogArchiveIsReady(name)) ||
+	if (!is_recycled(path, segment) || (XLogArchivingActive() && XLogArchiveIsReady(name)) ||
 		(has_some && access(new_path, F_OK) == 0))
 		return false;
 	if (rename(path, new_path) == 0)
@@ -78,7 +78,7 @@ give_timeline(const char *name, XLogSegNo segment, TimeLineID timeline, bool has
 }
 
 void
-pgraft_spare_segments_rename(XLogRecPtr begin, TimeLineID timeline)
+pgraft_recycled_segments_rename(XLogRecPtr begin, TimeLineID timeline)
 {
 	XLogSegNo first = begin / wal_segment_size;
 	const bool has_some = has_segments(timeline);
