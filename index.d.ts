@@ -1,4 +1,4 @@
-/** The types of index.mjs, as an editor shows them. */
+/** The public types of index.mjs. */
 import type { Construct } from 'constructs';
 import type { PgraftBackup, PgraftClusterProps, PgraftS3Store } from './constructs/props.js';
 
@@ -15,30 +15,30 @@ export interface PgraftServer {
 
 export interface PgraftCredentials {
   /**
-   * Docker's name of a volume with two files for containers on the cluster's network, to be mounted read-only: `url`, of all servers, with the
-   * password, for libpq and what it is in; and `password`, of role `app`.
+   * The name of a Docker volume for containers on the cluster's network; mount it read-only. The file `url` holds a
+   * libpq URL with all servers and the password. The file `password` holds the password of role `app`.
    */
   readonly volume: string;
-  /** For `dependsOn`: when it is there, the files are, and the cluster accepts writes. */
+  /** For `dependsOn`: dependents are created once the files exist and the cluster accepts writes. */
   readonly fqn: string;
 }
 
 /**
- * A highly available PostgreSQL 17: image, network, servers, and the hooks that make them one cluster and keep it one.
+ * A highly available PostgreSQL 17: image, network, servers, and the hooks that form and maintain the cluster.
  *
- * The stack needs the Docker provider. Resources that need the database name the cluster in `dependsOn`.
+ * The stack needs the Docker provider. Resources that need the database list the cluster in `dependsOn`.
  */
 export declare class PgraftCluster extends Construct {
   constructor(scope: Construct, id: string, props?: PgraftClusterProps);
 
-  /** For `dependsOn`: when it is there, the cluster accepts writes. */
+  /** For `dependsOn`: dependents are created once the cluster accepts writes. */
   readonly fqn: string;
   /** Docker's name of the cluster's network. Containers on it reach the servers by their names, at port 5432. */
   readonly network: string;
   readonly servers: readonly PgraftServer[];
-  /** How containers on the cluster's network log in. */
+  /** Credentials for containers on the cluster's network. */
   readonly credentials: PgraftCredentials;
 
-  /** For libpq and what it is in, on the host: all servers, without the password, of role and database `app`. */
+  /** A libpq URL for clients on the host: all servers, role and database `app`, without the password. */
   url(target?: 'read-write' | 'prefer-standby'): string;
 }

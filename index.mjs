@@ -1,6 +1,6 @@
 /**
- * What an app gets by `import { PgraftCluster } from 'pgraft-cluster'`. The sources are translated here and not when the package is made, as for the
- * commands; but an app declares its stacks without waiting for anything, so this does not wait either.
+ * The package's entry point. As for the commands, the TypeScript sources are compiled on load, not at packaging time.
+ * The build is synchronous because apps declare their stacks synchronously.
  */
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
@@ -11,7 +11,7 @@ const { outputFiles } = buildSync({
   entryPoints: [fileURLToPath(source)],
   write: false,
   ...{ bundle: true, packages: 'external', format: 'cjs', platform: 'node', target: 'node20' },
-  // whoever asks for it looks for the directory above its own, which is the same for all of them
+  // the modules use it only to find the package root, which is one level above each of them
   define: { 'import.meta.url': JSON.stringify(source.href) },
   logLevel: 'error',
 });

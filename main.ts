@@ -12,13 +12,13 @@ try {
   const elsewhere = foreignState(process.env);
   if (elsewhere !== undefined) throw new SettingsError([elsewhere]);
   const settings = loadSettings(projectDirectory);
-  // cdktf would run `terraform version` once a hook; the stack's required_version says it once
+  // validation would run `terraform version` for every hook; required_version makes the same check once
   const app = new App({ stackTraces: false, skipValidation: true });
   await beginDeploy(settings, app.outdir, projectDirectory);
   declareStack(app, settings, projectDirectory);
   app.synth();
 } catch (error) {
-  // a mistake of the user's deserves its sentence, not a stack trace
+  // a user's mistake gets a message, not a stack trace
   const mistakes =
     error instanceof SettingsError ? error.mistakes : error instanceof UserError ? [error.message] : undefined;
   if (mistakes === undefined) throw error;

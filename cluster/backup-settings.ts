@@ -10,7 +10,7 @@ const schedule = text('times of the day, such as 02:00')
     error: 'no times of the day; write 02:00, or 02:00,14:00, in UTC, or never',
   });
 
-/** As people copy it from a page of their provider: with a scheme, with a slash. */
+/** Accepts a scheme and a trailing slash, as copied from a provider's documentation. */
 const endpoint = text('the host of the store, such as s3.eu-central-1.amazonaws.com')
   .transform((address) =>
     address
@@ -32,7 +32,7 @@ const s3 = z.strictObject(
     path: text('a path within the bucket, such as /backups')
       .transform((path) => `/${path.replaceAll(/^\/+|\/+$/g, '')}`)
       .default('/'),
-    /** A file with the certificate of the authority that the store's is of. @default - those that Debian knows */
+    /** The file with the store's CA certificate. @default - Debian's trusted CAs */
     certificate: text('the path of a PEM file').optional(),
   },
   {
@@ -59,15 +59,15 @@ export const backupSettings = optional(settings);
 export type BackupSettings = Readonly<z.output<typeof settings>>;
 export type S3Store = Readonly<z.output<typeof s3>>;
 
-/** For people. */
+/** The schedule in words. */
 export function scheduleText({ schedule }: Pick<BackupSettings, 'schedule'>): string {
   return schedule === 'never' ? 'made by hand only' : `made at ${schedule.replaceAll(',', ', ')} UTC`;
 }
 
-/** Settings of PostgreSQL with which somebody archives by himself. */
+/** The PostgreSQL settings that configure a user's own WAL archiving. */
 const ownArchiving = ['archive_mode', 'archive_command', 'archive_library'];
 
-/** Of `postgresSettings`, what backups cannot go with. */
+/** The names in `postgresSettings` that conflict with backups. */
 export function archivingSettings(postgresSettings: Readonly<Record<string, string>>): string[] {
   return ownArchiving.filter((name) => postgresSettings[name] !== undefined);
 }

@@ -1,6 +1,6 @@
 /**
- * What this machine remembers of a cluster beside its settings and secrets: `cluster.json` in the cluster's directory. Hooks and commands
- * write it (scripts/lib/deploy-record.ts), and it goes with the cluster.
+ * The local record of a cluster's deploys: `cluster.json` in the cluster's directory. Hooks and commands write it
+ * through scripts/lib/deploy-record.ts, and a destroy removes it.
  */
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -12,42 +12,42 @@ import { stateDirectory } from './state-path.js';
 const firstDeploy = z.strictObject({
   /** 1 for the first attempt. */
   attempt: z.int(),
-  /** The servers have become a cluster. */
+  /** The cluster has formed. */
   finished: z.boolean(),
 });
 
 const tried = z.strictObject({
   /** Hash of the image and the settings. */
   settings: z.string(),
-  /** Why no server can have them. */
+  /** Why the trial failed, if it did. */
   problem: z.string().optional(),
-  /** The run of Terraform that found that out. */
+  /** The Terraform process whose trial failed. */
   run: z.object({ pid: z.int(), started: z.string() }).optional(),
 });
 
 const schema = z.strictObject({
   /** Begun by the hook Guard before anything is created, finished by Join. */
   firstDeploy: firstDeploy.optional(),
-  /** npm start has begun a deploy that has not ended well: unmanaged objects are what that deploy left. */
+  /** A deploy by npm start has begun and not succeeded, so unmanaged objects are its leftovers. */
   unfinished: z.literal(true).optional(),
-  /** Docker's ids of the containers that Terraform did not know when the last deploy began. That deploy made all other unmanaged ones. */
+  /** The ids of the containers that were unmanaged when the last deploy began. That deploy created any others. */
   unmanaged: z.array(z.string()).readonly().optional(),
-  /** One of our hooks has paused failover, and nobody else: the next hook enables it again. */
+  /** Failover was paused by a hook, not by the user, so the next hook resumes it. */
   failoverPaused: z.literal(true).optional(),
-  /** What the last trial was of. */
+  /** The last trial start of PostgreSQL with the declared image and settings. */
   tried: tried.optional(),
 });
 
 export type ClusterRecord = Readonly<z.infer<typeof schema>>;
 
-/** Files of version 0.1.0 beside the record, which took their place. */
+/** The files that version 0.1.0 used instead of the record. */
 export const formerNotes = ['first-deploy.json', 'unfinished', 'strangers.json', 'failover-paused'];
 
 export function recordPath(root: string, prefix: string): string {
   return resolve(root, stateDirectory(prefix), 'cluster.json');
 }
 
-/** The record in `path`; until it is first written, what the former notes say. @throws SettingsError when a file is damaged */
+/** Read the record, or the legacy files until it is first written. @throws SettingsError when a file is damaged */
 export function readRecord(path: string): ClusterRecord {
   const record = parsed(path, schema, healthy('{"firstDeploy": {"attempt": 1, "finished": true}}'));
   if (record !== undefined) return record;
@@ -63,7 +63,7 @@ export function readRecord(path: string): ClusterRecord {
   };
 }
 
-/** Pure: the attempt at the first deploy that a deploy is now. A cluster that has formed keeps the number, so that nothing changes with it. */
+/** The number of this attempt at the first deploy. It is frozen once the cluster has formed, to keep plans empty. */
 export function currentAttempt(last: ClusterRecord['firstDeploy']): number {
   if (last === undefined) return 1;
   return last.finished ? last.attempt : last.attempt + 1;

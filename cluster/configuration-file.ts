@@ -1,15 +1,15 @@
-/** The context of cdktf.json, and what is wrong with the file in the words of whoever has edited it. Pure. */
+/** Parses the context of cdktf.json, with error messages that name the line and the fix. Pure. */
 import { decodeText, encodingOf } from '../setup/text-file.mjs';
 
 export interface Configuration {
-  /** What cdktf runs. */
+  /** The command that cdktf runs. */
   readonly app?: string | undefined;
   readonly context: Readonly<Record<string, unknown>>;
-  /** Each begins with where it is. */
+  /** Each begins with its location in the file. */
   readonly mistakes: readonly string[];
 }
 
-/** @param names those of the settings, which people write beside the context as well as into it */
+/** @param names the names of all settings, to detect one that is misplaced outside "context" */
 export function readConfiguration(bytes: Buffer, names: readonly string[]): Configuration {
   const mistake = (...mistakes: string[]) => ({ context: {}, mistakes });
   // cdktf reads the file, too, and knows UTF-8 only
@@ -44,7 +44,7 @@ function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Where it stops being the beginning of JSON, of which Node tells only sometimes. */
+/** The offset of the syntax error, found by bisection because Node does not always report it. */
 function stopIn(text: string): number {
   let low = 0;
   let high = text.trimEnd().length;

@@ -1,14 +1,14 @@
-/** What a node's container is made of, as plain values, and the hash that tells one definition from another. Pure. */
+/** The declared containers and cluster as plain values, and the hashes that detect changes in them. Pure. */
 import { createHash } from 'node:crypto';
 import type { HookCluster } from './hook-input.js';
 import { declaredLimits, postgresConfLines, reloadableLines, splitPostgresSettings } from './postgres-settings.js';
 import type { ClusterSettings } from './settings.js';
 import { clusterLabel, clusterTopology, definitionLabel, healthPortInside, nodeLabel, packagesLabel, postgresPortInside, releaseLabel, type ClusterTopology, type NodeSpec } from './topology.js';
 
-/** Seconds from SIGTERM to SIGKILL: a hand-over of leadership and a fast shutdown fit. */
+/** Seconds from SIGTERM to SIGKILL: enough for a leadership transfer and a fast shutdown. */
 const stopSeconds = 60;
 
-/** Everything but its volume and its network, and the memory limit, which Docker changes in place. */
+/** A node's container, without its volume, its network and its memory limit, which Docker changes in place. */
 export function containerDefinition(spec: NodeSpec, settings: ClusterSettings, image: string) {
   const definition = {
     name: spec.container,
@@ -28,7 +28,7 @@ export function containerDefinition(spec: NodeSpec, settings: ClusterSettings, i
       { label: nodeLabel, value: String(spec.id) },
       // Docker changes a limit in place but cannot lift one: a changed label replaces the container
       ...(settings.memory === undefined ? [] : [{ label: 'pgraft.memory', value: 'limited' }]),
-      // the image's tag has them as a hash only
+      // the image tag contains these only as a hash
       ...(settings.postgresRelease === undefined ? [] : [{ label: releaseLabel, value: settings.postgresRelease }]),
       ...(settings.packages.length === 0 ? [] : [{ label: packagesLabel, value: settings.packages.join(',') }]),
     ],
@@ -42,7 +42,7 @@ export function containerDefinition(spec: NodeSpec, settings: ClusterSettings, i
   return { ...definition, labels: [...definition.labels, { label: definitionLabel, value: hash }] };
 }
 
-/** The hash of each declared node's definition by its id, as its container carries it in a label. */
+/** The definition hash of each declared node, by id. Its container has the same hash in a label. */
 export function declaredDefinitions(
   { nodes }: ClusterTopology,
   settings: ClusterSettings,
@@ -56,7 +56,7 @@ export function declaredDefinitions(
   );
 }
 
-/** Secrets are never here: `docker inspect` shows it. What a reload can take comes another way. */
+/** Never add secrets: `docker inspect` shows these. Reloadable settings are sent to the running servers instead. */
 function environment(spec: NodeSpec, settings: ClusterSettings): string[] {
   return [
     `PGRAFT_NODE_ID=${spec.id}`,
@@ -72,7 +72,7 @@ function published(internal: number, external: number, ip: string) {
   return { internal, external, ip, protocol: 'tcp' };
 }
 
-/** Of what a trial tries: servers get nothing that was not tried with the same hash. */
+/** Identifies the inputs of a trial. Servers get a configuration only after a trial with the same hash has passed. */
 export function trialHash({
   server,
   reloadable,
@@ -81,13 +81,13 @@ export function trialHash({
   return definitionHash([server, reloadable, ...(backup?.s3 === undefined ? [] : [backup.s3])]);
 }
 
-/** Another one for each definition that differs. */
+/** A short hash of the definition's JSON. */
 export function definitionHash(definition: object): string {
   return createHash('sha256').update(JSON.stringify(definition)).digest('hex').slice(0, 12);
 }
 
 
-/** @param image tag of the node image */
+/** The description of the declared cluster that every hook receives. @param image tag of the node image */
 export function hookCluster(settings: ClusterSettings, image: string): HookCluster {
   const topology = clusterTopology(settings);
   const [first] = topology.nodes;

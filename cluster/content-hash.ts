@@ -12,9 +12,8 @@ const dockerignore = dockerignoreModule as unknown as (options: { ignorecase: bo
 const tagDigits = 12;
 
 /**
- * Hash of the build context in `directory`: paths, kinds, executable bits and contents of all files that .dockerignore
- * leaves, in an order that depends on no locale. Times and owners do not count, nor do the bits that a umask decides: the
- * same commit gives the same hash on every machine.
+ * Hash the build context in `directory`: the paths, kinds, executable bits and contents of all files that .dockerignore
+ * does not exclude. Times, owners, umask and locale have no effect, so a commit has the same hash on every machine.
  *
  * @returns 12 hex digits
  * @throws SettingsError when the directory has no Dockerfile

@@ -1,4 +1,4 @@
-/** Which Docker engine the docker command talks to. Terraform's provider obeys DOCKER_HOST alone, so it has to be told of a context. */
+/** Finds the engine that the docker CLI uses, so that Terraform's provider, which follows DOCKER_HOST, uses it too. */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -10,17 +10,20 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 const usualHost = 'unix:///var/run/docker.sock';
 
-/** An engine that is not the one at the usual socket. */
+/** An engine chosen by DOCKER_HOST or a docker context. */
 export interface DockerEngine {
   /** Such as unix:///run/user/1000/docker.sock. */
   readonly host: string;
-  /** Where that is said. */
+  /** The variable or context that chose it, for messages. */
   readonly source: string;
   /** Directory with ca.pem, cert.pem and key.pem, for an engine that asks for them. */
   readonly certificates?: string;
 }
 
-/** In the order of the docker command; undefined for the usual socket, or where its configuration cannot be read, of which docker tells. */
+/**
+ * The chosen engine, by the docker CLI's precedence. Undefined for the default socket, and for an unreadable
+ * configuration, which docker reports itself.
+ */
 export function chosenEngine(env: Environment = process.env): DockerEngine | undefined {
   const { DOCKER_HOST: host, DOCKER_CONTEXT: named } = env;
   if (host) return { host, source: 'DOCKER_HOST' };
@@ -36,13 +39,14 @@ export function chosenEngine(env: Environment = process.env): DockerEngine | und
 }
 
 /**
- * The same engine for Terraform's provider, for whom a context wins over everything and is in a file that it may not find, and for the hooks.
+ * Variables that point the provider and the hooks to the chosen engine. DOCKER_CONTEXT is cleared, because the provider
+ * would prefer it to everything else and may not find its file.
  */
 export function engineVariables(env: Environment = process.env): Record<string, string> {
   const named: Record<string, string> = env['DOCKER_CONTEXT'] ? { DOCKER_CONTEXT: '' } : {};
   if (env['DOCKER_HOST']) return named;
   const engine = chosenEngine(env);
-  // the context "default" is chosen against the current one
+  // DOCKER_CONTEXT=default overrides the current context
   if (engine === undefined) return env['DOCKER_CONTEXT'] ? { ...named, DOCKER_HOST: usualHost } : {};
   const { host, certificates } = engine;
   const secure: Record<string, string> =
@@ -50,7 +54,7 @@ export function engineVariables(env: Environment = process.env): Record<string, 
   return { ...named, ...secure, DOCKER_HOST: host };
 }
 
-/** Why the servers of a cluster there could not be reached from here; undefined when they can. */
+/** An error message if the engine is remote, because its servers could not be reached from here. */
 export function unreachable(engine: DockerEngine | undefined): string | undefined {
   if (engine === undefined || !isElsewhere(engine.host)) return undefined;
   return (
@@ -60,8 +64,8 @@ export function unreachable(engine: DockerEngine | undefined): string | undefine
 }
 
 /**
- * Whether the engine limits swap. One that does not forgets the limit, and each deploy would set it again. Taken for granted where it does not
- * answer, as at a plan without Docker.
+ * Whether the engine supports swap limits. Otherwise it drops the limit, and every deploy would set it again. Assumed
+ * true if the engine does not answer, as in a plan without Docker.
  */
 export function limitsSwap(): boolean {
   const question = ['info', '--format', '{{.SwapLimit}}'];

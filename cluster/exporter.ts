@@ -1,4 +1,4 @@
-/** The setting `exporter`, and the container that it stands for. Pure. */
+/** The setting `exporter` and the container that it declares. Pure. */
 import { z } from 'zod';
 import { numberBetween, optional } from './setting-types.js';
 
@@ -19,13 +19,13 @@ export interface ExporterSpec {
   readonly port: number;
 }
 
-/** Where exporters of PostgreSQL listen everywhere. */
+/** The conventional port of PostgreSQL exporters. */
 export const exporterPortInside = 9187;
 
-/** What ports of the servers are above; the default cluster has the well-known one. */
+/** The offset from `postgresPort`, chosen so that the default cluster gets the conventional port. */
 const portsAbove = exporterPortInside - 5432;
 
-/** That of a cluster, none unless `exporter` is set. */
+/** The cluster's exporter; undefined unless `exporter` is set. */
 export function exporterOf({
   prefix,
   postgresPort,

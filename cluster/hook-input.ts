@@ -1,12 +1,13 @@
 /**
- * What Terraform hands to a hook: the contract between `constructs/` (which declares the hooks) and `scripts/hooks/`
- * (which are the commands). Two environment variables, both JSON:
+ * The contract between `constructs/`, which declares the hooks, and `scripts/hooks/`, which implements them. Terraform
+ * passes two environment variables, both JSON:
  *
- * - PGRAFT_HOOK_INPUT: the resource's own `input`. For a destroy hook it is the input *of the state*: the node as it was
- *   deployed, since a destroy hook may use nothing but `self`.
- * - PGRAFT_HOOK_CLUSTER: the cluster *as declared now*, written into the provisioner as a literal. Provisioners are not
- *   part of the state, so it changes with N without showing as a change of any resource. A destroy hook thus knows both:
- *   what it is leaving, and who stays.
+ * - PGRAFT_HOOK_INPUT: the resource's own `input`. A destroy hook may refer only to `self`, so it gets the input from
+ *   the state: the node *as it was deployed*.
+ * - PGRAFT_HOOK_CLUSTER: the cluster *as declared now*, a literal in the provisioner. Provisioners are not part of the
+ *   state, so it can change without changing any resource.
+ *
+ * A destroy hook therefore knows both the node that goes and the nodes that stay.
  */
 import { z } from 'zod';
 import { backupSettings } from './backup-settings.js';
@@ -38,7 +39,7 @@ const roll = z.strictObject({
   present: z.enum(['yes', 'no']),
   /** Docker id of the container as it was deployed; empty when there was none. */
   containerId: z.string(),
-  /** Where the others found its Raft, as it was deployed; empty when there was none, or when an older version of this project deployed it. */
+  /** The deployed Raft address; empty if the slot was empty or an older version deployed it. */
   raftAddress: z.string().default(''),
 });
 const check = z.strictObject({ hook: z.literal('check'), ...slot, containerId: z.string().min(1) });
@@ -95,24 +96,24 @@ const cluster = z.strictObject({
     .optional(),
   /** @default - there is none */
   exporter: z.strictObject({ container: z.string(), port: z.int() }).optional(),
-  /** Hash of each node's container, by its id, as the container carries it in a label. */
+  /** The definition hash of each node, by id. Its container has the same hash in a label. */
   definitions: z.record(z.string(), z.string()),
-  /** What PostgreSQL will run with, for the trial. */
+  /** The configuration with which the trial starts PostgreSQL. */
   server: z.strictObject({
     /** Tag of the image. */
     image: z.string(),
-    /** What it is built with. */
+    /** The image's build arguments. */
     buildArguments: z.record(z.string(), z.string()),
     /** Memory limit in MiB, 0 for none. */
     memory: z.int(),
-    /** That of node 1's container, `NAME=value` each. */
+    /** The environment of node 1, as `NAME=value`. */
     environment: z.array(z.string()),
   }),
-  /** Settings of PostgreSQL that a reload can take, as lines of postgresql.conf. */
+  /** The reloadable PostgreSQL settings, as lines of postgresql.conf. */
   reloadable: z.string(),
   /** @default - there are none */
   backup: backupSettings,
-  /** Settings of which a standby must have at least the primary's value (R20), where they are set. */
+  /** The declared settings that must be at least as high on a standby as on the primary (R20). */
   limits: z.record(z.string(), z.string()),
   /** This deploy may remove the volumes of a majority. */
   shrinkBelowMajority: z.boolean(),
@@ -123,10 +124,10 @@ export type HookInput = z.infer<typeof hookInput>;
 export type HookName = HookInput['hook'];
 /** The input of hook `H`. */
 export type InputOf<H extends HookName> = Extract<HookInput, { hook: H }>;
-/** The cluster as declared now: a `ClusterTopology`, and what hooks compare with what they find. */
+/** The cluster as declared now: a `ClusterTopology` plus the desired configuration of its servers. */
 export type HookCluster = z.infer<typeof cluster>;
 
-/** What a hook script starts from. */
+/** The arguments of a hook. */
 export interface HookCall<H extends HookName> {
   readonly input: InputOf<H>;
   readonly cluster: HookCluster;

@@ -1,4 +1,4 @@
-/** How the image of a node is called. */
+/** The tags and build contexts of the images. `root` is always this program's directory. */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { contentHash } from './content-hash.js';
@@ -6,16 +6,14 @@ import { contentHash } from './content-hash.js';
 /** The image that was built last, whatever its content. */
 export const latestImage = 'postgres-pgraft:17';
 
-/** Build context of the image. @param root where this program is */
+/** The build context of the node image. */
 export function imageContext(root: string): string {
   return join(root, 'image');
 }
 
 /**
- * The image of the build context as it is now: `postgres-pgraft:17-<12 hex digits>`, and 8 more behind another hyphen where Debian
- * packages are added to it, or a release of PostgreSQL is asked for.
- *
- * @param root where this program is
+ * The tag for the current build context: `postgres-pgraft:17-<12 hex digits>`. Extra Debian packages or a PostgreSQL
+ * release add `-<8 hex digits>`.
  */
 export function imageTag(root: string, packages: readonly string[] = [], release?: string): string {
   const tag = `${latestImage}-${contentHash(imageContext(root))}`;
@@ -24,20 +22,20 @@ export function imageTag(root: string, packages: readonly string[] = [], release
   return `${tag}-${createHash('sha256').update(asked.join(' ')).digest('hex').slice(0, 8)}`;
 }
 
-/** What runs beside the servers, each with an image of its own. */
+/** A service that runs beside the servers, with an image of its own. */
 export type Companion = 'pooler' | 'exporter';
 
-/** Build context of a companion's image. @param root where this program is */
+/** The build context of a companion's image. */
 export function companionContext(companion: Companion, root: string): string {
   return join(root, companion);
 }
 
-/** A companion's image, of its build context as it is now. @param root where this program is */
+/** The tag for a companion's current build context. */
 export function companionTag(companion: Companion, root: string): string {
   return `postgres-pgraft-${companion}:${contentHash(companionContext(companion, root))}`;
 }
 
-/** The tag without what it says of packages and releases. */
+/** The tag without the suffix for packages and release. */
 export function contentOf(tag: string): string {
   return tag.replace(/(-[0-9a-f]{12})-[0-9a-f]{8}$/, '$1');
 }

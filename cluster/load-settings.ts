@@ -1,4 +1,4 @@
-/** Reads the sources of the settings: cdktf.json, the .env file, the cluster's own settings.json and the environment. */
+/** Reads the sources of the settings: cdktf.json, .env, the cluster's settings.json and the environment. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseEnvText } from '../setup/env-syntax.mjs';
@@ -10,7 +10,7 @@ import { readTextFile } from '../setup/text-file.mjs';
 import { type ClusterSettings, parseSettings, SettingsError, settingNames } from './settings.js';
 import { stateDirectory } from './state-path.js';
 
-/** A cluster's own settings, by the names of the context of cdktf.json: those that the command that made it was given. */
+/** The file with the settings that commands have remembered for a cluster, keyed like the context of cdktf.json. */
 export function rememberedSettingsPath(root: string, prefix: string): string {
   return resolve(root, stateDirectory(prefix), 'settings.json');
 }
@@ -31,7 +31,7 @@ export function loadSettings(
   return settingsOf(root, environment);
 }
 
-/** That of the cluster of plain `npx cdktf deploy`, whatever this shell has. */
+/** The prefix of the default cluster, ignoring the environment. */
 export function usualPrefix(root: string): string {
   return settingsOf(root, {}).prefix;
 }
@@ -46,9 +46,8 @@ function settingsOf(root: string, environment: Readonly<Record<string, string | 
 }
 
 /**
- * The environment with the .env file below it: what setup.mjs found out about this machine (the name of the Terraform
- * program, flags of the cdktf command line) holds for every command of ours, unless the environment says otherwise. But for the engine, of which the
- * docker command would not know.
+ * The environment, with defaults from .env, where setup.mjs saves facts such as the name of the Terraform program and
+ * flags for cdktf. DOCKER_* variables in .env are ignored, because the docker CLI would not see them.
  */
 export function projectEnvironment(
   root: string,
@@ -64,7 +63,7 @@ function readEnvFile(root: string): Record<string, string> {
   return values;
 }
 
-/** Nothing, where the file is that of an app of the user's own, whose code has the settings. */
+/** Empty if cdktf.json belongs to a user's own app, which has the settings in its code. */
 function readContext(path: string): Readonly<Record<string, unknown>> {
   if (!existsSync(path)) return {};
   const { app, context, mistakes } = readConfiguration(
@@ -90,7 +89,7 @@ function read(path: string): string | undefined {
   return asked(path, () => readTextFile(path));
 }
 
-/** What another user keeps to himself is no setting left out. */
+/** An unreadable file is an error: ignoring it would silently drop its settings. */
 function asked<T>(path: string, reading: () => T): T {
   try {
     return reading();

@@ -1,4 +1,4 @@
-/** The setting `pooler`, and the containers that it stands for. Pure. */
+/** The setting `pooler` and the containers that it declares. Pure. */
 import { z } from 'zod';
 import { numberBetween, optional } from './setting-types.js';
 
@@ -16,7 +16,7 @@ export const poolerSettings = optional(settings);
 
 export type PoolerSettings = Readonly<z.output<typeof settings>>;
 
-/** Which of the servers a pooler leads to: the one that is written to, or those that are read from. */
+/** Where a pooler routes its clients: to the primary for writes, or to the standbys for reads. */
 export type Leads = 'primary' | 'standby';
 
 export interface PoolerSpec {
@@ -28,7 +28,7 @@ export interface PoolerSpec {
   readonly port: number;
 }
 
-/** What ports of the servers are above; clusters that have their own ports for these have them for poolers, too. */
+/** The offset from `postgresPort`, so that clusters with distinct server ports get distinct pooler ports. */
 const portsAbove = 1000;
 
 /** The poolers of a cluster, none unless `pooler` is set. */

@@ -1,4 +1,4 @@
-/** Settings of postgresql.conf that users may not set, and how the others are written down. */
+/** Rules for postgresql.conf: which settings are reserved, which need a restart, and how they are formatted. */
 import { readFileSync } from 'node:fs';
 
 /** A setting that only the cluster sets, or only a deploy. */
@@ -9,7 +9,7 @@ export interface OwnedSetting {
   readonly reason: string;
 }
 
-/** The list that the servers have, too. */
+/** Read from the same file that the servers use. */
 export const ownedSettings: readonly OwnedSetting[] = readFileSync(
   new URL('../image/pgraft/server/owned_settings', import.meta.url),
   'utf8',
@@ -21,7 +21,7 @@ export const ownedSettings: readonly OwnedSetting[] = readFileSync(
     return [{ name, setter: setter === 'cluster' ? undefined : setter, reason }];
   });
 
-/** What a user may tune of the extension; its other settings say who a member is and where its files are. */
+/** The extension's settings that users may tune. The others define a member's identity and file locations. */
 export const tunableExtensionSettings = [
   'election_timeout',
   'heartbeat_interval',
@@ -30,7 +30,7 @@ export const tunableExtensionSettings = [
   'trailing_entries',
 ];
 
-/** Why users may not set `name`; undefined when they may. Recovery targets all end replay early, so all are refused. */
+/** Why users may not set `name`; undefined if they may. Every recovery target would end replay early. */
 export function ownedPostgresSetting(name: string): string | undefined {
   if (name.startsWith('recovery_target')) return 'a standby replays everything';
   const [extension, setting = ''] = name.split('.');
@@ -42,14 +42,14 @@ export function ownedPostgresSetting(name: string): string | undefined {
   return owned.setter === undefined ? owned.reason : `${owned.reason}; the setting ${owned.setter} adds others`;
 }
 
-/** Why `value` cannot be that of a setting which users may set; undefined when it can, as far as is known here. */
+/** Why the cluster cannot run with this value; undefined if no reason is known. PostgreSQL checks the rest. */
 export function refusedValue(name: string, value: string): string | undefined {
   const allowed = ['replica', 'logical'];
   if (name !== 'wal_level' || allowed.includes(value.toLowerCase())) return undefined;
   return `standbys cannot stream with less than replica; choose ${allowed.join(' or ')}`;
 }
 
-/** What PostgreSQL 17 takes only at its start (context postmaster), of what users may set. */
+/** The settings open to users that PostgreSQL 17 reads only at startup (context postmaster). */
 const restartOnly = new Set([
   'archive_mode',
   'autovacuum_freeze_max_age',
@@ -94,10 +94,10 @@ const restartOnly = new Set([
   'wal_level',
 ]);
 
-/** The same of libraries that are often preloaded; what others take only at a start waits for the next one (image/node/reload.sh). */
+/** Likewise for common libraries. Those of other libraries stay pending until a restart (image/node/reload.sh). */
 const restartOnlyOfLibraries = /^(cron\..*|pg_prewarm\.autoprewarm|pg_stat_statements\.max)$/;
 
-/** Whether a server takes a new value of `name` only when it starts, as it does of all but one that are ours. */
+/** Whether a change of `name` takes effect only after a restart. */
 export function needsRestart(name: string): boolean {
   if (name.startsWith('pgraft.')) return name !== 'pgraft.replay_target';
   return restartOnly.has(name) || restartOnlyOfLibraries.test(name);
@@ -106,11 +106,11 @@ export function needsRestart(name: string): boolean {
 export interface SplitSettings {
   /** Part of a container's definition: a change replaces the containers, one by one. */
   readonly restart: Readonly<Record<string, string>>;
-  /** Handed to the servers that run, which reload them. */
+  /** Sent to the running servers, which reload them. */
   readonly reloadable: Readonly<Record<string, string>>;
 }
 
-/** What of `settings` needs a restart, and what a reload can take. */
+/** Split `settings` by whether they need a restart. */
 export function splitPostgresSettings(settings: Readonly<Record<string, string>>): SplitSettings {
   const entries = Object.entries(settings);
   return {
@@ -119,10 +119,10 @@ export function splitPostgresSettings(settings: Readonly<Record<string, string>>
   };
 }
 
-/** How long a write may be missing in the archive at most. Every minute has a segment of WAL then, so only who has backups pays for it. */
+/** Bounds how long a write stays unarchived. It costs a WAL segment per minute, so it is set only with backups. */
 const withBackups = { archive_timeout: '1min' };
 
-/** Lines of postgresql.conf that a reload can take. */
+/** The reloadable lines of postgresql.conf. */
 export function reloadableLines({
   postgresSettings,
   backup,
@@ -131,7 +131,7 @@ export function reloadableLines({
   readonly backup?: object | undefined;
 }): string {
   const { reloadable } = splitPostgresSettings(postgresSettings);
-  // PostgreSQL takes only one of the two, and a server has a command of its own
+  // PostgreSQL rejects archive_library together with archive_command, which our servers set by default
   const { archive_library: library = '' } = reloadable;
   return postgresConfLines({
     ...(backup !== undefined && withBackups),
@@ -141,8 +141,8 @@ export function reloadableLines({
 }
 
 /**
- * A standby must have at least the primary's value of these (safety.md R20); with PostgreSQL's defaults. `max_wal_senders` is one too,
- * and never changes here.
+ * The settings that must be at least as high on a standby as on the primary (safety.md R20), with PostgreSQL's
+ * defaults. `max_wal_senders` is another, but never changes here.
  */
 const limitDefaults: Readonly<Record<string, number>> = {
   max_connections: 100,
@@ -152,7 +152,7 @@ const limitDefaults: Readonly<Record<string, number>> = {
 };
 export const standbyLimits: readonly string[] = Object.keys(limitDefaults);
 
-/** Those of `settings` that limit standbys; one that is not set has PostgreSQL's default. */
+/** The standby limits among `settings`. A missing one has PostgreSQL's default. */
 export function declaredLimits(settings: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(Object.entries(settings).filter(([name]) => standbyLimits.includes(name)));
 }
@@ -163,7 +163,10 @@ export interface LimitChange {
   readonly to: number;
 }
 
-/** Which limits of standbys `changes` lower and raise. Undefined is PostgreSQL's default; text that is no number is PostgreSQL's to refuse. */
+/**
+ * The standby limits that `changes` lower and raise. Undefined means PostgreSQL's default. A value that is not a number
+ * is left for PostgreSQL to reject.
+ */
 export function limitChanges(
   changes: readonly { readonly name: string; readonly from: string | undefined; readonly to: string | undefined }[],
 ) {

@@ -1,6 +1,6 @@
-/** Majorities: who must agree, who must confirm, and what it means when servers are down. Pure arithmetic. */
+/** Quorum arithmetic for elections, commits and failures. Pure. */
 
-/** Voters that must agree of `voters`: more than half. */
+/** More than half of `voters`. */
 export function majority(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
@@ -16,14 +16,14 @@ export function toleratedFailures(voters: number): number {
 }
 
 /**
- * The fewest servers that one deploy may leave of `voters`, when it would remove `removed` of them: a majority of the data never goes at
- * once. Undefined when they may go.
+ * One deploy must not remove a majority of the data copies. If removing `removed` of `voters` would, this returns the
+ * fewest servers that must remain; otherwise undefined.
  */
 export function fewestLeft(voters: number, removed: number): number | undefined {
   return removed < majority(voters) ? undefined : toleratedFailures(voters) + 1;
 }
 
-/** What a cluster of some voters can do with those that are up. */
+/** The availability of a cluster, given the voters that are up. */
 export interface QuorumState {
   readonly voters: number;
   readonly up: number;
@@ -31,12 +31,12 @@ export interface QuorumState {
   readonly writable: boolean;
   /** More servers that may fail before writes stop; 0 when none, or when they stopped already. */
   readonly spare: number;
-  /** One sentence for people. */
+  /** A one-sentence summary for the user. */
   readonly meaning: string;
 }
 
 /**
- * What it means that the servers `down` of `voters` are down.
+ * The availability of a cluster in which the servers `down` have failed.
  *
  * @param voters ids of all voters
  * @param down ids of those that are down; ids of non-voters do not count

@@ -1,13 +1,13 @@
-/** The rules of a roll, in which servers are replaced one at a time. Pure. */
+/** The rules of a rolling update, shared by the hooks and the plan review. Pure. */
 
 export interface RollRules {
-  /** Id of the server that leads; undefined when none does, or nobody knows. */
+  /** The leader's id; undefined if there is none or it is unknown. */
   readonly primary: number | undefined;
   /** A limit of standbys is lowered: see limitChanges(). */
   readonly primaryFirst: boolean;
 }
 
-/** `servers` in three groups, of which each waits for those before it: first whoever does not serve, whom nobody misses. */
+/** Split `servers` into three groups that are replaced in order. Servers that serve no clients go first. */
 export function rollOrder<T extends { readonly id: number }>(
   servers: readonly T[],
   serves: (server: T) => boolean,
@@ -20,7 +20,8 @@ export function rollOrder<T extends { readonly id: number }>(
 }
 
 /**
- * Whether the others would look for a member in vain: its address is in the Raft log, which no container can change.
+ * Whether a new Raft address would cut a member off. Its peers take the address from the Raft log, which replacing a
+ * container does not change.
  *
  * @param deployed its address or port as deployed; empty when it is not known
  */

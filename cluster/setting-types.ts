@@ -1,4 +1,4 @@
-/** Settings that are off, on with all defaults, or an object. Pure. */
+/** Schemas that several settings share: bounded numbers, optional features and lists of names. Pure. */
 import { z } from 'zod';
 
 export function numberBetween(low: number, high: number, what: string) {
@@ -6,7 +6,7 @@ export function numberBetween(low: number, high: number, what: string) {
   return z.int({ error }).min(low, { error }).max(high, { error });
 }
 
-/** `true` is all defaults. */
+/** A feature that is `false` (off), `true` (on with all defaults) or an object of `settings`. */
 export function optional<S extends z.ZodType>(settings: S) {
   return z
     .preprocess((value) => {
@@ -18,9 +18,9 @@ export function optional<S extends z.ZodType>(settings: S) {
 
 
 interface NameList {
-  /** What a name looks like. */
+  /** Matches a valid name. */
   readonly pattern: RegExp;
-  /** What a name that does not look so is not, and what to write instead. */
+  /** The cause and fix for an invalid name. */
   readonly mistake: string;
 }
 
@@ -29,19 +29,19 @@ const libraries: NameList = {
   mistake: 'is no name of a library; write it without directory and ending, such as pg_stat_statements',
 };
 
-/** By Debian's policy; a hyphen first would be an option of apt-get, and one at the end has it remove the package. */
+/** Follows Debian policy. apt-get would read a leading hyphen as an option, and a trailing one as "remove". */
 const packages: NameList = {
   pattern: /^[a-z0-9][a-z0-9+.-]*[a-z0-9+.]$/,
   mistake: 'is no name of a Debian package; write it without a version, such as postgresql-17-pgvector',
 };
 
-/** The extension itself is loaded always, so naming it is no mistake and changes nothing. */
+/** pgraft is always loaded, so listing it is allowed and has no effect. */
 export const libraryList = nameList(libraries).transform((names) => names.filter((name) => name !== 'pgraft'));
 
-/** In one order, since another one gives the same image. */
+/** Sorted, because the order does not affect the image. */
 export const packageList = nameList(packages).transform((names) => [...names].sort());
 
-/** A variable's text: a JSON array, or names with commas between them. */
+/** Parse a variable: a JSON array, or comma-separated names. */
 export function namesFromText(text: string): unknown {
   if (!text.trimStart().startsWith('[')) return text.split(',').map((name) => name.trim());
   try {

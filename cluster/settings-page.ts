@@ -1,8 +1,8 @@
-/** docs/settings.md, made of the schema of the settings. Pure. */
+/** Generates docs/settings.md from the settings schema. Pure. */
 import { ownedSettings, tunableExtensionSettings } from './postgres-settings.js';
 import { settingsReference } from './settings.js';
 
-/** The page in Markdown, not laid out. */
+/** The page in Markdown, before formatting. */
 export function settingsPage(): string {
   const rows = settingsReference().map(({ key, variable, default: value, description }) => [
     `\`${key}\``,

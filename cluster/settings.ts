@@ -1,9 +1,9 @@
 /**
- * ClusterSettings: what a user can choose, checked in one place by one schema.
+ * The user's settings, validated by one schema.
  *
- * Sources, later ones win: the defaults here, the context of cdktf.json, the .env file, what the cluster was made with, the
- * environment. This file is pure: the sources are handed in as values (load-settings.ts reads them). A mistake names the
- * value, where it came from, the cause and the fix; all mistakes are reported at once.
+ * Sources, in rising precedence: the defaults here, the context of cdktf.json, .env, the cluster's remembered settings,
+ * the environment. This file is pure; load-settings.ts reads the sources. All mistakes are reported together, each with
+ * the value, its source, the cause and the fix.
  */
 import { isIP } from 'node:net';
 import { z } from 'zod';
@@ -26,7 +26,7 @@ const wholeNumber = (low: number, high: number, what: string) =>
     return z.NEVER;
   });
 
-/** As Docker says it again: another spelling would be a change at each deploy. */
+/** Normalize an address as Docker does. Any other spelling would show as a change in every plan. */
 function shortest(address: string): string {
   return isIP(address) === 6 ? new URL(`http://[${address}]`).hostname.slice(1, -1) : address;
 }
@@ -46,7 +46,7 @@ const postgresSettings = z
   })
   .transform((settings): Readonly<Record<string, string>> => mapValues(settings, String));
 
-/** Each with what it says in docs/settings.md, which `npm run docs` makes of it. */
+/** `npm run docs` generates docs/settings.md from the descriptions. */
 const schema = z.strictObject({
   nodes: wholeNumber(1, maximumNodes, 'the number of servers').default(3).describe('Number of servers, 1 to 9'),
   prefix: prefix
@@ -69,7 +69,7 @@ const schema = z.strictObject({
     ),
   bindAddress: z
     .string({ error: 'not an IP address; choose one of this machine, such as 127.0.0.1' })
-    // an address with a zone is none that Docker publishes ports on
+    // Docker cannot publish ports on an address with a zone
     .refine((value) => isIP(value) !== 0 && !value.includes('%'), {
       error: 'not an IP address; choose one of this machine, such as 127.0.0.1',
     })
@@ -156,7 +156,7 @@ const variables: Readonly<Record<Key, string>> = {
   dockerProvider: 'PGRAFT_DOCKER_PROVIDER',
 };
 
-/** As the context of cdktf.json has them. */
+/** The keys in the context of cdktf.json. */
 export const settingNames: readonly string[] = Object.keys(variables);
 
 export function variableOf(key: Key): string {
@@ -173,7 +173,7 @@ export interface SettingsSources {
   readonly context?: Readonly<Record<string, unknown>>;
   /** The .env file's variables. */
   readonly envFile?: Readonly<Record<string, string>>;
-  /** What the cluster of that prefix was made with, by context keys. */
+  /** Reads the remembered settings of a cluster, by context key. */
   readonly remembered?: (prefix: string) => Readonly<Record<string, unknown>>;
   /** The process environment. */
   readonly environment?: Readonly<Record<string, string | undefined>>;
@@ -188,7 +188,7 @@ export class SettingsError extends Error {
 }
 
 /**
- * The settings that `sources` give.
+ * Merge and validate `sources`.
  *
  * @throws SettingsError with every mistake
  */
@@ -198,14 +198,14 @@ export function parseSettings(sources: SettingsSources): ClusterSettings {
 }
 
 /**
- * The settings that code gives.
+ * Validate settings that are given in code.
  *
- * @param source where that is, for messages
+ * @param source names that code in messages
  * @throws SettingsError with every mistake
  */
 export function checkSettings(values: Readonly<Record<string, unknown>>, source: string): ClusterSettings {
   const defaults: Readonly<Record<string, unknown>> = schema.parse({});
-  // who hands on what parseSettings gave has not chosen the defaults
+  // `values` may come from parseSettings(), whose defaults must not count as the user's choices
   const given = Object.entries(values).filter(([key, value]) => value !== undefined && value !== defaults[key]);
   const unknown = given.filter(([key]) => !(key in variables));
   return check(
@@ -227,7 +227,7 @@ function check(given: ReadonlyMap<string, Given>, mistakes: string[]): ClusterSe
   return result.data;
 }
 
-/** What can be said of a setting. */
+/** The documentation of a setting. */
 export interface SettingReference {
   readonly key: string;
   readonly variable: string;
@@ -249,7 +249,7 @@ export function settingsReference(): SettingReference[] {
 
 interface Given {
   readonly value: unknown;
-  /** The text that the user wrote, where it was text. */
+  /** The value as the user wrote it, before conversion. */
   readonly written: unknown;
   readonly source: string;
 }
@@ -289,7 +289,7 @@ function gather(sources: SettingsSources): { given: Map<string, Given>; mistakes
   return { given, mistakes };
 }
 
-/** What the cluster was made with wins over everything but the environment. */
+/** Remembered settings override every source except the environment. */
 function remember(given: Map<string, Given>, remembered: SettingsSources['remembered']): void {
   const prefix = given.get('prefix')?.value ?? schema.shape.prefix.parse(undefined);
   if (remembered === undefined || typeof prefix !== 'string' || prefixMistake(prefix) !== undefined) return;
@@ -299,7 +299,7 @@ function remember(given: Map<string, Given>, remembered: SettingsSources['rememb
   }
 }
 
-/** A variable's text as the type its setting has; text that does not fit stays text, for the schema to refuse. */
+/** Convert text to the setting's type. Invalid text is returned unchanged, for the schema to reject. */
 function fromText(key: Key, text: string): unknown {
   if (['prefix', 'bindAddress', 'dockerProvider', 'postgresRelease'].includes(key)) return text;
   const answer = { true: true, false: false }[text.trim().toLowerCase()];
@@ -360,7 +360,7 @@ function postgresSettingMistake(name: string, value: unknown): string | undefine
   return reason === undefined ? refusedValue(name, String(value)) : `belongs to the cluster (${reason}); remove it`;
 }
 
-/** The default may be above the memory limit, which is then the one that counts; who chose a number is told that it means nothing. */
+/** A sharedMemory above the memory limit has no effect. That is a mistake only if the user chose the value. */
 function memoryMistakes({ memory, sharedMemory }: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {
   const chosen = given.get('sharedMemory');
   if (chosen === undefined || memory === undefined || sharedMemory <= memory) return [];
@@ -368,7 +368,7 @@ function memoryMistakes({ memory, sharedMemory }: ClusterSettings, given: Readon
   return [mistake('sharedMemory', chosen.written, chosen.source, cause)];
 }
 
-/** Two that archive would each miss what the other one has taken. */
+/** With two archivers, each would miss the segments that the other has taken. */
 function archivingMistakes({ backup, postgresSettings }: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {
   const own = archivingSettings(postgresSettings);
   if (backup === undefined || own.length === 0) return [];
@@ -383,7 +383,7 @@ function archivingMistakes({ backup, postgresSettings }: ClusterSettings, given:
   ];
 }
 
-/** What is wrong with the ports of the servers in use, given that each setting alone is right. */
+/** Check the port ranges of the servers. Each setting is already valid on its own. */
 function portMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {
   const { nodes, postgresPort, raftPort } = settings;
   const mistakes: string[] = [];
@@ -407,7 +407,7 @@ function portMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Give
   return mistakes.length > 0 ? mistakes : sharedPortMistakes(settings, about);
 }
 
-/** Of ports that are not the servers' own, which the others were chosen around. */
+/** Check the health, pooler and exporter ports. A clash with a server's port is reported against these settings. */
 function sharedPortMistakes(settings: ClusterSettings, about: (key: Key, cause: string) => string): string[] {
   const all = hostPorts(clusterTopology(settings));
   return (['healthPort', 'pooler', 'exporter'] as const).flatMap((setting) => {

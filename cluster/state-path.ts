@@ -1,4 +1,4 @@
-/** Where the files of a cluster are kept on this machine: secrets, what is remembered of it, and the state of Terraform. */
+/** Locates a cluster's local files (secrets, record, Terraform state), and guards against using the wrong state. */
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { SettingsError } from './settings.js';
@@ -6,22 +6,25 @@ import { SettingsError } from './settings.js';
 /** Id of the stack that main.ts declares: a contract with users and with the states on disk. */
 export const stackId = 'cluster';
 
-/** A directory for each cluster in PGRAFT_HOME, which several checkouts may share: relative to the project, or absolute. */
+/** The cluster's directory in PGRAFT_HOME, which checkouts may share. Absolute, or relative to the project. */
 export function stateDirectory(prefix: string): string {
   return join(process.env['PGRAFT_HOME'] || '.pgraft', prefix);
 }
 
-/** Where Terraform notes that it has the state in file `path` locked; one that was killed leaves it. */
+/** Terraform's lock file for the state `path`. A killed Terraform leaves it behind. */
 export function lockInfoPath(path: string): string {
   return join(dirname(path), `.${basename(path)}.lock.info`);
 }
 
-/** The file with the state; absolute when `root` is, as Terraform runs in the directory of the synthesized stack. */
+/** The state file. The path is absolute, because Terraform runs in the directory of the synthesized stack. */
 export function statePath(root: string, prefix: string): string {
   return resolve(root, stateDirectory(prefix), `terraform.${stackId}.tfstate`);
 }
 
-/** Why plain `npx cdktf` would put the state where, or as, our commands do not find it. They leave these variables out. */
+/**
+ * An error message if the environment would make plain `npx cdktf` write a state that our commands cannot find or read.
+ * Our own commands unset these variables.
+ */
 export function foreignState({
   TF_WORKSPACE: workspace = '',
   TF_ENCRYPTION: encryption = '',
@@ -30,15 +33,15 @@ export function foreignState({
   if (!['', 'default'].includes(workspace)) {
     return `TF_WORKSPACE is ${workspace}, and a cluster has its state in the workspace default; unset it, and choose a cluster with PGRAFT_PREFIX`;
   }
-  // Terraform does not know it
+  // only OpenTofu reads TF_ENCRYPTION
   if (encryption === '' || !/tofu[^/]*$/.test(program)) return undefined;
   return 'TF_ENCRYPTION is set, and the commands of a cluster have to read its state; unset it';
 }
 
 
 /**
- * Refuse to synthesize the cluster `prefix` to `outdir` when Terraform last worked there for another one: it would offer to
- * migrate that cluster's state into this one's, and then replace its servers.
+ * Refuse to synthesize cluster `prefix` to an `outdir` that was last used for another cluster. Terraform would offer to
+ * migrate that cluster's state, and then replace its servers.
  *
  * @param root the project's directory, absolute
  * @throws SettingsError saying where to synthesize instead, or what is damaged
@@ -53,7 +56,7 @@ export function claimOutputDirectory(outdir: string, root: string, prefix: strin
   ]);
 }
 
-/** The state file that `terraform init` noted down in a stack's directory; undefined where it never ran. */
+/** The state path that `terraform init` recorded in a stack's directory; undefined if init never ran there. */
 function usedStatePath(directory: string): string | undefined {
   const note = join(directory, '.terraform', 'terraform.tfstate');
   if (!existsSync(note)) return undefined;

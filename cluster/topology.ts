@@ -19,10 +19,10 @@ export const healthPortInside = 8008;
 /** Docker label of everything that belongs to a cluster; its value is the prefix. */
 export const clusterLabel = 'pgraft.cluster';
 
-/** Docker label of a pooler's container; its value says which of the servers it leads to. */
+/** Docker label of a pooler's container; its value is the role that the pooler routes to. */
 export const poolerLabel = 'pgraft.pooler';
 
-/** Docker label of the exporter's container; its value says for whom it is. */
+/** Docker label of the exporter's container; its value is `prometheus`. */
 export const exporterLabel = 'pgraft.exporter';
 
 /** Docker label of a node's container; its value is the node's id. */
@@ -31,10 +31,10 @@ export const nodeLabel = 'pgraft.node';
 /** Docker label of a node's container; its value is the hash of the container's definition. */
 export const definitionLabel = 'pgraft.definition';
 
-/** Docker label of a node's container; its value has the Debian packages that were added to its image, with commas between them. */
+/** Docker label of a node's container; its value lists the image's extra Debian packages, comma-separated. */
 export const packagesLabel = 'pgraft.packages';
 
-/** Docker label of a node's container; its value is the release of PostgreSQL that was asked for, if one was. */
+/** Docker label of a node's container; its value is the requested PostgreSQL release, if any. */
 export const releaseLabel = 'pgraft.postgres';
 
 /** What the topology is computed from; `ClusterSettings` has these fields. */
@@ -68,9 +68,9 @@ export interface NodeSpec {
   readonly postgresPort: number;
   /** Raft inside the network and on the host. */
   readonly raftPort: number;
-  /** Its health checks on the host, where they are published. */
+  /** The host port for health checks, if it is published. */
   readonly healthPort?: number | undefined;
-  /** `host:port` at which the other servers find this one's Raft. */
+  /** The `host:port` at which peers reach this server's Raft member. */
   readonly raftAddress: string;
 }
 
@@ -103,17 +103,17 @@ export function volumeName(prefix: string, id: number): string {
   return `${containerName(prefix, id)}-data`;
 }
 
-/** Name of the volume that tells containers of an application how to log in. */
+/** Name of the volume with the login credentials for application containers. */
 export function credentialsVolume(prefix: string): string {
   return `${prefix}-credentials`;
 }
 
-/** Name of the volume that backups go to when no other store is set. Terraform's state does not have it, so that no destroy removes it. */
+/** Name of the default backup volume. It is not in Terraform's state, so a destroy keeps it. */
 export function backupsVolume(prefix: string): string {
   return `${prefix}-backups`;
 }
 
-/** Where that volume is in a container. */
+/** The mount point of the backup volume. */
 export const backupsDirectory = '/var/lib/pgbackrest';
 
 /** Name of the network that all nodes are on. */
@@ -140,7 +140,7 @@ export function clusterTopology(props: TopologyProps): ClusterTopology {
 export interface HostPort {
   readonly port: number;
   readonly container: string;
-  /** Who answers there. */
+  /** The service behind the port. */
   readonly use: 'PostgreSQL' | 'Raft' | 'health checks' | 'the pooler' | 'the exporter';
   /** The setting that chooses it. */
   readonly setting: 'postgresPort' | 'raftPort' | 'healthPort' | 'pooler' | 'exporter';
@@ -165,12 +165,12 @@ export function hostPorts({
   ];
 }
 
-/** Which of the servers a client wants. */
+/** A value of libpq's `target_session_attrs`. */
 export type TargetSession = 'read-write' | 'prefer-standby';
 
 /**
- * A libpq URL over all nodes as declared, without password, of role and database `app`: libpq tries each host in turn and
- * takes the one that fits `targetSession`.
+ * A libpq URL that lists all declared nodes, for role and database `app`, without the password. libpq tries the hosts
+ * in order and picks one that matches `targetSession`.
  */
 export function connectionUrl({ bindAddress, nodes }: ClusterTopology, targetSession: TargetSession): string {
   const host = clientHost(bindAddress);
@@ -178,7 +178,7 @@ export function connectionUrl({ bindAddress, nodes }: ClusterTopology, targetSes
   return clientUrl('app', hosts, targetSession);
 }
 
-/** Seconds until libpq tries the next host: one that is paused or cut off takes a connection and never says a word. */
+/** Seconds until libpq tries the next host. A paused or partitioned server accepts connections but never replies. */
 const connectTimeout = 2;
 
 /**
@@ -207,7 +207,7 @@ function nodeSpec(props: TopologyProps, id: number): NodeSpec {
   };
 }
 
-/** The address at which this machine reaches what is published on `bindAddress`, as URLs write it. */
+/** The URL host by which this machine reaches ports published on `bindAddress`. */
 export function clientHost(bindAddress: string): string {
   if (bindAddress === '0.0.0.0') return '127.0.0.1';
   if (bindAddress === '::') return '[::1]';

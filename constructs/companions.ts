@@ -1,4 +1,4 @@
-/** Containers beside the servers, with an image of their own: they come, go and change without a change of any server. */
+/** The poolers and the exporter. They have their own images, so adding, changing or removing them touches no server. */
 import type { TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
 import { exporterPortInside, type ExporterSpec } from '../cluster/exporter.js';
@@ -10,11 +10,11 @@ import { declareHook, type HookContext } from './hook.js';
 import { declareResource } from './resource.js';
 
 export interface CompanionContainer {
-  /** In Terraform. */
+  /** The resource name in Terraform. */
   readonly name: string;
   readonly container: string;
   readonly environment: readonly string[];
-  /** By which commands find it. */
+  /** The label by which commands find the container. */
   readonly label: { readonly label: string; readonly value: string };
   readonly port: { readonly internal: number; readonly external: number };
 }
@@ -24,16 +24,16 @@ export interface CompanionSite {
   readonly context: HookContext;
   readonly settings: Pick<ClusterSettings, 'prefix' | 'bindAddress'>;
   readonly network: TerraformResource;
-  /** The servers are a cluster when it is there. */
+  /** The Join hook, which completes when the cluster has formed. */
   readonly join: TerraformResource;
 }
 
-/** Seconds in which what is under way may end before Docker kills it. */
+/** Seconds from SIGTERM to SIGKILL. */
 const stopSeconds = 10;
 
-/** The image, the containers, and the hook that tells them where the servers are. */
+/** The image, the containers, and the hook that configures them with the servers' addresses. */
 export class Companions extends Construct {
-  /** They serve the cluster when it is there. */
+  /** The hook that completes when the containers serve clients. */
   readonly ready: TerraformResource;
 
   constructor(

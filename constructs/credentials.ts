@@ -1,4 +1,7 @@
-/** How containers of an application log in: a volume with the URL and the password, which are then in no state and no definition of a container. */
+/**
+ * A volume with the URL and password for application containers, which keeps both out of the Terraform state and of
+ * container definitions.
+ */
 import type { TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
 import { credentialsVolume } from '../cluster/topology.js';
@@ -7,9 +10,9 @@ import { declareResource } from './resource.js';
 
 export interface CredentialsProps {
   readonly context: HookContext;
-  /** Servers, and so the URL, may have changed whenever this has run. */
+  /** Each run of this hook may change the servers, and so the URL. */
   readonly join: TerraformResource;
-  /** The same of the poolers' URL. @default - there are none */
+  /** Each run of this hook may change the poolers' URL. @default - there are no poolers */
   readonly poolers?: TerraformResource | undefined;
 }
 

@@ -7,7 +7,7 @@ import { type HookCluster, hookClusterVariable, type HookInput, hookInputVariabl
 import { declareResource, stackOf, terraformLiteral } from './resource.js';
 
 export interface HookContext {
-  /** The cluster as it is to be. */
+  /** The cluster as declared. */
   readonly cluster: HookCluster;
   /** The project's directory, absolute: hooks run there. */
   readonly root: string;
@@ -15,9 +15,9 @@ export interface HookContext {
   readonly program: string;
   /** Where Terraform runs, absolute. */
   readonly stack: string;
-  /** Of secrets and what else this machine knows of the cluster. @default - that of the shell */
+  /** PGRAFT_HOME, the directory of secrets and other local files. @default - taken from the environment */
   readonly home?: string | undefined;
-  /** What Terraform calls a resource of this cluster, behind its type. */
+  /** Maps a short name to this cluster's Terraform resource name. */
   readonly named: (name: string) => string;
 }
 
@@ -25,11 +25,11 @@ export interface HookProps {
   readonly context: HookContext;
   readonly input: HookInput;
   /**
-   * When the command runs. Never both in one resource: a create hook that failed taints its resource, and Terraform skips
-   * the destroy hook of a tainted one.
+   * When the command runs. A required destroy hook needs its own resource: a failed create hook taints the resource,
+   * and Terraform skips the destroy hook of a tainted one.
    */
   readonly when: 'create' | 'destroy';
-  /** Another hook, for when the resource goes, with the same input; it may be left out. @default - none */
+  /** A best-effort hook that runs with the same input when the resource is destroyed. @default - none */
   readonly atTheEnd?: string;
   /** The resource is replaced, and so the hook runs, when one of these changes. @default - never */
   readonly triggers?: Readonly<Record<string, string>>;
@@ -54,33 +54,33 @@ export function declareHook(scope: Construct, props: HookProps): TerraformResour
 }
 
 /**
- * What the shell runs. A slot that was empty has nothing to leave or to roll: Terraform decides that from the state by
- * itself, which saves a dozen processes in every teardown.
+ * The hook's shell command. Leave and Roll have no work for an empty slot, so Terraform skips them based on the state.
+ * That saves a dozen processes in every teardown.
  */
 function command({ context, input }: HookProps): string {
   const run = commandOf(context, input.hook);
   return 'present' in input ? `\${self.input.present == "yes" ? ${JSON.stringify(run)} : ":"}` : run;
 }
 
-/** The parent of the shell is Terraform, which may end before the hook has looked who calls it. */
+/** Passes Terraform's process id as $PPID, because Terraform may exit before the hook inspects its ancestors. */
 function commandOf({ root, program }: HookContext, hook: string): string {
   return `node ${shellWord(relative(root, join(program, 'scripts/hooks/run.mjs')))} ${hook} $PPID`;
 }
 
-/** As the shell takes it for one word, and Terraform for no template. */
+/** Quote a path for both the shell and Terraform. */
 function shellWord(path: string): string {
   if (/^[\w@%+=:,./-]+$/.test(path)) return path;
   return terraformLiteral(`'${path.replaceAll("'", "'\"'\"'")}'`);
 }
 
-/** Destroy provisioners may refer to nothing but `self`; literals are free, and no part of the state. */
+/** Destroy provisioners may refer only to `self`. Literals are allowed, and are not stored in the state. */
 function provisioner(props: HookProps, command: string): LocalExecProvisioner {
   const { context, when } = props;
   return {
     type: 'local-exec',
     ...(when === 'destroy' && { when }),
     command,
-    // from where Terraform runs: who synthesizes here may apply in a checkout elsewhere
+    // relative, so that a stack synthesized in one checkout can be applied in another
     workingDir: terraformLiteral(relative(context.stack, context.root)),
     environment: {
       [hookInputVariable]: '${jsonencode(self.input)}',
@@ -90,7 +90,7 @@ function provisioner(props: HookProps, command: string): LocalExecProvisioner {
   };
 }
 
-/** Without links, which lead elsewhere on the way back; also of what is not there yet. */
+/** Resolve symbolic links, across which a relative `..` would go astray. The path need not exist yet. */
 export function realPath(path: string): string {
   try {
     return realpathSync(path);
@@ -99,7 +99,7 @@ export function realPath(path: string): string {
   }
 }
 
-/** Where CDKTF has Terraform run the stack that `scope` stands in. */
+/** Terraform's working directory for the stack that contains `scope`. */
 export function stackDirectory(scope: Construct): string {
   const { outdir } = scope.node.root as unknown as { readonly outdir: string };
   return realPath(join(resolve(outdir), 'stacks', stackOf(scope).node.id));

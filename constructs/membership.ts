@@ -1,4 +1,4 @@
-/** The hooks of the whole cluster: `Join` makes the declared servers members, `Teardown` announces that all of them go. */
+/** The cluster-wide hooks: `Join` makes the declared servers members, and `Teardown` announces a full destroy. */
 import type { TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
 import { declareHook, type HookContext } from './hook.js';
@@ -27,15 +27,15 @@ export class Membership extends Construct {
       when: 'create',
       triggers: {
         nodes: nodes.map((node) => node.id).join(','),
-        // going from 5 to 3, broken off after one leave and set back to 5, adds that one again
+        // if a shrink is interrupted after one removal and then reverted, Join must add that member again
         leaves: leaves.map((leave) => leave.getStringAttribute('id')).join(','),
-        // what a reload can take is handed to the servers as they run
+        // Join sends reloadable settings to the running servers
         settings: terraformLiteral(reloadable),
         ...(backup !== undefined && { backup: terraformLiteral(JSON.stringify(backup)) }),
       },
       dependsOn: checks,
     });
-    // made and destroyed at once, not last and first: a deploy that was killed early is to be torn down, too
+    // no dependencies, so that it is in the state even if the deploy is killed early
     this.teardown = declareHook(this, {
       context,
       input: { hook: 'teardown', prefix },

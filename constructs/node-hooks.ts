@@ -1,5 +1,5 @@
 /**
- * The hooks of one slot, 1 to 9. `Leave` and `Roll` are declared whether or not the slot has a node: Terraform does not run
+ * The hooks of one slot, 1 to 9. `Leave` and `Roll` are declared even for an empty slot, because Terraform does not run
  * the destroy hook of a resource that has left the configuration.
  */
 import type { TerraformResource } from 'cdktf';
@@ -17,11 +17,11 @@ export interface NodeHooksProps {
 }
 
 export class NodeHooks extends Construct {
-  /** Before the node's container is removed or comes: the member leaves the Raft group. */
+  /** Before the container is removed for good: removes the member from the Raft group. */
   readonly leave: TerraformResource;
-  /** Before the node's container is replaced: take the turn, hand leadership over. */
+  /** Before the container is replaced: takes the rolling-update lock and transfers leadership. */
   readonly roll: TerraformResource;
-  /** After the node's container was made: it is healthy again, pass the turn on. Undefined for an empty slot. */
+  /** After the container is created: waits until it is healthy and releases the lock. Undefined for an empty slot. */
   readonly check: TerraformResource | undefined;
 
   constructor(scope: Construct, id: string, { context, slot, node }: NodeHooksProps) {

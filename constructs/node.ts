@@ -1,4 +1,4 @@
-/** One server: its volume, its trial and its container. Nothing in them depends on the number of servers or on who leads. */
+/** One server: its volume, trial and container. None depends on the number of servers or on the current leader. */
 import type { ITerraformDependable, TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
 import { containerDefinition, trialHash } from '../cluster/container-definition.js';
@@ -11,10 +11,10 @@ import { declareHook, type HookContext } from './hook.js';
 /** Where the volume is mounted: data, Raft state and secrets live there. */
 const home = '/var/lib/postgresql';
 
-/** As Docker says it. */
+/** Docker's value for "no limit". */
 const unlimited = -1;
 
-/** Docker's limit of memory and swap together, the same for all servers. Asks the engine, so once per cluster is enough. */
+/** Docker's combined memory and swap limit for each server. Queries the engine, so call it once per cluster. */
 export function memorySwapOf({ memory }: ClusterSettings): number | undefined {
   return memory === undefined || limitsSwap() ? memory : unlimited;
 }
@@ -44,7 +44,7 @@ export class Node extends Construct {
       name: context.named(`${spec.name}_data`),
       attributes: { name: spec.volume, labels: [{ label: clusterLabel, value: prefix }] },
       dependsOn: [this.#trial(context, guard)],
-      // one that was made again by hand, from a backup, say, would be replaced for its labels, data and all
+      // a volume recreated by hand, as from a backup, must not be replaced and emptied because its labels differ
       lifecycle: { ignoreChanges: ['labels'], ...(protectData && { preventDestroy: true }) },
     });
     const definition = containerDefinition(spec, settings, context.cluster.server.image);
@@ -60,19 +60,21 @@ export class Node extends Construct {
         networks_advanced: [{ name: network.getStringAttribute('name'), aliases: [prefix] }],
         volumes: [
           { volume_name: volume.getStringAttribute('name'), container_path: home },
-          // in every cluster, so that backups are turned on by a reload
+          // always mounted, so that enabling backups needs only a reload
           { volume_name: backupsVolume(prefix), container_path: backupsDirectory },
         ],
       },
       dependsOn: [],
-      // what the engine adds by its own configuration is read back, and would replace every server at each deploy; our own changes show in a label
+      // The provider reads back the engine's defaults, which would replace every server at each deploy. Our own changes
+      // still take effect through the definition label.
       lifecycle: { ignoreChanges: ['log_opts', 'ulimit'] },
     });
   }
 
   /**
-   * Each server has a trial of its own, although the first that runs does the work for all: only this server has to go before its trial can run
-   * again (see the guard in pgraft-cluster.ts), and it goes after its Roll has seen to the same.
+   * The trial checks that PostgreSQL starts with the declared settings. The first one to run does the work for all, but
+   * a shared resource would make Terraform remove every server before rerunning it (see #declareGuard in
+   * pgraft-cluster.ts). This one waits only for its own server, whose Roll hook has already run the same check.
    */
   #trial(context: HookContext, guard: ITerraformDependable): TerraformResource {
     const { prefix } = context.cluster;
@@ -87,7 +89,7 @@ export class Node extends Construct {
   }
 }
 
-/** Arguments as Terraform calls them; what they hold stays. */
+/** Convert the top-level keys to Terraform's spelling. */
 function snakeCase(attributes: object): Record<string, unknown> {
   const name = (key: string) => key.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
   return Object.fromEntries(Object.entries(attributes).map(([key, value]) => [name(key), value as unknown]));

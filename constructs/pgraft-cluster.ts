@@ -1,4 +1,4 @@
-/** The construct that a team puts into its own stack. */
+/** The public construct, for use in any stack. */
 import { relative, resolve } from 'node:path';
 import type { TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
@@ -25,7 +25,7 @@ import { Exporter, Poolers } from './companions.js';
 import { NodeHooks } from './node-hooks.js';
 import type { PgraftClusterProps } from './props.js';
 
-/** Key of CDK's context with what main.ts and tests know better than the defaults; see Place. */
+/** The CDK context key under which main.ts and tests override the defaults of Place. */
 export const placeKey = 'pgraft-cluster';
 
 export interface Place {
@@ -38,12 +38,12 @@ export interface Place {
 }
 
 /**
- * A highly available PostgreSQL 17: image, network, servers, and the hooks that make them one cluster and keep it one.
+ * A highly available PostgreSQL 17: image, network, servers, and the hooks that form and maintain the cluster.
  *
- * The stack needs the Docker provider. Resources that need the database name the cluster in `dependsOn`.
+ * The stack needs the Docker provider. Resources that need the database list the cluster in `dependsOn`.
  */
 export class PgraftCluster extends Construct {
-  /** For `dependsOn`: when it is there, the cluster accepts writes. */
+  /** For `dependsOn`: dependents are created once the cluster accepts writes. */
   readonly fqn: string;
   /** Docker's name of the cluster's network. Containers on it reach the servers by their names, at port 5432. */
   readonly network: string;
@@ -77,7 +77,7 @@ export class PgraftCluster extends Construct {
         labels: [{ label: clusterLabel, value: settings.prefix }],
       },
       dependsOn: [guard],
-      // an engine may add options to new networks, such as IPv6; another network would have to wait for all containers to go
+      // the engine may add options such as IPv6, and replacing the network would require removing all containers
       lifecycle: { ignoreChanges: 'all' },
     });
     const memorySwap = memorySwapOf(settings);
@@ -100,30 +100,30 @@ export class PgraftCluster extends Construct {
     });
   }
 
-  /** How containers on the cluster's network log in. Only a stack that asks for it has the volume. */
+  /** Credentials for containers on the cluster's network. The volume is declared on first use. */
   get credentials(): PgraftCredentials {
     return (this.#credentials ??= this.#declareCredentials());
   }
 
-  /** For libpq and what it is in, on the host: all servers, without the password, of role and database `app`. */
+  /** A libpq URL for clients on the host: all servers, role and database `app`, without the password. */
   url(target: TargetSession = 'read-write'): string {
     return connectionUrl(this.#topology, target);
   }
 
   /**
-   * The first hook of all: network and volumes wait until it has found nothing in the way. A new attempt at the first deploy looks again, and removes
-   * what a killed one has left.
+   * The first hook: the network and volumes wait until it has found no obstacle. It runs again for each attempt at the
+   * first deploy, and removes the leftovers of a killed one.
    *
-   * It is never replaced once the cluster has formed. Whatever is changed waits until those that depend on it and are to go have gone, made before
-   * destroyed or not (tried on Terraform 1.11): a guard that was replaced together with the servers would have all of them removed before the first
-   * new one came.
+   * It must never be replaced once the cluster has formed. Before Terraform (1.11) changes a resource, it destroys all
+   * dependents that are due for replacement, even with create_before_destroy. Replacing the guard together with the
+   * servers would therefore remove all of them before creating the first new one.
    */
   #declareGuard(context: HookContext, attempt: number): TerraformResource {
     return declareHook(this, {
       context,
       input: { hook: 'guard', prefix: context.cluster.prefix },
       when: 'create',
-      // the last of all to go, too
+      // the guard is also destroyed last
       atTheEnd: 'sweep',
       ...(attempt > 1 && { triggers: { attempt: String(attempt) } }),
       dependsOn: [],
@@ -131,8 +131,8 @@ export class PgraftCluster extends Construct {
   }
 
   /**
-   * The image, last of all: Terraform would remove all servers that depend on it before it builds another one. The trials have built it by then,
-   * so that this takes it from the cache.
+   * The image is declared last: if the servers depended on it, Terraform would remove them all before a rebuild. The
+   * trials have already built it, so this build comes from the cache.
    */
   #declareImage({ cluster, program, stack, named }: HookContext, join: TerraformResource): void {
     const { image, buildArguments } = cluster.server;
@@ -141,7 +141,7 @@ export class PgraftCluster extends Construct {
       name: named('node'),
       attributes: {
         name: image,
-        // other clusters on this machine may run it, and going back needs no build
+        // other clusters on this machine may use it, and a rollback needs no build
         keep_locally: true,
         build: {
           context: terraformLiteral(relative(stack, imageContext(program))),
@@ -180,10 +180,10 @@ export class PgraftCluster extends Construct {
   }
 }
 
-/** As in CDK: a construct of this id has no name of its own. */
+/** By CDK convention, this id is omitted from resource names. */
 const unnamed = 'Default';
 
-/** What Terraform calls the resources of a cluster: `primary` and so on, with the cluster's own name in front where it has one. */
+/** Terraform resource names such as `primary`, prefixed with the construct's path in its stack. */
 function namesIn(cluster: Construct): (name: string) => string {
   const { scopes } = cluster.node;
   const path = scopes.slice(scopes.indexOf(stackOf(cluster)) + 1).map(({ node }) => node.id);

@@ -1,7 +1,7 @@
-/** A store that speaks the protocol of S3. Its keys are in the variables PGRAFT_S3_KEY and PGRAFT_S3_SECRET. */
+/** An S3-compatible store. Its keys come from the variables PGRAFT_S3_KEY and PGRAFT_S3_SECRET. */
 export interface PgraftS3Store {
   readonly bucket: string;
-  /** Host, with a port where it is not 443. */
+  /** The host, with a port unless that is 443. */
   readonly endpoint: string;
   /** @default us-east-1 */
   readonly region?: string | undefined;
@@ -11,29 +11,30 @@ export interface PgraftS3Store {
    */
   readonly path?: string | undefined;
   /**
-   * PEM file with the certificate of the authority that the store's certificate is of.
-   * @default - the authorities that Debian knows
+   * PEM file with the store's CA certificate.
+   * @default - Debian's trusted CAs
    */
   readonly certificate?: string | undefined;
 }
 
 export interface PgraftBackup {
   /**
-   * Times of the day in UTC, with commas between them, or `never`.
+   * Comma-separated times of day in UTC, or `never`.
    * @default 02:00
    */
   readonly schedule?: string | undefined;
   /**
-   * Days to which the cluster can be put back.
+   * Retention: how many days back the cluster can be restored.
    * @default 14
    */
   readonly days?: number | undefined;
   /**
-   * MiB of WAL that may wait while the store does not take any. When there is more, it is given up, and the next backup begins anew.
+   * MiB of WAL that may queue while the store is unavailable. Beyond that WAL is dropped, which leaves a gap in the
+   * archive until the next backup.
    * @default 3072
    */
   readonly waiting?: number | undefined;
-  /** @default - a volume of Docker on this machine */
+  /** @default - a Docker volume on this machine */
   readonly s3?: PgraftS3Store | undefined;
 }
 
@@ -52,13 +53,13 @@ export interface PgraftPooler {
 
 export interface PgraftExporter {
   /**
-   * Port on this machine that Prometheus asks.
+   * Host port that Prometheus scrapes.
    * @default 9187, or 3755 above `postgresPort`
    */
   readonly port?: number | undefined;
 }
 
-/** What `PgraftCluster` takes, as an editor shows it; docs/settings.md has the same for cdktf.json. */
+/** The props of `PgraftCluster`. docs/settings.md lists the same settings for cdktf.json. */
 export interface PgraftClusterProps {
   /**
    * Number of servers, 1 to 9.
@@ -71,17 +72,18 @@ export interface PgraftClusterProps {
    */
   readonly prefix?: string | undefined;
   /**
-   * PostgreSQL's port of node 1 on this machine; node i has the (i-1)th after it.
+   * Host port of PostgreSQL on node 1; further nodes use the following ports.
    * @default 5432
    */
   readonly postgresPort?: number | undefined;
   /**
-   * Raft's port of node 1, inside and on this machine; node i has the (i-1)th after it. Not to be changed in a running cluster.
+   * Raft port of node 1, in the container and on the host; further nodes use the following ports. Cannot be changed in
+   * a running cluster.
    * @default 7001
    */
   readonly raftPort?: number | undefined;
   /**
-   * Port on this machine of node 1's health checks, metrics and page; node i has the (i-1)th after it.
+   * Host port of node 1's health checks, metrics and status page; further nodes use the following ports.
    * @default - they are reached on the cluster's network only, at port 8008
    */
   readonly healthPort?: number | undefined;
@@ -96,7 +98,8 @@ export interface PgraftClusterProps {
    */
   readonly memory?: number | undefined;
   /**
-   * Limit in MiB of the memory that the processes of a parallel query share (/dev/shm), 64 or more. It reserves nothing, and counts towards `memory`.
+   * Limit in MiB of the memory that the processes of a parallel query share (/dev/shm), 64 or more. It reserves
+   * nothing, and counts towards `memory`.
    * @default 8192
    */
   readonly sharedMemory?: number | undefined;
@@ -111,7 +114,7 @@ export interface PgraftClusterProps {
    */
   readonly packages?: readonly string[] | undefined;
   /**
-   * Least release of PostgreSQL in the image, such as `17.12-0+deb13u1`.
+   * Minimum PostgreSQL release in the image, such as `17.12-0+deb13u1`.
    * @default - the one that the image was first built with
    */
   readonly postgresRelease?: string | undefined;
@@ -121,12 +124,12 @@ export interface PgraftClusterProps {
    */
   readonly postgresSettings?: Readonly<Record<string, string | number | boolean>> | undefined;
   /**
-   * Directory that has the secrets of each cluster, relative to that of the app or absolute. Commands find it by the variable PGRAFT_HOME.
+   * Directory for the clusters' secrets, absolute or relative to the app. Commands find it through PGRAFT_HOME.
    * @default '.pgraft'
    */
   readonly home?: string | undefined;
   /**
-   * Backups, from which the cluster can be put back to any moment; `true` for all defaults.
+   * Backups with point-in-time recovery; `true` for all defaults.
    * @default false
    */
   readonly backup?: boolean | PgraftBackup | undefined;

@@ -1,6 +1,6 @@
 /**
- * A resource of Terraform in whatever stack a construct stands in. The stack may be of cdktf or of its fork cdktn, and each of them knows the
- * resources of its own classes only; so those of the stack are looked for.
+ * Declares Terraform resources in a stack of either cdktf or its fork cdktn. Each library recognizes only its own
+ * classes, so they are loaded from the one that the enclosing stack uses.
  */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ type Core = Pick<typeof cdktf, 'TerraformResource' | 'TerraformStack'>;
 export interface ResourceProps {
   /** Such as `docker_container`. */
   readonly type: string;
-  /** What plans and logs call it, behind its type. */
+  /** The name in the address `<type>.<name>`, which plans and logs show. */
   readonly name: string;
   /** Arguments and blocks, by Terraform's names. */
   readonly attributes: Readonly<Record<string, unknown>>;
@@ -33,7 +33,7 @@ export function declareResource(scope: Construct, id: string, props: ResourcePro
   const [provider = ''] = type.split('_');
   const resource = new (surroundings(scope).core.TerraformResource)(scope, id, {
     terraformResourceType: type,
-    // a stack without that provider is then refused; this one is built into Terraform
+    // makes cdktf reject a stack that lacks the provider; the `terraform` provider is built in
     ...(provider !== 'terraform' && { terraformGeneratorMetadata: { providerName: provider } }),
     dependsOn: [...dependsOn],
     ...(lifecycle && { lifecycle }),
@@ -44,12 +44,12 @@ export function declareResource(scope: Construct, id: string, props: ResourcePro
   return resource;
 }
 
-/** Where an app may have its packages: beside this one, where it is run, and beside its main file. */
+/** An app's packages may resolve from this package, from the working directory or from the app's main file. */
 const places = [import.meta.url, join(process.cwd(), 'package.json'), process.argv[1]].filter(
   (place) => place !== undefined,
 );
 
-/** The stack that `scope` stands in. @throws Error when it stands in none */
+/** The stack that contains `scope`. @throws Error when there is none */
 export function stackOf(scope: Construct): TerraformStack {
   return surroundings(scope).stack;
 }
@@ -73,7 +73,7 @@ function load(place: string, name: string): Core | undefined {
   }
 }
 
-/** Text that Terraform must take as it is: `${` and `%{` begin templates. */
+/** Escape `${` and `%{`, which begin templates in Terraform. */
 export function terraformLiteral(text: string): string {
   return text.replaceAll(/[$%](?=\{)/g, (sign) => sign + sign);
 }

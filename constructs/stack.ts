@@ -1,4 +1,4 @@
-/** The stack of this project: a cluster by its settings, with the state and the provider of this machine, and the addresses for clients. */
+/** The stack of main.ts: one cluster, a local state, the Docker provider, and outputs with the client addresses. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DockerProvider, type DockerProviderConfig } from '@cdktf/provider-docker/lib/provider/index.js';
@@ -41,7 +41,7 @@ export function declareStack(app: App, settings: ClusterSettings, root: string, 
 }
 
 /**
- * Fill in the `terraform` block of `stack`; nothing else in it depends on where the provider comes from.
+ * Declare the minimum Terraform version, the backend and the provider. Nothing else depends on the provider's source.
  *
  * @param root the project's directory, absolute, since Terraform runs in the directory of the synthesized stack
  */
@@ -54,7 +54,7 @@ export function declareTerraform(stack: TerraformStack, settings: ClusterSetting
   }
 }
 
-/** DOCKER_HOST the provider knows by itself. */
+/** The engine of the docker context. The provider reads DOCKER_HOST by itself. */
 function engineOfContext(): DockerProviderConfig {
   const engine = process.env['DOCKER_HOST'] ? undefined : chosenEngine();
   if (engine === undefined) return {};

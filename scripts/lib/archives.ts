@@ -1,7 +1,9 @@
 /**
- * Where the backups of a cluster are, and the keys that they need. This outlives the cluster: without it nobody can read its backups any more.
+ * The backup archives of a cluster and their keys. The file outlives the cluster, because its backups cannot be read
+ * without it.
  *
- * A cluster that is made anew, or has its backups elsewhere, begins another archive: pgBackRest would take the WAL of two for one.
+ * A cluster that is recreated, or whose backups move to another store, starts a new archive. Otherwise pgBackRest would
+ * mix the WAL of two clusters.
  */
 import { randomBytes } from 'node:crypto';
 import { join, resolve } from 'node:path';
@@ -17,7 +19,7 @@ const store = z.strictObject({
   endpoint: z.string(),
   region: z.string(),
   path: z.string(),
-  /** Of the authority that the store's certificate is of: a PEM file in base64. */
+  /** The CA certificate of the store: a PEM file in base64. */
   certificate: z.string().optional(),
   key: z.string(),
   secret: z.string(),
@@ -25,11 +27,11 @@ const store = z.strictObject({
 
 const archive = z.strictObject({
   name: z.string(),
-  /** By which everything in it is encrypted. */
+  /** The key that encrypts the archive. */
   encryption: z.string().min(1),
   /** @default - the volume of the cluster */
   s3: store.optional(),
-  /** Nothing is added to it any more. */
+  /** The archive receives no further backups or WAL. */
   closed: z.boolean().optional(),
 });
 
@@ -40,7 +42,7 @@ export function archivesPath(prefix: string): string {
   return join(clusterDirectory(prefix), 'backups.json');
 }
 
-/** The newest last. @throws UserError when the file is damaged */
+/** All archives, oldest first. @throws UserError when the file is damaged */
 export function readArchives(prefix: string): readonly Archive[] {
   const path = archivesPath(prefix);
   const written = readTextFile(path);
@@ -54,18 +56,18 @@ export function readArchives(prefix: string): readonly Archive[] {
   }
 }
 
-/** The one that the cluster adds to. */
+/** The archive that the cluster writes to. */
 export function currentArchive(prefix: string): Archive | undefined {
   return readArchives(prefix).findLast(({ closed }) => closed !== true);
 }
 
-/** Note `changed` in place of the one of that name, or behind the others. */
+/** Save `changed` as the newest archive, replacing any entry of the same name. */
 export function keepArchive(prefix: string, changed: Archive): void {
   const others = readArchives(prefix).filter(({ name }) => name !== changed.name);
   write(prefix, [...others, changed]);
 }
 
-/** Whatever is archived from now on goes elsewhere. */
+/** Close all archives, so that further backups go to a new one. */
 export function closeArchives(prefix: string): void {
   const archives = readArchives(prefix);
   if (archives.every(({ closed }) => closed === true)) return;
@@ -76,7 +78,7 @@ export function closeArchives(prefix: string): void {
 }
 
 /**
- * The archive for these settings: the current one while it is in the same place, else a new one.
+ * The archive for these settings: the current one if its location is unchanged, otherwise a new one.
  *
  * @throws UserError when the keys of the store are not known
  */
@@ -93,7 +95,7 @@ export function archiveFor(
   return { archive: { name: `${prefix}-${moment}`, encryption, ...place }, isNew: true };
 }
 
-/** The same, noted before any server has it. */
+/** Like archiveFor(), but saves the archive, so that its key is on disk before any server uses it. */
 export function openArchive(prefix: string, settings: BackupSettings, now?: Date): ReturnType<typeof archiveFor> {
   const opened = archiveFor(prefix, settings, now);
   if (opened.isNew) closeArchives(prefix);
@@ -101,7 +103,7 @@ export function openArchive(prefix: string, settings: BackupSettings, now?: Date
   return opened;
 }
 
-/** What a server was told, where this machine has lost it. @param lines of `pgraft-node secret backup` */
+/** Recover an archive that this machine has lost from the output of `pgraft-node secret backup`. */
 export function archiveOf(lines: string): Archive | undefined {
   const values = new Map(
     lines.split(/\r?\n/).map((line) => [line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1)] as const),
@@ -147,7 +149,7 @@ function encoded(path: string): string {
   throw new UserError(`backup.s3.certificate = "${path}": it has no certificate; ${fix}`);
 }
 
-/** Those of the environment, or of .env, win over what was used before: that is how they are changed. */
+/** Keys in the environment or in .env override the saved ones; that is how users rotate them. */
 function keysOf(current: Archive | undefined): { key: string; secret: string } {
   const environment = projectEnvironment(projectDirectory);
   const key = environment['PGRAFT_S3_KEY'] || current?.s3?.key;

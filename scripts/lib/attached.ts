@@ -1,4 +1,4 @@
-/** Containers of somebody else that use a cluster's network or volumes: Docker removes neither while they do. */
+/** Finds foreign containers that use a cluster's network or volumes. Docker removes neither while it is in use. */
 import { clusterLabel, networkName } from '../../cluster/topology.js';
 import { dockerAnswer } from './docker-command.js';
 import { UserError } from './errors.js';
@@ -6,14 +6,14 @@ import { outcomeOf, type Shell } from './shell.js';
 
 export interface Attached {
   readonly container: string;
-  /** What of the cluster it uses. */
+  /** The cluster resource that it uses. */
   readonly kind: 'network' | 'volume';
   readonly name: string;
 }
 
 const limit = 10_000;
 
-/** @throws UserError naming each such container and the command that frees the cluster of it; for whoever is about to destroy */
+/** Call before a destroy. @throws UserError naming each foreign container and the command that detaches it */
 export async function refuseWhileAttached(prefix: string, $: Shell): Promise<void> {
   const quick = $({ timeout: limit, input: '' });
   const ask = async (args: readonly string[]) => {
@@ -28,7 +28,7 @@ export async function refuseWhileAttached(prefix: string, $: Shell): Promise<voi
       .flatMap(([container = '', cluster]) => (cluster === prefix ? [] : [{ container, kind, name }]));
   };
   const volumes = await ask(['volume', 'ls', '--quiet', '--filter', `label=${clusterLabel}=${prefix}`]);
-  // a network lets go of a container that has ended, a volume does not
+  // a stopped container blocks the removal of a volume, but not of a network
   const up = ['running', 'paused', 'restarting'].flatMap((status) => ['--filter', `status=${status}`]);
   const attached = await Promise.all([
     usersOf('network', networkName(prefix), up),
@@ -38,7 +38,7 @@ export async function refuseWhileAttached(prefix: string, $: Shell): Promise<voi
   if (obstacles.length > 0) throw new UserError(`nothing was removed: ${obstacles.join('\n       ')}`);
 }
 
-/** Pure: the container, and what to do about it. */
+/** Names the container and the fix. */
 export function describeAttached({ container, kind, name }: Attached): string {
   return kind === 'network'
     ? `container ${container}, which is not the cluster's, is connected to ${name}; run: docker network disconnect ${name} ${container}`

@@ -1,24 +1,24 @@
-/** Ctrl-C while a command waits: the wait ends at once, and whoever began it says how things stand. */
+/** Cancellation by Ctrl-C: a wait ends immediately, and its caller reports the state of the cluster. */
 import type { Clock } from './clock.js';
 import { InterruptedError } from './errors.js';
 import type { SignalSource } from './interruption.js';
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-/** npm passes on the signal that the terminal gave us already: so soon after the first it is no second wish. */
+/** Milliseconds in which a second signal is a duplicate: npm forwards the one that the terminal has already sent. */
 const sameWish = 1_000;
 
-/** What a person at the terminal has asked for; each is aborted with an InterruptedError. */
+/** The user's requests to stop. Each signal aborts with an InterruptedError. */
 export interface Cancellation {
-  /** To end, once. */
+  /** The first Ctrl-C: stop gracefully. */
   readonly end: AbortSignal;
-  /** To end although what is under way has not been finished: asked again. */
+  /** The second Ctrl-C: stop without finishing the current step. */
   readonly insist: AbortSignal;
 }
 
-/** Nobody will ask. */
+/** Never aborts. */
 export const noCancellation: Cancellation = { end: new AbortController().signal, insist: new AbortController().signal };
 
-/** Run `work`, and hear meanwhile what the person wants. */
+/** Run `work` with termination signals turned into a Cancellation. */
 export async function withCancellation<T>(
   work: (cancellation: Cancellation) => Promise<T>,
   source: SignalSource = process,
@@ -41,7 +41,7 @@ export async function withCancellation<T>(
   }
 }
 
-/** A clock on which nobody sleeps any more once `signal` is aborted: waits throw its reason. */
+/** A clock whose sleep() throws the reason of `signal` once that is aborted. */
 export function stoppableClock(clock: Clock, signal: AbortSignal): Clock {
   const sleep = async (ms: number) => {
     signal.throwIfAborted();
@@ -50,7 +50,7 @@ export function stoppableClock(clock: Clock, signal: AbortSignal): Clock {
   return { now: () => clock.now(), sleep };
 }
 
-/** What `work` gives, or the reason of `signal`, whichever comes first. The work itself goes on. */
+/** Wait for `work`, or throw the reason of `signal` if that aborts first. The work itself is not cancelled. */
 export async function unlessAborted<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
   const done = new AbortController();
   const aborted = new Promise<never>((_, reject) => {
@@ -68,10 +68,10 @@ export async function unlessAborted<T>(signal: AbortSignal, work: Promise<T>): P
   }
 }
 
-/** Milliseconds in which a signal that was sent to us and to our programs has reached us, too. */
+/** Milliseconds by which a signal may reach this process later than its children. */
 const together = 50;
 
-/** Whether the person has asked, once something has failed: a program that Ctrl-C has ended may be heard of before the signal itself. */
+/** Whether the user has interrupted. Waits briefly, because a child's exit may be noticed before the signal. */
 export async function isAborted(signal: AbortSignal): Promise<boolean> {
   if (signal.aborted) return true;
   return new Promise((resolve) => {
@@ -85,12 +85,12 @@ export async function isAborted(signal: AbortSignal): Promise<boolean> {
   });
 }
 
-/** What `work` gives. Once `signal` is aborted, its errors are the interruption: at a terminal, programs that it runs hear Ctrl-C too. */
+/** Wait for `work`. A failure after Ctrl-C counts as the interruption, because child processes get the signal too. */
 export async function orInterrupted<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (error) {
-    // one that is an interruption already says how things stand
+    // an InterruptedError already describes the state of the cluster
     if (!(error instanceof InterruptedError) && (await isAborted(signal))) throw signal.reason as Error;
     throw error;
   }

@@ -1,7 +1,8 @@
 /**
- * Whether Docker's machine has room for the servers that are still to be made. What exists already has its room.
+ * Checks that the Docker host has enough memory and disk for the servers that do not exist yet.
  *
- * Only what cannot work is refused. A memory limit is a cap and no reservation: limits may add up to more than there is.
+ * Only a deploy that cannot work is refused. A memory limit is a cap, not a reservation, so the limits may add up to
+ * more than the host has.
  */
 import { statfs } from 'node:fs/promises';
 import { freemem, hostname, totalmem } from 'node:os';
@@ -12,18 +13,18 @@ import { dockerAnswer } from './docker-command.js';
 import { listObjects, type NamedObject } from './guards.js';
 import { outcomeOf, type Shell } from './shell.js';
 
-/** What the image and an idle server take was measured: the image's build 1.6 GiB, a primary 97 MiB of memory, its new data 66 MiB. */
+/** In MiB, like the next two. An idle primary uses 97 MiB. */
 export const memoryOfServer = 100;
-/** Its data, and some WAL: a server whose disk is full stops. */
+/** A new data directory (66 MiB) plus some WAL: a server stops when its disk is full. */
 export const diskOfServer = 256;
 export const diskOfImage = 2048;
 
-/** What Docker's machine has, in MiB. */
+/** The resources of the Docker host, in MiB. */
 export interface Capacity {
   readonly memory: number;
   /** Whether its kernel can limit the memory of a container. @default true */
   readonly limitsMemory?: boolean;
-  /** What is not in use of it; undefined when the engine is on another machine, which cannot be asked. */
+  /** Undefined when the engine is on another machine. */
   readonly freeMemory: number | undefined;
   /** Where Docker keeps images and volumes. */
   readonly directory: string;
@@ -31,7 +32,7 @@ export interface Capacity {
   readonly freeDisk: number | undefined;
 }
 
-/** What is still to be made. */
+/** The objects that are still to be created. */
 export interface Need {
   readonly containers: number;
   readonly volumes: number;
@@ -49,7 +50,7 @@ const info = z.object({
 });
 
 /**
- * What Docker's machine has too little of for what is missing of the cluster, a sentence each; empty when all is there.
+ * One message for each resource that is too short to create the missing servers.
  *
  * @throws UserError when the Docker engine does not answer
  */
@@ -66,7 +67,7 @@ export async function findShortages(
   });
 }
 
-/** Pure: how many of the servers are still to be made. */
+/** Count the containers and volumes that do not exist yet. */
 export function missingOf(
   objects: readonly NamedObject[],
   { prefix, nodes }: ClusterTopology,
@@ -100,7 +101,7 @@ async function readCapacity($: Shell): Promise<Capacity> {
   };
 }
 
-/** Free space for users in MiB; undefined when nothing can be seen of the directory. */
+/** MiB available to unprivileged users; undefined when the directory is inaccessible. */
 export async function freeSpace(directory: string): Promise<number | undefined> {
   try {
     const { bavail, bsize } = await statfs(directory);
@@ -110,7 +111,7 @@ export async function freeSpace(directory: string): Promise<number | undefined> 
   }
 }
 
-/** Pure: what there is too little of, a sentence each. */
+/** One message for each shortage. */
 export function shortages(room: Capacity, need: Need): string[] {
   return [...shortagesOfMemory(room, need), ...shortagesOfDisk(room, need)];
 }

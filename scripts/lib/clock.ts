@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Time as an argument, so that waits are tested without waiting. */
 export interface Clock {
-  /** Milliseconds on a clock that never jumps. */
+  /** Milliseconds on a monotonic clock. */
   now(): number;
   /** Resolves after `ms` milliseconds. */
   sleep(ms: number): Promise<void>;
@@ -16,7 +16,7 @@ export const systemClock: Clock = {
 };
 
 /**
- * Give `work` at most `ms` milliseconds. The work itself is not stopped: whoever starts it gives it its own deadline too.
+ * Wait at most `ms` milliseconds for `work`. This does not cancel the work, which needs a deadline of its own.
  *
  * @throws Error saying that `what` did not answer
  */
@@ -35,7 +35,10 @@ export async function within<T>(ms: number, what: string, work: Promise<T>): Pro
 }
 
 
-/** @returns a function that hears at every look whether something holds, and tells whether it has held at all of them for `ms` milliseconds */
+/**
+ * Ignore a condition until it persists. Call the result at every poll: it returns true once the condition has held
+ * continuously for `ms` milliseconds.
+ */
 export function debounce(ms: number, clock: Clock): (holds: boolean) => boolean {
   let since: number | undefined;
   return (holds) => {

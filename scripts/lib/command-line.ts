@@ -1,14 +1,14 @@
-/** What our commands have in common in their arguments: a mistake names the value, the cause and where to read on. */
+/** Argument parsing for all commands. An error names the value, the cause and the command that prints the help. */
 import { Command, InvalidArgumentError, type Option } from 'commander';
 import { isRunByNpm } from '../../setup/commands.mjs';
 
-/** The longest name of a container, and more than any other way to name a server. */
+/** The longest container name. All other ways to name a server are shorter. */
 const longestName = 63;
 
-/** npm takes options that stand before `--` for its own, and hands the script none but in variables. */
+/** Recovers options written before `--`, which npm consumes and passes on only as npm_config_* variables. */
 class ScriptCommand extends Command {
   override parse(): this {
-    // one that npm knows itself would be dropped without a word
+    // npm has a --dry-run of its own, which a command without that option would silently ignore
     if (this.#npmHas('--dry-run') && !this.options.some(({ long }) => long === '--dry-run')) {
       this.error("error: unknown option '--dry-run'");
     }
@@ -16,7 +16,7 @@ class ScriptCommand extends Command {
     return super.parse([...process.argv.slice(0, 2), ...kept, ...process.argv.slice(2)]);
   }
 
-  /** What npm has for this option; undefined when nothing. */
+  /** The value that npm captured for this option, if any. */
   #npmHas(long: string): string | undefined {
     if (!isRunByNpm(this.name())) return undefined;
     const value = process.env[`npm_config_${long.slice(2).replaceAll('-', '_')}`];
@@ -24,19 +24,19 @@ class ScriptCommand extends Command {
   }
 
   #keptByNpm({ long, required }: Option): string[] {
-    // npm's own answer to its own questions, which many have in ~/.npmrc: no word about the data of a cluster
+    // many users have yes=true in ~/.npmrc for npm's prompts; that must not confirm the deletion of data
     if (long === undefined || long === '--yes') return [];
     const value = this.#npmHas(long);
     if (value === undefined) return [];
     if (!required) return [long];
-    // its value is an argument by now, if it had one
+    // npm parsed the option as a flag, so its value has become a positional argument
     if (value === 'true')
       this.error(`error: npm has kept ${long} for itself; write npm run ${this.name()} -- ${long} …`);
     return [`${long}=${value}`];
   }
 }
 
-/** The command `npm run <name>`, which takes no more arguments than are declared. */
+/** The parser for `npm run <name>`. It rejects undeclared arguments. */
 export function openCommand(name: string): Command {
   const command = new ScriptCommand(name).allowExcessArguments(false);
   return command.configureOutput({
@@ -46,7 +46,7 @@ export function openCommand(name: string): Command {
   });
 }
 
-/** For the argument that names a server: what cannot be one is refused before anything is asked. */
+/** Validate an argument that names a server, before the cluster is contacted. */
 export function serverArgument(text: string): string {
   const fix = 'give the name of a server (replica1), its container or its id';
   if (text.trim() === '') throw new InvalidArgumentError(fix);
@@ -54,7 +54,7 @@ export function serverArgument(text: string): string {
   return text;
 }
 
-/** commander tells only how many there are too many, and repeats a value however long it is. */
+/** Improve commander's message, which only counts excess arguments and quotes values of any length. */
 function describeMistake(text: string, { args, registeredArguments }: Command): string {
   if (!text.startsWith('error: too many arguments'))
     return text.replace(/'([^']*)'/g, (_, value: string) => `'${cut(value)}'`).replace(/\.$/, '');
@@ -63,7 +63,7 @@ function describeMistake(text: string, { args, registeredArguments }: Command): 
   return `error: ${cut(excess.join(' '))}: too many arguments, ${taken}`;
 }
 
-/** Short enough for a message. */
+/** Truncate a value for use in a message. */
 export function cut(value: string): string {
   return value.length <= longestName ? value : `${value.slice(0, longestName)}…`;
 }

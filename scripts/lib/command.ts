@@ -19,7 +19,7 @@ export async function main(work: () => Promise<number | undefined> | number | un
   }
 }
 
-/** What the person is told about an error: a sentence where the error is theirs to mend, else the defect in full. */
+/** A message for an error that the user can fix, or a stack trace for a bug. */
 function explain(error: unknown): string {
   if (error instanceof SettingsError) return error.mistakes.map((mistake) => `error: ${mistake}`).join('\n');
   if (error instanceof UserError) return `error: ${error.message}`;
@@ -29,7 +29,7 @@ function explain(error: unknown): string {
   return error.stack ?? error.message;
 }
 
-/** The exit status of a finished child, by the shell's convention for one that a signal ended. */
+/** The exit status of a child process. As in the shell, death by signal n is 128 + n. */
 export function statusOf({ exitCode, signal }: { exitCode: number | null; signal: NodeJS.Signals | null }): number {
   if (exitCode !== null) return exitCode;
   return signal === null ? 1 : 128 + constants.signals[signal];

@@ -1,4 +1,4 @@
-/** Writes what this machine remembers of a cluster: see cluster/cluster-record.ts. */
+/** Writes the local record of a cluster (see cluster/cluster-record.ts) and its remembered settings. */
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { currentAttempt, formerNotes, readRecord, recordPath, type ClusterRecord } from '../../cluster/cluster-record.js';
@@ -8,9 +8,9 @@ import { readTextFile } from '../../setup/text-file.mjs';
 import { projectDirectory, removePrivateFile, writePrivateFile } from './paths.js';
 
 /**
- * Note `changes`; undefined forgets.
+ * Merge `changes` into the record; an undefined value removes its field.
  *
- * Hooks that run at the same time write the same field or none, so nothing is lost between reading and writing.
+ * This needs no lock: hooks that run concurrently write the same field or none, so no update is lost.
  */
 export function changeRecord(prefix: string, changes: ClusterRecord, root = projectDirectory): void {
   const path = recordPath(root, prefix);
@@ -27,7 +27,7 @@ export function changeRecord(prefix: string, changes: ClusterRecord, root = proj
 
 export function forgetRecord(prefix: string, root = projectDirectory): void {
   const path = recordPath(root, prefix);
-  // first: without the record they would count again
+  // remove the legacy files first: without the record they would be read again
   removeFormerNotes(path);
   removePrivateFile(path);
 }
@@ -36,7 +36,7 @@ function removeFormerNotes(path: string): void {
   for (const name of formerNotes) rmSync(join(dirname(path), name), { force: true });
 }
 
-/** Whether a deploy has begun and not ended well: one of npm start, or the first one. */
+/** Whether the first deploy, or one by npm start, has begun and not succeeded. */
 export function isDeployUnfinished(prefix: string, root = projectDirectory): boolean {
   const { unfinished, firstDeploy } = readRecord(recordPath(root, prefix));
   return unfinished === true || firstDeploy?.finished === false;
@@ -69,25 +69,25 @@ function openNote<K extends keyof ClusterRecord>(prefix: string, field: K): Note
 }
 
 
-/** Only where the guards have just found nothing in the way: what is unknown to Terraform from now on is of this deploy. */
+/** Call only right after the guards have passed: any unmanaged object that appears later belongs to this deploy. */
 export function beginFirstDeploy(prefix: string, root = projectDirectory): void {
   const attempt = currentAttempt(readRecord(recordPath(root, prefix)).firstDeploy);
   changeRecord(prefix, { firstDeploy: { attempt, finished: false }, unmanaged: [] }, root);
 }
 
-/** The servers are a cluster now. One that is older than this record has none. */
+/** Record that the cluster has formed. A cluster that predates the record has no first deploy to finish. */
 export function finishFirstDeploy(prefix: string, root = projectDirectory): void {
   const { firstDeploy } = readRecord(recordPath(root, prefix));
   if (firstDeploy !== undefined) changeRecord(prefix, { firstDeploy: { ...firstDeploy, finished: true } }, root);
 }
 
-/** Whether a first deploy of this checkout has begun, and the servers have not become a cluster. */
+/** Whether this checkout has begun a first deploy whose cluster has not formed yet. */
 export function isFirstDeployUnfinished(prefix: string, root = projectDirectory): boolean {
   return readRecord(recordPath(root, prefix)).firstDeploy?.finished === false;
 }
 
 
-/** Remember settings of cluster `prefix` beside those that are remembered already: loadSettings finds them, until the cluster is destroyed. */
+/** Remember settings that were given to a command. loadSettings() applies them until the cluster is destroyed. */
 export function rememberSettings(prefix: string, settings: Partial<ClusterSettings>): void {
   const path = rememberedSettingsPath(projectDirectory, prefix);
   const before = JSON.parse(readTextFile(path) ?? '{}') as Partial<ClusterSettings>;

@@ -4,17 +4,14 @@ import { permissionFix } from '../../setup/docker.mjs';
 import { UserError, type InterruptedError } from './errors.js';
 import { outcomeOf, type Outcome, type Shell } from './shell.js';
 
-/**
- * What is wrong with Docker itself, and what to do about it; undefined where `problem`, what a docker command said, is about something
- * else.
- */
+/** Cause and fix if docker's error `problem` is about access to the engine; undefined for other errors. */
 export function engineProblem(problem: string): string | undefined {
   const right = permissionFix(problem);
   if (right !== undefined) return `this user has no right to use Docker: ${problem}; ${right}`;
   return silence.test(problem) ? unanswered(problem) : undefined;
 }
 
-/** As docker has said it since version 20.10, and since 29; and where it was in the middle of something. */
+/** An unreachable engine, in the wording of Docker 20.10 and of 29, or a connection lost during a request. */
 const silence =
   /^unexpected EOF$|cannot connect to the docker daemon|failed to connect to the docker api|error during connect|is the docker daemon running/i;
 const lookAtDocker = 'start Docker, or see "docker info" for what is wrong with it';
@@ -26,8 +23,8 @@ function unanswered(problem: string): string {
 /**
  * The output of a docker command that must not fail.
  *
- * @param what what went wrong when it failed
- * @param fix what to do then, where the engine itself answers
+ * @param what begins the error message
+ * @param fix ends the error message, unless the engine itself is the problem
  * @throws UserError with the cause and the fix
  */
 export function dockerAnswer({ ok, stdout, problem }: Outcome, what: string, fix = lookAtDocker): string {
@@ -35,7 +32,7 @@ export function dockerAnswer({ ok, stdout, problem }: Outcome, what: string, fix
   throw new UserError(engineProblem(problem) ?? `${what}: ${problem}; ${fix}`);
 }
 
-/** Why Docker does not answer now, and what to do about it; undefined when it does. @param limit milliseconds */
+/** Cause and fix if Docker does not answer within `limit` milliseconds; undefined if it does. */
 export async function askWhetherDockerAnswers($: Shell, limit = 10_000): Promise<string | undefined> {
   const asked = $({ timeout: limit, input: '' })`docker version --format ${'{{.Server.Version}}'}`;
   const outcome = outcomeOf(await asked, 'docker version', limit);
@@ -46,16 +43,16 @@ export async function askWhetherDockerAnswers($: Shell, limit = 10_000): Promise
 export interface LongCommand {
   /** Standard input. */
   readonly input: string;
-  /** Hears each line of the output. */
+  /** Called for each line of standard output. */
   readonly hear: (line: string) => void;
-  /** Ends the command. */
+  /** Terminates the command. */
   readonly end: AbortSignal;
 }
 
-/** Lines of the errors that are told. */
+/** How many of the last lines of standard error go into the error message. */
 const told = 4;
 
-/** @throws UserError with the last errors that it printed; InterruptedError */
+/** Run a long docker command and stream its output. @throws UserError with its last error lines; InterruptedError */
 export async function dockerLines(args: readonly string[], { input, hear, end }: LongCommand): Promise<void> {
   end.throwIfAborted();
   const child = spawn('docker', [...args], { stdio: ['pipe', 'pipe', 'pipe'], detached: true });
@@ -67,7 +64,7 @@ export async function dockerLines(args: readonly string[], { input, hear, end }:
     errors.push(line);
     errors.splice(0, errors.length - told);
   });
-  // one that fails at once may end without having read it
+  // a command that fails early may exit without reading its input
   child.stdin.on('error', () => undefined);
   child.stdin.end(input);
   try {

@@ -1,12 +1,12 @@
 /**
- * An error whose message is written for the person at the terminal: the value, the cause, what to do. Everything else that
- * is thrown is a defect of ours and is shown with its stack.
+ * An error whose message is written for the user: the value, the cause and the fix. Any other error is a bug and is
+ * shown with its stack trace.
  */
 export class UserError extends Error {
   override readonly name: string = 'UserError';
 }
 
-/** The person asked for the end before the work was done. */
+/** The user interrupted the command. */
 export class InterruptedError extends UserError {
   constructor(
     readonly signal: NodeJS.Signals,

@@ -1,4 +1,4 @@
-/** What must be so before anything is created: nobody else has our ports or our names. */
+/** Checks before anything is created: the cluster's ports and Docker names must be free. */
 import { createServer } from 'node:net';
 import { statePath } from '../../cluster/state-path.js';
 import { variableOf } from '../../cluster/settings.js';
@@ -12,7 +12,7 @@ import { deployedIds } from './terraform-state.js';
 /** A running container that publishes ports on the host. */
 export interface Publisher {
   readonly container: string;
-  /** Value of its label pgraft.cluster; empty without. */
+  /** The label pgraft.cluster; empty if missing. */
   readonly cluster: string;
   readonly ports: readonly number[];
 }
@@ -23,22 +23,22 @@ export interface NamedObject {
   readonly name: string;
   /** Docker's id; a volume has only its name. */
   readonly id: string;
-  /** Value of its label pgraft.cluster; empty without. */
+  /** The label pgraft.cluster; empty if missing. */
   readonly cluster: string;
 }
 
-/** A port that somebody listens on. */
+/** A port that is in use. */
 export interface BusyPort {
   readonly port: number;
-  /** Who, where that can be found. */
+  /** The container or process that listens on it, if known. */
   readonly holder: string | undefined;
 }
 
 /**
- * Everything that stands in the way of creating what is missing of the cluster `topology`, a sentence each; empty when
- * nothing does. What Terraform made of it before does not.
+ * One message for each obstacle to creating the missing parts of the cluster. Objects in its Terraform state are not
+ * obstacles.
  *
- * @param sweepComes what a killed first deploy left is not in the way, since it is yet to be removed
+ * @param sweepComes ignore the leftovers of a killed first deploy, because a sweep will remove them
  * @throws UserError when the Docker engine does not answer, or Terraform's state is damaged
  */
 export async function findObstacles(
@@ -52,7 +52,7 @@ export async function findObstacles(
   const wanted = hostPorts(topology).map(({ port }) => port);
   const toTry = wanted.filter((port) => !own.has(port));
   const busy = await busyPorts(toTry, bindAddress, publishers, $);
-  // Terraform takes a volume over as it is: right for one that our own unfinished deploy made, and for no other
+  // Terraform silently adopts an existing volume, which is safe only if our own unfinished deploy created it
   const unmanaged = (await unmanagedAmong(objects, prefix)).filter(
     ({ kind }) => kind !== 'volume' || !isDeployUnfinished(prefix),
   );
@@ -60,7 +60,7 @@ export async function findObstacles(
   return [...portObstacles(busy, topology), ...nameObstacles(objects, topology), ...unmanagedObstacles(inTheWay)];
 }
 
-/** What carries the label of cluster `prefix`, and this checkout's Terraform state does not know. */
+/** Objects that are labelled for cluster `prefix` but missing from this checkout's Terraform state. */
 export async function findUnmanaged(prefix: string, $: Shell): Promise<NamedObject[]> {
   return unmanagedAmong(await listObjects($), prefix);
 }
@@ -70,7 +70,7 @@ async function unmanagedAmong(objects: readonly NamedObject[], prefix: string): 
   return objects.filter(({ cluster, id }) => cluster === prefix && !deployed.has(id));
 }
 
-/** Pure: what busy ports mean. */
+/** One message for each busy port. */
 export function portObstacles(busy: readonly BusyPort[], topology: ClusterTopology): string[] {
   const wanted = hostPorts(topology);
   return busy.flatMap(({ port, holder }) => {
@@ -83,7 +83,7 @@ export function portObstacles(busy: readonly BusyPort[], topology: ClusterTopolo
   });
 }
 
-/** Pure: names of ours that somebody else's objects have. */
+/** One message for each foreign object that has one of the cluster's names. */
 export function nameObstacles(
   objects: readonly NamedObject[],
   { prefix, network, nodes, poolers = [], exporter }: ClusterTopology,
@@ -103,8 +103,8 @@ export function nameObstacles(
 }
 
 /**
- * Pure: what it means that `unmanaged` carry our label and Terraform does not know them. Containers and networks would be in
- * its way half-way through; a volume would even be taken over, with whatever data it has.
+ * The message for objects that have the cluster's label but are not in the state. A container or network would fail the
+ * deploy halfway, and a volume would be adopted together with its data.
  */
 export function unmanagedObstacles(unmanaged: readonly NamedObject[]): string[] {
   const [first] = unmanaged;
@@ -118,12 +118,12 @@ export function unmanagedObstacles(unmanaged: readonly NamedObject[]): string[] 
   ];
 }
 
-/** Pure: `container a, volume b`. */
+/** Formats as `container a, volume b`. */
 export function listed(objects: readonly Pick<NamedObject, 'kind' | 'name'>[]): string {
   return objects.map(({ kind, name }) => `${kind} ${name}`).join(', ');
 }
 
-/** Pure: the docker commands that remove `objects`, in the order that Docker asks for. */
+/** The docker commands that remove `objects`, in the order that Docker requires. */
 export function removalCommands(objects: readonly Pick<NamedObject, 'kind' | 'name'>[]): string[] {
   const commands = {
     container: 'docker container rm --force',
@@ -136,7 +136,7 @@ export function removalCommands(objects: readonly Pick<NamedObject, 'kind' | 'na
   });
 }
 
-/** Host ports in the text of docker's Ports column, such as `127.0.0.1:5432->5432/tcp, 0.0.0.0:7001-7002->7001-7002/tcp`. */
+/** Parse the host ports of docker's Ports column: `127.0.0.1:5432->5432/tcp, 0.0.0.0:7001-7002->7001-7002/tcp`. */
 export function publishedPorts(text: string): number[] {
   return [...text.matchAll(/:(\d+)(?:-(\d+))?->/g)].flatMap(([, first, last]) => {
     const from = Number(first);
@@ -191,7 +191,7 @@ async function busyPorts(
   return Promise.all(busy.map(async (port) => ({ port, holder: await holderOf(port, publishers, $) })));
 }
 
-/** Whether this machine could listen there now. An address that is not this machine's is Docker's to complain about. */
+/** Whether the port is unused. Other errors, such as a non-local address, are left for Docker to report. */
 export async function isFree(port: number, address: string): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();

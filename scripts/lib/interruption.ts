@@ -1,9 +1,9 @@
 /**
- * Runs a program that runs Terraform so that Ctrl-C ends Terraform in order.
+ * Runs a program that starts Terraform, so that Ctrl-C stops Terraform gracefully.
  *
- * A terminal gives SIGINT to all of its programs, and npm passes it on once more; of the second one Terraform drops its work. So the program is
- * kept out of the terminal's process group, and whichever terraform runs below it is asked to stop once: it finishes what it has begun and
- * writes its state.
+ * The terminal sends SIGINT to its process group, and npm forwards it a second time. A second SIGINT makes Terraform
+ * abort. So the program gets a process group of its own, and each terraform below it gets exactly one SIGINT: it
+ * finishes its current operations and writes its state.
  */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
@@ -11,16 +11,16 @@ import { statusOf } from './command.js';
 import { terraformBelow } from './processes.mjs';
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-/** Milliseconds between two looks for a terraform process that has not been asked yet: there are several in a row. */
+/** Milliseconds between scans for a new terraform process: the program starts several in sequence. */
 const lookEvery = 200;
 
 export interface Ended {
   readonly status: number;
-  /** The first signal that asked for the end; undefined when none did. */
+  /** The first signal received, if any. */
   readonly interruptedBy: NodeJS.Signals | undefined;
 }
 
-/** Where signals come from: this process, or a stand-in for it. */
+/** The source of signals: this process, or a fake in tests. */
 export interface SignalSource {
   on(name: NodeJS.Signals, listener: (name: NodeJS.Signals) => void): unknown;
   off(name: NodeJS.Signals, listener: (name: NodeJS.Signals) => void): unknown;
@@ -33,15 +33,14 @@ export interface Command {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Name of the Terraform program that it runs. */
   readonly terraform: string;
-  /** Hears each line that it prints. @default - its output is on this terminal */
+  /** Called for each line of output. @default - the output goes to this terminal */
   readonly output?: ((line: string) => void) | undefined;
 }
 
 /**
- * Run `command` with nothing to read, to its end, whatever signals come meanwhile.
+ * Run the command without input and wait until it exits, even if signals arrive.
  *
- * @param source where signals come from
- * @param tell hears once that the end was asked for
+ * @param notify called with a message at the first signal
  */
 export async function runToCompletion(
   { program, args, cwd, env, terraform, output }: Command,
@@ -68,7 +67,7 @@ export async function runToCompletion(
     }
   };
   const onSignal = (name: NodeJS.Signals) => {
-    // npm passes on the signal that the terminal gave us already, and a second one would make Terraform drop its work
+    // npm forwards the signal that the terminal has already sent
     if (interruptedBy !== undefined) return;
     interruptedBy = name;
     tell('\nInterrupted. Terraform finishes what it has begun and then stops; please wait.');
@@ -94,6 +93,6 @@ function signal(pid: number, name: NodeJS.Signals): void {
   try {
     process.kill(pid, name);
   } catch {
-    // it has ended by itself
+    // it has already exited
   }
 }

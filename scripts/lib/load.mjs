@@ -1,6 +1,6 @@
 /**
- * Loads a TypeScript file of this project in one piece. Most of a command's start would go into loading and translating some
- * hundred files one by one, so that is done once, for all commands together, until a source changes.
+ * Loads a TypeScript entry point from a cached bundle. Compiling hundreds of files one by one would dominate the
+ * startup time, so all commands are bundled together, and again only when a source changes.
  */
 import { createHash } from 'node:crypto';
 import {
@@ -28,7 +28,7 @@ const cache = isInstalled
   ? join(projectDirectory, '.pgraft', '.cache')
   : join(root, 'node_modules', '.cache', 'pgraft-cluster');
 const anHour = 3_600_000;
-/** Packages that nearly every command loads: their hundreds of files are compiled along, since to read them was a third of what a command cost. */
+/** Packages that almost every command loads. Unbundled, reading their files takes a third of a command's time. */
 const along = [
   '@balena/dockerignore',
   'commander',
@@ -40,11 +40,14 @@ const along = [
   'zod',
   'zx/core',
 ];
-/** npm writes that file last, whatever it installs. Other package managers have none: nobody would notice that a package has changed. */
+/**
+ * npm writes this file at the end of every install. With other package managers a changed package cannot be detected,
+ * so no package is bundled.
+ */
 const lastInstall = statSync(join(root, isInstalled ? '..' : 'node_modules', '.package-lock.json'), {
   throwIfNoEntry: false,
 });
-/** Where the files are that are loaded by name: main.ts, the commands, the hooks. */
+/** The directories of main.ts, the commands and the hooks. */
 const loaded = ['', 'scripts', join('scripts', 'hooks')];
 
 /**
@@ -52,7 +55,8 @@ const loaded = ['', 'scripts', join('scripts', 'hooks')];
  * @returns {Promise<any>} its module
  */
 export async function load(file) {
-  // for other projects of this shell: pg would look for a package that is not here, docker for our image in a registry, and the image would stay in a builder
+  // Ignore variables meant for other projects. With them pg would load a missing package, docker would look for our
+  // image in a registry, or the built image would stay inside a builder.
   for (const name of ['NODE_PG_FORCE_NATIVE', 'DOCKER_DEFAULT_PLATFORM', 'DOCKER_CONTENT_TRUST', 'BUILDX_BUILDER'])
     delete process.env[name];
   if (isInstalled) printAsInstalled();
@@ -60,13 +64,13 @@ export async function load(file) {
   if (home) process.env['PGRAFT_HOME'] ??= home;
   const compiled = await compile().catch(() => undefined);
   if (compiled !== undefined) return import(pathToFileURL(join(compiled, file.replace(/\.ts$/, '.mjs'))).href);
-  // the cache cannot be written, a source is elsewhere, or has a mistake, of which this tells
+  // The cache is unwritable, a source is outside the hashed directories, or it has an error, which tsx will report.
   const { register } = await import('tsx/esm/api');
   register();
   return import(pathToFileURL(join(root, file)).href);
 }
 
-/** The command reads the file, too, and reports what is wrong with it. */
+/** Errors are ignored: the command reads the file again and reports them. */
 function homeInEnvFile() {
   try {
     return parseEnvText(readTextFile(join(projectDirectory, '.env')) ?? '').values['PGRAFT_HOME'];
@@ -75,7 +79,7 @@ function homeInEnvFile() {
   }
 }
 
-/** The directory with the compiled files, made when the sources have changed. */
+/** The directory of the bundle, rebuilt if the sources have changed. */
 async function compile() {
   const parts = ['cluster', 'constructs', 'scripts'].flatMap((directory) =>
     readdirSync(join(root, directory), { recursive: true, encoding: 'utf8' })
@@ -95,7 +99,7 @@ async function compile() {
   return compiled;
 }
 
-/** npm gives the files of every version the same time, and moves packages when others are installed. */
+/** Identifies an installation: npm gives all versions the same mtime, and moves packages when it installs others. */
 function installation() {
   const file = join(root, 'package.json');
   const { dependencies } = JSON.parse(readFileSync(file, 'utf8'));
@@ -103,7 +107,7 @@ function installation() {
 }
 
 /**
- * Built beside and renamed: others may be about to do the same.
+ * Build in a temporary directory and rename it, because other processes may be building too.
  *
  * @param {string[]} sources
  * @param {string} compiled
@@ -111,7 +115,7 @@ function installation() {
 async function build(sources, compiled) {
   const esbuild = await import('esbuild');
   mkdirSync(cache, { recursive: true });
-  // the user's repository gets no state and no secrets
+  // keep state and secrets out of the user's repository
   if (isInstalled) writeFileSync(join(dirname(cache), '.gitignore'), '*\n');
   removeOld();
   const aside = mkdtempSync(join(cache, 'new-'));
@@ -141,12 +145,12 @@ async function build(sources, compiled) {
   }
 }
 
-/** Some packages are CommonJS, and ask for Node's own modules so. */
+/** CommonJS packages need `require` to load Node's built-in modules. */
 const requireForPackages =
   `import { createRequire as requireIn } from 'node:module';\n` +
   `const require = requireIn(${JSON.stringify(pathToFileURL(join(root, 'package.json')).href)});`;
 
-/** Whoever was about to build is done after an hour, and whoever has loaded an older state does not need its files again. */
+/** After an hour any concurrent build has finished, and a process that loaded an old bundle no longer reads it. */
 function removeOld() {
   for (const name of readdirSync(cache)) {
     const path = join(cache, name);
@@ -155,8 +159,8 @@ function removeOld() {
 }
 
 /**
- * A compiled file is elsewhere, and its source must not notice: what names its own place names that of the source, and plain
- * JavaScript is loaded from where it is, once, whoever loads it.
+ * Hides the bundle's location from the code: `import.meta` refers to the source file. Plain JavaScript stays external,
+ * so that each such module is loaded only once.
  *
  * @type {import('esbuild').Plugin}
  */
@@ -183,8 +187,9 @@ function isOfPackage(path) {
 }
 
 /**
- * Those along are compiled with all that they ask for, but for what pg can do without. The others stay where they are, so that an app has CDKTF
- * once; and the compiled files of an installed program are in the user's directory, from where they may not be found.
+ * Bundles `bundledPackages` with their dependencies, except the optional pg-native. Other packages stay external, so
+ * that an app has a single CDKTF. An installed program imports them by absolute path, because they may not resolve from
+ * its bundle in the user's directory.
  *
  * @type {import('esbuild').Plugin}
  */

@@ -1,6 +1,6 @@
 /**
- * One change of the cluster at a time from this checkout: what takes a server out of service, moves leadership or deploys. Somebody else's
- * is for the servers themselves to refuse.
+ * The operation lock: a checkout runs one deploy, switchover or other change of a cluster at a time. Conflicting
+ * changes from other checkouts are refused by the servers themselves.
  */
 import { existsSync, mkdirSync, readlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -12,10 +12,10 @@ import { describeProcess, runningTerraform, type Describe, type ProcessFacts } f
 import { openRollingUpdateLock } from './rolling-update-lock.js';
 
 /**
- * Do `work`, if nothing else is under way.
+ * Run `work` under the lock.
  *
- * @param what the command, as whoever comes meanwhile is told it
- * @throws UserError naming what is under way; nothing was changed then
+ * @param what the command's name, shown to commands that find the lock taken
+ * @throws UserError naming the running operation; nothing was changed
  */
 export async function withOperation<T>(
   prefix: string,
@@ -27,13 +27,17 @@ export async function withOperation<T>(
   return withLockOrFail(lockPath(directory), what, work, (owner) => underWay(prefix, owner));
 }
 
-/** For whoever looks before anything is created. @throws UserError naming what is under way */
+/** Check the lock without creating any file. @throws UserError naming the running operation */
 export function refuseDuringOperation(prefix: string, directory = clusterDirectory(prefix)): void {
   const owner = holderOf(lockPath(directory));
   if (owner !== undefined) throw underWay(prefix, owner);
 }
 
-/** For a cluster in a stack of somebody's own, whose deploys take no lock of ours. @throws UserError while one has a server out of service */
+/**
+ * Deploys of a user's own stack do not take the operation lock, but their hooks take the rolling-update lock.
+ *
+ * @throws UserError while a deploy has a server out of service
+ */
 export function refuseDuringRollingUpdate(prefix: string): void {
   const lock = openRollingUpdateLock(prefix).holder();
   if (lock !== undefined)
@@ -44,7 +48,7 @@ function lockPath(directory: string): string {
   return join(directory, 'operation.lock');
 }
 
-/** @throws UserError while Terraform, started by whomever, changes the cluster of this checkout */
+/** @throws UserError while Terraform changes this checkout's cluster, however it was started */
 export function refuseDuringDeploy(
   prefix: string,
   root = projectDirectory,
@@ -52,7 +56,7 @@ export function refuseDuringDeploy(
 ): void {
   const running = terraformWithin(root, terraform);
   const lock = lockInfoPath(statePath(root, prefix));
-  // one that was killed leaves the file
+  // a killed Terraform leaves its lock file behind
   if (!existsSync(lock) || running === undefined) return;
   throw new UserError(
     `Terraform changes cluster ${prefix} (process ${running.pid}): nothing was changed; run this again when that has ended ` +
@@ -61,30 +65,32 @@ export function refuseDuringDeploy(
 }
 
 export interface LockPlace {
-  /** Where stacks are synthesized to, absolute. */
+  /** The absolute directory that stacks are synthesized to. */
   readonly outdir: string;
   /** @default - the cluster's own directory */
   readonly directory?: string;
   readonly describe?: Describe;
   readonly from?: number;
-  /** Every terraform process, and where it works. @default - those of this machine */
+  /** Lists terraform processes and their working directories. @default - those of this machine */
   readonly terraform?: () => readonly WorkingProcess[];
 }
 
 interface WorkingProcess {
   readonly pid: number;
-  /** Undefined where that cannot be known. */
+  /** Undefined when it cannot be read. */
   readonly directory: string | undefined;
 }
 
 const changing = ['deploy', 'apply', 'destroy'];
 
 /**
- * Take the lock when the cdktf above changes the cluster. One that only looks is let through, unless it would write where the stacks of
- * a running deploy are.
+ * Take the lock on behalf of the parent cdktf process, if that deploys or destroys. main.ts is the first thing that
+ * cdktf runs, so the lock covers synthesis too. It expires when cdktf exits.
  *
- * @returns the change that this begins; undefined where npm start or destroy (which has the lock) goes on with one
- * @throws UserError naming what is under way; nothing was synthesized then
+ * A read-only cdktf command needs no lock, but is refused if it would overwrite the stacks of a running deploy.
+ *
+ * @returns the action that begins; undefined if it is read-only, or if npm start or destroy already holds the lock
+ * @throws UserError naming the running operation, before anything is synthesized
  */
 export function claimDeploy(prefix: string, place: LockPlace): 'deploy' | 'destroy' | undefined {
   const { outdir, directory = clusterDirectory(prefix), describe = describeProcess, from = process.pid } = place;
@@ -92,7 +98,7 @@ export function claimDeploy(prefix: string, place: LockPlace): 'deploy' | 'destr
   const cdktf = above.find((facts) => actionOf(facts) !== undefined);
   const path = join(directory, 'operation.lock');
   const held = readLock(path);
-  // npm start, or npm run destroy, has it and has called this cdktf
+  // the holder is npm start or npm run destroy, which started this process
   if (held !== undefined && isAlive(held) && above.some(({ pid }) => pid === held.pid)) return undefined;
   const action = cdktf && actionOf(cdktf);
   if (cdktf === undefined || action === undefined || !changing.includes(action)) {
@@ -100,7 +106,7 @@ export function claimDeploy(prefix: string, place: LockPlace): 'deploy' | 'destr
     return undefined;
   }
   if (held !== undefined && isAlive(held)) throw underWay(prefix, held);
-  // a cdktf that was killed leaves its terraform, which finishes what it has begun
+  // a killed cdktf leaves its terraform running
   const left = (place.terraform ?? workingTerraform)().find((one) => one.directory?.startsWith(`${outdir}/`) === true);
   if (left !== undefined) throw underWay(prefix, { pid: left.pid, what: 'terraform, of a deploy that was killed,' });
   mkdirSync(directory, { recursive: true, mode: 0o700 });
@@ -109,12 +115,12 @@ export function claimDeploy(prefix: string, place: LockPlace): 'deploy' | 'destr
   return action === 'destroy' ? 'destroy' : 'deploy';
 }
 
-/** Every terraform process of this machine, and where it works. */
+/** All terraform processes of this machine, with their working directories. */
 export function workingTerraform(): WorkingProcess[] {
   return runningTerraform().map(({ pid }) => ({ pid, directory: directoryOf(pid) }));
 }
 
-/** One that works, or may work, in the checkout at `root`. */
+/** A terraform process whose working directory is in the checkout at `root`, or unknown. */
 export function terraformWithin(
   root: string,
   working: readonly WorkingProcess[] = workingTerraform(),
@@ -130,7 +136,7 @@ function directoryOf(pid: number): string | undefined {
   }
 }
 
-/** What is thrown at whoever comes while `owner` changes the cluster. */
+/** The error for a command that finds another operation running. */
 export function underWay(
   prefix: string,
   { pid, what = 'another command' }: { readonly pid: number; readonly what?: string },
@@ -148,7 +154,7 @@ function ancestors(describe: Describe, from: number): ProcessFacts[] {
   return found;
 }
 
-/** Such as `deploy`; undefined for what is no cdktf command line. */
+/** The cdktf subcommand, such as `deploy`; undefined if the process is not cdktf. */
 export function actionOf({ command }: ProcessFacts): string | undefined {
   const program = command.slice(0, 3).findIndex((part) => ['cdktf', 'cdktf.js'].includes(basename(part)));
   if (program === -1) return undefined;

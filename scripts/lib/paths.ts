@@ -21,11 +21,7 @@ export function clusterDirectory(prefix: string): string {
   return resolve(projectDirectory, stateDirectory(prefix));
 }
 
-/**
- * Write a file that only its owner reads, whole or not at all: written beside, synced, renamed, directory synced.
- *
- * Its directory is made, for the owner alone, when missing.
- */
+/** Write an owner-only file atomically and durably. Creates the directory, also owner-only, if it is missing. */
 export function writePrivateFile(path: string, text: string): void {
   const directory = dirname(path);
   mkdirSync(directory, { recursive: true, mode: 0o700 });
@@ -48,13 +44,13 @@ export function writePrivateFile(path: string, text: string): void {
   syncDirectory(directory);
 }
 
-/** A file that writePrivateFile() has written, with what a process that was killed may have left of it. */
+/** Remove a file of writePrivateFile(), and any temporary file that a killed writer left. */
 export function removePrivateFile(path: string): void {
   removeAsides(path);
   rmSync(path, { force: true });
 }
 
-/** What processes that have ended were about to write. */
+/** Remove the temporary files of writers that have exited. */
 function removeAsides(path: string): void {
   const directory = dirname(path);
   if (!existsSync(directory)) return;

@@ -1,7 +1,7 @@
 /**
- * Who started this process, and what it started: from /proc on Linux, from ps elsewhere.
+ * Inspects the process tree, through /proc on Linux and ps elsewhere.
  *
- * Plain JavaScript with types in comments: hooks ask it before anything that has to be compiled is loaded.
+ * This is plain JavaScript because hooks use it before they load anything that needs compiling.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -44,14 +44,14 @@ export function ancestorTerraform(
 /** @type {{ terraform: ProcessFacts | undefined } | undefined} */
 let run;
 
-/** The same, as it was when this was asked first: once that terraform has ended, it is nobody's ancestor any more. */
+/** ancestorTerraform(), cached: after that process exits, it can no longer be found among the ancestors. */
 export function terraformOfRun() {
   run ??= { terraform: ancestorTerraform() };
   return run.terraform;
 }
 
 /**
- * Whether process `ancestor` has started this one, itself or through others, and still runs.
+ * Whether process `ancestor` is still running and started this one, directly or indirectly.
  *
  * @param {number} ancestor
  * @param {Describe} describe
@@ -64,7 +64,7 @@ export function runsUnder(ancestor, describe = describeProcess, from = process.p
 }
 
 /**
- * The terraform (or tofu) processes that process `root` started, itself or through others.
+ * The terraform (or tofu) processes among the descendants of process `root`.
  *
  * @param {number} root
  * @param {string} binary
@@ -91,7 +91,7 @@ function isTerraform({ command }, binary) {
 /**
  * Whether the run of `terraform` (see ancestorTerraform) tears the whole cluster down.
  *
- * Asked of the running process itself: it can be interrupted and run again at any moment, and is still what it is.
+ * This reads the live process's command line, which cannot be stale after an interrupted run.
  *
  * @param {ProcessFacts | undefined} terraform
  */
@@ -100,10 +100,10 @@ export function isTearingDown(terraform) {
 }
 
 /**
- * Whether a terraform command line destroys everything: `destroy`, or `apply -destroy`, of the whole configuration.
+ * Whether a terraform command line destroys everything: `destroy` or `apply -destroy` without targets.
  *
  * @param {readonly string[]} command
- * @param {Readonly<Record<string, string | undefined>>} env terraform's environment, which may add arguments; a hook inherits it
+ * @param {Readonly<Record<string, string | undefined>>} env inherited from terraform; it may add arguments
  */
 export function isDestroy(command, env = process.env) {
   const given = command.slice(1);

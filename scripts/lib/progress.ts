@@ -1,24 +1,24 @@
-/** Finished lines on standard output, and beside them, on standard error, what goes on now. */
+/** Terminal output: results go to standard output, and the current activity to standard error. */
 import { createLogUpdate } from 'log-update';
 import prettyMs from 'pretty-ms';
 
 export interface Progress {
-  /** What is being worked on, until something else is. */
+  /** Set the current activity. */
   working(on: string): void;
-  /** Something new about it. */
+  /** Show a detail of the current activity. */
   detail(text: string): void;
-  /** A line that stays. */
+  /** Print a permanent line. */
   print(line: string): void;
-  /** Nothing is being worked on any more. */
+  /** Stop showing activity. */
   end(): void;
 }
 
 const frames = ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '⠏'];
 const redrawEvery = 100;
-/** Milliseconds between two details where each is a line of its own. */
+/** Minimum milliseconds between two details when each is printed as a line. */
 const detailEvery = 10_000;
 
-/** On a terminal one line that changes, else a line for a detail now and then. */
+/** A spinner on a terminal; otherwise an occasional line of detail. */
 export function openProgress(output: NodeJS.WriteStream, aside: NodeJS.WriteStream): Progress {
   return aside.isTTY ? movingProgress(output, aside) : plainProgress(output, aside);
 }
@@ -74,10 +74,7 @@ function movingProgress(output: NodeJS.WriteStream, aside: NodeJS.WriteStream): 
   };
 }
 
-/**
- * Whether output has colours: where it is a terminal that has them and the person has not refused them (NO_COLOR; FORCE_COLOR asks for
- * them everywhere).
- */
+/** Output is coloured on a capable terminal. NO_COLOR disables colours, and FORCE_COLOR enables them everywhere. */
 export function hasColours(terminal: boolean, { NO_COLOR, FORCE_COLOR, TERM }: NodeJS.ProcessEnv = process.env): boolean {
   if ((NO_COLOR ?? '') !== '' || FORCE_COLOR === '0') return false;
   return (FORCE_COLOR ?? '') !== '' || (terminal && TERM !== 'dumb');

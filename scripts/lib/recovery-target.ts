@@ -1,4 +1,4 @@
-/** The moment that somebody wants a cluster put back to, as he writes it. Pure. */
+/** Parses the target of a point-in-time recovery. */
 import { UserError } from './errors.js';
 
 export type RecoveryTarget =
@@ -7,14 +7,14 @@ export type RecoveryTarget =
   | { readonly kind: 'time'; readonly at: number }
   /** The end of that backup. */
   | { readonly kind: 'backup'; readonly name: string }
-  /** What pg_create_restore_point() was given. */
+  /** The name given to pg_create_restore_point(). */
   | { readonly kind: 'name'; readonly name: string };
 
 const backupName = /^\d{8}-\d{6}F(_\d{8}-\d{6}[DI])?$/;
 const time = /^(\d{4}-\d{2}-\d{2})[T ](\d{1,2}:\d{2}(?::\d{2}(?:\.\d+)?)?) ?(Z|UTC|[+-]\d{2}(?::?\d{2})?)?$/i;
 const longestName = 63;
 
-/** A time without a zone is one of this machine. @throws UserError */
+/** A time without a zone is local time. @throws UserError */
 export function parseRecoveryTarget(text: string): RecoveryTarget {
   const given = text.trim();
   if (given.toLowerCase() === 'latest') return { kind: 'latest' };
@@ -39,7 +39,7 @@ export function parseRecoveryTarget(text: string): RecoveryTarget {
   return { kind: 'name', name: given };
 }
 
-/** As `pgraft-node restore` takes it. */
+/** The target as an input line of `pgraft-node restore`. */
 export function recoveryTargetLine(moment: RecoveryTarget): string {
   if (moment.kind === 'latest') return 'to=latest';
   if (moment.kind !== 'time') return `to=${moment.kind} ${moment.name}`;

@@ -1,15 +1,15 @@
 import prettyMs from 'pretty-ms';
 import { openProgress, type Progress } from './progress.js';
 
-/** Where the person hears what is done, step by step. */
+/** Reports the steps of a command to the user. */
 export interface Report {
   /** Run `work` as a step: its title while it runs, the time it took when done. */
   step<T>(title: string, work: (progress: (line: string) => void) => Promise<T>): Promise<T>;
-  /** A sentence of its own. */
+  /** Print a line outside of any step. */
   note(line: string): void;
 }
 
-/** Steps as plain lines (Terraform prefixes those of a hook with its resource), on a terminal with what goes on now. */
+/** Plain lines, plus a spinner on a terminal. Terraform prefixes a hook's lines with its resource. */
 export function openReport(output: NodeJS.WriteStream = process.stdout): Report {
   return output.isTTY ? terminalReport(output) : lineReport((line) => output.write(`${line}\n`));
 }
@@ -35,7 +35,7 @@ export function lineReport(write: (line: string) => void): Report {
   };
 }
 
-/** A report of steps within a step. */
+/** Reports substeps as the progress of an enclosing step. */
 export function nestedReport(progress: (line: string) => void): Report {
   return {
     note: progress,
@@ -46,7 +46,7 @@ export function nestedReport(progress: (line: string) => void): Report {
   };
 }
 
-/** The same lines, and beside them what goes on now. */
+/** Shows a spinner only while a step runs, so that the caller has nothing to close. */
 function terminalReport(output: NodeJS.WriteStream): Report {
   return {
     note: (line) => output.write(`${line}\n`),

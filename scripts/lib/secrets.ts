@@ -12,23 +12,23 @@ const schema = z.strictObject({
   superuser_password: z.string().min(1),
   replication_password: z.string().min(1),
   application_password: z.string().min(1),
-  /** The one that the servers' challenges are made with. */
+  /** The key with which servers authenticate to each other. */
   raft_key: raftKey,
-  /** While the key is changed, as far as servers know both: the one that comes into use next, or the one that is about to go. */
+  /** Set during a key rotation, while servers accept two keys: the incoming one or the outgoing one. */
   next_raft_key: raftKey.optional(),
   former_raft_key: raftKey.optional(),
   /** Allows each server to form the Raft group once (R4); the same for all servers of one bootstrap. */
   formation_token: z.string().min(1),
-  /** The Raft group has formed: from now on a server without data is no reason to initialise one. */
+  /** The Raft group has formed, so a server without data must never initialise a new cluster. */
   formed: z.boolean(),
-  /** Ids of the servers that the group was last known to have. */
+  /** The ids of the last known members. */
   members: z.array(z.int()),
 });
 
-/** A cluster's secrets, and what this machine remembers about the cluster. */
+/** A cluster's secrets, and whether and with which members its Raft group has formed. */
 export type Secrets = z.infer<typeof schema>;
 
-/** The secrets that a node can give back, by the names that `pgraft-node secret` knows. */
+/** Maps the names of `pgraft-node secret` to the fields that they recover. */
 const kept = {
   superuser: 'superuser_password',
   replication: 'replication_password',
@@ -47,7 +47,7 @@ export function generateRaftKey(): string {
   return randomBytes(32).toString('hex');
 }
 
-/** The keys that a server may be given now, the one in use first; two while the key is changed. */
+/** The keys to send to a server, the active one first. There are two during a rotation. */
 export function raftKeys({ raft_key, next_raft_key, former_raft_key }: Secrets): string[] {
   return [raft_key, next_raft_key ?? former_raft_key].filter((key) => key !== undefined);
 }
@@ -85,14 +85,14 @@ export function readSecrets(path: string): Secrets | undefined {
   }
 }
 
-/** Every secret value of cluster `prefix` that this machine has, so that it can be kept out of what is shown. */
+/** All locally known secret values of cluster `prefix`, for redacting output. */
 export function knownSecrets(prefix: string): string[] {
   try {
     const secrets = readSecrets(secretsPath(prefix));
     const ofBackups = readArchives(prefix).flatMap(({ encryption, s3 }) => [encryption, s3?.key, s3?.secret]);
     return [...Object.values(secrets ?? {}), ...ofBackups].filter((value) => typeof value === 'string');
   } catch (error) {
-    // nothing was read from the file, so nothing of it can be shown
+    // the file could not be read, so none of its values can leak
     if (error instanceof UserError) return [];
     throw error;
   }
@@ -107,11 +107,11 @@ export function removeSecrets(path: string): void {
 }
 
 /**
- * Ask a server for the secrets that this machine has lost.
+ * Recover lost secrets from a server.
  *
- * @param ask gives one secret (`pgraft-node secret <name>` on a configured server); of the Raft key two lines while it is changed
- * @param formed whether that server says that the group has formed
- * @throws UserError when the server does not give them
+ * @param ask runs `pgraft-node secret <name>` on a configured server; the Raft key has two lines during a rotation
+ * @param formed whether that server reports that the group has formed
+ * @throws UserError when the server does not return them
  */
 export async function recoverSecrets(
   ask: (name: SecretName) => Promise<string>,
@@ -131,7 +131,7 @@ export async function recoverSecrets(
   }
 }
 
-/** What a node is told, over standard input and never otherwise: `key=value` lines of `pgraft-node configure`. */
+/** The `key=value` input of `pgraft-node configure`. It holds secrets: pass it only on standard input. */
 export function configureLines(secrets: Secrets, { initialCluster, form }: { initialCluster: string; form: boolean }) {
   const [raft_key = '', second_raft_key] = raftKeys(secrets);
   const lines = [

@@ -1,15 +1,15 @@
 import { $ as zx, type ProcessOutput } from 'zx/core';
 import { UserError } from './errors.js';
 
-// bash takes a command whose input is a socket (as Node's pipes are) for a remote login and reads ~/.bashrc, which may be slow
-// or wait for a lock, unless it is told that it runs below another shell
+// When its input is a socket, as Node's pipes are, bash assumes a remote login and reads ~/.bashrc, which may be slow
+// or block. It does not do so as a nested shell.
 if (!(Number(process.env['SHLVL']) >= 1)) process.env['SHLVL'] = '1';
 
-/** zx as our scripts use it: quiet, and a failed command is looked at by its caller. */
+/** zx without output or exceptions: callers check the result. */
 export const $ = zx({ nothrow: true, quiet: true });
 export type Shell = typeof $;
 
-/** A command that ran to its end, or did not. */
+/** The result of a command. */
 export interface Outcome {
   readonly ok: boolean;
   readonly stdout: string;
@@ -20,11 +20,11 @@ export interface Outcome {
 /** Milliseconds that zx's clock and its timer may differ by. */
 const rounding = 10;
 
-/** Read a zx output: a timed-out command has no exit code but the signal that zx sent it; others can be ended by signals, too. */
+/** Interpret a zx result. A signal alone does not prove a timeout, so the duration is checked too. */
 export function outcomeOf(output: ProcessOutput, what: string, limit: number): Outcome {
   const { exitCode, signal, stdout, duration } = output;
   if (exitCode === 0 && signal === null) return { ok: true, stdout, problem: '' };
-  // docker takes the signal for a wish, and ends by itself
+  // docker catches SIGTERM and exits with 143
   if ((signal !== null || exitCode === 143) && duration >= limit - rounding) {
     return { ok: false, stdout, problem: `${what} took longer than ${limit} ms and was stopped` };
   }
@@ -33,12 +33,12 @@ export function outcomeOf(output: ProcessOutput, what: string, limit: number): O
   return { ok: false, stdout, problem: told === '' ? `${what} ended with status ${exitCode ?? 'unknown'}` : told };
 }
 
-/** Run docker with something to read. Where it fails, it may end without having read that, and says itself why. */
+/** Run docker with `input`. A broken pipe is ignored: docker has then failed early and reports the cause itself. */
 export async function dockerWithInput(
   args: readonly string[],
   { $, input, limit }: { readonly $: Shell; readonly input: string; readonly limit: number },
 ): Promise<ProcessOutput> {
-  // zx takes an empty string for no input, and would never end it
+  // zx treats an empty string as no input and would never close the pipe
   const running = $({ timeout: limit, input: Buffer.from(input) })`docker ${args}`;
   running.stdin.on('error', () => undefined);
   return running;

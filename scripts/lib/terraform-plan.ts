@@ -1,4 +1,4 @@
-/** Plans the stack without changing anything: synthesized to a directory of its own, without a lock on the state. */
+/** Plans the stack without side effects: it is synthesized to a separate directory, and the state is not locked. */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
@@ -12,20 +12,20 @@ import { outcomeOf, type Outcome, type Shell } from './shell.js';
 import { forgetElsewhere, terraformEnvironment } from './terraform.js';
 
 export interface StackPlan {
-  /** `terraform show -json` of it. */
+  /** The output of `terraform show -json`. */
   readonly json: string;
-  /** What Terraform prints of it for people. */
+  /** The human-readable plan. */
   readonly text: string;
 }
 
 export interface PlanOptions {
-  /** Look at Docker for what was changed since the last deploy; without, the state is believed. */
+  /** Check Docker for drift since the last deploy. If false, the state is trusted. */
   readonly refresh: boolean | Promise<boolean>;
   /** @default - the cluster's own, beside its state */
   readonly directory?: string;
 }
 
-/** Where the stack of a plan is synthesized to: neither a deploy nor its locks are there. */
+/** The output directory for plans, which deploys never use or lock. */
 export function planDirectory(prefix: string): string {
   return join(clusterDirectory(prefix), 'plan.out');
 }
@@ -73,7 +73,7 @@ export async function planStack(
     const planArguments = ['plan', '-input=false', '-no-color', '-lock=false', '-out=tfplan', ...options];
     let planned = await terraform(planArguments, limits.plan);
     if (!planned.ok) {
-      // the directory is new, or what it was made ready for has changed: the provider, its version, its build
+      // the directory is new, or the provider, its version or its build has changed since init
       rmSync(join(stack, '.terraform.lock.hcl'), { force: true });
       expectDone('init', await terraform(['init', '-input=false', '-no-color', '-lock=false'], limits.init));
       planned = await terraform(planArguments, limits.plan);
@@ -89,7 +89,7 @@ export async function planStack(
   }
 }
 
-/** Pure: what Terraform calls errors, on one line: without its border, its warnings, and where in the synthesized file that is. */
+/** Terraform's errors on one line, without borders, warnings and source locations. */
 export function terraformErrors(stderr: string): string {
   const text = stderr.replaceAll(/^[│╷╵] ?/gm, '');
   const errors = text.split(/^(?=Error: |Warning: )/m).filter((part) => part.startsWith('Error: '));
@@ -104,19 +104,22 @@ export function terraformErrors(stderr: string): string {
   return paragraphs.filter((part) => part !== '' && !/^(with|on) \S+( line \d+)?,/.test(part)).join('; ');
 }
 
-/** Pure: what `terraform plan` prints, without how it got there and what to do with the file. */
+/** The output of `terraform plan` without the refresh messages and the closing instructions. */
 export function changesOnly(text: string): string {
   const lines = text.split('\n').filter((line) => !/: (Refreshing state\.\.\.|Reading\.\.\.|Read complete)/.test(line));
   const end = lines.findIndex((line) => /^─{20,}$/.test(line));
   return (end === -1 ? lines : lines.slice(0, end)).join('\n').trim();
 }
 
-/** The oldest that the engines have which we support (20.10). */
+/** The API version of Docker 20.10, the oldest supported engine. */
 const apiVersion = '1.41';
 
-/** Do `work` with an environment in which a Docker engine answers pings. */
+/**
+ * Run `work` with an environment that points to a stub engine, which answers only pings. This allows a plan without
+ * Docker: the Docker providers do not start without a ping, even when they make no other request.
+ */
 export async function withDockerStandIn<T>(work: (env: Readonly<Record<string, string>>) => Promise<T>): Promise<T> {
-  // short: the path of a socket may have some hundred characters only
+  // a socket path is limited to about 100 characters
   const directory = mkdtempSync(join(tmpdir(), 'pgraft-'));
   const socket = join(directory, 'docker.sock');
   const server = createServer(({ url = '' }, response) => {
@@ -128,7 +131,7 @@ export async function withDockerStandIn<T>(work: (env: Readonly<Record<string, s
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject).listen(socket, resolve);
     });
-    // an empty one counts as none
+    // an empty variable counts as unset
     return await work({
       DOCKER_HOST: `unix://${socket}`,
       DOCKER_TLS_VERIFY: '',

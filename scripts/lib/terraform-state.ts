@@ -1,8 +1,8 @@
 /**
- * What Terraform's state says that it made in Docker.
+ * Reads the Docker objects in a Terraform state.
  *
- * Terraform writes a state in place, so that half of one is left when it is killed meanwhile. Hooks keep the backup near to what there is;
- * who reads half a state next, and finds nobody writing it, puts the backup in its place.
+ * Terraform writes its state in place, so a kill can leave it truncated. Hooks keep the backup up to date. A reader
+ * that finds a truncated state and no running Terraform restores the backup.
  */
 import { accessSync, constants, existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -14,7 +14,7 @@ import { UserError } from './errors.js';
 import { projectDirectory, writePrivateFile } from './paths.js';
 import { found, notYet, waitUntil, type ProbeResult } from './wait.js';
 
-/** What OpenTofu writes in the place of a state when TF_ENCRYPTION tells it to. */
+/** The form of a state that OpenTofu has encrypted because TF_ENCRYPTION is set. */
 const encrypted = z.object({ encrypted_data: z.string() });
 const schema = z.object({
   resources: z
@@ -29,7 +29,7 @@ const schema = z.object({
     .default([]),
 });
 
-/** Whether a Terraform works in this checkout, or may. */
+/** Whether a Terraform may be running in this checkout. */
 type IsWorking = () => boolean;
 
 const isTerraformWorking: IsWorking = () => terraformWithin(projectDirectory) !== undefined;
@@ -39,13 +39,13 @@ interface State {
   readonly resources: z.infer<typeof schema>['resources'];
 }
 
-/** Milliseconds in which a Terraform that runs (a hook's own, say) has written a state to its end. */
+/** Milliseconds to wait for a running Terraform, such as a hook's parent, to finish writing the state. */
 const deadline = 2_000;
 
 /**
- * Docker's ids (for volumes: names) of everything that the state in file `path` knows; none when there is no such file.
+ * The Docker ids (for volumes, the names) in the state file `path`; empty if the file does not exist.
  *
- * @throws UserError when the file is not a state, and does not become one
+ * @throws UserError when the state is damaged
  */
 export async function deployedIds(path: string, clock?: Clock, isWorking?: IsWorking): Promise<Set<string>> {
   const objects = await deployedObjects(path, clock, isWorking);
@@ -59,7 +59,7 @@ export interface DeployedObject {
   readonly name: string;
 }
 
-/** As deployedIds, with types and names; of other providers, too, but for hooks. @throws UserError likewise */
+/** The resources of all providers in the state, except hooks. @throws UserError when the state is damaged */
 export async function deployedObjects(
   path: string,
   clock: Clock = systemClock,
@@ -75,9 +75,9 @@ export async function deployedObjects(
 }
 
 /**
- * Pure: what the state of cluster `prefix` cannot have: it was put there from elsewhere, and a deploy would remove it.
+ * The objects that cannot belong to cluster `prefix`. They show that the state was copied from elsewhere.
  *
- * An image has the same name for all clusters.
+ * Images are ignored, because all clusters share their names.
  */
 export function foreignObjects(objects: readonly DeployedObject[], prefix: string): string[] {
   const ours = ['docker_container', 'docker_volume', 'docker_network'];
@@ -89,7 +89,7 @@ export function foreignObjects(objects: readonly DeployedObject[], prefix: strin
 }
 
 /**
- * With a state that is not its own, a deploy or a destroy would remove what somebody else has made.
+ * Refuse a foreign state: a deploy or destroy would remove the resources in it.
  *
  * @throws UserError when the state of cluster `prefix` is another's, or damaged
  */
@@ -103,7 +103,7 @@ export async function expectOwnStates(prefix: string): Promise<void> {
   );
 }
 
-/** Keep what there is now of cluster `prefix` as the backup of its state; for hooks, once something was made. */
+/** Copy the current state to its backup. Hooks call this after a resource was created. */
 export async function backUpState(prefix: string, root = projectDirectory): Promise<void> {
   const path = statePath(root, prefix);
   if (!existsSync(path) || isUnwritten(path)) return;
@@ -111,20 +111,20 @@ export async function backUpState(prefix: string, root = projectDirectory): Prom
   writePrivateFile(`${path}.backup`, text);
 }
 
-/** Version 0.1.0 built the image in a stack of its own, whose state had nothing but that. */
+/** Remove the state of the separate image stack of version 0.1.0. It held only the image. */
 export function forgetFormerState(prefix: string, root = projectDirectory): void {
   const path = join(dirname(statePath(root, prefix)), 'terraform.image.tfstate');
   for (const name of [path, `${path}.backup`, lockInfoPath(path)]) rmSync(name, { force: true });
 }
 
-/** Terraform makes an empty file to lock it, and keeps a backup before it writes over a state that it found. */
+/** Terraform creates an empty file in order to lock it. Had it truncated a real state, there would be a backup. */
 function isUnwritten(path: string): boolean {
   return statSync(path).size === 0 && !existsSync(`${path}.backup`);
 }
 
-/** @throws UserError when the file is not a state, does not become one, and was not left so by a Terraform that was killed */
+/** @throws UserError when the state stays invalid, unless a killed Terraform left it and it can be restored */
 async function readWhole(path: string, clock: Clock, isWorking: IsWorking): Promise<State> {
-  // another user's file is none that is being written
+  // fail immediately on another user's file: waiting would not help
   accessSync(path, constants.R_OK);
   const fix = `${path} is damaged; put ${path}.backup in its place, the last state that was whole`;
   try {
@@ -141,7 +141,7 @@ async function readWhole(path: string, clock: Clock, isWorking: IsWorking): Prom
   }
 }
 
-/** Whole, and of no use: it is neither waited for nor replaced by its backup. */
+/** The state is intact but unreadable, so it is neither waited for nor replaced by its backup. */
 class EncryptedStateError extends UserError {
   constructor(path: string) {
     super(
@@ -151,7 +151,7 @@ class EncryptedStateError extends UserError {
   }
 }
 
-/** @throws EncryptedStateError since that would pass for the state of a cluster that has nothing */
+/** @throws EncryptedStateError because an encrypted state would otherwise parse as an empty one */
 function lookAt(path: string): ProbeResult<State> {
   const text = readFileSync(path, 'utf8');
   const content = parsed(text);
@@ -168,7 +168,7 @@ function parsed(text: string): unknown {
   }
 }
 
-/** Put the backup in the place of the state. Without one, Terraform was killed before it had made anything of a first deploy. */
+/** Restore the backup. If there is none, Terraform was killed before the first deploy created anything. */
 function restore(path: string): State | undefined {
   const backup = `${path}.backup`;
   if (!existsSync(backup)) {
@@ -183,12 +183,12 @@ function restore(path: string): State | undefined {
 
 export interface DeployedCluster {
   readonly prefix: string;
-  /** Names of its containers, and of its volumes. */
+  /** The names of its containers. */
   readonly servers: readonly string[];
   readonly volumes: readonly string[];
 }
 
-/** Those beside cluster `prefix` of which Terraform still has something; one whose state is damaged is left out. */
+/** The other clusters that have containers or volumes in this checkout's states. Damaged states are skipped. */
 export async function otherClusters(prefix: string, root = projectDirectory): Promise<DeployedCluster[]> {
   const directory = dirname(dirname(statePath(root, prefix)));
   const others = existsSync(directory) ? readdirSync(directory).filter((name) => name !== prefix) : [];

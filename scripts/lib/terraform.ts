@@ -19,13 +19,13 @@ export type Action = 'deploy' | 'destroy';
 export interface StacksEnded extends Ended {
   /** The file with everything that it printed, relative to the project's directory. */
   readonly log: string;
-  /** What went wrong, in the words of whoever noticed it; empty when nothing did. */
+  /** The error messages in the output; empty on success. */
   readonly cause: string;
 }
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * The name of the Terraform program to use: the user's choice (or what setup.mjs found), terraform, or OpenTofu in its place.
+ * The Terraform program: TERRAFORM_BINARY_NAME (from the user or setup.mjs), else terraform, else OpenTofu.
  *
  * @throws UserError when none of them runs
  */
@@ -46,12 +46,12 @@ export async function findTerraform(
   );
 }
 
-/** Where the stacks are synthesized to: for the cluster of plain `npx cdktf deploy` where that does it. */
+/** The output directory of synthesis. The default cluster shares cdktf.out with plain `npx cdktf deploy`. */
 export function stacksDirectory(prefix: string, defaultPrefix: string | undefined): string {
   return prefix === defaultPrefix ? 'cdktf.out' : join(stateDirectory(prefix), 'cdktf.out');
 }
 
-/** The same, or the cluster's own directory where that one was used for another state. @returns its path */
+/** The absolute stacksDirectory(), or the cluster's own directory if that one was used for another state. */
 export function ownOutputDirectory(root: string, prefix: string, defaultPrefix: string | undefined): string {
   const usual = resolve(root, stacksDirectory(prefix, defaultPrefix));
   if (isOwn(usual, root, prefix)) return usual;
@@ -60,13 +60,13 @@ export function ownOutputDirectory(root: string, prefix: string, defaultPrefix: 
   return own;
 }
 
-/** Where this checkout deploys a cluster from. */
+/** The output directory for this checkout's deploys. */
 export function deployDirectory(prefix: string): string {
-  // beside an installed program, cdktf.out may be another app's
+  // in a project that has installed this package, cdktf.out may belong to another app
   return ownOutputDirectory(projectDirectory, prefix, isInstalled ? undefined : usualPrefix(projectDirectory));
 }
 
-/** What was made for another state (the checkout has moved, or was copied) is of no use, and holds nothing. */
+/** Remove an output directory that refers to another state, as in a moved or copied checkout. It holds no state. */
 export function forgetElsewhere(directory: string, root: string, prefix: string): void {
   if (!isOwn(directory, root, prefix)) rmSync(directory, { recursive: true, force: true });
 }
@@ -87,7 +87,7 @@ export const withoutColours: Readonly<Record<string, string>> = {
   ...Object.fromEntries(['init', 'plan', 'apply', 'destroy'].map((command) => [`TF_CLI_ARGS_${command}`, '-no-color'])),
 };
 
-/** What is added to the environment of Terraform, and of what synthesizes the stacks. */
+/** Additional environment variables for Terraform and for synthesis. */
 export function terraformEnvironment(
   program: string,
   terminal = process.stdout.isTTY,
@@ -103,12 +103,12 @@ export function terraformEnvironment(
 }
 
 /**
- * Do what `cdktf deploy '*'` or `cdktf destroy '*'` does, by scripts/stacks.ts: cdktf's command line takes six seconds to begin, and ends with
- * success when its Terraform is killed.
+ * The equivalent of `cdktf deploy '*'` or `cdktf destroy '*'`, through scripts/stacks.ts. The cdktf CLI takes six
+ * seconds to start, and reports success when its Terraform is killed.
  *
- * A signal that comes meanwhile ends Terraform in order. What it prints goes to a file of the cluster.
+ * A signal stops Terraform gracefully. The output is logged in the cluster's directory.
  *
- * @param output hears each line that it prints
+ * @param output called for each line of output
  */
 export async function runStacks(
   action: Action,

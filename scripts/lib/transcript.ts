@@ -1,27 +1,27 @@
-/** What a program printed while nobody was shown it: kept in a file, and told from where it fails. */
+/** Logs a program's hidden output to a file, and extracts the cause if the program fails. */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 
 export interface Transcript {
-  /** Take one more line. */
+  /** Append a line. */
   add(line: string): void;
-  /** The part that says what went wrong: the sentences of our own code, else from the first error on, else the last lines. */
+  /** The errors of our hooks; failing that, the lines from the first error on; failing that, the last lines. */
   excerpt(): string;
 }
 
-/** Lines where no error was found; and of one: that of an image that cannot be built has the end of what the build printed. */
+/** Lines in an excerpt. An error gets more, because a failed image build includes the end of the build log. */
 const longest = { end: 40, error: 80 };
-/** An error of Terraform's, one of our own commands, or a step of theirs that failed. */
+/** Matches a Terraform error, or an error or failed step of our commands. */
 const beginsError = /^ *(│ .*)?Error: |\berror: |✗ /;
-/** The registry's provider, of an engine whose images are in containerd; mended in Docker 27.5. */
+/** A failure of the registry's provider with the containerd image store; fixed in Docker 27.5. */
 const cannotBuild = {
   cause: /failed to read downloaded context/,
   fix: 'Docker 24 to 27.4 refuses this build while its images are in the containerd image store: update Docker to 27.5 or newer, or turn that store off.',
 };
-/** What a hook printed: its resource, and the text. */
+/** Matches a line of a hook, and captures its resource and text. */
 const ofHook = /(terraform_data\.\w+) \(local-exec\): ?(.*)$/;
 
-/** @param path file that gets every line as it comes; what was in it goes with the first one. Its directory is there */
+/** @param path the log file, in an existing directory; it is truncated when the first line arrives */
 export function openTranscript(path: string): Transcript {
   const lines: string[] = [];
   return {
@@ -43,7 +43,7 @@ export function openTranscript(path: string): Transcript {
   };
 }
 
-/** The errors that hooks printed, each once, without the word `error:`. One may have several lines, of which all but the first are indented. */
+/** The distinct errors that hooks printed, without the `error:` prefix. Continuation lines are indented. */
 function hookErrors(lines: readonly string[]): string[] {
   const errors: string[] = [];
   let speaking: string | undefined;

@@ -2,24 +2,24 @@ import prettyMs from 'pretty-ms';
 import { within, type Clock } from './clock.js';
 import { messageOf, UserError } from './errors.js';
 
-/** What one look found: the value waited for, or what was there instead. */
+/** The result of one probe: the awaited value, or a description of the current state. */
 export type ProbeResult<T> =
   { readonly done: true; readonly value: T } | ({ readonly done: false; readonly seen: string } & Outlook);
 
-/** Whether there is use in waiting. */
+/** Hints that shorten or extend a wait. */
 export interface Outlook {
-  /** What keeps it from coming, and does not end by itself. @default - nothing is known to */
+  /** Problems that do not resolve by themselves. @default - none known */
   readonly hindrances?: readonly Hindrance[];
-  /** Differs from look to look while something is under way that takes as long as it takes, such as a copy. @default - nothing is */
+  /** A value that changes while open-ended work, such as a copy, makes progress. @default - no such work */
   readonly moving?: string;
 }
 
 export interface Hindrance {
-  /** The same for the same hindrance, whatever times and numbers are in `cause`. */
+  /** Identifies the hindrance across probes, even if times and numbers in `cause` change. */
   readonly key: string;
   /** The server, the cause and what to do. */
   readonly cause: string;
-  /** Milliseconds for which it may be there all the same. */
+  /** Milliseconds for which it is tolerated. */
   readonly patience: number;
 }
 
@@ -27,36 +27,36 @@ export const found = <T>(value: T): ProbeResult<T> => ({ done: true, value });
 export const notYet = (seen: string, outlook: Outlook = {}): ProbeResult<never> => ({ done: false, seen, ...outlook });
 
 export interface WaitOptions {
-  /** How long to wait at most, in milliseconds; a function may say more or less after each look. */
+  /** The timeout in milliseconds. A function is evaluated again after each probe. */
   readonly deadline: number | (() => number);
-  /** Pause between two looks, in milliseconds; longer in a long wait. @default 75 */
+  /** The initial pause between probes in milliseconds; it grows in a long wait. @default 75 */
   readonly every?: number;
   /** Milliseconds up to which the pause grows. @default 500 */
   readonly longestPause?: number;
   /** What the user can do when the deadline passes. */
   readonly fix: string;
   readonly clock: Clock;
-  /** Hears what is seen: when it changes, and every five seconds while it does not. */
+  /** Called with the current state when it changes, and otherwise every five seconds. */
   readonly progress?: (line: string) => void;
 }
 
-/** Waits shorter than this are nobody's concern. */
+/** Shorter waits report no progress. */
 const quietFor = 1_500;
 const repeatAfter = 5_000;
-/** Most looks are processes beside those that are waited for: pauses grow to this part of what was waited. */
+/** Pauses grow to this fraction of the time waited: most probes start processes that compete with the awaited work. */
 const partOfWait = 1 / 10;
-/** A hindrance that was not seen for so long has ended; one that comes back sooner, such as at each start of a server, has not. */
+/** A hindrance ends after being absent this long. One that recurs sooner, as in a crash loop, is continuous. */
 const interruption = 15_000;
-/** While something moves, a wait has this much longer, whatever its deadline. */
+/** A wait lasts at least this long after the last sign of progress, regardless of its deadline. */
 const stillness = 120_000;
-/** A look that began in time may take this much longer than the deadline. */
+/** A probe that began in time may overrun the deadline by this much. */
 const grace = 2_000;
 
 /**
- * Look until `probe` has found what is waited for.
+ * Poll until `probe` succeeds.
  *
- * An error thrown by `probe` is what was seen, and the wait goes on; a UserError is final and thrown at once. So is a hindrance that lasts,
- * and a deadline is put off while something moves.
+ * A UserError from `probe`, or a persistent hindrance, ends the wait immediately. Any other error counts as "not yet".
+ * Progress (see `moving`) extends the deadline.
  *
  * @param what completes the sentence "waited 30s for ..."
  * @throws UserError with what was waited for, how long, the last thing seen and the fix
@@ -105,7 +105,7 @@ async function lookOnce<T>(probe: () => Promise<ProbeResult<T>>, limit: number):
   }
 }
 
-/** @returns a function that hears the hindrances of each look, and tells the first that outlasts its patience */
+/** @returns a function that takes each probe's hindrances and returns the first that has outlasted its patience */
 function openHindrances() {
   const known = new Map<string, { readonly first: number; readonly last: number }>();
   return (hindrances: readonly Hindrance[], now: number) => {
@@ -118,7 +118,7 @@ function openHindrances() {
   };
 }
 
-/** @returns a function that hears what moves, and tells when it last did; undefined when it never has */
+/** @returns a function that takes each probe's `moving` and returns when it last changed, if ever */
 function openMovement() {
   let before: string | undefined;
   let at: number | undefined;
