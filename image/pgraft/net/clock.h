@@ -1,6 +1,6 @@
 /*
  * clock.h
- *	  The two clocks: one that only moves on, also while the machine is suspended, and the time of day for events.
+ *	  A monotonic clock that keeps running while the machine is suspended, and the wall clock for events.
  */
 #ifndef PGRAFT_CLOCK_H
 #define PGRAFT_CLOCK_H

@@ -1,8 +1,8 @@
 /*
  * config.h
- *	  What the process that runs the Raft member has set: who this server is, time limits, and the functions to call in that process.
+ *	  The configuration of the Raft member: its identity, its timeouts, and hooks into the process that hosts it.
  *
- * Set once, before anything else starts (consensus/consensus.h); all of net/ reads it and nobody changes it.
+ * pgraft_consensus_start() sets it once. It is read-only after that.
  */
 #ifndef PGRAFT_CONFIG_H
 #define PGRAFT_CONFIG_H
@@ -15,7 +15,7 @@
 #include "core/state_machine.h"
 #include "net/status.h"
 
-/* What PostgreSQL's settings say where nobody has set them. */
+/* Defaults of the corresponding PostgreSQL settings. */
 #define PGRAFT_ELECTION_TIMEOUT_MS	 1000
 #define PGRAFT_HEARTBEAT_INTERVAL_MS 50
 #define PGRAFT_SNAPSHOT_THRESHOLD	 4096
@@ -30,15 +30,17 @@ typedef struct PgraftConsensusHooks
 	void (*publish_state)(const PgraftState *state);
 	void (*proposal_done)(uint64_t ticket, bool committed);
 	void (*publish_lease)(int64_t until_ms); /* whenever it changes; 0: none */
-	void (*own_heartbeat)(
-		PgraftHeartbeat
-			*heartbeat); /* fill in promotion_term, flush_lsn, rejoin_node, oldest_lsn, and lag_bytes of progress */
-	void (*request_done)(uint64_t ticket, const PgraftOutcome *outcome); /* once for each pgraft_consensus_request() */
+	/* Fills in promotion_term, flush_lsn, rejoin_node, oldest_lsn, and each member's lag_bytes. */
+	void (*own_heartbeat)(PgraftHeartbeat *heartbeat);
+	/* Called once for each pgraft_consensus_request(). */
+	void (*request_done)(uint64_t ticket, const PgraftOutcome *outcome);
 	void (*want_barrier)(const PgraftBarrier *barrier); /* answered by pgraft_consensus_barrier_reached() */
-	void (*want_switchover)(
-		int32_t node_id);		   /* prepare the primary for it, then pgraft_consensus_transfer(); 0: given up */
-	void (*lost)(const char *why); /* the Raft state is lost: stop the server, and its entry point repairs it */
-	void (*describe_server)(PgraftServerFacts *server); /* all zero; NULL: there is no PostgreSQL */
+	/* Prepares the primary, then calls pgraft_consensus_transfer(). A node_id of 0 cancels the switchover. */
+	void (*want_switchover)(int32_t node_id);
+	/* The Raft state is lost. Stops the server, so that its entry point can repair it. */
+	void (*lost)(const char *why);
+	/* Fills in a zeroed struct. The hook is NULL in a process without PostgreSQL. */
+	void (*describe_server)(PgraftServerFacts *server);
 } PgraftConsensusHooks;
 
 typedef struct PgraftConsensusConfig
@@ -49,16 +51,18 @@ typedef struct PgraftConsensusConfig
 	PgraftClusterSpec initial_cluster;
 	char listen_host[64];
 	uint16_t listen_port;
-	char health_host[64]; /* where it answers over HTTP (health/health.h) */
-	uint16_t health_port; /* 0: nowhere */
-	PgraftKeys keys;	  /* at the start; consensus/keys_in_use.c has those of now */
+	char health_host[64]; /* the HTTP listen address (health/health.h) */
+	uint16_t health_port; /* 0: no HTTP */
+	PgraftKeys keys;	  /* at startup; consensus/network.c has the current keys */
 	const PgraftCrypto *crypto;
 	unsigned election_timeout_ms;
 	unsigned heartbeat_interval_ms;
 	unsigned snapshot_threshold; /* entries */
 	unsigned trailing_entries;
-	bool stands_last; /* it cannot be promoted: after a leader's death the others stand for election first */
-	int n_recover_entries; /* the promotion history of this server's data, oldest first, to form a new group from it; the caller's */
+	/* This member cannot be promoted, so the others campaign first when the leader dies. */
+	bool stands_last;
+	/* The promotion history of the local data, oldest first, for recovery as a new group. The caller owns it. */
+	int n_recover_entries;
 	const PgraftPromotion *recover_entries;
 	PgraftConsensusHooks hooks;
 } PgraftConsensusConfig;
@@ -68,10 +72,10 @@ extern const PgraftConsensusConfig *const pgraft_config;
 /* The config is copied. */
 extern void pgraft_config_set(const PgraftConsensusConfig *config);
 
-/* End the member: "could not <what>: <why>".  Does not return. */
+/* Exits with "could not <what>: <why>". */
 extern void pgraft_fatal(const char *what, const char *why);
 
-/* The same with the text of an errno, unless that is 0. */
+/* Calls pgraft_fatal() with strerror(rc), unless rc is 0. */
 extern void pgraft_expect(const char *what, int rc);
 
 #endif

@@ -68,7 +68,7 @@ pgraft_remove_durably(const char *path)
 	return sync_directory_of(path);
 }
 
-/* Whoever reads path finds the old text or the new one. */
+/* Atomic: a reader sees either the old text or the new one. */
 static int
 replace(const char *path, const char *text, size_t size, bool durably)
 {

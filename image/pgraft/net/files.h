@@ -1,6 +1,6 @@
 /*
  * files.h
- *	  Small files that survive a power cut: written aside, fsynced, renamed, directory fsynced.
+ *	  Small files that survive a power cut: write a temporary file, fsync it, rename it, fsync the directory.
  */
 #ifndef PGRAFT_FILES_H
 #define PGRAFT_FILES_H
@@ -8,17 +8,20 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* All return 0, or an errno. */
+/* Functions that return int return 0 or an errno. */
 extern int pgraft_write_durably(const char *path, const char *text, size_t size);
 
-/* Without waiting for the disk: a power cut may leave the old text, or none. */
+/* Atomic, but without fsync: a power cut may leave the old text or an empty file. */
 extern int pgraft_write_for_now(const char *path, const char *text, size_t size);
 extern int pgraft_rename_durably(const char *from, const char *to);
 
-/* 0 too if there is no such file. */
+/* A missing file is not an error. */
 extern int pgraft_remove_durably(const char *path);
 
-/* Reads at most size - 1 bytes and ends them with a NUL; EFBIG if there is more, EBADMSG if it is no text: a NUL would hide the rest. */
+/*
+ * Reads at most size - 1 bytes and appends a NUL. Returns EFBIG if the file is longer, and EBADMSG if it contains a
+ * NUL, which would hide the rest.
+ */
 extern int pgraft_read_file(const char *path, char *buf, size_t size);
 
 /* Makes the directory (0700) if it is missing. */
@@ -28,7 +31,7 @@ extern int pgraft_make_directory(const char *path);
 extern int pgraft_empty_directory(const char *path);
 extern bool pgraft_file_exists(const char *path);
 
-/* Lock a directory until this process ends.  Without wait EWOULDBLOCK if another process has the lock. */
+/* Locks a directory until this process exits. Returns EWOULDBLOCK if it is locked and `wait` is false. */
 extern int pgraft_lock_directory(const char *path, bool wait);
 
 #endif

@@ -1,10 +1,10 @@
 /*
  * libraft.h
- *	  libraft, in the version that this code was written for.  Every file of net/ that needs <raft.h> includes this one instead.
+ *	  Pins the version of libraft. Files in net/ include this header instead of <raft.h>.
  *
- * Some code here depends on more than libraft's documented interface.  With another version it could compile, and do the wrong thing:
- * the bytes of messages (transport/raft_message.c, raft_payload.c), fields of struct raft, and defects of libraft that io_messages.c and
- * io_storage.c work around.
+ * net/ relies on more than libraft's documented interface, so another version could compile and still misbehave. Before
+ * upgrading, check the wire format (transport/raft_message.c, raft_payload.c), the fields of struct raft, and the
+ * libraft bugs that raft/io_messages.c and raft/io_storage.c work around.
  */
 #ifndef PGRAFT_LIBRAFT_H
 #define PGRAFT_LIBRAFT_H

@@ -1,4 +1,4 @@
-/** Strangers that connect and say too little, too slowly, or nonsense: bounded in number and time, counted, and no burden to the log. */
+/** Silent, slow or garbled unauthenticated clients are limited in number and time, counted, and rarely logged. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { leading, MemberGroup, type MemberStatus } from './member-group.js';
 
@@ -33,7 +33,7 @@ describe('strangers at the port of a member', () => {
     const [atOnce = 0, later = 0, last = 0] = printed.trim().split(' ').map(Number);
     return { atOnce, later, last };
   };
-  /** How many more were counted since they came. */
+  /** How much the counters have grown since the clients connected. */
   const counted = async (wanted: { refused: number; silent: number }) => {
     const more = ({ refused, silent }: MemberStatus) => ({
       refused: refused - before.refused,

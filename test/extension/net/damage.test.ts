@@ -1,4 +1,4 @@
-/** Files of a member's Raft state that somebody has cut off, changed or removed: it tells, and does not take part with what is left. */
+/** A member detects truncated, changed or missing Raft files, and does not participate with the rest. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { leading, MemberGroup, type Member } from './member-group.js';
@@ -6,7 +6,7 @@ import { leading, MemberGroup, type Member } from './member-group.js';
 /** A member whose directory is as it was when it was killed. */
 const saved = '/tmp/saved';
 
-/** Shell functions over the files of a member, in whose directory they run. */
+/** Shell functions that damage files. They run in the member's directory. */
 const functions = `
   newest() { # that of the greater version: bytes 8 to 15
     v1=$(od -An -tu8 -j8 -N8 raft/metadata1 2>/dev/null || echo 0)
@@ -48,7 +48,7 @@ const untrusted: readonly (readonly [string, string, RegExp])[] = [
   ['the note of who it is is empty', ': > formed', /"[^"]*formed" is damaged/],
 ];
 
-/** Of all snapshots, or the member goes on with an older one and what the log has since. */
+/** Damages all snapshots. Otherwise the member would recover from an older one and the log. */
 const untrustedSnapshots: readonly (readonly [string, string, RegExp])[] = [
   ['is cut off', 'for f in $(snapshots); do cut "$f"; done', /damaged|cannot be read/],
   ['has changed in a bit', 'for f in $(snapshots); do flip "$f" 40; done', /cannot be read/],
@@ -144,7 +144,7 @@ describe('a member that was away for longer than the log is kept', () => {
       const changed = await leader.shows(what, (s) => s.committed && s.configuration > configuration);
       return changed.snapshot;
     };
-    // the entries behind a snapshot stay, too
+    // the entries after a snapshot are kept too
     await eventually(
       'a snapshot that has replaced what the other lacks',
       async () => {
@@ -171,12 +171,12 @@ describe('a member that was away for longer than the log is kept', () => {
   });
 });
 
-/** Said as the reason for being added anew, and not only that for a worker that ends and begins again. */
+/** The member must report its state as lost, not merely exit and restart. */
 function givenUp(why: RegExp): RegExp {
   return new RegExp(`lost: .*(?:${why.source})`);
 }
 
-/** Kill it, and do this to its files. @returns what puts them back */
+/** Kills the member and runs the script on its files. @returns a function that restores them */
 async function damageFiles(group: MemberGroup, id: number, script: string): Promise<() => void> {
   group.signal('KILL', [group.member(id)]);
   await eventually('it to end', () => group.member(id).ended, Boolean, 10_000);

@@ -1,12 +1,12 @@
-/** A leader that dies is missed at once, and one that does not is not, among processes that have everything but PostgreSQL. */
+/** A dead leader is detected immediately, and a live one is not deposed. The members run without PostgreSQL. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually, happensWithin } from '../../support/eventually.js';
 import { leading, MemberGroup, type Member } from './member-group.js';
 
-/** So long that an election before it has no other reason than the one that is tested. */
+/** Long enough that an earlier election can only have the cause under test. */
 const electionTimeout = 3_000;
 const atOnce = 800;
-/** Connections that a member's kernel accepts without it, and one more. */
+/** One more than the listen backlog. */
 const backlog = 65;
 
 describe('three members, of which one leads', () => {
@@ -91,7 +91,7 @@ describe('three members, of which one leads', () => {
     expect(await counts()).toEqual(before);
   });
 
-  // both have been stopped for so long that they stand in the same moment; should one be quicker after all, it is tried again
+  // both were paused long enough to campaign simultaneously; the test is retried if one is faster
   it('a split vote then costs a part of the election timeout, not all of it', { retry: 3 }, async () => {
     group.signal('STOP', [leader]);
     group.signal('STOP', followers);
@@ -184,7 +184,7 @@ describe('three members, of which one leads', () => {
   });
 
   it('one follower alone that takes it for dead by mistake costs no term, and follows it again', async () => {
-    // the first to stand: another one hears the leader before it is its turn
+    // the first to campaign: any other would hear from the leader before it campaigns
     const [mistaken] = followers;
     const { asked } = await mistaken.status();
     const look = async () => {

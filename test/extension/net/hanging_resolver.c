@@ -1,6 +1,6 @@
 /*
  * hanging_resolver.c
- *	  Stands before libuv's uv_getaddrinfo(): with RESOLVER_HANGS in the environment no name server ever answers.
+ *	  Overrides uv_getaddrinfo(): if RESOLVER_HANGS is set, lookups never finish.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -18,7 +18,7 @@ uv_getaddrinfo(uv_loop_t *loop, uv_getaddrinfo_t *req, uv_getaddrinfo_cb done, c
 
 	if (getenv("RESOLVER_HANGS") != NULL)
 	{
-		req->type = UV_UNKNOWN_REQ; /* one that is being asked for cannot be cancelled either */
+		req->type = UV_UNKNOWN_REQ; /* a running lookup cannot be cancelled either */
 		return 0;
 	}
 	*(void **) &resolve = dlsym(RTLD_NEXT, "uv_getaddrinfo");

@@ -1,4 +1,4 @@
-/** Which messages come to libraft, and which would be its end. */
+/** Messages that would crash libraft are filtered out. */
 import { tellLibraftProgram } from './libraft-program.js';
 
 tellLibraftProgram('io_messages_test');

@@ -1,7 +1,7 @@
 /*
  * io_messages_test.c
- *	  Messages that would be libraft's end do not come to it; every other one does.  A follower in libraft's fixture, with our layer around its io;
- *	  what it hears is the test's.
+ *	  The io layer drops messages that would crash libraft, and passes all others. The tests send messages to a follower
+ *	  in libraft's fixture.
  */
 #include <stdlib.h>
 
@@ -16,7 +16,7 @@
 static struct raft_fixture fixture;
 static PgraftIo layer;
 static struct raft *follower;
-static bool in_a_hurry; /* the next message comes before the disk has what this one brings */
+static bool in_a_hurry; /* send the next message before this one is on disk */
 
 static bool
 always(void *arg)
@@ -104,7 +104,7 @@ end(void)
 	raft_fixture_close(&fixture);
 }
 
-/* Its disk has what it was given, and what it has to say is said; too short for an election. */
+/* Long enough to finish writes and replies, too short for an election. */
 static void
 wait(void)
 {
@@ -193,7 +193,7 @@ hear_snapshot(raft_term term, raft_index last_index, raft_term last_term)
 	hear(message);
 }
 
-/* Each message changes one of them at least, unless it does not come to libraft: its term. */
+/* Every message that reaches libraft changes at least one of these values. */
 static void
 check_stands(raft_term term, raft_index last, raft_index commit)
 {
@@ -277,7 +277,7 @@ TEST(a_leader_of_an_older_term_is_told_so_whatever_it_says)
 	end();
 }
 
-/* libraft reads on behind the entries that there are. */
+/* libraft would read past the entries. */
 TEST(entries_from_the_first_on_do_not_come_to_libraft_when_its_log_begins_later)
 {
 	begin();
@@ -312,7 +312,7 @@ TEST(what_is_committed_stays_so_when_a_message_is_cut_off_before_a_configuration
 	end();
 }
 
-/* libraft follows a null pointer at the entry behind it. */
+/* libraft would dereference NULL at the next entry. */
 TEST(an_entry_that_comes_back_before_it_is_written_does_not_come_to_libraft)
 {
 	begin();
@@ -355,7 +355,7 @@ TEST(entries_that_come_again_before_they_are_written_come_to_libraft)
 	end();
 }
 
-/* libraft follows a null pointer. */
+/* libraft would dereference NULL. */
 TEST(a_snapshot_waits_until_the_one_before_it_is_written)
 {
 	begin();

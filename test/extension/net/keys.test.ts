@@ -1,4 +1,4 @@
-/** The key of a group is changed while it runs: core/keys.h says how, and why each step has to be everywhere before the next. */
+/** Key rotation in a running group. core/keys.h explains why each step must finish everywhere before the next. */
 import { createHmac } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
@@ -10,7 +10,7 @@ const steps = ['kn', 'nk', 'n'];
 
 describe('three members whose key is changed', () => {
   let group: MemberGroup;
-  /** What each one holds. */
+  /** The keys of each member. */
   const held = new Map(ids.map((id) => [id, first]));
   beforeAll(async () => {
     group = await MemberGroup.create(ids.length);
@@ -32,7 +32,7 @@ describe('three members whose key is changed', () => {
   const allLinked = async () => {
     for (const member of group.members) await member.shows('its links with both', ({ linked }) => linked === 2, 10_000);
   };
-  /** All of them in the same term, behind the same leader. */
+  /** All members agree on the term and the leader. */
   const allFollow = () =>
     eventually(
       'one leader of all',
@@ -40,7 +40,7 @@ describe('three members whose key is changed', () => {
       (all) => all.every(({ term, leader }) => leader !== 0 && leader === all[0]?.leader && term === all[0].term),
       10_000,
     );
-  /** It has to greet everybody anew, and everybody it; who leads may be another one then. */
+  /** A restart forces new greetings in both directions. The leader may change. */
   const comesBack = async (id: number) => {
     group.signal('KILL', [group.member(id)]);
     await group.startWithKeys(id, held.get(id) ?? '');

@@ -1,4 +1,4 @@
-/** Beats, answers, reports and the lease, among processes that have everything but PostgreSQL. */
+/** Heartbeats, acknowledgements, reports and the lease. The members run without PostgreSQL. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { leading, MemberGroup, type Member, type MemberStatus } from './member-group.js';
@@ -34,11 +34,11 @@ describe('three members', () => {
     group.remove();
   });
   afterEach(({ task }) => {
-    group.signal('CONT', group.members); // a sentence that fails shall not make the next ones fail
+    group.signal('CONT', group.members); // one failing test must not fail the next
     if (task.result?.state === 'fail') for (const { id, said } of group.members) console.error(`node ${id}:`, said);
   });
 
-  /** Whom these members follow, once it says itself that it leads and has a lease. */
+  /** The leader of these members, once it confirms that it leads and has a lease. */
   const leader = async (among: readonly number[] = [1, 2, 3]): Promise<Member> => {
     const look = async () => {
       const { leader: id } = await group.member(among[0] ?? 1).status();

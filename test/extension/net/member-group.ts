@@ -1,13 +1,15 @@
-/** A Raft group of processes without PostgreSQL: image/pgraft/net and core, in one container that has their compiler. */
+/**
+ * A Raft group of processes without PostgreSQL: image/pgraft/net and core, in one container that has their compiler.
+ */
 import { eventually } from '../../support/eventually.js';
 import { docker } from '../../support/node-container.js';
 import { MemberProcess, openContainer } from './member-process.js';
 
 const defaultElectionTimeout = 1_000;
-/** Milliseconds for what a member is to show. */
+/** The default deadline of shows(), in milliseconds. */
 const patience = 5_000;
 
-/** What a member says of itself; see member.c. */
+/** The output of the status command in member.c. */
 export interface MemberStatus {
   readonly role: number;
   readonly term: number;
@@ -25,9 +27,9 @@ export interface MemberStatus {
     readonly reachable: boolean;
     readonly report: { readonly term: number; readonly end: number; readonly links: number };
   }[];
-  /** What the newest beat tells of the others. */
+  /** Each member's progress in the latest heartbeat. */
   readonly progress: readonly { readonly id: number; readonly match: number; readonly lag: number }[];
-  /** With how many others it is linked both ways, and whom it suspects to be dead; 0 for nobody. */
+  /** The number of peers connected in both directions, and the suspected leader (0: none). */
   readonly linked: number;
   readonly suspected: number;
   /** The election timeout in use; then counts and a time as pgraft_log_get_stats() has them. */
@@ -53,7 +55,7 @@ export interface MemberStatus {
   readonly barrier: number;
   /** Terms of the promotions behind the newest record. */
   readonly history: readonly number[];
-  /** What other servers have said of themselves. */
+  /** The presence that other servers have announced. */
   readonly present: readonly { readonly id: number; readonly formed: boolean; readonly group: string }[];
 }
 
@@ -102,12 +104,12 @@ export class MemberGroup {
     await this.#started(id, this.count);
   }
 
-  /** One for which no name server answers. */
+  /** Starts a member whose DNS lookups hang. */
   async startUnresolving(id: number): Promise<void> {
     await this.#started(id, this.count, ['env', 'RESOLVER_HANGS=yes']);
   }
 
-  /** One with the keys of these letters. */
+  /** Starts a member with the keys of these letters. */
   async startWithKeys(id: number, letters: string): Promise<Member> {
     return this.#started(id, this.count, ['env', `MEMBER_KEYS=${letters}`]);
   }
@@ -117,7 +119,7 @@ export class MemberGroup {
     return this.#started(id, 0);
   }
 
-  /** Once its last process has ended: one that was killed may hold its port for a moment. */
+  /** Waits for the previous process first: a killed one may hold its port for a moment. */
   async #started(id: number, count: number, under: readonly string[] = []): Promise<Member> {
     const last = this.members[id - 1];
     if (last !== undefined) await eventually(`node ${id} to end`, () => last.ended, Boolean, 10_000);
@@ -152,17 +154,17 @@ export class MemberGroup {
     return member;
   }
 
-  /** To all of them at once. */
+  /** Signals the members simultaneously. */
   signal(name: 'STOP' | 'CONT' | 'KILL', members: readonly Member[]): void {
     docker(['exec', this.container, 'kill', `-${name}`, ...members.map(({ pid }) => pid)]);
   }
 
-  /** A shell script among the members. */
+  /** Runs a shell script in the members' container. */
   run(script: string): string {
     return docker(['exec', this.container, 'sh', '-ec', script]);
   }
 
-  /** A shell script that goes on by itself; it ends with the container. */
+  /** Runs a shell script in the background. It ends with the container. */
   begin(script: string): void {
     docker(['exec', '--detach', this.container, 'sh', '-ec', script]);
   }

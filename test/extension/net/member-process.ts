@@ -1,4 +1,4 @@
-/** A test's member of a Raft group (member.c, serving_member.c): a process in a container, told what to do a line at a time. */
+/** A Raft member under test (member.c, serving_member.c): a process in a container that reads one command per line. */
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
@@ -9,7 +9,7 @@ import { ensureObjects } from './objects/image.js';
 const tests = fileURLToPath(new URL('..', import.meta.url));
 const compileDeadline = 2 * 60_000;
 
-/** A container in which /tmp/<program> is: all of core/ and net/, and <program>.c, with the sanitizers. */
+/** Starts a container and builds /tmp/<program> from core/, net/ and <program>.c, with the sanitizers. */
 export function openContainer(container: string, program: string): void {
   const mount = ['--volume', `${tests}:/tests:ro`];
   docker(['run', '--detach', '--init', '--name', container, ...mount, ensureObjects(), 'sleep', 'infinity']);
@@ -51,7 +51,7 @@ export class MemberProcess<Status> {
     this.process.stdin.on('error', () => undefined); // a member that was killed reads no more
   }
 
-  /** The first line that it says is its process id. */
+  /** Reads the first line of output, which is the process id. */
   async begun(): Promise<this> {
     this.pid = await this.nextLine();
     return this;

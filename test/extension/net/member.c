@@ -151,7 +151,7 @@ say_log(void)
 	printf("],");
 }
 
-/* Those that this server has heard of lately, beside itself. */
+/* The presence that other servers have announced. */
 static void
 say_present(void)
 {

@@ -1,6 +1,6 @@
 /*
  * member_process.h
- *	  What the members of these tests have in common: keys and addresses on the loopback, commands on standard input, the end.
+ *	  Shared by the test members: keys, loopback addresses, commands on standard input, and fatal errors.
  *
  * Included once by each program, which defines obey().
  */

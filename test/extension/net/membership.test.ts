@@ -1,4 +1,4 @@
-/** Members that come and go, settings and transfers as asked on any server, among processes that have everything but PostgreSQL. */
+/** Membership changes, settings and transfers, requested on any server. The members run without PostgreSQL. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { Code, ServingGroup, type ServingMember } from './serving-group.js';
@@ -45,7 +45,7 @@ describe('a cluster that grows from one member', () => {
   });
   afterEach(({ task }) => {
     for (const { tell, id } of group.running.map((member) => ({ id: member.id, tell: member.tell.bind(member) }))) {
-      group.signal('CONT', id); // a sentence that fails shall not make the next ones fail
+      group.signal('CONT', id); // one failing test must not fail the next
       tell('barriers answer');
       tell('hands transfer');
       tell('lag 0');
@@ -85,7 +85,7 @@ describe('a cluster that grows from one member', () => {
     await group.start(3);
     expect(await group.member(2).request('add 3 7003')).toMatchObject({ code: Code.done });
     await settles([1, 2, 3]);
-    // told to the log behind the configuration
+    // logged after the configuration
     await group.member(3).shows('the event', ({ events }) => events.includes(`${memberAdded} 3`));
   });
 
@@ -116,7 +116,7 @@ describe('a cluster that grows from one member', () => {
     const first = await group.leader();
     const [second, third] = others(first) as [ServingMember, ServingMember];
     first.tell('hands hold');
-    await first.status(); // answered behind it, so that it holds before the transfer arrives
+    await first.status(); // a round trip, so that the command takes effect before the transfer arrives
     const transfer = third.ask(`transfer ${second.id}`);
     await third.shows('the wish in the log', ({ successor }) => successor === second.id);
     expect(await third.request(`transfer ${third.id}`)).toMatchObject({ code: Code.busy });
@@ -149,7 +149,7 @@ describe('a cluster that grows from one member', () => {
     });
     for (const member of group.running) member.tell('barriers hold');
     const removal = second.ask(`remove ${third.id}`);
-    // the removal of nobody is refused at once whatever else goes on, and so never gets in the way of the one that waits
+    // removing an unknown node is always refused immediately, so it cannot block the waiting request
     const conflict = async () => (await first.request('remove 9')).message;
     await expect.poll(conflict, { timeout: 2_000 }).toBe(`node ${third.id} is being removed`);
     expect(await first.request('add 4 7004')).toMatchObject({
@@ -172,7 +172,7 @@ describe('a cluster that grows from one member', () => {
     const first = await group.leader();
     const [second, third] = others(first) as [ServingMember, ServingMember];
     for (const member of group.running) member.tell('barriers hold');
-    for (const member of group.running) await member.status(); // answered behind it
+    for (const member of group.running) await member.status(); // a round trip, so that the command has taken effect
     const removal = second.ask(`remove ${third.id}`);
     await first.shows('that it wants a barrier', ({ wanted }) => wanted === 0);
     expect(await second.request('add 4 7004')).toMatchObject({

@@ -1,4 +1,4 @@
-/** The folders of image/pgraft/net as docs/architecture.md has them: each includes only headers of those before it, and none of another's private ones. */
+/** Each folder of net/ includes only public headers of earlier folders, as docs/architecture.md describes. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,4 +1,4 @@
-/** Servers that wait, are invited, are removed, and recover, among processes that have everything but PostgreSQL. */
+/** Servers wait, are invited, are removed, and recover. The members run without PostgreSQL. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { leading, MemberGroup, unavailable, type Member, type MemberStatus } from './member-group.js';
@@ -8,7 +8,7 @@ const ids = (status: MemberStatus) => status.peers.map(({ id }) => id);
 const voters = (status: MemberStatus) => status.peers.filter(({ voter }) => voter).map(({ id }) => id);
 const present = (status: MemberStatus, id: number) => status.present.find((peer) => peer.id === id);
 
-/** Whom one of these leads, as it says itself. */
+/** The member that reports itself as the leader. */
 async function leaderAmong(members: readonly Member[]): Promise<Member> {
   const look = async () => {
     const statuses = await Promise.all(members.map(async (member) => ({ member, status: await member.status() })));
@@ -26,7 +26,7 @@ async function change(leader: Member, what: string, id: number): Promise<MemberS
   return leader.shows(`that ${what} ${id} is committed`, (s) => s.committed && s.configuration > before.configuration);
 }
 
-/** Ask for something that is lost without a link until it has shown. */
+/** Repeats a command until it has an effect, because messages are dropped without a connection. */
 async function until(
   leader: Member,
   command: string,
@@ -101,7 +101,7 @@ describe('a server without Raft state', () => {
     leader.tell('meet 2');
     await leader.shows('that 2 waits', (status) => present(status, 2) !== undefined);
     leader.tell(`invite 2 1 ${incarnation(3)}`);
-    leader.tell('forget 2'); // comes behind the invitation on the same link
+    leader.tell('forget 2'); // follows the invitation on the same connection
     await waiting.shows('no links', (status) => status.present.length === 0);
     expect(await waiting.status()).toMatchObject({ role: unavailable });
     expect(group.files(2)).not.toContain('formed');
@@ -164,7 +164,7 @@ describe('a server that joins three others', () => {
     // two of four voters are no majority
     group.signal('STOP', [leader]);
     group.signal('KILL', [newcomer]);
-    const again = await group.startWaiting(4); // it believes in no leader
+    const again = await group.startWaiting(4); // it knows no leader
     expect(group.file(4, 'formed')).toContain('joining=yes');
     const asked = await Promise.all(rest.map(async (member) => (await member.status()).asked));
     const enough = 3 * 6; // each round asks three others
@@ -173,7 +173,7 @@ describe('a server that joins three others', () => {
     for (const member of rest) expect((await member.status()).role).not.toBe(leading);
     expect((await again.status()).asked).toBe(0);
 
-    // with what added it behind it, it votes
+    // it votes once it has applied the entry that added it
     group.signal('CONT', [leader]);
     const next = await leaderAmong(group.members.slice(0, 3));
     await change(next, 'add', 5);
@@ -248,7 +248,7 @@ describe('a server that is removed', () => {
     leader.tell(`dismiss 3 ${configuration} ${name}`);
     leader.tell(`dismiss 3 1 ${name}`);
     const { term } = await leader.status();
-    member.tell(`report ${term} 4096`); // answers the beats that come behind the notices
+    member.tell(`report ${term} 4096`); // acknowledges the heartbeats that follow the notices
     await leader.shows('its report', (s) => s.peers.some(({ id, report }) => id === 3 && report.end === 4096));
     expect(member.ended).toBe(false);
     expect(group.files(3)).not.toContain('removed');

@@ -1,6 +1,6 @@
 /*
  * promises_test.c
- *	  What was promised is read back as it was, also when a power failure has cut the last write off; and a file that somebody changed is not.
+ *	  A promise is read back intact, even after a torn write. A modified file is rejected.
  */
 #include <fcntl.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /*
  * raft_message_test.c
- *	  libraft's messages as peers send them: those that raft_uv writes are read as they were, and nothing else is.
+ *	  The reader decodes the messages that raft_uv writes, and rejects everything else.
  */
 #include <stdlib.h>
 #include <unistd.h>
@@ -58,7 +58,7 @@ put_configuration(uint64_t id, const char *address, uint8_t role)
 	return w.pos - from;
 }
 
-/* The stream, in pieces of this size; true if it may go on. */
+/* Feeds the stream in pieces of this size. Returns false if the reader rejects it. */
 static bool
 read_stream(size_t piece)
 {
@@ -191,7 +191,7 @@ TEST(more_entries_than_the_header_has_are_refused)
 	check_refused(impossible);
 }
 
-/* libraft follows a null pointer. */
+/* libraft would dereference NULL. */
 TEST(an_entry_of_an_unknown_type_or_an_impossible_term_is_refused)
 {
 	put_append(1, 3, 4, 8);
@@ -287,7 +287,7 @@ TEST(a_configuration_is_as_long_as_its_servers)
 static PgraftFormation files;
 static char err[1200];
 
-/* What a server makes of this file, when there is no Raft log beside it: is it believed? */
+/* Is this `formed` file accepted as intact? There is no Raft log beside it. */
 static bool
 believes(const char *text, size_t size)
 {
@@ -301,7 +301,7 @@ believes(const char *text, size_t size)
 	return strstr(err, "is damaged") == NULL;
 }
 
-/* The length of text up to its end in a whole file that is a whole file, too. */
+/* Is the file truncated to exactly this prefix, which is itself a valid file? */
 #define UP_TO(text) (size == strlen(text))
 
 TEST(a_formation_file_of_which_a_bit_has_changed_or_the_end_is_gone_is_not_believed)

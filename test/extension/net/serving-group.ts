@@ -24,7 +24,7 @@ export interface Outcome {
   readonly message: string;
 }
 
-/** What a member says of itself; see serving_member.c. */
+/** The output of the status command in serving_member.c. */
 export interface ServingStatus {
   readonly role: number;
   readonly term: number;
@@ -32,7 +32,7 @@ export interface ServingStatus {
   readonly serving: boolean;
   /** The newcomer of the newest barrier that was wanted; 0: none; -1: none was ever wanted. */
   readonly wanted: number;
-  /** As the newest beat says it, of every member. */
+  /** For each member, from the latest heartbeat. */
   readonly lags: readonly number[];
   /** "<id> <role>" of libraft's configuration. */
   readonly servers: readonly string[];
@@ -52,7 +52,7 @@ const isAnswered = (outcome: Outcome | undefined) => outcome !== undefined && ou
 export class ServingMember extends MemberProcess<ServingStatus> {
   private asked = 0;
 
-  /** Ask for a change without waiting; the function gives what came of it. */
+  /** Submits a request without waiting. The returned function gives its outcome. */
   ask(request: string): () => Promise<Outcome> {
     const index = this.asked;
     this.asked += 1;

@@ -1,6 +1,6 @@
 /*
  * storage_test.c
- *	  What is told to the files of libraft: a fake of raft_uv stands below the layer, and counts what it is told to write.
+ *	  The writes that the io layer passes on to libraft's files. A fake raft_uv counts them.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/** pgraft-voter in a group of members: it votes in place of one whose PostgreSQL is away, and is never more than that. */
+/** pgraft-voter votes for a member whose PostgreSQL is down, and does nothing more. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { leading, MemberGroup, type Member, type MemberStatus } from './member-group.js';
@@ -35,7 +35,7 @@ afterEach(async () => {
 });
 
 const log = (): string => group.file(id, 'voter.log');
-/** Below a shell, since it does not outlive who started it. */
+/** Runs under a shell, because the voter exits with its parent. */
 const begin = (): void => {
   group.begin(`cd /tmp/data${id}; env ${environment} /tmp/pgraft-voter . key 7 rejoin 2>>voter.log & wait`);
 };
@@ -68,7 +68,7 @@ async function leader(among = living): Promise<Member> {
   return found[0];
 }
 
-/** Anybody but node 3 leads. */
+/** A node other than 3 leads. */
 async function otherLeader(): Promise<Member> {
   await leader();
   group.signal('STOP', [group.member(id)]);

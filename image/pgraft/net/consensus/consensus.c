@@ -1,6 +1,6 @@
 /*
  * consensus.c
- *	  See consensus.h: starts the modules, and passes on what the process around the member wants of them.
+ *	  See consensus.h. Starts the modules, runs them in each loop iteration, and forwards the host's calls.
  */
 #include "net/consensus/consensus_private.h"
 #include "net/health/health.h"

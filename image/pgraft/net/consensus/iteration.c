@@ -96,7 +96,7 @@ warm_streams(uv_timer_t *unused)
 	pgraft_raft_warm_streams();
 }
 
-/* Once before and once after the loop waits: everything that happens in libraft happens in between. */
+/* Runs before and after the loop polls, because all of libraft's work happens between these two points. */
 void
 pgraft_iterations_begin(uv_loop_t *loop)
 {

@@ -10,7 +10,7 @@
 
 static PgraftKeys keys;
 static uint32_t fingerprints[PGRAFT_MAX_KEYS];
-static PgraftTransport *transport; /* NULL: there are no connections yet */
+static PgraftTransport *transport; /* NULL until the network has started */
 
 static void
 set_keys(const PgraftKeys *wanted)

@@ -1,6 +1,6 @@
 /*
  * network.c
- *	  Which servers this one is connected to, and which module gets what comes from them.
+ *	  See network.h.
  */
 #include <string.h>
 
@@ -14,7 +14,7 @@
 #include "net/peers/presence.h"
 #include "net/raft/raft_node.h"
 
-/* A server that only says what it has of Raft takes no part in it: it counts for no majority. */
+/* Only these messages count as contact. A server that merely announces its presence counts toward no majority. */
 static void
 member_message_came(int32_t from, const PgraftPeerMessage *message)
 {
@@ -92,7 +92,7 @@ raft_message_came(void *arg, struct raft_message *message)
 	pgraft_raft_receive(message);
 }
 
-/* The members, and the servers that presence.h names. */
+/* Connects to the members and to the servers that presence.h names. */
 void
 pgraft_network_tick(void)
 {

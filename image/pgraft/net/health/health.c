@@ -1,6 +1,6 @@
 /*
  * health.c
- *	  See health.h: what is known at a moment, and who has to be told of it.
+ *	  See health.h. Collects the current health of the server and broadcasts role changes.
  */
 #include <stdio.h>
 #include <string.h>
@@ -12,18 +12,18 @@
 
 #define EVENT_SIZE 512
 
-static const PgraftRaftStatus *raft; /* NULL: before the first look */
+static const PgraftRaftStatus *raft; /* NULL before the first update */
 static const PgraftState *applied;
 static PgraftHealth health;
 static bool answers;
 static uv_timer_t lease_end;
 static PgraftOutage outage;
-static int64_t safe_ms;		  /* when a failover was safe last, or this server began to look */
-static char told[EVENT_SIZE]; /* the newest event */
+static int64_t safe_ms; /* when a failover was last safe, or else the first update */
+static char told[EVENT_SIZE];
 
-/* ---- what is known ---- */
+/* ---- current state ---- */
 
-/* The leader's newest heartbeat, if it is one of this term. */
+/* The leader's latest heartbeat in this term, or NULL. */
 static const PgraftHeartbeat *
 newest_heartbeat(void)
 {
@@ -39,7 +39,7 @@ health_progress(const PgraftHeartbeat *heartbeat, int32_t node_id)
 	return NULL;
 }
 
-/* Followers do not talk to each other: what they know of the others the leader has told them. */
+/* Followers learn about each other from the leader's heartbeat. */
 static void
 describe_member(const PgraftPeerStatus *peer, PgraftHealthMember *member)
 {
@@ -55,7 +55,7 @@ describe_member(const PgraftPeerStatus *peer, PgraftHealthMember *member)
 	member->lag_bytes = progress == NULL ? -1 : progress->lag_bytes;
 }
 
-/* A primary knows it before its next heartbeat does. */
+/* A new primary reports itself without waiting for its next heartbeat. */
 static int32_t
 find_primary(void)
 {
@@ -84,9 +84,12 @@ describe_raft(void)
 		describe_member(&raft->peers[i], &health.members[i]);
 }
 
-/* ---- what is remembered ---- */
+/* ---- outage history ---- */
 
-/* When clients were last known to be served: a majority has heard the primary then, or this server has.  0: nobody serves them. */
+/*
+ * When the primary was last known to serve clients: a majority acknowledged it, or this server heard from it. Returns 0
+ * if there is no serving primary.
+ */
 static int64_t
 served_ms(void)
 {
@@ -112,9 +115,9 @@ remember(void)
 	health.outage_began_ms = outage.began_ms;
 }
 
-/* ---- who is told ---- */
+/* ---- role events ---- */
 
-/* Nobody writes anything when a lease runs out: the loop has to look at the clock. */
+/* An expiring lease causes no I/O. This timer only wakes the loop, which then updates the health. */
 static void
 lease_ended(uv_timer_t *timer)
 {
@@ -142,7 +145,7 @@ tell_role(void)
 	pgraft_http_tell_streams(&event);
 }
 
-/* ---- for the others ---- */
+/* ---- interface ---- */
 
 const PgraftHealth *
 pgraft_health_now(void)

@@ -1,9 +1,9 @@
 /*
  * http.c
- *	  The connections of health.h.
+ *	  The HTTP server behind health.h.
  *
- * A connection reads a request, gets its answer, and reads the next one, or is ended; or it follows the roles for as long as it lasts.  It is freed by
- * libuv's last word on it.
+ * A connection alternates between reading a request and writing the response, or it streams role events until it
+ * closes. Its libuv close callback frees it.
  */
 #include <netinet/tcp.h>
 #include <stdlib.h>
@@ -16,10 +16,10 @@
 #define MAX_CONNECTIONS 64
 #define LISTEN_BACKLOG	64
 
-/* Half of them, so that those who only ask are always let in. */
+/* Half of the connections, so that streams cannot lock out health checks. */
 #define MAX_STREAMS 32
 
-/* For a whole request, and for the answer to be taken. */
+/* The time a client has to send a complete request, or to read the response. */
 #define PATIENCE_MS		 10000
 #define SIGN_OF_LIFE_MS	 1000
 #define SIGN_OF_LIFE	 ": \n\n"
@@ -27,11 +27,11 @@
 #define HEAD_SIZE		 1024
 #define MAX_STREAM_QUEUE 4096
 
-/* Whoever asks without a pause must not keep Raft from the processor: so many answers in such a time, then the others wait. */
+/* Rate limit, so that busy clients cannot starve Raft of CPU. Excess requests wait for the next window. */
 #define ANSWERS_IN_TURN 20
 #define TURN_MS			10
 
-/* What somebody still sends whose last answer is on its way: closed at once, the connection would take the answer with it. */
+/* Lingering close: drain input after the last response. Closing with unread input could discard that response. */
 #define FAREWELL_MS	   1000
 #define FAREWELL_BYTES (64 * 1024)
 
@@ -48,12 +48,12 @@ typedef struct HttpConnection
 	uv_tcp_t tcp;
 	struct HttpConnection *next;
 	Stage stage;
-	bool ends_next; /* behind the answer that is being written */
-	bool waits;		/* there is a request, and too many others were answered just now */
+	bool ends_next; /* close after the current response */
+	bool waits;		/* its request is waiting for the rate limit */
 	int64_t since_ms;
 	size_t thrown_away;
 	size_t used;
-	size_t seen; /* of those, without finding the end of a request */
+	size_t seen; /* bytes already scanned for the end of the request */
 	uv_shutdown_t shutdown;
 	char bytes[PGRAFT_HTTP_REQUEST_SIZE];
 } HttpConnection;
@@ -67,8 +67,8 @@ typedef struct Output
 static uv_tcp_t listener;
 static uv_timer_t sweeper;
 static uv_timer_t next_turn;
-static int64_t turn_ms; /* when this one began */
-static int n_answers;	/* in it */
+static int64_t turn_ms;
+static int n_answers; /* in this window */
 static bool listening;
 static HttpConnection *connections;
 static int n_connections;
@@ -102,7 +102,7 @@ move_to(HttpConnection *c, Stage stage)
 	c->since_ms = pgraft_now_ms();
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static void serve(HttpConnection *c);
 static void http_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf);
@@ -186,7 +186,7 @@ http_send(HttpConnection *c, const PgraftText *head, const PgraftText *body)
 	}
 }
 
-/* Nothing more is read before it has its answer. */
+/* Reading pauses until the response is written. */
 static void
 http_answer(HttpConnection *c, const PgraftText *head, const PgraftText *body, bool keep_alive)
 {
@@ -212,7 +212,7 @@ begin_stream(HttpConnection *c, const PgraftText *head, const PgraftText *first)
 {
 	uv_tcp_nodelay(&c->tcp, 1);
 	move_to(c, STREAMS);
-	(void) uv_read_start((uv_stream_t *) &c->tcp, http_room, http_read); /* its end is heard; it may be on already */
+	(void) uv_read_start((uv_stream_t *) &c->tcp, http_room, http_read); /* to detect EOF; may be reading already */
 	http_send(c, head, first);
 }
 
@@ -262,7 +262,7 @@ http_respond(HttpConnection *c, const PgraftHttpRequest *request)
 
 /* ---- requests ---- */
 
-/* Newer connections come first in the list, so that nobody has to wait behind those who never pause. */
+/* The list has the newest connections first, so that a new client does not queue behind busy ones. */
 static void
 begin_turn(uv_timer_t *timer)
 {
@@ -358,7 +358,7 @@ http_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 
 /* ---- connections ---- */
 
-/* Who has waited longest for a request, or for the end; NULL: all are being answered. */
+/* The connection that has been idle or lingering longest; NULL if all are busy. */
 static HttpConnection *
 oldest_idle(void)
 {
@@ -370,7 +370,7 @@ oldest_idle(void)
 	return oldest;
 }
 
-/* A client that has vanished acknowledges nothing. */
+/* Makes the kernel drop a client that no longer acknowledges data. */
 static void
 give_up_vanished(HttpConnection *c)
 {
@@ -421,7 +421,7 @@ pgraft_http_streams(void)
 	return n;
 }
 
-/* Whoever does not read comes back, and is told anew. */
+/* A client that falls behind is disconnected. It gets the current role when it reconnects. */
 void
 pgraft_http_tell_streams(const PgraftText *text)
 {

@@ -9,12 +9,15 @@
 
 const char pgraft_page_type[] = "text/html; charset=utf-8";
 
-/* Nothing but what is in the page runs or is loaded, and it talks to its own server only. */
+/* The page may run only its own inline code, and may contact only its own server. */
 const char pgraft_page_policy[] =
 	"default-src 'none'; connect-src 'self'; style-src '" PAGE_STYLE "'; script-src '" PAGE_SCRIPT
 	"'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
 
-/* Refusals stay what they are. */
+/*
+ * Browsers get page.html at "/", unless the request was refused. The Makefile turns it into a C string. The page
+ * fetches /overview and /events, so it costs no more than any other client.
+ */
 bool
 pgraft_page_is_wanted(const PgraftHttpRequest *request, const PgraftHttpResponse *answer)
 {

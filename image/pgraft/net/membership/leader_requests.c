@@ -2,8 +2,8 @@
  * leader_requests.c
  *	  See leader_requests.h.
  *
- * Settings and events are committed as they come.  Changes of members and transfers come one at a time (safety.md R14), and wait until this leader
- * serves and none of its repairs is half way into the log.
+ * Settings and events are proposed as they arrive. Membership changes and transfers run one at a time (safety.md R14).
+ * They wait until this leader is the primary and has no uncommitted repair.
  */
 #include "net/membership/leader_requests.h"
 
@@ -32,7 +32,7 @@ static const unsigned doing_moves[] = {
 };
 
 static PgraftDoing all_doing[PGRAFT_MAX_DOING];
-static uint64_t doing_term; /* of all of them */
+static uint64_t doing_term; /* all jobs belong to this term */
 static uint64_t last_proposal;
 static void (*tell_this_server)(int32_t leader, uint64_t ticket, const PgraftOutcome *outcome);
 
@@ -73,7 +73,7 @@ doing_is_removal_of(const PgraftRequest *request, int32_t node_id)
 	return request->kind == PGRAFT_REQUEST_REMOVE_NODE && request->node_id == node_id;
 }
 
-/* Its entry is committed, or not as far as this server knows. */
+/* If `committed` is false, the entry's fate is unknown. */
 static void
 doing_committed(uint64_t proposal, bool committed)
 {
@@ -162,7 +162,7 @@ begin_change(const PgraftRequest *request)
 	pgraft_membership_begin(&change);
 }
 
-/* What was asked to be added is removed instead. */
+/* Fails pending requests to add a node that is now being removed. */
 static void
 end_addition(int32_t node_id)
 {
@@ -176,7 +176,7 @@ end_addition(int32_t node_id)
 	}
 }
 
-/* This leader serves, and nothing is half way. */
+/* Requires pgraft_membership_settled(). */
 static void
 doing_begin(PgraftDoing *doing)
 {
@@ -213,7 +213,7 @@ doing_begin(PgraftDoing *doing)
 	reply(doing, &outcome);
 }
 
-/* One that is the same as one begun already shares its end. */
+/* A duplicate of a running job shares its outcome. */
 static bool
 joins_another(const PgraftDoing *doing)
 {
@@ -265,7 +265,7 @@ pgraft_leader_requests_tick(void)
 	}
 }
 
-/* A change of the members has ended. */
+/* Called when a membership change has ended. */
 static void
 members_changed(const PgraftChange *change, const PgraftOutcome *outcome)
 {
@@ -279,7 +279,7 @@ members_changed(const PgraftChange *change, const PgraftOutcome *outcome)
 	}
 }
 
-/* A transfer was given up. */
+/* Called when a transfer was aborted. */
 static void
 leadership_stayed(const PgraftOutcome *outcome)
 {

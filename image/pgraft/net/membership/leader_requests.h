@@ -1,10 +1,9 @@
 /*
  * leader_requests.h
- *	  What the leader does with the requests of all servers.
+ *	  The leader's side of requests: checks and executes those of all servers.
  *
- * Owns: the requests that this leader has begun or will begin.  It keeps none of an earlier term, and none of a server that is not connected any more.
- * Called by: requests.c for those of this server, consensus/ for those of others and in each iteration of the loop.
- * Thread: that of the libuv loop, as all of net/.
+ * Owns: the accepted requests, called jobs. A job is dropped when the term changes or its sender disconnects.
+ * Called by: requests.c for local requests; consensus/ for remote ones and in each loop iteration.
  */
 #ifndef PGRAFT_LEADER_REQUESTS_H
 #define PGRAFT_LEADER_REQUESTS_H
@@ -17,31 +16,31 @@
 
 typedef enum PgraftDoingState
 {
-	PGRAFT_DOING_NONE = 0, /* this place is free */
-	PGRAFT_DOING_WAITS,	   /* until this leader serves, and no other change is on its way */
-	PGRAFT_DOING_CHANGE,   /* the members are being changed, or leadership is being transferred */
-	PGRAFT_DOING_PROPOSED  /* its entry is on its way into the log */
+	PGRAFT_DOING_NONE = 0, /* a free slot */
+	PGRAFT_DOING_WAITS,	   /* until this leader is the primary and no other change is in progress */
+	PGRAFT_DOING_CHANGE,   /* its membership change or leadership transfer is in progress */
+	PGRAFT_DOING_PROPOSED  /* its entry is waiting to be committed */
 } PgraftDoingState;
 
 typedef struct PgraftDoing
 {
 	PgraftDoingState state;
 	int32_t from;
-	uint64_t ticket;	/* there */
-	const void *stream; /* that it came by */
+	uint64_t ticket;	/* the sender's */
+	const void *stream; /* the connection it arrived on */
 	PgraftRequest request;
 	int64_t since_ms;
-	uint64_t proposal; /* PROPOSED: which one */
+	uint64_t proposal; /* identifies the proposal in JOB_PROPOSED */
 } PgraftDoing;
 
-/* outcome: called with the outcome of a request of this server. */
+/* `outcome` receives the outcomes of local requests. */
 extern void pgraft_leader_requests_init(uv_loop_t *loop,
 										void (*outcome)(int32_t leader, uint64_t ticket, const PgraftOutcome *outcome));
 
-/* Begin with it, or refuse it. */
+/* Accepts or refuses a request. */
 extern void pgraft_leader_requests_begin(int32_t from, uint64_t ticket, const PgraftRequest *request);
 
-/* In each iteration of the loop. */
+/* Call in each loop iteration. */
 extern void pgraft_leader_requests_tick(void);
 
 /* ---- request_conflicts.c ---- */

@@ -1,10 +1,11 @@
 /*
  * member_names.c
- *	  See members.h: what the log says of a member.
+ *	  See members.h.
  *
- * Every server learns the identities from the authenticated greetings; the leader commits what the log does not have yet.  A member that comes with
- * another incarnation has other data than the one that was counted: it is not renamed, but has to be removed and added again (safety.md R4).  The
- * leader does so by itself when that member has no Raft state either; if it has, somebody exchanged the data by hand.
+ * Every server learns identities from authenticated greetings, and the leader commits those that the log lacks. A
+ * member with a new incarnation no longer has the data that the quorum counted on. It must be removed and added again,
+ * not just updated (safety.md R4). The leader does that automatically if the member also lost its Raft state. Otherwise
+ * the data was replaced by hand.
  */
 #include <stdio.h>
 #include <string.h>
@@ -15,9 +16,9 @@
 #include "net/raft/log.h"
 #include "net/raft/raft_node.h"
 
-static PgraftIdentity met[PGRAFT_MAX_NODES + 1]; /* by node id; node_id 0: not met */
+static PgraftIdentity met[PGRAFT_MAX_NODES + 1]; /* by node id; node_id 0: unknown */
 static bool mismatch_logged[PGRAFT_MAX_NODES + 1];
-static bool proposing; /* a MEMBER entry is on its way into the log */
+static bool proposing; /* a MEMBER entry is waiting to be committed */
 
 static void
 log_mismatch(const PgraftIdentity *peer)

@@ -1,24 +1,29 @@
 /*
  * members.h
- *	  What is known of the members beside libraft's configuration: names, ports of PostgreSQL, and the incarnations of their data.
+ *	  Member details that libraft's configuration lacks: name, PostgreSQL port, and data incarnation.
  *
- * Owns: the identities that peers have proven in their greetings, and the file `members` for the entry point.
- * Called by: consensus/, when a peer has greeted and in each iteration of the loop.
- * Thread: that of the libuv loop, as all of net/.
+ * Owns: the identities of authenticated peers, and the file `members`.
+ * Called by: consensus/, after a greeting and in each loop iteration.
  */
 #ifndef PGRAFT_MEMBERS_H
 #define PGRAFT_MEMBERS_H
 
 #include "core/greeting.h"
 
-/* A peer has proven who it is; node_id is 0 in the identity of a server that has not done so. */
+/* Stores and looks up a peer's identity. Its node_id is 0 if the peer has never authenticated. */
 extern void pgraft_members_met(const PgraftIdentity *peer);
 extern const PgraftIdentity *pgraft_members_identity(int32_t node_id);
 
-/* In each iteration of the loop of a leader that knows what is committed: commit the identity of the next member that the log lacks. */
+/* Proposes the next identity that the log lacks. Call in each loop iteration if pgraft_leadership_is_certain(). */
 extern void pgraft_members_propose(void);
 
-/* In each iteration of the loop of a member (members_file.c): keep <data_dir>/members up to date. */
+/*
+ * Updates <data_dir>/members, from which the entry point finds the other servers while PostgreSQL is down. Call in each
+ * loop iteration while libraft runs.
+ *
+ * The file has a line "<id> <host> <PostgreSQL port>" for each member whose port is in the log. It only lists servers
+ * to ask, so it may be stale, but it is never partly written.
+ */
 extern void pgraft_members_write(void);
 
 #endif

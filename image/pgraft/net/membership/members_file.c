@@ -18,7 +18,7 @@
 #define RETRY_MS 10000
 
 static char written[PGRAFT_MAX_NODES * (PGRAFT_ADDRESS_SIZE + 32)];
-static int64_t failed_ms; /* when it could not be written; 0: it is there */
+static int64_t failed_ms; /* when the last write failed; 0: it succeeded */
 
 static void
 members_describe(char *text, size_t size)
@@ -63,7 +63,7 @@ write_members(const char *text)
 	}
 }
 
-/* Only when everything that is known to be committed is applied: a member that starts again applies its whole log. */
+/* Waits until all committed entries are applied, because a restarted member replays its whole log. */
 void
 pgraft_members_write(void)
 {

@@ -1,6 +1,6 @@
 /*
  * membership.c
- *	  See membership.h: takes the steps.
+ *	  See membership.h.
  */
 #include <stdio.h>
 #include <string.h>
@@ -79,7 +79,7 @@ done_text(const PgraftMembership *m)
 	}
 }
 
-/* libraft is done with raft_change: committed, or not as far as this server knows. */
+/* libraft has released raft_change. If status is not 0, the change may or may not be committed. */
 static void
 changed(struct raft_change *unused, int status)
 {
@@ -117,7 +117,7 @@ membership_submit(const PgraftStep *step, const char *address)
 	}
 }
 
-/* The request is marked first: libraft may be done with it at once. */
+/* Sets `changing` first, because libraft may call back immediately. */
 static void
 change_configuration(const PgraftStep *step, const char *address)
 {
@@ -143,7 +143,7 @@ membership_want_barrier(int32_t newcomer)
 	if (m->wanted.ticket != 0 && m->wanted.configuration_index == index && m->wanted.node_id == newcomer)
 		return;
 
-	/* Tickets of a worker that ran before this one are older. */
+	/* Start from the wall clock, so that tickets exceed those of a previous worker. */
 	m->last_ticket = m->last_ticket == 0 ? (uint64_t) pgraft_wall_ms() : m->last_ticket + 1;
 	m->wanted = (PgraftBarrier){.ticket = m->last_ticket, .configuration_index = index, .node_id = newcomer};
 	pgraft_config->hooks.want_barrier(&m->wanted);
@@ -221,7 +221,10 @@ take_step(const PgraftMembershipView *view, const PgraftChange *change, const Pg
 	}
 }
 
-/* What was begun in another term is up to its leader, or is found again.  Only what libraft still has stays marked. */
+/*
+ * Drops the work of an older term: another leader finishes it, or a repair finds it. Requests that libraft still holds
+ * stay marked.
+ */
 static void
 begin_term(PgraftMembership *m, uint64_t term)
 {

@@ -1,10 +1,9 @@
 /*
  * membership.h
- *	  What the leader does to change the members (core/membership.h says what comes next), one change at a time.
+ *	  Executes membership changes on the leader, one at a time. core/membership.h decides each step.
  *
- * Owns: the change under way, and what a leader has to remember to repair the membership by itself.
- * Called by: leader_requests.c, which begins changes; consensus/ in each iteration of the loop, and for the primary's WAL barriers.
- * Thread: that of the libuv loop, as all of net/.
+ * Owns: the change in progress, and the state needed for automatic repairs.
+ * Called by: leader_requests.c, to begin changes; consensus/, for WAL barriers and in each loop iteration.
  */
 #ifndef PGRAFT_NET_MEMBERSHIP_H
 #define PGRAFT_NET_MEMBERSHIP_H
@@ -12,19 +11,19 @@
 #include "core/membership.h"
 #include "net/status.h"
 
-/* ended: called when a change that was asked for has ended. */
+/* `ended` is called when a requested change has ended. */
 extern void pgraft_membership_init(void (*ended)(const PgraftChange *change, const PgraftOutcome *outcome));
 
-/* In each iteration of the loop of a member: remember what a leader needs. */
+/* Tracks what a leader needs for repairs. Call in each loop iteration, on every member. */
 extern void pgraft_membership_watch(void);
 
-/* In each iteration of the loop of a leader: the next step of the change under way, or of a repair. */
+/* Takes the next step of the current change or repair. Call in each loop iteration, on the leader. */
 extern void pgraft_membership_tick(void);
 
-/* Begin with a change that is possible, in place of any other. */
+/* Begins a change that the caller has validated. It replaces any other. */
 extern void pgraft_membership_begin(const PgraftChange *change);
 
-/* The change that was asked for in this term and is not done; NULL: there is none. */
+/* The unfinished change requested in this term, or NULL. */
 extern const PgraftChange *pgraft_membership_change(void);
 
 /* Is a change of the configuration not committed yet? */
@@ -33,10 +32,10 @@ extern bool pgraft_membership_is_changing(void);
 /* The primary has reached the WAL barrier of this ticket (hooks.want_barrier). */
 extern void pgraft_membership_barrier_reached(uint64_t ticket);
 
-/* Does this server lead and serve, knowing what is committed, without a change or a transfer on its way? (R14) */
+/* Is this server an up-to-date leader and the primary, with no change or transfer in flight? (R14) */
 extern bool pgraft_membership_settled(void);
 
-/* What this server, as the leader, knows. */
+/* Collects the input for core/membership.h. Leader only. */
 extern void pgraft_membership_view(PgraftMembershipView *view);
 
 #endif

@@ -110,7 +110,7 @@ pgraft_membership_view(PgraftMembershipView *view)
 	view->state = pgraft_log_state();
 }
 
-/* A server that was removed because it lost its state is added again.  Only the leader is connected to it until then. */
+/* A server that was removed for losing its state will be added again. Only the leader stays connected to it. */
 static void
 keep_in_touch(int32_t node_id, bool orphan)
 {

@@ -1,9 +1,9 @@
 /*
  * moves.h
- *	  States with a table of the allowed moves between them.
+ *	  Checks state transitions against a table.
  *
- * A move that the table does not allow is an error of this code.  The member then ends and starts again, which every client survives, instead of going
- * on with a state that nobody has thought of.
+ * A transition missing from the table is a bug. The member then exits and restarts, which clients survive, instead of
+ * running in an unforeseen state.
  */
 #ifndef PGRAFT_MOVES_H
 #define PGRAFT_MOVES_H
@@ -12,10 +12,10 @@
 
 #include "net/config.h"
 
-/* For the table, which has a set of states for each state. */
+/* The table maps each state to a bit set of its next states. */
 #define PGRAFT_TO(state) (1u << (state))
 
-/* Ends the member unless the table has that move. */
+/* Exits unless the table allows the transition. */
 static inline void
 pgraft_check_move(const unsigned *allowed, unsigned from, unsigned to, const char *what)
 {

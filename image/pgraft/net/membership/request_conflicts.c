@@ -17,7 +17,7 @@ pgraft_request_is_exclusive(PgraftRequestKind kind)
 	return kind == PGRAFT_REQUEST_ADD_NODE || kind == PGRAFT_REQUEST_REMOVE_NODE || kind == PGRAFT_REQUEST_TRANSFER;
 }
 
-/* What is known of a standby's stream is a moment old, and it may just have begun: what counts on one waits for that moment. */
+/* Replication status lags slightly, so a request that needs a streaming standby waits briefly before it fails. */
 bool
 pgraft_request_may_wait(const PgraftRequest *request, const PgraftOutcome *obstacle)
 {
@@ -31,7 +31,7 @@ conflict_is_removal_of(const PgraftRequest *request, int32_t node_id)
 	return request->kind == PGRAFT_REQUEST_REMOVE_NODE && request->node_id == node_id;
 }
 
-/* Two may ask for the same removal: the leader that was, and who had asked it.  A removal ends the addition of the same server. */
+/* The old leader and the original sender may both request one removal. A removal also cancels that node's addition. */
 static bool
 compatible(const PgraftRequest *request, const PgraftRequest *other)
 {
@@ -61,7 +61,7 @@ in_the_way(const PgraftDoing *all, const PgraftRequest *request)
 	return NULL;
 }
 
-/* A change goes on when the server that has asked for it is gone, and so does a transfer. */
+/* Also checks the running change, which outlives its job if the sender disconnects. */
 static bool
 is_busy(const PgraftDoing *all, const PgraftRequest *request, PgraftOutcome *outcome)
 {

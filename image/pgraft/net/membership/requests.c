@@ -2,8 +2,8 @@
  * requests.c
  *	  See requests.h.
  *
- * Whether a request was done cannot be told when its leader is lost before it answers.  Two kinds are an exception, since the next leader tells: a
- * transfer, and the removal of the leader, which is sent to the next one.
+ * If the leader is lost before it replies, the outcome is unknown, with two exceptions. A transfer is judged by which
+ * server leads next. A request to remove the leader is resent to the next leader.
  */
 #include "net/membership/requests.h"
 
@@ -18,23 +18,23 @@
 #include "net/raft/log.h"
 #include "net/raft/raft_node.h"
 
-#define MAX_ASKED 16 /* at a time */
+#define MAX_ASKED 16
 
 #define CONNECTION_DEADLINE_MS 1000
 #define NEW_LEADER_DEADLINE_MS 10000
 
-/* So long libraft may still name the old leader in the next one's term: until that one is heard. */
+/* In a new term, libraft may name the old leader for this long, until it hears from the new one. */
 #define OLD_LEADER_MS 1000
 
 #define LOOK_HINT "Look at pgraft_get_nodes(), pgraft_get_config() and pgraft_get_events()."
 
 typedef enum AskedState
 {
-	ASKED_NONE = 0,		/* this place is free */
+	ASKED_NONE = 0,		/* a free slot */
 	ASKED_SEEKS_LEADER, /* there is no leader to send it to yet */
 	ASKED_SENT,			/* a leader has it */
-	ASKED_TRANSFERRED,	/* a transfer: that leader leads no more, and the next one is the outcome */
-	ASKED_SEEKS_NEXT,	/* the removal of the leader: that one leads no more, and the next one has to get it */
+	ASKED_TRANSFERRED,	/* a transfer: the leader stepped down, and the next leader decides the outcome */
+	ASKED_SEEKS_NEXT,	/* the leader's removal: it stepped down, and the request must be resent */
 	ASKED_SENT_NEXT		/* the next leader has it */
 } AskedState;
 
@@ -52,12 +52,11 @@ typedef struct Asked
 	AskedState state;
 	uint64_t ticket;
 	PgraftRequest request;
-	int64_t since_ms; /* it was asked, or its leader was lost */
-	int32_t holder;	  /* the leader that has it, or had it last */
-	uint64_t term;	  /* of that leader */
-	int32_t
-		leaving; /* the leader that leadership is to leave: it is removed, or was asked for a transfer; 0: not such a request */
-	PgraftPeerStreams streams; /* that it went by, and that its outcome comes by */
+	int64_t since_ms;		   /* when it was submitted, or when its leader was lost */
+	int32_t holder;			   /* the leader that has it, or had it last */
+	uint64_t term;			   /* of that leader */
+	int32_t leaving;		   /* the leader that this request makes step down, or 0 */
+	PgraftPeerStreams streams; /* the connections that carry the request and its outcome */
 } Asked;
 
 static Asked all_asked[MAX_ASKED];
@@ -96,7 +95,7 @@ unsure(const Asked *asked, const char *what)
 						  "%s node %d, so that the change may or may not have been made", what, asked->holder);
 }
 
-/* Only one that is still with that leader: the outcome may be late. */
+/* Ignores a late outcome from a leader that no longer holds the request. */
 void
 pgraft_requests_outcome(int32_t leader, uint64_t ticket, const PgraftOutcome *outcome)
 {
@@ -108,7 +107,7 @@ pgraft_requests_outcome(int32_t leader, uint64_t ticket, const PgraftOutcome *ou
 		if (!is_sent || asked->ticket != ticket || asked->holder != leader)
 			continue;
 
-		/* The leader that was removed had begun with it, and was quicker. */
+		/* The old leader's own request for its removal finished first. */
 		if (asked->state == ASKED_SENT_NEXT && outcome->code == PGRAFT_OUTCOME_UNKNOWN)
 			asked_settle(asked, (PgraftOutcome){.code = PGRAFT_OUTCOME_DONE});
 		else
@@ -153,7 +152,7 @@ send_to(Asked *asked, int32_t leader)
 	pgraft_peers_send(&pgraft_peers, leader, &message);
 }
 
-/* Who leads after the leader that leadership was to leave; that one itself only if it goes on leading. */
+/* The next leader, or 0. The old leader counts only if it still leads after OLD_LEADER_MS. */
 static int32_t
 next_leader(const Asked *asked)
 {
@@ -200,7 +199,7 @@ follow_transfer(Asked *asked)
 										   leader, wanted));
 }
 
-/* The removed leader itself stops as the primary at once, and cannot wait for the end. */
+/* The old leader shuts down as the primary immediately, so it cannot wait for its own removal. */
 static void
 follow_removal(Asked *asked)
 {
@@ -215,7 +214,7 @@ follow_removal(Asked *asked)
 										   "node %d leads now, and removes this server", leader));
 }
 
-/* Its leader leads no more, as the request wants it. */
+/* The leader has stepped down, as the request intended. */
 static void
 follow_leadership(Asked *asked)
 {
@@ -231,7 +230,7 @@ follow_leadership(Asked *asked)
 		follow_removal(asked);
 }
 
-/* A leader has it. */
+/* Watches the leader that holds the request. */
 static void
 watch_holder(Asked *asked)
 {
@@ -260,7 +259,7 @@ pgraft_requests_tick(void)
 	}
 }
 
-/* Its own removal is what it asked for; of anything else it learns no more. */
+/* A request for this removal has succeeded. The outcome of any other stays unknown. */
 void
 pgraft_requests_removed(void)
 {

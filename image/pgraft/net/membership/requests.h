@@ -1,12 +1,11 @@
 /*
  * requests.h
- *	  Changes that are asked for on this server: they are sent to the leader, and their outcome comes back once.
+ *	  The sender's side of requests: forwards each local request to the leader and reports its outcome once.
  *
- * Owns: the requests of this server that have no outcome yet.
- * Called by: consensus/, for the process around the member, for what comes in, and in each iteration of the loop.
- * Thread: that of the libuv loop, as all of net/.
+ * Owns: the local requests that have no outcome yet.
+ * Called by: consensus/, for the host process, on messages and in each loop iteration.
  *
- * A request is known by the node id of the server where it was asked, and by its ticket there.
+ * A request is identified by its sender's node id and ticket.
  */
 #ifndef PGRAFT_REQUESTS_H
 #define PGRAFT_REQUESTS_H
@@ -17,13 +16,13 @@
 extern void pgraft_requests_ask(const PgraftRequest *request, uint64_t ticket);
 extern void pgraft_requests_forget(uint64_t ticket);
 
-/* In each iteration of the loop: is there another leader, has a connection ended, has a request taken too long? */
+/* Handles leader changes, lost connections and deadlines. Call in each loop iteration. */
 extern void pgraft_requests_tick(void);
 
-/* The outcome of a request, from the leader that has it: another server, or this one. */
+/* Delivers an outcome from the leader, which may be this server. */
 extern void pgraft_requests_outcome(int32_t leader, uint64_t ticket, const PgraftOutcome *outcome);
 
-/* This server was removed, and is about to end. */
+/* Settles all requests, because this server was removed and is about to exit. */
 extern void pgraft_requests_removed(void);
 
 #endif

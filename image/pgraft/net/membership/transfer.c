@@ -20,9 +20,9 @@
 typedef enum TransferState
 {
 	TRANSFER_NONE = 0,
-	TRANSFER_PROPOSED,	/* its entry is on its way into the log */
-	TRANSFER_PREPARING, /* the primary was told to prepare for it */
-	TRANSFER_OVER		/* leadership is gone, and the primary has to be told when this server leads again */
+	TRANSFER_PROPOSED,	/* its entry is waiting to be committed */
+	TRANSFER_PREPARING, /* the primary is preparing the switchover */
+	TRANSFER_OVER		/* leadership has moved; cancel the switchover if this server leads again */
 } TransferState;
 
 static const unsigned transfer_moves[] = {
@@ -36,14 +36,14 @@ static struct
 {
 	TransferState state;
 	int32_t to;
-	uint64_t term; /* that it ends */
+	uint64_t term; /* the term in which it began */
 	int64_t since_ms;
-} asked; /* the transfer that somebody has asked for */
+} asked;
 
 static uv_loop_t *loop;
 static void (*tell_given_up)(const PgraftOutcome *outcome);
 static struct raft_transfer transfer;
-static bool transferring; /* libraft has `transfer` */
+static bool transferring; /* libraft holds `transfer` */
 static bool stopping;
 
 static void
@@ -76,7 +76,7 @@ is_begun(void)
 	return asked.state == TRANSFER_PROPOSED || asked.state == TRANSFER_PREPARING;
 }
 
-/* While failover is paused nobody but the candidate may promote itself (R18): that is this server again. */
+/* While failover is paused only the logged candidate may be promoted (R18), so make this server the candidate again. */
 static void
 transfer_give_up(const char *why)
 {
@@ -126,7 +126,7 @@ pgraft_transfer_fail(const char *why)
 		transfer_give_up(why);
 }
 
-/* The server that was asked sees by the next leader that the transfer has worked.  The primary is told that it is over when this server leads again. */
+/* Success needs no reply: the sender sees the new leader. The switchover is cancelled if this server leads again. */
 void
 pgraft_transfer_tick(void)
 {
@@ -147,14 +147,14 @@ transfer_done(struct raft_transfer *unused)
 	(void) unused;
 	transferring = false;
 
-	/* At once: the new leader would transfer leadership back to a server that still answers. */
+	/* Stop now: the new leader would transfer leadership back to a server that still responds. */
 	if (stopping)
 		uv_stop(loop);
 	else if (is_begun() && still_leads())
 		transfer_give_up("it did not take over in time");
 }
 
-/* A server with incomplete data would have to pass leadership on, so that any other one comes first. */
+/* A server with incomplete data ranks last, because it would have to pass leadership on. */
 static bool
 is_better_voter(int32_t node_id, int32_t best)
 {

@@ -1,13 +1,12 @@
 /*
  * transfer.h
- *	  Transferring leadership: because somebody asked for it, and before a leader stops.
+ *	  Transfers leadership, on request or before a leader shuts down.
  *
- * Owns: the transfer under way; there is one at a time.
- * Called by: leader_requests.c, which begins one; consensus/, in each iteration of the loop and for the process around it.
- * Thread: that of the libuv loop, as all of net/.
+ * Owns: the transfer in progress. There is one at a time.
+ * Called by: leader_requests.c, to begin one; consensus/, for the host process and in each loop iteration.
  *
- * A transfer that was asked for is written to the log first (safety.md R18).  Then the primary prepares, so that nobody waits for long and nobody is
- * ahead of the candidate, and calls pgraft_consensus_transfer(), or does not.
+ * A requested transfer is first committed to the log (safety.md R18). The primary then prepares, so that clients wait
+ * only briefly and no server is ahead of the candidate. If that succeeds, it calls pgraft_consensus_transfer().
  */
 #ifndef PGRAFT_TRANSFER_H
 #define PGRAFT_TRANSFER_H
@@ -16,13 +15,13 @@
 
 #include "core/request.h"
 
-/* given_up: called when a transfer that was begun here has ended, and this server still leads. */
+/* `aborted` is called when a requested transfer fails and this server is still the leader. */
 extern void pgraft_transfer_init(uv_loop_t *loop, void (*given_up)(const PgraftOutcome *outcome));
 
-/* In each iteration of the loop. */
+/* Call in each loop iteration. */
 extern void pgraft_transfer_tick(void);
 
-/* This server leads, and no transfer is under way. */
+/* This server must be the leader, with no transfer in progress. */
 extern void pgraft_transfer_begin(int32_t to);
 
 /* The primary could not be prepared for the transfer. */
@@ -32,7 +31,7 @@ extern void pgraft_transfer_fail(const char *why);
 extern bool pgraft_transfer_to(int32_t node_id);
 extern void pgraft_transfer_and_stop(void);
 
-/* Is leadership on its way to another server?  May the members be changed, as far as transfers are concerned? */
+/* A transfer in progress blocks membership changes, and so does a shutdown. */
 extern bool pgraft_transfer_is_under_way(void);
 extern bool pgraft_transfer_lets_change(void);
 

@@ -2,8 +2,8 @@
  * detection.c
  *	  See detection.h.
  *
- * Until the first promotion record only node 1 may stand for election, so that the first primary is node 1.  It stands quickly then, since nobody can
- * contest it.
+ * Until the first promotion record only node 1 may campaign, so that it becomes the first primary. It has no rival then
+ * and uses a short timeout.
  */
 #include "net/peers/detection.h"
 
@@ -25,9 +25,9 @@ static uv_loop_t *loop;
 static PgraftSuspicion suspicion;
 static PgraftSilence silence;
 static PgraftCandidacy candidacy;
-static uv_timer_t timer; /* until there is no answer, until the leader is asked again, or until this server stands */
+static uv_timer_t timer; /* for the probe's deadline, the next probe, or the campaign */
 static bool ended;
-static unsigned timeout_in_use_ms; /* what libraft was last told */
+static unsigned timeout_in_use_ms; /* libraft's current election timeout */
 
 static void detection_ask(void);
 
@@ -37,9 +37,9 @@ pgraft_detection_suspicion(void)
 	return &suspicion;
 }
 
-/* ---- when this server stands for election ---- */
+/* ---- election timeout ---- */
 
-/* Of the other voters that this server is connected to, the suspected leader excepted: how many come before it? */
+/* How many connected voters campaign before this server, not counting the suspected leader. */
 static int
 rank(void)
 {
@@ -86,7 +86,7 @@ wanted_timeout(void)
 	if (!pgraft_may_campaign(pgraft_log_state(), pgraft_config->self.node_id))
 		return NEVER_MS;
 
-	/* Quick until the first election has begun: its votes take fsyncs, and a slow disk must not cost it its term. */
+	/* Short only until the first election starts: votes need fsyncs, and a slow disk must not time it out. */
 	return pgraft_raft_term() == 0 ? FIRST_ELECTION_TIMEOUT_MS : pgraft_config->election_timeout_ms;
 }
 
@@ -126,7 +126,7 @@ say_dead(const char *why)
 	pgraft_config->hooks.log(message);
 }
 
-/* A tick at the right moment, not at the next one: the others wait for that long. */
+/* Ticks now instead of at the next regular tick, because the next voter campaigns shortly after. */
 static void
 stand_due(uv_timer_t *unused)
 {
@@ -163,7 +163,7 @@ answered(PgraftProbeResult answer, const char *why)
 	int32_t leader = suspicion.leader;
 	PgraftVerdict verdict = pgraft_suspicion_probed(&suspicion, answer, pgraft_now_ms());
 
-	/* Accepted: what becomes of that connection is an answer too; a postmaster that lives would keep it. */
+	/* Keep an accepted connection open: a reset is evidence too, because a live postmaster would not close it. */
 	if (answer == PGRAFT_PROBE_ACCEPTED && verdict == PGRAFT_UNDECIDED)
 	{
 		if (!suspicion.by_stream)
@@ -202,7 +202,7 @@ address_to_ask(void)
 	return address;
 }
 
-/* When nothing can be learned the usual election timeout decides. */
+/* If the probe cannot start, the normal election timeout applies. */
 static void
 detection_ask(void)
 {
@@ -225,7 +225,7 @@ suspect(int32_t leader)
 		detection_ask();
 }
 
-/* The leader that this server follows and was connected to, if this server would vote on its death; 0: none. */
+/* The leader to probe; 0 unless this server is a voting follower that has been connected to it. */
 static int32_t
 leader_to_ask(void)
 {

@@ -2,9 +2,9 @@
  * heartbeat.c
  *	  See heartbeat.h.
  *
- * A new leader sends a heartbeat at once, and then one at each heartbeat interval.  The others acknowledge those of their own term from the leader that
- * they know, and repeat their report each time.  A report also goes to the leader without a heartbeat, as soon as there are a new report, a leader and
- * a connection to it: an election should not wait for the next heartbeat.
+ * A new leader sends a heartbeat immediately, then one per interval. Followers acknowledge those from the known leader
+ * of their term, and attach their report each time. They also send a new report as soon as they are connected to a
+ * leader, so that a failover does not wait for the next heartbeat.
  */
 #include "net/peers/heartbeat.h"
 
@@ -22,20 +22,20 @@ static struct
 	uv_timer_t timer; /* runs while this server leads */
 	uint64_t term;
 	int32_t leader_id;		  /* of that term, as far as known */
-	int64_t leading_since_ms; /* this server leads; 0: it does not */
-	uint64_t seq;			  /* of the newest heartbeat: sent, or heard */
-	PgraftHeartbeat newest;	  /* sent, or heard; term 0: none */
-	PgraftPeerMessage early;  /* a heartbeat of early_from, 0: none, whom libraft does not know as the leader yet */
+	int64_t leading_since_ms; /* 0: this server is not the leader */
+	uint64_t seq;			  /* of the latest heartbeat */
+	PgraftHeartbeat newest;	  /* sent or received; term 0: none */
+	/* A heartbeat from early_from (0: none), which libraft does not know as the leader yet. */
+	PgraftPeerMessage early;
 	int32_t early_from;
 	PgraftReport own_report;
-	bool reported;								/* the leader has been sent it */
-	PgraftReport reports[PGRAFT_MAX_NODES + 1]; /* leader: of the others, by node id */
-	int64_t acknowledged_ms[PGRAFT_MAX_NODES +
-							1]; /* leader: when the newest heartbeat was sent that they have acknowledged */
-	int64_t lease_until_ms;		/* as published */
+	bool reported;								   /* own_report was sent to the leader */
+	PgraftReport reports[PGRAFT_MAX_NODES + 1];	   /* leader only, by node id */
+	int64_t acknowledged_ms[PGRAFT_MAX_NODES + 1]; /* leader: send time of the last acknowledged heartbeat */
+	int64_t lease_until_ms;						   /* as published */
 } heartbeat;
 
-/* How far each member is, which only its leader knows; the primary adds how far its data is. */
+/* Fills in each member's Raft progress, which only the leader knows. The primary adds the WAL lag. */
 static void
 describe_progress(PgraftHeartbeat *heartbeat)
 {
@@ -107,7 +107,7 @@ hear_heartbeat(int32_t from, const PgraftPeerMessage *message)
 	acknowledge(message->sent_at_ms);
 }
 
-/* One of a heartbeat that this server cannot have sent in this term counts for nothing. */
+/* Ignores a timestamp that this server cannot have sent in this term. */
 static void
 hear_acknowledgement(int32_t from, const PgraftPeerMessage *message)
 {
@@ -121,7 +121,7 @@ hear_acknowledgement(int32_t from, const PgraftPeerMessage *message)
 		heartbeat.reports[from] = message->u.report;
 }
 
-/* Forget what is of another term.  libraft decides which term it is, and who leads. */
+/* Adopts libraft's term and leader, and resets the state of an older term. */
 static void
 follow_raft(void)
 {
@@ -144,7 +144,7 @@ follow_raft(void)
 	heartbeat.leader_id = leader;
 }
 
-/* A new leader's first heartbeat may overtake what tells libraft of that leader: it is heard when libraft knows. */
+/* A new leader's first heartbeat may overtake its first libraft message. Keep it until libraft knows the leader. */
 static void
 keep_early_heartbeat(int32_t from, const PgraftPeerMessage *message)
 {
@@ -192,7 +192,7 @@ heartbeat_begin(void)
 				   pgraft_config->heartbeat_interval_ms);
 }
 
-/* Not for longer than to the report's own leader: one of another term waits for the role worker to write a newer one. */
+/* Sends only a report of the current term. An older one waits until the role worker replaces it. */
 static void
 report_at_once(void)
 {
@@ -218,7 +218,7 @@ lease_until(void)
 	if (heartbeat.leading_since_ms == 0 || pgraft_leadership_term() != heartbeat.term)
 		return 0;
 
-	/* Elected again before it has stopped as the primary of an older promotion: each term needs one of its own (R17). */
+	/* Re-elected while still the primary of an older term. Each term needs its own promotion (R17). */
 	if (heartbeat.newest.promotion_term != 0 && heartbeat.newest.promotion_term != heartbeat.term)
 		return 0;
 	for (unsigned i = 0; i < configuration->n && n < PGRAFT_MAX_NODES; i++)
@@ -246,7 +246,7 @@ heartbeat_publish_lease(void)
 	pgraft_config->hooks.publish_lease(until);
 }
 
-/* ---- for the others ---- */
+/* ---- interface ---- */
 
 void
 pgraft_heartbeat_tick(void)
@@ -275,7 +275,7 @@ pgraft_heartbeat_report_of(int32_t node_id)
 	return node_id >= 1 && node_id <= PGRAFT_MAX_NODES ? &heartbeat.reports[node_id] : &none;
 }
 
-/* What is of another term than the status is left out. */
+/* Omits data from a term other than the status's. */
 void
 pgraft_heartbeat_describe(PgraftRaftStatus *status)
 {

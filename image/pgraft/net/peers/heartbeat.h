@@ -1,10 +1,9 @@
 /*
  * heartbeat.h
- *	  What the leader tells the others of itself, what they acknowledge and report, and the lease that follows from that (safety.md R15).
+ *	  The leader's heartbeats, the followers' acknowledgements and reports, and the resulting lease (safety.md R15).
  *
- * Owns: the newest heartbeat, the reports of the servers' data, and the lease.  All of it is of one term, and forgotten when the term changes.
- * Called by: consensus/, for what comes in and in each iteration of the loop; net/membership reads.
- * Thread: that of the libuv loop, as all of net/.
+ * Owns: the latest heartbeat, the position reports, and the lease. They are reset when the term changes.
+ * Called by: consensus/, on messages and in each loop iteration. net/membership only reads.
  */
 #ifndef PGRAFT_HEARTBEAT_H
 #define PGRAFT_HEARTBEAT_H
@@ -17,20 +16,20 @@
 extern void pgraft_heartbeat_init(uv_loop_t *loop);
 extern void pgraft_heartbeat_tick(void);
 
-/* A heartbeat or an acknowledgement; this server can write to another one from now on. */
+/* Events: a heartbeat or acknowledgement arrived; an outgoing peer connection was established. */
 extern void pgraft_heartbeat_came(int32_t from, const PgraftPeerMessage *message);
 extern void pgraft_heartbeat_connected(int32_t node_id);
 
-/* This server's report of its data: goes to the leader of its term at once, and again with each acknowledgement. */
+/* See pgraft_consensus_report(). */
 extern void pgraft_heartbeat_report(const PgraftReport *report);
 
-/* The newest heartbeat, sent or heard, of the current term; NULL: there is none. */
+/* The latest heartbeat sent or received in this term. If there is none, the result is NULL or has term 0. */
 extern const PgraftHeartbeat *pgraft_heartbeat_newest(void);
 
 /* Leader: the newest report of another server in this term; its term is 0 if there is none. */
 extern const PgraftReport *pgraft_heartbeat_report_of(int32_t node_id);
 
-/* The heartbeat, the lease and the reports, for a status that has its term and its peers already. */
+/* Adds the heartbeat, the lease and the reports to a status whose term and peers are filled in. */
 extern void pgraft_heartbeat_describe(PgraftRaftStatus *status);
 
 #endif

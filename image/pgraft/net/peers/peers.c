@@ -1,6 +1,6 @@
 /*
  * peers.c
- *	  See peers.h.  Here: the links to the peers; peers_from.c has those from them.
+ *	  See peers.h. This file has the outgoing connections, incoming.c the incoming ones.
  */
 #include "net/peers/peers.h"
 
@@ -50,7 +50,7 @@ give_unexpected(uv_handle_t *handle, size_t suggested_size, uv_buf_t *buf)
 	*buf = uv_buf_init((char *) link->unexpected, sizeof link->unexpected);
 }
 
-/* The peer only reads from this link: whatever is heard here, the end above all, ends it. */
+/* The peer never writes on this connection, so EOF, an error and data all close it. */
 static void
 heard_on_link_to(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 {

@@ -1,15 +1,16 @@
 /*
  * peers.h
- *	  Connections between the servers for messages of our own (core/peer_message.h), beside libraft's streams: one for each ordered pair.
+ *	  Peer connections, which carry pgraft's own messages (core/peer_message.h) alongside libraft's streams.
  *
- * Owns: those connections, from the greeting to uv_close.
- * Called by: the other files of this folder and net/membership, to send; consensus/network.c sets the callbacks.
- * Thread: that of the libuv loop, as all of net/.
+ * Owns: one connection per peer and direction, from the end of the greeting to uv_close.
+ * Called by: this folder and net/membership, to send. consensus/network.c sets the callbacks.
  *
- * This server connects to every other member, and to the other servers that it was given, and writes there.  The others connect to this one, and it
- * reads what they write.  A connection that ends is made again a moment later, for as long as it is wanted.  Both ends read, so that a death at the
- * other end is seen at once, as the end of the stream.  Nothing is kept for a connection that is down, and a peer that does not take what is written
- * to it loses its connection: messages are repeated, and only the newest counts.
+ * This server dials every other member and the servers that presence.h names. It sends on outgoing connections and
+ * receives on incoming ones. A lost connection is redialled as long as it is wanted. Both ends read, so that a peer's
+ * death shows immediately as EOF.
+ *
+ * Nothing is queued while a connection is down, and a peer that stops reading is disconnected. That is safe because
+ * messages are repeated and only the latest matters.
  */
 #ifndef PGRAFT_PEERS_H
 #define PGRAFT_PEERS_H
@@ -25,31 +26,31 @@ typedef struct PgraftPeersConfig
 	uv_loop_t *loop;
 	PgraftTransport *transport;
 	void (*message)(void *arg, int32_t from, const PgraftPeerMessage *message);
-	void (*link_made)(void *arg, int32_t to); /* messages to it arrive from now on */
+	void (*link_made)(void *arg, int32_t to); /* messages can now be sent to it */
 	void (*link_ended)(void *arg, int32_t node_id);
 	void (*log)(const char *message);
-	uint64_t *errors; /* counts messages that are none */
+	uint64_t *errors; /* counts malformed messages */
 	void *arg;
 } PgraftPeersConfig;
 
 struct PgraftPeers;
 
-/* The link to a peer. */
+/* The connection on which this server sends to a peer. */
 typedef struct PgraftLinkTo
 {
 	struct PgraftPeers *peers;
 	int32_t node_id;
-	char address[PGRAFT_ADDRESS_SIZE]; /* "": no member of that id */
+	char address[PGRAFT_ADDRESS_SIZE]; /* "": no connection wanted */
 	char dialled[PGRAFT_ADDRESS_SIZE];
 	bool dialling;
 	uv_stream_t *stream;		/* NULL: not connected */
-	struct sockaddr_in reached; /* where it was when it was connected last; sin_family 0: it never was */
-	const char *failure;		/* why it could not be made when it was tried last; "" */
+	struct sockaddr_in reached; /* its address when last connected; sin_family 0: never */
+	const char *failure;		/* why the last dial failed, or "" */
 	uv_timer_t redial;
-	uint8_t unexpected[8]; /* nothing comes back on this link */
+	uint8_t unexpected[8]; /* read buffer; the peer never writes here */
 } PgraftLinkTo;
 
-/* The link from a peer. */
+/* The connection on which this server receives from a peer. */
 typedef struct PgraftLinkFrom
 {
 	struct PgraftPeers *peers;
@@ -63,9 +64,8 @@ typedef struct PgraftPeers
 {
 	PgraftPeersConfig config;
 	int64_t last_error_log_ms;
-	PgraftLinkTo to[PGRAFT_MAX_NODES + 1]; /* by node id */
-	PgraftLinkFrom
-		from[PGRAFT_MAX_NODES + 1]; /* by node id: so many come in at most, a newer one in place of the older */
+	PgraftLinkTo to[PGRAFT_MAX_NODES + 1];	   /* by node id */
+	PgraftLinkFrom from[PGRAFT_MAX_NODES + 1]; /* by node id; a new connection replaces the old one */
 } PgraftPeers;
 
 static inline bool
@@ -74,10 +74,10 @@ pgraft_peer_possible(int32_t node_id)
 	return node_id >= 1 && node_id <= PGRAFT_MAX_NODES;
 }
 
-/* Those of this process. */
+/* The peer connections of this process. */
 extern PgraftPeers pgraft_peers;
 
-/* The two connections with a peer, for others to see whether they are still the same; NULL: not connected. */
+/* Identifies the two connections with a peer, so that callers can detect a reconnect. NULL: not connected. */
 typedef struct PgraftPeerStreams
 {
 	const void *to;
@@ -86,19 +86,19 @@ typedef struct PgraftPeerStreams
 
 extern PgraftPeerStreams pgraft_peers_streams(int32_t node_id);
 
-/* Where this server is connected to a peer, "": it is not; why that failed when it was tried last, "": it did not, or is being tried. */
+/* The address of a connected peer, and why the last dial failed. Each is "" if there is none. */
 extern const char *pgraft_peers_address(int32_t node_id);
 extern const char *pgraft_peers_failure(int32_t node_id);
 
 extern void pgraft_peers_init(PgraftPeers *peers, const PgraftPeersConfig *config);
 
-/* From now on be connected to the peer at this address; "": to no peer of that id. */
+/* Keeps a connection to the peer at this address. An empty address disconnects it. */
 extern void pgraft_peers_connect(PgraftPeers *peers, int32_t node_id, const char *address);
 
-/* To one peer.  Lost if there is no link to it. */
+/* Sends a message, or drops it if the peer is not connected. */
 extern void pgraft_peers_send(PgraftPeers *peers, int32_t node_id, const PgraftPeerMessage *message);
 
-/* A stream of the transport's; closed at once if it is of no possible peer. */
+/* Takes ownership of an incoming stream. Closes it if the node id is out of range. */
 extern void pgraft_peers_accept(PgraftPeers *peers, int32_t node_id, uv_stream_t *stream);
 
 #endif

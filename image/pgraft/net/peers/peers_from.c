@@ -1,6 +1,6 @@
 /*
  * peers_from.c
- *	  The links from the peers: what they write is read here.
+ *	  See peers.h. Reads and decodes the messages on incoming peer connections.
  */
 #include <stdio.h>
 #include <string.h>
@@ -34,7 +34,7 @@ end_for_error(PgraftLinkFrom *link, const char *why)
 	end_link_from(link);
 }
 
-/* The first message of what was received, if it is whole; how many bytes it took.  The link may have ended afterwards. */
+/* Delivers the first message and returns its size, or 0 if it is incomplete. May close the connection. */
 static size_t
 take_message(PgraftLinkFrom *link, const uint8_t *bytes, size_t size)
 {
@@ -103,7 +103,7 @@ heard_on_link_from(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 	take_messages(link);
 }
 
-/* A peer that dials has lost its link, though this end may not have seen it yet. */
+/* A peer redials only after losing its connection, which this side may not have noticed yet. */
 void
 pgraft_peers_accept(PgraftPeers *peers, int32_t node_id, uv_stream_t *stream)
 {

@@ -15,16 +15,16 @@
 
 #define REPEAT_MS 1000
 
-/* All by node id. */
+/* The arrays are indexed by node id. */
 static struct
 {
 	uv_timer_t timer;
 	void (*removed)(void);
-	PgraftPresence said; /* by this server, last */
+	PgraftPresence said; /* this server's last announcement */
 	PgraftPresence heard[PGRAFT_MAX_NODES + 1];
 	int64_t heard_ms[PGRAFT_MAX_NODES + 1];					 /* 0: nothing since it connected */
-	char pending[PGRAFT_MAX_NODES + 1][PGRAFT_ADDRESS_SIZE]; /* where a server that has connected says that it is; "" */
-	char known[PGRAFT_MAX_NODES + 1][PGRAFT_ADDRESS_SIZE];	 /* the servers that this one was asked to contact; "" */
+	char pending[PGRAFT_MAX_NODES + 1][PGRAFT_ADDRESS_SIZE]; /* advertised addresses, or "" */
+	char known[PGRAFT_MAX_NODES + 1][PGRAFT_ADDRESS_SIZE];	 /* addresses of known peers, or "" */
 } presences;
 
 /* ---- which servers to connect to ---- */
@@ -44,8 +44,8 @@ pgraft_presence_disconnected(int32_t node_id)
 }
 
 /*
- * Two servers shall not stay connected only because each answers the other.  So a member lets go of a pending peer that waits, unless it was asked to
- * contact it, and the server that waits answers.
+ * Two servers must not stay connected only because each dials the other back. So a member does not dial back a pending
+ * peer that has no Raft state, whereas a server without Raft state always dials back.
  */
 static bool
 is_welcome(int32_t node_id)
@@ -82,7 +82,7 @@ pgraft_presence_forget(int32_t node_id)
 	pgraft_presence_meet(node_id, "");
 }
 
-/* ---- saying ---- */
+/* ---- sending ---- */
 
 static PgraftPresence
 present(void)
@@ -154,7 +154,7 @@ pgraft_presence_invite(int32_t node_id, uint64_t index, const char *incarnation)
 	notify(PGRAFT_PEER_INVITE, node_id, index, incarnation);
 }
 
-/* ---- hearing ---- */
+/* ---- receiving ---- */
 
 static bool
 is_own_group(const char *group_id)
@@ -173,7 +173,7 @@ presence_hear(int32_t from, const PgraftPresence *presence)
 		notify(PGRAFT_PEER_REMOVED, from, pgraft_raft_configuration_index(), "");
 }
 
-/* Does not return: the next start finds the mark, clears the state and waits. */
+/* Does not return. The next start finds the marker, clears the state and waits to be added. */
 static void
 give_up_state(const char *why)
 {

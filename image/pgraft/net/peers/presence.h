@@ -1,17 +1,16 @@
 /*
  * presence.h
- *	  Which servers there are beside the members, and what each server says of its Raft state: PRESENT, INVITE and REMOVED of core/peer_message.h.
+ *	  Tracks non-members and each server's Raft state: PRESENT, INVITE and REMOVED of core/peer_message.h.
  *
- * Owns: what each server has said of itself, and the addresses of servers that are no members.
- * Called by: consensus/, for what comes in and in each iteration of the loop; net/membership, to invite servers and to find them.
- * Thread: that of the libuv loop, as all of net/.
+ * Owns: the last presence announced by each server, and the addresses of non-members.
+ * Called by: consensus/, on messages and in each loop iteration; net/membership, to find and invite servers.
  *
- * A server is connected to its members, to the known peers that it was asked to contact, and to pending peers: a server that connects here without
- * being a member is connected to in return, for as long as its own connection is up.  Each peer is told of the Raft state of this server when it is
- * connected, again whenever that state changes, and every second.
+ * A server connects to members, known peers and pending peers. A known peer is one that it was asked to contact. A
+ * pending peer is a non-member that connected first; it is dialled back while its own connection lasts. The server
+ * announces its Raft state to each peer on connecting, on every change, and once a second.
  *
- * A server without Raft state joins when it is invited.  A server that its group has removed learns of it here, if it has not seen it in the log, and
- * clears its state.
+ * A server without Raft state joins when it is invited. A removed server that missed its removal in the log learns of
+ * it here, and clears its state.
  */
 #ifndef PGRAFT_PRESENCE_H
 #define PGRAFT_PRESENCE_H
@@ -20,32 +19,35 @@
 
 #include "core/peer_message.h"
 
-/* removed: called before this server ends because its group has removed it. */
+/* `removed` is called just before the process exits because the group removed this server. */
 extern void pgraft_presence_init(uv_loop_t *loop, void (*removed)(void));
 
-/* In each iteration of the loop.  May end the process. */
+/* Call in each loop iteration. Exits the process if this server was removed. */
 extern void pgraft_presence_tick(void);
 
-/* What a server has said of itself last, and how long ago; NULL: nothing since it connected. */
+/* A server's last announcement and its age; NULL if it has sent none since it connected. */
 extern const PgraftPresence *pgraft_presence_of(int32_t node_id, int64_t *age_ms);
 
-/* May a message of this server be heard?  Not if it is of another group, nor if it is no member and has not said of which group it is. */
+/* Are this server's messages accepted? Not from another group, nor from a non-member whose group is unknown. */
 extern bool pgraft_presence_admits(int32_t node_id);
 
-/* Be connected to a server that is no member yet, until it is forgotten; a member's own address comes first. */
+/* Adds or forgets a known peer. Once it is a member, its address in the configuration takes precedence. */
 extern void pgraft_presence_meet(int32_t node_id, const char *address);
 extern void pgraft_presence_forget(int32_t node_id);
 
-/* Where to connect to a server that is no member; "": do not. */
+/* The address at which to dial a non-member; "": do not dial. */
 extern const char *pgraft_presence_address(int32_t node_id);
 
-/* Where a server that has connected here says that it is; "": it has not. */
+/* The address that a server advertised when it connected; "" if it never did. */
 extern const char *pgraft_presence_advertised(int32_t node_id);
 
-/* Tell a server of that very incarnation that the committed configuration at this index has added it.  Lost without a connection: repeat it. */
+/*
+ * Notifies this incarnation of a server that the committed configuration at `index` added it. The message is dropped
+ * without a connection, so the caller must repeat it.
+ */
 extern void pgraft_presence_invite(int32_t node_id, uint64_t index, const char *incarnation);
 
-/* A server connects here, from this address by its own word; it can be written to; a connection with it has ended; it has said something. */
+/* Events: a peer connected and advertised its address; a dial succeeded; a connection closed; a message arrived. */
 extern void pgraft_presence_pending(int32_t node_id, const char *address);
 extern void pgraft_presence_connected(int32_t node_id);
 extern void pgraft_presence_disconnected(int32_t node_id);

@@ -6,13 +6,13 @@
 
 #include <stdlib.h>
 
-/* Freed when its handle is closed; it is over once it is not `current` any more. */
+/* Freed when its handle closes. A probe other than `current` has been cancelled. */
 typedef struct Probe
 {
 	uv_tcp_t tcp;
 	uv_connect_t connect;
 	PgraftProbed probed;
-	char unexpected[8]; /* nobody says anything to a client that has not greeted */
+	char unexpected[8]; /* read buffer; servers wait for the client to write first */
 } Probe;
 
 static Probe *current;

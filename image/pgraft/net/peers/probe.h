@@ -1,10 +1,9 @@
 /*
  * probe.h
- *	  Asking the kernel of another server whether anybody still listens on a port there: a bare connection, without a greeting and without resolving names.
+ *	  Checks whether a process still listens on a remote port, with a plain TCP connect: no greeting and no DNS.
  *
- * Owns: that connection; there is one at a time.
+ * Owns: the probe connection. There is one at a time.
  * Called by: detection.c.
- * Thread: that of the libuv loop, as all of net/.
  */
 #ifndef PGRAFT_PROBE_H
 #define PGRAFT_PROBE_H
@@ -14,13 +13,13 @@
 
 #include "core/suspicion.h"
 
-/* What the probe has found; a connection that was accepted and then ends is told of as well.  why: static text. */
+/* Reports the result, and is called again if an accepted connection closes. `why` is a static string. */
 typedef void (*PgraftProbed)(PgraftProbeResult answer, const char *why);
 
-/* In place of the one before.  false: nothing can be learned, for want of memory or descriptors. */
+/* Starts a probe, cancelling the previous one. Returns false when out of memory or file descriptors. */
 extern bool pgraft_probe_begin(uv_loop_t *loop, const struct sockaddr_in *address, PgraftProbed probed);
 
-/* Nothing is told any more. */
+/* Cancels the probe. Its callback is not called again. */
 extern void pgraft_probe_end(void);
 
 #endif

@@ -30,9 +30,7 @@ pgraft_formation_init(PgraftFormation *f, const char *data_dir)
 	return true;
 }
 
-/*
- * libraft takes a directory without its two metadata files for a new server, which may vote; one that was formed has forgotten its votes then.
- */
+/* Without its metadata files, libraft would start as a new server and vote, having forgotten its earlier votes. */
 static bool
 formed_has_term(const PgraftFormation *f)
 {
@@ -81,7 +79,7 @@ copy_group(const char *text, char *group_id)
 #define CHECK_FORMAT "check=%08" PRIx32 "\n"
 #define CHECK_SIZE	 15
 
-/* Its length.  The first line has the checksum of what follows. */
+/* Formats `formed` and returns its length. The first line is a checksum of the rest. */
 static int
 formed_describe(const PgraftFormed *formed, char *whole, size_t whole_size)
 {
@@ -102,7 +100,10 @@ formed_describe(const PgraftFormed *formed, char *whole, size_t whole_size)
 	return CHECK_SIZE + n;
 }
 
-/* A single bit decides whether a server that joins may vote (R4): what was not written like this is not believed.  An older pgraft wrote no check. */
+/*
+ * One bit decides whether a joining server may vote (R4), so the file must match our format exactly. Older versions
+ * wrote no checksum.
+ */
 static bool
 formed_is_as_written(const char *text, const PgraftFormed *formed)
 {
@@ -113,7 +114,7 @@ formed_is_as_written(const char *text, const PgraftFormed *formed)
 		   (formed->group_id[0] == '\0' || pgraft_incarnation_valid(formed->group_id));
 }
 
-/* Whose state it is and whether it may vote is not known any more: it can be added anew. */
+/* The state's owner and its right to vote are unknown, so the server has to be added again. */
 static PgraftFormationState
 damaged(const PgraftFormation *f, char *err, size_t err_size)
 {

@@ -1,14 +1,14 @@
 /*
  * formation.h
- *	  Whether this server has Raft state, the one-time right to make it, and how it is given up (safety.md R4).
+ *	  The files that record whether this server has Raft state and whether it may form a group (safety.md R4).
  *
- * All in <data_dir>:
- *	 promised			what was promised with raft/ (promises.h)
- *	 formed				raft/ is whole, and whose it is; without it whatever lies there is the rest of an interrupted formation
- *	 formation.token	handed over by the bootstrap: allows to form once from pgraft.initial_cluster
- *	 formation.consumed this server has formed or joined a group: it never forms one by itself again
- *	 removed			the state is being cleared, because the group has removed this server
- *	 recover			its group cannot be brought back: form one of this server alone, in terms above the one named there
+ * All are in <data_dir>:
+ *   promised            a second copy of the term, vote and log end in raft/ (promises.h)
+ *   formed              raft/ is complete and belongs to this node; otherwise it is left from an interrupted formation
+ *   formation.token     provisioned by the bootstrap; allows one formation from pgraft.initial_cluster
+ *   formation.consumed  this server has formed or joined a group, and never forms one on its own again
+ *   removed             the group removed this server, and its state is being cleared
+ *   recover             the group is beyond repair; form a single-member group above the term in this file
  */
 #ifndef PGRAFT_FORMATION_H
 #define PGRAFT_FORMATION_H
@@ -27,23 +27,22 @@ typedef struct PgraftFormation
 	char promised_path[1024];
 } PgraftFormation;
 
-/* What `formed` says. */
+/* The contents of `formed`. */
 typedef struct PgraftFormed
 {
 	int32_t node_id;
-	uint64_t joined_at; /* where the log of an existing group added this server; 0: it was there from the first */
-	char group_id
-		[PGRAFT_GROUP_SIZE]; /* known at once at a start, before anything is applied; "": the group has no name yet */
-	bool joining;			 /* it has not applied that yet */
-	bool promises;			 /* `promised` is there; it is not beside state that an older pgraft has made */
+	uint64_t joined_at;				  /* the log index that added this server; 0: a founding member */
+	char group_id[PGRAFT_GROUP_SIZE]; /* known before the log is applied; "": no id yet */
+	bool joining;					  /* joined_at is not applied yet */
+	bool promises;					  /* `promised` exists; older versions did not write it */
 } PgraftFormed;
 
 typedef enum PgraftFormationState
 {
 	PGRAFT_FORMATION_NONE = 0,
 	PGRAFT_FORMATION_WHOLE,
-	PGRAFT_FORMATION_LOST,	  /* it was there, and is not any more; err says so */
-	PGRAFT_FORMATION_UNKNOWN, /* cannot be told; err says why */
+	PGRAFT_FORMATION_LOST,	  /* missing or damaged; err has the details */
+	PGRAFT_FORMATION_UNKNOWN, /* unreadable; err has the reason */
 } PgraftFormationState;
 
 /* false: data_dir is too long. */
@@ -53,17 +52,20 @@ extern PgraftFormationState pgraft_formation_read(const PgraftFormation *f, Pgra
 												  size_t err_size);
 extern bool pgraft_formation_has_token(const PgraftFormation *f);
 
-/* An empty raft/ directory to bootstrap into.  0 or an errno, like the next ones. */
+/* Creates an empty raft/ directory to bootstrap into. Functions that return int return 0 or an errno. */
 extern int pgraft_formation_begin(const PgraftFormation *f);
 
-/* What is in raft/ is on disk: say whose it is. */
+/* Writes `formed`. Call once the contents of raft/ are durable. */
 extern int pgraft_formation_commit(const PgraftFormation *f, const PgraftFormed *formed);
 
-/* Use the token up; without one (pgraft_init(), an invitation) leave the same mark, so that this server never forms again. */
+/*
+ * Consumes the token. Without one (pgraft_init(), an invitation) it leaves the same marker, so that this server never
+ * forms a group again.
+ */
 extern int pgraft_formation_consume(const PgraftFormation *f);
 extern bool pgraft_formation_consumed(const PgraftFormation *f);
 
-/* The group has removed this server: from now on its state counts for nothing.  The second clears it, also after a crash amid that. */
+/* After this server's removal, discard() marks its state as void. clear() deletes it, and resumes after a crash. */
 extern int pgraft_formation_give_up(const PgraftFormation *f);
 extern int pgraft_formation_clear(const PgraftFormation *f);
 

@@ -18,9 +18,8 @@
 
 static PgraftFormation files;
 static PgraftFormed formed;
-static PgraftFormationState found; /* at the start */
-static uint64_t
-	recovery_term; /* at the start: form a new group from this server's data, in terms above this one; 0: do not */
+static PgraftFormationState found; /* at startup */
+static uint64_t recovery_term;	   /* form a new group from local data, above this term; 0: no recovery */
 static bool recovering;
 static uv_loop_t *loop;
 static struct raft_uv_transport *transport;
@@ -36,7 +35,7 @@ stuck_joining(void *arg)
 		"this server was stopped while it joined its cluster: it starts over, and waits to be added");
 }
 
-/* It can be added again, and votes for nobody until then. */
+/* The server does not vote until it has been added again. */
 static void
 untrusted(void *arg, const char *why)
 {
@@ -63,7 +62,7 @@ run_raft(void)
 	pgraft_raft_start();
 }
 
-/* The members of a new group: those of the cluster, or this server alone. */
+/* Writes the first configuration: the nodes of `spec`, or only this server if it is empty. */
 static void
 bootstrap(const PgraftClusterSpec *spec)
 {
@@ -105,7 +104,7 @@ form(const PgraftClusterSpec *spec)
 	run_raft();
 }
 
-/* A start that is broken off is made again from the beginning: nothing follows from the new group until it is recovered. */
+/* An interrupted recovery starts over. That is safe, because nothing acts on the new group before it completes. */
 static void
 recover(uint64_t term)
 {
@@ -120,11 +119,11 @@ recover(uint64_t term)
 			 (unsigned long long) term);
 	pgraft_config->hooks.log(message);
 
-	/* From the first: servers of the old group must not be taken for its own. */
+	/* Set the id now, so that servers of the old group are never mistaken for members. */
 	formed = (PgraftFormed){0};
 	if (!pgraft_group_new_id(formed.group_id))
 		pgraft_fatal("name the new Raft group", "no random bytes");
-	pgraft_raft_layer()->least_term = term + 1; /* as libraft counts */
+	pgraft_raft_layer()->least_term = term + 1; /* in libraft's numbering */
 	recovering = true;
 	form(&alone);
 }
@@ -142,7 +141,7 @@ pgraft_group_is_recovering(void)
 	return recovering;
 }
 
-/* An older pgraft has kept no promises: they begin with what is there. */
+/* State from an older version has no `promised` file. It is created from what libraft loads. */
 static void
 resume(void)
 {
@@ -158,7 +157,7 @@ resume(void)
 		pgraft_expect("record that promises are kept", pgraft_formation_commit(&files, &formed));
 }
 
-/* Written down when libraft is there but has heard nothing yet. */
+/* `formed` is written after libraft has started and before it receives any message. */
 void
 pgraft_group_join(const PgraftMembershipNotice *invitation)
 {
@@ -185,7 +184,7 @@ wait_to_be_added(void)
 			"no Raft state and no formation token: waiting for pgraft_init() or to be added to a cluster");
 }
 
-/* Nothing is started on state that cannot be trusted; without an incarnation no other server could tell this one's data. */
+/* Startup needs trustworthy state, and an incarnation by which other servers can identify the local data. */
 static bool
 may_start(PgraftFormationState state, const char *why)
 {
@@ -272,7 +271,7 @@ pgraft_group_give_up(void)
 	pgraft_expect("note that this server has to be added again", pgraft_formation_give_up(&files));
 }
 
-/* ---- what is known of the group ---- */
+/* ---- group state ---- */
 
 const char *
 pgraft_group_id(void)
@@ -319,7 +318,7 @@ record(void)
 	pgraft_expect("record what this server belongs to", pgraft_formation_commit(&files, &formed));
 }
 
-/* What added this server is applied.  That is durable first, since this server votes from then on. */
+/* The entry that added this server is applied. Persist that before the server can vote. */
 static void
 finish_joining(void)
 {

@@ -1,6 +1,6 @@
 /*
  * io.c
- *	  See io.h.  Here: messages and time.
+ *	  See io.h. This file wraps messages and ticks.
  */
 #include <string.h>
 
@@ -39,7 +39,7 @@ is_for_libraft(struct raft_io *io, const struct raft_message *message)
 		   !(pgraft_io_layer->joining && is_for_voters(message)) && !pgraft_io_is_harmful(io->data, message);
 }
 
-/* libraft would follow a null pointer.  What is still needed when that one is written is sent again. */
+/* A snapshot that arrives while another is being written makes libraft dereference NULL. The leader resends it. */
 static bool
 came_while_one_is_written(const struct raft_message *message)
 {

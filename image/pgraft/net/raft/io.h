@@ -1,10 +1,10 @@
 /*
  * io.h
- *	  A thin layer around raft_uv's struct raft_io: it sees every message and turns disk errors into a clean end of the worker.
+ *	  A wrapper around raft_uv's struct raft_io. It filters messages and turns disk errors into a clean exit.
  *
- * libraft asserts that set_term and set_vote succeed; an abort of a worker would restart the whole server.  So the layer calls fatal() (which
- * does not return) before libraft sees such an error.  The functions of the given raft_io are replaced in place: raft_uv keeps
- * pointers to it.
+ * libraft asserts that set_term and set_vote succeed, and an aborting worker would restart the whole server. So the
+ * layer calls fatal(), which does not return, before libraft sees the error. The raft_io is modified in place, because
+ * raft_uv keeps pointers to it.
  */
 #ifndef PGRAFT_IO_H
 #define PGRAFT_IO_H
@@ -23,34 +23,35 @@ typedef struct PgraftIo
 	PgraftCounters counters;
 	int64_t last_seen_ms[PGRAFT_MAX_NODES + 1]; /* by node id */
 	raft_id self;
-	bool joining;		  /* safety.md R4: has not applied yet what added it, so that it neither votes nor takes over */
-	raft_term least_term; /* an only voter starts above it */
-	raft_term stored_term; /* in libraft's files, with the vote in it */
+	bool joining;		   /* safety.md R4: must neither vote nor accept leadership yet */
+	raft_term least_term;  /* a sole voter starts above this term */
+	raft_term stored_term; /* the term and vote in libraft's files */
 	raft_id stored_vote;
-	PgraftPromises promises;	  /* open: libraft's files have to keep them */
-	struct PgraftAppend *appends; /* on their way to the disk */
-	raft_index log_end;			  /* the last entry, on disk or on its way there */
-	raft_index snapshot_end;	  /* that the snapshot being written replaces the log up to; 0: it does not */
-	bool (*pass_tick)(void *arg); /* shall libraft see this tick? */
-	bool (*admits)(void *arg, int32_t node_id); /* and a message of this server? */
+	PgraftPromises promises;					/* if open, libraft's files are checked against them */
+	struct PgraftAppend *appends;				/* writes in flight */
+	raft_index log_end;							/* the last entry, including writes in flight */
+	raft_index snapshot_end;					/* index of the snapshot being written if it replaces the log, or 0 */
+	bool (*pass_tick)(void *arg);				/* should libraft get this tick? */
+	bool (*admits)(void *arg, int32_t node_id); /* should libraft get this server's messages? */
 	void (*leader_heard)(void *arg, int32_t node_id, raft_term term);
-	void (*stuck_joining)(
-		void *arg); /* what was replayed makes a joining server its group's only voter; does not return */
-	void (*untrusted)(void *arg, const char *why); /* what was loaded is not what was written; does not return */
+	/* The replayed log makes a joining server the only voter. Must not return. */
+	void (*stuck_joining)(void *arg);
+	/* The loaded state differs from what was written. Must not return. */
+	void (*untrusted)(void *arg, const char *why);
 	void (*fatal)(const char *message);
 	void *arg;
 } PgraftIo;
 
-/* All but what it counts and keeps for itself is set by the caller; one layer a process. */
+/* Installs the layer; a process has only one. The caller sets the callbacks, self, joining, least_term and promises. */
 extern void pgraft_io_wrap(PgraftIo *layer, struct raft_io *io);
 
-/* A message of a peer, checked (raft_message.h); what it brings along is libraft's afterwards. */
+/* Filters a validated message (raft_message.h) and passes it to libraft. Takes ownership of its buffers. */
 extern void pgraft_io_receive(struct raft_io *io, struct raft_message *message);
 
 /* Let libraft look at the clock now, as with every tick. */
 extern void pgraft_io_tick(PgraftIo *layer, struct raft_io *io);
 
-/* Sends something that the receiver's libraft ignores (a vote result of term 0), so that the stream to it stays warm. */
+/* Keeps the stream to a peer open by sending a message that it ignores: a vote result of term 0. */
 extern void pgraft_io_warm(PgraftIo *layer, struct raft_io *io, raft_id id, const char *address);
 
 #endif

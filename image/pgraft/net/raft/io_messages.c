@@ -1,13 +1,13 @@
 /*
  * io_messages.c
- *	  See io.h.  Here: which messages libraft would not survive where it stands, or would not take for what they are.
+ *	  See io.h. This file detects messages that libraft would crash on or misread in its current state.
  *
- * What it meets and believes impossible it answers with an error, and frees the entries of the message for it twice.  Debian builds it without its
- * assertions, so that it goes on from whatever else cannot be.
+ * When libraft considers a message impossible, it returns an error and frees the entries twice. Debian builds it
+ * without assertions, so it runs on after other invariants are broken.
  */
 #include "net/raft/io_private.h"
 
-/* As libraft knows it: 0 if its log does not reach to the entry, or does not begin before it. */
+/* The term of an entry according to libraft; 0 if the index is outside its log. */
 static raft_term
 term_at(const struct raft *raft, raft_index index)
 {
@@ -33,7 +33,7 @@ contradicts_committed(const struct raft *raft, raft_index index, raft_term term)
 	return committed != 0 && committed != term;
 }
 
-/* Entries from the first on, where the log begins later: libraft would append them at its end, and read on behind the message's own. */
+/* The entries start at index 1, but the log is compacted. libraft would append them and read past the message. */
 static bool
 begins_before_log(const struct raft *raft, const struct raft_append_entries *append)
 {
@@ -52,8 +52,8 @@ contradicts_log(const struct raft *raft, const struct raft_append_entries *appen
 }
 
 /*
- * An entry that was cut off from the log comes back into it while it is still being written: libraft refuses it half, and follows a null pointer at
- * the entry behind it.  It is sent again.
+ * A truncated entry arrives again while its first write is still in flight. libraft would reject it halfway and
+ * dereference NULL at the next entry. The leader resends it.
  */
 static bool
 brings_back_too_soon(const struct raft *raft, const struct raft_append_entries *append)
@@ -78,14 +78,14 @@ is_harmful_append(const struct raft *raft, const struct raft_append_entries *app
 	return contradicts_log(raft, append) || brings_back_too_soon(raft, append);
 }
 
-/* A leader hears of no other one of its term. */
+/* A term has only one leader. */
 static bool
 is_second_leader(struct raft *raft, raft_term term)
 {
 	return raft_state(raft) == RAFT_LEADER && term == raft_current_term(raft);
 }
 
-/* Not believed any longer, so that nothing it says does harm; libraft's answer tells it so. */
+/* A stale leader's message is harmless: libraft rejects it and replies with the current term. */
 static bool
 is_past_leader(const struct raft *raft, raft_term term)
 {
@@ -107,7 +107,7 @@ pgraft_io_is_harmful(struct raft *raft, const struct raft_message *message)
 			return is_second_leader(raft, install->term) ||
 				   (!is_past_leader(raft, install->term) &&
 					contradicts_committed(raft, install->last_index, install->last_term));
-		case RAFT_REQUEST_VOTE: /* who stands asks for itself: libraft would vote for a stranger */
+		case RAFT_REQUEST_VOTE: /* libraft would grant the vote to a server other than the sender */
 			return message->request_vote.candidate_id != message->server_id;
 		default:
 			return false;
@@ -115,8 +115,8 @@ pgraft_io_is_harmful(struct raft *raft, const struct raft_message *message)
 }
 
 /*
- * libraft takes the index of the first new entry of a message for that of each configuration in it, and then never sees those committed.  So a
- * configuration has to be the first: what is cut off is sent again.
+ * libraft gives every configuration in a message the index of the first new entry, and then never sees it committed. So
+ * cut the message before any configuration that is not first. The leader resends the rest.
  */
 static void
 end_before_next_configuration(struct raft_append_entries *append)
@@ -126,7 +126,7 @@ end_before_next_configuration(struct raft_append_entries *append)
 			append->n_entries = i;
 }
 
-/* Of a message that ends before what is known to be committed, libraft would take its end for that, and count back. */
+/* If a message ends before the commit index, libraft would move the commit index back to that end. */
 static void
 take_nothing_committed_back(const struct raft *raft, struct raft_append_entries *append)
 {
@@ -135,9 +135,9 @@ take_nothing_committed_back(const struct raft *raft, struct raft_append_entries 
 }
 
 /*
- * A server that comes back with the longest log and an old term asks for pre-votes in terms that are over for the others, and libraft learns no
- * newer term from pre-votes: nobody else can win, and this one never stands.  Who asks it for one is in the term before: that it takes over from
- * a candidate, which gets no vote with an empty log.
+ * libraft does not learn newer terms from pre-votes. A server that returns with the longest log and an old term then
+ * blocks elections: its own pre-votes are stale, and no other server can win. So turn the pre-vote into a real request
+ * in the sender's current term, with an empty log. libraft adopts the term and denies the vote.
  */
 static void
 take_newer_term_from_pre_vote(const struct raft *raft, struct raft_request_vote *vote)

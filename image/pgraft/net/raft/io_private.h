@@ -1,25 +1,28 @@
 /*
  * io_private.h
- *	  What the files of the layer share: io.c (messages and time), io_messages.c (what messages may say) and io_storage.c (what is kept on disk).
+ *	  Shared between io.c (messages and ticks), io_messages.c (message checks) and io_storage.c (disk).
  */
 #ifndef PGRAFT_IO_PRIVATE_H
 #define PGRAFT_IO_PRIVATE_H
 
 #include "net/raft/io.h"
 
-/* raft_uv's callbacks carry only the raft_io, whose data and impl are taken: so the one layer of the process stands here. */
+/* Global, because raft_uv's callbacks get only the raft_io, whose data and impl fields are already in use. */
 extern PgraftIo *pgraft_io_layer;
 
 /* Replaces the functions that read and write the log, the term, the vote and snapshots. */
 extern void pgraft_io_wrap_storage(struct raft_io *io);
 
-/* Is this entry on its way to the disk, though the log may no longer have it? */
+/* Is a write of this entry in flight? The entry may have been truncated since. */
 extern bool pgraft_io_is_being_written(raft_index index, raft_term term);
 
-/* Would this message be libraft's end, or undo what is committed?  No server that follows the rules sends it, or it is sent again. */
+/*
+ * Would this message crash libraft or undo a commit? Dropping it is safe: a correct server either never sends it or
+ * resends it.
+ */
 extern bool pgraft_io_is_harmful(struct raft *raft, const struct raft_message *message);
 
-/* Change it so that libraft takes it for what it is. */
+/* Rewrites a message that libraft would misread. */
 extern void pgraft_io_adapt(const struct raft *raft, struct raft_message *message);
 
 #endif

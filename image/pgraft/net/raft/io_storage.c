@@ -1,6 +1,6 @@
 /*
  * io_storage.c
- *	  See io.h.  Here: what libraft keeps on disk, and what is promised with it (promises.h).
+ *	  See io.h. This file wraps libraft's storage and keeps the promises (promises.h) in step with it.
  */
 #include <stdio.h>
 #include <string.h>
@@ -18,7 +18,7 @@ die(const char *what, int rc, const struct raft_io *io)
 	pgraft_io_layer->fatal(message);
 }
 
-/* After libraft's files have it. */
+/* Raise a promise only after libraft's own write is durable. */
 static void
 promise(PgraftPromise promised)
 {
@@ -45,8 +45,8 @@ promise_last(raft_index last)
 }
 
 /*
- * libraft stores the term anew with each vote that it grants, also one that it grants again: that would take the vote from the disk for a moment,
- * in which a crash lets this member vote a second time.
+ * libraft rewrites the term with every vote it grants, even a repeated one. That briefly erases the vote on disk, and a
+ * crash then would let this member vote twice. So an unchanged term is not written.
  */
 static int
 set_term(struct raft_io *io, raft_term term)
@@ -90,7 +90,7 @@ typedef struct PgraftAppend
 	struct PgraftAppend *next;
 	struct raft_io_append *req;
 	raft_io_append_cb done;
-	raft_index last; /* that it makes durable, less than its own last one when the log was cut off meanwhile */
+	raft_index last; /* the last index it makes durable; lowered if the log is truncated meanwhile */
 	raft_index first;
 	const struct raft_entry *entries;
 	unsigned n;
@@ -156,7 +156,7 @@ pgraft_io_is_being_written(raft_index index, raft_term term)
 	return false;
 }
 
-/* Before the log ends sooner: what is on its way to the disk counts no further, either. */
+/* Lowers the promise before the log is truncated, also for writes in flight. */
 static void
 promise_no_more_than(raft_index last)
 {
@@ -193,7 +193,7 @@ snapshot_stored(struct raft_io_snapshot_put *req, int status)
 	cb(req, status);
 }
 
-/* libraft writes one snapshot at a time.  One that leaves nothing of the log is another server's, in place of it. */
+/* libraft writes one snapshot at a time. One without trailing entries comes from the leader and replaces the log. */
 static int
 snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io_snapshot_put *req,
 			 const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb cb)
@@ -213,7 +213,7 @@ snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io_snapshot_put 
 	return rc;
 }
 
-/* Is the newest configuration in what was loaded one with this server as its only voter? */
+/* Is this server the only voter in the latest loaded configuration? */
 static bool
 is_only_voter(const struct raft_snapshot *snapshot, const struct raft_entry *entries, size_t n)
 {
@@ -242,7 +242,7 @@ is_only_voter(const struct raft_snapshot *snapshot, const struct raft_entry *ent
 	return self && voters == 1;
 }
 
-/* Begins with the metadata on disk: without them the directory would be taken for one whose state is lost. */
+/* Writes the metadata first. Without it, the next start would consider the state lost. */
 static int
 begin_to_join(struct raft_io *io, raft_term *term)
 {
@@ -250,7 +250,7 @@ begin_to_join(struct raft_io *io, raft_term *term)
 	return set_term(io, *term);
 }
 
-/* Or could the files not be read now?  Of one that ends too soon libraft says no more than that. */
+/* Distinguishes damage from a transient read error. libraft reports a truncated file only as a "short read". */
 static bool
 is_damage(int rc, const struct raft_io *io)
 {
@@ -278,7 +278,7 @@ io_init(struct raft_io *io, raft_id id, const char *address)
 	return rc;
 }
 
-/* Without a snapshot a log begins with its group's members; libraft asserts that. */
+/* Without a snapshot, the log must begin with a configuration. libraft asserts that. */
 static void
 expect_beginning(const struct raft_snapshot *snapshot, raft_index start_index, const struct raft_entry *entries,
 				 size_t n)
@@ -288,7 +288,7 @@ expect_beginning(const struct raft_snapshot *snapshot, raft_index start_index, c
 								   "its files are damaged: the snapshot that its log goes on from is gone");
 }
 
-/* Is what was loaded what was written?  From here on it is what is promised. */
+/* Checks the loaded state against the promise, then makes it the new promise. */
 static void
 trust(const struct raft_io *io, int rc, const PgraftPromise *loaded)
 {
@@ -307,8 +307,8 @@ trust(const struct raft_io *io, int rc, const PgraftPromise *loaded)
 }
 
 /*
- * A group's only voter leads at once, and libraft leaves the term as it was: two lives of that leader would have the same term, and one
- * term would stand for two promotions.  So each of its starts is a new term.  A server that joins may have been that only voter once.
+ * libraft makes a sole voter the leader without starting a new term. After a restart, two promotions would then share
+ * one term, so we start a new term here. A joining server must not lead, even if its old log makes it the sole voter.
  */
 static int
 load(struct raft_io *io, raft_term *term, raft_id *voted_for, struct raft_snapshot **snapshot, raft_index *start_index,

@@ -15,7 +15,7 @@ static struct raft_barrier barrier;
 static bool barrier_pending;
 static uint64_t barrier_sent_term;
 static uint64_t certain_term;
-static uint64_t named_term; /* in which this leader has proposed an id of the group */
+static uint64_t named_term; /* the term in which this leader proposed a group id */
 
 uint64_t
 pgraft_leadership_term(void)
@@ -50,7 +50,7 @@ history_committed(uint64_t unused, bool committed)
 	leadership_begin();
 }
 
-/* Nobody may act on the new group's log before it has the promotion history of the data. */
+/* A recovered group's log must not be used before it has the promotion history of the data. */
 static void
 commit_history(void)
 {
@@ -78,7 +78,7 @@ barrier_done(struct raft_barrier *unused, int status)
 		leadership_begin();
 }
 
-/* A new leader appends nothing by itself: without an entry of its own term it cannot know what is committed. */
+/* A leader learns what is committed only by committing an entry of its own term, and libraft appends none. */
 static void
 send_barrier(void)
 {
@@ -93,7 +93,7 @@ send_barrier(void)
 	}
 }
 
-/* The id tells this group from one that was formed again of its servers, or by mistake with the same names and key. */
+/* The id distinguishes this group from a recovered one, or one formed by mistake with the same names and key. */
 static void
 name_group(void)
 {

@@ -1,10 +1,9 @@
 /*
  * leadership.h
- *	  What a new leader does before anything else: it commits an entry of its own term, and the history of a group that was formed again.
+ *	  A new leader's first steps: commit an entry of its own term and, after a recovery, the promotion history.
  *
- * Owns: the term of which this server, as its leader, knows what is committed.
- * Called by: consensus/ in each iteration of the loop; whoever may act only as such a leader reads the term.
- * Thread: that of the libuv loop, as all of net/.
+ * Owns: the term in which this server, as the leader, knows what is committed.
+ * Called by: consensus/ in each loop iteration, and by code that needs an up-to-date leader.
  */
 #ifndef PGRAFT_LEADERSHIP_H
 #define PGRAFT_LEADERSHIP_H
@@ -12,10 +11,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* In each iteration of the loop. */
+/* Call in each loop iteration. */
 extern void pgraft_leadership_tick(void);
 
-/* The newest term of which this server, as its leader, has applied an entry; 0: none. */
+/* The last term in which this server led and applied an entry of that term; 0: none. */
 extern uint64_t pgraft_leadership_term(void);
 
 /* Does this server lead now, and know what is committed? */

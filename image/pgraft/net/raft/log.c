@@ -21,7 +21,7 @@ typedef struct Proposal
 } Proposal;
 
 static PgraftState state;
-static bool state_changed; /* since it was published last */
+static bool state_changed; /* since it was last published */
 static struct raft_fsm fsm;
 static bool established;
 
@@ -66,8 +66,8 @@ log_applied(struct raft_apply *apply, int status, void *result)
 }
 
 /*
- * libraft wants whole 8-byte words, the codecs exact lengths: so the payload goes into a frame, its length (32 bits, little-endian) first and
- * zeros behind it.
+ * libraft needs multiples of 8 bytes, but the codecs need exact lengths. So a payload is framed by its length (32 bits,
+ * little-endian) and zero padding.
  */
 #define FRAME_HEADER 4
 
@@ -230,7 +230,7 @@ take_snapshot(struct raft_fsm *unused, struct raft_buffer *bufs[], unsigned *n_b
 	return 0;
 }
 
-/* At the start it is this server's own, later its leader's. */
+/* Restores this server's own snapshot at startup, or the leader's later. */
 static int
 restore_snapshot(struct raft_fsm *unused, struct raft_buffer *buf)
 {

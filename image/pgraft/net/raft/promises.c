@@ -2,8 +2,8 @@
  * promises.c
  *	  See promises.h.
  *
- * Two lines of the same length, of which the one with the greater number counts: "number term vote last check", padded with zeros.  Both are in
- * one sector of any disk, and each is overwritten in place.
+ * The file has two zero-padded lines of "number term vote last check". The line with the higher number is current. They
+ * are overwritten alternately, in place, and both fit in one disk sector.
  */
 #include "net/raft/promises.h"
 
@@ -18,10 +18,10 @@
 #include "net/files.h"
 
 #define LINES	  2
-#define LINE_SIZE 101 /* four numbers of 20 digits, one of 16, and what is between them */
+#define LINE_SIZE 101 /* four numbers of 20 digits, one of 16, and separators */
 #define FIELDS	  "%020" PRIu64 " %020" PRIu64 " %020" PRIu64 " %020" PRIu64 " "
 
-/* Fowler, Noll and Vo's 1a: each step can be undone, so that no single wrong byte leaves it as it was. */
+/* FNV-1a. Each step is invertible, so any single wrong byte changes the hash. */
 static uint64_t
 promise_check_of(const char *text, size_t size)
 {
@@ -48,7 +48,7 @@ promise_take_field(const char **text, uint64_t *value)
 	return pgraft_take_number(text, 10, UINT64_MAX, value) && pgraft_take_char(text, ' ');
 }
 
-/* Only as it was written. */
+/* Accepts only a line that write_line() reproduces exactly. */
 static bool
 read_line(const char *line, uint64_t *number, PgraftPromise *promise)
 {
@@ -97,7 +97,7 @@ pgraft_promises_begin(PgraftPromises *promises, const char *path)
 	return rc == 0 ? open_file(promises, path) : rc;
 }
 
-/* The newest of the lines that are as they were written. */
+/* Uses the newest intact line. */
 static bool
 read_lines(PgraftPromises *promises, const char *text)
 {

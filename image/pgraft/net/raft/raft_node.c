@@ -2,9 +2,11 @@
  * raft_node.c
  *	  See raft_node.h.
  *
- * libraft gets a tick every 10 ms, so that entries need not wait for a heartbeat; a leader passes on only as many as its heartbeat interval asks for.
- * Followers learn only with the next heartbeat that something was committed, and wait for that to begin streaming.  So the leader sends one at once,
- * also to those to whom libraft has sent something in the same millisecond, which did not say so yet.
+ * The io ticks every 10 ms, so that entries need not wait for a heartbeat. A leader passes only one tick per heartbeat
+ * interval on to libraft.
+ *
+ * Followers learn of a commit from the next heartbeat, and cannot start streaming before that. So the leader sends a
+ * heartbeat right after each commit, even to followers that got a message in the same millisecond.
  */
 #include "net/raft/raft_node.h"
 
@@ -16,10 +18,10 @@
 #define CONNECT_RETRY_MS 100
 #define SEGMENT_SIZE	 (1024 * 1024)
 
-/* libraft's ticks, before a leader's are thinned out. */
+/* The tick interval. A leader skips some of the ticks. */
 #define TICK_MS 10
 
-/* A tick that a leader sees is a heartbeat for every server to which it has sent nothing for so long. */
+/* On each tick, a leader sends a heartbeat to every server that it has not written to for this long. */
 #define LEAST_SILENCE_MS 1
 
 static struct raft raft;
@@ -28,9 +30,9 @@ static PgraftIo layer;
 static PgraftRaftListener listener;
 static bool running;
 static unsigned tick_count;
-static uint64_t commit_told; /* leader: commit index in the last iteration of the loop */
+static uint64_t commit_told; /* leader: the last commit index sent to the followers */
 
-/* libraft counts one more (core/types.h). */
+/* libraft's terms are one higher than pgraft's (core/types.h). */
 static uint64_t
 own_term(raft_term term)
 {
@@ -122,7 +124,7 @@ pgraft_raft_counters(void)
 	return &layer.counters;
 }
 
-/* ---- what it knows ---- */
+/* ---- Raft state ---- */
 
 bool
 pgraft_raft_running(void)
@@ -210,7 +212,7 @@ pgraft_raft_match_index(int32_t node_id)
 	return match;
 }
 
-/* ---- who was heard ---- */
+/* ---- reachability ---- */
 
 void
 pgraft_raft_note_heard(int32_t node_id)
@@ -335,8 +337,8 @@ pgraft_raft_tell_commits(void)
 }
 
 /*
- * Followers do not talk to each other, and raft_uv never reads its outgoing streams.  So the first message after a peer's restart is lost, just when
- * an election needs it.  Hence a harmless message to each peer now and then.
+ * Streams between followers are idle, and raft_uv never reads its outgoing streams. So the first message after a peer's
+ * restart would be lost, just when an election needs it. A periodic no-op message finds broken streams early.
  */
 void
 pgraft_raft_warm_streams(void)
@@ -348,7 +350,10 @@ pgraft_raft_warm_streams(void)
 			pgraft_io_warm(&layer, &io, raft.configuration.servers[i].id, raft.configuration.servers[i].address);
 }
 
-/* libraft refuses every vote while it follows a leader, and has no call to stop following one.  This is what it does itself as a candidate. */
+/*
+ * libraft denies all votes while it follows a leader, and has no call to forget one. This mirrors what it does when it
+ * becomes a candidate.
+ */
 void
 pgraft_raft_unfollow(void)
 {

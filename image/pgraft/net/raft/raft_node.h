@@ -1,10 +1,9 @@
 /*
  * raft_node.h
- *	  This server's libraft: what it knows of the group, and its clock.
+ *	  This server's libraft instance: its view of the group, and its ticks. Terms are pgraft's (core/types.h).
  *
- * Owns: the instance of libraft with its io layer (io.h), and the counters.  Terms are ours, not libraft's (core/types.h).
- * Called by: all of net/ above the transport.  Fields of struct raft are read in raft_node.c and io_messages.c only.
- * Thread: that of the libuv loop, as all of net/.
+ * Owns: the instance, its io layer (io.h), and the counters.
+ * Called by: all of net/ above the transport. Only raft_node.c and io_messages.c read fields of struct raft.
  */
 #ifndef PGRAFT_RAFT_NODE_H
 #define PGRAFT_RAFT_NODE_H
@@ -13,22 +12,22 @@
 
 #include "net/raft/io.h"
 
-/* The layers above, called from here. */
+/* Callbacks into the layers above. */
 typedef struct PgraftRaftListener
 {
-	void (*starts)(void);								  /* libraft is about to: set its election timeout */
-	bool (*admits)(int32_t node_id);					  /* may libraft hear messages of this server? */
-	void (*leader_heard)(int32_t node_id, uint64_t term); /* the leader of this term has sent entries or a heartbeat */
+	void (*starts)(void);								  /* libraft is about to start and needs its election timeout */
+	bool (*admits)(int32_t node_id);					  /* should libraft get this server's messages? */
+	void (*leader_heard)(int32_t node_id, uint64_t term); /* a leader sent entries or a heartbeat */
 } PgraftRaftListener;
 
-/* Before anything else here. */
+/* Call before any other function here. */
 extern void pgraft_raft_listen(const PgraftRaftListener *listener);
 
-/* For libraft's own functions: its fields are not the caller's business. */
+/* For calls into libraft only. Do not access the fields. */
 extern struct raft *pgraft_raft(void);
 extern PgraftCounters *pgraft_raft_counters(void);
 
-/* Is libraft started?  Until then there is only the network, the term is 0, nobody leads, and nobody is a member. */
+/* Has libraft started? Until then the term is 0, and there is no leader and no member. */
 extern bool pgraft_raft_running(void);
 extern uint64_t pgraft_raft_term(void);
 extern bool pgraft_raft_leads(void);
@@ -38,49 +37,49 @@ extern int32_t pgraft_raft_leader(void); /* 0: none known */
 /* libraft's newest configuration, committed or not. */
 extern const struct raft_configuration *pgraft_raft_configuration(void);
 
-/* A member of it; NULL: there is none of that id. */
+/* Finds a member in that configuration; NULL if there is none. */
 extern const struct raft_server *pgraft_raft_server(int32_t node_id);
 
-/* The index of the newest committed configuration; whether there is a newer one that is not committed yet. */
+/* The index of the latest committed configuration, and whether an uncommitted one follows it. */
 extern uint64_t pgraft_raft_configuration_index(void);
 extern bool pgraft_raft_configuration_changes(void);
 
-/* How far a member's log goes: leader only, 0 elsewhere; of this server itself its last index. */
+/* A member's match index; 0 unless this server leads. For this server itself, its last index. */
 extern uint64_t pgraft_raft_match_index(int32_t node_id);
 
-/* This server has heard a member, by whatever connection; when that was last, 0: never; was it within the election timeout? */
+/* The time of a member's last message on any connection (0: never). "Lately" is within the election timeout. */
 extern void pgraft_raft_note_heard(int32_t node_id);
 extern int64_t pgraft_raft_heard_ms(int32_t node_id);
 extern bool pgraft_raft_heard_lately(int32_t node_id);
 
-/* The leader: does a majority answer?  Others: is a leader heard? */
+/* On the leader: is a majority reachable? Elsewhere: is the leader reachable? */
 extern bool pgraft_raft_quorum(void);
 
-/* All of the status that libraft knows. */
+/* Fills in libraft's part of the status. */
 extern void pgraft_raft_describe(PgraftRaftStatus *status);
 
-/* A message for libraft, which owns afterwards what it carries. */
+/* Passes a message to libraft and takes ownership of its buffers. */
 extern void pgraft_raft_receive(struct raft_message *message);
 
-/* Let libraft look at the clock now. */
+/* Gives libraft an extra tick, so that it checks its timeouts now. */
 extern void pgraft_raft_tick(void);
 
-/* In each iteration of the loop: tell the followers at once what was committed. */
+/* Sends a new commit index to the followers immediately. Call in each loop iteration. */
 extern void pgraft_raft_tell_commits(void);
 
 /* Keep the streams to the other members open: see raft_node.c. */
 extern void pgraft_raft_warm_streams(void);
 
-/* Stop following a leader that is taken for dead; its next message makes this server follow it again. */
+/* Forgets a leader that is presumed dead. Its next message makes this server follow it again. */
 extern void pgraft_raft_unfollow(void);
 
-/* Does it ask for votes (not pre-votes)?  Is it a candidate, also for pre-votes? */
+/* is_candidate() includes the pre-vote phase; asks_for_votes() does not. */
 extern bool pgraft_raft_asks_for_votes(void);
 extern bool pgraft_raft_is_candidate(void);
 
 /* ---- for raft/group.c, which starts it ---- */
 
-/* Prepared on the files in this directory, without reading them yet.  The layer's callbacks for damaged or unfinished state are set. */
+/* Initializes libraft in `directory` without loading the log. Set the layer's untrusted and stuck_joining first. */
 extern void pgraft_raft_init(uv_loop_t *loop, const char *directory, struct raft_uv_transport *transport,
 							 struct raft_fsm *fsm);
 extern void pgraft_raft_start(void);

@@ -1,6 +1,6 @@
 /*
  * accept.c
- *	  A connection that came in: read HELLO, write CHALLENGE, read PROOF, and only then give the stream to whom it is for.
+ *	  Incoming connections: read HELLO, write CHALLENGE, read PROOF, and only then pass the stream to its owner.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,7 +23,7 @@ accept_refuse(PgraftConnection *c, PgraftGreetingError error)
 	refuse_because(c, pgraft_greeting_error_text(error));
 }
 
-/* Whoever looks whether the port is open (a scan, a load balancer, a member that suspects the leader) is only counted. */
+/* Port probes (scanners, load balancers, a member that suspects the leader) are counted but not logged. */
 static void
 caller_gone(PgraftConnection *c)
 {
@@ -46,7 +46,7 @@ pgraft_accept_timed_out(PgraftConnection *c)
 	refuse_because(c, "it did not greet in time");
 }
 
-/* Resolving the name of a server that has just called is no use: its peer connection dials again, where it called from. */
+/* The peer has just connected, so its name need not be resolved. The redial uses its source address. */
 static void
 end_resolving(PgraftTransport *t, const char *address)
 {
@@ -133,7 +133,7 @@ name_remote(PgraftConnection *c)
 	snprintf(c->remote, sizeof c->remote, "%s", host);
 }
 
-/* This one included. */
+/* Includes the new connection. */
 static int
 pending_of_host(const PgraftTransport *t, const char *host)
 {

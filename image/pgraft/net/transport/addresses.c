@@ -1,6 +1,6 @@
 /*
  * addresses.c
- *	  The last good address of each peer: where it answered, where its name leads, or where it called from.
+ *	  Caches the last good IP address of each peer, learned from a successful dial, DNS, or an incoming connection.
  */
 #include <stdio.h>
 #include <string.h>
@@ -64,9 +64,9 @@ pgraft_keep_peer_address(PgraftConnection *c)
 }
 
 /*
- * The host that a peer has called from, the port that it listens on: its address most likely, unless there is a translation of addresses between,
- * which the greeting finds out.  So it replaces no address that is good.  A server that was cut off and has begun anew meanwhile knows none, and its
- * first requests of the resolver may hang for seconds.
+ * Guesses a peer's address from its source IP and its advertised port. Behind NAT the guess is wrong and the greeting
+ * fails, so it never replaces a good address. The guess helps a server that restarted during a partition: its cache is
+ * empty, and its first DNS lookups may hang for seconds.
  */
 bool
 pgraft_learn_caller_address(PgraftConnection *c)

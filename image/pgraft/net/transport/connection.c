@@ -1,9 +1,9 @@
 /*
  * connection.c
- *	  A connection while its greeting is under way.
+ *	  A connection during its greeting, the handshake that authenticates both sides.
  *
- * It ends in exactly one way: released (its stream belongs to libraft or to a link from then on) or aborted (its handle is closed, and who
- * dialled is told).  It is freed when neither a handle nor a resolver request of it is pending.
+ * It is either released (libraft or net/peers takes the stream) or aborted (the handle is closed and the dialler is
+ * notified). It is freed once it has no open handle and no pending DNS lookup.
  */
 #include <netinet/tcp.h>
 #include <stdlib.h>
@@ -13,7 +13,7 @@
 #include "net/clock.h"
 #include "net/transport/transport_private.h"
 
-/* A busy network may be silent for this long, whatever the election timeout. */
+/* A busy network can stall this long, however short the election timeout is. */
 #define LEAST_USER_TIMEOUT_MS 1000
 
 static void
@@ -63,8 +63,8 @@ pgraft_connection_open(PgraftConnection *c)
 }
 
 /*
- * A stream whose peer acknowledges nothing for as long as an election takes is given up: a server that was cut off is written to on new ones when it
- * comes back, and does not wait until the kernel repeats itself on the old ones.
+ * Drops a stream whose peer acknowledges nothing for an election timeout. After a partition, new streams then reach the
+ * peer without waiting for TCP's retransmission backoff.
  */
 void
 pgraft_connection_tune(const PgraftTransport *t, uv_tcp_t *tcp)
@@ -96,7 +96,7 @@ unlink_connection(PgraftConnection *c)
 		c->t->n_incoming--;
 }
 
-/* Who dialled hears of the failure once, as soon as it is one, though a resolver request may still be out. */
+/* Notifies the dialler exactly once, without waiting for a pending DNS lookup. */
 static void
 report_failed_dial(PgraftConnection *c)
 {
@@ -178,7 +178,7 @@ pgraft_connection_read(PgraftConnection *c, uint8_t *into, size_t size, uv_read_
 		pgraft_connection_abort(c);
 }
 
-/* One more read is in: true when the message is whole.  Never asks for more than the message, so what follows stays unread. */
+/* Accounts for one read; returns true when the message is complete. Bytes after the message stay unread. */
 bool
 pgraft_connection_advance(PgraftConnection *c, ssize_t nread)
 {

@@ -1,11 +1,11 @@
 /*
  * dial.c
- *	  A connection that goes out: the last good address first, the resolver when that fails; then HELLO, CHALLENGE, PROOF.
+ *	  Outgoing connections: try the cached address, fall back to DNS, then exchange HELLO, CHALLENGE and PROOF.
  *
- * Docker's DNS, or any, may drop packets: a resolver request of one dead name must not hold up the others, so names are
- * resolved only after the kept address failed, in libuv's pool (which the worker makes large enough for all peers).  While such a request is out the kept
- * address is tried again: a server that was cut off most often comes back with it.  One that comes back with another says so itself
- * (addresses.c).
+ * DNS, Docker's included, may drop packets, and a hanging lookup must not delay other peers. So a name is resolved only
+ * after its cached address failed, in libuv's thread pool, which the worker sizes for all peers. The cached address is
+ * retried during the lookup, because a partitioned server usually keeps its address. A server with a new address
+ * reveals it when it connects to us (addresses.c).
  */
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /*
  * listener.c
- *	  The transport as a whole (transport.h): the port that it listens on, deadlines of greetings, and its end.
+ *	  The lifecycle of the transport (transport.h): listening, greeting deadlines, and shutdown.
  */
 #include "net/transport/transport_private.h"
 
@@ -72,7 +72,7 @@ pgraft_transport_listen(PgraftTransport *t)
 	return true;
 }
 
-/* libraft is ready to be told what its peers send; the streams themselves it does not get. */
+/* libraft is ready for messages. Its accept callback is unused, because raft_streams.c reads the streams. */
 static int
 admit_raft(struct raft_uv_transport *rt, raft_uv_accept_cb cb)
 {

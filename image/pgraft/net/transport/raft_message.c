@@ -12,7 +12,8 @@
  *					u64 size; payload: that many bytes
  * TimeoutNow		u64 term, u64 last index, u64 last term
  *
- * What follows in a header is ignored, as libraft does.  Beyond the shape only that is refused which no server sends and libraft would not survive.
+ * Like libraft, we ignore extra bytes in a header. A well-formed message is rejected only for values that no server
+ * sends and that would crash libraft.
  */
 #include "net/transport/raft_message.h"
 
@@ -22,7 +23,7 @@
 #define FLAG_PRE_VOTE		  2
 #define FLAG_PRE_VOTE_RESULT  1
 #define ENTRY_HEADER_SIZE	  16
-#define NUMBER_MAX			  ((uint64_t) INT64_MAX / 2) /* of terms and indexes: what libraft adds to them has to fit */
+#define NUMBER_MAX			  ((uint64_t) INT64_MAX / 2) /* for terms and indexes, so that libraft cannot overflow */
 #define NEWEST_RESULT_VERSION 2
 
 static bool
@@ -96,7 +97,7 @@ get_timeout_now(ByteReader *r, struct raft_timeout_now *now)
 	now->last_log_term = get_u64(r);
 }
 
-/* Terms never fall along the log, and none is newer than the leader's. */
+/* Terms never decrease along the log, and never exceed the leader's. */
 static bool
 get_entry(ByteReader *r, raft_term least, raft_term most, struct raft_entry *entry)
 {
@@ -174,7 +175,7 @@ get_install_snapshot(ByteReader *r, struct raft_install_snapshot *install, size_
 		r->failed = true;
 }
 
-/* Of the sender; a vote's result may have none: io.h's warming. */
+/* The sender's term. It is 0 in the vote result that pgraft_io_warm() sends. */
 static raft_term
 term_of(const struct raft_message *message)
 {

@@ -1,10 +1,12 @@
 /*
  * raft_message.h
- *	  The bytes of libraft's messages, read by us: libraft's own decoder trusts them.  It reads past the end of a header that is too short, follows a
- *	  null pointer after an entry of an unknown type, and frees a configuration that is none twice (0.22.1, tried); each would end the whole server.
+ *	  A validating decoder for libraft's messages.
  *
- * A message is a preamble, a header of the length that the preamble says, and a payload of the length that the header says: the data of entries
- * or of a snapshot.  Little-endian, as raft_uv writes it (libraft 0.22).
+ * libraft's own decoder trusts its input. Version 0.22.1 reads past a short header, dereferences NULL after an unknown
+ * entry type, and frees an invalid configuration twice. Each of these would crash the whole server.
+ *
+ * A message has a preamble, a header and a payload (entry or snapshot data). Each part gives the length of the next.
+ * Numbers are little-endian, as raft_uv 0.22 writes them.
  */
 #ifndef PGRAFT_RAFT_MESSAGE_H
 #define PGRAFT_RAFT_MESSAGE_H
@@ -15,7 +17,7 @@
 
 #define PGRAFT_RAFT_PREAMBLE_SIZE 16
 
-/* More than any message has: a whole log of the largest settings, sent at once. */
+/* Larger than any real message, which is at most a whole log of maximum-size settings. */
 #define PGRAFT_RAFT_HEADER_MAX	((size_t) 64 << 20)
 #define PGRAFT_RAFT_PAYLOAD_MAX ((size_t) 1 << 30)
 
@@ -33,24 +35,23 @@ pgraft_raft_padded(size_t size)
 	return (size + 7) / 8 * 8;
 }
 
-/* All return false with a reason (static text) in *why if the bytes are no such thing. */
+/* On invalid input, these functions return false and point *why to a static string. */
 extern bool pgraft_raft_preamble_decode(const uint8_t *bytes, PgraftRaftPreamble *preamble, const char **why);
 
-/* What the message brings along (entries, a configuration) is the caller's afterwards, until libraft or pgraft_raft_message_drop has it. */
+/* The caller owns the decoded entries or configuration until it passes the message to libraft or drops it. */
 extern bool pgraft_raft_header_decode(const PgraftRaftPreamble *preamble, const uint8_t *header,
 									  struct raft_message *message, size_t *payload_size, const char **why);
 
-/* The message is whole.  The payload (raft_malloc, NULL if there is none) is the message's afterwards, whatever this returns. */
+/* Completes the message. It takes ownership of the payload (from raft_malloc, or NULL), even on failure. */
 extern bool pgraft_raft_payload_take(struct raft_message *message, uint8_t *payload, const char **why);
 
 /*
- * A configuration, which libraft's raft_configuration_decode would trust.  false: the bytes are none, and the configuration is empty.  Otherwise
- * the caller closes it.
+ * A validating raft_configuration_decode(). On success the caller must close the configuration. On failure it is empty.
  */
 extern bool pgraft_raft_configuration_decode(const uint8_t *bytes, size_t size,
 											 struct raft_configuration *configuration);
 
-/* Free what a message has brought along, and forget it. */
+/* Frees the message's buffers and zeroes it. */
 extern void pgraft_raft_message_drop(struct raft_message *message);
 
 #endif

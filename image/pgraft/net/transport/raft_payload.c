@@ -1,8 +1,8 @@
 /*
  * raft_payload.c
- *	  What libraft's messages carry (raft_message.h): configurations, the data of entries, or that of a snapshot.
+ *	  The payloads of libraft's messages (raft_message.h): configurations, entry data and snapshot data.
  *
- * A configuration is: u8 1, u64 n, n times (u64 id, address and its NUL, u8 role), zeros up to a multiple of 8 bytes.
+ * A configuration is: u8 1, u64 n, n times (u64 id, NUL-terminated address, u8 role), zero padding to 8 bytes.
  */
 #include "net/transport/raft_message.h"
 

@@ -60,7 +60,7 @@ pgraft_raft_reader_room(PgraftRaftReader *reader, uint8_t **into)
 	return reader->room - reader->filled;
 }
 
-/* From here on all that the message has brought along is libraft's. */
+/* Ownership of the message's buffers passes to the receiver. */
 static void
 deliver(PgraftRaftReader *reader)
 {

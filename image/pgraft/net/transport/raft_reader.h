@@ -1,15 +1,16 @@
 /*
  * raft_reader.h
- *	  A stream of libraft's messages from one peer, read piece by piece: no sockets here.
+ *	  An incremental parser for one peer's stream of libraft messages. It does no I/O.
  *
- * The caller asks where the next bytes shall go, and says how many came.  Memory grows with what was received, not with what was announced.
+ * The caller asks for a buffer, fills it, and reports the byte count. Memory grows with the bytes received, not with
+ * the size that the peer announced.
  */
 #ifndef PGRAFT_RAFT_READER_H
 #define PGRAFT_RAFT_READER_H
 
 #include "net/transport/raft_message.h"
 
-/* A whole message; what it brings along is the receiver's. */
+/* Receives a complete message and takes ownership of its buffers. */
 typedef void (*PgraftRaftReceiver)(void *arg, struct raft_message *message);
 
 typedef struct PgraftRaftReader
@@ -26,9 +27,9 @@ typedef struct PgraftRaftReader
 	} part;
 	uint8_t preamble_bytes[PGRAFT_RAFT_PREAMBLE_SIZE];
 	PgraftRaftPreamble preamble;
-	uint8_t *bytes; /* of header or payload */
-	size_t wanted;	/* of the part */
-	size_t room;	/* in bytes */
+	uint8_t *bytes; /* the header or payload */
+	size_t wanted;	/* size of the current part */
+	size_t room;	/* allocated size of `bytes` */
 	size_t filled;
 	struct raft_message message; /* while its payload is read */
 } PgraftRaftReader;
@@ -37,10 +38,10 @@ typedef struct PgraftRaftReader
 extern void pgraft_raft_reader_init(PgraftRaftReader *reader, raft_id from, const char *address,
 									PgraftRaftReceiver receiver, void *arg);
 
-/* Where the next bytes go, and how many at most; 0: out of memory. */
+/* Points *into at the buffer for the next read and returns its size, or 0 when out of memory. */
 extern size_t pgraft_raft_reader_room(PgraftRaftReader *reader, uint8_t **into);
 
-/* n bytes have come there.  false, with a reason (static text) in *why: the stream is of no use any more. */
+/* Consumes n bytes of that buffer. Returns false, with a static string in *why, if the stream must be closed. */
 extern bool pgraft_raft_reader_advance(PgraftRaftReader *reader, size_t n, const char **why);
 
 extern void pgraft_raft_reader_close(PgraftRaftReader *reader);

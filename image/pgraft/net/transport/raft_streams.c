@@ -1,8 +1,9 @@
 /*
  * raft_streams.c
- *	  The streams on which peers send libraft's messages: read here, since libraft trusts what it reads (net/transport/raft_message.h).
+ *	  Reads incoming libraft streams, because libraft does not validate its input (raft_message.h).
  *
- * One a peer, a newer one in place of the older: a peer that dials has lost its stream, though this end may not have seen it yet.
+ * Each peer has one stream, and a new one replaces the old. A peer redials only after losing its stream, which this
+ * side may not have noticed yet.
  */
 #include <stdlib.h>
 

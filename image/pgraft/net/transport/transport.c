@@ -1,6 +1,6 @@
 /*
  * transport.c
- *	  What the other files of the transport share (transport.h): counting refusals, closing streams, and noticing that everything is closed.
+ *	  Helpers shared by the transport's files: counting refusals, closing streams, and completing the shutdown.
  */
 #include "net/transport/transport_private.h"
 

@@ -1,15 +1,15 @@
 /*
  * transport.h
- *	  Authenticated connections between the servers.  Nobody sees a byte before the greeting (core/greeting.h) is done.
+ *	  Authenticated connections between servers. No data is passed on before the greeting (core/greeting.h) succeeds.
  *
- * Owns: the Raft port, every connection until its greeting is done, the incoming streams of libraft's messages, and the last good address of each
- * peer.  A stream that was dialled belongs to the caller afterwards, who closes it and frees it with raft_free; so does an incoming stream of
- * net/peers.  Incoming messages for libraft are read here, since libraft trusts what it reads (raft_message.h).
- * Called by: net/peers, libraft (this is its transport), and the start of the member.
- * Thread: that of the libuv loop, as all of net/.
+ * Owns: the Raft port, connections during their greeting, incoming libraft streams, and the peer address cache.
+ * Called by: net/peers, libraft (as its transport), and consensus/ at startup.
  *
- * Differences from libraft's own transport: an address that worked is dialled first, and names are resolved only when that fails; TCP_USER_TIMEOUT
- * and keepalive are set on every stream; unfinished greetings are limited in number and time.
+ * Dialled streams and incoming net/peers streams pass to their receiver, which closes them and frees them with
+ * raft_free. Incoming libraft messages are read here, because libraft does not validate them (raft_message.h).
+ *
+ * Unlike libraft's own transport, this one dials the cached address before it tries DNS, sets TCP_USER_TIMEOUT and
+ * keepalive on every stream, and limits the number and duration of unfinished greetings.
  */
 #ifndef PGRAFT_TRANSPORT_H
 #define PGRAFT_TRANSPORT_H
@@ -28,22 +28,23 @@ typedef struct PgraftTransportConfig
 	char listen_host[64]; /* dotted quad */
 	uint16_t listen_port;
 	PgraftKeys keys;
-	unsigned silence_ms; /* a peer that acknowledges nothing for so long is gone */
+	unsigned silence_ms; /* drop a peer that acknowledges nothing for this long */
 	const PgraftCrypto *crypto;
 	void (*log)(const char *message);
-	void (*peer_met)(void *arg, const PgraftIdentity *peer); /* a peer has proven who it is */
-	void (*peer_stream)(void *arg, int32_t node_id,
-						uv_stream_t *stream); /* PGRAFT_STREAM_PEER; the receiver's from then on */
-	void (*raft_message)(
-		void *arg, struct raft_message *message); /* for libraft, checked; what it brings along is the receiver's */
+	void (*peer_met)(void *arg, const PgraftIdentity *peer);
+	/* Takes ownership of an incoming PGRAFT_STREAM_PEER stream. */
+	void (*peer_stream)(void *arg, int32_t node_id, uv_stream_t *stream);
+	/* Receives a validated libraft message and takes ownership of its buffers. */
+	void (*raft_message)(void *arg, struct raft_message *message);
 	uint64_t *refusals; /* counts greetings that failed, and streams that ended with garbage */
-	uint64_t *silent;	/* counts connections that came and went without a byte */
+	uint64_t *silent;	/* counts connections that closed without sending a byte */
 	void *arg;
 } PgraftTransportConfig;
 
 /*
- * Told once, later or at once.  status 0: the greeting is done, and the stream is the receiver's; RAFT_NOCONNECTION, and why (static text, for
- * an operator); RAFT_CANCELED: the transport closes.
+ * Called exactly once, possibly before pgraft_transport_dial() returns. With status 0 the peer is authenticated and the
+ * callback owns the stream. With RAFT_NOCONNECTION, `why` is a static string for the operator. RAFT_CANCELED means that
+ * the transport is closing.
  */
 typedef void (*PgraftDialled)(void *arg, uv_stream_t *stream, int status, const char *why);
 
@@ -51,13 +52,16 @@ typedef void (*PgraftDialled)(void *arg, uv_stream_t *stream, int status, const 
 extern PgraftTransport *pgraft_transport_new(uv_loop_t *loop, const PgraftTransportConfig *config);
 extern struct raft_uv_transport *pgraft_transport_raft(PgraftTransport *t);
 
-/* Before libraft starts, which only adds itself: its streams are closed until then.  false with the reason in pgraft_transport_raft()->errmsg. */
+/*
+ * Call before libraft starts; incoming libraft streams are closed until it has. On failure, returns false with the
+ * reason in pgraft_transport_raft()->errmsg.
+ */
 extern bool pgraft_transport_listen(PgraftTransport *t);
 
-/* For every greeting that begins from now on.  Streams whose greeting is done are not touched. */
+/* Sets the keys for future greetings. Established streams are not affected. */
 extern void pgraft_transport_use_keys(PgraftTransport *t, const PgraftKeys *keys);
 
-/* Close a stream that was handed over, and forget it. */
+/* Closes and frees a stream that the transport passed on, and sets *stream to NULL. */
 extern void pgraft_stream_close(uv_stream_t **stream);
 
 /* false when out of memory; done is not called then. */

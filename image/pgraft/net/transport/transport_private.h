@@ -15,16 +15,16 @@
 
 #define PGRAFT_GREETING_TIMEOUT_MS 2000
 
-/* A connect has this long: the kernel would repeat what got lost after one, three and seven seconds only, long after the peer is back. */
+/* Short, because the kernel resends a lost SYN only after 1, 3 and 7 s, long after the peer may be back. */
 #define PGRAFT_CONNECT_TIMEOUT_MS 300
 
-/* Nobody waits for longer than this for a resolver, which may take many seconds where names do not resolve any more. */
+/* A lookup of a name that no longer exists can take many seconds. */
 #define PGRAFT_RESOLVE_TIMEOUT_MS 500
 
-/* So many strangers at a time may be in their greeting; further ones are hung up on. */
+/* The limit of unauthenticated connections. Further ones are closed. */
 #define PGRAFT_MAX_PENDING_GREETINGS 64
 
-/* And so many of one host, so that one that takes all it can get keeps nobody else out: a member needs two or three. */
+/* The limit per host, so that one host cannot lock out the others. A member needs two or three. */
 #define PGRAFT_MAX_PENDING_OF_HOST 16
 
 /* One connection whose greeting is under way, in either direction. */
@@ -32,21 +32,21 @@ typedef struct PgraftConnection
 {
 	PgraftTransport *t;
 	struct PgraftConnection *next;
-	uv_tcp_t *tcp; /* NULL once handed over or closed */
+	uv_tcp_t *tcp; /* NULL once released or closed */
 	PgraftGreeting greeting;
 	uint8_t *reading; /* where the next bytes go, and how many are missing */
 	size_t missing;
 	uv_write_t write;
 	int64_t deadline_ms;
 	char remote[PGRAFT_REFUSAL_HOST_SIZE]; /* its host, for the log */
-	bool aborted;						   /* to be finished with an error, once nothing is pending */
-	bool incoming;						   /* it came in; otherwise it is dialled */
+	bool aborted;						   /* fails as soon as nothing is pending */
+	bool incoming;						   /* accepted, not dialled */
 	/* dialling only */
-	PgraftDialled done; /* NULL once it has been told */
+	PgraftDialled done; /* NULL once called */
 	void *done_arg;
-	const char *failure; /* why it cannot be made; static text */
+	const char *failure; /* why dialling failed; a static string */
 	char address[PGRAFT_ADDRESS_SIZE];
-	bool resolved; /* the kept address is not, or no longer, the one that is dialled */
+	bool resolved; /* dials through DNS instead of the cached address */
 	bool resolving;
 	uv_connect_t connect;
 	uv_getaddrinfo_t resolver;
@@ -64,7 +64,7 @@ typedef struct PgraftKnownAddress
 {
 	char address[PGRAFT_ADDRESS_SIZE]; /* "" : unused */
 	struct sockaddr_in sockaddr;
-	bool doubtful; /* who has it now did not answer, or was somebody else */
+	bool doubtful; /* the last dial got no reply, or reached another server */
 } PgraftKnownAddress;
 
 struct PgraftTransport
@@ -74,8 +74,8 @@ struct PgraftTransport
 	uv_loop_t *loop;
 	uv_tcp_t listener;
 	bool listening;
-	uv_timer_t sweeper; /* ends what is past its deadline */
-	bool raft_started;	/* before that its streams are closed */
+	uv_timer_t sweeper; /* aborts connections past their deadline */
+	bool raft_started;	/* until then, incoming libraft streams are closed */
 	raft_uv_transport_close_cb close_cb;
 	bool closing;
 	int open_handles; /* listener and sweeper, while closing */
@@ -83,7 +83,7 @@ struct PgraftTransport
 	int n_incoming;
 	PgraftRefusals refusals;
 	PgraftRaftStream *raft_streams[PGRAFT_MAX_NODES + 1]; /* by node id */
-	int n_raft_streams;									  /* those that are closing, too */
+	int n_raft_streams;									  /* includes closing streams */
 	PgraftKnownAddress known[PGRAFT_MAX_NODES * 2];
 };
 
@@ -107,7 +107,7 @@ extern void pgraft_keep_address(PgraftTransport *t, const char *address, const s
 extern void pgraft_doubt_address(PgraftTransport *t, const char *address);
 extern void pgraft_keep_peer_address(PgraftConnection *c);
 
-/* true: where this caller called from is now the address to dial it at. */
+/* Returns true if it cached the caller's source address. */
 extern bool pgraft_learn_caller_address(PgraftConnection *c);
 
 /* dial.c, accept.c */
@@ -116,7 +116,7 @@ extern int pgraft_dial_for_raft(struct raft_uv_transport *rt, struct raft_uv_con
 extern void pgraft_accept(uv_stream_t *listener, int status);
 extern void pgraft_accept_timed_out(PgraftConnection *c);
 
-/* raft_streams.c: the stream is theirs from then on. */
+/* raft_streams.c, which takes ownership of the stream */
 extern void pgraft_raft_streams_accept(PgraftTransport *t, const PgraftIdentity *peer, uv_stream_t *stream);
 extern void pgraft_raft_streams_close(PgraftTransport *t);
 

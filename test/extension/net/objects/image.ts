@@ -1,4 +1,7 @@
-/** The image in which the programs of these tests are compiled and run: it has the extension without PostgreSQL, as objects. */
+/**
+ * The image in which the programs of these tests are compiled and run: it has the extension without PostgreSQL, as
+ * objects.
+ */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { contentHash } from '../../../../cluster/content-hash.js';
