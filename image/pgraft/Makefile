@@ -55,7 +55,7 @@ server/refused_statements.o: $(OWNED_SETTINGS)
 $(OWNED_SETTINGS): server/owned_settings
 	sed -nE -e '/ -- /!s/$$/ -- /' -e 's/^([a-z_]+) +([A-Za-z]+) +(.*) -- (.*)$$/{"\1", "\2", "\3", "\4"},/p' $< >$@
 
-net/health/page.o: $(PAGE)
+net/health/http.o: $(PAGE)
 
 # What stands between <$(1)> and </$(1)>, as a browser hashes it.
 hash_of = sha256-$$(sed -n '/<$(1)>/,/<\/$(1)>/{s/.*<$(1)>//;s/<\/$(1)>.*//;p}' $< | head -c -1 | sha256sum | cut -c -64 | tr a-f A-F | basenc --base16 -d | base64)

@@ -2,9 +2,13 @@
  * network.c
  *	  See network.h.
  */
+#include "net/consensus/network.h"
+
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
-#include "net/consensus/consensus_private.h"
+#include "net/consensus/consensus.h"
 #include "net/membership/leader_requests.h"
 #include "net/membership/members.h"
 #include "net/membership/requests.h"
@@ -13,6 +17,54 @@
 #include "net/peers/peers.h"
 #include "net/peers/presence.h"
 #include "net/raft/raft_node.h"
+
+static PgraftKeys keys;
+static uint32_t fingerprints[PGRAFT_MAX_KEYS];
+static PgraftTransport *transport; /* NULL until the network has started */
+
+/* ---- cluster keys ---- */
+
+void
+pgraft_network_set_keys(const PgraftKeys *wanted)
+{
+	keys = *wanted;
+	memset(fingerprints, 0, sizeof fingerprints);
+	for (int i = 0; i < keys.n; i++)
+		fingerprints[i] = pgraft_key_fingerprint(&keys.key[i], pgraft_config->crypto);
+}
+
+void
+pgraft_network_describe(PgraftRaftStatus *status)
+{
+	status->n_keys = keys.n;
+	memcpy(status->key_fingerprints, fingerprints, sizeof status->key_fingerprints);
+}
+
+static void
+say_keys(void)
+{
+	char message[128];
+
+	if (keys.n == 1)
+		snprintf(message, sizeof message, "the key %08" PRIx32 " is in use, and no other is accepted", fingerprints[0]);
+	else
+		snprintf(message, sizeof message, "the key %08" PRIx32 " is in use, and %08" PRIx32 " is accepted as well",
+				 fingerprints[0], fingerprints[1]);
+	pgraft_config->hooks.log(message);
+}
+
+void
+pgraft_consensus_use_keys(const PgraftKeys *wanted)
+{
+	if (pgraft_keys_equal(wanted, &keys))
+		return;
+	pgraft_network_set_keys(wanted);
+	if (transport != NULL)
+		pgraft_transport_use_keys(transport, &keys);
+	say_keys();
+}
+
+/* ---- connections ---- */
 
 /* Only these messages count as contact. A server that merely announces its presence counts toward no majority. */
 static void
@@ -111,7 +163,7 @@ listen_for_servers(uv_loop_t *loop)
 	PgraftTransportConfig config = {
 		.self = pgraft_config->self,
 		.listen_port = pgraft_config->listen_port,
-		.keys = *pgraft_keys(),
+		.keys = keys,
 		.silence_ms = pgraft_config->election_timeout_ms,
 		.crypto = pgraft_config->crypto,
 		.log = pgraft_config->hooks.log,
@@ -121,7 +173,6 @@ listen_for_servers(uv_loop_t *loop)
 		.refusals = &pgraft_raft_counters()->greetings_refused,
 		.silent = &pgraft_raft_counters()->connections_silent,
 	};
-	PgraftTransport *transport;
 
 	strcpy(config.listen_host, pgraft_config->listen_host);
 	transport = pgraft_transport_new(loop, &config);
@@ -135,10 +186,9 @@ listen_for_servers(uv_loop_t *loop)
 PgraftTransport *
 pgraft_network_begin(uv_loop_t *loop)
 {
-	PgraftTransport *transport = listen_for_servers(loop);
 	const PgraftPeersConfig peers = {
 		.loop = loop,
-		.transport = transport,
+		.transport = listen_for_servers(loop),
 		.message = message_came,
 		.link_made = network_connected,
 		.link_ended = disconnected,

@@ -12,6 +12,7 @@
 
 #include "net/clock.h"
 #include "net/health/health_private.h"
+#include "net/health/page_text.h"
 
 #define MAX_CONNECTIONS 64
 #define LISTEN_BACKLOG	64
@@ -69,7 +70,6 @@ static uv_timer_t sweeper;
 static uv_timer_t next_turn;
 static int64_t turn_ms;
 static int n_answers; /* in this window */
-static bool listening;
 static HttpConnection *connections;
 static int n_connections;
 
@@ -207,6 +207,16 @@ http_refuse(HttpConnection *c, int status)
 	http_answer(c, &head, NULL, false);
 }
 
+static int
+count_streams(void)
+{
+	int n = 0;
+
+	for (const HttpConnection *c = connections; c != NULL; c = c->next)
+		n += c->stage == STREAMS;
+	return n;
+}
+
 static void
 begin_stream(HttpConnection *c, const PgraftText *head, const PgraftText *first)
 {
@@ -214,6 +224,21 @@ begin_stream(HttpConnection *c, const PgraftText *head, const PgraftText *first)
 	move_to(c, STREAMS);
 	(void) uv_read_start((uv_stream_t *) &c->tcp, http_room, http_read); /* to detect EOF; may be reading already */
 	http_send(c, head, first);
+}
+
+/* The page may run only its own inline code, and may contact only its own server. */
+static const char page_policy[] =
+	"default-src 'none'; connect-src 'self'; style-src '" PAGE_STYLE "'; script-src '" PAGE_SCRIPT
+	"'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
+
+/*
+ * Browsers get page.html at "/", unless the request was refused. The Makefile turns it into a C string. The page
+ * fetches /overview and /events, so it costs no more than any other client.
+ */
+static bool
+wants_page(const PgraftHttpRequest *request, const PgraftHttpResponse *answer)
+{
+	return request->wants_html && answer->type != NULL && pgraft_span_is(request->path, "/");
 }
 
 static void
@@ -230,7 +255,7 @@ http_respond(HttpConnection *c, const PgraftHttpRequest *request)
 	pgraft_text_begin(&head, head_bytes, sizeof head_bytes);
 	pgraft_text_begin(&body, body_bytes, sizeof body_bytes);
 	answer = pgraft_health_respond(pgraft_health_now(), request, &body);
-	if (answer.streams && get && pgraft_http_streams() >= MAX_STREAMS)
+	if (answer.streams && get && count_streams() >= MAX_STREAMS)
 	{
 		http_refuse(c, 503);
 		return;
@@ -249,11 +274,11 @@ http_respond(HttpConnection *c, const PgraftHttpRequest *request)
 		answer.type = NULL;
 		pgraft_text_begin(&body, body_bytes, sizeof body_bytes);
 	}
-	if (pgraft_page_is_wanted(request, &answer))
+	if (wants_page(request, &answer))
 	{
-		body = pgraft_page();
-		pgraft_http_write_head(&head, answer.status, pgraft_page_type, (int64_t) body.used, keep_alive);
-		pgraft_http_add_header(&head, "Content-Security-Policy", pgraft_page_policy);
+		body = (PgraftText){.buf = (char *) page, .size = sizeof page, .used = sizeof page - 1};
+		pgraft_http_write_head(&head, answer.status, "text/html; charset=utf-8", (int64_t) body.used, keep_alive);
+		pgraft_http_add_header(&head, "Content-Security-Policy", page_policy);
 	}
 	else
 		pgraft_http_write_head(&head, answer.status, answer.type, (int64_t) body.used, keep_alive);
@@ -411,16 +436,6 @@ http_accept(uv_stream_t *from, int status)
 		give_up_vanished(c);
 }
 
-int
-pgraft_http_streams(void)
-{
-	int n = 0;
-
-	for (const HttpConnection *c = connections; c != NULL; c = c->next)
-		n += c->stage == STREAMS;
-	return n;
-}
-
 /* A client that falls behind is disconnected. It gets the current role when it reconnects. */
 void
 pgraft_http_tell_streams(const PgraftText *text)
@@ -481,16 +496,12 @@ pgraft_http_begin(uv_loop_t *loop, const char *host, uint16_t port, const char *
 	uv_timer_init(loop, &next_turn);
 	uv_timer_init(loop, &sweeper);
 	uv_timer_start(&sweeper, http_sweep, SIGN_OF_LIFE_MS, SIGN_OF_LIFE_MS);
-	listening = true;
 	return true;
 }
 
 void
 pgraft_http_end(void)
 {
-	if (!listening)
-		return;
-	listening = false;
 	uv_close((uv_handle_t *) &listener, NULL);
 	uv_close((uv_handle_t *) &sweeper, NULL);
 	uv_close((uv_handle_t *) &next_turn, NULL);

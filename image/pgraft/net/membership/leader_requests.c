@@ -17,11 +17,32 @@
 #include "net/membership/moves.h"
 #include "net/membership/transfer.h"
 #include "net/peers/peers.h"
+#include "net/raft/leadership.h"
 #include "net/raft/log.h"
 #include "net/raft/raft_node.h"
 
 #define BEGIN_DEADLINE_MS  10000
 #define STREAM_PATIENCE_MS 2000
+#define PGRAFT_MAX_DOING   64
+
+typedef enum PgraftDoingState
+{
+	PGRAFT_DOING_NONE = 0, /* a free slot */
+	PGRAFT_DOING_WAITS,	   /* until this leader is the primary and no other change is in progress */
+	PGRAFT_DOING_CHANGE,   /* its membership change or leadership transfer is in progress */
+	PGRAFT_DOING_PROPOSED  /* its entry is waiting to be committed */
+} PgraftDoingState;
+
+typedef struct PgraftDoing
+{
+	PgraftDoingState state;
+	int32_t from;
+	uint64_t ticket;	/* the sender's */
+	const void *stream; /* the connection it arrived on */
+	PgraftRequest request;
+	int64_t since_ms;
+	uint64_t proposal; /* identifies the proposal in JOB_PROPOSED */
+} PgraftDoing;
 
 static const unsigned doing_moves[] = {
 	[PGRAFT_DOING_NONE] = PGRAFT_TO(PGRAFT_DOING_WAITS),
@@ -37,6 +58,102 @@ static uint64_t last_proposal;
 static void (*tell_this_server)(int32_t leader, uint64_t ticket, const PgraftOutcome *outcome);
 
 static const PgraftOutcome done = {.code = PGRAFT_OUTCOME_DONE};
+
+/* ---- admission ---- */
+
+/* Requests of these kinds run one at a time (R14). */
+static bool
+is_exclusive(PgraftRequestKind kind)
+{
+	return kind == PGRAFT_REQUEST_ADD_NODE || kind == PGRAFT_REQUEST_REMOVE_NODE || kind == PGRAFT_REQUEST_TRANSFER;
+}
+
+/* Replication status lags slightly, so a request that needs a streaming standby waits briefly before it fails. */
+static bool
+may_wait(const PgraftRequest *request, const PgraftOutcome *obstacle)
+{
+	return obstacle->code == PGRAFT_OUTCOME_STATE &&
+		   (request->kind == PGRAFT_REQUEST_TRANSFER || request->kind == PGRAFT_REQUEST_REMOVE_NODE);
+}
+
+static bool
+is_removal_of(const PgraftRequest *request, int32_t node_id)
+{
+	return request->kind == PGRAFT_REQUEST_REMOVE_NODE && request->node_id == node_id;
+}
+
+/* The old leader and the original sender may both request one removal. A removal also cancels that node's addition. */
+static bool
+compatible(const PgraftRequest *request, const PgraftRequest *other)
+{
+	return is_removal_of(request, other->node_id) &&
+		   (other->kind == PGRAFT_REQUEST_REMOVE_NODE || other->kind == PGRAFT_REQUEST_ADD_NODE);
+}
+
+static PgraftOutcome
+busy_with(const PgraftRequest *other)
+{
+	const char *what = other->kind == PGRAFT_REQUEST_ADD_NODE	   ? "node %d is being added"
+					   : other->kind == PGRAFT_REQUEST_REMOVE_NODE ? "node %d is being removed"
+																   : "leadership is being transferred";
+	char message[PGRAFT_MESSAGE_SIZE];
+
+	snprintf(message, sizeof message, what, other->node_id);
+	return pgraft_outcome(PGRAFT_OUTCOME_BUSY, "Try again when that is done.", "%s", message);
+}
+
+static const PgraftRequest *
+in_the_way(const PgraftRequest *request)
+{
+	for (const PgraftDoing *other = all_doing; other < all_doing + PGRAFT_MAX_DOING; other++)
+		if (other->state != PGRAFT_DOING_NONE && is_exclusive(other->request.kind) &&
+			!compatible(request, &other->request))
+			return &other->request;
+	return NULL;
+}
+
+/* Also checks the running change, which outlives its job if the sender disconnects. */
+static bool
+is_busy(const PgraftRequest *request, PgraftOutcome *outcome)
+{
+	const PgraftChange *change = pgraft_membership_change();
+	const PgraftRequest *other = in_the_way(request);
+	PgraftRequest under_way = {0};
+
+	if (other == NULL && change != NULL)
+	{
+		under_way.node_id = change->node_id;
+		under_way.kind = change->kind == PGRAFT_CHANGE_ADD ? PGRAFT_REQUEST_ADD_NODE : PGRAFT_REQUEST_REMOVE_NODE;
+		if (!compatible(request, &under_way))
+			other = &under_way;
+	}
+	if (other != NULL)
+		*outcome = busy_with(other);
+	return other != NULL;
+}
+
+/* Is the request invalid, impossible, or in conflict with one in progress? */
+static bool
+is_refused(const PgraftRequest *request, PgraftOutcome *outcome)
+{
+	static PgraftMembershipView view;
+
+	if (!pgraft_request_valid(request, outcome))
+		return true;
+	if (pgraft_transfer_is_under_way())
+	{
+		*outcome = busy_with(&(PgraftRequest){.kind = PGRAFT_REQUEST_TRANSFER});
+		return true;
+	}
+	if (is_exclusive(request->kind) && is_busy(request, outcome))
+		return true;
+	if (!pgraft_leadership_is_certain())
+		return false;
+	pgraft_membership_view(&view);
+	return !pgraft_request_possible(&view, request, outcome) && !may_wait(request, outcome);
+}
+
+/* ---- execution ---- */
 
 static void
 doing_move_to(PgraftDoing *doing, PgraftDoingState state)
@@ -65,12 +182,6 @@ reply(PgraftDoing *doing, const PgraftOutcome *outcome)
 {
 	doing_move_to(doing, PGRAFT_DOING_NONE);
 	reply_to(doing->from, doing->ticket, outcome);
-}
-
-static bool
-doing_is_removal_of(const PgraftRequest *request, int32_t node_id)
-{
-	return request->kind == PGRAFT_REQUEST_REMOVE_NODE && request->node_id == node_id;
 }
 
 /* If `committed` is false, the entry's fate is unknown. */
@@ -126,7 +237,7 @@ pgraft_leader_requests_begin(int32_t from, uint64_t ticket, const PgraftRequest 
 
 	if (ticket == 0)
 		return;
-	if (!pgraft_raft_leads() || pgraft_request_refused(all_doing, request, &outcome))
+	if (!pgraft_raft_leads() || is_refused(request, &outcome))
 	{
 		reply_to(from, ticket, &outcome);
 		return;
@@ -147,7 +258,7 @@ pgraft_leader_requests_begin(int32_t from, uint64_t ticket, const PgraftRequest 
 	doing->since_ms = pgraft_now_ms();
 	doing->stream = pgraft_peers_streams(from).from;
 	doing_term = pgraft_raft_term();
-	if (!pgraft_request_is_exclusive(request->kind))
+	if (!is_exclusive(request->kind))
 		propose_for(doing);
 }
 
@@ -188,7 +299,7 @@ doing_begin(PgraftDoing *doing)
 	pgraft_membership_view(&view);
 	if (!pgraft_request_possible(&view, request, &outcome))
 	{
-		if (!pgraft_request_may_wait(request, &outcome) || pgraft_now_ms() - doing->since_ms >= STREAM_PATIENCE_MS)
+		if (!may_wait(request, &outcome) || pgraft_now_ms() - doing->since_ms >= STREAM_PATIENCE_MS)
 			reply(doing, &outcome);
 		return;
 	}
@@ -241,7 +352,7 @@ give_up_waiting(PgraftDoing *doing)
 static void
 wait_to_begin(PgraftDoing *doing)
 {
-	if (pgraft_request_is_exclusive(doing->request.kind) && joins_another(doing))
+	if (is_exclusive(doing->request.kind) && joins_another(doing))
 		doing_move_to(doing, PGRAFT_DOING_CHANGE);
 	else if (pgraft_membership_settled())
 		doing_begin(doing);
@@ -286,7 +397,7 @@ leadership_stayed(const PgraftOutcome *outcome)
 	for (PgraftDoing *doing = all_doing; doing < all_doing + PGRAFT_MAX_DOING; doing++)
 	{
 		if (doing->state == PGRAFT_DOING_CHANGE && (doing->request.kind == PGRAFT_REQUEST_TRANSFER ||
-													doing_is_removal_of(&doing->request, pgraft_config->self.node_id)))
+													is_removal_of(&doing->request, pgraft_config->self.node_id)))
 			reply(doing, outcome);
 	}
 }

@@ -2,20 +2,172 @@
  * membership.c
  *	  See membership.h.
  */
+#include "net/membership/membership.h"
+
 #include <stdio.h>
 #include <string.h>
 
 #include "net/clock.h"
 #include "net/config.h"
-#include "net/membership/membership_private.h"
+#include "net/membership/transfer.h"
+#include "net/peers/heartbeat.h"
+#include "net/peers/peers.h"
 #include "net/peers/presence.h"
+#include "net/raft/group.h"
+#include "net/raft/leadership.h"
 #include "net/raft/log.h"
 #include "net/raft/raft_node.h"
 
+#define FRESH_MS		3000
 #define INVITE_AGAIN_MS 500
 #define TRY_AGAIN_MS	1000
 
+static struct
+{
+	uint64_t term;		   /* the term that this state belongs to */
+	PgraftChange change;   /* the requested change; repairs are derived in each iteration */
+	bool changing;		   /* libraft holds raft_change */
+	PgraftStep submitted;  /* the step that raft_change carries */
+	bool forgetting;	   /* a REMOVED entry is waiting to be committed */
+	int64_t failed_ms;	   /* when the last step failed; 0: it succeeded */
+	uint64_t last_ticket;  /* of barriers */
+	PgraftBarrier wanted;  /* ticket 0: none */
+	PgraftBarrier reached; /* ticket 0: none */
+	/* By node id: since when it is in the state but not in the configuration, or 0. */
+	int64_t orphan_since_ms[PGRAFT_MAX_NODES + 1];
+	char addresses[PGRAFT_MAX_NODES + 1][PGRAFT_ADDRESS_SIZE]; /* each id's last address in the configuration */
+	bool in_touch[PGRAFT_MAX_NODES + 1];
+	int64_t invited_ms[PGRAFT_MAX_NODES + 1];
+	struct raft_change raft_change;
+} membership;
+
 static void (*tell_ended)(const PgraftChange *change, const PgraftOutcome *outcome);
+
+/* ---- the leader's view ---- */
+
+bool
+pgraft_membership_settled(void)
+{
+	const PgraftHeartbeat *heartbeat = pgraft_heartbeat_newest();
+
+	return pgraft_leadership_is_certain() && heartbeat != NULL && heartbeat->promotion_term == pgraft_raft_term() &&
+		   !pgraft_raft_configuration_changes() &&
+		   raft_last_applied(pgraft_raft()) >= pgraft_raft_configuration_index() && pgraft_transfer_lets_change() &&
+		   !membership.changing && !membership.forgetting;
+}
+
+static PgraftMemberRole
+role_of(int raft_role)
+{
+	return raft_role == RAFT_VOTER ? PGRAFT_VOTER : raft_role == RAFT_STANDBY ? PGRAFT_STANDBY : PGRAFT_LEARNER;
+}
+
+static int64_t
+member_lag(int32_t node_id)
+{
+	const PgraftHeartbeat *heartbeat = pgraft_heartbeat_newest();
+
+	for (int i = 0; heartbeat != NULL && i < heartbeat->n_progress; i++)
+		if (heartbeat->progress[i].node_id == node_id)
+			return heartbeat->progress[i].lag_bytes;
+	return -1;
+}
+
+static void
+view_server(const struct raft_server *from, PgraftServer *server)
+{
+	int32_t id = (int32_t) from->id;
+
+	server->node_id = id;
+	snprintf(server->address, sizeof server->address, "%s", from->address);
+	server->role = role_of(from->role);
+	server->reachable = id == pgraft_config->self.node_id || pgraft_raft_heard_lately(id);
+	server->match_index = pgraft_raft_match_index(id);
+	server->lag_bytes = member_lag(id);
+	server->wants_rejoin = pgraft_heartbeat_report_of(id)->wants_rejoin;
+}
+
+static void
+view_seen(int32_t id, PgraftSeen *seen)
+{
+	int64_t age_ms = 0;
+	const PgraftPresence *presence = pgraft_presence_of(id, &age_ms);
+	int64_t orphan_since_ms = membership.orphan_since_ms[id];
+
+	strcpy(seen->address, pgraft_peers_address(id));
+	if (seen->address[0] == '\0')
+		snprintf(seen->refusal, sizeof seen->refusal, "%s", pgraft_peers_failure(id));
+	strcpy(seen->advertised, pgraft_presence_advertised(id));
+	seen->orphaned_ms = orphan_since_ms == 0 ? 0 : pgraft_now_ms() - orphan_since_ms;
+	if (presence == NULL || age_ms > FRESH_MS)
+		return;
+	seen->fresh = true;
+	seen->formed = presence->formed;
+	seen->same_group = presence->group_id[0] == '\0' || strcmp(presence->group_id, pgraft_group_id()) == 0;
+	seen->system_identifier = presence->system_identifier;
+	strcpy(seen->incarnation, presence->incarnation);
+}
+
+void
+pgraft_membership_view(PgraftMembershipView *view)
+{
+	const struct raft_configuration *configuration = pgraft_raft_configuration();
+
+	memset(view, 0, sizeof *view);
+	view->now_ms = pgraft_now_ms();
+	view->self = pgraft_config->self.node_id;
+	view->system_identifier = pgraft_config->system_identifier;
+	view->settled = pgraft_membership_settled();
+	view->quorum = pgraft_raft_quorum();
+	view->configuration_index = pgraft_raft_configuration_index();
+	if (membership.term == pgraft_raft_term() && membership.reached.ticket != 0)
+	{
+		view->barrier_index = membership.reached.configuration_index;
+		view->barrier_node = membership.reached.node_id;
+	}
+	for (unsigned i = 0; i < configuration->n && i < PGRAFT_MAX_NODES; i++)
+		view_server(&configuration->servers[i], &view->servers[view->n_servers++]);
+	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
+		view_seen(id, &view->seen[id]);
+	view->state = pgraft_log_state();
+}
+
+/* A server that was removed for losing its state will be added again. Only the leader stays connected to it. */
+static void
+keep_in_touch(int32_t node_id, bool orphan)
+{
+	if (orphan && pgraft_raft_leads())
+	{
+		if (!membership.change.asked || membership.change.node_id != node_id)
+			pgraft_presence_meet(node_id, membership.addresses[node_id]);
+		membership.in_touch[node_id] = true;
+	}
+	else if (membership.in_touch[node_id])
+	{
+		pgraft_presence_forget(node_id);
+		membership.in_touch[node_id] = false;
+	}
+}
+
+void
+pgraft_membership_watch(void)
+{
+	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
+	{
+		const struct raft_server *server = pgraft_raft_server(id);
+		bool orphan = server == NULL && pgraft_state_member(pgraft_log_state(), id) != NULL;
+
+		if (server != NULL)
+			snprintf(membership.addresses[id], PGRAFT_ADDRESS_SIZE, "%s", server->address);
+		if (!orphan)
+			membership.orphan_since_ms[id] = 0;
+		else if (membership.orphan_since_ms[id] == 0)
+			membership.orphan_since_ms[id] = pgraft_now_ms();
+		keep_in_touch(id, orphan);
+	}
+}
+
+/* ---- steps ---- */
 
 static void
 membership_log(const char *what, int32_t node_id, const char *why)
@@ -31,7 +183,7 @@ forgotten(uint64_t unused, bool committed)
 {
 	(void) unused;
 	(void) committed;
-	pgraft_membership.forgetting = false;
+	membership.forgetting = false;
 }
 
 static void
@@ -42,7 +194,7 @@ forget_member(int32_t node_id)
 	memset(&entry, 0, sizeof entry);
 	entry.type = PGRAFT_ENTRY_REMOVED;
 	entry.node_id = node_id;
-	pgraft_membership.forgetting = true;
+	membership.forgetting = true;
 	pgraft_log_propose(&entry, forgotten, 0);
 }
 
@@ -62,9 +214,9 @@ note_new_voter(int32_t node_id)
 }
 
 static const char *
-done_text(const PgraftMembership *m)
+done_text(void)
 {
-	switch (m->submitted.kind)
+	switch (membership.submitted.kind)
 	{
 		case PGRAFT_STEP_ADD:
 			return "is added, without a vote until it has caught up";
@@ -73,7 +225,7 @@ done_text(const PgraftMembership *m)
 		case PGRAFT_STEP_ASSIGN_VOTER:
 			return "is a voter";
 		default:
-			return m->change.asked && m->change.kind == PGRAFT_CHANGE_REMOVE
+			return membership.change.asked && membership.change.kind == PGRAFT_CHANGE_REMOVE
 					   ? "is removed from the cluster"
 					   : "has lost its state: it is removed, to be added anew";
 	}
@@ -83,25 +235,24 @@ done_text(const PgraftMembership *m)
 static void
 changed(struct raft_change *unused, int status)
 {
-	PgraftMembership *m = &pgraft_membership;
-
 	(void) unused;
-	m->changing = false;
-	m->failed_ms = status == 0 ? 0 : pgraft_now_ms();
+	membership.changing = false;
+	membership.failed_ms = status == 0 ? 0 : pgraft_now_ms();
 	if (status != 0)
 	{
-		membership_log("could not be changed in the configuration", m->submitted.node_id, raft_strerror(status));
+		membership_log("could not be changed in the configuration", membership.submitted.node_id,
+					   raft_strerror(status));
 		return;
 	}
-	membership_log(done_text(m), m->submitted.node_id, "");
-	if (m->submitted.kind == PGRAFT_STEP_ASSIGN_VOTER)
-		note_new_voter(m->submitted.node_id);
+	membership_log(done_text(), membership.submitted.node_id, "");
+	if (membership.submitted.kind == PGRAFT_STEP_ASSIGN_VOTER)
+		note_new_voter(membership.submitted.node_id);
 }
 
 static int
 membership_submit(const PgraftStep *step, const char *address)
 {
-	struct raft_change *raft_change = &pgraft_membership.raft_change;
+	struct raft_change *raft_change = &membership.raft_change;
 	raft_id id = (raft_id) step->node_id;
 
 	switch (step->kind)
@@ -121,47 +272,45 @@ membership_submit(const PgraftStep *step, const char *address)
 static void
 change_configuration(const PgraftStep *step, const char *address)
 {
-	PgraftMembership *m = &pgraft_membership;
 	int rc;
 
-	m->changing = true;
-	m->submitted = *step;
+	membership.changing = true;
+	membership.submitted = *step;
 	rc = membership_submit(step, address);
 	if (rc == 0)
 		return;
-	m->changing = false;
-	m->failed_ms = pgraft_now_ms();
+	membership.changing = false;
+	membership.failed_ms = pgraft_now_ms();
 	membership_log("could not be changed in the configuration", step->node_id, raft_strerror(rc));
 }
 
 static void
 membership_want_barrier(int32_t newcomer)
 {
-	PgraftMembership *m = &pgraft_membership;
 	uint64_t index = pgraft_raft_configuration_index();
 
-	if (m->wanted.ticket != 0 && m->wanted.configuration_index == index && m->wanted.node_id == newcomer)
+	if (membership.wanted.ticket != 0 && membership.wanted.configuration_index == index &&
+		membership.wanted.node_id == newcomer)
 		return;
 
 	/* Start from the wall clock, so that tickets exceed those of a previous worker. */
-	m->last_ticket = m->last_ticket == 0 ? (uint64_t) pgraft_wall_ms() : m->last_ticket + 1;
-	m->wanted = (PgraftBarrier){.ticket = m->last_ticket, .configuration_index = index, .node_id = newcomer};
-	pgraft_config->hooks.want_barrier(&m->wanted);
+	membership.last_ticket = membership.last_ticket == 0 ? (uint64_t) pgraft_wall_ms() : membership.last_ticket + 1;
+	membership.wanted =
+		(PgraftBarrier){.ticket = membership.last_ticket, .configuration_index = index, .node_id = newcomer};
+	pgraft_config->hooks.want_barrier(&membership.wanted);
 }
 
 void
 pgraft_membership_barrier_reached(uint64_t ticket)
 {
-	PgraftMembership *m = &pgraft_membership;
-
-	if (ticket != 0 && ticket == m->wanted.ticket)
-		m->reached = m->wanted;
+	if (ticket != 0 && ticket == membership.wanted.ticket)
+		membership.reached = membership.wanted;
 }
 
 static void
 invite(const PgraftMembershipView *view, int32_t node_id)
 {
-	int64_t *invited_ms = &pgraft_membership.invited_ms[node_id];
+	int64_t *invited_ms = &membership.invited_ms[node_id];
 
 	if (*invited_ms != 0 && view->now_ms - *invited_ms < INVITE_AGAIN_MS)
 		return;
@@ -172,12 +321,12 @@ invite(const PgraftMembershipView *view, int32_t node_id)
 static void
 membership_finish(const PgraftOutcome *outcome)
 {
-	PgraftChange change = pgraft_membership.change;
+	PgraftChange change = membership.change;
 
 	if (!change.asked)
 		return;
 	pgraft_presence_forget(change.node_id);
-	memset(&pgraft_membership.change, 0, sizeof pgraft_membership.change);
+	memset(&membership.change, 0, sizeof membership.change);
 	tell_ended(&change, outcome);
 }
 
@@ -226,34 +375,33 @@ take_step(const PgraftMembershipView *view, const PgraftChange *change, const Pg
  * stay marked.
  */
 static void
-begin_term(PgraftMembership *m, uint64_t term)
+begin_term(uint64_t term)
 {
-	if (m->term == term)
+	if (membership.term == term)
 		return;
-	m->term = term;
-	m->failed_ms = 0;
-	memset(&m->change, 0, sizeof m->change);
-	memset(&m->wanted, 0, sizeof m->wanted);
-	memset(&m->reached, 0, sizeof m->reached);
-	memset(m->invited_ms, 0, sizeof m->invited_ms);
+	membership.term = term;
+	membership.failed_ms = 0;
+	memset(&membership.change, 0, sizeof membership.change);
+	memset(&membership.wanted, 0, sizeof membership.wanted);
+	memset(&membership.reached, 0, sizeof membership.reached);
+	memset(membership.invited_ms, 0, sizeof membership.invited_ms);
 }
 
 void
 pgraft_membership_tick(void)
 {
 	static PgraftMembershipView view;
-	PgraftMembership *m = &pgraft_membership;
 	PgraftChange change;
 	PgraftStep step;
 	int64_t now = pgraft_now_ms();
 
-	begin_term(m, pgraft_raft_term());
-	if (!pgraft_membership_settled() || (m->failed_ms != 0 && now - m->failed_ms < TRY_AGAIN_MS))
+	begin_term(pgraft_raft_term());
+	if (!pgraft_membership_settled() || (membership.failed_ms != 0 && now - membership.failed_ms < TRY_AGAIN_MS))
 		return;
 	pgraft_membership_view(&view);
-	change = m->change.asked ? m->change : pgraft_membership_repair(&view);
+	change = membership.change.asked ? membership.change : pgraft_membership_repair(&view);
 	if (change.asked && view.seen[change.node_id].fresh && pgraft_view_server(&view, change.node_id) != NULL)
-		m->change.deadline_ms = change.deadline_ms = now + PGRAFT_CONTACT_TIMEOUT_MS;
+		membership.change.deadline_ms = change.deadline_ms = now + PGRAFT_CONTACT_TIMEOUT_MS;
 	step = pgraft_membership_step(&view, &change);
 	take_step(&view, &change, &step);
 }
@@ -261,22 +409,20 @@ pgraft_membership_tick(void)
 void
 pgraft_membership_begin(const PgraftChange *change)
 {
-	begin_term(&pgraft_membership, pgraft_raft_term());
-	pgraft_membership.change = *change;
+	begin_term(pgraft_raft_term());
+	membership.change = *change;
 }
 
 const PgraftChange *
 pgraft_membership_change(void)
 {
-	const PgraftMembership *m = &pgraft_membership;
-
-	return m->change.asked && m->term == pgraft_raft_term() ? &m->change : NULL;
+	return membership.change.asked && membership.term == pgraft_raft_term() ? &membership.change : NULL;
 }
 
 bool
 pgraft_membership_is_changing(void)
 {
-	return pgraft_membership.changing || pgraft_raft_configuration_changes();
+	return membership.changing || pgraft_raft_configuration_changes();
 }
 
 void

@@ -96,7 +96,6 @@ acknowledge(int64_t sent_at_ms)
 static void
 hear_heartbeat(int32_t from, const PgraftPeerMessage *message)
 {
-
 	if (from == pgraft_config->self.node_id)
 		return;
 	if (message->seq > heartbeat.seq)
@@ -111,7 +110,6 @@ hear_heartbeat(int32_t from, const PgraftPeerMessage *message)
 static void
 hear_acknowledgement(int32_t from, const PgraftPeerMessage *message)
 {
-
 	if (heartbeat.leading_since_ms == 0 || message->term != heartbeat.term)
 		return;
 	if (message->sent_at_ms > heartbeat.acknowledged_ms[from] && message->sent_at_ms >= heartbeat.leading_since_ms &&
@@ -155,7 +153,6 @@ keep_early_heartbeat(int32_t from, const PgraftPeerMessage *message)
 static void
 hear_early_heartbeat(void)
 {
-
 	if (heartbeat.early_from == 0 || heartbeat.early.term != heartbeat.term ||
 		heartbeat.early_from != heartbeat.leader_id)
 		return;
@@ -166,7 +163,6 @@ hear_early_heartbeat(void)
 void
 pgraft_heartbeat_came(int32_t from, const PgraftPeerMessage *message)
 {
-
 	follow_raft();
 	if (message->type == PGRAFT_PEER_ACK)
 		hear_acknowledgement(from, message);
@@ -279,7 +275,6 @@ pgraft_heartbeat_report_of(int32_t node_id)
 void
 pgraft_heartbeat_describe(PgraftRaftStatus *status)
 {
-
 	if (heartbeat.term != status->term)
 		return;
 	status->heartbeat = heartbeat.newest;
