@@ -17,8 +17,9 @@
 #define FLAG_STAYS_OPEN	 4 /* closed by this end, with the transport */
 #define FLAG_COMES_TWICE 8 /* the same again on a second connection, while the first is open */
 
+PgraftPeers pgraft_peers; /* peers.c, which dials, is not linked in */
+
 static PgraftTransport *transport;
-static PgraftPeers peers;
 static uint64_t refusals;
 static uint64_t silent;
 static uint64_t errors;
@@ -33,21 +34,21 @@ log_line(const char *message)
 }
 
 static void
-met(void *arg, const PgraftIdentity *peer)
+met(const PgraftIdentity *peer)
 {
 	HOLDS(peer->node_id > 0 && peer->node_id != fuzz_self.node_id);
 	n_met++;
 }
 
 static void
-peer_came(void *arg, int32_t node_id, uv_stream_t *stream)
+peer_came(int32_t node_id, uv_stream_t *stream)
 {
 	HOLDS(n_met > 0);
-	pgraft_peers_accept(&peers, node_id, stream);
+	pgraft_peers_accept(node_id, stream);
 }
 
 static void
-raft_message(void *arg, struct raft_message *message)
+raft_message(struct raft_message *message)
 {
 	HOLDS(n_met > 0 && message->server_id >= 1 && message->server_id <= PGRAFT_MAX_NODES);
 	n_messages++;
@@ -55,7 +56,7 @@ raft_message(void *arg, struct raft_message *message)
 }
 
 static void
-peer_message(void *arg, int32_t from, const PgraftPeerMessage *message)
+peer_message(int32_t from, const PgraftPeerMessage *message)
 {
 	HOLDS(n_met > 0 && from >= 1 && from <= PGRAFT_MAX_NODES);
 	HOLDS(message->type >= PGRAFT_PEER_HEARTBEAT && message->type <= PGRAFT_PEER_OUTCOME);
@@ -63,7 +64,7 @@ peer_message(void *arg, int32_t from, const PgraftPeerMessage *message)
 }
 
 static void
-link_ended(void *arg, int32_t node_id)
+link_ended(int32_t node_id)
 {
 }
 
@@ -93,11 +94,11 @@ begin(bool libraft)
 	n_met = n_messages = 0;
 	refusals = errors = 0;
 	closed = false;
-	memset(&peers, 0, sizeof peers);
-	peers.config = (PgraftPeersConfig){.message = peer_message, .link_ended = link_ended, .log = log_line};
-	peers.config.errors = &errors;
+	memset(&pgraft_peers, 0, sizeof pgraft_peers);
+	pgraft_peers.config = (PgraftPeersConfig){.message = peer_message, .link_ended = link_ended, .log = log_line};
+	pgraft_peers.config.errors = &errors;
 	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
-		peers.from[id] = (PgraftLinkFrom){.peers = &peers, .node_id = id};
+		pgraft_peers.from[id] = (PgraftLinkFrom){.node_id = id};
 	transport = pgraft_transport_new(NULL, &config);
 	HOLDS(transport != NULL);
 	if (libraft)
@@ -160,8 +161,8 @@ end(uv_stream_t *streams[2], bool by_this_end)
 	wire_turn();
 	rt->close(rt, transport_closed);
 	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
-		if (peers.from[id].stream != NULL)
-			pgraft_stream_close(&peers.from[id].stream);
+		if (pgraft_peers.from[id].stream != NULL)
+			pgraft_stream_close(&pgraft_peers.from[id].stream);
 	wire_turn();
 	HOLDS(closed && wire_is_still());
 	free(transport);

@@ -23,19 +23,19 @@ static PgraftIo layer;
 static PgraftRaftReader readers[N_SERVERS + 1]; /* by id */
 
 static bool
-always(void *arg)
+always(void)
 {
 	return true;
 }
 
 static bool
-admits(void *arg, int32_t node_id)
+admits(int32_t node_id)
 {
 	return true;
 }
 
 static void
-heard(void *arg, int32_t node_id, raft_term term)
+heard(int32_t node_id, raft_term term)
 {
 }
 
@@ -46,9 +46,9 @@ end_of_worker(const char *message)
 }
 
 static void
-stuck(void *arg)
+stuck(void)
 {
-	HOLDS(arg != NULL);
+	HOLDS(false);
 }
 
 static void

@@ -4,6 +4,7 @@
  */
 #include "net/config.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -14,6 +15,18 @@ void
 pgraft_config_set(const PgraftConsensusConfig *config)
 {
 	current = *config;
+}
+
+void
+pgraft_logf(const char *format, ...)
+{
+	char message[1500];
+	va_list args;
+
+	va_start(args, format);
+	vsnprintf(message, sizeof message, format, args);
+	va_end(args);
+	current.hooks.log(message);
 }
 
 void

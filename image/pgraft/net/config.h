@@ -72,6 +72,9 @@ extern const PgraftConsensusConfig *const pgraft_config;
 /* The config is copied. */
 extern void pgraft_config_set(const PgraftConsensusConfig *config);
 
+/* Formats a message for hooks.log. */
+extern void pgraft_logf(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
 /* Exits with "could not <what>: <why>". */
 extern void pgraft_fatal(const char *what, const char *why);
 

@@ -19,25 +19,20 @@ static struct raft *follower;
 static bool in_a_hurry; /* send the next message before this one is on disk */
 
 static bool
-always(void *arg)
+always(void)
 {
-	(void) arg;
 	return true;
 }
 
 static bool
-admits(void *arg, int32_t node_id)
+admits(int32_t node_id)
 {
-	(void) arg;
 	return node_id == TEACHER;
 }
 
 static void
-heard(void *arg, int32_t node_id, raft_term term)
+heard(int32_t node_id, raft_term term)
 {
-	(void) arg;
-	(void) node_id;
-	(void) term;
 }
 
 static void
@@ -49,8 +44,6 @@ fatal(const char *message)
 static int
 apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **result)
 {
-	(void) fsm;
-	(void) buf;
 	*result = NULL;
 	return 0;
 }
@@ -58,8 +51,6 @@ apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **result)
 static int
 snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *n_bufs)
 {
-	(void) fsm;
-	(void) bufs;
 	*n_bufs = 0;
 	return RAFT_NOMEM;
 }
@@ -67,7 +58,6 @@ snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *n_bufs)
 static int
 restore(struct raft_fsm *fsm, struct raft_buffer *buf)
 {
-	(void) fsm;
 	raft_free(buf->base);
 	return 0;
 }

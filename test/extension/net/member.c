@@ -63,7 +63,6 @@ publish_status(const PgraftRaftStatus *published)
 static void
 publish_state(const PgraftState *state)
 {
-	(void) state;
 }
 
 static void
@@ -84,20 +83,16 @@ lost(const char *why)
 static void
 request_done(uint64_t ticket, const PgraftOutcome *outcome)
 {
-	(void) ticket;
-	(void) outcome;
 }
 
 static void
 want_barrier(const PgraftBarrier *barrier)
 {
-	(void) barrier;
 }
 
 static void
 want_switchover(int32_t node_id)
 {
-	(void) node_id;
 }
 
 static void
@@ -275,7 +270,7 @@ dismiss(int32_t node_id, uint64_t index, const char *group_id)
 
 	message.u.notice.index = index;
 	strcpy(message.u.notice.group_id, group_id);
-	pgraft_peers_send(&pgraft_peers, node_id, &message);
+	pgraft_peers_send(node_id, &message);
 }
 
 static void

@@ -57,9 +57,6 @@ commands_came(uv_poll_t *poll, int poll_status, int events)
 {
 	char c;
 
-	(void) poll;
-	(void) poll_status;
-	(void) events;
 	if (read(STDIN_FILENO, &c, 1) != 1)
 		_exit(0);
 	if (c != '\n')

@@ -21,7 +21,6 @@ static const char *why;
 static void
 came(void *arg, struct raft_message *message)
 {
-	(void) arg;
 	pgraft_raft_message_drop(&received);
 	received = *message;
 	n_received++;

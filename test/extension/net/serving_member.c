@@ -52,13 +52,11 @@ publish_status(const PgraftRaftStatus *published)
 static void
 publish_state(const PgraftState *state)
 {
-	(void) state;
 }
 
 static void
 publish_lease(int64_t until_ms)
 {
-	(void) until_ms;
 }
 
 static void
@@ -124,7 +122,6 @@ role_turn(uv_timer_t *timer)
 {
 	int32_t to = switchover_to;
 
-	(void) timer;
 	if (status.role != PGRAFT_RAFT_LEADER || status.barrier_term != status.term)
 		return;
 	if (promoting_term != status.term)

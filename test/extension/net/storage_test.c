@@ -21,7 +21,6 @@ static struct
 static int
 store_term(struct raft_io *unused, raft_term term)
 {
-	(void) unused;
 	stored.term = term;
 	stored.vote = 0;
 	stored.writes++;
@@ -31,7 +30,6 @@ store_term(struct raft_io *unused, raft_term term)
 static int
 store_vote(struct raft_io *unused, raft_id vote)
 {
-	(void) unused;
 	stored.vote = vote;
 	stored.writes++;
 	return 0;
@@ -41,7 +39,6 @@ static int
 load_stored(struct raft_io *unused, raft_term *term, raft_id *vote, struct raft_snapshot **snapshot,
 			raft_index *start_index, struct raft_entry *entries[], size_t *n_entries)
 {
-	(void) unused;
 	*term = stored.term;
 	*vote = stored.vote;
 	*snapshot = NULL;

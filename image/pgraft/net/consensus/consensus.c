@@ -82,21 +82,18 @@ tick(void)
 static void
 before_wait(uv_prepare_t *unused)
 {
-	(void) unused;
 	tick();
 }
 
 static void
 after_wait(uv_check_t *unused)
 {
-	(void) unused;
 	tick();
 }
 
 static void
 warm_streams(uv_timer_t *unused)
 {
-	(void) unused;
 	pgraft_raft_warm_streams();
 }
 

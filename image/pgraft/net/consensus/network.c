@@ -5,7 +5,6 @@
 #include "net/consensus/network.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "net/consensus/consensus.h"
@@ -43,14 +42,11 @@ pgraft_network_describe(PgraftRaftStatus *status)
 static void
 say_keys(void)
 {
-	char message[128];
-
 	if (keys.n == 1)
-		snprintf(message, sizeof message, "the key %08" PRIx32 " is in use, and no other is accepted", fingerprints[0]);
+		pgraft_logf("the key %08" PRIx32 " is in use, and no other is accepted", fingerprints[0]);
 	else
-		snprintf(message, sizeof message, "the key %08" PRIx32 " is in use, and %08" PRIx32 " is accepted as well",
-				 fingerprints[0], fingerprints[1]);
-	pgraft_config->hooks.log(message);
+		pgraft_logf("the key %08" PRIx32 " is in use, and %08" PRIx32 " is accepted as well", fingerprints[0],
+					fingerprints[1]);
 }
 
 void
@@ -89,9 +85,8 @@ member_message_came(int32_t from, const PgraftPeerMessage *message)
 }
 
 static void
-message_came(void *arg, int32_t from, const PgraftPeerMessage *message)
+message_came(int32_t from, const PgraftPeerMessage *message)
 {
-	(void) arg;
 	switch (message->type)
 	{
 		case PGRAFT_PEER_PRESENT:
@@ -106,42 +101,25 @@ message_came(void *arg, int32_t from, const PgraftPeerMessage *message)
 }
 
 static void
-network_connected(void *arg, int32_t node_id)
+network_connected(int32_t node_id)
 {
-	(void) arg;
 	pgraft_presence_connected(node_id);
 	pgraft_heartbeat_connected(node_id);
 }
 
 static void
-disconnected(void *arg, int32_t node_id)
+disconnected(int32_t node_id)
 {
-	(void) arg;
 	pgraft_presence_disconnected(node_id);
 	pgraft_detection_disconnected(node_id);
 }
 
 static void
-greeted(void *arg, const PgraftIdentity *peer)
+peer_came(int32_t node_id, uv_stream_t *stream)
 {
-	(void) arg;
-	pgraft_members_met(peer);
-}
-
-static void
-peer_came(void *arg, int32_t node_id, uv_stream_t *stream)
-{
-	(void) arg;
 	if (pgraft_peer_possible(node_id))
 		pgraft_presence_pending(node_id, pgraft_members_identity(node_id)->address);
-	pgraft_peers_accept(&pgraft_peers, node_id, stream);
-}
-
-static void
-raft_message_came(void *arg, struct raft_message *message)
-{
-	(void) arg;
-	pgraft_raft_receive(message);
+	pgraft_peers_accept(node_id, stream);
 }
 
 /* Connects to the members and to the servers that presence.h names. */
@@ -153,7 +131,7 @@ pgraft_network_tick(void)
 		const struct raft_server *member = pgraft_raft_server(id);
 		const char *address = member != NULL ? member->address : pgraft_presence_address(id);
 
-		pgraft_peers_connect(&pgraft_peers, id, id == pgraft_config->self.node_id ? "" : address);
+		pgraft_peers_connect(id, id == pgraft_config->self.node_id ? "" : address);
 	}
 }
 
@@ -167,9 +145,9 @@ listen_for_servers(uv_loop_t *loop)
 		.silence_ms = pgraft_config->election_timeout_ms,
 		.crypto = pgraft_config->crypto,
 		.log = pgraft_config->hooks.log,
-		.peer_met = greeted,
+		.peer_met = pgraft_members_met,
 		.peer_stream = peer_came,
-		.raft_message = raft_message_came,
+		.raft_message = pgraft_raft_receive,
 		.refusals = &pgraft_raft_counters()->greetings_refused,
 		.silent = &pgraft_raft_counters()->connections_silent,
 	};
@@ -197,7 +175,7 @@ pgraft_network_begin(uv_loop_t *loop)
 	};
 
 	pgraft_members_met(&pgraft_config->self);
-	pgraft_peers_init(&pgraft_peers, &peers);
+	pgraft_peers_init(&peers);
 	pgraft_heartbeat_init(loop);
 	pgraft_detection_init(loop);
 	pgraft_presence_init(loop, pgraft_requests_removed);

@@ -121,7 +121,6 @@ remember(void)
 static void
 lease_ended(uv_timer_t *timer)
 {
-	(void) timer;
 }
 
 static void

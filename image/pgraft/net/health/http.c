@@ -113,22 +113,14 @@ http_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 	HttpConnection *c = handle->data;
 	const size_t used = c->stage == READS ? c->used : 0;
 
-	(void) suggested;
 	*buf = uv_buf_init(c->bytes + used, (unsigned) (sizeof c->bytes - used));
-}
-
-static void
-said_farewell(uv_shutdown_t *request, int status)
-{
-	(void) request;
-	(void) status;
 }
 
 static void
 say_farewell(HttpConnection *c)
 {
 	move_to(c, ENDS);
-	if (uv_shutdown(&c->shutdown, (uv_stream_t *) &c->tcp, said_farewell) != 0 ||
+	if (uv_shutdown(&c->shutdown, (uv_stream_t *) &c->tcp, NULL) != 0 ||
 		uv_read_start((uv_stream_t *) &c->tcp, http_room, http_read) != 0)
 		http_close(c);
 }
@@ -293,7 +285,6 @@ begin_turn(uv_timer_t *timer)
 {
 	HttpConnection *next;
 
-	(void) timer;
 	turn_ms = 0;
 	for (HttpConnection *c = connections; c != NULL; c = next)
 	{
@@ -369,7 +360,6 @@ http_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 {
 	HttpConnection *c = stream->data;
 
-	(void) buf;
 	if (nread < 0)
 		http_close(c);
 	else if (c->stage != READS)
@@ -462,7 +452,6 @@ http_sweep(uv_timer_t *timer)
 	const int64_t now = pgraft_now_ms();
 	HttpConnection *next;
 
-	(void) timer;
 	for (HttpConnection *c = connections; c != NULL; c = next)
 	{
 		next = c->next;

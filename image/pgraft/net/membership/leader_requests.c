@@ -174,7 +174,7 @@ reply_to(int32_t from, uint64_t ticket, const PgraftOutcome *outcome)
 	}
 	message.term = pgraft_raft_term();
 	message.u.outcome = *outcome;
-	pgraft_peers_send(&pgraft_peers, from, &message);
+	pgraft_peers_send(from, &message);
 }
 
 static void

@@ -33,18 +33,16 @@ static int64_t failed_ms; /* when the last write failed; 0: it succeeded */
 static void
 log_mismatch(const PgraftIdentity *peer)
 {
-	char message[256];
 	int64_t age_ms;
 	const PgraftPresence *presence = pgraft_presence_of(peer->node_id, &age_ms);
 
 	if (mismatch_logged[peer->node_id] || presence == NULL || !presence->formed)
 		return;
 	mismatch_logged[peer->node_id] = true;
-	snprintf(message, sizeof message,
-			 "member %d (%s) has other data than the member of that id had, but kept its Raft state: remove it and add "
-			 "it anew",
-			 peer->node_id, peer->name);
-	pgraft_config->hooks.log(message);
+	pgraft_logf(
+		"member %d (%s) has other data than the member of that id had, but kept its Raft state: remove it and add "
+		"it anew",
+		peer->node_id, peer->name);
 }
 
 void
@@ -79,8 +77,6 @@ log_lacks(const PgraftIdentity *peer)
 static void
 member_committed(uint64_t unused, bool committed)
 {
-	(void) unused;
-	(void) committed;
 	proposing = false;
 }
 
@@ -137,7 +133,6 @@ static void
 write_members(const char *text)
 {
 	char path[sizeof pgraft_config->data_dir + 16];
-	char message[sizeof path + 128];
 	int rc;
 
 	snprintf(path, sizeof path, "%s/members", pgraft_config->data_dir);
@@ -148,11 +143,7 @@ write_members(const char *text)
 	if (rc == 0)
 		strcpy(written, text);
 	else
-	{
-		snprintf(message, sizeof message, "could not write \"%s\": %s; the members stand there as they were", path,
-				 strerror(rc));
-		pgraft_config->hooks.log(message);
-	}
+		pgraft_logf("could not write \"%s\": %s; the members stand there as they were", path, strerror(rc));
 }
 
 /* Waits until all committed entries are applied, because a restarted member replays its whole log. */

@@ -170,19 +170,8 @@ pgraft_membership_watch(void)
 /* ---- steps ---- */
 
 static void
-membership_log(const char *what, int32_t node_id, const char *why)
-{
-	char message[320];
-
-	snprintf(message, sizeof message, "node %d %s%s%s", node_id, what, why[0] == '\0' ? "" : ": ", why);
-	pgraft_config->hooks.log(message);
-}
-
-static void
 forgotten(uint64_t unused, bool committed)
 {
-	(void) unused;
-	(void) committed;
 	membership.forgetting = false;
 }
 
@@ -235,16 +224,15 @@ done_text(void)
 static void
 changed(struct raft_change *unused, int status)
 {
-	(void) unused;
 	membership.changing = false;
 	membership.failed_ms = status == 0 ? 0 : pgraft_now_ms();
 	if (status != 0)
 	{
-		membership_log("could not be changed in the configuration", membership.submitted.node_id,
-					   raft_strerror(status));
+		pgraft_logf("node %d could not be changed in the configuration: %s", membership.submitted.node_id,
+					raft_strerror(status));
 		return;
 	}
-	membership_log(done_text(), membership.submitted.node_id, "");
+	pgraft_logf("node %d %s", membership.submitted.node_id, done_text());
 	if (membership.submitted.kind == PGRAFT_STEP_ASSIGN_VOTER)
 		note_new_voter(membership.submitted.node_id);
 }
@@ -281,7 +269,7 @@ change_configuration(const PgraftStep *step, const char *address)
 		return;
 	membership.changing = false;
 	membership.failed_ms = pgraft_now_ms();
-	membership_log("could not be changed in the configuration", step->node_id, raft_strerror(rc));
+	pgraft_logf("node %d could not be changed in the configuration: %s", step->node_id, raft_strerror(rc));
 }
 
 static void

@@ -149,7 +149,7 @@ send_to(Asked *asked, int32_t leader)
 	}
 	asked->streams = pgraft_peers_streams(leader);
 	message.u.request = asked->request;
-	pgraft_peers_send(&pgraft_peers, leader, &message);
+	pgraft_peers_send(leader, &message);
 }
 
 /* The next leader, or 0. The old leader counts only if it still leads after OLD_LEADER_MS. */

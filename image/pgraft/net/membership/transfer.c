@@ -97,7 +97,6 @@ transfer_give_up(const char *why)
 static void
 transfer_committed(uint64_t unused, bool committed)
 {
-	(void) unused;
 	if (asked.state != TRANSFER_PROPOSED || !still_leads())
 		return;
 	if (!committed)
@@ -144,7 +143,6 @@ pgraft_transfer_tick(void)
 static void
 transfer_done(struct raft_transfer *unused)
 {
-	(void) unused;
 	transferring = false;
 
 	/* Stop now: the new leader would transfer leadership back to a server that still responds. */

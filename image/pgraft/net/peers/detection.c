@@ -7,8 +7,6 @@
  */
 #include "net/peers/detection.h"
 
-#include <stdio.h>
-
 #include "core/policy.h"
 #include "net/clock.h"
 #include "net/config.h"
@@ -53,7 +51,7 @@ rank(void)
 
 		before += server->role == RAFT_VOTER && server->id != self &&
 				  (server->id < self || pgraft_config->stands_last) && server->id != (raft_id) suspicion.leader &&
-				  pgraft_peers.to[server->id].stream != NULL;
+				  pgraft_peers_streams((int32_t) server->id).to != NULL;
 	}
 	return before;
 }
@@ -115,22 +113,18 @@ stop_asking(void)
 static void
 say_dead(const char *why)
 {
-	char message[160];
-
 	pgraft_raft_counters()->leader_judged_dead++;
 	if (suspicion.by_stream)
 		pgraft_raft_counters()->leader_suspicions++;
-	snprintf(message, sizeof message, "node %d, the leader, is taken for dead: %s (%d ms after its %s)",
-			 suspicion.leader, why, (int) (suspicion.judged_ms - suspicion.since_ms),
-			 suspicion.by_stream ? "WAL stream ended" : "link was closed");
-	pgraft_config->hooks.log(message);
+	pgraft_logf("node %d, the leader, is taken for dead: %s (%d ms after its %s)", suspicion.leader, why,
+				(int) (suspicion.judged_ms - suspicion.since_ms),
+				suspicion.by_stream ? "WAL stream ended" : "link was closed");
 }
 
 /* Ticks now instead of at the next regular tick, because the next voter campaigns shortly after. */
 static void
 stand_due(uv_timer_t *unused)
 {
-	(void) unused;
 	pgraft_detection_set_timeout();
 	pgraft_raft_tick();
 }
@@ -144,16 +138,12 @@ stand_in_turn(void)
 static void
 say_lives(int32_t leader)
 {
-	char message[64];
-
-	snprintf(message, sizeof message, "node %d, the leader, lives", leader);
-	pgraft_config->hooks.log(message);
+	pgraft_logf("node %d, the leader, lives", leader);
 }
 
 static void
 ask_again_due(uv_timer_t *unused)
 {
-	(void) unused;
 	detection_ask();
 }
 
@@ -186,7 +176,6 @@ answered(PgraftProbeResult answer, const char *why)
 static void
 no_answer_came(uv_timer_t *unused)
 {
-	(void) unused;
 	answered(PGRAFT_PROBE_TIMED_OUT, "no answer");
 }
 
@@ -216,10 +205,7 @@ detection_ask(void)
 static void
 suspect(int32_t leader)
 {
-	char message[64];
-
-	snprintf(message, sizeof message, "the link to the leader, node %d, was closed", leader);
-	pgraft_config->hooks.log(message);
+	pgraft_logf("the link to the leader, node %d, was closed", leader);
 	pgraft_raft_counters()->leader_suspicions++;
 	if (pgraft_suspicion_raise(&suspicion, leader, pgraft_raft_term(), pgraft_now_ms()) == PGRAFT_PROBE)
 		detection_ask();

@@ -71,14 +71,12 @@ send_heartbeat(void)
 	message.sent_at_ms = pgraft_now_ms();
 	for (unsigned i = 0; i < configuration->n; i++)
 		if (configuration->servers[i].id != (raft_id) pgraft_config->self.node_id)
-			pgraft_peers_send(&pgraft_peers, (int32_t) configuration->servers[i].id, &message);
+			pgraft_peers_send((int32_t) configuration->servers[i].id, &message);
 }
 
 static void
 heartbeat_due(uv_timer_t *timer)
 {
-	(void) timer;
-
 	/* Leadership may have ended in this iteration of the loop already. */
 	if (pgraft_raft_leads() && heartbeat.leading_since_ms != 0 && pgraft_raft_term() == heartbeat.term)
 		send_heartbeat();
@@ -90,7 +88,7 @@ acknowledge(int64_t sent_at_ms)
 	PgraftPeerMessage message = {.type = PGRAFT_PEER_ACK, .term = heartbeat.term, .sent_at_ms = sent_at_ms};
 
 	message.u.report = heartbeat.own_report;
-	pgraft_peers_send(&pgraft_peers, heartbeat.leader_id, &message);
+	pgraft_peers_send(heartbeat.leader_id, &message);
 }
 
 static void
@@ -194,7 +192,7 @@ report_at_once(void)
 {
 	int32_t leader = heartbeat.leader_id;
 
-	if (heartbeat.reported || leader < 1 || leader > PGRAFT_MAX_NODES || leader == pgraft_config->self.node_id)
+	if (heartbeat.reported || !pgraft_peer_possible(leader) || leader == pgraft_config->self.node_id)
 		return;
 	if (heartbeat.own_report.term != heartbeat.term || pgraft_peers.to[leader].stream == NULL)
 		return;
@@ -268,7 +266,7 @@ pgraft_heartbeat_report_of(int32_t node_id)
 {
 	static const PgraftReport none;
 
-	return node_id >= 1 && node_id <= PGRAFT_MAX_NODES ? &heartbeat.reports[node_id] : &none;
+	return pgraft_peer_possible(node_id) ? &heartbeat.reports[node_id] : &none;
 }
 
 /* Omits data from a term other than the status's. */

@@ -38,7 +38,7 @@ end_link_to(PgraftLinkTo *link)
 {
 	pgraft_stream_close(&link->stream);
 	redial_later(link);
-	link->peers->config.link_ended(link->peers->config.arg, link->node_id);
+	pgraft_peers.config.link_ended(link->node_id);
 }
 
 static void
@@ -46,7 +46,6 @@ give_unexpected(uv_handle_t *handle, size_t suggested_size, uv_buf_t *buf)
 {
 	PgraftLinkTo *link = handle->data;
 
-	(void) suggested_size;
 	*buf = uv_buf_init((char *) link->unexpected, sizeof link->unexpected);
 }
 
@@ -54,7 +53,6 @@ give_unexpected(uv_handle_t *handle, size_t suggested_size, uv_buf_t *buf)
 static void
 heard_on_link_to(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 {
-	(void) buf;
 	if (nread != 0)
 		end_link_to(stream->data);
 }
@@ -88,13 +86,13 @@ dialled(void *arg, uv_stream_t *stream, int status, const char *why)
 	if (strcmp(link->address, link->dialled) != 0 || uv_read_start(stream, give_unexpected, heard_on_link_to) != 0)
 		end_link_to(link);
 	else
-		link->peers->config.link_made(link->peers->config.arg, link->node_id);
+		pgraft_peers.config.link_made(link->node_id);
 }
 
 static void
 dial(PgraftLinkTo *link)
 {
-	PgraftPeersConfig *config = &link->peers->config;
+	PgraftPeersConfig *config = &pgraft_peers.config;
 
 	if (link->address[0] == '\0' || link->dialling || link->stream != NULL)
 		return;
@@ -108,13 +106,13 @@ dial(PgraftLinkTo *link)
 }
 
 void
-pgraft_peers_connect(PgraftPeers *peers, int32_t node_id, const char *address)
+pgraft_peers_connect(int32_t node_id, const char *address)
 {
 	PgraftLinkTo *link;
 
-	if (!pgraft_peer_possible(node_id) || strcmp(peers->to[node_id].address, address) == 0)
+	if (!pgraft_peer_possible(node_id) || strcmp(pgraft_peers.to[node_id].address, address) == 0)
 		return;
-	link = &peers->to[node_id];
+	link = &pgraft_peers.to[node_id];
 	snprintf(link->address, sizeof link->address, "%s", address);
 	link->failure = "";
 	link->reached.sin_family = 0;
@@ -135,7 +133,7 @@ sent(uv_write_t *write, int status)
 }
 
 void
-pgraft_peers_send(PgraftPeers *peers, int32_t node_id, const PgraftPeerMessage *message)
+pgraft_peers_send(int32_t node_id, const PgraftPeerMessage *message)
 {
 	uint8_t frame[PGRAFT_PEER_FRAME_SIZE];
 	size_t size = pgraft_peer_message_encode(message, frame, sizeof frame);
@@ -143,9 +141,9 @@ pgraft_peers_send(PgraftPeers *peers, int32_t node_id, const PgraftPeerMessage *
 	Sending *sending;
 	uv_buf_t buf;
 
-	if (size == 0 || !pgraft_peer_possible(node_id) || peers->to[node_id].stream == NULL)
+	if (size == 0 || !pgraft_peer_possible(node_id) || pgraft_peers.to[node_id].stream == NULL)
 		return;
-	link = &peers->to[node_id];
+	link = &pgraft_peers.to[node_id];
 	sending = malloc(sizeof *sending + size);
 	if (sending == NULL)
 		return;
@@ -179,16 +177,14 @@ pgraft_peers_failure(int32_t node_id)
 }
 
 void
-pgraft_peers_init(PgraftPeers *peers, const PgraftPeersConfig *config)
+pgraft_peers_init(const PgraftPeersConfig *config)
 {
-	memset(peers, 0, sizeof *peers);
-	peers->config = *config;
+	pgraft_peers.config = *config;
 	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
 	{
-		peers->to[id].peers = peers->from[id].peers = peers;
-		peers->to[id].node_id = peers->from[id].node_id = id;
-		peers->to[id].failure = "";
-		uv_timer_init(config->loop, &peers->to[id].redial);
-		peers->to[id].redial.data = &peers->to[id];
+		pgraft_peers.to[id].node_id = pgraft_peers.from[id].node_id = id;
+		pgraft_peers.to[id].failure = "";
+		uv_timer_init(config->loop, &pgraft_peers.to[id].redial);
+		pgraft_peers.to[id].redial.data = &pgraft_peers.to[id];
 	}
 }

@@ -25,20 +25,16 @@ typedef struct PgraftPeersConfig
 {
 	uv_loop_t *loop;
 	PgraftTransport *transport;
-	void (*message)(void *arg, int32_t from, const PgraftPeerMessage *message);
-	void (*link_made)(void *arg, int32_t to); /* messages can now be sent to it */
-	void (*link_ended)(void *arg, int32_t node_id);
+	void (*message)(int32_t from, const PgraftPeerMessage *message);
+	void (*link_made)(int32_t to); /* messages can now be sent to it */
+	void (*link_ended)(int32_t node_id);
 	void (*log)(const char *message);
 	uint64_t *errors; /* counts malformed messages */
-	void *arg;
 } PgraftPeersConfig;
-
-struct PgraftPeers;
 
 /* The connection on which this server sends to a peer. */
 typedef struct PgraftLinkTo
 {
-	struct PgraftPeers *peers;
 	int32_t node_id;
 	char address[PGRAFT_ADDRESS_SIZE]; /* "": no connection wanted */
 	char dialled[PGRAFT_ADDRESS_SIZE];
@@ -53,7 +49,6 @@ typedef struct PgraftLinkTo
 /* The connection on which this server receives from a peer. */
 typedef struct PgraftLinkFrom
 {
-	struct PgraftPeers *peers;
 	int32_t node_id;
 	uv_stream_t *stream; /* NULL: not connected */
 	uint8_t received[PGRAFT_PEER_FRAME_SIZE];
@@ -90,15 +85,15 @@ extern PgraftPeerStreams pgraft_peers_streams(int32_t node_id);
 extern const char *pgraft_peers_address(int32_t node_id);
 extern const char *pgraft_peers_failure(int32_t node_id);
 
-extern void pgraft_peers_init(PgraftPeers *peers, const PgraftPeersConfig *config);
+extern void pgraft_peers_init(const PgraftPeersConfig *config);
 
 /* Keeps a connection to the peer at this address. An empty address disconnects it. */
-extern void pgraft_peers_connect(PgraftPeers *peers, int32_t node_id, const char *address);
+extern void pgraft_peers_connect(int32_t node_id, const char *address);
 
 /* Sends a message, or drops it if the peer is not connected. */
-extern void pgraft_peers_send(PgraftPeers *peers, int32_t node_id, const PgraftPeerMessage *message);
+extern void pgraft_peers_send(int32_t node_id, const PgraftPeerMessage *message);
 
 /* Takes ownership of an incoming stream. Closes it if the node id is out of range. */
-extern void pgraft_peers_accept(PgraftPeers *peers, int32_t node_id, uv_stream_t *stream);
+extern void pgraft_peers_accept(int32_t node_id, uv_stream_t *stream);
 
 #endif

@@ -14,22 +14,21 @@ static void
 end_link_from(PgraftLinkFrom *link)
 {
 	pgraft_stream_close(&link->stream);
-	link->peers->config.link_ended(link->peers->config.arg, link->node_id);
+	pgraft_peers.config.link_ended(link->node_id);
 }
 
 static void
 end_for_error(PgraftLinkFrom *link, const char *why)
 {
-	PgraftPeers *peers = link->peers;
 	int64_t now = pgraft_now_ms();
 	char message[160];
 
-	(*peers->config.errors)++;
-	if (peers->last_error_log_ms == 0 || now - peers->last_error_log_ms >= ERROR_LOG_INTERVAL_MS)
+	(*pgraft_peers.config.errors)++;
+	if (pgraft_peers.last_error_log_ms == 0 || now - pgraft_peers.last_error_log_ms >= ERROR_LOG_INTERVAL_MS)
 	{
 		snprintf(message, sizeof message, "link from node %d closed: %s", link->node_id, why);
-		peers->config.log(message);
-		peers->last_error_log_ms = now;
+		pgraft_peers.config.log(message);
+		pgraft_peers.last_error_log_ms = now;
 	}
 	end_link_from(link);
 }
@@ -38,7 +37,7 @@ end_for_error(PgraftLinkFrom *link, const char *why)
 static size_t
 take_message(PgraftLinkFrom *link, const uint8_t *bytes, size_t size)
 {
-	PgraftPeersConfig *config = &link->peers->config;
+	PgraftPeersConfig *config = &pgraft_peers.config;
 	PgraftPeerMessage message;
 	size_t message_size;
 	const char *why;
@@ -49,7 +48,7 @@ take_message(PgraftLinkFrom *link, const uint8_t *bytes, size_t size)
 			return 0;
 		case PGRAFT_FRAME_COMPLETE:
 			if (pgraft_peer_message_decode(bytes + PGRAFT_PEER_HEADER_SIZE, message_size, &message, &why))
-				config->message(config->arg, link->node_id, &message);
+				config->message(link->node_id, &message);
 			else
 				end_for_error(link, why);
 			return PGRAFT_PEER_HEADER_SIZE + message_size;
@@ -83,7 +82,6 @@ incoming_give_room(uv_handle_t *handle, size_t suggested_size, uv_buf_t *buf)
 {
 	PgraftLinkFrom *link = handle->data;
 
-	(void) suggested_size;
 	*buf =
 		uv_buf_init((char *) link->received + link->n_received, (unsigned) (sizeof link->received - link->n_received));
 }
@@ -93,7 +91,6 @@ heard_on_link_from(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 {
 	PgraftLinkFrom *link = stream->data;
 
-	(void) buf;
 	if (nread < 0)
 	{
 		end_link_from(link);
@@ -105,7 +102,7 @@ heard_on_link_from(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 
 /* A peer redials only after losing its connection, which this side may not have noticed yet. */
 void
-pgraft_peers_accept(PgraftPeers *peers, int32_t node_id, uv_stream_t *stream)
+pgraft_peers_accept(int32_t node_id, uv_stream_t *stream)
 {
 	PgraftLinkFrom *link;
 
@@ -114,7 +111,7 @@ pgraft_peers_accept(PgraftPeers *peers, int32_t node_id, uv_stream_t *stream)
 		pgraft_stream_close(&stream);
 		return;
 	}
-	link = &peers->from[node_id];
+	link = &pgraft_peers.from[node_id];
 	if (link->stream != NULL)
 		end_link_from(link);
 	link->n_received = 0;

@@ -112,7 +112,7 @@ presence_say(int32_t node_id)
 
 	message.term = pgraft_raft_term();
 	message.u.presence = present();
-	pgraft_peers_send(&pgraft_peers, node_id, &message);
+	pgraft_peers_send(node_id, &message);
 }
 
 static void
@@ -126,7 +126,6 @@ say_to_all(void)
 static void
 repeat_due(uv_timer_t *timer)
 {
-	(void) timer;
 	say_to_all();
 }
 
@@ -145,7 +144,7 @@ notify(PgraftPeerMessageType type, int32_t node_id, uint64_t index, const char *
 	message.u.notice.index = index;
 	snprintf(message.u.notice.group_id, sizeof message.u.notice.group_id, "%s", pgraft_group_id());
 	snprintf(message.u.notice.incarnation, sizeof message.u.notice.incarnation, "%s", incarnation);
-	pgraft_peers_send(&pgraft_peers, node_id, &message);
+	pgraft_peers_send(node_id, &message);
 }
 
 void

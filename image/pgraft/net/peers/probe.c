@@ -38,7 +38,6 @@ probe_give_room(uv_handle_t *handle, size_t suggested_size, uv_buf_t *buf)
 {
 	Probe *probe = handle->data;
 
-	(void) suggested_size;
 	*buf = uv_buf_init(probe->unexpected, sizeof probe->unexpected);
 }
 
@@ -47,7 +46,6 @@ connection_ended(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 {
 	Probe *probe = stream->data;
 
-	(void) buf;
 	if (nread != 0 && probe == current)
 		probe->probed(PGRAFT_PROBE_RESET, "");
 }

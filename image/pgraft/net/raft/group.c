@@ -27,9 +27,8 @@ static struct raft_fsm *fsm;
 
 /* The replayed log makes this server its only voter.  That is stale: it has to be added again, and must not lead. */
 static void
-stuck_joining(void *arg)
+stuck_joining(void)
 {
-	(void) arg;
 	pgraft_group_give_up();
 	pgraft_config->hooks.fatal(
 		"this server was stopped while it joined its cluster: it starts over, and waits to be added");
@@ -37,9 +36,8 @@ stuck_joining(void *arg)
 
 /* The server does not vote until it has been added again. */
 static void
-untrusted(void *arg, const char *why)
+untrusted(const char *why)
 {
-	(void) arg;
 	pgraft_config->hooks.lost(why);
 	pgraft_fatal("trust the Raft state", why);
 }
@@ -99,8 +97,7 @@ form(const PgraftClusterSpec *spec)
 	bootstrap(spec);
 	pgraft_expect("record the formation of the Raft group", pgraft_formation_commit(&files, &formed));
 	pgraft_expect("use up the formation token", pgraft_formation_consume(&files));
-	pgraft_config->hooks.log(spec->n > 0 ? "Raft group formed from pgraft.initial_cluster"
-										 : "Raft group of one member formed");
+	pgraft_logf(spec->n > 0 ? "Raft group formed from pgraft.initial_cluster" : "Raft group of one member formed");
 	run_raft();
 }
 
@@ -110,14 +107,11 @@ recover(uint64_t term)
 {
 	static const PgraftClusterSpec alone;
 	const int n = pgraft_config->n_recover_entries;
-	char message[128];
 
 	if (n > 0 && pgraft_config->recover_entries[n - 1].term > term)
 		term = pgraft_config->recover_entries[n - 1].term;
-	snprintf(message, sizeof message,
-			 "forms a Raft group of this server alone, anew from its data, in terms above %llu",
-			 (unsigned long long) term);
-	pgraft_config->hooks.log(message);
+	pgraft_logf("forms a Raft group of this server alone, anew from its data, in terms above %llu",
+				(unsigned long long) term);
 
 	/* Set the id now, so that servers of the old group are never mistaken for members. */
 	formed = (PgraftFormed){0};
@@ -170,7 +164,7 @@ pgraft_group_join(const PgraftMembershipNotice *invitation)
 	init_raft();
 	run_raft();
 	pgraft_expect("record the invitation to the Raft group", pgraft_formation_commit(&files, &formed));
-	pgraft_config->hooks.log("invited to a cluster: fetches its log");
+	pgraft_logf("invited to a cluster: fetches its log");
 }
 
 static void
@@ -178,10 +172,9 @@ wait_to_be_added(void)
 {
 	pgraft_config->hooks.publish_state(pgraft_log_state());
 	if (pgraft_formation_consumed(&files))
-		pgraft_config->hooks.log(WAS_FORMED);
+		pgraft_logf(WAS_FORMED);
 	else
-		pgraft_config->hooks.log(
-			"no Raft state and no formation token: waiting for pgraft_init() or to be added to a cluster");
+		pgraft_logf("no Raft state and no formation token: waiting for pgraft_init() or to be added to a cluster");
 }
 
 /* Startup needs trustworthy state, and an incarnation by which other servers can identify the local data. */
@@ -205,7 +198,7 @@ may_start(PgraftFormationState state, const char *why)
 	}
 	if (state == PGRAFT_FORMATION_NONE && pgraft_config->self.incarnation[0] == '\0')
 	{
-		pgraft_config->hooks.log("the data directory has no incarnation file: it cannot belong to a cluster");
+		pgraft_logf("the data directory has no incarnation file: it cannot belong to a cluster");
 		return false;
 	}
 	return true;
@@ -325,7 +318,7 @@ finish_joining(void)
 	formed.joining = false;
 	record();
 	pgraft_raft_layer()->joining = false;
-	pgraft_config->hooks.log("joined the cluster: the log is applied up to where it added this server");
+	pgraft_logf("joined the cluster: the log is applied up to where it added this server");
 }
 
 void

@@ -35,7 +35,7 @@ is_for_voters(const struct raft_message *message)
 static bool
 is_for_libraft(struct raft_io *io, const struct raft_message *message)
 {
-	return pgraft_io_layer->admits(pgraft_io_layer->arg, (int32_t) message->server_id) &&
+	return pgraft_io_layer->admits((int32_t) message->server_id) &&
 		   !(pgraft_io_layer->joining && is_for_voters(message)) && !pgraft_io_is_harmful(io->data, message);
 }
 
@@ -68,7 +68,7 @@ pgraft_io_receive(struct raft_io *io, struct raft_message *message)
 	if (message->type == RAFT_INSTALL_SNAPSHOT)
 		pgraft_io_layer->counters.snapshots_received++;
 	if (message->type == RAFT_APPEND_ENTRIES)
-		pgraft_io_layer->leader_heard(pgraft_io_layer->arg, (int32_t) message->server_id, message->append_entries.term);
+		pgraft_io_layer->leader_heard((int32_t) message->server_id, message->append_entries.term);
 	pgraft_io_adapt(io->data, message);
 	pgraft_io_layer->recv(io, message);
 }
@@ -76,14 +76,8 @@ pgraft_io_receive(struct raft_io *io, struct raft_message *message)
 static void
 tick(struct raft_io *io)
 {
-	if (pgraft_io_layer->pass_tick(pgraft_io_layer->arg))
+	if (pgraft_io_layer->pass_tick())
 		pgraft_io_layer->tick(io);
-}
-
-void
-pgraft_io_tick(PgraftIo *layer, struct raft_io *io)
-{
-	layer->tick(io);
 }
 
 static int
@@ -107,7 +101,6 @@ pgraft_io_wrap(PgraftIo *layer, struct raft_io *io)
 static void
 warm_sent(struct raft_io_send *req, int status)
 {
-	(void) status;
 	raft_free(req);
 }
 

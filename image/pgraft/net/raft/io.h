@@ -27,19 +27,18 @@ typedef struct PgraftIo
 	raft_term least_term;  /* a sole voter starts above this term */
 	raft_term stored_term; /* the term and vote in libraft's files */
 	raft_id stored_vote;
-	PgraftPromises promises;					/* if open, libraft's files are checked against them */
-	struct PgraftAppend *appends;				/* writes in flight */
-	raft_index log_end;							/* the last entry, including writes in flight */
-	raft_index snapshot_end;					/* index of the snapshot being written if it replaces the log, or 0 */
-	bool (*pass_tick)(void *arg);				/* should libraft get this tick? */
-	bool (*admits)(void *arg, int32_t node_id); /* should libraft get this server's messages? */
-	void (*leader_heard)(void *arg, int32_t node_id, raft_term term);
+	PgraftPromises promises;		 /* if open, libraft's files are checked against them */
+	struct PgraftAppend *appends;	 /* writes in flight */
+	raft_index log_end;				 /* the last entry, including writes in flight */
+	raft_index snapshot_end;		 /* index of the snapshot being written if it replaces the log, or 0 */
+	bool (*pass_tick)(void);		 /* should libraft get this tick? */
+	bool (*admits)(int32_t node_id); /* should libraft get this server's messages? */
+	void (*leader_heard)(int32_t node_id, raft_term term);
 	/* The replayed log makes a joining server the only voter. Must not return. */
-	void (*stuck_joining)(void *arg);
+	void (*stuck_joining)(void);
 	/* The loaded state differs from what was written. Must not return. */
-	void (*untrusted)(void *arg, const char *why);
+	void (*untrusted)(const char *why);
 	void (*fatal)(const char *message);
-	void *arg;
 } PgraftIo;
 
 /* Installs the layer; a process has only one. The caller sets the callbacks, self, joining, least_term and promises. */
@@ -47,9 +46,6 @@ extern void pgraft_io_wrap(PgraftIo *layer, struct raft_io *io);
 
 /* Filters a validated message (raft_message.h) and passes it to libraft. Takes ownership of its buffers. */
 extern void pgraft_io_receive(struct raft_io *io, struct raft_message *message);
-
-/* Let libraft look at the clock now, as with every tick. */
-extern void pgraft_io_tick(PgraftIo *layer, struct raft_io *io);
 
 /* Keeps the stream to a peer open by sending a message that it ignores: a vote result of term 0. */
 extern void pgraft_io_warm(PgraftIo *layer, struct raft_io *io, raft_id id, const char *address);

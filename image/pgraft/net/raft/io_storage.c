@@ -265,7 +265,7 @@ expect_undamaged(int rc, const struct raft_io *io)
 	if (!is_damage(rc, io))
 		return;
 	snprintf(why, sizeof why, "its files are damaged: %s", io->errmsg);
-	pgraft_io_layer->untrusted(pgraft_io_layer->arg, why);
+	pgraft_io_layer->untrusted(why);
 }
 
 /* Reads the metadata. */
@@ -284,8 +284,7 @@ expect_beginning(const struct raft_snapshot *snapshot, raft_index start_index, c
 				 size_t n)
 {
 	if (snapshot == NULL && n > 0 && (start_index != 1 || entries[0].type != RAFT_CHANGE))
-		pgraft_io_layer->untrusted(pgraft_io_layer->arg,
-								   "its files are damaged: the snapshot that its log goes on from is gone");
+		pgraft_io_layer->untrusted("its files are damaged: the snapshot that its log goes on from is gone");
 }
 
 /* Checks the loaded state against the promise, then makes it the new promise. */
@@ -299,7 +298,7 @@ trust(const struct raft_io *io, int rc, const PgraftPromise *loaded)
 		return;
 	if (pgraft_io_layer->promises.open &&
 		!pgraft_promise_is_kept(&pgraft_io_layer->promises.kept, loaded, why, sizeof why))
-		pgraft_io_layer->untrusted(pgraft_io_layer->arg, why);
+		pgraft_io_layer->untrusted(why);
 	pgraft_io_layer->stored_term = loaded->term;
 	pgraft_io_layer->stored_vote = loaded->vote;
 	pgraft_io_layer->log_end = loaded->last;
@@ -325,7 +324,7 @@ load(struct raft_io *io, raft_term *term, raft_id *voted_for, struct raft_snapsh
 	if (rc != 0 || !is_only_voter(*snapshot, *entries, *n_entries))
 		return rc;
 	if (pgraft_io_layer->joining)
-		pgraft_io_layer->stuck_joining(pgraft_io_layer->arg);
+		pgraft_io_layer->stuck_joining();
 	*term = (*term > pgraft_io_layer->least_term ? *term : pgraft_io_layer->least_term) + 1;
 	*voted_for = 0;
 	pgraft_io_layer->counters.elections++;

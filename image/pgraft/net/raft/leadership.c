@@ -43,7 +43,6 @@ leadership_begin(void)
 static void
 history_committed(uint64_t unused, bool committed)
 {
-	(void) unused;
 	if (!committed)
 		return;
 	pgraft_group_recovered();
@@ -68,7 +67,6 @@ commit_history(void)
 static void
 barrier_done(struct raft_barrier *unused, int status)
 {
-	(void) unused;
 	barrier_pending = false;
 	if (status != 0)
 		barrier_sent_term = 0;

@@ -8,10 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/bytes.h"
 #include "net/clock.h"
 #include "net/config.h"
 #include "net/files.h"
 #include "net/raft/raft_node.h"
+#include "net/transport/raft_message.h"
 
 typedef struct Proposal
 {
@@ -24,6 +26,7 @@ static PgraftState state;
 static bool state_changed; /* since it was last published */
 static struct raft_fsm fsm;
 static bool established;
+static char established_path[sizeof pgraft_config->data_dir + 16];
 
 const PgraftState *
 pgraft_log_state(void)
@@ -60,7 +63,6 @@ log_applied(struct raft_apply *apply, int status, void *result)
 {
 	Proposal *proposal = apply->data;
 
-	(void) result;
 	log_settle(proposal->done, proposal->ticket, status == 0);
 	free(proposal);
 }
@@ -74,15 +76,14 @@ log_applied(struct raft_apply *apply, int status, void *result)
 static bool
 make_frame(const uint8_t *payload, size_t size, struct raft_buffer *frame)
 {
-	uint8_t *bytes;
+	ByteWriter w = {.size = pgraft_raft_padded(FRAME_HEADER + size)};
 
-	frame->len = (FRAME_HEADER + size + 7) & ~(size_t) 7;
-	frame->base = bytes = raft_calloc(1, frame->len);
-	if (bytes == NULL)
+	w.buf = raft_calloc(1, w.size);
+	if (w.buf == NULL)
 		return false;
-	for (int i = 0; i < FRAME_HEADER; i++)
-		bytes[i] = (uint8_t) (size >> (8 * i));
-	memcpy(bytes + FRAME_HEADER, payload, size);
+	put_u32(&w, (uint32_t) size);
+	put_bytes(&w, payload, size);
+	*frame = (struct raft_buffer){.base = w.buf, .len = w.size};
 	return true;
 }
 
@@ -90,15 +91,13 @@ make_frame(const uint8_t *payload, size_t size, struct raft_buffer *frame)
 static size_t
 open_frame(const struct raft_buffer *frame, const uint8_t **payload)
 {
-	const uint8_t *bytes = frame->base;
-	size_t size = 0;
+	ByteReader r = {.buf = frame->base, .size = frame->len};
+	size_t size = get_u32(&r);
 
-	if (frame->len < FRAME_HEADER)
+	if (r.failed || size > r.size - r.pos)
 		return 0;
-	for (int i = 0; i < FRAME_HEADER; i++)
-		size |= (size_t) bytes[i] << (8 * i);
-	*payload = bytes + FRAME_HEADER;
-	return size > frame->len - FRAME_HEADER ? 0 : size;
+	*payload = r.buf + r.pos;
+	return size;
 }
 
 static int
@@ -157,25 +156,17 @@ pgraft_log_propose(PgraftEntry *entry, PgraftProposalDone done, uint64_t ticket)
 }
 
 static void
-established_path(char *path, size_t size)
-{
-	snprintf(path, size, "%s/established", pgraft_config->data_dir);
-}
-
-static void
 note_establishment(void)
 {
-	char path[sizeof pgraft_config->data_dir + 16];
 	char message[256];
 	int rc;
 
 	if (established || pgraft_state_last_record(&state) == NULL)
 		return;
-	established_path(path, sizeof path);
-	rc = pgraft_write_durably(path, "yes\n", 4);
+	rc = pgraft_write_durably(established_path, "yes\n", 4);
 	if (rc != 0)
 	{
-		snprintf(message, sizeof message, "could not write \"%.180s\": %s", path, strerror(rc));
+		snprintf(message, sizeof message, "could not write \"%.180s\": %s", established_path, strerror(rc));
 		pgraft_config->hooks.fatal(message);
 	}
 	established = true;
@@ -190,7 +181,6 @@ apply_entry(struct raft_fsm *unused, const struct raft_buffer *buf, void **resul
 	const uint8_t *payload = NULL;
 	size_t size = open_frame(buf, &payload);
 
-	(void) unused;
 	*result = NULL;
 	if (!pgraft_entry_decode(payload, size, &entry, &why))
 	{
@@ -200,7 +190,7 @@ apply_entry(struct raft_fsm *unused, const struct raft_buffer *buf, void **resul
 	if (!pgraft_state_apply(&state, &entry))
 	{
 		pgraft_raft_counters()->errors++;
-		pgraft_config->hooks.log("a committed log entry does not fit the state and changes nothing");
+		pgraft_logf("a committed log entry does not fit the state and changes nothing");
 	}
 	pgraft_raft_counters()->entries_applied++;
 	note_establishment();
@@ -217,7 +207,6 @@ take_snapshot(struct raft_fsm *unused, struct raft_buffer *bufs[], unsigned *n_b
 	size_t size = encoded == NULL ? 0 : pgraft_snapshot_encode(&state, encoded, max);
 	bool made = size > 0 && frame != NULL && make_frame(encoded, size, frame);
 
-	(void) unused;
 	free(encoded);
 	if (!made)
 	{
@@ -240,12 +229,11 @@ restore_snapshot(struct raft_fsm *unused, struct raft_buffer *buf)
 	const uint8_t *payload = NULL;
 	size_t size = open_frame(buf, &payload);
 
-	(void) unused;
 	if (!pgraft_snapshot_decode(payload, size, &state, &why))
 	{
 		snprintf(message, sizeof message, "snapshot cannot be read: %s", why);
 		if (!pgraft_raft_running())
-			pgraft_raft_layer()->untrusted(NULL, message);
+			pgraft_raft_layer()->untrusted(message);
 		pgraft_config->hooks.fatal(message);
 	}
 	raft_free(buf->base);
@@ -257,6 +245,7 @@ restore_snapshot(struct raft_fsm *unused, struct raft_buffer *buf)
 struct raft_fsm *
 pgraft_log_init(void)
 {
+	snprintf(established_path, sizeof established_path, "%s/established", pgraft_config->data_dir);
 	pgraft_state_init(&state);
 	fsm = (struct raft_fsm){.version = 1, .apply = apply_entry, .snapshot = take_snapshot, .restore = restore_snapshot};
 	return &fsm;
@@ -265,17 +254,11 @@ pgraft_log_init(void)
 void
 pgraft_log_start(void)
 {
-	char path[sizeof pgraft_config->data_dir + 16];
-
-	established_path(path, sizeof path);
-	established = pgraft_file_exists(path);
+	established = pgraft_file_exists(established_path);
 }
 
 void
 pgraft_log_forget_group(void)
 {
-	char path[sizeof pgraft_config->data_dir + 16];
-
-	established_path(path, sizeof path);
-	pgraft_expect("forget the former Raft group", pgraft_remove_durably(path));
+	pgraft_expect("forget the former Raft group", pgraft_remove_durably(established_path));
 }

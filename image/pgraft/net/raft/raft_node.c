@@ -48,25 +48,16 @@ pgraft_raft_listen(const PgraftRaftListener *above)
 /* ---- start ---- */
 
 static bool
-pass_tick(void *arg)
+pass_tick(void)
 {
 	bool due = ++tick_count % (pgraft_config->heartbeat_interval_ms / TICK_MS) == 0;
 
-	(void) arg;
 	return due || raft_state(&raft) != RAFT_LEADER;
 }
 
-static bool
-admits(void *arg, int32_t node_id)
-{
-	(void) arg;
-	return listener.admits(node_id);
-}
-
 static void
-leader_heard(void *arg, int32_t node_id, raft_term term)
+leader_heard(int32_t node_id, raft_term term)
 {
-	(void) arg;
 	listener.leader_heard(node_id, own_term(term));
 }
 
@@ -82,7 +73,7 @@ pgraft_raft_init(uv_loop_t *loop, const char *directory, struct raft_uv_transpor
 	raft_uv_set_connect_retry_delay(&io, CONNECT_RETRY_MS);
 	layer.self = (raft_id) self->node_id;
 	layer.pass_tick = pass_tick;
-	layer.admits = admits;
+	layer.admits = listener.admits;
 	layer.leader_heard = leader_heard;
 	layer.fatal = pgraft_config->hooks.fatal;
 	pgraft_io_wrap(&layer, &io);
@@ -320,7 +311,7 @@ pgraft_raft_receive(struct raft_message *message)
 void
 pgraft_raft_tick(void)
 {
-	pgraft_io_tick(&layer, &io);
+	layer.tick(&io);
 }
 
 void

@@ -59,7 +59,7 @@ static void
 pass_on(PgraftTransport *t, const PgraftGreeting *greeting, uv_stream_t *stream)
 {
 	if (greeting->kind == PGRAFT_STREAM_PEER)
-		t->config.peer_stream(t->config.arg, greeting->peer.node_id, stream);
+		t->config.peer_stream(greeting->peer.node_id, stream);
 	else
 		pgraft_raft_streams_accept(t, &greeting->peer, stream);
 }
@@ -71,7 +71,6 @@ proof_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 	PgraftTransport *t = c->t;
 	PgraftGreetingError error;
 
-	(void) buf;
 	if (nread < 0)
 		caller_gone(c);
 	if (!pgraft_connection_advance(c, nread))
@@ -84,7 +83,7 @@ proof_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 	}
 	if (pgraft_learn_caller_address(c))
 		end_resolving(t, c->greeting.peer.address);
-	t->config.peer_met(t->config.arg, &c->greeting.peer);
+	t->config.peer_met(&c->greeting.peer);
 	pass_on(t, &c->greeting, pgraft_connection_release(c));
 	free(c);
 }
@@ -109,7 +108,6 @@ hello_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *unused)
 	PgraftGreetingError error;
 	uv_buf_t buf = uv_buf_init((char *) c->greeting.challenge, sizeof c->greeting.challenge);
 
-	(void) unused;
 	if (nread < 0)
 		caller_gone(c);
 	if (!pgraft_connection_advance(c, nread))

@@ -165,7 +165,6 @@ give_buffer(uv_handle_t *handle, size_t suggested_size, uv_buf_t *buf)
 {
 	PgraftConnection *c = handle->data;
 
-	(void) suggested_size;
 	*buf = uv_buf_init((char *) c->reading, (unsigned) c->missing);
 }
 

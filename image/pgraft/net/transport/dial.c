@@ -31,7 +31,7 @@ proof_written(uv_write_t *write, int status)
 		return;
 	}
 	pgraft_keep_peer_address(c);
-	t->config.peer_met(t->config.arg, &c->greeting.peer);
+	t->config.peer_met(&c->greeting.peer);
 	c->done(c->done_arg, pgraft_connection_release(c), 0, "");
 	free(c);
 }
@@ -43,7 +43,6 @@ challenge_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *unused)
 	PgraftGreetingError error;
 	uv_buf_t buf = uv_buf_init((char *) c->greeting.proof, sizeof c->greeting.proof);
 
-	(void) unused;
 	if (!pgraft_connection_advance(c, nread))
 		return;
 	error = pgraft_greeting_answer(&c->greeting);
@@ -207,7 +206,6 @@ dialled_for_raft(void *arg, uv_stream_t *stream, int status, const char *why)
 {
 	struct raft_uv_connect *req = arg;
 
-	(void) why;
 	req->cb(req, stream, status);
 }
 

@@ -35,9 +35,6 @@ sweep(uv_timer_t *timer)
 static int
 transport_init(struct raft_uv_transport *rt, raft_id id, const char *address)
 {
-	(void) rt;
-	(void) id;
-	(void) address;
 	return 0;
 }
 
@@ -78,7 +75,6 @@ admit_raft(struct raft_uv_transport *rt, raft_uv_accept_cb cb)
 {
 	PgraftTransport *t = rt->impl;
 
-	(void) cb;
 	t->raft_started = true;
 	return 0;
 }

@@ -38,7 +38,6 @@ raft_stream_give_room(uv_handle_t *handle, size_t suggested_size, uv_buf_t *buf)
 	uint8_t *into = NULL;
 	size_t room = pgraft_raft_reader_room(&s->reader, &into);
 
-	(void) suggested_size;
 	*buf = uv_buf_init((char *) into, (unsigned) room);
 }
 
@@ -48,7 +47,6 @@ heard(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 	PgraftRaftStream *s = stream->data;
 	const char *why;
 
-	(void) buf;
 	if (nread < 0)
 		end_stream(s);
 	else if (nread > 0 && !pgraft_raft_reader_advance(&s->reader, (size_t) nread, &why))
@@ -56,6 +54,14 @@ heard(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 		pgraft_transport_refuse(s->t, s->reader.address, why);
 		end_stream(s);
 	}
+}
+
+static void
+deliver(void *arg, struct raft_message *message)
+{
+	PgraftTransport *t = arg;
+
+	t->config.raft_message(message);
 }
 
 void
@@ -77,7 +83,7 @@ pgraft_raft_streams_accept(PgraftTransport *t, const PgraftIdentity *peer, uv_st
 	s->t = t;
 	s->stream = stream;
 	stream->data = s;
-	pgraft_raft_reader_init(&s->reader, (raft_id) peer->node_id, peer->address, t->config.raft_message, t->config.arg);
+	pgraft_raft_reader_init(&s->reader, (raft_id) peer->node_id, peer->address, deliver, t);
 	if (t->raft_streams[peer->node_id] != NULL)
 		end_stream(t->raft_streams[peer->node_id]);
 	t->raft_streams[peer->node_id] = s;

@@ -31,14 +31,13 @@ typedef struct PgraftTransportConfig
 	unsigned silence_ms; /* drop a peer that acknowledges nothing for this long */
 	const PgraftCrypto *crypto;
 	void (*log)(const char *message);
-	void (*peer_met)(void *arg, const PgraftIdentity *peer);
+	void (*peer_met)(const PgraftIdentity *peer);
 	/* Takes ownership of an incoming PGRAFT_STREAM_PEER stream. */
-	void (*peer_stream)(void *arg, int32_t node_id, uv_stream_t *stream);
+	void (*peer_stream)(int32_t node_id, uv_stream_t *stream);
 	/* Receives a validated libraft message and takes ownership of its buffers. */
-	void (*raft_message)(void *arg, struct raft_message *message);
+	void (*raft_message)(struct raft_message *message);
 	uint64_t *refusals; /* counts greetings that failed, and streams that ended with garbage */
 	uint64_t *silent;	/* counts connections that closed without sending a byte */
-	void *arg;
 } PgraftTransportConfig;
 
 /*
