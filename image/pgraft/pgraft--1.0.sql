@@ -1,4 +1,4 @@
--- Reading functions are for everybody; changing ones check for a superuser or a member of pgraft_admin themselves.
+-- Any role may read. Functions that change the cluster check for a superuser or a member of pgraft_admin themselves.
 \echo Use "CREATE EXTENSION pgraft" to load this file. \quit
 
 CREATE FUNCTION pgraft_init() RETURNS boolean

@@ -1,7 +1,9 @@
--- What the servers log in to each other with: the extension in database postgres, and the role pgraft_replication with rights of its own, whatever
--- is taken from PUBLIC. It is run there when a cluster is made, by the primary now and then (server/way_in.c), and by scripts/operations/replication-role.ts, and
--- writes only what is missing. A base backup lets the role read all files anyway; pg_rewind reads them with functions.
--- No line ends with a semicolon but the last: the single-user server of image/node/initialize.sh takes it as one statement.
+-- Creates or repairs what the servers need to log in to each other: the extension in database postgres, and the role
+-- pgraft_replication with its own grants, independent of PUBLIC. Writes only what is missing. Run when a cluster is
+-- created, periodically by the primary (server/way_in.c), and by
+-- scripts/operations/replication-role.ts.
+-- pg_rewind needs the file functions. They expose nothing new, since a base backup reads all files anyway.
+-- Keep comments on lines of their own: image/node/initialize.sh drops those and joins the rest into one statement.
 DO $way_in$
 DECLARE
   lacking text;
@@ -24,7 +26,7 @@ BEGIN
         FROM pg_extension JOIN pg_namespace n ON n.oid = extnamespace WHERE extname = 'pgraft'
       UNION ALL
       SELECT 'EXECUTE', format('FUNCTION %s', function), proacl FROM functions JOIN pg_proc p ON p.oid = function),
-    -- a library that cannot be loaded, or a trigger on logins, would keep it out; pgraft is loaded already, and SET cannot say none
+    -- a broken library or a login trigger would lock the role out; SET takes no empty list, and pgraft is loaded anyway
     settings(name, value) AS (VALUES ('session_preload_libraries', 'pgraft'), ('event_triggers', 'off'))
     SELECT 'ALTER ROLE pgraft_replication LOGIN REPLICATION CONNECTION LIMIT -1 VALID UNTIL ''infinity''' FROM us
       WHERE NOT (rolcanlogin AND rolreplication AND rolconnlimit = -1 AND coalesce(rolvaliduntil, 'infinity') = 'infinity')
