@@ -43,7 +43,7 @@ describe('a server without an initial cluster', () => {
     await group.write();
   });
 
-  it('R11: needs nobody to confirm its commits', async () => {
+  it('R11: needs no standby to confirm its commits', async () => {
     expect(await server().value('SHOW synchronous_standby_names')).toBe('');
   });
 

@@ -51,7 +51,7 @@ const valueRefused = (key: string, sql: string, shown: string, hint: string): Ro
   { code: invalid, message: `invalid value for "${key}": "${shown}"`, hint },
 ];
 
-/** Refused by the server that was asked, whoever leads. */
+/** Refused locally, whichever server leads. */
 const refusedHere: readonly Row[] = [
   nullRefused("pgraft_set_config(NULL, 'x')", 'key'),
   nullRefused("pgraft_set_config('cluster_name', NULL)", 'value'),

@@ -32,7 +32,7 @@ const spoil = async (how: string) => {
   server().exec(['kill', '-TERM', server().workerPid('consensus')]);
   return logged;
 };
-const mend = async (how: string, logged: number) => {
+const repair = async (how: string, logged: number) => {
   server().exec(['sh', '-c', how]);
   await server().shows({ state: 'leader', writable: true, synchronous_in_force: true }, 15_000);
   await group.write();
@@ -41,22 +41,22 @@ const mend = async (how: string, logged: number) => {
 };
 
 describe('a primary that cannot write what Raft has to keep stops being one, and comes back with the disk:', () => {
-  it('no room: PostgreSQL waits for it', async () => {
+  it('no space: PostgreSQL waits for it', async () => {
     const logged = await spoil(`cat /dev/zero > ${raftState}/filler 2>/dev/null || true`);
     const state = () => server().exec(['pgraft-node', 'state']);
     await eventually('the entry point says why it waits', state, (text) => text.includes('cannot be written'), 15_000);
     expect(state()).toContain('phase=starting');
-    await mend(`rm ${raftState}/filler`, logged);
+    await repair(`rm ${raftState}/filler`, logged);
   });
 
   it('a directory that cannot be written: PostgreSQL answers reads', async () => {
     const logged = await spoil(`chmod 0500 ${raftState}/raft`);
 
-    // again and again, each time with exit status 1, which PostgreSQL answers by starting it anew
+    // repeatedly, each time with exit status 1, so that PostgreSQL restarts it
     const complaints = () => server().log().slice(logged).split(stops).length - 1;
     await eventually('three failed starts of the worker', complaints, (count) => count >= 3, 15_000);
     expect(await server().value('SELECT count(*) > 0 FROM kept')).toBe(true);
     expect(await server().value('SELECT pg_is_in_recovery()')).toBe(true);
-    await mend(`chmod 0700 ${raftState}/raft`, logged);
+    await repair(`chmod 0700 ${raftState}/raft`, logged);
   });
 });

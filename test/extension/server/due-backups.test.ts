@@ -22,7 +22,7 @@ describe('the backup that is due', () => {
     group.remove();
   });
 
-  /** What the server would make next, when one was to be made an hour ago. */
+  /** The server's next backup, if one was due an hour ago. */
   function due(
     made: readonly Made[],
     schedule = new Date(Date.now() - hour * 1000).toISOString().slice(11, 16),

@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { chosen } from '../sanitized/image.js';
 import { raftState, type ServerGroup } from './server-group.js';
 
-/** What is so once three servers have formed their group for the first time. */
+/** The state of three servers that have just formed their group. */
 export function forming(group: () => ServerGroup): void {
   describe('three servers form a group from pgraft.initial_cluster', () => {
-    // not of an image that somebody has named
+    // does not hold for an explicitly named image
     if (chosen === undefined) {
       it('with the sanitizers inside', () => {
         const { primary } = group();
@@ -35,10 +35,10 @@ export function forming(group: () => ServerGroup): void {
       }
     });
 
-    it('R1: all know the record of the promotion and have the same chain beside their data', async () => {
+    it('R1: all know the record of the promotion and have the same history beside their data', async () => {
       const record = { promotion_term: 1, promotion_node_id: 1, promotion_timeline: 2 };
       for (const status of await group().each((server) => server.status())) expect(status).toMatchObject(record);
-      const [first = '', ...others] = group().servers.map((server) => server.chain());
+      const [first = '', ...others] = group().servers.map((server) => server.history());
       expect(first).toMatch(/^#.*\n2 1 [0-9A-F]+\/[0-9A-F]+ 1 1\n$/);
       expect(others).toEqual([first, first]);
     });

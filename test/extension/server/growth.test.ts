@@ -64,7 +64,7 @@ it('asks the second server for each commit as soon as it is a voter, and no comm
   await everyRowOn(newcomer);
 });
 
-it('asks nobody when the second server is removed, and drops its slot and its stream', async () => {
+it('asks no standby when the second server is removed, and drops its slot and its stream', async () => {
   const [removed] = group.standbys as [Server];
   await change('SELECT pgraft_remove_node($1) AS done', [removed.id]);
   await goesOn();

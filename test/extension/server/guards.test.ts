@@ -1,6 +1,6 @@
 /** One group of three, formed once, and what its servers refuse by themselves. */
 import { afterAll, beforeAll, beforeEach, describe } from 'vitest';
-import { answers } from './answers.js';
+import { replies } from './replies.js';
 import { roleSettings } from './role-settings.js';
 import { ServerGroup } from './server-group.js';
 
@@ -35,5 +35,5 @@ describe('the settings of a role', () => {
   roleSettings(group);
 });
 describe('the answer to a commit', () => {
-  answers(group);
+  replies(group);
 });

@@ -15,7 +15,7 @@ export interface Answer {
   readonly body: string;
 }
 
-/** A server's role, as it tells it. */
+/** A server's role, as it reports it. */
 export interface RoleEvent {
   readonly name: string;
   readonly node: number;
@@ -66,7 +66,7 @@ export function ask(port: number, path: string, method = 'GET', headers = {}): P
   });
 }
 
-/** The status code, 0 where nobody answers. */
+/** The status code; 0 if there is no response. */
 export async function statusOf(port: number, path: string, method = 'GET'): Promise<number> {
   return ask(port, path, method).then(
     ({ status }) => status,
@@ -112,8 +112,8 @@ export class RoleStream {
   private take(part: string): void {
     const at = Date.now();
     this.text += part;
-    const told = [...this.text.matchAll(/^data: (.*)\n\n/gm)].slice(this.events.length);
-    for (const [, json = ''] of told) this.events.push({ ...(JSON.parse(json) as RoleEvent), at });
+    const reported = [...this.text.matchAll(/^data: (.*)\n\n/gm)].slice(this.events.length);
+    for (const [, json = ''] of reported) this.events.push({ ...(JSON.parse(json) as RoleEvent), at });
   }
 
   get newest(): RoleEvent | undefined {

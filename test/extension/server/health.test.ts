@@ -1,4 +1,4 @@
-/** One group of three, asked over HTTP: first as it stands, then while others disturb it, then while its primary changes. */
+/** One group of three, queried over HTTP: undisturbed, with misbehaving clients, and while its primary changes. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -157,8 +157,8 @@ describe('GET /events', () => {
       const promoted = await firstWritable(others, 10_000);
       const follower = standbys.findIndex(({ id }) => id !== promoted.node);
       const following = await others[follower]?.shows({ role: 'standby', timeline: promoted.timeline }, 5_000);
-      const successor = standbys.find(({ id }) => id === promoted.node) as Server;
-      delays.accepts.push(promoted.at - lastLogged(successor, 'commits are accepted'));
+      const newPrimary = standbys.find(({ id }) => id === promoted.node) as Server;
+      delays.accepts.push(promoted.at - lastLogged(newPrimary, 'commits are accepted'));
       delays.follows.push((following?.at ?? 0) - lastLogged(standbys[follower] as Server, 'this server follows'));
     }
     console.info(`logged to event received: ${JSON.stringify(delays)} ms`);
@@ -300,7 +300,7 @@ describe('clients that misbehave do not disturb the group', () => {
     ['begins with TLS', '\x16\x03\x01\x02\x00\x01', 400],
     ['sends more than 8 KiB', `${half}${'x'.repeat(9_000)}`, 431],
     ['wants to change something', 'POST /switchover HTTP/1.1\r\nContent-Length: 2\r\n\r\n{}', 405],
-  ])('one that %s is told so, and hung up on', async (_, text, status) => {
+  ])('one that %s gets an error, and is disconnected', async (_, text, status) => {
     const [connection] = await holdOpen(portOf(group.primary), 1, text);
     await eventually('the end', () => connection?.ended === true, Boolean, 3_000);
     expect(connection?.received).toMatch(new RegExp(`^HTTP/1.1 ${status} [^]*\r\nConnection: close\r\n`));

@@ -8,9 +8,9 @@ import { serving, type Serving } from './serving.js';
 
 const transfer = 'SELECT pgraft_transfer_leadership($1)';
 const replication = 'host=127.0.0.1 user=pgraft_replication replication=true';
-/** Under the sanitizers, with others at work. */
+/** Allows for the sanitizers and a busy machine. */
 const moment = 5_000;
-/** A leader's patience, a restart and an election. */
+/** Covers a stalled leader's timeout, a restart and an election. */
 const seconds = 20_000;
 
 /** Replay waits for readers for ever, and a promotion for the WAL summarizer. */
@@ -47,7 +47,7 @@ afterEach(() => {
   for (const server of group.servers) docker(['start', server.hostname]);
 });
 
-/** A process that does nothing any more, as one that waits for a dead disk. */
+/** A hung process, like one that waits for a dead disk. */
 function stop(server: Server, title: string): void {
   const pid = server.exec(['pgrep', '-f', `postgres: .*${title}`]).trim();
   server.exec(['kill', '-STOP', pid]);
@@ -59,7 +59,7 @@ function inBackground(server: Server, command: string): void {
   docker(['exec', '--detach', server.hostname, 'bash', '-c', command]);
 }
 
-/** Looks in a row at an export whose client is stopped; once the buffers between the two are full, nothing moves any more. */
+/** Consecutive checks of an export whose client is stopped. It stalls once the buffers are full. */
 const still = 5;
 
 /** An export whose client stops in the middle. */
@@ -197,7 +197,7 @@ it('a killed server is started again at once although a program that it has left
   expect(runs()).toBe(true);
 });
 
-describe('R25: a server that is elected and cannot accept commits makes room for another, and says why:', () => {
+describe('R25: a server that is elected and cannot accept commits gives up leadership, and says why:', () => {
   it('its promotion hangs', async () => {
     stop(target, 'walsummarizer');
     const logged = target.log().length;

@@ -35,7 +35,7 @@ export function keyFile(group: () => ServerGroup): void {
     it.each([
       ['not hex', 'secret!\n', 'line 1 is no key of 16 to 64 bytes in lower-case hex'],
       ['empty', '', 'there is no key in it'],
-    ])('that is %s is told of, not quoted, and the key that was in use is kept', async (_, text, why) => {
+    ])('that is %s is reported, not quoted, and the key that was in use is kept', async (_, text, why) => {
       const logged = server().log().length;
       server().exec(['sh', '-c', `cat > ${file}`], text);
       try {

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { docker } from '../../support/node-container.js';
-import { successor } from './rules/terms.js';
+import { newPrimary } from './rules/terms.js';
 import type { Server, ServerGroup, Status } from './server-group.js';
 import { healthy, links, type Serving } from './serving.js';
 
@@ -26,7 +26,7 @@ export function leadership(group: () => ServerGroup): void {
     it('another server is the primary within 3 s, with every row; the third follows, serves reads and refuses writes', async () => {
       const rows = await before.primary.value('SELECT count(*) FROM kept');
       docker(['stop', before.primary.hostname]);
-      promoted = await successor(before.standbys, 3_000);
+      promoted = await newPrimary(before.standbys, 3_000);
       expect(await promoted.value('SELECT count(*) FROM kept')).toBe(rows);
       const record = await promoted.status();
       expect(record.promotion_node_id).toBe(promoted.id);
@@ -58,7 +58,7 @@ export function leadership(group: () => ServerGroup): void {
       await group().write(promoted);
     });
 
-    it('R1: the standbys then have its record, its chain and stream its new timeline', async () => {
+    it('R1: the standbys then have its record, its history and stream its new timeline', async () => {
       const { primary, standbys } = await healthy(group(), 10_000);
       const { promotion_timeline, promotion_term } = await primary.status();
       const [timeline, parent] = [promotion_timeline ?? 0, last.promotion_timeline ?? 0];
@@ -68,7 +68,7 @@ export function leadership(group: () => ServerGroup): void {
       );
       for (const standby of standbys) {
         expect(await standby.value('SELECT received_tli FROM pg_stat_wal_receiver')).toBe(promotion_timeline);
-        expect(standby.chain()).toBe(primary.chain());
+        expect(standby.history()).toBe(primary.history());
       }
     });
   });
@@ -113,7 +113,7 @@ export function leadership(group: () => ServerGroup): void {
       );
       const after = await healthy(group(), 15_000 - (Date.now() - started));
       console.info(`docker network connect to streaming: ${Date.now() - started} ms`);
-      // pre-vote: it asked in vain, and disturbs nobody now
+      // with pre-vote, its failed attempts do not disrupt the group
       expect(after.primary).toBe(primary);
       expect(await primary.status()).toMatchObject({ current_term, leader_id });
     });

@@ -6,7 +6,7 @@ import { ServerGroup } from './server-group.js';
 const notAccepted = '57P03';
 const electionTimeout = 1_000;
 
-describe('a primary, here the only server, whose consensus worker stands still', () => {
+describe('a primary, here the only server, whose consensus worker is suspended', () => {
   let group: ServerGroup;
   let worker: string;
   const server = () => group.primary;
@@ -28,7 +28,7 @@ describe('a primary, here the only server, whose consensus worker stands still',
     group.showLogsOnFailure();
   });
 
-  it('R15: refuses commits when its lease has run out, also in a session that waits for nobody', async () => {
+  it('R15: refuses commits when its lease has run out, also in a session that waits for no standby', async () => {
     const session = await RecordedSession.open(server());
     await session.simple('SET synchronous_commit = off');
     server().exec(['kill', '-STOP', worker]);

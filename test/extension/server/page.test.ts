@@ -38,7 +38,7 @@ beforeEach(() => {
   group.showLogsOnFailure();
 });
 
-/** What a policy lets run, of the element with that name in the page. */
+/** What the content security policy must allow for this element of the page. */
 function hashOf(element: 'style' | 'script', { body }: Answer): string {
   const text = new RegExp(`<${element}>([^]*?)</${element}>`).exec(body)?.[1] ?? '';
   return `'sha256-${createHash('sha256').update(text).digest('base64')}'`;

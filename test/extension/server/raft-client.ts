@@ -1,4 +1,4 @@
-/** The client's side of image/pgraft/core/greeting.h over a published Raft port, for strangers that have no key. */
+/** The client's side of image/pgraft/core/greeting.h over a published Raft port, for clients that have no key. */
 import { createHmac, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
@@ -52,7 +52,8 @@ function text(value: string): Buffer {
 }
 
 /**
- * libraft's RequestVote as it goes over the wire, of a candidate with an endless log and with the flag that disturbs a leader: a
+ * libraft's RequestVote as it goes over the wire, of a candidate with an endless log and with the flag that disturbs a
+ * leader: a
  * server that reads it takes over its term.
  */
 export function requestVote({ term, candidate }: { term: number; candidate: number }): Buffer {
@@ -65,8 +66,8 @@ export function requestVote({ term, candidate }: { term: number; candidate: numb
   return message;
 }
 
-/** A beat of a leader, as it goes over a link between servers. */
-export function beat({ term, promotionTerm }: { term: number; promotionTerm: number }): Buffer {
+/** A leader's heartbeat, as sent on a peer connection. */
+export function heartbeat({ term, promotionTerm }: { term: number; promotionTerm: number }): Buffer {
   const message = Buffer.alloc(4 + 42);
   message.writeUInt32LE(42, 0);
   message.writeUInt8(1, 4);
@@ -77,7 +78,7 @@ export function beat({ term, promotionTerm }: { term: number; promotionTerm: num
 }
 
 /**
- * Greet with the key, say something, and listen until the other side hangs up.
+ * Authenticate with the key, send a message, and read until the other side hangs up.
  *
  * @throws Error when it has not hung up after 5 s, or does before the greeting is over
  */
@@ -104,7 +105,7 @@ export async function greetAndSay(port: number, key: string, identity: Identity,
 /**
  * Send these bytes and listen until the other side hangs up.
  *
- * @returns all that it said
+ * @returns all bytes received
  * @throws Error when it has not hung up after 5 s
  */
 export async function converse(port: number, chunks: readonly Buffer[]): Promise<Buffer> {
@@ -118,7 +119,7 @@ export async function converse(port: number, chunks: readonly Buffer[]): Promise
 }
 
 /**
- * Open connections that say nothing, do something meanwhile, and wait until the other side has hung up on all of them.
+ * Open silent connections, run an action, and wait until the other side has closed them all.
  *
  * @returns milliseconds from the first connection to the last end
  */
@@ -150,7 +151,7 @@ async function within(hungUp: Promise<unknown>, socket: Socket): Promise<void> {
   const late = after(patience, 'late', { signal: controller.signal }).catch(() => 'stopped');
   try {
     if ((await Promise.race([hungUp, late])) === 'late') {
-      throw new Error(`the server has not hung up after ${patience} ms; it keeps strangers`);
+      throw new Error(`the server has not hung up after ${patience} ms; it keeps unauthenticated clients`);
     }
   } finally {
     controller.abort();

@@ -1,4 +1,4 @@
-/** R20: a failover in the middle of a deploy that raises max_connections makes a server the primary that has more than the others. */
+/** R20: a failover during a deploy that raises max_connections leaves a primary with a higher limit than the rest. */
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { ServerGroup, type Server } from './server-group.js';
 import { healthy } from './serving.js';
@@ -21,11 +21,11 @@ beforeEach(() => {
 });
 
 it('the others take what it has, and go on replaying', async () => {
-  const [successor] = group.standbys as [Server];
+  const [newPrimary] = group.standbys as [Server];
   expect(await group.primary.value('SELECT pgraft_transfer_leadership($1)', [deployed])).toBe(true);
-  await successor.shows({ role: 'primary', writable: true }, 20_000);
+  await newPrimary.shows({ role: 'primary', writable: true }, 20_000);
 
-  // Both others start again at once, which may cost the successor its majority for a moment: then one of them leads.
+  // Both standbys restart together. The new primary may briefly lose its majority, and then one of them leads.
   const { primary } = await healthy(group, 30_000);
   await group.write(primary);
   await healthy(group, 30_000);

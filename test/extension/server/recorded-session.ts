@@ -1,4 +1,6 @@
-/** A client's session that notes every message of the server as it comes off the wire, whatever the driver makes of it. */
+/**
+ * A client's session that notes every message of the server as it comes off the wire, whatever the driver makes of it.
+ */
 import { Socket } from 'node:net';
 import pg from 'pg';
 import { secrets } from '../../support/node-container.js';
@@ -39,7 +41,8 @@ export class RecordedSession {
   }
 
   /**
-   * The types of the messages that have come, one letter each: C CommandComplete, E ErrorResponse, N NoticeResponse, Z ReadyForQuery,
+   * The types of the messages that have come, one letter each: C CommandComplete, E ErrorResponse, N NoticeResponse, Z
+   * ReadyForQuery,
    * 1 ParseComplete, 2 BindComplete, n NoData. From the last `forget()` on.
    */
   get received(): string {

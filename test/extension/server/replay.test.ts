@@ -13,7 +13,7 @@ let group: ServerGroup;
 let relay: string;
 let listener: Server;
 
-/** Two servers that form a group; the second one's address in it is that of a relay, which records what the first one says. */
+/** A group of two. The second server's address is a relay that records what the first one sends. */
 beforeAll(async () => {
   group = await ServerGroup.create(['primary', 'replica1'], (place, { id, raftPort }) =>
     id === 2 ? ['--env', `PGRAFT_ADVERTISE_ADDRESS=${place.prefix}-relay:${raftPort}`] : [],
@@ -44,7 +44,7 @@ beforeEach(() => {
   group.showLogsOnFailure();
 });
 
-/** What the first server said in a connection that went beyond the greeting. */
+/** What the first server sent on a connection that completed the handshake. */
 function recorded(): Buffer {
   const script = `find /tmp/kept -type f -size +${helloSize + proofSize}c | head -n 1 | xargs -r cat`;
   return execFileSync('docker', ['exec', relay, 'sh', '-c', script], { timeout: 10_000 });

@@ -9,11 +9,11 @@ const cannotChange = '55P02';
 const insert = 'INSERT INTO kept SELECT coalesce(max(id), 0) + 1 FROM kept';
 const autoConf = `${data}/postgresql.auto.conf`;
 
-/** Who confirms commits and whom a standby follows is the role worker's to say, and nobody else's. */
+/** Only the role worker may set the synchronous standbys and the upstream server. */
 export function roleSettings(group: () => ServerGroup): void {
   let now: Serving;
 
-  /** As somebody would who knows that ALTER SYSTEM refuses, and then a reload. */
+  /** Edits the file directly, since ALTER SYSTEM refuses, and reloads. */
   function edit(server: Server, ...lines: readonly string[]): void {
     server.exec(['sh', '-c', `cat >>${autoConf}`], `${lines.join('\n')}\n`);
     server.sql('SELECT pg_reload_conf()');
@@ -82,7 +82,7 @@ export function roleSettings(group: () => ServerGroup): void {
     });
   });
 
-  it('but whoever gets WAL or changes may say for how long it is busy', () => {
+  it('but a replication client may choose its own timeout', () => {
     const login = "replication=database dbname=postgres options='-c wal_sender_timeout=10min'";
     expect(now.primary.exec(['psql', '-XAtc', 'SHOW wal_sender_timeout', login]).trim()).toBe('10min');
   });

@@ -66,7 +66,7 @@ export class Server extends NodeContainer {
       name,
       id,
       options: [
-        // of which these tests ask nothing: a process in each server every ten seconds
+        // these tests do not need it, and it starts a process in each server every ten seconds
         '--no-healthcheck',
         ...publish(ports.postgres, 5432),
         ...publish(ports.raft, 7000 + id),
@@ -127,7 +127,7 @@ export class Server extends NodeContainer {
     return this.exec(['head', '-n1', `${data}/postmaster.pid`]).trim();
   }
 
-  chain(): string {
+  history(): string {
     return this.exec(['cat', `${data}/pgraft.chain`]);
   }
 
@@ -157,7 +157,7 @@ export class ServerGroup {
   }
 
   /**
-   * The network and the containers, which wait for what they shall do.
+   * Creates the network and the containers, which wait to be configured.
    *
    * @param options more arguments of `docker run`
    */

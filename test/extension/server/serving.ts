@@ -1,4 +1,4 @@
-/** Which server of a group is the primary now, whichever was it before. */
+/** Finds the current primary of a group. */
 import { eventually } from '../../support/eventually.js';
 import { streams, type Server, type ServerGroup } from './server-group.js';
 
@@ -51,5 +51,5 @@ export async function healthy(group: ServerGroup, deadline: number): Promise<Ser
 
 /** The promotions in the history of the server's data, one a line, oldest first (R1). */
 export function links(server: Server): string[] {
-  return server.chain().trimEnd().split('\n').slice(1);
+  return server.history().trimEnd().split('\n').slice(1);
 }

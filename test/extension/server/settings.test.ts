@@ -41,10 +41,10 @@ function postgres(settings: Settings, args: string) {
   return { status, stdout, stderr };
 }
 
-/** As every start it loads the extension, then prints this value instead of serving (and logs no warnings on the way). */
+/** Loads the extension like any start, then prints this value instead of serving. Logs no warnings. */
 const load = (settings: Settings) => postgres(settings, '-C shared_memory_size_in_huge_pages');
 
-/** Start; a server that gets past the settings ends too, for want of a directory for its socket. */
+/** A server that accepts the settings also exits, because its socket directory is missing. */
 const start = (settings: Settings) => postgres(settings, '-c listen_addresses= -c unix_socket_directories=/nowhere');
 
 const nodes = (count: number) =>

@@ -60,20 +60,20 @@ describe('the SQL page', () => {
     return found as Server;
   }
 
-  /** The page's example addresses are those of nobody here. */
+  /** The page's example addresses do not exist here. */
   function here(sql: string): string {
     return sql.replaceAll(/'10\.0\.0\.1([23])'/g, (_, id: string) => `'${server(Number(id)).hostname}'`);
   }
 
   async function run({ sql, psql }: PageStatement): Promise<Row[]> {
-    // nobody accepts commits before the first statement
+    // no server accepts commits before the first statement
     const target = sql.startsWith('SELECT pgraft_init(') ? group.primary : await primary();
     const rows = psql ? throughPsql(here(sql)) : (await target.query(here(sql), [], undefined, settled)).rows;
     console.info(`${here(sql)}\n${rows.map((row) => JSON.stringify(row)).join('\n')}`);
     return rows;
   }
 
-  /** psql as the page runs it, told by the environment where the cluster is. */
+  /** psql as the page runs it, with the cluster's address in the environment. */
   function throughPsql(sql: string): Row[] {
     const environment = {
       PGHOST: members.map(({ hostname }) => hostname).join(','),
@@ -112,7 +112,7 @@ describe('the SQL page', () => {
       await group.write(await primary());
     };
 
-  /** Two alone have no majority while the deposed one starts again: who leads next would be left to chance. */
+  /** Two servers have no majority while the deposed one restarts, so the next leader would be random. */
   async function threeMembers(): Promise<void> {
     if (members.length === 3) return;
     const { hostname, raftPort } = server(3);
@@ -301,7 +301,7 @@ describe('the SQL page', () => {
       if (statement === undefined) throw new Error('the page has fewer statements');
       expect(statement.sql.startsWith(beginning), `${statement.sql} begins with ${beginning}`).toBe(true);
       if (beginning.includes('transfer')) await threeMembers();
-      // the drill begins on its first server, as somebody who reads only that section would
+      // the drill begins on the first server, as it would for a reader of only that section
       if (statement.psql && beginning.includes('transfer') && (await primary()).id === 2) {
         await (await primary()).query('SELECT pgraft_transfer_leadership(1)');
         await server(1).shows({ writable: true }, settled);

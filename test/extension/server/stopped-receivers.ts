@@ -1,7 +1,7 @@
 import type { Server } from './server-group.js';
 import { eventually } from '../../support/eventually.js';
 
-/** A group in which nobody confirms anything: the WAL receivers stand still, while Raft, and so the lease, lives on. */
+/** A group in which no commit is confirmed: the WAL receivers are suspended, while Raft keeps the lease alive. */
 export class StoppedReceivers {
   private readonly stopped: { server: Server; pid: string }[] = [];
 

@@ -1,4 +1,4 @@
-/** A database of the cluster subscribes to another one, which must go on sending what a failover could lose. */
+/** A database of the cluster subscribes to a publisher, which must resend anything that a failover could lose. */
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { ServerGroup, type Server } from './server-group.js';
@@ -30,7 +30,7 @@ function publisher(primary: Server, query: string): string {
   return primary.exec(psql).trim();
 }
 
-it('the publisher is told of a row only when a standby has it, although subscriptions commit asynchronously', async () => {
+it('the publisher is notified of a row only when a standby has it, although subscriptions commit asynchronously', async () => {
   const { primary, standbys } = await serving(group, 20_000);
   primary.exec(['bash', '-c', start]);
   publisher(primary, 'CREATE TABLE fed (id int)');
@@ -58,7 +58,7 @@ it('the publisher is told of a row only when a standby has it, although subscrip
     expect(publisher(primary, confirmed)).toBe('f');
     receivers.resume();
     await eventually(
-      'the publisher to be told',
+      'the publisher to be notified',
       () => publisher(primary, confirmed),
       (seen) => seen === 't',
       30_000,
@@ -75,7 +75,7 @@ it('nor when the wait for the standby is cancelled, or the worker is terminated 
   try {
     publisher(primary, 'INSERT INTO fed VALUES (3)');
     const end = publisher(primary, 'SELECT pg_current_wal_flush_lsn()');
-    const told = () =>
+    const reported = () =>
       publisher(primary, `SELECT confirmed_flush_lsn >= '${end}' FROM pg_replication_slots WHERE slot_name = 'fed'`);
     const waiting = `SELECT pid FROM pg_stat_activity
       WHERE backend_type = 'logical replication apply worker' AND wait_event = 'SyncRep'`;
@@ -95,9 +95,9 @@ it('nor when the wait for the standby is cancelled, or the worker is terminated 
       (pid) => pid !== undefined && pid !== first,
       20_000,
     );
-    expect(told()).toBe('f');
+    expect(reported()).toBe('f');
     receivers.resume();
-    await eventually('the publisher to be told', told, (seen) => seen === 't', 30_000);
+    await eventually('the publisher to be notified', reported, (seen) => seen === 't', 30_000);
   } finally {
     receivers.resume();
   }

@@ -22,7 +22,7 @@ export function survival(group: () => ServerGroup): void {
   const server = ({ primary, standbys }: Serving, place: Place) =>
     place === 'primary' ? primary : (standbys[place === 'first standby' ? 0 : 1] as Server);
 
-  /** A server that was taken down comes back by one start, and one more for each time that its data had to be made to fit. */
+  /** A stopped server needs one start to return, plus one for each rewind or clone. */
   async function startsOnce(target: Server, takeDown: () => Promise<void>): Promise<Serving> {
     const started = countStarts(target);
     const rejoined = countRejoins(target);
@@ -44,7 +44,7 @@ export function survival(group: () => ServerGroup): void {
   function expectHistory(after: Serving, before: readonly string[], promotions: number): void {
     expect(links(after.primary)).toHaveLength(before.length + promotions);
     expect(links(after.primary).slice(0, before.length)).toEqual(before);
-    for (const standby of after.standbys) expect(standby.chain()).toBe(after.primary.chain());
+    for (const standby of after.standbys) expect(standby.history()).toBe(after.primary.history());
   }
 
   describe('a worker that is terminated comes back within 3 s without the server, and costs no promotion', () => {
@@ -74,7 +74,7 @@ export function survival(group: () => ServerGroup): void {
     });
   });
 
-  it('R17: the consensus worker of the primary, terminated, takes the leadership along: the server stops, and one is promoted anew', async () => {
+  it('R17: the consensus worker of the primary, terminated, takes the leadership along: the server stops, and one is promoted again', async () => {
     const { primary } = await healthy(group(), recovery);
     await group().write(primary);
     const history = links(primary);
@@ -87,7 +87,7 @@ export function survival(group: () => ServerGroup): void {
     expectHistory(after, history, 1);
   });
 
-  describe('a server whose process is killed starts once more, in recovery; if it was the primary, one is promoted anew', () => {
+  describe('a server whose process is killed starts once more, in recovery; if it was the primary, one is promoted again', () => {
     it.each<[string, Place, Victim]>([
       ['the consensus worker of a standby', 'first standby', (standby) => standby.workerPid('consensus')],
       ['the role worker of a standby', 'second standby', (standby) => standby.workerPid('role')],
@@ -121,7 +121,8 @@ export function survival(group: () => ServerGroup): void {
     await writes(fill);
     const names = group().servers.map(({ hostname }) => hostname);
     for (let round = 0; round < 2; round++) {
-      // dirty pages, so that the checkpoint after the promotion is not done before it is stopped, and replay begins on the timeline before
+      // dirty pages, so that the checkpoint after the promotion is not done before it is stopped, and replay begins on
+      // the timeline before
       await writes(`UPDATE wide SET g = g + 1 WHERE g % 10 = ${round}`);
       now = await healthy(group(), 10_000);
       const history = links(now.primary);
@@ -130,7 +131,7 @@ export function survival(group: () => ServerGroup): void {
         const checkpoints = await group().each((each) => each.value('SELECT timeline_id FROM pg_control_checkpoint()'));
         for (const timeline of checkpoints) expect(timeline).toBeLessThan(promotion_timeline ?? 0);
       }
-      // whoever is promoted next has replayed across the promotion
+      // the next primary has replayed across the promotion
       const promotions = names.map((name) => Number(docker(['exec', name, 'sh', '-c', countPromotions])));
       docker(['kill', ...names]);
       docker(['start', ...names]);

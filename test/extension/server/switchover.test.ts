@@ -1,4 +1,4 @@
-/** Leadership goes to the server that it was asked to go to, without a lost row, or everything stays as it was. */
+/** A switchover moves leadership to the requested server without losing a row, or changes nothing. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually, happensWithin } from '../../support/eventually.js';
 import { secrets } from '../../support/node-container.js';
@@ -11,7 +11,7 @@ import { StoppedReceivers } from './stopped-receivers.js';
 
 const notCommitted = 'this server does not accept commits';
 const login = { user: 'postgres', password: secrets.superuser_password, database: 'postgres' };
-/** Longer than commits wait when a hand-over comes to nothing. */
+/** Longer than commits are held by an aborted switchover. */
 const patience = { connect: 5_000, statement: 10_000 };
 const transfer = 'SELECT pgraft_transfer_leadership($1)';
 const atTheGate = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgraftHandOver'";
@@ -23,7 +23,7 @@ const rounds = 4;
 let group: ServerGroup;
 let load: WriteLoad;
 
-/** Longer than PostgreSQL takes to start again under the sanitizers, whoever else computes. */
+/** Longer than a restart of PostgreSQL under the sanitizers on a busy machine. */
 const patientElections: MoreOptions = () => [
   '--env',
   "PGRAFT_POSTGRES_SETTINGS=shared_buffers = '32MB'\npgraft.election_timeout = '10s'",
@@ -70,7 +70,7 @@ const comesBackAsItWas = (server: Server) => {
 describe('pgraft_transfer_leadership() under a write load', () => {
   formed(['primary', 'replica1', 'replica2']);
 
-  it(`hands over to the server that is named ${rounds} times of ${rounds}, and no acknowledged row is lost`, async () => {
+  it(`switches over to the server that is named ${rounds} times of ${rounds}, and no acknowledged row is lost`, async () => {
     await begin();
     for (let round = 0; round < rounds; round += 1) {
       await goesOn();
@@ -82,12 +82,12 @@ describe('pgraft_transfer_leadership() under a write load', () => {
       expect((await serving(group, 30_000)).primary).toBe(target);
       comesBackAsItWas(primary);
     }
-    // who waited at the gate was told that nothing was written; in a single transfer there may be nobody
+    // held commits got an error saying that nothing was committed; a single transfer may hold none
     expect(load.failures.get(notCommitted)).toBeGreaterThan(0);
     await nothingLost((await serving(group, 30_000)).primary);
   });
 
-  it('loses no commit that waited for nobody', async () => {
+  it('loses no commit that waited for no standby', async () => {
     const { primary, standbys } = await serving(group, 30_000);
     const [target] = standbys as [Server];
     await primary.query('CREATE TABLE hasty (entry int)');
@@ -173,10 +173,11 @@ describe('pgraft_transfer_leadership() under a write load', () => {
 });
 
 describe('pgraft_transfer_leadership() of two servers, where each is needed for the other to be promoted', () => {
-  // the new leader has no majority until the old primary is back: if that takes longer than the election timeout, either may lead next
+  // the new leader has no majority until the old primary is back: if that takes longer than the election timeout,
+  // either may lead next
   formed(['primary', 'replica1'], patientElections);
 
-  it(`hands over ${rounds} times of ${rounds} under a write load, and no acknowledged row is lost`, async () => {
+  it(`switches over ${rounds} times of ${rounds} under a write load, and no acknowledged row is lost`, async () => {
     await begin();
     for (let round = 0; round < rounds; round += 1) {
       await goesOn();

@@ -1,11 +1,11 @@
-/** One group of three, formed once: first what leaves it as it is, then what stops, kills and cuts off its servers. */
+/** One shared group of three: first the read-only tests, then those that stop, kill and partition its servers. */
 import { afterAll, beforeAll, beforeEach } from 'vitest';
 import { forming } from './forming.js';
 import { keyFile } from './key-file.js';
 import { leadership } from './leadership.js';
 import { ServerGroup } from './server-group.js';
 import { sqlFunctions } from './sql-functions.js';
-import { strangers } from './strangers.js';
+import { unauthenticatedClients } from './unauthenticated-clients.js';
 import { survival } from './survival.js';
 import { voting } from './voting.js';
 
@@ -34,7 +34,7 @@ beforeEach(() => {
 
 forming(group);
 sqlFunctions(group);
-strangers(group);
+unauthenticatedClients(group);
 keyFile(group);
 leadership(group);
 survival(group);

@@ -8,7 +8,7 @@ const recovery = 30_000;
 const programs = '/usr/lib/postgresql/17/bin';
 const go = '/tmp/copy';
 
-/** A server whose data is made anew has no PostgreSQL, and its member of the Raft group votes all the same (decision 0023). */
+/** A server keeps voting while PostgreSQL is down for a rewind or clone (decision 0023). */
 export function voting(group: () => ServerGroup): void {
   const asRoot = (server: Server, script: string) => {
     docker(['exec', '--user', 'root', server.hostname, 'sh', '-ec', script]);
@@ -36,7 +36,7 @@ export function voting(group: () => ServerGroup): void {
     await server.logs('votes while PostgreSQL is away', logged, recovery);
   }
 
-  /** Into a table of its own: of a write that took too long nobody knows whether it was made. */
+  /** Uses a separate table, because the outcome of a timed-out write is unknown. */
   async function takesWrites(server: Server): Promise<void> {
     const write = () => server.query('INSERT INTO tried DEFAULT VALUES').then(() => 'written', String);
     await eventually('a write', write, (outcome) => outcome === 'written', recovery);

@@ -9,8 +9,8 @@ const members = 'SELECT count(*)::int FROM pgraft_get_nodes()';
 const voter = 'SELECT voter FROM pgraft_get_nodes() WHERE node_id = $1';
 const heartbeats = 'SELECT heartbeats_sent FROM pgraft_get_cluster_status()';
 /**
- * As many as a leader of three sends in a second: a change without a barrier takes some milliseconds, and a stream whose receiver
- * stands still ends after three (wal_sender_timeout), whereupon a removal is refused.
+ * As many as a leader of three sends in a second. A change without a barrier takes milliseconds. A stream with a
+ * suspended receiver ends after three seconds (wal_sender_timeout), and the removal is then refused.
  */
 const manyHeartbeats = 25;
 const changeDeadline = 30_000;
@@ -34,7 +34,7 @@ export function barrier(group: () => ServerGroup): void {
       await unflushed(primary);
       const removal = watched(change(primary, remove, [removed.id]));
 
-      await beats(primary, manyHeartbeats);
+      await awaitHeartbeats(primary, manyHeartbeats);
       expect(removal.soFar).toBe('waits');
       expect(await primary.value(members)).toBe(3);
 
@@ -43,19 +43,19 @@ export function barrier(group: () => ServerGroup): void {
       expect(await primary.value(members)).toBe(2);
     });
 
-    it('lets nobody vote who has not the WAL itself', async () => {
+    it('lets no server vote before it has the WAL', async () => {
       const { primary, standbys } = await serving(group(), 30_000);
       const newcomer = standbys[1] as Server;
       await change(primary, remove, [newcomer.id]);
       await standsAlone(newcomer);
-      // it joins Raft, but follows nobody
+      // it joins Raft, but does not stream
       frozen = { server: newcomer, pid: newcomer.workerPid('role') };
       newcomer.exec(['kill', '-STOP', frozen.pid]);
       const addition = watched(add(primary, newcomer));
       const isVoter = () => primary.value(voter, [newcomer.id]);
       await eventually(`${newcomer.name} to be a member`, isVoter, (seen) => seen !== undefined, 15_000);
 
-      await beats(primary, manyHeartbeats);
+      await awaitHeartbeats(primary, manyHeartbeats);
       expect(addition.soFar).toBe('waits');
       expect(await isVoter()).toBe(false);
 
@@ -66,18 +66,18 @@ export function barrier(group: () => ServerGroup): void {
   });
 }
 
-/** WAL that is on the primary alone: a commit that waits for nobody. */
+/** Writes WAL that only the primary has, with a commit that waits for no standby. */
 async function unflushed(primary: Server): Promise<void> {
   await primary.query('SET synchronous_commit = local; CREATE TABLE IF NOT EXISTS unflushed (id int)');
 }
 
-async function beats(primary: Server, count: number): Promise<void> {
+async function awaitHeartbeats(primary: Server, count: number): Promise<void> {
   const before = Number(await primary.value(heartbeats));
   const sent = async () => Number(await primary.value(heartbeats)) - before;
   await eventually(`${count} heartbeats`, sent, (now) => now >= count, 20_000);
 }
 
-/** It knows that it was removed, and streams from nobody. */
+/** It knows that it was removed, and has stopped streaming. */
 async function standsAlone(server: Server): Promise<void> {
   await server.shows({ state: 'unavailable' }, 10_000);
   const stream = `SELECT current_setting('primary_conninfo') = '' AND NOT EXISTS (SELECT FROM pg_stat_wal_receiver)`;
@@ -95,7 +95,7 @@ async function add(primary: Server, server: Server): Promise<unknown> {
   return change(primary, 'SELECT pgraft_add_node($1, $2, $3) AS done', [server.id, server.hostname, server.raftPort]);
 }
 
-/** Whoever was removed is added again. */
+/** Adds all removed servers again. */
 async function allMembers(group: ServerGroup): Promise<void> {
   const shown = await group.each(async (server) => ({ server, ...(await server.status()) }));
   const primary = shown.find(({ role }) => role === 'primary')?.server;
@@ -106,7 +106,7 @@ async function allMembers(group: ServerGroup): Promise<void> {
   }
 }
 
-/** What a promise has come to so far, without waiting for it. */
+/** The current state of a promise, without awaiting it. */
 function watched<T>(outcome: Promise<T>): { soFar: string; readonly outcome: Promise<T> } {
   const seen = { soFar: 'waits', outcome };
   const settle = (come: unknown) => {

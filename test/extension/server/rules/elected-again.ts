@@ -8,7 +8,7 @@ const notAccepted = '57P03';
 /** R17, for a group of one, which always elects the same server again. */
 export function electedAgain(group: () => ServerGroup): void {
   describe('R17: a primary that is deposed, and elected again at once', () => {
-    it('accepts no commit under its old promotion, and restarts to be promoted anew', async () => {
+    it('accepts no commit under its old promotion, and restarts to be promoted again', async () => {
       const server = group().primary;
       const { promotion_term } = await server.shows({ role: 'primary', writable: true }, 20_000);
       await server.query('CREATE TABLE IF NOT EXISTS again (id serial PRIMARY KEY)');

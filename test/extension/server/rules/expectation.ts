@@ -14,12 +14,12 @@ const stopWhenItExpects = (worker: string, postmaster: string, term: number) => 
   kill -STOP ${worker} && kill -HUP ${postmaster}`;
 
 export function expectation(group: () => ServerGroup): void {
-  it('R1: a standby that has connected asks for no WAL before the link of the promotion is beside its data', async () => {
+  it('R1: a standby that has connected asks for no WAL before the history entry of the promotion is beside its data', async () => {
     for (let attempt = 1; ; attempt += 1) {
       const { primary, standbys } = await serving(group(), 30_000);
       const [next, other] = standbys as [Server, Server];
       const { current_term } = await primary.status();
-      const chain = other.chain();
+      const history = other.history();
       const logged = other.log().length;
       const worker = other.workerPid('role');
       const script = stopWhenItExpects(worker, other.postmasterPid(), current_term);
@@ -32,7 +32,7 @@ export function expectation(group: () => ServerGroup): void {
           (s) => s.startsWith('T'),
           10_000,
         );
-        if (other.chain() !== chain) {
+        if (other.history() !== history) {
           expect(attempt).toBeLessThan(attempts);
           continue;
         }
@@ -44,7 +44,7 @@ export function expectation(group: () => ServerGroup): void {
           10_000,
         );
         expect(other.log().slice(logged)).not.toContain('started streaming');
-        expect(other.chain()).toBe(chain);
+        expect(other.history()).toBe(history);
         return;
       } finally {
         other.exec(['kill', '-CONT', worker]);

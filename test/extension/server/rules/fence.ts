@@ -40,7 +40,7 @@ export function fence(group: () => ServerGroup): void {
       const after = await serving(group(), 40_000);
       expect(after.primary).toBe(primary);
       expect((await primary.status()).promotion_term).toBe(promotion_term);
-      expect(standby.chain()).toBe(primary.chain());
+      expect(standby.history()).toBe(primary.history());
       expect(await standby.value('SELECT count(*) FROM by_hand')).toBe(0);
     });
   });

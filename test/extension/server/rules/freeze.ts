@@ -109,7 +109,7 @@ export function freeze(group: () => ServerGroup): void {
   });
 }
 
-/** As somebody would who knows that ALTER SYSTEM refuses, and then a reload. */
+/** Edits the file directly, since ALTER SYSTEM refuses, and reloads. */
 function edit(server: Server, line: string): void {
   server.exec(['sh', '-c', `cat >>${autoConf}`], line);
   server.sql('SELECT pg_reload_conf()');

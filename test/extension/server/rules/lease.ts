@@ -5,7 +5,7 @@ import { pauseContainer } from '../../../support/pause-container.js';
 import { RecordedSession } from '../recorded-session.js';
 import type { Server, ServerGroup } from '../server-group.js';
 import { serving } from '../serving.js';
-import { successor } from './terms.js';
+import { newPrimary } from './terms.js';
 
 const notAccepted = '57P03';
 const insert = 'INSERT INTO leased DEFAULT VALUES';
@@ -15,7 +15,7 @@ interface Refusal {
   readonly detail?: string;
 }
 
-/** R15: without its lease a primary accepts no commit, also in a session that waits for nobody. */
+/** R15: without its lease a primary accepts no commit, not even one that waits for no standby. */
 export function lease(group: () => ServerGroup): void {
   const refusal = async (session: RecordedSession, text: string): Promise<Refusal | undefined> =>
     session.simple(text).then(
@@ -23,15 +23,15 @@ export function lease(group: () => ServerGroup): void {
       (error: unknown) => error as Refusal,
     );
 
-  /** Only what sits in the sessions keeps this server from committing: nothing is there to stop it. */
+  /** Only the gate in the sessions keeps this server from committing: no worker can stop it. */
   function stopRoleWorker(server: Server): { resume(): void } {
     const worker = server.workerPid('role');
     server.exec(['kill', '-STOP', worker]);
     return { resume: () => server.attempt(['kill', '-CONT', worker]) };
   }
 
-  describe('R15: a primary whose lease has run out, and whose role worker stands still', () => {
-    it('refuses commits, with the cause, when its consensus worker stands still too; later it is a standby', async () => {
+  describe('R15: a primary whose lease has run out, and whose role worker is suspended', () => {
+    it('refuses commits, with the cause, when its consensus worker is suspended too; later it is a standby', async () => {
       const { primary, standbys } = await serving(group(), 30_000);
       await primary.query('CREATE TABLE IF NOT EXISTS leased (id serial PRIMARY KEY)');
       const session = await RecordedSession.open(primary);
@@ -49,7 +49,7 @@ export function lease(group: () => ServerGroup): void {
         );
         expect(refused?.code).toBe(notAccepted);
         expect(refused?.detail).toContain('its lease has run out');
-        const next = await successor(standbys, 20_000);
+        const next = await newPrimary(standbys, 20_000);
         await next.query('INSERT INTO leased VALUES (-15)');
         expect(await refusal(session, insert)).toMatchObject({ code: notAccepted });
       } finally {
@@ -70,7 +70,7 @@ export function lease(group: () => ServerGroup): void {
       const role = stopRoleWorker(primary);
       try {
         await pauseContainer(primary.hostname);
-        await successor(standbys, 20_000);
+        await newPrimary(standbys, 20_000);
         const outcome = refusal(session, 'INSERT INTO leased VALUES (-16)');
         docker(['unpause', primary.hostname]);
         expect(await outcome).toMatchObject({ code: notAccepted });

@@ -6,9 +6,9 @@ import { openSession } from '../../../support/primary-connection.js';
 import { mustRun } from '../../../support/shell.js';
 import type { Server, ServerGroup } from '../server-group.js';
 import { serving } from '../serving.js';
-import { successor } from './terms.js';
+import { newPrimary } from './terms.js';
 
-/** Times are milliseconds since 1970, of the one clock that servers and tests have here. */
+/** Unix time in milliseconds. Servers and tests share one clock here. */
 interface Login {
   readonly began: number;
   readonly ended: number;
@@ -22,10 +22,10 @@ interface Election {
 const login = { user: 'postgres', password: secrets.superuser_password, database: 'postgres' };
 const patience = { connect: 10_000, statement: 10_000 };
 const betweenLogins = 100;
-/** For how long from its election on a server lets them wait, less what its log rounds off. */
+/** How long after its election a server holds logins, minus the rounding of log timestamps. */
 const held = 499;
 
-/** New sessions, whatever has become of those before. @returns what ends that, and tells of all */
+/** Keeps opening sessions, without waiting for earlier ones. @returns a function that stops and reports them all */
 function keepComing({ ports }: Server): () => Promise<Login[]> {
   const logins: Promise<Login>[] = [];
   const come = async (): Promise<Login> => {
@@ -41,7 +41,7 @@ function keepComing({ ports }: Server): () => Promise<Login[]> {
   };
 }
 
-/** What the servers' logs say of who was elected. Asked without blocking, since the logins are timed here meanwhile. */
+/** The election according to the servers' logs. Asynchronous, because logins are being timed meanwhile. */
 async function election(servers: readonly Server[], logged: readonly number[]): Promise<Election | undefined> {
   for (const [server, { id, hostname }] of servers.entries()) {
     const { output } = await mustRun('docker', ['logs', hostname]);
@@ -63,7 +63,7 @@ export function logins(group: () => ServerGroup): void {
   it('who comes to the elected server waits for its promotion, for half a second at most', async () => {
     const { primary, standbys } = await serving(group(), 30_000);
     const logged = standbys.map((standby) => standby.log().length);
-    // nobody is promoted until they go on
+    // no server is promoted until they resume
     signalStartup(standbys, 'STOP');
     const leave = standbys.map(keepComing);
     try {
@@ -81,7 +81,7 @@ export function logins(group: () => ServerGroup): void {
     } finally {
       await Promise.allSettled(leave.map(async (end) => end()));
       signalStartup(standbys, 'CONT');
-      await successor(standbys, 20_000);
+      await newPrimary(standbys, 20_000);
       docker(['start', primary.hostname]);
       await serving(group(), 40_000);
     }

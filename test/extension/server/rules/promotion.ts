@@ -5,7 +5,7 @@ import { RecordedSession } from '../recorded-session.js';
 import type { Server, ServerGroup } from '../server-group.js';
 import { serving } from '../serving.js';
 import { ended, makeTable, read, removeWhatIsRead } from './readers.js';
-import { successor } from './terms.js';
+import { newPrimary } from './terms.js';
 
 /** In one message, so that nothing on the way to the server takes time in between. */
 const writeAtOnce = `
@@ -26,7 +26,7 @@ async function write(session: RecordedSession): Promise<unknown> {
 
 /** R9: promotion waits for no reader. */
 export function promotion(group: () => ServerGroup): void {
-  it('R9: a server is promoted although a reader stands in the way of the WAL that it has yet to replay', async () => {
+  it('R9: a server is promoted although a reader blocks the WAL that it has yet to replay', async () => {
     const { primary, standbys } = await serving(group(), 30_000);
     await makeTable(primary);
     await serving(group(), 10_000);
@@ -46,7 +46,7 @@ export function promotion(group: () => ServerGroup): void {
     // the promotion ends the pause, and the conflict begins
     const logged = standbys.map((standby) => standby.log().length);
     docker(['kill', primary.hostname]);
-    const promoted = await successor(standbys, 20_000);
+    const promoted = await newPrimary(standbys, 20_000);
     await promoted.logs(ended, logged[standbys.indexOf(promoted)]);
 
     await Promise.all(readers.map((reader) => reader.end()));
@@ -63,7 +63,7 @@ export function promotion(group: () => ServerGroup): void {
     const written = sessions.map(write);
     docker(['kill', primary.hostname]);
     try {
-      const promoted = await successor(standbys, 20_000);
+      const promoted = await newPrimary(standbys, 20_000);
       expect(await written[standbys.indexOf(promoted)]).toBeUndefined();
       expect(await promoted.value('SELECT count(*) FROM early')).toBe(1);
     } finally {

@@ -7,7 +7,7 @@ const table = 'being_read';
 /** What a server logs when it ends a reader. */
 export const ended = 'due to conflict with recovery';
 
-/** A table that nobody has read or changed yet. */
+/** A table that has not been read or changed yet. */
 export async function makeTable(primary: Server): Promise<void> {
   await primary.query(`DROP TABLE IF EXISTS ${table}`);
   await primary.query(

@@ -1,4 +1,4 @@
-/** The safety rules that live in a server, each broken by its own sequence; each test has been seen to fail without its rule. */
+/** The safety rules that a server enforces. Each test has been seen to fail without its rule. */
 import { afterAll, beforeAll, beforeEach, describe } from 'vitest';
 import { ServerGroup } from '../server-group.js';
 import { barrier } from './barrier.js';

@@ -7,7 +7,7 @@ import type { Server, ServerGroup } from '../server-group.js';
 import { serving } from '../serving.js';
 import { confirmationAwaited, StoppedReceivers } from '../stopped-receivers.js';
 
-/** As somebody would start it who has the password of pgraft_replication. */
+/** Started like any client that has the password of pgraft_replication. */
 function receiveWal(from: Server, name: string, more = ''): string[] {
   const directory = `/tmp/${randomUUID()}`;
   const login = `host=${from.hostname} user=pgraft_replication application_name=${name} ${more}`;

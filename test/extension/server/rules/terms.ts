@@ -32,7 +32,7 @@ export async function freezesForNewer(server: Server, than: number, deadline: nu
 }
 
 /** Wait until one of `servers` has been promoted and says that it accepts commits. */
-export async function successor(servers: readonly Server[], deadline: number): Promise<Server> {
+export async function newPrimary(servers: readonly Server[], deadline: number): Promise<Server> {
   const look = async () => {
     const shown = await Promise.all(servers.map((server) => server.status().catch(() => undefined)));
     return servers.filter((_, i) => shown[i]?.role === 'primary' && shown[i].writable);

@@ -3,7 +3,7 @@ import { eventually } from '../../../support/eventually.js';
 import { docker } from '../../../support/node-container.js';
 import type { Server, ServerGroup } from '../server-group.js';
 import { serving } from '../serving.js';
-import { freezes, lsn, successor } from './terms.js';
+import { freezes, lsn, newPrimary } from './terms.js';
 
 /** R2: a position is read from the disk, not from shared memory. */
 export function walOnDisk(group: () => ServerGroup): void {
@@ -30,7 +30,7 @@ export function walOnDisk(group: () => ServerGroup): void {
       docker(['start', holder.hostname]);
       docker(['network', 'connect', network, other.hostname]);
 
-      expect(await successor([holder, other], 30_000)).toBe(holder);
+      expect(await newPrimary([holder, other], 30_000)).toBe(holder);
       expect(await holder.value('SELECT count(*) FROM received WHERE id = -2')).toBe(1);
       const reported = freezes(holder.log().slice(logged));
       expect(reported).not.toEqual([]);

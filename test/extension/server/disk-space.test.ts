@@ -1,4 +1,4 @@
-/** R21: a primary whose pg_wal is nearly full hands leadership over before it would panic. */
+/** R21: a primary whose pg_wal is nearly full switches over before it would panic. */
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { secrets } from '../../support/node-container.js';
@@ -35,7 +35,7 @@ const fillWhole = (server: Server) => {
   server.exec(['sh', '-c', `cat /dev/zero > ${disk}/filler 2>/dev/null || true`]);
 };
 
-it('R21: leadership goes to a server that has room, no write is lost, and nothing panics', async () => {
+it('R21: leadership goes to a server that has space, no write is lost, and nothing panics', async () => {
   const [first, second, third] = group.servers as [Server, Server, Server];
   const endpoints = group.servers.map(({ ports }) => ({ host: '127.0.0.1', port: ports.postgres }));
   const load = await WriteLoad.begin({ endpoints, login, clients: 4 });
@@ -65,7 +65,7 @@ it('R21: leadership goes to a server that has room, no write is lost, and nothin
   expect(group.servers.map((server) => server.log()).join('')).not.toMatch(/PANIC|No space left/);
 });
 
-it('a standby without room for the slots that it lacks goes on, says what it needs, and makes them later', async () => {
+it('a standby without space for its missing slots keeps running, says what it needs, and makes them later', async () => {
   const { primary } = await serving(group, 10_000);
   const standby = group.servers.find((server) => server !== primary && server.id !== 3);
   if (standby === undefined) throw new Error('one of the two with a small disk is a standby');
@@ -74,7 +74,7 @@ it('a standby without room for the slots that it lacks goes on, says what it nee
   await eventually('the standby to have made its slots', hasSlot, (has) => has === true, 10_000);
   const worker = standby.workerPid('role');
 
-  // else it makes the slot again in the room that the old one had
+  // otherwise it recreates the slot in the space that the old one freed
   standby.exec(['kill', '-STOP', worker]);
   await standby.query(`SELECT pg_drop_replication_slot('${slot}')`);
   fillWhole(standby);

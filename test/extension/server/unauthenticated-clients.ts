@@ -1,7 +1,16 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { NodeContainer, secrets } from '../../support/node-container.js';
-import { beat, challengeSize, converse, greetAndSay, hello, holdOpen, proofSize, requestVote } from './raft-client.js';
+import {
+  heartbeat,
+  challengeSize,
+  converse,
+  greetAndSay,
+  hello,
+  holdOpen,
+  proofSize,
+  requestVote,
+} from './raft-client.js';
 import type { Server, ServerGroup } from './server-group.js';
 
 const refusal = /^(\S+ \S+) UTC .*connection with (\S+) refused: .*$/gm;
@@ -9,9 +18,9 @@ const logInterval = 10_000;
 const flood = 300;
 const residentGrowthLimit = 2_048;
 
-/** Whoever is on the network without the key is nobody: no member, no vote, no change of term or leader. */
-export function strangers(group: () => ServerGroup): void {
-  /** What no stranger may change, as each server sees it. */
+/** A client without the key cannot join, vote, or change the term or the leader. */
+export function unauthenticatedClients(group: () => ServerGroup): void {
+  /** The state that an unauthenticated client must not change, as each server sees it. */
   const standing = () =>
     group().each(async (server) => {
       const { current_term, leader_id, num_nodes, promotion_term } = await server.status();
@@ -32,7 +41,7 @@ export function strangers(group: () => ServerGroup): void {
   const refused = async (server: Server) =>
     Number(await server.value('SELECT greetings_refused FROM pgraft_log_get_stats()'));
 
-  describe('a connection from a stranger', () => {
+  describe('a connection from an unauthenticated client', () => {
     const target = () => group().standbys[0] as Server;
     beforeAll(async () => {
       before = await standing();
@@ -85,7 +94,7 @@ export function strangers(group: () => ServerGroup): void {
 
     it('that greets like a leader with beats to tell, but cannot prove who it is, hears the challenge and no more', async () => {
       const bytes = hello({ from: 1, to: 2, name: 'primary', kind: 'peer' });
-      const forged = beat({ term: before[0]?.current_term ?? 0, promotionTerm: 0 });
+      const forged = heartbeat({ term: before[0]?.current_term ?? 0, promotionTerm: 0 });
       expect(await converse(target().ports.raft, [bytes, Buffer.alloc(proofSize, 7), forged])).toHaveLength(
         challengeSize,
       );
@@ -94,7 +103,7 @@ export function strangers(group: () => ServerGroup): void {
 
     it.each<[string, Buffer]>([
       ['a length that no message has', Buffer.from([0xff, 0xff, 0xff, 0xff])],
-      ['a beat of term 0', beat({ term: 0, promotionTerm: 0 })],
+      ['a heartbeat of term 0', heartbeat({ term: 0, promotionTerm: 0 })],
       ['random bytes in a frame', Buffer.concat([Buffer.from([64, 0, 0, 0]), Buffer.alloc(64, 0xa5)])],
     ])('with the key, but with nonsense behind its greeting (%s), is hung up on', async (_, nonsense) => {
       const member = { from: 3, to: 2, name: 'replica2', address: group().servers[2]?.member.split('=')[1] ?? '' };
@@ -123,16 +132,16 @@ export function strangers(group: () => ServerGroup): void {
       await expectUnmoved();
     });
 
-    it('is told of in the log at most once in ten seconds and host, however many there were, and counted', async () => {
+    it('is logged at most once in ten seconds and host, however many there were, and counted', async () => {
       await eventually(
         'a refusal in the log',
         () => refusals(target()).length,
         (count) => count > 0,
         1_000,
       );
-      const told = refusals(target());
-      for (const host of new Set(told.map(([, , of]) => of))) {
-        const times = told
+      const reported = refusals(target());
+      for (const host of new Set(reported.map(([, , of]) => of))) {
+        const times = reported
           .filter(([, , of]) => of === host)
           .map(([, time]) => Date.parse(`${time?.replace(' ', 'T')}Z`));
         for (const [i, time] of times.slice(1).entries())

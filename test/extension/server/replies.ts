@@ -11,7 +11,7 @@ interface Commit {
   /** In the same session, while the standbys confirm. */
   readonly before?: readonly string[];
   readonly statement: string;
-  /** What comes when it is confirmed. */
+  /** The reply to a confirmed commit. */
   readonly answer: string;
 }
 
@@ -67,7 +67,7 @@ interface Running {
 }
 
 /** R16: nothing unconfirmed is reported as done. */
-export function answers(group: () => ServerGroup): void {
+export function replies(group: () => ServerGroup): void {
   let now: Serving;
   let receivers: StoppedReceivers | undefined;
   let opened: RecordedSession[] = [];
@@ -175,7 +175,7 @@ export function answers(group: () => ServerGroup): void {
     ])('%s', async (_, before, statement) => {
       const session = await open();
       await session.simple(before);
-      // the first ones may write WAL: of catalog pages that nobody has read since the last checkpoint
+      // the first ones may write WAL, for catalog pages not read since the last checkpoint
       for (let i = 0; i < 3; i += 1) await session.simple(statement);
       for (let i = 0; i < 3; i += 1) expect((await session.extended(statement)).rowCount).toBe(1);
     });
