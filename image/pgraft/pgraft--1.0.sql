@@ -14,17 +14,17 @@ COMMENT ON FUNCTION pgraft_add_node(int, text, int) IS
 CREATE FUNCTION pgraft_remove_node(node_id int) RETURNS boolean
 AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE;
 COMMENT ON FUNCTION pgraft_remove_node(int) IS
-'Take a member out of the cluster; a leader hands leadership over first; true once it is none';
+'Remove a member from the cluster; a leader transfers leadership first; true once it is removed';
 
 CREATE FUNCTION pgraft_transfer_leadership(node_id int DEFAULT NULL) RETURNS boolean
 AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE;
 COMMENT ON FUNCTION pgraft_transfer_leadership(int) IS
-'Hand leadership over to a member, or to whichever suits best; true once it leads';
+'Transfer leadership to a member, by default to the best candidate; true once it leads';
 
 CREATE FUNCTION pgraft_set_config(key text, value text) RETURNS boolean
 AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE;
 COMMENT ON FUNCTION pgraft_set_config(text, text) IS
-'Set cluster_name or failover_enabled for the whole cluster; true once it is so';
+'Set cluster_name or failover_enabled for the whole cluster; true once it is applied';
 
 CREATE FUNCTION pgraft_get_config(OUT key text, OUT value text)
 RETURNS SETOF record
@@ -146,4 +146,4 @@ CREATE FUNCTION pgraft_get_events(
 )
 RETURNS SETOF record
 AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE STRICT PARALLEL RESTRICTED;
-COMMENT ON FUNCTION pgraft_get_events() IS 'What lately happened to the cluster, newest last';
+COMMENT ON FUNCTION pgraft_get_events() IS 'Recent events of the cluster, newest last';

@@ -54,7 +54,7 @@ describe('WAL that ends at the end of a segment, inside a record (R24):', () => 
 
     const logs = await Promise.all(standbys.map(async (server, index) => (await server.log()).slice(said[index])));
     for (const log of logs) {
-      expect(log).not.toMatch(/PANIC|cloned anew/);
+      expect(log).not.toMatch(/PANIC|has to be cloned/);
       expect(log.match(/entering standby mode/g)).toHaveLength(1);
     }
     await start(primary);

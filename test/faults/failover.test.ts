@@ -205,7 +205,7 @@ describe('a cluster of three that is written to:', () => {
       });
     });
     await standsBy(standby, 30_000);
-    expect(await standby.log()).toContain('it has to be cloned anew');
+    expect(await standby.log()).toContain('it has to be cloned again');
     for (const name of settings) await primary.query(`ALTER SYSTEM RESET ${name}`);
     await primary.query('SELECT pg_reload_conf()');
   });

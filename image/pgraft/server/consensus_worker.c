@@ -53,7 +53,7 @@ request_reload(SIGNAL_ARGS)
 static void
 fatal(const char *message)
 {
-	ereport(LOG, errmsg("pgraft consensus stops: %s", message), errhint("It is started anew in a second."));
+	ereport(LOG, errmsg("pgraft consensus stops: %s", message), errhint("It restarts in a second."));
 	proc_exit(1);
 }
 
@@ -67,7 +67,7 @@ reload_keys(void)
 		pgraft_consensus_use_keys(&keys);
 	else
 		ereport(LOG, errmsg("pgraft: %s", why),
-				errhint("The keys that were in use are kept. Mend the file and reload the configuration."));
+				errhint("The keys that were in use are kept. Fix the file and reload the configuration."));
 	explicit_bzero(&keys, sizeof keys);
 }
 

@@ -40,7 +40,7 @@ is_low_on_disk(bool was_low, uint64_t *bytes)
 
 	if (statvfs(XLOGDIR, &stats) != 0)
 	{
-		ereport(LOG, errcode_for_file_access(), errmsg("could not look at the file system of \"%s\": %m", XLOGDIR));
+		ereport(LOG, errcode_for_file_access(), errmsg("could not get the free space of \"%s\": %m", XLOGDIR));
 		return was_low;
 	}
 	*bytes = (uint64_t) stats.f_bavail * stats.f_frsize;
@@ -151,7 +151,7 @@ pgraft_step_disk_switchover(PgraftTick *tick)
 		set_message(tick, "no other server can take over");
 	else
 	{
-		set_message(tick, "leadership is handed over");
+		set_message(tick, "leadership is being transferred");
 		if (tick->disk_switchover_ms == 0 || pgraft_now_ms() - tick->disk_switchover_ms > RETRY_MS)
 			request_switchover(tick, node_id);
 	}

@@ -82,7 +82,7 @@ pgraft_events_load(void)
 	if (error != 0)
 	{
 		errno = error;
-		ereport(LOG, errcode_for_file_access(), errmsg("pgraft: could not read \"%s\", begins it anew: %m", path));
+		ereport(LOG, errcode_for_file_access(), errmsg("pgraft: could not read \"%s\", starting a new file: %m", path));
 		return;
 	}
 	while ((line = strsep(&rest, "\n")) != NULL)

@@ -44,7 +44,7 @@ pgraft_history_load(PgraftHistory *history)
 		history->n = pgraft_history_parse(text, history->entries, PGRAFT_MAX_PROMOTIONS, why, sizeof why);
 	if (history->n < 0)
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED), errmsg("\"%s\" is damaged: %s", history_path(), why),
-				errhint("Clone this server anew."));
+				errhint("Clone this server again."));
 	pfree(text);
 }
 

@@ -78,10 +78,9 @@ static void
 abandon_with_warning(PgraftMailbox *mailbox)
 {
 	if (abandon(mailbox))
-		ereport(
-			WARNING, errcode(ERRCODE_T_R_STATEMENT_COMPLETION_UNKNOWN),
-			errmsg("nobody waits for the change of the cluster any more; it may have been made, or may still be made"),
-			errhint("SELECT * FROM pgraft_get_nodes() and pgraft_get_config() tell."));
+		ereport(WARNING, errcode(ERRCODE_T_R_STATEMENT_COMPLETION_UNKNOWN),
+				errmsg("stopped waiting for the change of the cluster; it may have been made, or may still be made"),
+				errhint("Check with SELECT * FROM pgraft_get_nodes() and pgraft_get_config()."));
 }
 
 /* Cleanup after an ERROR or FATAL during the wait, such as a recovery conflict. */

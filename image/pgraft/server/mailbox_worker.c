@@ -31,7 +31,7 @@ finish_as_unsure(PgraftMailbox *mailbox)
 		mailbox->outcome.message,
 		"the consensus worker of this server stopped before it had an answer: the change may or may not have been made",
 		sizeof mailbox->outcome.message);
-	strlcpy(mailbox->outcome.hint, "SELECT * FROM pgraft_get_nodes() and pgraft_get_config() tell.",
+	strlcpy(mailbox->outcome.hint, "Check with SELECT * FROM pgraft_get_nodes() and pgraft_get_config().",
 			sizeof mailbox->outcome.hint);
 	finish(mailbox);
 }

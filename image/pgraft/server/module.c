@@ -61,7 +61,7 @@ refuse_older_server(void)
 	ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 			errmsg("pgraft was built for PostgreSQL %s, and this server is older: %s", PG_VERSION,
 				   GetConfigOption("server_version", false, false)),
-			errhint("Build the image anew, so that the server and its headers are of one release."));
+			errhint("Rebuild the image, so that the server and its headers are of one release."));
 }
 
 /*

@@ -271,7 +271,7 @@ pgraft_step_commit_record(PgraftTick *tick, uint64_t term)
 		return;
 	if (tick->history.n == 0 || tick->history.entries[tick->history.n - 1].term != term)
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
-				errmsg("the chain beside the data does not end with the promotion of term " UINT64_FORMAT, term));
+				errmsg("the promotion history does not end with the promotion of term " UINT64_FORMAT, term));
 	correct_own_entry(tick, GetWALInsertionTimeLine());
 	pgraft_keep_fork_segment(own_entry(tick)->parent, own_entry(tick)->fork_lsn);
 	skip_object_ids();

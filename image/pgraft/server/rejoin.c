@@ -38,9 +38,10 @@ pgraft_rejoin_load(PgraftRejoin *rejoin)
 		ereport(ERROR, errcode_for_file_access(), errmsg("could not read \"%s\": %m", rejoin_path()));
 	}
 	if (!pgraft_rejoin_parse(text, rejoin, why, sizeof why))
-		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED), errmsg("\"%s\" is damaged: %s", rejoin_path(), why),
-				errhint("It says what this server's data was worth before it was made anew; without it the server "
-						"has to be removed from the cluster and added anew."));
+		ereport(
+			ERROR, errcode(ERRCODE_DATA_CORRUPTED), errmsg("\"%s\" is damaged: %s", rejoin_path(), why),
+			errhint("It has this server's last known position from before its rewind or clone; without it the server "
+					"has to be removed from the cluster and added again."));
 	return true;
 }
 

@@ -106,7 +106,7 @@ refuse_initial_primary(void)
 	if (PrimaryConnInfo[0] != '\0')
 		ereport(FATAL, errcode(ERRCODE_CANT_CHANGE_RUNTIME_PARAM),
 				errmsg("parameter \"" CONNINFO_NAME "\" is \"%s\": pgraft sets it", PrimaryConnInfo),
-				errdetail("A server starts by streaming from nobody, until the members have told it from whom."),
+				errdetail("A server does not stream until the Raft log names its primary."),
 				errhint("Remove it from postgresql.conf and postgresql.auto.conf."));
 }
 

@@ -44,13 +44,13 @@ static const char *const action_names[] = {
 	[PGRAFT_EXPECT] = "expects the promotion of node",
 	[PGRAFT_FOLLOW] = "follows node",
 	[PGRAFT_REJOIN] = "has to make its data fit that of node",
-	[PGRAFT_TRANSFER] = "hands leadership over to node",
+	[PGRAFT_TRANSFER] = "transfers leadership to node",
 	[PGRAFT_COMMIT_INTENT] = "commits its intent to promote, node",
 	[PGRAFT_PROMOTE] = "promotes, node",
 	[PGRAFT_AWAIT_PROMOTION] = "awaits its promotion, node",
 	[PGRAFT_COMMIT_RECORD] = "commits the record of its promotion, node",
 	[PGRAFT_SERVE] = "is the primary, node",
-	[PGRAFT_GIVE_UP] = "cannot accept commits, and makes room for node",
+	[PGRAFT_GIVE_UP] = "cannot accept commits, and gives up leadership to node",
 	[PGRAFT_FENCE] = "is no longer the primary, node",
 	[PGRAFT_DISCARD] = "was promoted by hand, node",
 };
@@ -226,7 +226,7 @@ load_files(PgraftTick *tick)
 	pgraft_events_load();
 	pgraft_history_load(&tick->history);
 	if (incomplete && tick->former.state != PGRAFT_REJOIN_DONE)
-		ereport(ERROR, errmsg("this server's data is to be made anew, and must not be used"),
+		ereport(ERROR, errmsg("this server's data is to be rewound or cloned, and must not be used"),
 				errhint("The entry point does it when the server has stopped."));
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
 	pgraft_shared->role.incomplete = incomplete;

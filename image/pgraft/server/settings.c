@@ -170,8 +170,7 @@ define_replay_target(void)
 static void
 define_internal(void)
 {
-	DefineCustomIntVariable("pgraft.sync_generation",
-							"Number of the synchronous setting that stands beside it in pgraft's include file.", NULL,
+	DefineCustomIntVariable("pgraft.sync_generation", "Generation of the settings in pgraft's include file.", NULL,
 							&pgraft_sync_generation, 0, 0, INT_MAX, PGC_SIGHUP, GUC_NO_SHOW_ALL | SETTING_FLAGS, NULL,
 							pgraft_sync_generation_assign, NULL);
 	DefineCustomStringVariable("pgraft.follow_term", "Term of the promotion that a WAL receiver follows.", NULL,

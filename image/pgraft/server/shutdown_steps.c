@@ -102,8 +102,8 @@ reason_to_rejoin(const PgraftTick *tick)
 {
 	if (tick->fit != PGRAFT_FIT_CLONE)
 		return "it has WAL that the primary never had: it has to be rewound";
-	return tick->wal_is_gone ? "the primary no longer has the WAL that it lacks: it has to be cloned anew"
-							 : "its data cannot follow the primary's history: it has to be cloned anew";
+	return tick->wal_is_gone ? "the primary no longer has the WAL that it lacks: it has to be cloned again"
+							 : "its data cannot follow the primary's history: it has to be cloned again";
 }
 
 void
@@ -156,7 +156,7 @@ pgraft_step_discard(PgraftTick *tick)
 {
 	PgraftRejoin rejoin;
 
-	pgraft_refuse_commits(tick, "it was promoted by hand: its data has to be cloned anew");
+	pgraft_refuse_commits(tick, "it was promoted by hand: its data has to be cloned again");
 	if (tick->stopping)
 		return;
 	memset(&rejoin, 0, sizeof rejoin);

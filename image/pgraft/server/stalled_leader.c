@@ -73,7 +73,7 @@ describe_cause(PgraftAction due, char *buf, size_t size)
 	if (RecoveryInProgress() && due != PGRAFT_COMMIT_INTENT)
 		describe_replay(buf, size);
 	else if (!RecoveryInProgress() && pgraft_wal_disk_hangs_ms(pgraft_now_ms()) > REPORT_AFTER_MS)
-		strlcpy(buf, "the disk of pg_wal hangs: nothing written to it comes to an end", size);
+		strlcpy(buf, "the disk of pg_wal hangs: no write to it completes", size);
 	else if (due == PGRAFT_SERVE)
 		describe_setting(buf, size);
 	else

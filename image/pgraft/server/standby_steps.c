@@ -227,7 +227,7 @@ finish_rejoin_if_complete(PgraftTick *tick)
 		return;
 	pgraft_rejoin_remove();
 	tick->role.incomplete = false;
-	ereport(LOG, errmsg("pgraft: the new data is whole, past %X/%X", LSN_FORMAT_ARGS(tick->former.until_lsn)));
+	ereport(LOG, errmsg("pgraft: the new data is complete, past %X/%X", LSN_FORMAT_ARGS(tick->former.until_lsn)));
 }
 
 /* If the primary changed during the rejoin, the new goal is the current end of the new primary's WAL. */
@@ -261,7 +261,7 @@ standby_message(const PgraftTick *tick)
 	if (tick->role.incomplete)
 		return "its data is being completed";
 	if (tick->role.low_on_disk)
-		return "the file system of pg_wal is nearly full: make room there, it stops streaming without";
+		return "the file system of pg_wal is nearly full: free some space, or streaming will stop";
 	return "";
 }
 

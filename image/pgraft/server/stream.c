@@ -106,7 +106,7 @@ claim_name(const char *name)
 	only = pg_atomic_read_u64(&pgraft_shared->only_stream);
 	if (only != 0 && only != own)
 		ereport(FATAL, errcode(ERRCODE_CANNOT_CONNECT_NOW),
-				errmsg("leadership is being handed over: only the standby that takes over may stream"),
+				errmsg("a switchover is under way: only the candidate may stream"),
 				errhint("The standby connects again in a moment."));
 }
 

@@ -34,7 +34,7 @@ abort_switchover(PgraftSwitchover *switchover, const char *why)
 	pgraft_wal_release();
 	pgraft_switchover_end();
 	switchover->stage = PGRAFT_SWITCHOVER_ABORTED;
-	ereport(LOG, errmsg("pgraft: leadership stays here, and is not handed over to node %d: %s", switchover->to, why));
+	ereport(LOG, errmsg("pgraft: leadership stays here, and is not transferred to node %d: %s", switchover->to, why));
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
 	if (pgraft_shared->switchover_to == switchover->to)
 		strlcpy(pgraft_shared->switchover_error, why, sizeof pgraft_shared->switchover_error);
@@ -49,7 +49,7 @@ begin_switchover(PgraftSwitchover *switchover, int32_t to)
 	switchover->stage = PGRAFT_SWITCHOVER_DRAIN;
 	switchover->since_ms = pgraft_now_ms();
 	pgraft_commits_hold();
-	ereport(LOG, errmsg("pgraft: leadership is handed over to node %d: commits wait meanwhile", to));
+	ereport(LOG, errmsg("pgraft: leadership is being transferred to node %d: commits wait meanwhile", to));
 }
 
 static void

@@ -152,7 +152,7 @@ set_password(void)
 	if (secret != NULL && get_password_type(secret) == PASSWORD_TYPE_SCRAM_SHA_256 &&
 		scram_verify_plain_password(pgraft_replication_user, password, secret))
 		return;
-	ereport(LOG, errmsg("pgraft: the password of role %s was changed; it gets that of the cluster again",
+	ereport(LOG, errmsg("pgraft: the password of role %s was changed; restoring the cluster's password",
 						pgraft_replication_user));
 	execute(psprintf("ALTER ROLE %s PASSWORD %s", quote_identifier(pgraft_replication_user),
 					 quote_literal_cstr(pg_be_scram_build_secret(password))));

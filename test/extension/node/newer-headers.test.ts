@@ -41,5 +41,5 @@ it('a server that is older than the headers of the extension does not start with
   const { status, stderr } = spawnSync('docker', run, { encoding: 'utf8', timeout: 60_000 });
   expect(status, stderr).toBe(1);
   expect(stderr).toContain('pgraft was built for PostgreSQL 17.');
-  expect(stderr).toContain('Build the image anew');
+  expect(stderr).toContain('Rebuild the image');
 });

@@ -224,7 +224,7 @@ describe('bad input', () => {
         ...['psql', '-XAtq', '-U', 'postgres', '-v', 'VERBOSITY=verbose', '-c', "SET statement_timeout = '200ms'"],
         ...['-c', "SELECT pgraft_set_config('cluster_name', 'perhaps')"],
       ]);
-      expect(said.stderr).toMatch(/WARNING: {2}40003: nobody waits for the change of the cluster any more/);
+      expect(said.stderr).toMatch(/WARNING: {2}40003: stopped waiting for the change of the cluster/);
       expect(said.stderr).toContain(`ERROR:  ${canceled}: canceling statement due to statement timeout`);
     } finally {
       for (const { hostname } of group.standbys) docker(['unpause', hostname]);

@@ -205,7 +205,7 @@ describe('R25: a server that is elected and cannot accept commits gives up leade
     const message = async () => (await target.status().catch(() => undefined))?.message ?? '';
     await eventually('the cause in the status', message, (text) => /startup.*WalSummaryReady/.test(text), moment);
     const promoted = await anotherPrimary([target], seconds);
-    await target.logs(`makes room for node ${promoted.id}`, logged);
+    await target.logs(`gives up leadership to node ${promoted.id}`, logged);
     const detail = "SELECT detail FROM pgraft_get_events() WHERE event_type = 'gave_up' AND node_id = $1";
     expect(await promoted.value(detail, [target.id])).toContain("PostgreSQL's recovery does not end");
   });

@@ -126,7 +126,7 @@ describe('pgraft_transfer_leadership() under a write load', () => {
       await one('a commit to wait for a standby', atTheStandbys);
       const said = primary.log().length;
       const transferred = primary.value(transfer, [target.id]).catch(String);
-      await primary.logs(`leadership is handed over to node ${target.id}: commits wait meanwhile`, said);
+      await primary.logs(`leadership is being transferred to node ${target.id}: commits wait meanwhile`, said);
       const later = expect(primary.query(insert, [2])).rejects.toMatchObject({
         code: '57P03',
         message: notCommitted,
@@ -160,7 +160,7 @@ describe('pgraft_transfer_leadership() under a write load', () => {
         2_000,
       );
       await refused;
-      await primary.logs(`is not handed over to node ${target.id}: it did not get the newest WAL in time`);
+      await primary.logs(`is not transferred to node ${target.id}: it did not get the newest WAL in time`);
     } finally {
       receivers.resume();
     }

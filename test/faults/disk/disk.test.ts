@@ -36,7 +36,7 @@ interface Row {
   readonly logs: number;
 }
 
-const lacksRoom = 'the file system of pg_wal is nearly full: make room there, it stops streaming without';
+const lacksRoom = 'the file system of pg_wal is nearly full: free some space, or streaming will stop';
 const cannotCopy = 'No space left on device: make room on its disk); it is tried again';
 const copiesAgain = 'No space left on device: make room on its disk), primary of term';
 const isFull = `${volume}/pgraft cannot be written (No space left on device): make room on its disk`;

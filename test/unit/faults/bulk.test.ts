@@ -34,7 +34,7 @@ describe('the way back of a server', () => {
   });
 
   it('is a copy when the data directory is another one, and has the reasons that the log gives', () => {
-    const why = "its data cannot follow the primary's history: it has to be cloned anew";
+    const why = "its data cannot follow the primary's history: it has to be cloned again";
     const said = `2026-12-20 10:00:00.123 UTC [55] LOG:  ${why}`;
     expect(wayBackIn(log('pg_rewind: Done!', said, said), true)).toMatchObject({
       ...{ way: 'copied whole', reasons: [`LOG:  ${why}`] },

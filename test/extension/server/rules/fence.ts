@@ -34,7 +34,7 @@ export function fence(group: () => ServerGroup): void {
       promote(standby);
 
       expect(await committedUntilItEnds(session)).toBe(0);
-      await standby.logs('it was promoted by hand: its data has to be cloned anew', logged);
+      await standby.logs('it was promoted by hand: its data has to be cloned again', logged);
       await standby.logs('received immediate shutdown request', logged);
       await standby.logs('the data is whole again, taken from', logged, 40_000);
       const after = await serving(group(), 40_000);

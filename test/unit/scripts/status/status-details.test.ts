@@ -72,7 +72,7 @@ describe('what keeps a server from its role', () => {
     const view = healthyView(3);
     const { raft } = third(view);
     if (!raft.available) throw new Error('the healthy view has Raft everywhere');
-    const message = "the history of this server's data has left the primary's: it has to be cloned anew";
+    const message = "the history of this server's data has left the primary's: it has to be cloned again";
     expect(problemsOf(withNode(view, 3, { raft: { ...raft, message } }))).toEqual([`pgraft-replica2: ${message}`]);
   });
 });
