@@ -28,7 +28,7 @@ PG_CONFIG = pg_config
 PGXS := $(shell $(PG_CONFIG) --pgxs)
 include $(PGXS)
 
-# server/ and rewind/ depend on more of PostgreSQL than extensions may: another major version can compile, and lose data.
+# server/ and rewind/ depend on PostgreSQL's internals: with another major version they may compile, yet lose data.
 ifneq ($(MAJORVERSION),17)
 $(error pgraft is written for PostgreSQL 17, and $(PG_CONFIG) is that of $(MAJORVERSION). Compare with the new version: how a commit is answered (server/reply_hold.c), how WAL is held and where it ends (server/wal_hold.c, server/wal_end.c), and the formats that rewind/ reads. Then change this check)
 endif
@@ -36,7 +36,7 @@ endif
 all: $(PROGRAMS) $(REWIND_LIBRARY)
 
 pgraft-voter: $(MEMBER_OBJS) $(VOTER_OBJS)
-# what it reads of PostgreSQL's files is where layout.o has found it
+# Compiling layout.o checks the file offsets that pgraft-data relies on.
 pgraft-data: $(DATA_OBJS) | tools/layout.o
 pgraft-mark-wal-end: rewind/mark_wal_end.o
 pgraft-own-wal: rewind/own_wal.o
@@ -57,7 +57,7 @@ $(OWNED_SETTINGS): server/owned_settings
 
 net/health/http.o: $(PAGE)
 
-# What stands between <$(1)> and </$(1)>, as a browser hashes it.
+# The Content-Security-Policy hash of the text between <$(1)> and </$(1)>.
 hash_of = sha256-$$(sed -n '/<$(1)>/,/<\/$(1)>/{s/.*<$(1)>//;s/<\/$(1)>.*//;p}' $< | head -c -1 | sha256sum | cut -c -64 | tr a-f A-F | basenc --base16 -d | base64)
 
 # The page as a C string.  A question mark is escaped, since two of them may begin a trigraph.

@@ -1,12 +1,11 @@
 /*
  * availability.c
- *	  See availability.h.  scripts/status/failover.ts says the same in sentences.
+ *	  See availability.h.  scripts/status/failover.ts reports the same obstacles as sentences.
  */
 #include "core/availability.h"
 
 #include "core/health_parts.h"
 
-/* Whoever takes over needs this many servers with it. */
 static int
 majority_of(int voters)
 {

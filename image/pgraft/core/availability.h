@@ -1,43 +1,43 @@
 /*
  * availability.h
- *	  Whether the cluster would survive the loss of its primary now, and how long clients could not write when that last happened.
+ *	  Decides whether a failover would be safe now, and measures the last write outage.
  */
 #ifndef PGRAFT_AVAILABILITY_H
 #define PGRAFT_AVAILABILITY_H
 
 #include "core/health.h"
 
-/* Why a failover would not be safe, the gravest first. */
+/* Reasons why a failover would not be safe, the most serious first. */
 typedef enum PgraftFailoverObstacle
 {
 	PGRAFT_FAILOVER_SAFE = 0,
 	PGRAFT_FAILOVER_NO_PRIMARY,
-	PGRAFT_FAILOVER_TOO_FEW_SERVERS, /* one or two: the loss of one stops writes */
-	PGRAFT_FAILOVER_TOO_FEW_READY,	 /* without the primary there would be no majority of servers that can take part */
+	PGRAFT_FAILOVER_TOO_FEW_SERVERS, /* one or two voters: losing one stops writes */
+	PGRAFT_FAILOVER_TOO_FEW_READY,	 /* the ready standbys are not a majority */
 	PGRAFT_FAILOVER_PAUSED,
-	PGRAFT_FAILOVER_SETTING_NOT_IN_FORCE, /* the synchronous one: commits may be on the primary alone */
-	PGRAFT_FAILOVER_TOO_FEW_CONFIRM,	  /* commits wait */
+	PGRAFT_FAILOVER_SETTING_NOT_IN_FORCE, /* synchronous_standby_names: commits may be on the primary only */
+	PGRAFT_FAILOVER_TOO_FEW_CONFIRM,	  /* too few standbys stream, so commits wait */
 	PGRAFT_N_FAILOVER_OBSTACLES
 } PgraftFailoverObstacle;
 
 extern PgraftFailoverObstacle pgraft_failover_obstacle(const PgraftHealth *health);
 
-/* "no_primary"; "" when it is safe. */
+/* Returns a name such as "no_primary", or "" if failover is safe. */
 extern const char *pgraft_failover_obstacle_name(PgraftFailoverObstacle obstacle);
 
 /*
- * An outage is over when this server accepts commits, and had begun when a primary, this one or another, was last known to serve clients.  So the
- * server that ends it can tell how long it was, to within a heartbeat interval.
+ * An outage begins when any primary was last known to serve clients, and ends when this server accepts commits.  The
+ * server that ends it therefore knows its length to within a heartbeat interval.
  */
 typedef struct PgraftOutage
 {
 	int64_t served_ms; /* when clients were last known to be served; 0: never */
-	bool writable;	   /* this server, when looked at last */
-	int64_t length_ms; /* of the last outage that this server has ended */
-	int64_t began_ms;  /* Unix time; 0: it has ended none */
+	bool writable;	   /* this server was writable at the last update */
+	int64_t length_ms; /* length of the last outage that this server ended */
+	int64_t began_ms;  /* its start, Unix time; 0: no outage yet */
 } PgraftOutage;
 
-/* served_ms: of this moment's knowledge, 0: nobody serves; wall_ms: Unix time. */
+/* served_ms is the last time that a primary is known to have served, 0 if none serves.  wall_ms is Unix time. */
 extern void pgraft_outage_update(PgraftOutage *outage, bool writable, int64_t served_ms, int64_t now_ms,
 								 int64_t wall_ms);
 

@@ -1,8 +1,8 @@
 /*
  * bytes.h
- *	  Bounded reading and writing of little-endian values, for codec.c, snapshot.c and greeting.c.
+ *	  Bounds-checked reading and writing of the little-endian values in log entries, snapshots and messages.
  *
- * Both sides remember that something went wrong and then do nothing more, so that callers check once, at the end.
+ * After a failure, readers and writers do nothing more, so callers check `failed` once, at the end.
  */
 #ifndef PGRAFT_BYTES_H
 #define PGRAFT_BYTES_H
@@ -84,7 +84,7 @@ put_u64(ByteWriter *w, uint64_t value)
 	put_uint(w, value, 8);
 }
 
-/* A string of a field of field_size bytes; one without its NUL is a failure. */
+/* Writes the string in a field of field_size bytes.  Fails if the field has no NUL. */
 static inline void
 put_string(ByteWriter *w, const char *text, size_t field_size)
 {
@@ -154,7 +154,7 @@ get_i32(ByteReader *r)
 	return (int32_t) get_u32(r);
 }
 
-/* Into a field of field_size bytes, the rest of it zeroed; a NUL inside the string is a failure. */
+/* Reads a string into a field of field_size bytes and zeroes the rest.  Fails on an embedded NUL. */
 static inline void
 get_string(ByteReader *r, char *field, size_t field_size)
 {

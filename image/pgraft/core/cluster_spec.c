@@ -1,8 +1,8 @@
 /*
  * cluster_spec.c
- *	  Reading pgraft.initial_cluster, addresses and names.
+ *	  See cluster_spec.h.
  *
- * Everything here was typed by a person, so every refusal quotes the piece and says what was expected.
+ * A person typed this input, so every error quotes the bad piece and says what was expected.
  */
 #include "core/cluster_spec.h"
 
@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define HOST_MAX  253
-#define QUOTE_MAX 80 /* of a bad piece, as much as is worth showing */
+#define QUOTE_MAX 80 /* characters of bad input that an error quotes */
 
 static bool spec_refuse(char *err, size_t err_size, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
@@ -98,7 +98,7 @@ pgraft_host_valid(const char *host)
 	return host_valid(host, strlen(host));
 }
 
-/* 1 to 65535 without a sign or leading zeros; 0 if it is none. */
+/* Parses 1 to 65535 without a sign or leading zeros.  Returns 0 for anything else. */
 static uint16_t
 port_value(const char *text)
 {
@@ -144,7 +144,7 @@ pgraft_address_parse(const char *text, char *host, size_t host_size, uint16_t *p
 	return true;
 }
 
-/* Host names are the same in any case. */
+/* Host names are case-insensitive. */
 static bool
 address_equal(const char *a, const char *b)
 {
@@ -171,7 +171,7 @@ copy_trimmed(char *field, size_t size, const char *begin, const char *end)
 	return true;
 }
 
-/* The name=address in [begin, end) as the next node of spec. */
+/* Parses the name=address in [begin, end) and appends it to spec. */
 static bool
 add_node(PgraftClusterSpec *spec, const char *begin, const char *end, char *err, size_t err_size)
 {

@@ -1,6 +1,6 @@
 /*
  * cluster_spec.h
- *	  Reading pgraft.initial_cluster, addresses and names: text from a configuration file.
+ *	  Parses and validates pgraft.initial_cluster, addresses and names.
  */
 #ifndef PGRAFT_CLUSTER_SPEC_H
 #define PGRAFT_CLUSTER_SPEC_H
@@ -20,9 +20,9 @@ typedef struct PgraftClusterSpec
 } PgraftClusterSpec;
 
 /*
- * 'primary=pgraft-primary:7001,replica1=pgraft-replica1:7002'.  Spaces around names and addresses are allowed; an empty
- * text gives n = 0.  On error returns false and writes what is wrong, with the offending piece, into err (err_size bytes).
- * Errors: more than PGRAFT_MAX_NODES, a name or an address twice, a bad name, a bad address.
+ * Parses 'primary=pgraft-primary:7001,replica1=pgraft-replica1:7002'.  Spaces around names and addresses are allowed,
+ * and an empty text gives n = 0.  Returns false, quoting the offending piece in err, for more than PGRAFT_MAX_NODES
+ * nodes and for a duplicate or invalid name or address.
  */
 extern bool pgraft_spec_parse(const char *text, PgraftClusterSpec *spec, char *err, size_t err_size);
 
@@ -36,8 +36,8 @@ extern bool pgraft_incarnation_valid(const char *incarnation);
 extern bool pgraft_host_valid(const char *host);
 
 /*
- * Split host:port.  host (host_size bytes): a DNS name of 1 to 253 of [A-Za-z0-9.-] or a dotted quad; port 1 to 65535,
- * digits only.  false with a reason in err.  IPv6 is not supported by libraft's addresses: said in the reason.
+ * Splits host:port.  The host must pass pgraft_host_valid(), and the port must be 1 to 65535, digits only.  Otherwise
+ * returns false with the reason in err.  IPv6 is rejected because libraft's addresses do not support it.
  */
 extern bool pgraft_address_parse(const char *text, char *host, size_t host_size, uint16_t *port, char *err,
 								 size_t err_size);

@@ -1,6 +1,6 @@
 /*
  * codec.c
- *	  The bytes of log entries, and the checksum of snapshots (snapshot.c has their bytes).
+ *	  The format of log entries, and CRC-32.  snapshot.c has the format of snapshots.
  *
  * An entry:
  *		u8 version, u8 type, i64 at_ms, u64 term, i32 node_id, then by type
@@ -10,8 +10,7 @@
  *		EVENT	i32 type, string detail
  *		INTENT, LEADER, REMOVED, TRANSFER	nothing
  *
- * The codec knows shapes only.  Whether an entry makes sense is for the state machine to say, which does so on
- * every server.
+ * The codec checks only the format.  The state machine of every server decides whether an entry makes sense.
  */
 #include "core/codec.h"
 
@@ -29,7 +28,7 @@ entry_in_range(const PgraftEntry *entry)
 	{
 		case PGRAFT_ENTRY_RECORD:
 			return entry->u.record.n_entries >= 1 && entry->u.record.n_entries <= PGRAFT_MAX_PROMOTIONS;
-		case PGRAFT_ENTRY_RECOVERED: /* of data that was never promoted: no links */
+		case PGRAFT_ENTRY_RECOVERED: /* data that was never promoted has an empty history */
 			return entry->u.record.n_entries >= 0 && entry->u.record.n_entries <= PGRAFT_MAX_PROMOTIONS;
 		case PGRAFT_ENTRY_EVENT:
 			return entry->u.event.type > 0;

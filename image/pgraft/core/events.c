@@ -1,6 +1,6 @@
 /*
  * events.c
- *	  The last events, as the state keeps them, and their names.
+ *	  See events.h.  Also appends events to the replicated state.
  */
 #include "core/events.h"
 

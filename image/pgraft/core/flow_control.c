@@ -6,25 +6,25 @@
 
 #include <string.h>
 
-/* What any standby may have left: less is gone at once, and says nothing of how fast it replays. */
+/* A smaller backlog is replayed almost instantly, so it is always allowed and does not show the replay rate. */
 #define FREE_BYTES (4 * 1024 * 1024)
 
-#define LOOK_MS	   100	/* between two measurements of a rate */
-#define HELD_UP_MS 1000 /* a standby that replays nothing for so long */
-#define FORGET_MS  2000 /* one that was not seen for so long */
+#define SAMPLE_MS  100	/* minimum length of a rate measurement */
+#define BLOCKED_MS 1000 /* replay counts as blocked after this long without progress */
+#define FORGET_MS  2000 /* a standby that is not observed for this long is ignored */
 
-/* However far a standby is behind, clients write half of what it replays: after it was away, that may be for long. */
-#define LEAST_SHARE 2
+/* Clients always get half the replay rate, because a standby that was down may lag for a long time. */
+#define MIN_RATE_DIVISOR 2
 
 /*
- * Five megabytes a second anybody may write.  A standby with a slow disk, or right after its start, replays many small changes more slowly than that, and
- * applications that make them do not have to wait for it.
+ * Clients always get 5 MB/s.  A standby with a slow disk, or one that has just started, replays many small changes more
+ * slowly than that, and applications should not have to wait for it.
  */
-#define LEAST_RATE (5 * 1024 * 1024 / 1000)
+#define MIN_RATE (5 * 1024 * 1024 / 1000)
 
-#define LONGEST_PAUSE_MS 20
+#define MAX_PAUSE_MS 20
 
-/* Clients that wrote more than they may in one moment make up for so much of it. */
+/* After a burst, clients pay back at most this much time. */
 #define SURPLUS_MS 100
 
 static int64_t
@@ -50,60 +50,60 @@ replay_of(PgraftFlow *flow, int32_t node_id)
 }
 
 static void
-begin_measurement(PgraftReplay *replay, const PgraftReplayed *said)
+begin_measurement(PgraftReplay *replay, const PgraftReplayed *sample)
 {
-	replay->measured = *said;
+	replay->measured = *sample;
 	replay->busy = replay->left >= FREE_BYTES;
 }
 
-/* With less to do it replays what it gets, which may be next to nothing. */
+/* Only a busy standby shows its rate.  An idle one replays just what it receives. */
 static void
-measure(PgraftReplay *replay, const PgraftReplayed *said)
+measure(PgraftReplay *replay, const PgraftReplayed *sample)
 {
-	const int64_t elapsed = said->time_ms - replay->measured.time_ms;
-	const int64_t bytes = (int64_t) (said->replayed - replay->measured.replayed);
+	const int64_t elapsed = sample->time_ms - replay->measured.time_ms;
+	const int64_t bytes = (int64_t) (sample->replayed - replay->measured.replayed);
 
 	replay->busy = replay->busy && replay->left >= FREE_BYTES;
-	if (elapsed < (bytes == 0 ? HELD_UP_MS : LOOK_MS))
+	if (elapsed < (bytes == 0 ? BLOCKED_MS : SAMPLE_MS))
 		return;
 	if (replay->busy)
 		replay->rate = replay->rate == 0 || bytes == 0 ? bytes / elapsed : (replay->rate + bytes / elapsed) / 2;
-	begin_measurement(replay, said);
+	begin_measurement(replay, sample);
 }
 
 void
-pgraft_flow_observe(PgraftFlow *flow, int32_t node_id, const PgraftReplayed *said, int64_t now_ms)
+pgraft_flow_observe(PgraftFlow *flow, int32_t node_id, const PgraftReplayed *sample, int64_t now_ms)
 {
 	PgraftReplay *replay = replay_of(flow, node_id);
 	const bool is_new = replay->node_id == 0 || now_ms - replay->seen_ms > FORGET_MS ||
-						said->replayed < replay->measured.replayed || said->time_ms < replay->measured.time_ms;
+						sample->replayed < replay->measured.replayed || sample->time_ms < replay->measured.time_ms;
 
 	replay->node_id = node_id;
 	replay->seen_ms = now_ms;
-	replay->left = said->flushed > said->replayed ? said->flushed - said->replayed : 0;
+	replay->left = sample->flushed > sample->replayed ? sample->flushed - sample->replayed : 0;
 	if (!is_new)
 	{
-		measure(replay, said);
+		measure(replay, sample);
 		return;
 	}
 	replay->rate = 0;
-	begin_measurement(replay, said);
+	begin_measurement(replay, sample);
 }
 
-/* The further behind, the less: so it catches up, and stays behind by the target where clients write all that they may. */
+/* The limit falls as the backlog grows, so under full load the lag settles at the target. */
 static int64_t
 limit_for(const PgraftReplay *replay, int64_t target_ms)
 {
 	const int64_t in_time = replay->rate * target_ms;
-	const int64_t least = replay->rate / LEAST_SHARE;
+	const int64_t least = replay->rate / MIN_RATE_DIVISOR;
 	int64_t limit;
 
-	if (replay->rate < LEAST_RATE || replay->left < FREE_BYTES || (int64_t) replay->left <= in_time)
+	if (replay->rate < MIN_RATE || replay->left < FREE_BYTES || (int64_t) replay->left <= in_time)
 		return 0;
 	limit = replay->rate * in_time / (int64_t) replay->left;
 	if (limit < least)
 		limit = least;
-	return limit > LEAST_RATE ? limit : LEAST_RATE;
+	return limit > MIN_RATE ? limit : MIN_RATE;
 }
 
 void
@@ -139,5 +139,5 @@ pgraft_flow_pause(PgraftFlow *flow, uint64_t written, int64_t now_ms)
 	flow->surplus = at_most(flow->surplus + more - flow->rate * elapsed, flow->rate * SURPLUS_MS);
 	if (flow->surplus < 0)
 		flow->surplus = 0;
-	return at_most(flow->surplus / flow->rate, LONGEST_PAUSE_MS);
+	return at_most(flow->surplus / flow->rate, MAX_PAUSE_MS);
 }

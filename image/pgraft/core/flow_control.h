@@ -1,8 +1,8 @@
 /*
  * flow_control.h
- *	  How much WAL a primary may write so that its standbys replay it in time: no clock of its own.
+ *	  Limits the primary's WAL rate so that standbys keep up with replay.  The caller passes the time in.
  *
- * A promotion begins when a standby has replayed all that it has.  Nothing in PostgreSQL keeps clients from writing faster than that, for minutes.
+ * A standby must replay all its WAL before it is promoted.  PostgreSQL itself lets clients outrun replay for minutes.
  */
 #ifndef PGRAFT_FLOW_CONTROL_H
 #define PGRAFT_FLOW_CONTROL_H
@@ -14,7 +14,7 @@
 
 #define PGRAFT_REPLAY_TARGET_MS 200
 
-/* What a standby says of itself, and when by its own clock. */
+/* The positions that a standby reports, with the time by its own clock. */
 typedef struct PgraftReplayed
 {
 	uint64_t flushed;
@@ -26,10 +26,10 @@ typedef struct PgraftReplay
 {
 	int32_t node_id; /* 0: none */
 	int64_t seen_ms;
-	uint64_t left; /* that it has received and not replayed yet */
-	int64_t rate; /* bytes that it replays in a millisecond while it has enough to do; 0: not known, or it is held up */
+	uint64_t left; /* bytes received but not replayed yet */
+	int64_t rate;  /* bytes replayed per millisecond while busy; 0: unknown, or replay is blocked */
 
-	/* The next measurement of that: where it began, and whether there has been enough to do since. */
+	/* The start of the current rate measurement, and whether the standby has been busy since then. */
 	PgraftReplayed measured;
 	bool busy;
 } PgraftReplay;
@@ -37,24 +37,24 @@ typedef struct PgraftReplay
 typedef struct PgraftFlow
 {
 	PgraftReplay standbys[PGRAFT_MAX_NODES];
-	int64_t rate; /* bytes of WAL that clients may write in a millisecond; 0: any number */
+	int64_t rate; /* bytes of WAL that clients may write per millisecond; 0: unlimited */
 
-	/* What they have written beyond it. */
+	/* The end of WAL at the last call, and the bytes written in excess of the rate. */
 	uint64_t written;
 	int64_t written_ms;
 	int64_t surplus;
 } PgraftFlow;
 
-/* A look at a standby, several times a second. */
-extern void pgraft_flow_observe(PgraftFlow *flow, int32_t node_id, const PgraftReplayed *said, int64_t now_ms);
+/* Records a standby's progress.  Call it several times a second. */
+extern void pgraft_flow_observe(PgraftFlow *flow, int32_t node_id, const PgraftReplayed *sample, int64_t now_ms);
 
 /*
- * Compute flow->rate, so that no standby needs longer than target_ms for what it has left; 0: never slow anybody down.  One that is held up, by a reader
- * for instance, would not get on by it, and does not count.
+ * Sets flow->rate so that no standby needs more than target_ms to replay its backlog.  A target of 0 disables
+ * throttling.  A standby whose replay is blocked, by a query for instance, is ignored: throttling would not help it.
  */
 extern void pgraft_flow_limit(PgraftFlow *flow, int64_t target_ms, int64_t now_ms);
 
-/* written: the end of WAL.  Returns for how many milliseconds nobody may write more. */
+/* Given the current end of WAL, returns how many milliseconds writers must pause. */
 extern int64_t pgraft_flow_pause(PgraftFlow *flow, uint64_t written, int64_t now_ms);
 
 #endif

@@ -23,7 +23,7 @@
 static const char server_label[] = "server";
 static const char client_label[] = "client";
 
-/* What both messages begin with. */
+/* The common start of HELLO and CHALLENGE. */
 typedef struct Preamble
 {
 	uint32_t magic;
@@ -33,7 +33,7 @@ typedef struct Preamble
 	int32_t to;
 } Preamble;
 
-/* A key that is empty or does not fit leaves the greeting without one, and every step then fails. */
+/* An empty or oversized key is ignored, which makes every later step fail. */
 void
 pgraft_greeting_init(PgraftGreeting *g, const PgraftCrypto *crypto, const uint8_t *key, size_t key_size,
 					 const PgraftIdentity *self)
@@ -56,7 +56,7 @@ pgraft_greeting_accept_key(PgraftGreeting *g, const uint8_t *key, size_t key_siz
 	g->keys.n++;
 }
 
-/* In time that does not depend on where they differ. */
+/* Compares in constant time. */
 static bool
 mac_equal(const uint8_t *a, const uint8_t *b)
 {
@@ -171,7 +171,7 @@ rest_is_zero(const ByteReader *r)
 	return true;
 }
 
-/* MALFORMED if self is no identity that the other side would accept. */
+/* Returns MALFORMED if the peer would reject this server's identity. */
 PgraftGreetingError
 pgraft_greeting_hello(PgraftGreeting *g, PgraftStreamKind kind, int32_t to_node)
 {
@@ -229,7 +229,7 @@ pgraft_greeting_challenge(PgraftGreeting *g)
 	return PGRAFT_GREETING_OK;
 }
 
-/* With which of the client's keys was the challenge made?  It proves with that one then. */
+/* Selects the client's key that the challenge was made with.  The proof uses the same key. */
 static PgraftGreetingError
 find_key(PgraftGreeting *g)
 {
@@ -246,7 +246,7 @@ find_key(PgraftGreeting *g)
 	return g->keys.n == 0 ? PGRAFT_GREETING_INTERNAL : PGRAFT_GREETING_UNAUTHENTICATED;
 }
 
-/* The MAC is looked at before the rest, so that every other complaint is about a server that has the key. */
+/* Checks the MAC first, so that every later error concerns an authenticated server. */
 static PgraftGreetingError
 read_challenge(PgraftGreeting *g)
 {
@@ -267,7 +267,7 @@ read_challenge(PgraftGreeting *g)
 	return PGRAFT_GREETING_OK;
 }
 
-/* The server's address is not in its challenge: g->peer.address stays empty, since the client knows whom it dialled. */
+/* g->peer.address stays empty: the challenge omits it, because the client knows which address it dialled. */
 PgraftGreetingError
 pgraft_greeting_answer(PgraftGreeting *g)
 {

@@ -1,16 +1,17 @@
 /*
  * greeting.h
- *	  The authenticated greeting that opens every connection between servers: bytes and state, no sockets.
+ *	  The authentication handshake that opens every connection between servers.  The caller does the I/O.
  *
  *	  client -> server	HELLO	  who I am, whom I want, what for, my nonce
  *	  server -> client	CHALLENGE who I am, my nonce, HMAC-SHA-256(key, "server" || HELLO || CHALLENGE without its MAC)
  *	  client -> server	PROOF	  HMAC-SHA-256(key, "client" || HELLO || CHALLENGE)
  *
- * Both ways: the client hangs up unless the server knows the key, so that no Raft message goes to a stranger.  All three
- * messages have fixed sizes, so that exactly their bytes are read, and whatever follows belongs to the stream's owner.
- * Fresh nonces on both sides make a recorded greeting useless.  MACs are compared in constant time.
+ * Authentication is mutual: the client disconnects unless the server knows the key, so no Raft message reaches an
+ * unauthenticated peer.  All three messages have fixed sizes, so the caller reads exactly their bytes and leaves the
+ * rest to the stream's owner.  Fresh nonces on both sides prevent replay.  MACs are compared in constant time.
  *
- * Either side may have two keys (core/keys.h): the server's first makes CHALLENGE and PROOF, and the client takes whichever of its own fits.
+ * Either side may have two keys (core/keys.h).  CHALLENGE and PROOF use the server's first key, and the client picks
+ * the matching one of its own.
  *
  * The HMAC and the random bytes come from the caller (PostgreSQL's crypto in the server).
  */
@@ -32,7 +33,7 @@ typedef enum PgraftStreamKind
 	PGRAFT_STREAM_PEER = 2	/* core/peer_message.h, one way, from the client */
 } PgraftStreamKind;
 
-/* Who a server says it is; what a MAC later proves. */
+/* The identity that a server claims.  A MAC proves it later. */
 typedef struct PgraftIdentity
 {
 	int32_t node_id;
@@ -45,10 +46,10 @@ typedef struct PgraftIdentity
 typedef enum PgraftGreetingError
 {
 	PGRAFT_GREETING_OK = 0,
-	PGRAFT_GREETING_MALFORMED,		 /* not our magic, impossible values */
+	PGRAFT_GREETING_MALFORMED,		 /* wrong magic number, or invalid values */
 	PGRAFT_GREETING_VERSION,		 /* another protocol version */
-	PGRAFT_GREETING_WRONG_NODE,		 /* meant for another node id, or the other side is not whom we dialled */
-	PGRAFT_GREETING_UNAUTHENTICATED, /* MAC does not fit: no key, or another one */
+	PGRAFT_GREETING_WRONG_NODE,		 /* meant for another node id, or not from the node that was dialled */
+	PGRAFT_GREETING_UNAUTHENTICATED, /* wrong MAC: the peer has no key, or a different one */
 	PGRAFT_GREETING_INTERNAL		 /* the crypto failed */
 } PgraftGreetingError;
 
@@ -57,9 +58,9 @@ typedef struct PgraftGreeting
 {
 	const PgraftCrypto *crypto;
 	PgraftKeys keys;
-	int key; /* of them, this greeting's: the server's first, the client's that fits the challenge */
+	int key; /* index of the key in use: the server's first, or the client's that matches the challenge */
 	PgraftIdentity self;
-	PgraftIdentity peer; /* valid once the greeting is done; on the client without address: it dialled it */
+	PgraftIdentity peer; /* valid once the greeting is done; on the client, the address is empty */
 	PgraftStreamKind kind;
 	int32_t expected_peer; /* client: the node it dials; server: 0 */
 	uint8_t hello[PGRAFT_HELLO_SIZE];
@@ -70,14 +71,17 @@ typedef struct PgraftGreeting
 extern void pgraft_greeting_init(PgraftGreeting *g, const PgraftCrypto *crypto, const uint8_t *key, size_t key_size,
 								 const PgraftIdentity *self);
 
-/* A second key, with which the other side may have made its challenge. */
+/* Adds a second key that the server may have used for its challenge. */
 extern void pgraft_greeting_accept_key(PgraftGreeting *g, const uint8_t *key, size_t key_size);
 
 /* Client: fill g->hello; after the server's challenge is in g->challenge, check it and fill g->proof. */
 extern PgraftGreetingError pgraft_greeting_hello(PgraftGreeting *g, PgraftStreamKind kind, int32_t to_node);
 extern PgraftGreetingError pgraft_greeting_answer(PgraftGreeting *g);
 
-/* Server: after g->hello is read, fill g->challenge; after g->proof is read, check it.  Only then are peer and kind proven. */
+/*
+ * Server: once g->hello is read, fill g->challenge; once g->proof is read, check it.  g->peer and g->kind are
+ * authenticated only after that check.
+ */
 extern PgraftGreetingError pgraft_greeting_challenge(PgraftGreeting *g);
 extern PgraftGreetingError pgraft_greeting_verify(PgraftGreeting *g);
 

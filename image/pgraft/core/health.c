@@ -1,8 +1,8 @@
 /*
  * health.c
- *	  See health.h: which path is answered with which status code.
+ *	  Maps each path to its status code.  See health.h.
  *
- * Whatever is not known is answered with 503: a load balancer then takes another server.
+ * An unknown state gives 503, so that a load balancer picks another server.
  */
 #include "core/health.h"
 
@@ -11,17 +11,17 @@
 #include "core/health_parts.h"
 #include "core/text_parts.h"
 
-/* Patroni's maximum_lag_on_failover, where nothing else is set. */
+/* Patroni's default maximum_lag_on_failover. */
 #define READY_LAG (INT64_C(1024) * 1024)
 
-/* What the query asks for beside the path. */
-typedef struct Wish
+/* The conditions in the query string. */
+typedef struct Filter
 {
-	int64_t lag_bytes; /* at most; -1: any */
-	bool written;	   /* WAL counts once it is written, not once it is replayed */
+	int64_t lag_bytes; /* maximum lag; -1: no limit */
+	bool written;	   /* measure the lag by written WAL instead of replayed WAL */
 	bool streaming;
-	bool tagged; /* servers here have no tags, so none has those that are asked for */
-} Wish;
+	bool tagged; /* asks for tags or a replication state that no server has */
+} Filter;
 
 const PgraftHealthMember *
 pgraft_health_member(const PgraftHealth *health, int32_t node_id)
@@ -49,15 +49,15 @@ pgraft_health_waits_for_all(const PgraftHealth *health)
 }
 
 static bool
-is_primary(const PgraftHealth *health, const Wish *wish)
+is_primary(const PgraftHealth *health, const Filter *filter)
 {
-	(void) wish;
+	(void) filter;
 	return health->server.writable;
 }
 
-/* The primary tells it. */
+/* Is this server streaming, according to the primary? */
 static bool
-does_stream(const PgraftHealth *health)
+is_streaming(const PgraftHealth *health)
 {
 	const PgraftHealthMember *self = pgraft_health_member(health, health->node_id);
 
@@ -65,100 +65,100 @@ does_stream(const PgraftHealth *health)
 }
 
 static bool
-is_near(const PgraftHealth *health, const Wish *wish)
+is_within_lag(const PgraftHealth *health, const Filter *filter)
 {
-	const uint64_t has = wish->written ? health->server.written_lsn : health->server.replayed_lsn;
+	const uint64_t has = filter->written ? health->server.written_lsn : health->server.replayed_lsn;
 
-	if (wish->lag_bytes < 0 || has >= health->primary_lsn)
-		return wish->lag_bytes < 0 || health->primary_lsn != 0;
-	return health->primary_lsn - has <= (uint64_t) wish->lag_bytes;
+	if (filter->lag_bytes < 0 || has >= health->primary_lsn)
+		return filter->lag_bytes < 0 || health->primary_lsn != 0;
+	return health->primary_lsn - has <= (uint64_t) filter->lag_bytes;
 }
 
-/* Data that has to be made anew may have rows that the cluster never had; that of a server which was removed is old. */
+/* A rejoining server may have rows that the cluster never committed, and a removed server has stale data. */
 static bool
-is_replica(const PgraftHealth *health, const Wish *wish)
+is_replica(const PgraftHealth *health, const Filter *filter)
 {
 	return health->server.running && health->server.in_recovery && health->server.role != PGRAFT_ROLE_REJOINING &&
-		   pgraft_health_member(health, health->node_id) != NULL && !wish->tagged &&
-		   (!wish->streaming || does_stream(health)) && is_near(health, wish);
+		   pgraft_health_member(health, health->node_id) != NULL && !filter->tagged &&
+		   (!filter->streaming || is_streaming(health)) && is_within_lag(health, filter);
 }
 
 static bool
-is_read_only(const PgraftHealth *health, const Wish *wish)
+is_read_only(const PgraftHealth *health, const Filter *filter)
 {
-	return is_primary(health, wish) || is_replica(health, wish);
+	return is_primary(health, filter) || is_replica(health, filter);
 }
 
 static bool
-is_quorum(const PgraftHealth *health, const Wish *wish)
+is_quorum(const PgraftHealth *health, const Filter *filter)
 {
-	return is_replica(health, wish) && does_stream(health) && pgraft_health_member(health, health->node_id)->voter;
+	return is_replica(health, filter) && is_streaming(health) && pgraft_health_member(health, health->node_id)->voter;
 }
 
 static bool
-is_read_only_quorum(const PgraftHealth *health, const Wish *wish)
+is_read_only_quorum(const PgraftHealth *health, const Filter *filter)
 {
-	return is_primary(health, wish) || is_quorum(health, wish);
+	return is_primary(health, filter) || is_quorum(health, filter);
 }
 
 static bool
-is_synchronous(const PgraftHealth *health, const Wish *wish)
+is_synchronous(const PgraftHealth *health, const Filter *filter)
 {
-	return is_quorum(health, wish) && pgraft_health_waits_for_all(health);
+	return is_quorum(health, filter) && pgraft_health_waits_for_all(health);
 }
 
 static bool
-is_read_only_synchronous(const PgraftHealth *health, const Wish *wish)
+is_read_only_synchronous(const PgraftHealth *health, const Filter *filter)
 {
-	return is_primary(health, wish) || is_synchronous(health, wish);
+	return is_primary(health, filter) || is_synchronous(health, filter);
 }
 
 static bool
-is_asynchronous(const PgraftHealth *health, const Wish *wish)
+is_asynchronous(const PgraftHealth *health, const Filter *filter)
 {
-	return is_replica(health, wish) && !pgraft_health_member(health, health->node_id)->voter;
+	return is_replica(health, filter) && !pgraft_health_member(health, health->node_id)->voter;
 }
 
-/* There are no clusters that follow another one. */
+/* Standby clusters are not supported. */
 static bool
-is_standby_leader(const PgraftHealth *health, const Wish *wish)
+is_standby_leader(const PgraftHealth *health, const Filter *filter)
 {
 	(void) health;
-	(void) wish;
+	(void) filter;
 	return false;
 }
 
 static bool
-is_running(const PgraftHealth *health, const Wish *wish)
+is_running(const PgraftHealth *health, const Filter *filter)
 {
-	(void) wish;
+	(void) filter;
 	return health->server.running;
 }
 
 static bool
-is_ready(const PgraftHealth *health, const Wish *wish)
+is_ready(const PgraftHealth *health, const Filter *filter)
 {
-	Wish ready = *wish;
+	Filter ready = *filter;
 
 	ready.streaming = true;
 	if (ready.lag_bytes < 0)
 		ready.lag_bytes = READY_LAG;
-	return is_primary(health, wish) || is_replica(health, &ready);
+	return is_primary(health, filter) || is_replica(health, &ready);
 }
 
 static bool
-is_present(const PgraftHealth *health, const Wish *wish)
+is_present(const PgraftHealth *health, const Filter *filter)
 {
-	(void) wish;
+	(void) filter;
 	return health->server.present;
 }
 
-/* That it is answered is the proof. */
+/* Responding at all proves liveness. */
 static bool
-is_alive(const PgraftHealth *health, const Wish *wish)
+is_alive(const PgraftHealth *health, const Filter *filter)
 {
 	(void) health;
-	(void) wish;
+	(void) filter;
 	return true;
 }
 
@@ -169,7 +169,7 @@ static const char events[] = "text/event-stream";
 typedef struct Route
 {
 	const char *path;
-	bool (*holds)(const PgraftHealth *health, const Wish *wish);
+	bool (*holds)(const PgraftHealth *health, const Filter *filter);
 	void (*write)(PgraftText *text, const PgraftHealth *health);
 	const char *type;
 } Route;
@@ -253,18 +253,18 @@ has_tags(PgraftSpan query)
 	return false;
 }
 
-/* A limit that is not understood must not count as none. */
+/* Fails on an invalid lag limit, which must not be treated as no limit. */
 static bool
-read_wish(PgraftSpan query, Wish *wish)
+parse_filter(PgraftSpan query, Filter *filter)
 {
 	const PgraftSpan lag = pgraft_query_value(query, "lag");
 	const PgraftSpan state = pgraft_query_value(query, "replication_state");
 
-	*wish = (Wish){.lag_bytes = -1};
-	wish->written = pgraft_span_is(pgraft_query_value(query, "mode"), "write");
-	wish->streaming = state.size > 0;
-	wish->tagged = has_tags(query) || (state.size > 0 && !pgraft_span_is(state, "streaming"));
-	return lag.at == NULL || read_size(lag, &wish->lag_bytes);
+	*filter = (Filter){.lag_bytes = -1};
+	filter->written = pgraft_span_is(pgraft_query_value(query, "mode"), "write");
+	filter->streaming = state.size > 0;
+	filter->tagged = has_tags(query) || (state.size > 0 && !pgraft_span_is(state, "streaming"));
+	return lag.at == NULL || read_size(lag, &filter->lag_bytes);
 }
 
 static PgraftHttpResponse
@@ -277,28 +277,28 @@ PgraftHttpResponse
 pgraft_health_respond(const PgraftHealth *health, const PgraftHttpRequest *request, PgraftText *body)
 {
 	const Route *route = find_route(request->path);
-	PgraftHttpResponse answer;
-	Wish wish;
+	PgraftHttpResponse response;
+	Filter filter;
 
 	if (request->method == PGRAFT_HTTP_OTHER)
 		return refuse(405);
 	if (route == NULL)
 		return refuse(404);
-	if (!read_wish(request->query, &wish))
+	if (!parse_filter(request->query, &filter))
 		return refuse(400);
-	answer = (PgraftHttpResponse){.status = route->holds(health, &wish) ? 200 : 503, .type = route->type};
-	answer.streams = answer.status == 200 && route->write == pgraft_write_role_event;
+	response = (PgraftHttpResponse){.status = route->holds(health, &filter) ? 200 : 503, .type = route->type};
+	response.streams = response.status == 200 && route->write == pgraft_write_role_event;
 
-	/* Without PostgreSQL there is nothing to tell of this server but that; of the others there is. */
+	/* Without PostgreSQL, only the overview has more to report than "stopped": it describes the other servers. */
 	if (health->server.present || route->write == pgraft_write_overview)
 		route->write(body, health);
 	else
 	{
-		answer.type = json;
+		response.type = json;
 		pgraft_write_status(body, health);
 	}
 	if (!body->failed)
-		return answer;
+		return response;
 	pgraft_text_begin(body, body->buf, body->size);
 	return refuse(500);
 }

@@ -1,8 +1,8 @@
 /*
  * health.h
- *	  What is answered over HTTP: paths and status codes as Patroni has them, a stream of this server's roles, and metrics.
+ *	  The HTTP endpoints: Patroni's paths and status codes, a stream of role changes, and metrics.
  *
- * Pure: everything that an answer says is in PgraftHealth.  docs/health.md is the page for users.
+ * A response is a pure function of PgraftHealth and the request.  docs/health.md describes the endpoints for users.
  */
 #ifndef PGRAFT_HEALTH_H
 #define PGRAFT_HEALTH_H
@@ -13,19 +13,19 @@
 #include "core/text_writer.h"
 #include "core/types.h"
 
-/* What the process around the Raft member says of its PostgreSQL. */
+/* The state of PostgreSQL, as reported by the process that hosts the Raft member. */
 typedef struct PgraftServerFacts
 {
-	bool present; /* false: pgraft-voter runs in its place, and nothing else here is known */
-	bool running; /* sessions are let in, for reads at least */
+	bool present; /* false: pgraft-voter runs instead, and the other fields are unknown */
+	bool running; /* accepts sessions, at least read-only ones */
 	bool in_recovery;
 	PgraftServerRole role;
-	bool writable; /* a commit of this moment would be accepted: it holds the lease, and commits are open */
+	bool writable; /* would accept a commit now: it holds the lease, and the commit gate is open */
 	bool sync_in_force;
 	bool replay_paused;
 	uint64_t written_lsn;	/* end of the WAL on its disk */
 	uint64_t replayed_lsn;	/* in recovery */
-	int64_t replayed_at_ms; /* in recovery: when the newest transaction of it was committed, Unix time; 0: none yet */
+	int64_t replayed_at_ms; /* in recovery: commit time of the last replayed transaction, Unix time; 0: none */
 	int64_t started_ms;		/* Unix time */
 	int version;			/* 170006 */
 	const char *extension_version;
@@ -34,11 +34,11 @@ typedef struct PgraftServerFacts
 typedef struct PgraftHealthMember
 {
 	int32_t node_id;
-	char address[PGRAFT_ADDRESS_SIZE]; /* of Raft */
+	char address[PGRAFT_ADDRESS_SIZE]; /* Raft address */
 	bool voter;
-	bool heard;		   /* lately, by this server or by the leader */
-	bool wants_rejoin; /* its data has to be made anew first */
-	int64_t lag_bytes; /* WAL of the primary that it has not flushed yet; -1: it does not stream, or nobody knows */
+	bool heard;		   /* this server or the leader heard from it recently */
+	bool wants_rejoin; /* its data must be rewound or cloned first */
+	int64_t lag_bytes; /* primary's WAL that it has not flushed yet; -1: not streaming, or unknown */
 } PgraftHealthMember;
 
 typedef struct PgraftHealth
@@ -48,36 +48,36 @@ typedef struct PgraftHealth
 	uint64_t system_identifier;
 	PgraftServerFacts server;
 
-	/* of Raft */
+	/* Raft state */
 	uint64_t term;
 	int32_t leader_id;	  /* 0: none known */
 	int32_t primary_id;	  /* the leader, once it serves a promotion of this term; 0: none known */
-	uint64_t primary_lsn; /* that it has flushed, as of its newest heartbeat; 0: not known */
+	uint64_t primary_lsn; /* flush position in the primary's last heartbeat; 0: unknown */
 	bool quorum;
 	uint64_t elections;
-	int64_t lease_ms; /* that is left of it */
+	int64_t lease_ms; /* remaining time of the lease */
 	int n_members;
 	PgraftHealthMember members[PGRAFT_MAX_NODES];
 	const PgraftState *state;
 
-	/* as this server remembers it */
+	/* measured by this server */
 	int64_t now_ms;			 /* Unix time */
-	int64_t unsafe_ms;		 /* since a failover was safe last (availability.h) */
-	int64_t outage_ms;		 /* of the last outage that this server has ended */
-	int64_t outage_began_ms; /* Unix time; 0: it has ended none */
+	int64_t unsafe_ms;		 /* time since failover was last safe (availability.h) */
+	int64_t outage_ms;		 /* length of the last outage that this server ended */
+	int64_t outage_began_ms; /* its start, Unix time; 0: no outage yet */
 } PgraftHealth;
 
-/* The line of the stream of roles, and the empty line behind it. */
+/* Writes the server's role as one server-sent event, including the empty line that ends it. */
 extern void pgraft_write_role_event(PgraftText *text, const PgraftHealth *health);
 
 typedef struct PgraftHttpResponse
 {
 	int status;
-	const char *type; /* of the body; NULL: there is none */
-	bool streams;	  /* roles follow, for as long as the connection lasts */
+	const char *type; /* Content-Type; NULL: no body */
+	bool streams;	  /* role events follow until the connection closes */
 } PgraftHttpResponse;
 
-/* body is begun, and gets what a GET is answered with. */
+/* Routes the request, and appends the body that a GET would receive.  The caller has initialized body. */
 extern PgraftHttpResponse pgraft_health_respond(const PgraftHealth *health, const PgraftHttpRequest *request,
 												PgraftText *body);
 

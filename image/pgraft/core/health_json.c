@@ -1,6 +1,6 @@
 /*
  * health_json.c
- *	  The documents that Patroni has too, with its keys, so that what reads those can read these.
+ *	  The role event, and Patroni's JSON documents.  These have Patroni's keys, so that its clients can read them.
  */
 #include "core/health.h"
 #include "core/health_parts.h"
@@ -8,7 +8,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* Of the newest promotions. */
+/* /history lists this many of the newest promotions. */
 #define HISTORY_SHOWN 100
 
 const char *
@@ -34,7 +34,7 @@ write_positions(PgraftText *text, const PgraftServerFacts *server)
 	pgraft_text_add(text, ",\"paused\":%s}", server->replay_paused ? "true" : "false");
 }
 
-/* One that the log does not know by name yet is called by its number. */
+/* Falls back to the node id while the Raft log has no name for the member. */
 void
 pgraft_write_member_name(PgraftText *text, const PgraftHealth *health, int32_t node_id)
 {
@@ -153,7 +153,7 @@ write_member(PgraftText *text, const PgraftHealth *health, const PgraftHealthMem
 	if (known != NULL)
 		pgraft_text_add(text, ",\"port\":%u", known->postgres_port);
 
-	/* Who streams is on the newest one.  Of others it is not known here. */
+	/* A streaming member is on the newest timeline.  The timeline of any other is unknown. */
 	if (leads || member->lag_bytes >= 0)
 		pgraft_text_add(text, ",\"timeline\":%" PRIu32, newest_timeline(health->state));
 	if (!leads && member->lag_bytes >= 0)
@@ -177,7 +177,7 @@ pgraft_write_cluster(PgraftText *text, const PgraftHealth *health)
 	pgraft_text_add(text, "%s}\n", health->state->failover_enabled ? "" : ",\"pause\":true");
 }
 
-/* 0: nobody remembers. */
+/* Returns 0 if the event is no longer kept. */
 static int64_t
 promoted_at_ms(const PgraftState *state, uint64_t term)
 {
@@ -187,7 +187,7 @@ promoted_at_ms(const PgraftState *state, uint64_t term)
 	return 0;
 }
 
-/* As in PostgreSQL's history files: the timeline that ended, where, and why; then when, and who has gone on. */
+/* Each row has a history file's columns (old timeline, switch LSN, reason), then the time and the new primary. */
 void
 pgraft_write_history(PgraftText *text, const PgraftHealth *health)
 {

@@ -1,6 +1,6 @@
 /*
  * health_metrics.c
- *	  What there is to say of a server in Prometheus' text format.  Names and labels are a contract: others draw and alert by them.
+ *	  A server's metrics in Prometheus' text format.  Dashboards and alerts depend on the names and labels.
  */
 #include "core/availability.h"
 #include "core/health_parts.h"

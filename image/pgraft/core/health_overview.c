@@ -1,8 +1,8 @@
 /*
  * health_overview.c
- *	  The cluster as the page at "/" shows it: the members, whether a failover is safe, and what the Raft log has of the last one.
+ *	  The data for the page at "/": the members, whether failover is safe, and the events of the last failover.
  *
- * What it says of the others is known without PostgreSQL too.
+ * The data about other servers is available even while PostgreSQL is stopped.
  */
 #include "core/availability.h"
 #include "core/events.h"
@@ -11,14 +11,14 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* As many as fit into an answer, whatever their details are. */
+/* This many fit into a response even with the longest details. */
 #define EVENTS_SHOWN 32
 
-/* A failover has fewer events before its promotion. */
+/* Enough to cover the events that lead up to a promotion. */
 #define EVENTS_BEFORE 12
 
 static const char *
-truth(bool value)
+json_bool(bool value)
 {
 	return value ? "true" : "false";
 }
@@ -31,7 +31,7 @@ write_self(PgraftText *text, const PgraftHealth *health)
 	pgraft_text_add(text, ",\"server\":{\"node\":%" PRId32 ",\"name\":", health->node_id);
 	pgraft_text_add_json(text, health->name);
 	pgraft_text_add(text, ",\"state\":\"%s\",\"role\":\"%s\",\"writable\":%s}", pgraft_state_of_server(server),
-					pgraft_server_role_name(server->role), truth(server->writable));
+					pgraft_server_role_name(server->role), json_bool(server->writable));
 }
 
 static void
@@ -40,11 +40,11 @@ write_failover(PgraftText *text, const PgraftHealth *health)
 	const PgraftFailoverObstacle obstacle = pgraft_failover_obstacle(health);
 
 	pgraft_text_add(text, ",\"failover\":{\"safe\":%s,\"reason\":\"%s\",\"unsafe_ms\":%" PRId64 "}",
-					truth(obstacle == PGRAFT_FAILOVER_SAFE), pgraft_failover_obstacle_name(obstacle),
+					json_bool(obstacle == PGRAFT_FAILOVER_SAFE), pgraft_failover_obstacle_name(obstacle),
 					health->unsafe_ms);
 }
 
-/* Only the server that has ended it knows. */
+/* Only the server that ended the outage has measured it. */
 static void
 write_outage(PgraftText *text, const PgraftHealth *health)
 {
@@ -65,8 +65,8 @@ write_member(PgraftText *text, const PgraftHealth *health, const PgraftHealthMem
 	pgraft_write_member_name(text, health, member->node_id);
 	pgraft_text_add(text, ",\"host\":");
 	pgraft_text_add_json(text, host);
-	pgraft_text_add(text, ",\"voter\":%s,\"heard\":%s,\"rejoins\":%s,\"lag\":", truth(member->voter),
-					truth(member->heard), truth(member->wants_rejoin));
+	pgraft_text_add(text, ",\"voter\":%s,\"heard\":%s,\"rejoins\":%s,\"lag\":", json_bool(member->voter),
+					json_bool(member->heard), json_bool(member->wants_rejoin));
 	if (member->lag_bytes < 0)
 		pgraft_text_add(text, "null}");
 	else
@@ -83,7 +83,7 @@ newest_promoted(const PgraftState *state)
 	return i;
 }
 
-/* The newest ones; but those of the newest promotion, where many others came later. */
+/* Shows the newest events, unless that would cut off the events of the last promotion. */
 static int
 first_event(const PgraftState *state)
 {
@@ -122,7 +122,7 @@ pgraft_write_overview(PgraftText *text, const PgraftHealth *health)
 	pgraft_text_add_json(text, health->state->cluster_name);
 	write_self(text, health);
 	pgraft_text_add(text, ",\"term\":%" PRIu64 ",\"quorum\":%s,\"primary\":%" PRId32, health->term,
-					truth(health->quorum), health->primary_id);
+					json_bool(health->quorum), health->primary_id);
 	write_failover(text, health);
 	write_outage(text, health);
 	pgraft_text_add(text, ",\"promotions\":%d", health->state->n_history);

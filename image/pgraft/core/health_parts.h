@@ -1,13 +1,13 @@
 /*
  * health_parts.h
- *	  What health.c asks of the files that write its bodies.
+ *	  Functions shared by health.c and the files that write response bodies.
  */
 #ifndef PGRAFT_HEALTH_PARTS_H
 #define PGRAFT_HEALTH_PARTS_H
 
 #include "core/health.h"
 
-/* health_json.c: of this server, of the cluster, and its promotions. */
+/* health_json.c: this server's status, the cluster's members, and the promotion history. */
 extern void pgraft_write_status(PgraftText *text, const PgraftHealth *health);
 extern void pgraft_write_cluster(PgraftText *text, const PgraftHealth *health);
 extern void pgraft_write_history(PgraftText *text, const PgraftHealth *health);
@@ -16,17 +16,17 @@ extern void pgraft_write_history(PgraftText *text, const PgraftHealth *health);
 extern void pgraft_write_member_name(PgraftText *text, const PgraftHealth *health, int32_t node_id);
 extern const char *pgraft_state_of_server(const PgraftServerFacts *server);
 
-/* health_overview.c: what the page at "/" shows (net/health/page.html). */
+/* health_overview.c: the data for the page at "/" (net/health/page.html). */
 extern void pgraft_write_overview(PgraftText *text, const PgraftHealth *health);
 
 /* health_metrics.c */
 extern void pgraft_write_metrics(PgraftText *text, const PgraftHealth *health);
 
-/* health.c: NULL if it is no member. */
+/* health.c.  Returns NULL if the node is not a member. */
 extern const PgraftHealthMember *pgraft_health_member(const PgraftHealth *health, int32_t node_id);
 extern int pgraft_health_voters(const PgraftHealth *health);
 
-/* Does every commit wait for each standby?  Otherwise for some of them, whichever are the first. */
+/* Does a commit wait for every standby, rather than for a quorum of them? */
 extern bool pgraft_health_waits_for_all(const PgraftHealth *health);
 
 #endif

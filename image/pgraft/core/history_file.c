@@ -1,11 +1,10 @@
 /*
  * history_file.c
- *	  Writing and reading the text of pgraft.chain.
+ *	  See history_file.h.
  *
- * Reading is strict: a chain decides what a server may stream and whether it counts, so a line that is not a link makes
- * the whole file unusable rather than a little shorter.  For the same reason the last line must end: a file that was
- * cut off inside a number would otherwise be read as another number.  The first line has a checksum of all that follows; older
- * files, and those made by hand, have none.
+ * The history decides what a server may stream and whether its data counts, so parsing is strict: one malformed line
+ * invalidates the file.  The last line needs its newline, or a file truncated inside a number would yield a different
+ * number.  Older files and hand-written ones have no checksum.
  */
 #include "core/history_file.h"
 
@@ -23,18 +22,18 @@
 #define CHECK_SIZE	8 /* digits */
 
 static uint32_t
-check_of(const char *entries)
+checksum_of(const char *entries)
 {
 	return pgraft_crc32((const uint8_t *) entries, strlen(entries));
 }
 
 static int
-write_first_line(char *buf, size_t size, uint32_t check)
+write_first_line(char *buf, size_t size, uint32_t checksum)
 {
-	return snprintf(buf, size, CHECK_LABEL "%08" PRIx32 "\n", check);
+	return snprintf(buf, size, CHECK_LABEL "%08" PRIx32 "\n", checksum);
 }
 
-/* The checksum is put in when what follows is there. */
+/* Writes a placeholder for the checksum, and fills it in last. */
 size_t
 pgraft_history_format(const PgraftPromotion *entries, int n, char *buf, size_t size)
 {
@@ -53,14 +52,14 @@ pgraft_history_format(const PgraftPromotion *entries, int n, char *buf, size_t s
 						  (uint32_t) (entries[i].fork_lsn >> 32), (uint32_t) entries[i].fork_lsn, entries[i].parent,
 						  entries[i].node_id);
 	}
-	snprintf(buf + sizeof CHECK_LABEL - 1, CHECK_SIZE + 1, "%08" PRIx32, check_of(buf + first));
-	buf[first - 1] = '\n'; /* for the NUL */
+	snprintf(buf + sizeof CHECK_LABEL - 1, CHECK_SIZE + 1, "%08" PRIx32, checksum_of(buf + first));
+	buf[first - 1] = '\n'; /* snprintf() put its NUL here */
 	return used;
 }
 
-/* Of a file with a checksum: is what follows as it was written?  A comment that a bit made of that line leaves the links as they are. */
+/* True also without a checksum.  Damage that turns the first line into a plain comment leaves the entries intact. */
 static bool
-is_as_written(const char *text)
+checksum_matches(const char *text)
 {
 	char first[sizeof CHECK_LABEL + CHECK_SIZE + 1];
 	const size_t length = sizeof first - 1;
@@ -69,7 +68,7 @@ is_as_written(const char *text)
 		return true;
 	if (strlen(text) < length)
 		return false;
-	write_first_line(first, sizeof first, check_of(text + length));
+	write_first_line(first, sizeof first, checksum_of(text + length));
 	return strncmp(text, first, length) == 0;
 }
 
@@ -80,7 +79,7 @@ skip_spaces(const char **text)
 		(*text)++;
 }
 
-/* A number and at least one space behind it. */
+/* Consumes a number and the spaces after it, of which there must be at least one. */
 static bool
 take_field(const char **text, uint64_t max, uint64_t *value)
 {
@@ -98,7 +97,6 @@ is_blank(const char *line)
 	return *line == '#' || *line == '\n';
 }
 
-/* One line up to its newline, *text behind it afterwards. */
 bool
 pgraft_take_history_entry(const char **text, PgraftPromotion *entry)
 {
@@ -123,7 +121,7 @@ pgraft_take_history_entry(const char **text, PgraftPromotion *entry)
 	return term > 0 && node_id > 0 && parent > 0;
 }
 
-/* Is link a possible successor of previous?  If not, writes why. */
+/* Can entry come after previous?  If not, writes the reason to err. */
 static bool
 entry_follows(const PgraftPromotion *previous, const PgraftPromotion *entry, int line, char *err, size_t err_size)
 {
@@ -152,7 +150,7 @@ pgraft_history_parse(const char *text, PgraftPromotion *entries, int max, char *
 		(void) snprintf(err, err_size, "it is empty");
 		return -1;
 	}
-	if (!is_as_written(text))
+	if (!checksum_matches(text))
 	{
 		(void) snprintf(err, err_size, "its checksum is another");
 		return -1;

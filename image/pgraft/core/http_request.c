@@ -19,7 +19,7 @@ small_letter(char c)
 	return c >= 'A' && c <= 'Z' ? (char) (c - 'A' + 'a') : c;
 }
 
-/* text is in small letters. */
+/* Ignores the case of span.  text must be lower case. */
 static bool
 begins_with(PgraftSpan span, const char *text)
 {
@@ -48,7 +48,7 @@ has_word(PgraftSpan span, const char *word)
 	return false;
 }
 
-/* What is left of the separator, which goes; everything if there is none. */
+/* Consumes the separator and returns the part before it, or all of rest if there is no separator. */
 static PgraftSpan
 take_until(PgraftSpan *rest, char separator)
 {
@@ -71,7 +71,7 @@ take_line(PgraftSpan *rest)
 	return line;
 }
 
-/* Empty lines before a request are passed over. */
+/* Counts the bytes of empty lines before a request, which are ignored. */
 static size_t
 blank_size(const char *bytes, size_t size)
 {
@@ -82,7 +82,7 @@ blank_size(const char *bytes, size_t size)
 	return n;
 }
 
-/* Where the empty line that ends a head has ended, 0: it is not there yet. */
+/* Returns the offset after the empty line that ends the headers, or 0 if that line has not arrived. */
 static size_t
 head_size(const char *bytes, size_t size, size_t from)
 {
@@ -140,7 +140,7 @@ read_header(PgraftSpan line, PgraftHttpRequest *request, bool *has_body)
 	const PgraftSpan whole = line;
 	const PgraftSpan name = take_until(&line, ':');
 
-	/* Also a line that goes on with the one before: nobody may send those any more. */
+	/* This also rejects obsolete line folding. */
 	if (name.size == 0 || name.size == whole.size || memchr(name.at, ' ', name.size) != NULL ||
 		memchr(name.at, '\t', name.size) != NULL)
 		return false;
@@ -185,7 +185,7 @@ pgraft_http_read(const char *bytes, size_t size, size_t seen, PgraftHttpRequest 
 	if (blank == size)
 		return PGRAFT_HTTP_INCOMPLETE;
 
-	/* Whoever speaks something else, such as TLS, need not wait for an empty line that never comes. */
+	/* Reject other protocols such as TLS now, instead of waiting for an empty line that never comes. */
 	if (bytes[blank] < 'A' || bytes[blank] > 'Z')
 		return PGRAFT_HTTP_INVALID;
 	end = head_size(bytes, size, from);

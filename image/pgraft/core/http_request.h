@@ -1,9 +1,9 @@
 /*
  * http_request.h
- *	  A request of HTTP/1.0 or 1.1, and the head of its answer.
+ *	  Parses HTTP/1.0 and 1.1 requests, and writes response headers.
  *
- * Only what a health check, a monitoring system or a browser says of itself is looked at.  A request with a body is answered too, but
- * its connection is closed then: nobody here reads a body, and its bytes must not be taken for the next request.
+ * Only the headers that matter for health checks, monitoring and browsers are interpreted.  A request with a body gets
+ * a response, and then its connection is closed: the body is never read, and must not be parsed as the next request.
  */
 #ifndef PGRAFT_HTTP_REQUEST_H
 #define PGRAFT_HTTP_REQUEST_H
@@ -13,7 +13,7 @@
 
 #include "core/text_writer.h"
 
-/* Bytes of the longest request. */
+/* The maximum size of a request, in bytes. */
 #define PGRAFT_HTTP_REQUEST_SIZE 8192
 
 typedef enum PgraftHttpMethod
@@ -26,12 +26,12 @@ typedef enum PgraftHttpMethod
 
 typedef enum PgraftHttpResult
 {
-	PGRAFT_HTTP_INCOMPLETE = 0, /* more bytes may make a request of it */
+	PGRAFT_HTTP_INCOMPLETE = 0, /* more bytes are needed */
 	PGRAFT_HTTP_COMPLETE,
 	PGRAFT_HTTP_INVALID
 } PgraftHttpResult;
 
-/* Part of the bytes that were read, and not ended by a NUL. */
+/* A slice of the input, not NUL-terminated. */
 typedef struct PgraftSpan
 {
 	const char *at;
@@ -42,27 +42,27 @@ typedef struct PgraftHttpRequest
 {
 	PgraftHttpMethod method;
 	PgraftSpan path;  /* begins with "/", as it was sent */
-	PgraftSpan query; /* behind the "?"; size 0: none */
+	PgraftSpan query; /* after the "?"; size 0: none */
 	bool keep_alive;  /* more requests may come */
 	bool wants_html;  /* a browser */
-	size_t size;	  /* of the request: the next one begins behind it */
+	size_t size;	  /* bytes consumed; the next request starts there */
 } PgraftHttpRequest;
 
 /*
- * Read the first request of these bytes.  seen: how many of them were there at the last call, which found them incomplete; so a request that
- * comes byte by byte is not read again and again.
+ * Parses the first request in bytes.  seen is the size at the previous call, which returned INCOMPLETE.  It avoids
+ * rescanning a request that arrives byte by byte.
  */
 extern PgraftHttpResult pgraft_http_read(const char *bytes, size_t size, size_t seen, PgraftHttpRequest *request);
 
 extern bool pgraft_span_is(PgraftSpan span, const char *text);
 
-/* The value of a parameter of the query; at NULL: it is not there. */
+/* Returns the value of a query parameter; .at is NULL if the parameter is absent. */
 extern PgraftSpan pgraft_query_value(PgraftSpan query, const char *name);
 
-/* length < 0: the answer goes on until the connection ends. */
+/* With a negative length, the body lasts until the connection closes. */
 extern void pgraft_http_write_head(PgraftText *text, int status, const char *type, int64_t length, bool keep_alive);
 
-/* One more line in a head that is written. */
+/* Adds a header after pgraft_http_write_head(). */
 extern void pgraft_http_add_header(PgraftText *head, const char *name, const char *value);
 
 #endif

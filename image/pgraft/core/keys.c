@@ -45,7 +45,7 @@ same(const PgraftKey *a, const PgraftKey *b)
 	return a->size == b->size && memcmp(a->bytes, b->bytes, a->size) == 0;
 }
 
-/* Spaces at a line's end, and lines of nothing else, say nothing. */
+/* Returns the length without trailing blanks. */
 static size_t
 trimmed(const char *line, size_t length)
 {

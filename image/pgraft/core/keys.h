@@ -1,9 +1,9 @@
 /*
  * keys.h
- *	  The keys that members prove to each other (core/greeting.h), as they stand in pgraft.key_file: one, or two while the key is changed.
+ *	  The shared keys in pgraft.key_file that authenticate members (core/greeting.h): one, or two during a rotation.
  *
- * A server makes its challenges with the first, and accepts both.  So [old], [old, new], [new, old], [new] can be given to one server after the other,
- * each step to all of them before the next: two neighbouring steps always understand each other.
+ * A server makes its challenges with the first key and accepts both.  A rotation goes through [old], [old, new], [new,
+ * old] and [new], and finishes each step on all servers before the next.  Adjacent steps are always compatible.
  */
 #ifndef PGRAFT_KEYS_H
 #define PGRAFT_KEYS_H
@@ -37,14 +37,14 @@ typedef struct PgraftKeys
 	PgraftKey key[PGRAFT_MAX_KEYS];
 } PgraftKeys;
 
-/* From the file's text: a key a line, in lower-case hex.  false, with a reason that quotes nothing of it, if that is not what it has. */
+/* Parses one key per line, in lower-case hex.  On failure returns false with a reason that never quotes the text. */
 extern bool pgraft_keys_parse(const char *text, PgraftKeys *keys, char *why, size_t why_size);
 
 extern bool pgraft_keys_equal(const PgraftKeys *a, const PgraftKeys *b);
 
 /*
- * What tells two keys apart without telling anything of them: the first bytes of a MAC with the key, as anybody may have who says HELLO to a
- * server.  0 if the crypto fails.
+ * Identifies a key without revealing it: the first bytes of a MAC, which is no more than any client gets for a HELLO.
+ * Returns 0 if the HMAC fails.
  */
 extern uint32_t pgraft_key_fingerprint(const PgraftKey *key, const PgraftCrypto *crypto);
 

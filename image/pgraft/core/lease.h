@@ -1,9 +1,10 @@
 /*
  * lease.h
- *	  Until when a leader may take itself for the leader without asking again (safety.md R15).
+ *	  Computes how long a leader may assume that it still leads (safety.md R15).
  *
- * A voter that has answered a beat has heard the leader when the beat was sent or later.  So the lease counts from the *sending* of the newest
- * beat that a majority has answered: what happened to the beat, the answer or the leader afterwards can only shorten it.
+ * A voter that acknowledges a heartbeat heard from the leader no earlier than the heartbeat was sent.  So the lease
+ * starts at the *send* time of the newest heartbeat that a majority has acknowledged.  Any delay of the heartbeat, the
+ * acknowledgement or the leader can only shorten the lease.
  */
 #ifndef PGRAFT_LEASE_H
 #define PGRAFT_LEASE_H
@@ -11,9 +12,10 @@
 #include <stdint.h>
 
 /*
- * answered_ms: for each of the n voters, up to PGRAFT_MAX_NODES, when the newest beat that it has answered was sent, 0: none; for the leader
- * itself the time now.  0: no majority has answered, so there is no lease.
+ * Returns the end of the lease, or 0 if no majority has acknowledged a heartbeat.  acked_ms has, for each of the n
+ * voters (at most PGRAFT_MAX_NODES), the send time of the newest heartbeat that it acknowledged, or 0.  The leader's
+ * own element is the current time.
  */
-extern int64_t pgraft_lease_until(const int64_t *answered_ms, int n, int64_t timeout_ms);
+extern int64_t pgraft_lease_until(const int64_t *acked_ms, int n, int64_t timeout_ms);
 
 #endif

@@ -2,8 +2,9 @@
  * membership.c
  *	  See membership.h.
  *
- * A server that lost its data or its Raft state comes back under another incarnation than its member entry has, without Raft state (R4).  It is
- * removed and added anew; its old member entry stays until then, so that the next leader knows it from one that was removed on purpose.
+ * A server that lost its data or its Raft state returns with a new incarnation and no Raft state (R4).  The leader
+ * removes it and adds it again.  Its old member entry stays in between, so that the next leader can distinguish it from
+ * a server that was removed on purpose.
  */
 #include "core/membership.h"
 
@@ -36,7 +37,7 @@ pgraft_view_server(const PgraftMembershipView *view, int32_t node_id)
 	return NULL;
 }
 
-/* One that does not stream may be about to stop and have its data rewound: the primary that it then needs must not depend on its vote. */
+/* A server that is not streaming may soon stop for a rewind, whose source primary must not depend on its vote. */
 static bool
 is_counted_on(const PgraftMembershipView *view, const PgraftServer *server)
 {
@@ -61,14 +62,14 @@ pgraft_majority_without(const PgraftMembershipView *view, int32_t node_id)
 	return counted_on > voters / 2;
 }
 
-/* R13: under the configuration of now, and by the newcomer too. */
+/* R13: the barrier must be reached in the current configuration, and by the newcomer too. */
 static bool
 barrier_reached(const PgraftMembershipView *view, int32_t newcomer)
 {
 	return view->barrier_index == view->configuration_index && (newcomer == 0 || view->barrier_node == newcomer);
 }
 
-/* R4: it is there again, with nothing of what its member entry stands for. */
+/* R4: the server reports another incarnation than its member entry has. */
 static bool
 has_other_data(const PgraftMembershipView *view, int32_t node_id)
 {
@@ -79,7 +80,10 @@ has_other_data(const PgraftMembershipView *view, int32_t node_id)
 		   strcmp(member->incarnation, seen->incarnation) != 0;
 }
 
-/* A standby got the log only after it had Raft state; libraft's leader does not survive one whose log has become shorter. */
+/*
+ * A server only becomes a Raft standby once it has Raft state, so a standby without state has lost it.  libraft's
+ * leader crashes on a follower whose log has shrunk.
+ */
 static bool
 has_lost_its_state(const PgraftMembershipView *view, int32_t node_id)
 {
@@ -92,7 +96,7 @@ has_lost_its_state(const PgraftMembershipView *view, int32_t node_id)
 }
 
 static PgraftStep
-step_out(const PgraftMembershipView *view, const PgraftChange *change)
+evict_server(const PgraftMembershipView *view, const PgraftChange *change)
 {
 	int32_t id = change->node_id;
 
@@ -112,7 +116,7 @@ static PgraftStep
 remove_step(const PgraftMembershipView *view, const PgraftChange *change)
 {
 	if (pgraft_view_server(view, change->node_id) != NULL)
-		return step_out(view, change);
+		return evict_server(view, change);
 	if (pgraft_state_member(view->state, change->node_id) != NULL)
 		return step_of(PGRAFT_STEP_FORGET_MEMBER, change->node_id);
 	if (!barrier_reached(view, 0))
@@ -121,7 +125,7 @@ remove_step(const PgraftMembershipView *view, const PgraftChange *change)
 }
 
 static PgraftStep
-not_heard(const PgraftMembershipView *view, const PgraftChange *change)
+contact_timed_out(const PgraftMembershipView *view, const PgraftChange *change)
 {
 	const PgraftSeen *seen = &view->seen[change->node_id];
 	int32_t id = change->node_id;
@@ -143,9 +147,9 @@ not_heard(const PgraftMembershipView *view, const PgraftChange *change)
 							   change->address, PGRAFT_CONTACT_TIMEOUT_MS / 1000));
 }
 
-/* It is not in the configuration: it has to be there, empty of Raft, with a copy of this cluster's data. */
+/* To enter the configuration, a server must be reachable, have no Raft state, and have this cluster's data. */
 static PgraftStep
-step_in(const PgraftMembershipView *view, const PgraftChange *change)
+admit_server(const PgraftMembershipView *view, const PgraftChange *change)
 {
 	const PgraftSeen *seen = &view->seen[change->node_id];
 	bool heard = seen->fresh && seen->address[0] != '\0' && strcmp(seen->address, change->address) == 0;
@@ -161,20 +165,20 @@ step_in(const PgraftMembershipView *view, const PgraftChange *change)
 								   "the data of node %" PRId32 " at %s is of another cluster: system identifier "
 								   "%" PRIu64 " instead of %" PRIu64,
 								   id, change->address, seen->system_identifier, view->system_identifier));
-	/* Its answers go by that one: it would never hear of its votes. */
+	/* Replies are routed by the advertised address, so the server would never receive its votes. */
 	if (heard && seen->advertised[0] != '\0' && strcmp(seen->advertised, change->address) != 0)
 		return fail(change,
 					pgraft_outcome(PGRAFT_OUTCOME_STATE, "Give that address, or set pgraft.advertise_address there.",
 								   "node %" PRId32 " at %s says that its address is %s", id, change->address,
 								   seen->advertised));
 	if (!heard || seen->formed || !pgraft_incarnation_valid(seen->incarnation))
-		return view->now_ms >= change->deadline_ms ? not_heard(view, change) : step_of(PGRAFT_STEP_CONNECT, id);
+		return view->now_ms >= change->deadline_ms ? contact_timed_out(view, change) : step_of(PGRAFT_STEP_CONNECT, id);
 	return step_of(PGRAFT_STEP_ADD, id);
 }
 
-/* It is a spare or a standby, and was heard. */
+/* Moves a reachable learner or Raft standby one step towards becoming a voter. */
 static PgraftStep
-step_up(const PgraftMembershipView *view, const PgraftServer *server)
+advance_to_voter(const PgraftMembershipView *view, const PgraftServer *server)
 {
 	const PgraftSeen *seen = &view->seen[server->node_id];
 	const PgraftMember *member = pgraft_state_member(view->state, server->node_id);
@@ -187,7 +191,7 @@ step_up(const PgraftMembershipView *view, const PgraftServer *server)
 	if (server->role == PGRAFT_LEARNER)
 		return step_of(PGRAFT_STEP_ASSIGN_STANDBY, id);
 
-	/* The newest configuration comes after the one that added it, and so does all that it must know before it votes. */
+	/* A log that reaches the newest configuration has the server's own addition and all it needs in order to vote. */
 	if (server->match_index < view->configuration_index)
 		return step_of(PGRAFT_STEP_NONE, id);
 	return step_of(barrier_reached(view, id) ? PGRAFT_STEP_ASSIGN_VOTER : PGRAFT_STEP_WANT_BARRIER, id);
@@ -199,13 +203,13 @@ add_step(const PgraftMembershipView *view, const PgraftChange *change)
 	const PgraftServer *server = pgraft_view_server(view, change->node_id);
 
 	if (server == NULL)
-		return step_in(view, change);
+		return admit_server(view, change);
 	if (has_lost_its_state(view, change->node_id))
-		return step_out(view, change);
+		return evict_server(view, change);
 	if (server->role == PGRAFT_VOTER)
 		return step_of(PGRAFT_STEP_DONE, change->node_id);
 	if (view->seen[change->node_id].fresh)
-		return step_up(view, server);
+		return advance_to_voter(view, server);
 	if (view->now_ms < change->deadline_ms)
 		return step_of(PGRAFT_STEP_NONE, change->node_id);
 	return fail(change, pgraft_outcome(PGRAFT_OUTCOME_STATE,
@@ -222,9 +226,9 @@ pgraft_membership_step(const PgraftMembershipView *view, const PgraftChange *cha
 	return change->kind == PGRAFT_CHANGE_ADD ? add_step(view, change) : remove_step(view, change);
 }
 
-/* Of a server that may be in the configuration, in the state, or both. */
+/* Returns the repair for a server that may be in the configuration, the replicated state, or both. */
 static PgraftChange
-mend_of(const PgraftMembershipView *view, int32_t id)
+repair_for(const PgraftMembershipView *view, int32_t id)
 {
 	const PgraftServer *server = pgraft_view_server(view, id);
 	const PgraftSeen *seen = &view->seen[id];
@@ -248,23 +252,23 @@ mend_of(const PgraftMembershipView *view, int32_t id)
 }
 
 static bool
-goes_on(const PgraftMembershipView *view, const PgraftChange *change)
+can_progress(const PgraftMembershipView *view, const PgraftChange *change)
 {
 	PgraftStepKind kind = pgraft_membership_step(view, change).kind;
 
 	return change->node_id != view->self && kind != PGRAFT_STEP_NONE && kind != PGRAFT_STEP_CONNECT;
 }
 
-/* Losses first: they cost the cluster a vote. */
+/* Servers that lost their state come first, because each costs the cluster a vote. */
 PgraftChange
 pgraft_membership_repair(const PgraftMembershipView *view)
 {
 	for (int lost = 1; lost >= 0; lost--)
 		for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
 		{
-			PgraftChange change = mend_of(view, id);
+			PgraftChange change = repair_for(view, id);
 
-			if (has_lost_its_state(view, id) == (lost == 1) && goes_on(view, &change))
+			if (has_lost_its_state(view, id) == (lost == 1) && can_progress(view, &change))
 				return change;
 		}
 	return (PgraftChange){.kind = PGRAFT_CHANGE_NONE};

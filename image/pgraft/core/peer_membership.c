@@ -1,6 +1,6 @@
 /*
  * peer_membership.c
- *	  The messages of peer_message.h by which servers become and cease to be members, and ask the leader for changes.
+ *	  The formats of the peer messages for joining, removal and requests to the leader.  See peer_message.h.
  *
  *	 PRESENT	string group_id, u8 formed, u64 configuration_index, u64 system_identifier, string incarnation
  *	 INVITE		string group_id, u64 index, string incarnation
@@ -9,7 +9,8 @@
  *				EVENT: i64 at_ms, u64 term, i32 event_type, string value
  *	 OUTCOME	u8 code, u64 index, u8 leader_id, string message, string hint
  *
- * A request's values are for the leader to judge, which answers with a reason: here only what no server would send is refused.
+ * The leader validates a request's values and replies with a reason.  This file rejects only values that no server
+ * would send.
  */
 #include "core/peer_parts.h"
 

@@ -3,9 +3,10 @@
  *	  See peer_message.h.
  *
  * message	u8 version, u8 type, u64 term, u64 seq, i64 sent_at_ms, then
- *	 BEAT	u64 promotion_term, u64 flush_lsn, u64 oldest_lsn, u8 rejoin_node, u64 commit_index,
+ *	 HEARTBEAT	u64 promotion_term, u64 flush_lsn, u64 oldest_lsn, u8 rejoin_node, u64 commit_index,
  *			u8 n_progress, n_progress times (u8 node_id, u64 match_index, i64 heard_ms, i64 lag_bytes)
- *	 ANSWER u64 term of the report; unless that is 0: u64 end_lsn, u8 flags, u8 n_entries, n_entries times a promotion (codec_parts.h)
+ *	 ACK	u64 term of the report; unless that is 0: u64 end_lsn, u8 flags, u8 n_entries,
+ *			n_entries times a promotion (bytes.h)
  *	 and the others as in peer_membership.c
  */
 #include "core/peer_message.h"
@@ -19,7 +20,7 @@
 
 #define FLAG_INCOMPLETE	  1
 #define FLAG_WANTS_REJOIN 2
-#define FLAG_SHORT		  4
+#define FLAG_LOW_ON_DISK  4
 #define ALL_FLAGS		  7
 
 static bool
@@ -71,7 +72,7 @@ static uint8_t
 flags_of(const PgraftReport *report)
 {
 	return (uint8_t) ((report->incomplete ? FLAG_INCOMPLETE : 0) | (report->wants_rejoin ? FLAG_WANTS_REJOIN : 0) |
-					  (report->low_on_disk ? FLAG_SHORT : 0));
+					  (report->low_on_disk ? FLAG_LOW_ON_DISK : 0));
 }
 
 static void
@@ -143,7 +144,7 @@ get_report(ByteReader *r, PgraftReport *report)
 	flags = get_u8(r);
 	report->incomplete = (flags & FLAG_INCOMPLETE) != 0;
 	report->wants_rejoin = (flags & FLAG_WANTS_REJOIN) != 0;
-	report->low_on_disk = (flags & FLAG_SHORT) != 0;
+	report->low_on_disk = (flags & FLAG_LOW_ON_DISK) != 0;
 	report->n_entries = get_u8(r);
 	if (flags > ALL_FLAGS || !report_in_range(report))
 	{

@@ -1,6 +1,6 @@
 /*
  * peer_parts.h
- *	  What the files of peer_message.h share.
+ *	  The interface between peer_message.c and peer_membership.c.
  */
 #ifndef PGRAFT_PEER_PARTS_H
 #define PGRAFT_PEER_PARTS_H
@@ -8,7 +8,7 @@
 #include "core/bytes.h"
 #include "core/peer_message.h"
 
-/* The part behind the common fields, of every type but BEAT and ANSWER; what cannot be read leaves the reader failed. */
+/* These handle the body of every type except HEARTBEAT and ACK.  Malformed input sets r->failed. */
 extern bool pgraft_peer_membership_in_range(const PgraftPeerMessage *message);
 extern void pgraft_put_peer_membership(ByteWriter *w, const PgraftPeerMessage *message);
 extern void pgraft_get_peer_membership(ByteReader *r, PgraftPeerMessage *message);

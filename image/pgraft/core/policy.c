@@ -1,16 +1,17 @@
 /*
  * policy.c
- *	  Who may stand, who promotes, whom to follow, when to stop, who may rejoin.
+ *	  See policy.h.
  *
- * When something is unknown the answer is the one that writes and overwrites nothing: wait, "ahead".
+ * Missing information leads to the choice that writes and overwrites nothing: wait, or assume that the other server is
+ * ahead.
  */
 #include "core/policy.h"
 
 #define FIRST_NODE 1 /* promotes first, so that the documented example holds */
 
-/* For a leader that gets no further; doubled so many times at most. */
-#define PATIENCE_MS	   3000
-#define MOST_DOUBLINGS 4
+/* The time after which a stalled leader gives up, and how often that time may double. */
+#define STALL_TIMEOUT_MS 3000
+#define MAX_DOUBLINGS	 4
 
 static PgraftDecision
 decision(PgraftAction action, int32_t node_id, uint64_t term)
@@ -39,7 +40,7 @@ has_reported(const PgraftView *view, const PgraftVoter *voter)
 	return voter->report.term == view->current_term;
 }
 
-/* Is a not ahead of b?  What cannot be told counts as ahead. */
+/* Is a not ahead of b?  An unknown position counts as ahead. */
 static bool
 is_not_ahead(const PgraftView *view, const PgraftVoter *a, const PgraftVoter *b)
 {
@@ -51,7 +52,7 @@ is_not_ahead(const PgraftView *view, const PgraftVoter *a, const PgraftVoter *b)
 		   pgraft_position_compare(position_a, position_b) <= 0;
 }
 
-/* R3, R1: what is left of wiped data is no data, and nobody could follow one who was promoted by hand. */
+/* Excludes incomplete data (R3), and a server promoted by hand, which no standby could follow (R1). */
 static bool
 is_promotable(const PgraftView *view, const PgraftVoter *voter)
 {
@@ -73,7 +74,10 @@ may_be_promoted(const PgraftView *view, const PgraftVoter *candidate)
 	return count > view->n_voters / 2;
 }
 
-/* The reachable server that a leader who must not promote hands over to: the one that is ahead of it, or that can be promoted at all; 0: none. */
+/*
+ * For a leader that must not promote: returns the most advanced voter that is reachable and promotable, or 0.  If the
+ * leader is promotable itself, that voter must be ahead of it.
+ */
 static int32_t
 better_candidate(const PgraftView *view, const PgraftVoter *self)
 {
@@ -93,7 +97,7 @@ better_candidate(const PgraftView *view, const PgraftVoter *self)
 	return best == NULL ? 0 : best->node_id;
 }
 
-/* Not in recovery: promoted in this run, or by hand. */
+/* Decides for a server that is out of recovery: it was promoted in this run, or by hand. */
 static PgraftDecision
 decide_promoted(const PgraftView *view)
 {
@@ -109,8 +113,8 @@ decide_promoted(const PgraftView *view)
 }
 
 /*
- * R18: while failover is paused only the server of the last promotion may promote, or the one that leadership was asked to go to: both, since
- * the transfer may have come to nothing.  Of the two the leader prefers itself.
+ * R18: while failover is paused, only the last primary or the candidate of a transfer may promote.  Both are allowed
+ * because the transfer may have failed.  A leader that is one of the two prefers itself.
  */
 static int32_t
 only_candidate(const PgraftView *view)
@@ -127,7 +131,7 @@ only_candidate(const PgraftView *view)
 	return last->node_id;
 }
 
-/* Leads, its barrier is applied, and it is frozen for its own term. */
+/* Decides for a leader that has applied its barrier and is frozen for its own term. */
 static PgraftDecision
 decide_leader(const PgraftView *view)
 {
@@ -138,7 +142,7 @@ decide_leader(const PgraftView *view)
 
 	if (newest != NULL && newest->term >= view->current_term)
 	{
-		/* A term is good for one promotion: with its record committed, or as another's, it cannot be used again. */
+		/* A term allows one promotion.  It is used up once it has a record, or another server's intent. */
 		if (newest->term == view->current_term && newest->node_id == view->self && newest->timeline == 0)
 			return decision(PGRAFT_PROMOTE, view->self, view->current_term);
 		return decision(PGRAFT_WAIT, 0, 0);
@@ -158,7 +162,7 @@ decide_leader(const PgraftView *view)
 	return other != 0 ? decision(PGRAFT_TRANSFER, other, view->current_term) : decision(PGRAFT_WAIT, 0, 0);
 }
 
-/* R7: only the leader of the newest term, and only once the record of its promotion in that term is committed. */
+/* R7: follow only the leader of the newest term, and only once its promotion record for that term is committed. */
 static PgraftDecision
 decide_standby(const PgraftView *view)
 {
@@ -184,16 +188,16 @@ was_given_up(const PgraftState *state, uint64_t term)
 }
 
 /*
- * What keeps one server from accepting commits may keep all of them, and each attempt ends a server's sessions.  So the patience doubles with each
- * promotion since the last that came to something: one without a record, or given up after it.
+ * The cause of a stall may affect every server, and each attempt ends a server's sessions.  So the timeout doubles with
+ * each consecutive failed promotion: one that has no record, or was given up after its record.
  */
 static int64_t
-patience(const PgraftView *view)
+stall_timeout(const PgraftView *view)
 {
 	const PgraftState *state = view->state;
 	int failed = 0;
 
-	for (int i = state->n_promotions - 1; i >= 0 && failed < MOST_DOUBLINGS; i--)
+	for (int i = state->n_promotions - 1; i >= 0 && failed < MAX_DOUBLINGS; i--)
 	{
 		const PgraftPromotion *promotion = &state->promotions[i];
 
@@ -203,10 +207,10 @@ patience(const PgraftView *view)
 			break;
 		failed++;
 	}
-	return (int64_t) PATIENCE_MS << failed;
+	return (int64_t) STALL_TIMEOUT_MS << failed;
 }
 
-/* Is a the better one to lead next?  One with whole data, then the one with more of it. */
+/* Is a the better next leader?  Promotable data ranks first, then the position. */
 static bool
 is_better(const PgraftView *view, const PgraftVoter *a, const PgraftVoter *b)
 {
@@ -216,8 +220,8 @@ is_better(const PgraftView *view, const PgraftVoter *a, const PgraftVoter *b)
 }
 
 /*
- * The reachable server that is to lead instead; 0: there is none.  Whether it can be promoted is seen then: the one that gives up is started
- * again, which ends what held it up, and reports as any other.
+ * Returns the best reachable replacement for a stalled leader, or 0.  Whether it can be promoted is decided later: the
+ * stalled server restarts, which clears the stall, and then reports like any other.
  */
 static int32_t
 replacement(const PgraftView *view)
@@ -236,9 +240,9 @@ replacement(const PgraftView *view)
 	return best == NULL ? 0 : best->node_id;
 }
 
-/* Is what is due this server's own to do?  A leader that waits for the reports of others would wait as long anywhere else. */
+/* Does the action depend on this server?  Another leader would wait just as long for missing reports. */
 static bool
-is_up_to_self(PgraftAction due)
+depends_on_self(PgraftAction due)
 {
 	switch (due)
 	{
@@ -255,17 +259,17 @@ is_up_to_self(PgraftAction due)
 }
 
 /*
- * R25: an elected server that gets no further makes room for another, whatever the cause.  Its lease keeps everybody else from being elected, so
- * otherwise nobody could write for as long as the cause lasts.  Not before the first promotion, which is node 1's, nor while failover is
- * paused.
+ * R25: a stalled leader gives up, whatever the cause.  Its lease prevents other elections, so writes would otherwise
+ * stop for as long as the cause lasts.  This does not apply to the first promotion, which is node 1's, or while
+ * failover is paused.
  */
 static PgraftDecision
-make_room_if_stalled(const PgraftView *view, PgraftDecision due)
+give_up_if_stalled(const PgraftView *view, PgraftDecision due)
 {
 	int32_t other;
 
-	if (!view->leader || !is_up_to_self(due.action) || !view->state->failover_enabled ||
-		pgraft_state_last_record(view->state) == NULL || view->stalled_ms < patience(view))
+	if (!view->leader || !depends_on_self(due.action) || !view->state->failover_enabled ||
+		pgraft_state_last_record(view->state) == NULL || view->stalled_ms < stall_timeout(view))
 		return due;
 	other = replacement(view);
 	return other != 0 ? decision(PGRAFT_GIVE_UP, other, view->current_term) : due;
@@ -277,13 +281,13 @@ decide_due(const PgraftView *view)
 	if (!view->in_recovery)
 		return decide_promoted(view);
 
-	/* S2: nothing is known of newer terms, and nothing is told to anybody, so streaming on does no harm, unless it was removed. */
+	/* S2: without Raft the server learns no term and sends no report, so it may keep streaming unless removed. */
 	if (!view->raft_known)
 		return decision(view->member ? PGRAFT_STAY : PGRAFT_WAIT, 0, 0);
 	if (view->current_term == 0)
 		return decision(PGRAFT_STAY, 0, 0);
 
-	/* A promotion that was asked for cannot be called back: the postmaster has the signal. */
+	/* A requested promotion cannot be cancelled: the postmaster already has the signal. */
 	if (view->promoting_term != 0)
 		return view->leader && view->current_term == view->promoting_term
 				   ? decision(PGRAFT_AWAIT_PROMOTION, view->self, view->promoting_term)
@@ -302,12 +306,15 @@ pgraft_decide(const PgraftView *view)
 {
 	PgraftDecision due = decide_due(view);
 
-	return view->stalled_ms < PATIENCE_MS ? due : make_room_if_stalled(view, due);
+	return view->stalled_ms < STALL_TIMEOUT_MS ? due : give_up_if_stalled(view, due);
 }
 
-/* Whose data is to be made anew; incomplete: it is, or it has been before, so that nothing whole is left to be given up.  0: nobody's. */
+/*
+ * Returns the first other reachable server that wants to rejoin and matches `incomplete`, or 0.  An incomplete server
+ * is rejoining or has rejoined before, so it has no complete data to lose.
+ */
 static int32_t
-wanting(const PgraftVoter *servers, int n, bool incomplete, int32_t self)
+first_to_rejoin(const PgraftVoter *servers, int n, bool incomplete, int32_t self)
 {
 	for (int i = 0; i < n; i++)
 		if (servers[i].node_id != self && servers[i].reachable && servers[i].report.wants_rejoin &&
@@ -325,34 +332,34 @@ is_about_to_stop(const PgraftVoter *servers, int n, int32_t node_id)
 	return false;
 }
 
-/* Do those with whole data suffice to confirm commits? */
+/* Are there enough voters with complete data to confirm commits? */
 static bool
 can_confirm(const PgraftVoter *voters, int n)
 {
-	int whole = 0;
+	int complete = 0;
 
 	for (int i = 0; i < n; i++)
-		whole += voters[i].reachable && !voters[i].report.wants_rejoin && !voters[i].report.incomplete;
-	return whole > n / 2;
+		complete += voters[i].reachable && !voters[i].report.wants_rejoin && !voters[i].report.incomplete;
+	return complete > n / 2;
 }
 
 int32_t
 pgraft_grant_rejoin(const PgraftVoter *voters, int n_voters, const PgraftVoter *learners, int n_learners, int32_t self,
-					int32_t current, bool lasts)
+					int32_t current, bool overdue)
 {
 	int32_t next;
 
 	if (current != 0 &&
 		(is_about_to_stop(voters, n_voters, current) || is_about_to_stop(learners, n_learners, current)))
 		return current;
-	next = wanting(learners, n_learners, false, self);
-	if (next == 0 && (!lasts || can_confirm(voters, n_voters)))
-		next = wanting(voters, n_voters, true, self);
+	next = first_to_rejoin(learners, n_learners, false, self);
+	if (next == 0 && (!overdue || can_confirm(voters, n_voters)))
+		next = first_to_rejoin(voters, n_voters, true, self);
 	if (next == 0)
-		next = wanting(voters, n_voters, false, self);
+		next = first_to_rejoin(voters, n_voters, false, self);
 	if (next == 0)
-		next = wanting(voters, n_voters, true, self);
-	return next != 0 ? next : wanting(learners, n_learners, true, self);
+		next = first_to_rejoin(voters, n_voters, true, self);
+	return next != 0 ? next : first_to_rejoin(learners, n_learners, true, self);
 }
 
 bool

@@ -2,12 +2,12 @@
  * position.c
  *	  See position.h.
  *
- * A link counts only if the WAL reaches past its fork: the link is written before the first byte of its timeline is asked for, so a server
- * may have it and nothing of what it stands for.
+ * A history entry counts only if the WAL passes its fork.  A server saves the entry before it requests the first byte
+ * of that timeline, so it may have the entry and none of the WAL.
  */
 #include "core/position.h"
 
-/* The log keeps the newest promotions only: of an older link it cannot be asked. */
+/* The state keeps only the newest promotions, so it cannot confirm an older term. */
 static bool
 may_be_forgotten(const PgraftState *state, uint64_t term)
 {
@@ -73,26 +73,26 @@ entries_agree(const PgraftPromotion *a, const PgraftPromotion *b)
 }
 
 /*
- * Lay chain over primary at the first term that both know; *i and *j: where they part.  false: they have nothing in common, though one of
- * them has dropped its oldest links.
+ * Aligns the two histories at their first common term, and sets *i and *j to the indexes where they diverge.  Returns
+ * false if one has dropped its oldest entries and they cannot be aligned.
  */
 static bool
-find_parting(const PgraftPromotion *history, int n_history, const PgraftPromotion *primary, int n_primary, int *i,
-			 int *j)
+find_divergence(const PgraftPromotion *history, int n_history, const PgraftPromotion *primary, int n_primary, int *i,
+				int *j)
 {
-	bool whole = n_history < PGRAFT_MAX_PROMOTIONS && n_primary < PGRAFT_MAX_PROMOTIONS;
+	bool complete = n_history < PGRAFT_MAX_PROMOTIONS && n_primary < PGRAFT_MAX_PROMOTIONS;
 	int a = 0;
 	int b = 0;
 
 	*i = *j = 0;
-	if (n_history == 0 || whole)
+	if (n_history == 0 || complete)
 	{
 		while (*i < n_history && *j < n_primary && entries_agree(&history[*i], &primary[*j]))
 		{
 			(*i)++;
 			(*j)++;
 		}
-		return whole;
+		return complete;
 	}
 	while (a < n_history && b < n_primary && history[a].term != primary[b].term)
 	{
@@ -102,7 +102,7 @@ find_parting(const PgraftPromotion *history, int n_history, const PgraftPromotio
 			b++;
 	}
 
-	/* Only one side can have dropped its oldest links: links on both sides before the first common one are a fork. */
+	/* Dropped entries explain an offset on one side only.  An offset on both sides is a fork. */
 	if (a >= n_history || b >= n_primary || (a > 0 && b > 0))
 		return false;
 	while (a < n_history && b < n_primary && entries_agree(&history[a], &primary[b]))
@@ -121,7 +121,7 @@ pgraft_entries_in_common(const PgraftPromotion *history, int n_history, const Pg
 	int i;
 	int j;
 
-	return find_parting(history, n_history, primary, n_primary, &i, &j) ? i : -1;
+	return find_divergence(history, n_history, primary, n_primary, &i, &j) ? i : -1;
 }
 
 PgraftFit
@@ -131,7 +131,7 @@ pgraft_history_fit(const PgraftPromotion *history, int n_history, uint64_t end_l
 	int i;
 	int j;
 
-	if (!find_parting(history, n_history, primary, n_primary, &i, &j))
+	if (!find_divergence(history, n_history, primary, n_primary, &i, &j))
 		return PGRAFT_FIT_CLONE;
 	if (i < n_history)
 		return PGRAFT_FIT_REWIND;

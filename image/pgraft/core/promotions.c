@@ -1,6 +1,6 @@
 /*
  * promotions.c
- *	  What the state machine makes of intents and records (safety.md R1).
+ *	  Applies promotion intents and records to the replicated state (safety.md R1).
  */
 #include "core/state_machine.h"
 
@@ -35,7 +35,7 @@ pgraft_apply_intent(PgraftState *state, const PgraftEntry *entry)
 	return true;
 }
 
-/* Where in promotions the one of term is, -1 if unknown. */
+/* Returns the index of the promotion of term, or -1. */
 static int
 promotion_index(const PgraftState *state, uint64_t term)
 {
@@ -46,7 +46,7 @@ promotion_index(const PgraftState *state, uint64_t term)
 	return i;
 }
 
-/* A history as one server can have it: terms and timelines ascend, and each timeline leaves an older one. */
+/* In a valid history, terms and timelines ascend, and each timeline forks from an older one. */
 static bool
 history_valid(const PgraftPromotion *entries, int n)
 {
@@ -62,7 +62,7 @@ history_valid(const PgraftPromotion *entries, int n)
 	return true;
 }
 
-/* An intent learns what came of it; a record never changes. */
+/* Completes an intent from its history entry.  A record never changes. */
 static void
 promotion_fill_in(PgraftPromotion *promotion, const PgraftPromotion *entry)
 {
@@ -115,7 +115,7 @@ pgraft_apply_record(PgraftState *state, const PgraftEntry *entry)
 	return true;
 }
 
-/* What the lost group knew of promotions is what this server's data tells: positions and histories go on from there. */
+/* The old group's log is lost, so this server's history becomes the basis for later positions and histories. */
 bool
 pgraft_apply_recovered(PgraftState *state, const PgraftEntry *entry)
 {

@@ -14,7 +14,7 @@ refusal_is_due(const PgraftRefusedHost *entry, int64_t now_ms)
 	return entry->logged_ms == 0 || now_ms - entry->logged_ms >= PGRAFT_REFUSAL_INTERVAL_MS;
 }
 
-/* The oldest makes room, but only once its interval is over: otherwise a crowd of hosts would be logged without an end. */
+/* Evicts the oldest host only after its interval.  Otherwise many hosts together could flood the log. */
 static PgraftRefusedHost *
 entry_of(PgraftRefusals *refusals, const char *host, int64_t now_ms)
 {

@@ -1,8 +1,8 @@
 /*
  * refusals.h
- *	  Whose refused connections the log tells of: each host once an interval, and no more hosts than there is room for.
+ *	  Rate-limits log messages about refused connections: one per host and interval, for a bounded number of hosts.
  *
- * Whoever can make connections must not be able to fill the log with them, from however many addresses.
+ * Clients must not be able to flood the log, however many addresses they use.
  */
 #ifndef PGRAFT_REFUSALS_H
 #define PGRAFT_REFUSALS_H
@@ -18,19 +18,20 @@ typedef struct PgraftRefusedHost
 {
 	char host[PGRAFT_REFUSAL_HOST_SIZE]; /* "": unused */
 	int64_t logged_ms;
-	uint64_t unlogged; /* since then */
+	uint64_t unlogged; /* refusals suppressed since logged_ms */
 } PgraftRefusedHost;
 
-/* All zeros at the beginning. */
+/* Initialize with zeros. */
 typedef struct PgraftRefusals
 {
 	PgraftRefusedHost hosts[PGRAFT_REFUSAL_HOSTS];
-	PgraftRefusedHost others; /* of all who found no room, together */
+	PgraftRefusedHost others; /* shared by all hosts that found no free slot */
 } PgraftRefusals;
 
 /*
- * One more of this host (without its port): is it to be logged?  Then also how many were not since the last line, and whether these are those of
- * this host, or of all for which there is no room.  now_ms > 0.
+ * Counts a refusal for host (without the port), and returns whether to log it.  If so, *unlogged is the number
+ * suppressed since the last message, and *crowd is true if that number covers all hosts without a slot.  now_ms must be
+ * positive.
  */
 extern bool pgraft_refusals_note(PgraftRefusals *refusals, const char *host, int64_t now_ms, uint64_t *unlogged,
 								 bool *crowd);

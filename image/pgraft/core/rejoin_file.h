@@ -1,10 +1,12 @@
 /*
  * rejoin_file.h
- *	  The text of <pgraft.data_dir>/rejoin: data that has to be rewound or cloned, and what it was worth before (safety.md R3).
+ *	  The format of <pgraft.data_dir>/rejoin: a pending rewind or clone, and the last known position (safety.md R3).
  *
- * The role worker writes it before it stops the server; the entry point does the work and notes how far it is; the role worker removes it
- * once the new data is as complete as the primary's was when the work began.  Until then the server reports the old position, as a
- * position.  Lines of "key value", in any order; unknown keys are an error.
+ * The role worker writes the file before it stops the server.  The entry point does the work and records its progress.
+ * The role worker removes the file once the new data has reached the position that the primary had when the work began.
+ * Until then the server reports its last known position.
+ *
+ * The lines are "key value", in any order.  An unknown key is an error.
  */
 #ifndef PGRAFT_REJOIN_FILE_H
 #define PGRAFT_REJOIN_FILE_H
@@ -13,8 +15,8 @@
 
 typedef enum PgraftRejoinState
 {
-	PGRAFT_REJOIN_REQUESTED = 1, /* the data is as it was */
-	PGRAFT_REJOIN_WORKING,		 /* it may be half done, and must not be started */
+	PGRAFT_REJOIN_REQUESTED = 1, /* the data is untouched */
+	PGRAFT_REJOIN_WORKING,		 /* the data may be half written, and must not be started */
 	PGRAFT_REJOIN_DONE			 /* new data, not complete yet */
 } PgraftRejoinState;
 
@@ -22,11 +24,11 @@ typedef struct PgraftRejoin
 {
 	bool clone; /* otherwise rewind */
 	PgraftRejoinState state;
-	bool incomplete; /* the data was not whole even before: an earlier rejoin had not come to its end */
+	bool incomplete; /* the old data was already incomplete, from an unfinished rejoin */
 	int32_t node_id; /* the primary; 0 if none is known */
 	char host[PGRAFT_ADDRESS_SIZE];
-	uint16_t port; /* of its PostgreSQL */
-	uint64_t term; /* of its promotion */
+	uint16_t port; /* the primary's PostgreSQL port */
+	uint64_t term; /* the term of the primary's promotion */
 	uint64_t until_lsn;
 	PgraftReport old; /* position of the old data; term is not in the file */
 } PgraftRejoin;
@@ -34,7 +36,7 @@ typedef struct PgraftRejoin
 /* Returns the length written (without NUL), or 0 if it does not fit. */
 extern size_t pgraft_rejoin_format(const PgraftRejoin *rejoin, char *buf, size_t size);
 
-/* false: not such a text, with a reason in err. */
+/* Returns false, with a reason in err, if the text is malformed. */
 extern bool pgraft_rejoin_parse(const char *text, PgraftRejoin *rejoin, char *err, size_t err_size);
 
 #endif

@@ -11,7 +11,7 @@
 
 #include "core/cluster_spec.h"
 
-/* A cut text ends between characters: SQL shows it, and takes whole UTF-8 only. */
+/* Ends a truncated text at a character boundary, because SQL accepts only valid UTF-8. */
 static void
 cut_between_characters(char *text, size_t size)
 {
@@ -176,9 +176,9 @@ can_remove(const PgraftMembershipView *view, const PgraftRequest *request, Pgraf
 										 request->node_id));
 }
 
-/* Why this voter cannot take over now; false with the outcome. */
+/* Can this server take over now?  If not, outcome has the reason. */
 static bool
-can_succeed(const PgraftMembershipView *view, const PgraftServer *server, PgraftOutcome *outcome)
+can_take_over(const PgraftMembershipView *view, const PgraftServer *server, PgraftOutcome *outcome)
 {
 	int32_t id = server->node_id;
 
@@ -223,15 +223,15 @@ pgraft_best_candidate(const PgraftMembershipView *view)
 	{
 		const PgraftServer *server = &view->servers[i];
 
-		if (server->node_id != view->self && can_succeed(view, server, &ignored) && transfers_better(server, best))
+		if (server->node_id != view->self && can_take_over(view, server, &ignored) && transfers_better(server, best))
 			best = server;
 	}
 	return best == NULL ? 0 : best->node_id;
 }
 
 /*
- * The old primary writes some WAL until it has stopped.  Where the others are no majority without it, it is counted when it comes back, is ahead,
- * and leads again.  Two voters need each other in any case: there it is tried.
+ * The old primary writes some WAL while it stops.  If the others have no majority without it, its report counts when it
+ * returns, so it is ahead and leads again.  Two voters always need each other, so they attempt the transfer anyway.
  */
 static bool
 needs_old_leader(const PgraftMembershipView *view)
@@ -261,7 +261,7 @@ can_transfer(const PgraftMembershipView *view, const PgraftRequest *request, Pgr
 													  "node %" PRId32 " leads already", view->self));
 	if (request->node_id != 0 && server == NULL)
 		return unknown_member(request->node_id, outcome);
-	if (request->node_id != 0 && !can_succeed(view, server, outcome))
+	if (request->node_id != 0 && !can_take_over(view, server, outcome))
 		return false;
 	if (request->node_id == 0 && pgraft_best_candidate(view) == 0)
 		return request_refuse(

@@ -1,6 +1,6 @@
 /*
  * server_role.h
- *	  What a server is for its clients, as pgraft_get_cluster_status() and the answers over HTTP name it.
+ *	  A server's role as clients see it in pgraft_get_cluster_status() and over HTTP.
  */
 #ifndef PGRAFT_SERVER_ROLE_H
 #define PGRAFT_SERVER_ROLE_H
@@ -17,7 +17,7 @@ typedef enum PgraftServerRole
 	PGRAFT_N_ROLES
 } PgraftServerRole;
 
-/* By what it does now, and the promotion that it streams from, 0 if from none. */
+/* Derives the role from the current action and the term of the primary that the server streams from (0: none). */
 extern PgraftServerRole pgraft_server_role(PgraftAction action, uint64_t following_term);
 
 extern const char *pgraft_server_role_name(PgraftServerRole role);

@@ -1,13 +1,13 @@
 /*
  * snapshot.c
- *	  The bytes of a snapshot: the whole replicated state.
+ *	  The format of a snapshot, which holds the entire replicated state.
  *
  *		u32 magic, u16 version, u32 CRC-32 of what follows:
  *		string cluster_name, u8 failover_enabled,
  *		u8 n_members, n_members times (i32 node_id, u16 postgres_port, string name, string incarnation),
  *		u16 n_promotions, n_promotions times a promotion as in an entry, the history likewise,
  *		u16 n_events, n_events times (i64 at_ms, u64 term, i32 node_id, i32 type, string detail),
- *		since version 2: string group_id, i32 successor
+ *		since version 2: string group_id, i32 candidate
  *
  * The same invariants are checked on the way out and on the way in, so that what was written can be read, and what was
  * read is a state that the state machine could have made.
@@ -57,7 +57,7 @@ promotions_in_order(const PgraftPromotion *promotions, int n)
 	return true;
 }
 
-/* Every member once, promotions and history ascending by term, and no group but one as a leader makes it. */
+/* Members must be unique, promotions and history must ascend by term, and a group id must be well-formed. */
 static bool
 state_in_order(const PgraftState *state)
 {
@@ -211,7 +211,7 @@ snapshot_reject(PgraftState *state, const char **why, const char *reason)
 	return false;
 }
 
-/* On failure the state is the initial one, so that nobody acts on half of a snapshot. */
+/* On failure resets the state, so that no caller acts on a partial snapshot. */
 bool
 pgraft_snapshot_decode(const uint8_t *buf, size_t size, struct PgraftState *state, const char **why)
 {

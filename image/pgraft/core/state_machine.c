@@ -1,6 +1,6 @@
 /*
  * state_machine.c
- *	  What every member computes, equally, from the committed log.
+ *	  See state_machine.h.
  *
  * Strings are copied with their fields zeroed first, so that equal logs give states that are equal byte for byte.
  */
@@ -20,7 +20,7 @@ pgraft_state_init(PgraftState *state)
 	state->failover_enabled = true;
 }
 
-/* Told once by the first leader: it tells this group from every other one for as long as there is its log. */
+/* The first leader sets the id, which identifies the group for the lifetime of its log. */
 static bool
 apply_group_id(PgraftState *state, const char *value)
 {
@@ -52,7 +52,7 @@ apply_config(PgraftState *state, const PgraftEntry *entry)
 	return true;
 }
 
-/* The entry of node_id, or a new one; NULL if there is no room. */
+/* Returns the slot of node_id or a new one, or NULL if all are taken. */
 static PgraftMember *
 member_slot(PgraftState *state, int32_t node_id)
 {
@@ -64,9 +64,7 @@ member_slot(PgraftState *state, int32_t node_id)
 	return &state->members[state->n_members++];
 }
 
-/*
- * Names and incarnations end up in synchronous_standby_names, so nothing else than what they may consist of gets in.
- */
+/* Names and incarnations end up in synchronous_standby_names, so they are validated here. */
 static bool
 apply_member(PgraftState *state, const PgraftEntry *entry)
 {
@@ -104,7 +102,7 @@ apply_leader(PgraftState *state, const PgraftEntry *entry)
 	return true;
 }
 
-/* A name and an incarnation that are kept would be taken for those of whoever gets the id next. */
+/* Forgets the name and incarnation, which the next server with this id would otherwise inherit. */
 static bool
 apply_removed(PgraftState *state, const PgraftEntry *entry)
 {
@@ -139,7 +137,7 @@ apply_transfer(PgraftState *state, const PgraftEntry *entry)
 	return true;
 }
 
-/* An event of a single server: only its text and clock. */
+/* A single server's event changes nothing but the event list. */
 static bool
 apply_event(PgraftState *state, const PgraftEntry *entry)
 {

@@ -1,6 +1,6 @@
 /*
  * state_machine.h
- *	  The replicated state: what every member computes, equally, from the committed log.
+ *	  The replicated state, which every member derives deterministically from the committed log.
  *
  * Pure: no clock, no I/O, no allocation.  The struct is flat, so that it can be copied into shared memory as it is.
  */
@@ -21,7 +21,7 @@ typedef struct PgraftState
 	int n_promotions;
 	PgraftPromotion promotions[PGRAFT_MAX_PROMOTIONS]; /* by term, ascending */
 	int n_history;
-	PgraftPromotion history[PGRAFT_MAX_PROMOTIONS]; /* of the server of the last record: its chain, oldest first */
+	PgraftPromotion history[PGRAFT_MAX_PROMOTIONS]; /* promotion history in the last record, oldest first */
 	int n_events;
 	PgraftEvent events[PGRAFT_MAX_EVENTS]; /* oldest first */
 } PgraftState;
@@ -29,16 +29,20 @@ typedef struct PgraftState
 extern void pgraft_state_init(PgraftState *state);
 
 /*
- * Apply one committed entry.  Never fails: an entry that cannot be applied (a promotion record without its intent, a
- * member beyond PGRAFT_MAX_NODES) is refused equally on every server, and false is returned, for the log.
+ * Applies one committed entry, and adds an event for it (types.h).  An invalid entry, such as a record without an
+ * intent or a member beyond PGRAFT_MAX_NODES, is rejected identically on every server.  The result is then false, so
+ * that the caller can log it.
  *
- * INTENT: adds the promotion when its term is newer than every known one.  RECORD: fills in timeline, parent and fork
- * of the intent with its term and, from its links, of earlier intents that crashed before their record (only those with the
- * same term that are still intents); the links become the history; a record older than the newest record is refused.  MEMBER: adds or replaces by node_id.
- * CONFIG: cluster_name (any text that fits), failover_enabled ("true"/"false"), group_id (32 hex digits, refused once it is set; no
- * event); other keys refused.  LEADER, EVENT: only an event.  REMOVED: forgets the member; refused if unknown.  TRANSFER: successor,
- * which the next RECORD resets.  RECOVERED: its links become promotions and history; refused unless there are none yet.
- * Each applied entry adds one event (types.h) with a short English detail.
+ * INTENT adds a promotion if its term is newer than every known one.
+ * RECORD fills in the timeline, parent and fork of its intent, and of earlier intents in its history whose server
+ * crashed before the record.  Its entries become the history.  It must be newer than the last record.
+ * MEMBER adds or replaces a member by node_id.
+ * CONFIG sets cluster_name (any text that fits), failover_enabled ("true" or "false") or group_id (32 hex digits, only
+ * once, and without an event).  Other keys are rejected.
+ * LEADER and EVENT only add the event.
+ * REMOVED forgets a member, which must be known.
+ * TRANSFER sets the candidate until the next RECORD.
+ * RECOVERED sets the promotions and the history, which must both be empty.
  */
 extern bool pgraft_state_apply(PgraftState *state, const PgraftEntry *entry);
 

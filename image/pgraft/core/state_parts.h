@@ -1,6 +1,6 @@
 /*
  * state_parts.h
- *	  What the files of the state machine share: nobody else applies entries piecewise.
+ *	  Internals of the state machine.  Other code calls pgraft_state_apply().
  */
 #ifndef PGRAFT_STATE_PARTS_H
 #define PGRAFT_STATE_PARTS_H
@@ -15,7 +15,7 @@ extern bool pgraft_apply_recovered(PgraftState *state, const PgraftEntry *entry)
 /* events.c */
 extern void pgraft_add_event(PgraftState *state, const PgraftEntry *entry, PgraftEventType type, const char *detail);
 
-/* As much of text as fits, cut between characters: SQL shows details and values, and takes whole UTF-8 only. */
+/* Copies text and zeroes the rest.  Truncates at a character boundary, because SQL accepts only valid UTF-8. */
 extern void pgraft_copy_text(char *field, size_t size, const char *text);
 
 #endif

@@ -6,25 +6,25 @@
 
 #include <string.h>
 
-#define NO_ANSWER_MS 100
+#define MIN_PROBE_TIMEOUT_MS 100
 
-/* A candidate waits for such a part of the election timeout at first. */
+/* A candidate first waits for the election timeout divided by this. */
 #define CANDIDACY_PARTS 4
 
-/* What is heard sooner may have been under way already. */
-#define UNDER_WAY_MS 20
+/* A message that arrives sooner may already have been in flight. */
+#define IN_FLIGHT_MS 20
 
-/* Nothing follows from a judgement for longer: whoever could have voted has. */
-#define JUDGED_FOR_MS 3000
+/* A verdict expires after this time, by which every available voter has voted. */
+#define VERDICT_LIFETIME_MS 3000
 
 /*
- * The first voter stands at once and asks until it is granted: each of the others grants it as soon as it takes the leader for dead itself.  If two
- * stood at once, each might be granted by the other and then vote for itself, and nobody would be elected for a whole election timeout.  So the others
- * stand only if nothing has come of that, and leave time for votes, which take fsyncs.
+ * The first voter campaigns immediately and retries until it succeeds: each other voter agrees as soon as it has
+ * declared the leader dead itself.  Two simultaneous candidates could split the vote and lose a full election timeout.
+ * So the others campaign only if the first one fails, and allow time for the fsyncs of votes.
  */
-#define AT_ONCE_MS			2
-#define FIRST_ASKS_AGAIN_MS 5
-#define ASKS_AGAIN_MS		100
+#define IMMEDIATE_MS		 2
+#define FIRST_VOTER_RETRY_MS 5
+#define OTHER_VOTER_RETRY_MS 100
 
 static bool
 suspicion_is_of(const PgraftSuspicion *s, int32_t leader, uint64_t term)
@@ -41,7 +41,7 @@ suspicion_forget(PgraftSuspicion *s)
 unsigned
 pgraft_probe_timeout_ms(unsigned heartbeat_interval_ms)
 {
-	return 2 * heartbeat_interval_ms > NO_ANSWER_MS ? 2 * heartbeat_interval_ms : NO_ANSWER_MS;
+	return 2 * heartbeat_interval_ms > MIN_PROBE_TIMEOUT_MS ? 2 * heartbeat_interval_ms : MIN_PROBE_TIMEOUT_MS;
 }
 
 PgraftVerdict
@@ -62,11 +62,11 @@ pgraft_suspicion_raise_by_stream(PgraftSuspicion *s, int32_t leader, uint64_t te
 	return PGRAFT_PROBE;
 }
 
-/* One that is being asked has to be found listening too: a message may be read late, but nobody listens for a dead one. */
+/* During a probe the leader must also accept the connection, because a dead leader's message may be read late. */
 PgraftVerdict
 pgraft_suspicion_hear(PgraftSuspicion *s, int32_t from, uint64_t term, int64_t now_ms)
 {
-	if (!suspicion_is_of(s, from, term) || now_ms - s->since_ms < UNDER_WAY_MS)
+	if (!suspicion_is_of(s, from, term) || now_ms - s->since_ms < IN_FLIGHT_MS)
 		return PGRAFT_UNDECIDED;
 	s->heard = true;
 	if (s->judged_ms == 0 && !s->accepted)
@@ -76,36 +76,36 @@ pgraft_suspicion_hear(PgraftSuspicion *s, int32_t from, uint64_t term, int64_t n
 }
 
 static PgraftVerdict
-judge(PgraftSuspicion *s, int64_t now_ms)
+declare_dead(PgraftSuspicion *s, int64_t now_ms)
 {
 	s->judged_ms = now_ms;
 	return PGRAFT_DEAD;
 }
 
-/* One that is just dying still accepts, and then breaks what it has accepted. */
+/* A dying postmaster still accepts connections, and then resets them. */
 static PgraftVerdict
-answer_of_postmaster(PgraftSuspicion *s, PgraftProbeResult answer, int64_t now_ms)
+postmaster_probed(PgraftSuspicion *s, PgraftProbeResult result, int64_t now_ms)
 {
-	if (answer == PGRAFT_PROBE_ACCEPTED)
+	if (result == PGRAFT_PROBE_ACCEPTED)
 		return PGRAFT_UNDECIDED;
-	if (answer == PGRAFT_PROBE_RESET && now_ms - s->since_ms < NO_ANSWER_MS)
+	if (result == PGRAFT_PROBE_RESET && now_ms - s->since_ms < MIN_PROBE_TIMEOUT_MS)
 		return PGRAFT_PROBE;
 	suspicion_forget(s);
 	return PGRAFT_UNFOUNDED;
 }
 
 PgraftVerdict
-pgraft_suspicion_probed(PgraftSuspicion *s, PgraftProbeResult answer, int64_t now_ms)
+pgraft_suspicion_probed(PgraftSuspicion *s, PgraftProbeResult result, int64_t now_ms)
 {
 	if (s->leader == 0 || s->judged_ms != 0)
 		return PGRAFT_UNDECIDED;
-	if (s->by_stream && answer != PGRAFT_PROBE_REFUSED)
-		return answer_of_postmaster(s, answer, now_ms);
-	s->accepted = answer == PGRAFT_PROBE_ACCEPTED;
-	if (answer == PGRAFT_PROBE_RESET)
+	if (s->by_stream && result != PGRAFT_PROBE_REFUSED)
+		return postmaster_probed(s, result, now_ms);
+	s->accepted = result == PGRAFT_PROBE_ACCEPTED;
+	if (result == PGRAFT_PROBE_RESET)
 		return PGRAFT_PROBE;
-	if (answer == PGRAFT_PROBE_REFUSED || (answer != PGRAFT_PROBE_ACCEPTED && !s->heard))
-		return judge(s, now_ms);
+	if (result == PGRAFT_PROBE_REFUSED || (result != PGRAFT_PROBE_ACCEPTED && !s->heard))
+		return declare_dead(s, now_ms);
 	if (!s->heard)
 		return PGRAFT_UNDECIDED;
 	suspicion_forget(s);
@@ -117,7 +117,7 @@ pgraft_suspicion_over(PgraftSuspicion *s, uint64_t term, int64_t now_ms)
 {
 	if (s->leader == 0)
 		return false;
-	if (s->term == term && (s->judged_ms == 0 || now_ms - s->judged_ms < JUDGED_FOR_MS))
+	if (s->term == term && (s->judged_ms == 0 || now_ms - s->judged_ms < VERDICT_LIFETIME_MS))
 		return false;
 	suspicion_forget(s);
 	return true;
@@ -129,8 +129,8 @@ pgraft_suspicion_timeout(const PgraftSuspicion *s, int rank, bool candidate, int
 	if (s->judged_ms == 0)
 		return 0;
 	if (candidate)
-		return rank == 0 ? FIRST_ASKS_AGAIN_MS : ASKS_AGAIN_MS;
-	return now_ms - s->judged_ms < (int64_t) rank * PGRAFT_ELECTION_STAGGER_MS ? 0 : AT_ONCE_MS;
+		return rank == 0 ? FIRST_VOTER_RETRY_MS : OTHER_VOTER_RETRY_MS;
+	return now_ms - s->judged_ms < (int64_t) rank * PGRAFT_ELECTION_STAGGER_MS ? 0 : IMMEDIATE_MS;
 }
 
 void
@@ -144,9 +144,9 @@ pgraft_silence_hear(PgraftSilence *silence, int32_t from, uint64_t term, int64_t
 }
 
 void
-pgraft_candidacy_tick(PgraftCandidacy *candidacy, bool standing, int64_t now_ms)
+pgraft_candidacy_tick(PgraftCandidacy *candidacy, bool campaigning, int64_t now_ms)
 {
-	if (!standing)
+	if (!campaigning)
 		candidacy->since_ms = 0;
 	else if (candidacy->since_ms == 0)
 		candidacy->since_ms = now_ms;

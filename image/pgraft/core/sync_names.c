@@ -1,6 +1,6 @@
 /*
  * sync_names.c
- *	  See sync_names.h.  What is unknown is answered by a setting that nobody satisfies.
+ *	  See sync_names.h.  Missing information yields a setting that no standby satisfies.
  */
 #include "core/sync_names.h"
 
@@ -10,8 +10,8 @@
 #include <string.h>
 
 /*
- * application_name is cut to 63 bytes by PostgreSQL, synchronous_standby_names is not: a longer name would never match,
- * and no commit would ever be confirmed.
+ * PostgreSQL truncates application_name to 63 bytes, but not synchronous_standby_names.  A longer name would never
+ * match, and no commit would be confirmed.
  */
 #define APPLICATION_NAME_MAX 63
 #define INCARNATION_DIGITS	 8
@@ -71,8 +71,8 @@ names_contain(const int32_t *ids, int n, int32_t id)
 }
 
 /*
- * A majority of the voters must hold a commit.  self is one of them as a rule; while it is none (being removed) its own
- * copy does not count, and one more must confirm.
+ * A majority of the voters must hold a commit, and self is normally one of them.  While self is being removed its own
+ * copy does not count, so one more standby must confirm.
  */
 int
 pgraft_format_sync_names(const PgraftState *state, int32_t self, const int32_t *voters, int n_voters, char *buf,

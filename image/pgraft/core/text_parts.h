@@ -1,6 +1,6 @@
 /*
  * text_parts.h
- *	  Reading the numbers of state files, strictly: digits only, where sscanf takes blanks, signs and prefixes, and any number that is too large.
+ *	  Strict parsing of the numbers in state files.  sscanf() would accept blanks, signs, prefixes and overflow.
  */
 #ifndef PGRAFT_TEXT_PARTS_H
 #define PGRAFT_TEXT_PARTS_H
@@ -22,7 +22,7 @@ pgraft_digit_value(char c, unsigned base)
 	return value < (int) base ? value : -1;
 }
 
-/* Digits only, at least one, no more than max in value; moves *text behind them. */
+/* Parses one or more digits with a value of at most max, and advances *text past them. */
 static inline bool
 pgraft_take_number(const char **text, unsigned base, uint64_t max, uint64_t *value)
 {

@@ -44,7 +44,7 @@ continues(unsigned char byte)
 	return (byte & 0xc0) == 0x80;
 }
 
-/* Bytes of the UTF-8 character of more than one byte that begins here, 0 if none does.  Overlong ones and surrogates are none. */
+/* Returns the size of the multi-byte UTF-8 character here, or 0 if it is invalid, overlong or a surrogate. */
 static int
 character_size(const unsigned char *at)
 {

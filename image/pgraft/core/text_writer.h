@@ -1,8 +1,8 @@
 /*
  * text_writer.h
- *	  Bounded writing of text: JSON, metrics, the head of an HTTP answer.
+ *	  Bounds-checked writing of text: JSON, metrics, HTTP headers and state files.
  *
- * What does not fit is remembered, and nothing more is written, so that callers check `failed` once, at the end.
+ * After an overflow nothing more is written, so callers check `failed` once, at the end.
  */
 #ifndef PGRAFT_TEXT_WRITER_H
 #define PGRAFT_TEXT_WRITER_H
@@ -23,7 +23,7 @@ typedef struct PgraftText
 extern void pgraft_text_begin(PgraftText *text, char *buf, size_t size);
 extern void pgraft_text_add(PgraftText *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* As a JSON string, with its quotation marks.  Bytes that are no UTF-8 become U+FFFD. */
+/* Appends a quoted JSON string.  Invalid UTF-8 becomes U+FFFD. */
 extern void pgraft_text_add_json(PgraftText *text, const char *value);
 
 /* Milliseconds of Unix time as a JSON string: "2026-12-21T22:17:51.123+00:00"; null for 0. */

@@ -1,13 +1,13 @@
 /*
  * types.h
- *	  The values that all rooms of the extension share: members, promotions, positions.
+ *	  The types that the entire extension shares: members, promotions, positions and events.
  *
  * No postgres.h and no uv.h here: core/ is compiled and tested alone.  WAL positions are plain 64-bit integers
  * (PostgreSQL's XLogRecPtr), timelines 32-bit (TimeLineID), terms 64-bit.
  *
- * Terms are counted as users see them: the first election is term 1.  libraft counts one more, because it writes the
- * configuration of a new cluster as an entry of its own term 1, in which nobody leads (docs/decisions/0004).  Only
- * net/ knows libraft's number; everything else, log entries and files included, has ours.
+ * Terms are numbered as users see them: the first election is term 1.  libraft's number is one higher, because it
+ * writes a new cluster's configuration in a leaderless term 1 (docs/decisions/0004).  Only net/ sees libraft's number.
+ * Everything else, including log entries and files, uses ours.
  */
 #ifndef PGRAFT_TYPES_H
 #define PGRAFT_TYPES_H
@@ -26,68 +26,68 @@
 #define PGRAFT_MAX_PROMOTIONS	512 /* newest kept */
 #define PGRAFT_MAX_EVENTS		128 /* newest kept */
 
-/* What the log knows of a member beside libraft's configuration (id, address, role). */
+/* A member's attributes in the Raft log.  Its address and role are in libraft's configuration. */
 typedef struct PgraftMember
 {
 	int32_t node_id; /* > 0 */
 	uint16_t postgres_port;
 	char name[PGRAFT_NAME_SIZE];
-	char incarnation[PGRAFT_INCARNATION_SIZE]; /* of its data, "" while unknown */
+	char incarnation[PGRAFT_INCARNATION_SIZE]; /* identifies its data; "" while unknown */
 } PgraftMember;
 
 /*
- * One promotion: an intent while timeline is 0, a record afterwards.  As a link of a chain it says where timeline
- * left its parent.
+ * One promotion: an intent while timeline is 0, and a record afterwards.  As an entry of a promotion history, it says
+ * where timeline forked from its parent.
  */
 typedef struct PgraftPromotion
 {
-	uint64_t term; /* of the leader who promoted; unique */
+	uint64_t term; /* the term of the leader that promoted; unique */
 	int32_t node_id;
 	uint32_t timeline; /* 0: intent without record */
-	uint32_t parent;   /* timeline it left */
-	uint64_t fork_lsn; /* where it left it; 0 while unknown */
+	uint32_t parent;   /* the previous timeline */
+	uint64_t fork_lsn; /* where it forked from parent; 0 while unknown */
 } PgraftPromotion;
 
-/* Where a server's data ends, comparable between servers: by term, then by LSN, never by timeline number (safety.md R1). */
+/* The end of a server's data.  Positions compare by term, then by LSN, and never by timeline (safety.md R1). */
 typedef struct PgraftPosition
 {
-	uint64_t term; /* of the last promotion that its WAL is of; 0: before the first */
+	uint64_t term; /* term of the last promotion that it has WAL of; 0: before the first */
 	uint64_t lsn;  /* end of that WAL */
 } PgraftPosition;
 
-/* As many of the newest links as a report carries. */
+/* A report carries this many of the newest history entries. */
 #define PGRAFT_REPORT_ENTRIES 8
 
-/* What a server says of its data to the leader of a term, after it has stopped streaming for that term (S2, R2, R3, R5). */
+/* A server's report of its data to the leader, sent once it has stopped streaming for that term (S2, R2, R3, R5). */
 typedef struct PgraftReport
 {
-	uint64_t term;	   /* that it is frozen for; 0: no report */
+	uint64_t term;	   /* the term that it is frozen for; 0: no report */
 	uint64_t end_lsn;  /* end of the valid WAL on its disk */
-	bool incomplete;   /* of data that it has given up: counted, never promoted (R3) */
-	bool wants_rejoin; /* it has to stop, Raft and all, to have its data rewound or cloned */
-	bool low_on_disk;  /* its disk is nearly full: a primary in need does not hand leadership over to it (R21) */
+	bool incomplete;   /* this is only a last known position: counted, but never promoted (R3) */
+	bool wants_rejoin; /* it must stop to have its data rewound or cloned */
+	bool low_on_disk;  /* nearly full: a primary that runs out of space does not transfer to it (R21) */
 	int n_entries;
-	PgraftPromotion entries[PGRAFT_REPORT_ENTRIES]; /* the newest of its chain, oldest first */
+	PgraftPromotion entries[PGRAFT_REPORT_ENTRIES]; /* the end of its promotion history, oldest first */
 } PgraftReport;
 
-/* What only the leader, or the primary, knows of a member: told to the others with each beat. */
+/* A member's progress.  Only the leader or primary knows it, and shares it in each heartbeat. */
 typedef struct PgraftProgress
 {
 	int32_t node_id;
-	uint64_t match_index; /* of its Raft log */
-	int64_t heard_ms;	  /* so long ago, milliseconds; -1: never */
+	uint64_t match_index; /* end of its Raft log */
+	int64_t heard_ms;	  /* milliseconds since its last message; -1: never heard */
 	int64_t lag_bytes;	  /* WAL that it has not flushed yet; -1: unknown, it does not stream */
 } PgraftProgress;
 
-/* What a leader tells of itself with each of its beats. */
+/* The leader's state, sent with each heartbeat. */
 typedef struct PgraftHeartbeat
 {
 	uint64_t term;
-	uint64_t promotion_term; /* of the promotion that it serves as the primary; 0 while it does not */
-	uint64_t flush_lsn;		 /* of the primary; 0 while it is none */
+	uint64_t promotion_term; /* term of its promotion; 0 until it serves as primary */
+	uint64_t flush_lsn;		 /* 0 unless it is the primary */
 	int32_t rejoin_node;	 /* the server that may stop to rejoin; 0: none */
-	uint64_t oldest_lsn;	 /* from where on the primary still has WAL; 0 while it is none, or does not know */
-	uint64_t commit_index;	 /* of the leader */
+	uint64_t oldest_lsn;	 /* start of the WAL that it retains; 0 if unknown or not the primary */
+	uint64_t commit_index;	 /* the leader's Raft commit index */
 	int n_progress;
 	PgraftProgress progress[PGRAFT_MAX_NODES];
 } PgraftHeartbeat;
@@ -101,9 +101,9 @@ typedef enum PgraftEventType
 	PGRAFT_EVENT_CONFIG_CHANGED = 5,
 	PGRAFT_EVENT_MEMBER_ADDED = 6, /* a voter from now on */
 	PGRAFT_EVENT_MEMBER_REMOVED = 7,
-	PGRAFT_EVENT_TRANSFER = 8, /* somebody has asked for it */
+	PGRAFT_EVENT_TRANSFER = 8, /* a transfer was requested */
 	PGRAFT_EVENT_RECOVERED = 9,
-	/* those of a single server, told to the others through the log as well */
+	/* events of a single server, which are also shared through the log */
 	PGRAFT_EVENT_STEPPED_DOWN = 10,
 	PGRAFT_EVENT_FENCED = 11,
 	PGRAFT_EVENT_MAJORITY_LOST = 12,

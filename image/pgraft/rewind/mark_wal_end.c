@@ -1,12 +1,13 @@
 /*
  * mark_wal_end.c
- *	  Tells pg_rewind where the WAL of a data directory ends, so that a server that was killed need not recover first.
+ *	  Records the end of WAL in pg_control, so that pg_rewind can run on a killed server without crash recovery.
  *
  *	  pgraft-mark-wal-end <data directory> <timeline> <LSN>
  *
- * pg_rewind copies every page that the WAL between the last common checkpoint and its end has changed, and PostgreSQL then replays everything
- * from that checkpoint on: pages that a crash has left old or torn are written again either way.  Of a clean shutdown it takes only the end of WAL,
- * which is read from the control file.  Started as it is, such a data directory is that of a standby that has to replay up to there.
+ * pg_rewind copies every page that changed between the last common checkpoint and the end of WAL, and PostgreSQL then
+ * replays everything from that checkpoint.  Stale or torn pages are therefore rewritten either way.  pg_rewind needs a
+ * clean shutdown only to read the end of WAL from pg_control.  If the marked directory is started without a rewind, it
+ * is a standby that must replay up to that LSN.
  */
 #include "postgres_fe.h"
 

@@ -1,15 +1,15 @@
 /*
  * own_wal.c
- *	  After pg_rewind, which removes what the primary has not: gives a data directory its own WAL up to the fork.
+ *	  Restores a server's own WAL up to the fork, after pg_rewind has removed the files that the primary lacks.
  *
  *	  pgraft-own-wal <kept segments> <pg_wal> <bytes of a segment> <first LSN> <LSN of the fork> <its timeline> <new timeline>
  *
- * Recovery replays from the first position up to the fork from this server's own segments, and streams what comes after it.  Behind the fork they have
- * WAL that the primary never had: that is cut off.  All other segments become those that will be received, as PostgreSQL recycles its own:
- * making each anew would take longer than receiving it.
+ * Recovery replays this server's own segments from the first LSN to the fork, and streams the rest.  WAL after the fork
+ * never reached the primary, and is cut off.  All other segments are recycled for the WAL to be received, because
+ * creating a segment takes longer than receiving it.
  *
- * A promotion copies the segment that it leaves, and may rename the old one.  What this data has of timelines that it has left must not keep its name,
- * which may be that of one of the primary's.
+ * A promotion copies the last segment of the old timeline, and may rename the original.  Segments of abandoned
+ * timelines must not keep their names, which may collide with the primary's.
  */
 #include "postgres_fe.h"
 
@@ -25,7 +25,7 @@ static const char *kept_dir;
 static const char *wal_dir;
 static int segment_size;
 static XLogSegNo first;
-static XLogSegNo last; /* that of the fork */
+static XLogSegNo last; /* the segment that contains the fork */
 
 static XLogRecPtr
 parse_lsn(const char *text)
@@ -90,7 +90,7 @@ put_back(const char *name, TimeLineID timeline, XLogSegNo segment)
 		link_kept(name, name);
 }
 
-/* Up to the fork a timeline that was begun behind it has the same. */
+/* A later timeline's copy of the fork's segment is identical up to the fork. */
 static void
 put_copy_back(const char *name, TimeLineID timeline, XLogSegNo segment)
 {
@@ -102,7 +102,7 @@ put_copy_back(const char *name, TimeLineID timeline, XLogSegNo segment)
 	link_kept(name, common_name);
 }
 
-static bool *present; /* by number, from first on */
+static bool *present; /* indexed by segment number minus first */
 
 static void
 note_present(const char *name, TimeLineID timeline, XLogSegNo segment)
@@ -146,14 +146,14 @@ cut(const char *name, TimeLineID timeline, XLogSegNo segment)
 static TimeLineID new_timeline;
 static XLogSegNo next;
 
-/* A page that is in its right place by chance would be taken for WAL. */
+/* Rejects a segment whose page address happens to match its new name, because it would be read as valid WAL. */
 static bool
-is_spare(const char *path)
+is_recyclable(const char *path)
 {
 	XLogPageHeaderData header;
-	struct stat about;
+	struct stat st;
 	int fd = open(path, O_RDONLY);
-	bool ok = fd >= 0 && fstat(fd, &about) == 0 && about.st_size == segment_size && about.st_nlink == 1 &&
+	bool ok = fd >= 0 && fstat(fd, &st) == 0 && st.st_size == segment_size && st.st_nlink == 1 &&
 			  read(fd, &header, sizeof header) == (ssize_t) sizeof header && header.xlp_pageaddr != next * segment_size;
 
 	if (fd >= 0)
@@ -171,7 +171,7 @@ recycle(const char *name, TimeLineID timeline, XLogSegNo segment)
 	(void) timeline;
 	(void) segment;
 	snprintf(from, sizeof from, "%s/%s", kept_dir, name);
-	if (!is_spare(from))
+	if (!is_recyclable(from))
 		return;
 	XLogFileName(new_name, new_timeline, next, segment_size);
 	snprintf(to, sizeof to, "%s/%s", wal_dir, new_name);

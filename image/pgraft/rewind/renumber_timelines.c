@@ -1,11 +1,11 @@
 /*
  * renumber_timelines.c
- *	  Gives timelines of a stopped data directory other numbers, for pg_rewind.
+ *	  Renumbers the timelines of a stopped data directory for pg_rewind.
  *
  *	  pgraft-renumber-timelines <data directory> <number>=<new number> [...]
  *
- * Two servers may promote themselves to the same timeline number, each without knowing of the other (safety.md R1).  pg_rewind tells histories apart by
- * the numbers alone: it would find nothing to do, or a fork that is too late.  With the pairs turned round the data is as it was.
+ * Two servers may independently promote to the same timeline number (safety.md R1).  pg_rewind compares histories by
+ * those numbers alone, so it would find no fork, or one that is too late.  Reversing the pairs undoes the change.
  */
 #include "postgres_fe.h"
 
@@ -39,7 +39,7 @@ take_pair(const char *text)
 		pg_fatal("\"%s\" are no timelines; give two numbers from 1 with '=' between them", text);
 }
 
-/* Its own where it stays. */
+/* Returns number itself if it is not renumbered. */
 static TimeLineID
 new_number_of(TimeLineID number)
 {
@@ -49,7 +49,7 @@ new_number_of(TimeLineID number)
 	return number;
 }
 
-/* Each line begins with the number of a timeline that was left. */
+/* Each line of a history file starts with a timeline number. */
 static void
 copy_history(const char *from, const char *to)
 {

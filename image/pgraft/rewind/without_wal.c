@@ -1,10 +1,10 @@
 /*
  * without_wal.c
- *	  Loaded into pg_rewind (LD_PRELOAD): it then copies no segments of WAL.
+ *	  An LD_PRELOAD library that keeps pg_rewind from copying WAL segments.
  *
- * pg_rewind 17 copies all of the primary's pg_wal, which under load is more than everything else that it copies.  This server has the WAL up to the
- * fork itself (image/node/rewind.sh), and streams the rest.  The files are left out of the list that pg_rewind asks the primary for; a
- * query that is not known is passed on as it is.
+ * pg_rewind 17 copies the primary's entire pg_wal, which under load exceeds everything else that it copies.  This
+ * server has its own WAL up to the fork (image/node/rewind.sh), and streams the rest.  The library filters the segments
+ * out of pg_rewind's query for the file list, and passes any other query through.
  */
 #include <dlfcn.h>
 #include <stdio.h>
@@ -12,7 +12,7 @@
 
 #include "libpq-fe.h"
 
-/* Its last part joins "files" with pg_tablespace, and has no condition. */
+/* The query ends with a join of "files" and pg_tablespace, and has no WHERE clause. */
 #define LIST_BEGINS "WITH RECURSIVE files (path, filename, size, isdir) AS ("
 #define LIST_ENDS	"AND oid::text = files.filename\n"
 

@@ -2,11 +2,12 @@
  * before_start.c
  *	  See before_start.h.
  *
- * A promotion by hand is one that the history does not know, with WAL of its own.  Pages may have changes of it, which recovery would neither see nor
- * undo: the data is cloned, and what it was worth up to there stays its last known position (R3).
+ * A timeline that has WAL but is not in the history was promoted by hand.  Recovery would neither see nor undo its
+ * changes to pages, so the data is cloned.  The fork becomes the last known position (R3).
  *
- * A server that has just begun to stream a new timeline has the segment of the fork twice, the older timeline's up to the fork and the new one's
- * as far as it came.  Recovery reads the new one's only, and would lose what the server has confirmed on the old one: the shorter of the two has to go.
+ * A server that has just begun to stream a new timeline has two copies of the fork's segment: the old timeline's up to
+ * the fork, and a partial one of the new timeline.  Recovery reads only the new copy.  If that is the shorter one it
+ * must be removed, or confirmed WAL would be lost.
  */
 #include "tools/before_start.h"
 
@@ -24,7 +25,7 @@
 
 /* ---- promotions by hand ---- */
 
-/* Of data that must not be started, by whoever is the primary.  old: how far it went. */
+/* Marks the data as unusable and requests a clone from any primary.  old is its last known position. */
 static void
 request_clone(const PgraftReport *old, const char *rejoin_file)
 {
@@ -37,7 +38,7 @@ request_clone(const PgraftReport *old, const char *rejoin_file)
 		pgraft_fail("could not write %s: %s; look at the volume's disk", rejoin_file, strerror(rc));
 }
 
-/* Where it left the newest timeline that this data's history knows; 0: nowhere. */
+/* Returns the LSN at which the file's timeline left this data's newest known timeline, or 0. */
 static uint64_t
 fork_of(const PgraftData *data, const PgraftTimelineFile *history)
 {
@@ -49,7 +50,7 @@ fork_of(const PgraftData *data, const PgraftTimelineFile *history)
 	return 0;
 }
 
-/* PostgreSQL notes in pg_control which timeline its pages are of before it changes the first one. */
+/* PostgreSQL records a timeline in pg_control before it writes the first page of that timeline. */
 static bool
 may_be_replayed(const PgraftData *data, uint32_t timeline)
 {
@@ -108,9 +109,9 @@ pgraft_discard_hand_made(const PgraftData *data, const char *rejoin_file)
 	return hand_made.found;
 }
 
-/* ---- pages of WAL that nobody has ---- */
+/* ---- pages whose WAL is lost ---- */
 
-/* Where this data's history left the timeline; 0: it has not, or does not say. */
+/* Returns the LSN at which this data's history left the timeline, or 0 if it has not or the LSN is unknown. */
 static uint64_t
 left_at(const PgraftData *data, uint32_t timeline)
 {
@@ -139,7 +140,7 @@ pgraft_discard_unreachable(const PgraftData *data, const char *rejoin_file)
 
 /* ---- segments of two timelines ---- */
 
-/* Where the last record begins that is whole in the segment of lsn. */
+/* Returns the start of the last complete record in the segment of lsn. */
 static uint64_t
 last_record(const PgraftData *data, uint32_t timeline, uint64_t lsn)
 {
@@ -150,7 +151,7 @@ last_record(const PgraftData *data, uint32_t timeline, uint64_t lsn)
 	return pgraft_wal_records(&data->wal, range).last;
 }
 
-/* A record that begins at lsn, or behind it, in the same segment. */
+/* Does the segment of lsn have a record that starts at or after lsn? */
 static bool
 reaches(const PgraftData *data, uint32_t timeline, uint64_t lsn)
 {
@@ -172,7 +173,7 @@ has_segment(const PgraftData *data, uint32_t timeline, uint64_t lsn, char name[2
 	return pgraft_file_exists(path);
 }
 
-/* From the newest promotion back to the first that there is WAL of. */
+/* Walks back from the newest promotion until one has WAL of its own. */
 void
 pgraft_remove_partial_segments(const PgraftData *data)
 {

@@ -1,6 +1,6 @@
 /*
  * before_start.h
- *	  What the timelines on a disk say that the promotion history does not, and what becomes of them before PostgreSQL is started.
+ *	  Checks the timelines on disk against the promotion history before PostgreSQL starts.
  */
 #ifndef PGRAFT_BEFORE_START_H
 #define PGRAFT_BEFORE_START_H
@@ -8,18 +8,19 @@
 #include "tools/data_directory.h"
 
 /*
- * A timeline that was promoted by hand (safety.md R17): asks for a clone in rejoin_file, and returns true: this data must not be started.  WAL
- * of such a timeline that was only received has changed nothing, and is removed.
+ * Looks for a timeline that was promoted by hand (safety.md R17).  If there is one, requests a clone in rejoin_file and
+ * returns true: the data must not be started.  WAL of such a timeline that was received but never replayed has changed
+ * nothing, and is just removed.
  */
 extern bool pgraft_discard_hand_made(const PgraftData *data, const char *rejoin_file);
 
 /*
- * Data that was taken from a primary whose last WAL nobody has: PostgreSQL refuses to start with it.  Asks for a clone, with what the file says of the
- * data before, and returns true.
+ * Detects data copied from a primary whose last WAL is lost, with which PostgreSQL refuses to start.  Requests a clone,
+ * keeping the last known position in rejoin_file, and returns true.
  */
 extern bool pgraft_discard_unreachable(const PgraftData *data, const char *rejoin_file);
 
-/* Of a segment that is there of two timelines, the one that lacks WAL which the server has confirmed (R2). */
+/* Where two timelines have the same segment, removes the copy that lacks WAL which the server confirmed (R2). */
 extern void pgraft_remove_partial_segments(const PgraftData *data);
 
 #endif

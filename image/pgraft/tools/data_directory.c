@@ -46,7 +46,7 @@ get(const uint8_t *control, int offset)
 {
 	uint32_t value;
 
-	memcpy(&value, control + offset, sizeof value); /* PostgreSQL writes it as the machine has it */
+	memcpy(&value, control + offset, sizeof value); /* pg_control has native byte order */
 	return value;
 }
 
@@ -56,7 +56,7 @@ is_segment_size(uint32_t size)
 	return size >= 1024 * 1024 && size <= 1024 * 1024 * 1024 && (size & (size - 1)) == 0;
 }
 
-/* What is wrong with a damaged one PostgreSQL will say: here it says nothing. */
+/* A damaged pg_control leaves the fields zero.  PostgreSQL will report the damage. */
 static void
 read_control_file(const char *directory, PgraftData *data)
 {
@@ -64,18 +64,18 @@ read_control_file(const char *directory, PgraftData *data)
 	char path[PATH_MAX];
 	uint32_t check;
 	int fd;
-	bool whole;
+	bool complete;
 
 	(void) snprintf(path, sizeof path, "%s/global/pg_control", directory);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
-	whole = fd >= 0 && read(fd, control, sizeof control) == (ssize_t) sizeof control;
+	complete = fd >= 0 && read(fd, control, sizeof control) == (ssize_t) sizeof control;
 	if (fd >= 0)
 		close(fd);
 	check = pgraft_crc32c_end(pgraft_crc32c_add(pgraft_crc32c_begin(), control, CONTROL_CHECK));
 	data->wal.segment_size = 0;
 	data->timeline = 0;
 	data->recovery_point = 0;
-	if (!whole || get(control, CONTROL_VERSION) != CONTROL_VERSION_17 || get(control, CONTROL_CHECK) != check ||
+	if (!complete || get(control, CONTROL_VERSION) != CONTROL_VERSION_17 || get(control, CONTROL_CHECK) != check ||
 		!is_segment_size(get(control, CONTROL_SEGMENT_SIZE)))
 		return;
 	data->wal.segment_size = get(control, CONTROL_SEGMENT_SIZE);
@@ -108,8 +108,8 @@ smaller(uint64_t a, uint64_t b)
 }
 
 /*
- * From the newest timeline back to the first that has WAL behind its fork: what there is of an older one behind that fork, this data has left.
- * A promotion whose fork is unknown counts only with WAL of its own.
+ * Walks back from the newest timeline until one has WAL past its fork.  An older timeline's WAL past a fork is
+ * abandoned and does not count.  A promotion with an unknown fork counts only if it has WAL of its own.
  */
 PgraftPosition
 pgraft_data_position(const PgraftData *data)

@@ -1,6 +1,6 @@
 /*
  * data_directory.h
- *	  What a data directory says of itself while its PostgreSQL is stopped: its promotion history, and how far its data goes (safety.md R1, R2).
+ *	  The promotion history, pg_control and position of a stopped data directory (safety.md R1, R2).
  */
 #ifndef PGRAFT_DATA_DIRECTORY_H
 #define PGRAFT_DATA_DIRECTORY_H
@@ -11,24 +11,23 @@
 typedef struct PgraftData
 {
 	int n_entries;
-	PgraftPromotion entries[PGRAFT_MAX_PROMOTIONS]; /* of pgraft.chain, oldest first; none without the file */
+	PgraftPromotion entries[PGRAFT_MAX_PROMOTIONS]; /* from pgraft.chain, oldest first; empty without the file */
 	PgraftWalFiles wal;
-	uint32_t
-		timeline; /* the newest that its pages may have changes of, by pg_control; 0: that cannot be believed, or does not say */
-	uint64_t recovery_point;	/* that its pages may have changes up to, by pg_control; 0: nowhere */
-	uint32_t recovery_timeline; /* of that */
+	uint32_t timeline;			/* pg_control: newest timeline that may have changed pages; 0: unknown or damaged */
+	uint64_t recovery_point;	/* pg_control: pages may have changes up to this LSN; 0: none */
+	uint32_t recovery_timeline; /* the timeline of recovery_point */
 } PgraftData;
 
-/* false: pgraft.chain is damaged, with how in err. */
+/* Returns false, with the reason in err, if pgraft.chain is damaged. */
 extern bool pgraft_data_read(const char *directory, PgraftData *data, char *err, size_t err_size);
 
 /* The timeline of the newest promotion; 1 before the first. */
 extern uint32_t pgraft_data_newest_timeline(const PgraftData *data);
 
-/* lsn is 0 where it cannot be told. */
+/* Returns the end of the valid WAL.  lsn is 0 if it is unknown. */
 extern PgraftPosition pgraft_data_position(const PgraftData *data);
 
-/* The newest links of its history, as a report carries them. */
+/* Fills report with end_lsn and the newest history entries. */
 extern void pgraft_data_report(const PgraftData *data, uint64_t end_lsn, PgraftReport *report);
 
 #endif

@@ -6,8 +6,8 @@
 #define PGRAFT_FIRST_TIMELINE_H
 
 /*
- * Puts the data on timeline 1, as initdb does: no promotion of the new cluster led to any other one (safety.md R17).  PostgreSQL was shut down, and
- * pg_resetwal has to make new WAL before its next start.
+ * Puts a restored backup on timeline 1, as initdb does, because no promotion of the new cluster led to any other
+ * timeline (safety.md R17).  PostgreSQL must be shut down, and pg_resetwal must create new WAL before the next start.
  */
 extern void pgraft_begin_first_timeline(const char *directory);
 

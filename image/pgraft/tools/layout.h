@@ -1,6 +1,7 @@
 /*
  * layout.h
- *	  Where PostgreSQL 17 keeps what pgraft-data reads of its files.  layout.c compares it with PostgreSQL's headers when the image is built.
+ *	  The offsets that pgraft-data reads in PostgreSQL 17's files.  layout.c checks them against PostgreSQL's headers
+ *	  when the image is built.
  */
 #ifndef PGRAFT_LAYOUT_H
 #define PGRAFT_LAYOUT_H
@@ -34,6 +35,6 @@
 #define RECORD_MANAGER	   17
 #define RECORD_CHECK	   20
 #define RECORD_HEADER_SIZE 24
-#define SWITCH_RECORD	   0x40 /* of manager 0: the rest of the segment is empty */
+#define SWITCH_RECORD	   0x40 /* in resource manager 0: the rest of the segment is empty */
 
 #endif

@@ -1,9 +1,9 @@
 /*
  * main.c
- *	  pgraft-data: reads and writes what the server and the entry point both know of a data directory whose PostgreSQL is stopped.
+ *	  pgraft-data: reads and writes the files of a stopped data directory for the entry point (image/node/).
  *
- * The extension and this program share core/, so that each format is understood in one place.  It decides nothing that needs the network, and
- * starts nothing.  image/node/ calls it; `pgraft-data` alone says how.  Status 1: it could not do it, and standard error says why.
+ * It shares core/ with the extension, so each file format has one parser.  It uses no network and starts no process.
+ * Run it without arguments for the usage.  On failure it exits with status 1 and prints the reason to standard error.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -80,7 +80,7 @@ prepare(char **arguments)
 
 /* ---- terms ---- */
 
-/* libraft's file: format, version, term, vote, of 8 bytes each, little-endian. */
+/* libraft's metadata file has four little-endian 64-bit values: format, version, term and vote. */
 static uint64_t
 raft_term(const char *raft_directory, const char *name)
 {
@@ -97,7 +97,7 @@ raft_term(const char *raft_directory, const char *name)
 		for (int i = 7; i >= 0; i--)
 			term = term << 8 | content[16 + i];
 	(void) fclose(file);
-	return term <= INT64_MAX ? term : 0; /* the SQL functions know no other */
+	return term <= INT64_MAX ? term : 0; /* terms are bigint in SQL */
 }
 
 static uint64_t
@@ -115,7 +115,7 @@ highest_term(const char *raft_directory)
 	return highest;
 }
 
-/* A damaged history has no term that could be believed. */
+/* The terms of a damaged history are ignored. */
 static void
 term(char **arguments)
 {
@@ -128,7 +128,7 @@ term(char **arguments)
 
 /* ---- pgraft/rejoin ---- */
 
-/* false: there is none.  why is empty unless it is damaged. */
+/* Returns false if the file does not exist.  why is empty unless the file is damaged. */
 static bool
 read_rejoin(const char *path, char *text, PgraftRejoin *rejoin, char *why, size_t why_size)
 {
@@ -170,7 +170,7 @@ show_rejoin(char **arguments)
 		print_rejoin(&rejoin);
 }
 
-/* The last line of a key counts. */
+/* Appends the pairs and parses the text again, since the last line of a key wins. */
 static void
 set_rejoin(char **arguments)
 {
@@ -213,9 +213,9 @@ print_position(const char *prefix, PgraftPosition position)
 	puts("");
 }
 
-/* Of the data that was here before it was rewound or cloned (R3). */
+/* Returns the position that the data had before its rewind or clone (R3). */
 static PgraftPosition
-former_position(const char *raft_directory)
+last_known_position(const char *raft_directory)
 {
 	char path[PATH_MAX];
 	char text[REJOIN_TEXT_SIZE];
@@ -233,7 +233,7 @@ former_position(const char *raft_directory)
 	return position;
 }
 
-/* What the data is to be taken for the entry point knows: of doubtful data, and without any, no position is told. */
+/* The entry point passes the kind of data.  Doubtful or missing data has no position. */
 static void
 position(char **arguments)
 {
@@ -250,11 +250,14 @@ position(char **arguments)
 		kind = "doubtful";
 	printf("data=%s\n", kind);
 	print_position("", usable && data.wal.segment_size != 0 ? pgraft_data_position(&data) : (PgraftPosition){0});
-	print_position("witness_", incomplete ? former_position(arguments[1]) : (PgraftPosition){0});
+	print_position("witness_", incomplete ? last_known_position(arguments[1]) : (PgraftPosition){0});
 	printf("raft_term=%" PRIu64 "\n", highest_term(arguments[1]));
 }
 
-/* Whole data's position, in the form of pgraft/rejoin.  Where a promotion was broken off only PostgreSQL finds out how far it goes. */
+/*
+ * Prints the position of complete data in the format of pgraft/rejoin.  After an interrupted promotion only PostgreSQL
+ * can determine it.
+ */
 static void
 report(char **arguments)
 {
@@ -278,7 +281,7 @@ typedef struct Command
 {
 	const char *name;
 	int n_arguments;
-	bool more; /* may follow */
+	bool more; /* accepts further arguments */
 	void (*run)(char **arguments);
 	const char *usage;
 } Command;

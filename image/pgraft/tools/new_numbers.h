@@ -8,8 +8,9 @@
 #include "tools/data_directory.h"
 
 /*
- * Prints "old=new" for each timeline that has left the history in this file, which is the primary's; nothing where no number is in both.  What is
- * new is beyond all of either.
+ * Resolves collisions of timeline numbers with the primary, whose promotion history is in primary_file (safety.md R1).
+ * If there is a collision, prints "old=new" for each timeline that diverged from the primary.  The new numbers are
+ * higher than any in either history.
  */
 extern void pgraft_print_new_numbers(const PgraftData *data, const char *primary_file);
 

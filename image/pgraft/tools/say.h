@@ -1,6 +1,6 @@
 /*
  * say.h
- *	  What pgraft-data says, on standard error, in the form of the entry point's log; and its end when it cannot go on.
+ *	  The log and fatal errors of pgraft-data.  Both go to standard error, in the format of the entry point's log.
  */
 #ifndef PGRAFT_SAY_H
 #define PGRAFT_SAY_H
@@ -9,10 +9,10 @@
 
 extern void pgraft_note(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* '<cause>; <fix>': ends the program with status 1. */
+/* Prints '<cause>; <fix>' and exits with status 1. */
 extern void pgraft_fail(const char *format, ...) __attribute__((format(printf, 1, 2), noreturn));
 
-/* As realloc(), which has to succeed. */
+/* Like realloc(), but exits on failure. */
 extern void *pgraft_resize(void *memory, size_t size);
 
 #endif

@@ -2,8 +2,8 @@
  * timeline_files.c
  *	  See timeline_files.h.
  *
- * Timeline numbers repeat, so a .history file in pg_wal may tell of a timeline that this data never was on, and a stale one would not be fetched
- * again.  Only what pgraft.chain confirms is kept.
+ * Timeline numbers repeat, so a .history file in pg_wal may describe a timeline that this data was never on.
+ * PostgreSQL would not fetch such a stale file again, so only the files that pgraft.chain confirms are kept.
  */
 #include "tools/timeline_files.h"
 
@@ -41,17 +41,17 @@ static int
 take_steps(const char *text, PgraftTimelineSwitch **steps)
 {
 	int n = 0;
-	int room = 0;
+	int capacity = 0;
 
 	for (const char *line = text; *line != '\0'; line += strcspn(line, "\n"), line += *line == '\n')
 	{
 		skip_blanks(&line);
 		if (*line == '#' || *line == '\n' || *line == '\0')
 			continue;
-		if (n == room)
+		if (n == capacity)
 		{
-			room = room * 2 + 16;
-			*steps = pgraft_resize(*steps, (size_t) room * sizeof **steps);
+			capacity = capacity * 2 + 16;
+			*steps = pgraft_resize(*steps, (size_t) capacity * sizeof **steps);
 		}
 		if (!take_step(line, &(*steps)[n++]))
 			return 0;
@@ -73,7 +73,6 @@ pgraft_timeline_of_file(const char *name)
 	return pgraft_take_number(&text, 16, UINT32_MAX, &timeline) && *text == '\0' ? (uint32_t) timeline : 0;
 }
 
-/* The caller frees its steps. */
 PgraftTimelineFile
 pgraft_timeline_file_read(const PgraftData *data, const char *name)
 {
@@ -100,14 +99,13 @@ compare_timeline(const void *timeline, const void *entry)
 	return (wanted > present) - (wanted < present);
 }
 
-/* The promotion that began this timeline; NULL: none that this data went through. */
 const PgraftPromotion *
 pgraft_timeline_promotion(const PgraftData *data, uint32_t timeline)
 {
 	return bsearch(&timeline, data->entries, (size_t) data->n_entries, sizeof data->entries[0], compare_timeline);
 }
 
-/* Its own timeline is in the promotion history, and no step of it, back to the first, contradicts that. */
+/* Is the file's timeline in the promotion history, and does every line agree with that history? */
 static bool
 is_confirmed(const PgraftData *data, const PgraftTimelineFile *history)
 {
@@ -143,7 +141,7 @@ remove_unconfirmed(const PgraftData *data, const char *name, void *removed)
 	return true;
 }
 
-/* Not durable, as they are written again before the next start; a copy of the primary's data may lack hundreds. */
+/* Skips fsync: a clone may lack hundreds of files, and lost ones are rewritten before the next start. */
 static void
 write_missing(const PgraftData *data)
 {
@@ -164,7 +162,7 @@ write_missing(const PgraftData *data)
 		rc = pgraft_write_for_now(path, text, size);
 		if (rc != 0)
 		{
-			/* PostgreSQL may do without, or fetch it */
+			/* Not fatal: PostgreSQL can fetch the file if it needs it. */
 			pgraft_note("could not write %s: %s; look at the volume's disk", path, strerror(rc));
 			break;
 		}

@@ -1,13 +1,13 @@
 /*
  * timeline_files.h
- *	  PostgreSQL's history files of timelines, beside the promotion history of the data (safety.md R1).
+ *	  Keeps PostgreSQL's timeline history files consistent with the promotion history (safety.md R1).
  */
 #ifndef PGRAFT_TIMELINE_FILES_H
 #define PGRAFT_TIMELINE_FILES_H
 
 #include "tools/data_directory.h"
 
-/* One line: a timeline that was left, and where. */
+/* One line of a history file: a timeline and the LSN at which it ended. */
 typedef struct PgraftTimelineSwitch
 {
 	uint32_t timeline;
@@ -16,21 +16,21 @@ typedef struct PgraftTimelineSwitch
 
 typedef struct PgraftTimelineFile
 {
-	uint32_t timeline;			 /* its own; 0: the name is none of a history */
-	int n;						 /* 0 also where PostgreSQL would not understand it */
+	uint32_t timeline;			 /* from the file name; 0: not a history file */
+	int n;						 /* 0 also if the file is malformed */
 	PgraftTimelineSwitch *steps; /* oldest first */
 } PgraftTimelineFile;
 
-/* Of the timeline that the file is named after; 0: the name is none of a history. */
+/* Returns the timeline in the name of a history file, or 0 for any other name. */
 extern uint32_t pgraft_timeline_of_file(const char *name);
 
-/* The caller frees its steps. */
+/* Reads a history file in pg_wal.  The caller frees steps. */
 extern PgraftTimelineFile pgraft_timeline_file_read(const PgraftData *data, const char *name);
 
-/* The promotion that began this timeline; NULL: none that this data went through. */
+/* Returns the history entry that began this timeline, or NULL. */
 extern const PgraftPromotion *pgraft_timeline_promotion(const PgraftData *data, uint32_t timeline);
 
-/* Files of timelines that this data never was on go; those of its own that are missing are written. */
+/* Removes the history files of timelines that this data was never on, and writes the missing ones. */
 extern void pgraft_repair_timeline_files(const PgraftData *data);
 
 #endif

@@ -51,25 +51,23 @@ is_history(const struct dirent *entry)
 		   strcmp(entry->d_name + length - strlen(HISTORY_ENDING), HISTORY_ENDING) == 0;
 }
 
-/* In the order of their timelines. */
 void
 pgraft_wal_each_history(const PgraftData *data, bool (*act)(const PgraftData *data, const char *name, void *context),
 						void *context)
 {
 	struct dirent **entries;
 	const int n = scandir(data->wal.directory, &entries, is_history, alphasort);
-	bool go_on = true;
+	bool proceed = true;
 
 	for (int i = 0; i < n; i++)
 	{
-		go_on = go_on && act(data, entries[i]->d_name, context);
+		proceed = proceed && act(data, entries[i]->d_name, context);
 		free(entries[i]);
 	}
 	if (n >= 0)
 		free(entries);
 }
 
-/* Segments whose names begin with these eight digits.  @returns how many there were */
 int
 pgraft_wal_segments_of(const PgraftData *data, const char *digits, bool remove)
 {

@@ -1,6 +1,6 @@
 /*
  * wal_directory.h
- *	  The files in pg_wal while PostgreSQL is stopped.  What cannot be done ends the program.
+ *	  File operations in pg_wal while PostgreSQL is stopped.  A failure ends the program.
  */
 #ifndef PGRAFT_WAL_DIRECTORY_H
 #define PGRAFT_WAL_DIRECTORY_H
@@ -15,15 +15,15 @@
 extern void pgraft_wal_sync(const PgraftData *data);
 extern void pgraft_wal_path(const PgraftData *data, const char *name, char path[PATH_MAX + 256]);
 
-/* Not there is as good. */
+/* A missing file is not an error. */
 extern void pgraft_wal_remove(const PgraftData *data, const char *name);
 
-/* In the order of their timelines, until act returns false. */
+/* Calls act for each history file in timeline order, until it returns false. */
 extern void pgraft_wal_each_history(const PgraftData *data,
 									bool (*act)(const PgraftData *data, const char *name, void *context),
 									void *context);
 
-/* Segments whose names begin with these eight digits.  @returns how many there were */
+/* Counts, and optionally removes, the segments whose names start with these eight digits. */
 extern int pgraft_wal_segments_of(const PgraftData *data, const char *digits, bool remove);
 
 #endif

@@ -2,8 +2,9 @@
  * wal_files.c
  *	  See wal_files.h.
  *
- * By the rules of PostgreSQL's recovery (xlogreader.c), which Debian ships in no library that a program could use.  layout.c compares the
- * numbers here with PostgreSQL's headers.  Segments that were made or kept for later have no valid record: their pages bear another position.
+ * This follows PostgreSQL's xlogreader.c, which Debian does not ship as a library.  layout.c checks the offsets against
+ * PostgreSQL's headers.  Preallocated and recycled segments have no valid record, because their page addresses do not
+ * match.
  */
 #include "tools/wal_files.h"
 
@@ -23,9 +24,9 @@ typedef struct Reader
 {
 	const PgraftWalFiles *files;
 	PgraftWalRange range;
-	int fd; /* of the segment that is open, -1 if none */
+	int fd; /* the open segment, or -1 */
 	uint64_t segment;
-	uint64_t at; /* of the page that is loaded */
+	uint64_t at; /* LSN of the loaded page */
 	uint8_t page[WAL_PAGE_SIZE];
 } Reader;
 
@@ -51,7 +52,7 @@ header_size(const Reader *reader)
 	return (flags_of(reader) & PAGE_LONG_HEADER) != 0 ? LONG_HEADER_SIZE : SHORT_HEADER_SIZE;
 }
 
-/* Of the record that the page before has begun. */
+/* Returns the remaining length of the record that continues from the previous page. */
 static uint64_t
 rest_of_record(const Reader *reader)
 {
@@ -67,10 +68,10 @@ align(uint64_t at)
 void
 pgraft_segment_name(const PgraftWalFiles *files, uint32_t timeline, uint64_t lsn, char name[25])
 {
-	const uint64_t share = (UINT64_C(1) << 32) / files->segment_size; /* of 4 GB of WAL */
+	const uint64_t per_4gb = (UINT64_C(1) << 32) / files->segment_size; /* segments per 4 GB of WAL */
 	const uint64_t number = lsn / files->segment_size;
 
-	(void) snprintf(name, 25, "%08X%08X%08X", timeline, (uint32_t) (number / share), (uint32_t) (number % share));
+	(void) snprintf(name, 25, "%08X%08X%08X", timeline, (uint32_t) (number / per_4gb), (uint32_t) (number % per_4gb));
 }
 
 static void
@@ -87,7 +88,7 @@ open_segment(Reader *reader, uint64_t segment)
 	reader->segment = segment;
 }
 
-/* false: there is no such page, or another one in its place. */
+/* Returns false if the page is missing or its header does not match. */
 static bool
 load_page(Reader *reader, uint64_t at)
 {
@@ -114,10 +115,10 @@ typedef struct Record
 	uint64_t begin;
 	uint64_t end;
 	uint8_t header[RECORD_HEADER_SIZE];
-	uint32_t check; /* of what follows the header */
+	uint32_t check; /* running CRC of the bytes after the header */
 } Record;
 
-/* The next bytes of a record, of which `done` were taken before. */
+/* Consumes the next bytes of a record, of which `done` bytes are already consumed. */
 static void
 take_bytes(Record *record, uint64_t done, const uint8_t *bytes, uint64_t size)
 {
@@ -134,7 +135,7 @@ take_bytes(Record *record, uint64_t done, const uint8_t *bytes, uint64_t size)
 }
 
 static bool
-is_whole(const Record *record, uint64_t previous)
+is_valid(const Record *record, uint64_t previous)
 {
 	const uint64_t named = get(record->header + RECORD_PREVIOUS, 8);
 	const uint32_t check = pgraft_crc32c_add(record->check, record->header, RECORD_CHECK);
@@ -150,8 +151,9 @@ is_switch(const Record *record)
 }
 
 /*
- * The record that begins at `at`, or behind the header of the page that begins there.  previous: where the one before begins, 0 if unknown.
- * false: no valid one.  What a crash has left of a record is skipped, where the next page says so.
+ * Reads the record at `at`, skipping a page header there.  previous is the start of the previous record, or 0 if
+ * unknown.  Returns false if there is no valid record.  A record torn by a crash is skipped if the next page marks it
+ * as overwritten.
  */
 static bool
 read_record(Reader *reader, uint64_t at, uint64_t previous, Record *record)
@@ -173,8 +175,8 @@ read_record(Reader *reader, uint64_t at, uint64_t previous, Record *record)
 	*record = (Record){.begin = at, .check = pgraft_crc32c_begin()};
 	while (true)
 	{
-		const uint64_t room = reader->at + WAL_PAGE_SIZE - at;
-		const uint64_t n = size - done < room ? size - done : room;
+		const uint64_t capacity = reader->at + WAL_PAGE_SIZE - at;
+		const uint64_t n = size - done < capacity ? size - done : capacity;
 
 		take_bytes(record, done, reader->page + at % WAL_PAGE_SIZE, n);
 		done += n;
@@ -193,10 +195,10 @@ read_record(Reader *reader, uint64_t at, uint64_t previous, Record *record)
 	if (is_switch(record))
 		record->end +=
 			(reader->files->segment_size - record->end % reader->files->segment_size) % reader->files->segment_size;
-	return is_whole(record, previous);
+	return is_valid(record, previous);
 }
 
-/* Where the first record begins that begins on this page, or behind it; 0: nowhere. */
+/* Returns the start of the first record that begins on this page or later, or 0. */
 static uint64_t
 first_record(Reader *reader, uint64_t page)
 {
@@ -232,11 +234,11 @@ pgraft_wal_records(const PgraftWalFiles *files, PgraftWalRange range)
 	return records;
 }
 
-/* The position that the segment of this name begins at; false: it is none of the timeline's. */
+/* Gets a segment's start LSN from its name.  Returns false unless it is a segment of this timeline. */
 static bool
 position_of(const PgraftWalFiles *files, uint32_t timeline, const char *name, uint64_t *lsn)
 {
-	const uint64_t share = (UINT64_C(1) << 32) / files->segment_size;
+	const uint64_t per_4gb = (UINT64_C(1) << 32) / files->segment_size;
 	char expected[25];
 	char high[9];
 	const char *text = high;
@@ -248,9 +250,9 @@ position_of(const PgraftWalFiles *files, uint32_t timeline, const char *name, ui
 		return false;
 	memcpy(high, name + 8, 8);
 	high[8] = '\0';
-	if (!pgraft_take_number(&text, 16, UINT32_MAX, &number) || !pgraft_take_number(&low, 16, share - 1, &rest))
+	if (!pgraft_take_number(&text, 16, UINT32_MAX, &number) || !pgraft_take_number(&low, 16, per_4gb - 1, &rest))
 		return false;
-	*lsn = (number * share + rest) * files->segment_size;
+	*lsn = (number * per_4gb + rest) * files->segment_size;
 	pgraft_segment_name(files, timeline, *lsn, expected);
 	return strcmp(name, expected) == 0;
 }
@@ -270,24 +272,24 @@ compare_newest_first(const void *a, const void *b)
 	return (left < right) - (left > right);
 }
 
-/* Where the timeline's segments begin, newest first; the caller frees them. */
+/* Returns the start LSNs of the timeline's segments, newest first.  The caller frees them. */
 static Positions
 list_segments(const PgraftWalFiles *files, uint32_t timeline)
 {
 	DIR *directory = opendir(files->directory);
 	const struct dirent *entry;
 	Positions positions = {0};
-	size_t room = 0;
+	size_t capacity = 0;
 	uint64_t lsn;
 
 	while (directory != NULL && (entry = readdir(directory)) != NULL)
 	{
 		if (!position_of(files, timeline, entry->d_name, &lsn))
 			continue;
-		if (positions.n == room)
+		if (positions.n == capacity)
 		{
-			room = room * 2 + 64;
-			positions.lsn = pgraft_resize(positions.lsn, room * sizeof *positions.lsn);
+			capacity = capacity * 2 + 64;
+			positions.lsn = pgraft_resize(positions.lsn, capacity * sizeof *positions.lsn);
 		}
 		positions.lsn[positions.n++] = lsn;
 	}
@@ -319,7 +321,10 @@ pgraft_timeline_end(const PgraftWalFiles *files, uint32_t timeline)
 	for (i = 0; i < segments.n && records.last == 0; i++)
 		records = records_from(files, timeline, segments.lsn[i]);
 
-	/* The first record may be an old one that the segment has kept, exactly where WAL ends: read from the segment before, it is told by its link. */
+	/*
+	 * The segment's first record may be a stale one, exactly where the WAL ends.  Reading from the previous segment
+	 * detects that by the record's back pointer.
+	 */
 	if (records.last != 0 && i < segments.n)
 	{
 		PgraftRecords linked = records_from(files, timeline, segments.lsn[i]);

@@ -1,6 +1,6 @@
 /*
  * wal_files.h
- *	  The WAL of a data directory whose PostgreSQL is stopped: which of it is valid (safety.md R2).
+ *	  Finds the valid WAL in a stopped data directory (safety.md R2).
  */
 #ifndef PGRAFT_WAL_FILES_H
 #define PGRAFT_WAL_FILES_H
@@ -12,27 +12,27 @@
 typedef struct PgraftWalFiles
 {
 	char directory[PATH_MAX]; /* pg_wal */
-	uint32_t segment_size;	  /* bytes; 0: unknown, there is nothing to be read then */
+	uint32_t segment_size;	  /* bytes; 0: unknown, so no WAL can be read */
 } PgraftWalFiles;
 
-/* Valid records, one behind the other. */
+/* A run of consecutive valid records. */
 typedef struct PgraftRecords
 {
-	uint64_t last; /* where the last one begins; 0: there is none */
-	uint64_t end;  /* behind it */
+	uint64_t last; /* start of the last record; 0: no records */
+	uint64_t end;  /* end of the last record */
 } PgraftRecords;
 
 typedef struct PgraftWalRange
 {
-	uint32_t timeline; /* only its own files are read */
-	uint64_t from;	   /* the first record that begins on its page, or behind it */
-	uint64_t limit;	   /* no page from here on is read */
-	uint64_t enough;   /* the first record that begins here or later is the last one that is looked at */
+	uint32_t timeline; /* read only this timeline's files */
+	uint64_t from;	   /* start at the first record that begins on this page or later */
+	uint64_t limit;	   /* read no page at or after this LSN */
+	uint64_t enough;   /* stop after the first record that begins at or after this LSN */
 } PgraftWalRange;
 
 extern PgraftRecords pgraft_wal_records(const PgraftWalFiles *files, PgraftWalRange range);
 
-/* Behind the last valid record in the files of this timeline; 0 without one. */
+/* Returns the end of the last valid record in this timeline's files, or 0. */
 extern uint64_t pgraft_timeline_end(const PgraftWalFiles *files, uint32_t timeline);
 
 /* The name of the segment that lsn is in: 24 digits and the NUL. */

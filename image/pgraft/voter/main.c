@@ -1,12 +1,13 @@
 /*
  * main.c
- *	  pgraft-voter: this server's member of the Raft group while its PostgreSQL is stopped, rewound, copied, or does not start.
+ *	  pgraft-voter: this server's Raft member while PostgreSQL is stopped, being rewound or cloned, or fails to start.
  *
  *	  pgraft-voter <Raft directory> <key file> <system identifier> [file with the last known position]
  *
- * The entry point (image/node/voter.sh) starts it, and ends it before it starts PostgreSQL, whose consensus worker goes on with the same files.
- * Whoever has the lock of the Raft directory is the member.  SIGTERM ends it, SIGHUP has it read the key file again.  It ends by itself when
- * there is nothing left to vote with: what becomes of such a server the entry point and the consensus worker decide (safety.md R4).
+ * The entry point (image/node/voter.sh) starts it, and stops it before starting PostgreSQL, whose consensus worker
+ * continues with the same files.  The process that holds the lock on the Raft directory is the member.  SIGTERM stops
+ * the voter, and SIGHUP reloads the key file.  The voter exits if it has no usable Raft state, and leaves that case to
+ * the entry point and the consensus worker (safety.md R4).
  */
 #include <errno.h>
 #include <signal.h>
@@ -24,8 +25,8 @@
 #include "voter/member.h"
 #include "voter/settings.h"
 
-#define AGAIN_SECONDS 1
-#define PATH_SIZE	  1024
+#define RESTART_SECONDS 1
+#define PATH_SIZE		1024
 
 static char **arguments;
 static const char *data_dir;
@@ -41,18 +42,18 @@ voter_log_line(const char *message)
 	fprintf(stderr, "%s pgraft-voter: %s\n", at, message);
 }
 
-/* What ends the consensus worker has it started anew in a second; here nobody else would. */
+/* The postmaster restarts a failed consensus worker after a second.  The voter has to restart itself. */
 static void
 voter_fatal(const char *message)
 {
 	voter_log_line(message);
 	signal(SIGTERM, SIG_DFL);
-	sleep(AGAIN_SECONDS);
+	sleep(RESTART_SECONDS);
 	execv("/proc/self/exe", arguments);
 	_exit(1);
 }
 
-/* The entry point reads the file when it has done what it does. */
+/* Records the loss of the Raft state in a file, which the entry point reads after its current task. */
 static void
 lost(const char *why)
 {
@@ -94,16 +95,16 @@ read_keys(PgraftKeys *keys)
 	return false;
 }
 
-/* Is there whole Raft state, which nobody wants to be given up or begun anew? */
+/* Is the Raft state complete, and not marked to be discarded or recreated? */
 static bool
 may_vote(void)
 {
-	static const char *const against[] = {"removed", "recover", "lost"};
+	static const char *const markers[] = {"removed", "recover", "lost"};
 	char path[PATH_SIZE];
 
-	for (size_t i = 0; i < sizeof against / sizeof against[0]; i++)
+	for (size_t i = 0; i < sizeof markers / sizeof markers[0]; i++)
 	{
-		snprintf(path, sizeof path, "%s/%s", data_dir, against[i]);
+		snprintf(path, sizeof path, "%s/%s", data_dir, markers[i]);
 		if (pgraft_file_exists(path))
 			return false;
 	}
@@ -111,7 +112,7 @@ may_vote(void)
 	return pgraft_file_exists(path);
 }
 
-/* While its data is being made anew it says so, so that nobody else gives up his at the same time. */
+/* The report shows a rejoin in progress, so that no other server discards its data at the same time. */
 static bool
 read_position(const char *path, PgraftReport *report)
 {
@@ -129,7 +130,7 @@ read_position(const char *path, PgraftReport *report)
 }
 
 static void
-told_to_stop(uv_signal_t *handle, int number)
+on_sigterm(uv_signal_t *handle, int number)
 {
 	(void) handle;
 	(void) number;
@@ -137,7 +138,7 @@ told_to_stop(uv_signal_t *handle, int number)
 }
 
 static void
-told_to_reload(uv_signal_t *handle, int number)
+on_sighup(uv_signal_t *handle, int number)
 {
 	PgraftKeys keys;
 
@@ -149,9 +150,9 @@ told_to_reload(uv_signal_t *handle, int number)
 }
 
 static void
-voter_hear(uv_loop_t *loop, uv_signal_t *handle, int number, uv_signal_cb told)
+watch_signal(uv_loop_t *loop, uv_signal_t *handle, int number, uv_signal_cb callback)
 {
-	if (uv_signal_init(loop, handle) != 0 || uv_signal_start(handle, told, number) != 0)
+	if (uv_signal_init(loop, handle) != 0 || uv_signal_start(handle, callback, number) != 0)
 		voter_fatal("could not hear signals");
 }
 
@@ -178,7 +179,7 @@ voter_configure(PgraftConsensusConfig *config, const char *system_identifier)
 	config->hooks.lost = lost;
 }
 
-/* Waits for the end of the last process that was this member; until then SIGTERM simply ends this one. */
+/* Waits for the previous process to release the Raft directory.  SIGTERM has its default action meanwhile. */
 static void
 voter_become_member(void)
 {
@@ -194,7 +195,7 @@ voter_become_member(void)
 }
 
 int
-main(int n_arguments, char **given)
+main(int argc, char **argv)
 {
 	static PgraftConsensusConfig config;
 	static uv_signal_t stop;
@@ -202,33 +203,33 @@ main(int n_arguments, char **given)
 	PgraftReport position;
 	uv_loop_t loop;
 
-	if (n_arguments < 4 || n_arguments > 5)
+	if (argc < 4 || argc > 5)
 	{
 		fprintf(stderr, "usage: pgraft-voter <Raft directory> <key file> <system identifier> [file with the last "
 						"known position]\n");
 		return 2;
 	}
-	arguments = given;
-	data_dir = given[1];
-	key_file = given[2];
+	arguments = argv;
+	data_dir = argv[1];
+	key_file = argv[2];
 
-	/* The locks of who started it are not its own, and it must not outlive him. */
+	/* Drop the locks inherited from the parent, and exit when the parent does. */
 	close_range(STDERR_FILENO + 1, ~0U, 0);
 	prctl(PR_SET_PDEATHSIG, SIGTERM);
 	signal(SIGPIPE, SIG_IGN);
 	signal(SIGHUP, SIG_IGN); /* until the keys are read */
 	setenv("UV_THREADPOOL_SIZE", "12", 0);
 	voter_become_member();
-	voter_configure(&config, given[3]);
+	voter_configure(&config, argv[3]);
 	if (uv_loop_init(&loop) != 0)
 		voter_fatal("could not make a libuv loop");
-	voter_hear(&loop, &stop, SIGTERM, told_to_stop);
-	voter_hear(&loop, &reload, SIGHUP, told_to_reload);
+	watch_signal(&loop, &stop, SIGTERM, on_sigterm);
+	watch_signal(&loop, &reload, SIGHUP, on_sighup);
 	pgraft_consensus_start(&loop, &config);
-	pgraft_voter_begin(&loop, config.self.node_id, read_position(given[4], &position) ? &position : NULL);
+	pgraft_voter_begin(&loop, config.self.node_id, read_position(argv[4], &position) ? &position : NULL);
 	voter_log_line("votes while PostgreSQL is away");
 	uv_run(&loop, UV_RUN_DEFAULT);
 
-	/* libuv would wait for its threads at exit(), and one may hang in a name that does not resolve. */
+	/* exit() would wait for libuv's threads, and one may be stuck in a DNS lookup. */
 	_exit(0);
 }

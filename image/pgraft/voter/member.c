@@ -18,7 +18,7 @@ static PgraftReport position;
 static bool position_known;
 static int32_t self;
 static int64_t transferred_ms;
-static int32_t asked_for; /* somebody asked for a transfer to this server; 0: nobody */
+static int32_t requested_candidate; /* the candidate of a requested transfer; 0: none */
 
 static void
 voter_publish_status(const PgraftRaftStatus *published)
@@ -38,7 +38,7 @@ voter_publish_lease(int64_t until_ms)
 	(void) until_ms;
 }
 
-/* Nothing is proposed here but what the member itself proposes. */
+/* The voter makes no proposals beyond the Raft member's own. */
 static void
 voter_proposal_done(uint64_t ticket, bool committed)
 {
@@ -46,7 +46,7 @@ voter_proposal_done(uint64_t ticket, bool committed)
 	(void) committed;
 }
 
-/* It is no primary: the beat stays as it was made. */
+/* The voter is never the primary, so it adds nothing to a heartbeat. */
 static void
 own_heartbeat(PgraftHeartbeat *heartbeat)
 {
@@ -60,18 +60,18 @@ request_done(uint64_t ticket, const PgraftOutcome *outcome)
 	(void) outcome;
 }
 
-/* Only a primary can tell how far the WAL of the others is: a change of membership waits for one. */
+/* Only a primary knows the standbys' WAL positions, so a membership change waits for one. */
 static void
 voter_want_barrier(const PgraftBarrier *barrier)
 {
 	(void) barrier;
 }
 
-/* There is no primary to prepare.  Not from within the hook, in which libraft is still busy. */
+/* There is no primary to prepare.  The transfer waits for the next tick, because libraft is busy during the hook. */
 static void
 voter_want_switchover(int32_t node_id)
 {
-	asked_for = node_id;
+	requested_candidate = node_id;
 }
 
 void
@@ -115,8 +115,8 @@ list_voters(PgraftVoter *voters)
 }
 
 /*
- * While failover is paused nobody but the last primary may be promoted (R18).  If that is this server, whoever got leadership from here would give
- * it back at once: it waits for its PostgreSQL.
+ * While failover is paused, only the last primary may be promoted (R18).  If that is this server, any other leader
+ * would transfer leadership straight back, so the voter keeps it and waits for PostgreSQL.
  */
 static bool
 voter_is_awaited(void)
@@ -149,14 +149,14 @@ candidate(void)
 }
 
 static void
-give_leadership_away(void)
+transfer_leadership(void)
 {
 	const int64_t now = pgraft_now_ms();
-	int32_t to = asked_for;
+	int32_t to = requested_candidate;
 
 	if (to != 0 && !pgraft_consensus_transfer(to))
 		pgraft_consensus_switchover_failed("it cannot take over now");
-	asked_for = 0;
+	requested_candidate = 0;
 	if (to != 0 || now - transferred_ms < TRANSFER_RETRY_MS || voter_is_awaited())
 		return;
 	to = candidate();
@@ -164,7 +164,7 @@ give_leadership_away(void)
 		transferred_ms = now;
 }
 
-/* Before the member looks at libraft itself: what is reported here is on its way in the same turn. */
+/* Runs before the Raft member's own tick, so a report is sent in the same loop iteration. */
 static void
 tick(uv_prepare_t *handle)
 {
@@ -173,7 +173,7 @@ tick(uv_prepare_t *handle)
 		return;
 	report();
 	if (status.role == PGRAFT_RAFT_LEADER)
-		give_leadership_away();
+		transfer_leadership();
 }
 
 void

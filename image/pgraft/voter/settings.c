@@ -22,7 +22,7 @@ environment(const char *name)
 	return value == NULL ? "" : value;
 }
 
-/* In milliseconds, as PostgreSQL writes units; 0 for anything else. */
+/* Returns the milliseconds in a PostgreSQL time unit, or 0 for an unknown unit. */
 static unsigned
 unit(const char *text)
 {
@@ -39,7 +39,7 @@ unit(const char *text)
 	return 0;
 }
 
-/* What stands behind the apostrophe in the last line of that name; NULL if there is none. */
+/* Returns the text after the opening quote in the last line that sets name, or NULL. */
 static const char *
 value_in(const char *lines, const char *name)
 {
@@ -68,7 +68,7 @@ pgraft_voter_setting(const char *lines, const char *name, unsigned otherwise)
 	return number >= 1 && number <= 1e6 ? (unsigned) (number + 0.5) : otherwise;
 }
 
-/* One that cannot be used is none: PostgreSQL will say what is wrong with it. */
+/* An invalid address disables the endpoint.  PostgreSQL will report the error. */
 static void
 read_health_address(PgraftConsensusConfig *config, const char *lines)
 {

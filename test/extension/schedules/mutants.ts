@@ -80,8 +80,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'R1: timelines are rewound with the numbers that the primary has given to others',
     file: position,
-    from: 'find_parting(history, n_history, primary, n_primary, &i, &j) ? i : -1',
-    to: 'find_parting(history, n_history, primary, n_primary, &i, &j) ? n_history : -1',
+    from: 'find_divergence(history, n_history, primary, n_primary, &i, &j) ? i : -1',
+    to: 'find_divergence(history, n_history, primary, n_primary, &i, &j) ? n_history : -1',
     seed: 1,
   },
   { name: 'R3: no witness', define: 'MUTANT_NO_LAST_POSITION', mustLose: true, seed: 25601 },
@@ -126,7 +126,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'R25: a leader that gets no further stays the leader',
     file: policy,
-    from: 'return view->stalled_ms < PATIENCE_MS ? due',
+    from: 'return view->stalled_ms < STALL_TIMEOUT_MS ? due',
     to: 'return view != NULL ? due',
     hanging: true,
     seed: 1,
