@@ -24,7 +24,7 @@ $(OUT)/raft_message: $(call net,$(READER))
 $(OUT)/raft_stream: $(call net,$(READER) raft/io raft/io_messages raft/io_storage raft/promises files)
 $(OUT)/state_files: $(call net,files raft/formation)
 $(OUT)/promised_file: $(call net,files raft/promises)
-$(OUT)/connection: $(call net,$(READER) $(TRANSPORT) peers/peers_from) $(OUT)/objects/fuzz/support/wire.o
+$(OUT)/connection: $(call net,$(READER) $(TRANSPORT) peers/incoming) $(OUT)/objects/fuzz/support/wire.o
 
 $(OUT)/%: $(OUT)/objects/fuzz/%.o $(CORE)
 	$(CC) -g $(SANITIZERS) -fsanitize=fuzzer $^ -lraft -luv -o $@

@@ -64,7 +64,7 @@ peer_message(int32_t from, const PgraftPeerMessage *message)
 }
 
 static void
-link_ended(int32_t node_id)
+disconnected(int32_t node_id)
 {
 }
 
@@ -83,7 +83,7 @@ begin(bool libraft)
 		.keys = {.n = 1, .key = {{.size = sizeof fuzz_key}}},
 		.crypto = &weak_crypto,
 		.log = log_line,
-		.peer_met = met,
+		.peer_authenticated = met,
 		.peer_stream = peer_came,
 		.raft_message = raft_message,
 		.refusals = &refusals,
@@ -95,10 +95,10 @@ begin(bool libraft)
 	refusals = errors = 0;
 	closed = false;
 	memset(&pgraft_peers, 0, sizeof pgraft_peers);
-	pgraft_peers.config = (PgraftPeersConfig){.message = peer_message, .link_ended = link_ended, .log = log_line};
+	pgraft_peers.config = (PgraftPeersConfig){.message = peer_message, .disconnected = disconnected, .log = log_line};
 	pgraft_peers.config.errors = &errors;
 	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
-		pgraft_peers.from[id] = (PgraftLinkFrom){.node_id = id};
+		pgraft_peers.from[id] = (PgraftIncoming){.node_id = id};
 	transport = pgraft_transport_new(NULL, &config);
 	HOLDS(transport != NULL);
 	if (libraft)

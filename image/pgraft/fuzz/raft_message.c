@@ -95,10 +95,10 @@ receive(FuzzInput in, size_t piece)
 	while (goes_on && in.size > 0)
 	{
 		uint8_t *into;
-		size_t room = pgraft_raft_reader_room(&reader, &into);
+		size_t room = pgraft_raft_reader_buffer(&reader, &into);
 		FuzzInput part = take_part(&in, piece < room ? piece : room);
 
-		HOLDS(room > 0 && reader.room <= 65536 + 2 * reader.filled);
+		HOLDS(room > 0 && reader.capacity <= 65536 + 2 * reader.filled);
 		memcpy(into, part.data, part.size);
 		goes_on = pgraft_raft_reader_advance(&reader, part.size, &why);
 		HOLDS(goes_on || why != NULL);

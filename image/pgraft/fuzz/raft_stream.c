@@ -169,7 +169,7 @@ feed(PgraftRaftReader *reader, FuzzInput bytes)
 	while (bytes.size > 0)
 	{
 		uint8_t *into;
-		size_t room = pgraft_raft_reader_room(reader, &into);
+		size_t room = pgraft_raft_reader_buffer(reader, &into);
 		FuzzInput part = take_part(&bytes, room);
 
 		HOLDS(room > 0);

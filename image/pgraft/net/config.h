@@ -60,7 +60,7 @@ typedef struct PgraftConsensusConfig
 	unsigned snapshot_threshold; /* entries */
 	unsigned trailing_entries;
 	/* This member cannot be promoted, so the others campaign first when the leader dies. */
-	bool stands_last;
+	bool campaigns_last;
 	/* The promotion history of the local data, oldest first, for recovery as a new group. The caller owns it. */
 	int n_recover_entries;
 	const PgraftPromotion *recover_entries;

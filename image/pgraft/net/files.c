@@ -72,13 +72,13 @@ pgraft_remove_durably(const char *path)
 static int
 replace(const char *path, const char *text, size_t size, bool durably)
 {
-	char aside[PATH_SIZE];
+	char temp_path[PATH_SIZE];
 	int fd;
 	int rc;
 
-	if (snprintf(aside, sizeof aside, "%s.tmp", path) >= (int) sizeof aside)
+	if (snprintf(temp_path, sizeof temp_path, "%s.tmp", path) >= (int) sizeof temp_path)
 		return ENAMETOOLONG;
-	fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+	fd = open(temp_path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
 	if (fd < 0)
 		return errno;
 	rc = write_all(fd, text, size);
@@ -86,14 +86,14 @@ replace(const char *path, const char *text, size_t size, bool durably)
 		rc = errno;
 	if (close(fd) != 0 && rc == 0)
 		rc = errno;
-	if (rc == 0 && !durably && rename(aside, path) != 0)
+	if (rc == 0 && !durably && rename(temp_path, path) != 0)
 		rc = errno;
 	if (rc != 0)
 	{
-		unlink(aside);
+		unlink(temp_path);
 		return rc;
 	}
-	return durably ? pgraft_rename_durably(aside, path) : 0;
+	return durably ? pgraft_rename_durably(temp_path, path) : 0;
 }
 
 int
@@ -103,7 +103,7 @@ pgraft_write_durably(const char *path, const char *text, size_t size)
 }
 
 int
-pgraft_write_for_now(const char *path, const char *text, size_t size)
+pgraft_write_unsynced(const char *path, const char *text, size_t size)
 {
 	return replace(path, text, size, false);
 }

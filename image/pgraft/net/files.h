@@ -12,7 +12,7 @@
 extern int pgraft_write_durably(const char *path, const char *text, size_t size);
 
 /* Atomic, but without fsync: a power cut may leave the old text or an empty file. */
-extern int pgraft_write_for_now(const char *path, const char *text, size_t size);
+extern int pgraft_write_unsynced(const char *path, const char *text, size_t size);
 extern int pgraft_rename_durably(const char *from, const char *to);
 
 /* A missing file is not an error. */

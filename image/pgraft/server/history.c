@@ -80,7 +80,7 @@ pgraft_history_write_timeline_files(const PgraftHistory *history)
 		char name[MAXFNAMELEN];
 
 		TLHistoryFilePath(path, timeline);
-		if (size == 0 || pgraft_file_exists(path) || pgraft_write_for_now(path, text, size) != 0)
+		if (size == 0 || pgraft_file_exists(path) || pgraft_write_unsynced(path, text, size) != 0)
 			break;
 		TLHistoryFileName(name, timeline);
 		XLogArchiveForceDone(name);

@@ -75,7 +75,7 @@ pgraft_role_conf_apply(const PgraftRoleConf *conf)
 	appendStringInfo(&text, "pgraft.sync_generation = %d\n", applied_generation);
 	snprintf(path, sizeof path, "%s/role.conf", pgraft_data_dir);
 	/* The file need not be durable: it is replaced at every start (image/node/prepare.sh). */
-	rc = pgraft_write_for_now(path, text.data, text.len);
+	rc = pgraft_write_unsynced(path, text.data, text.len);
 	pfree(text.data);
 	if (rc != 0)
 	{

@@ -159,7 +159,7 @@ write_missing(const PgraftData *data)
 		pgraft_wal_path(data, name, path);
 		if (size == 0 || pgraft_file_exists(path))
 			continue;
-		rc = pgraft_write_for_now(path, text, size);
+		rc = pgraft_write_unsynced(path, text, size);
 		if (rc != 0)
 		{
 			/* Not fatal: PostgreSQL can fetch the file if it needs it. */

@@ -172,7 +172,7 @@ voter_configure(PgraftConsensusConfig *config, const char *system_identifier)
 	snprintf(config->data_dir, sizeof config->data_dir, "%s", data_dir);
 	config->system_identifier = strtoull(system_identifier, NULL, 10);
 	config->crypto = &pgraft_server_crypto;
-	config->stands_last = true;
+	config->campaigns_last = true;
 	pgraft_voter_hooks(&config->hooks);
 	config->hooks.log = config->hooks.warn = voter_log_line;
 	config->hooks.fatal = voter_fatal;

@@ -8,7 +8,7 @@ const mostOfHost = 16;
 const patience = 2_000;
 const mostLines = 17;
 
-describe('strangers at the port of a member', () => {
+describe('unauthenticated clients at the port of a member', () => {
   let group: MemberGroup;
   let before: MemberStatus;
   const member = () => group.member(1);
@@ -17,14 +17,17 @@ describe('strangers at the port of a member', () => {
     group = await MemberGroup.create(2);
     await member().shows('a lease', ({ lease }) => lease > 0);
     member().tell('promote');
-    await member().shows('a promotion and its link', ({ beat, linked }) => beat.promotion !== 0 && linked === 1);
+    await member().shows(
+      'a promotion and its peer connection',
+      ({ heartbeat, connected }) => heartbeat.promotion !== 0 && connected === 1,
+    );
   });
   afterAll(() => {
     group.remove();
   });
   afterEach(async ({ task }) => {
     if (task.result?.state === 'fail') for (const { id, said } of group.members) console.error(`node ${id}:`, said);
-    expect(await member().status()).toMatchObject({ role: leading, term: 1, linked: 1, suspicions: 0, errors: 0 });
+    expect(await member().status()).toMatchObject({ role: leading, term: 1, connected: 1, suspicions: 0, errors: 0 });
   });
 
   const come = async (connections: number, hosts: number, manner: string) => {
@@ -44,7 +47,7 @@ describe('strangers at the port of a member', () => {
   };
   const lines = () => member().said.filter((line) => line.includes(' refused: '));
 
-  it('that come and go without a byte are counted, and not told of', async () => {
+  it('that come and go without a byte are counted, and not logged', async () => {
     await come(60, 6, 'scan');
     await counted({ refused: 0, silent: 60 });
     expect(lines()).toEqual([]);
@@ -74,7 +77,7 @@ describe('strangers at the port of a member', () => {
     await counted({ refused: 50, silent: 0 });
   });
 
-  it('are told of once a host, and of no more than 17 hosts in ten seconds', () => {
+  it('are logged once per host, and for no more than 17 hosts in ten seconds', () => {
     const hosts = lines().map((line) => /connection with (\S+) refused/.exec(line)?.[1]);
     expect(new Set(hosts).size).toBeGreaterThan(10);
     // the tests before have taken less than twenty seconds

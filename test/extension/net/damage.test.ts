@@ -41,9 +41,9 @@ const untrusted: readonly (readonly [string, string, RegExp])[] = [
     /its log ends at|damaged/,
   ],
   ['the log is cut off', 'for f in $(log); do truncate -s 40 "$f"; done', /its log ends at|damaged/],
-  ['what it has promised is gone', 'rm promised', /cannot be told from .*No such file/],
-  ['what it has promised is cut off', 'cut promised', /cannot be told from .*damaged/],
-  ['what it has promised has changed', 'flip promised 5; flip promised 110', /cannot be told from .*damaged/],
+  ['what it has promised is gone', 'rm promised', /cannot be read from .*No such file/],
+  ['what it has promised is cut off', 'cut promised', /cannot be read from .*damaged/],
+  ['what it has promised has changed', 'flip promised 5; flip promised 110', /cannot be read from .*damaged/],
   ['the note of who it is has changed', 'flip formed 3', /"[^"]*formed" is damaged/],
   ['the note of who it is is empty', ': > formed', /"[^"]*formed" is damaged/],
 ];

@@ -30,7 +30,8 @@ describe('three members, of which one leads', () => {
       return { seen, id: seen[0]?.leader ?? 0 };
     };
     const agree = ({ seen, id }: Awaited<ReturnType<typeof look>>) =>
-      id !== 0 && seen.every(({ leader: known, linked, suspected }) => known === id && linked === 2 && suspected === 0);
+      id !== 0 &&
+      seen.every(({ leader: known, connected, suspected }) => known === id && connected === 2 && suspected === 0);
     const { id, seen } = await eventually('all to follow one leader', look, agree, 5 * electionTimeout);
     leader = group.member(id);
     followers = group.members.filter((member) => member !== leader) as [Member, Member];
@@ -55,10 +56,10 @@ describe('three members, of which one leads', () => {
   };
   const counts = async () =>
     (await Promise.all(followers.map((one) => one.status()))).map(({ suspicions, judged }) => ({ suspicions, judged }));
-  const beats = async (number: number) => {
+  const heartbeats = async (number: number) => {
     for (const follower of followers) {
       const { commit, now } = await follower.status();
-      await follower.shows('later beats', (seen) => seen.now > now + 50 * number && seen.commit >= commit);
+      await follower.shows('later heartbeats', (seen) => seen.now > now + 50 * number && seen.commit >= commit);
     }
   };
 
@@ -107,7 +108,7 @@ describe('three members, of which one leads', () => {
     expect(await succeeded(4 * electionTimeout, 2)).toBeLessThan(electionTimeout);
   });
 
-  it('nor when it is stopped and the links to it end, since its kernel still accepts', async () => {
+  it('nor when it is stopped and the peer connections to it end, since its kernel still accepts', async () => {
     const before = await counts();
     group.signal('STOP', [leader]);
     for (const follower of followers) follower.tell(`cut ${leader.id}`);
@@ -136,7 +137,7 @@ describe('three members, of which one leads', () => {
       for (const follower of followers) follower.tell('stream ended');
     };
 
-    it('another leads at once when its postmaster is gone, before the links to it end', async () => {
+    it('another leads at once when its postmaster is gone, before the peer connections to it end', async () => {
       const before = await counts();
       group.signal('STOP', [leader]);
       streamsEnd();
@@ -156,7 +157,7 @@ describe('three members, of which one leads', () => {
         exit if fork; close $_ for (*STDIN, *STDOUT, *STDERR); push @kept, $server->accept for 1, 2; sleep 3`;
       group.run(`perl -e '${listen}'`);
       streamsEnd();
-      await beats(10);
+      await heartbeats(10);
       expect(await counts()).toEqual(before);
       expect(await leader.status()).toMatchObject({ term, leader: leader.id });
       group.signal('KILL', [leader]);
@@ -164,7 +165,7 @@ describe('three members, of which one leads', () => {
     });
   });
 
-  it('the suspicion ends when the links to it end and it lives', async () => {
+  it('the suspicion ends when the peer connections to it end and it lives', async () => {
     const before = await counts();
     leader.tell(`cut ${followers[0].id}`);
     leader.tell(`cut ${followers[1].id}`);
@@ -175,7 +176,7 @@ describe('three members, of which one leads', () => {
         (said) => said.includes('lives'),
         1_000,
       );
-    await beats(10);
+    await heartbeats(10);
     for (const [index, { suspicions, judged }] of (await counts()).entries()) {
       expect(suspicions).toBeGreaterThan(before[index]?.suspicions ?? 0);
       expect(judged).toBe(before[index]?.judged);
@@ -194,7 +195,7 @@ describe('three members, of which one leads', () => {
     await eventually('it to ask for votes', look, (seen) => seen > asked, 5_000);
     await mistaken.shows('the leader again', (seen) => seen.leader === leader.id && seen.timeout === electionTimeout);
     expect(mistaken.said.join('\n')).toContain(`node ${leader.id}, the leader, lives`);
-    await beats(10);
+    await heartbeats(10);
     for (const member of group.members) expect((await member.status()).term).toBe(term);
     expect((await leader.status()).role).toBe(leading);
   });

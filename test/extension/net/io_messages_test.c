@@ -11,12 +11,12 @@
 #include <raft/fixture.h>
 
 #define N_SERVERS 3
-#define TEACHER	  2 /* the server whose messages the follower hears */
+#define SENDER	  2 /* the server whose messages the follower hears */
 
 static struct raft_fixture fixture;
 static PgraftIo layer;
 static struct raft *follower;
-static bool in_a_hurry; /* send the next message before this one is on disk */
+static bool skip_disk_wait; /* send the next message before this one is on disk */
 
 static bool
 always(void)
@@ -27,7 +27,7 @@ always(void)
 static bool
 admits(int32_t node_id)
 {
-	return node_id == TEACHER;
+	return node_id == SENDER;
 }
 
 static void
@@ -104,10 +104,10 @@ wait(void)
 static void
 hear(struct raft_message message)
 {
-	message.server_id = TEACHER;
+	message.server_id = SENDER;
 	message.server_address = "2";
 	pgraft_io_receive(follower->io, &message);
-	if (!in_a_hurry)
+	if (!skip_disk_wait)
 		wait();
 }
 
@@ -185,7 +185,7 @@ hear_snapshot(raft_term term, raft_index last_index, raft_term last_term)
 
 /* Every message that reaches libraft changes at least one of these values. */
 static void
-check_stands(raft_term term, raft_index last, raft_index commit)
+check_state(raft_term term, raft_index last, raft_index commit)
 {
 	CHECK_INT(raft_current_term(follower), term);
 	CHECK_INT(raft_last_index(follower), last);
@@ -199,7 +199,7 @@ begin_with_four(void)
 {
 	begin();
 	hear_append((Append){.term = 3, .after = 1, .after_term = 1, .commit = 3, .entries = {2, 2, 3}});
-	check_stands(3, 4, 3);
+	check_state(3, 4, 3);
 }
 
 TEST(entries_behind_another_one_than_is_committed_do_not_come_to_libraft)
@@ -207,7 +207,7 @@ TEST(entries_behind_another_one_than_is_committed_do_not_come_to_libraft)
 	begin_with_four();
 	hear_append((Append){.term = 4, .after = 3, .after_term = 3, .commit = 3, .entries = {3}});
 	hear_append((Append){.term = 4, .after = 1, .after_term = 2, .commit = 3, .entries = {2}});
-	check_stands(3, 4, 3);
+	check_state(3, 4, 3);
 	end();
 }
 
@@ -215,7 +215,7 @@ TEST(a_heartbeat_behind_another_one_than_is_committed_does_not_come_to_libraft)
 {
 	begin_with_four();
 	hear_append((Append){.term = 4, .after = 2, .after_term = 1, .commit = 3});
-	check_stands(3, 4, 3);
+	check_state(3, 4, 3);
 	end();
 }
 
@@ -224,7 +224,7 @@ TEST(entries_in_place_of_committed_ones_do_not_come_to_libraft)
 	begin_with_four();
 	hear_append((Append){.term = 4, .after = 1, .after_term = 1, .commit = 3, .entries = {2, 3, 3}});
 	hear_append((Append){.term = 4, .after = 0, .entries = {2}});
-	check_stands(3, 4, 3);
+	check_state(3, 4, 3);
 	end();
 }
 
@@ -232,9 +232,9 @@ TEST(a_snapshot_that_ends_with_another_entry_than_is_committed_does_not_come_to_
 {
 	begin_with_four();
 	hear_snapshot(4, 2, 1);
-	check_stands(3, 4, 3);
+	check_state(3, 4, 3);
 	hear_snapshot(4, 3, 2);
-	check_stands(4, 4, 3);
+	check_state(4, 4, 3);
 	end();
 }
 
@@ -242,7 +242,7 @@ TEST(entries_in_place_of_others_that_are_not_committed_come_to_libraft)
 {
 	begin_with_four();
 	hear_append((Append){.term = 4, .after = 2, .after_term = 2, .commit = 3, .entries = {2, 4, 4}});
-	check_stands(4, 5, 3);
+	check_state(4, 5, 3);
 	end();
 }
 
@@ -250,7 +250,7 @@ TEST(entries_behind_another_one_that_is_not_committed_are_rejected_by_libraft)
 {
 	begin_with_four();
 	hear_append((Append){.term = 4, .after = 4, .after_term = 4, .commit = 3, .entries = {4}});
-	check_stands(4, 4, 3);
+	check_state(4, 4, 3);
 	end();
 }
 
@@ -262,7 +262,7 @@ TEST(a_leader_of_an_older_term_is_told_so_whatever_it_says)
 	sent = layer.counters.sent[RAFT_APPEND_ENTRIES_RESULT - 1];
 	hear_append((Append){.term = 2, .after = 2, .after_term = 1, .commit = 3, .entries = {1}});
 	hear_snapshot(2, 2, 1);
-	check_stands(3, 4, 3);
+	check_state(3, 4, 3);
 	CHECK_INT(layer.counters.sent[RAFT_APPEND_ENTRIES_RESULT - 1], sent + 2);
 	end();
 }
@@ -272,13 +272,13 @@ TEST(entries_from_the_first_on_do_not_come_to_libraft_when_its_log_begins_later)
 {
 	begin();
 	hear_snapshot(2, 9, 2);
-	check_stands(2, 9, 9);
+	check_state(2, 9, 9);
 	hear_append((Append){.term = 3, .after = 0, .commit = 9, .entries = {1, 2}});
-	check_stands(2, 9, 9);
+	check_state(2, 9, 9);
 	hear_append((Append){.term = 3, .after = 9, .after_term = 2, .commit = 9, .entries = {3, 3}});
-	check_stands(3, 11, 9);
+	check_state(3, 11, 9);
 	hear_append((Append){.term = 4, .after = 9, .after_term = 3, .commit = 9, .entries = {4}});
-	check_stands(3, 11, 9);
+	check_state(3, 11, 9);
 	end();
 }
 
@@ -286,11 +286,11 @@ TEST(what_is_committed_stays_so_when_entries_come_again)
 {
 	begin_with_four();
 	hear_append((Append){.term = 3, .after = 1, .after_term = 1, .commit = 4, .entries = {2}});
-	check_stands(3, 4, 3);
+	check_state(3, 4, 3);
 	hear_append((Append){.term = 3, .after = 0, .commit = 4});
-	check_stands(3, 4, 3);
+	check_state(3, 4, 3);
 	hear_append((Append){.term = 3, .after = 4, .after_term = 3, .commit = 4});
-	check_stands(3, 4, 4);
+	check_state(3, 4, 4);
 	end();
 }
 
@@ -298,7 +298,7 @@ TEST(what_is_committed_stays_so_when_a_message_is_cut_off_before_a_configuration
 {
 	begin_with_four();
 	hear_append((Append){.term = 3, .after = 1, .after_term = 1, .commit = 9, .entries = {2, 2, 3}, .changes = true});
-	check_stands(3, 4, 3);
+	check_state(3, 4, 3);
 	end();
 }
 
@@ -306,42 +306,42 @@ TEST(what_is_committed_stays_so_when_a_message_is_cut_off_before_a_configuration
 TEST(an_entry_that_comes_back_before_it_is_written_does_not_come_to_libraft)
 {
 	begin();
-	in_a_hurry = true;
+	skip_disk_wait = true;
 	hear_append((Append){.term = 2, .after = 1, .after_term = 1, .entries = {2, 2}});
 	hear_append((Append){.term = 3, .after = 1, .after_term = 1, .entries = {3}});
 	hear_append((Append){.term = 4, .after = 1, .after_term = 1, .entries = {2}});
 	hear_append((Append){.term = 4, .after = 1, .after_term = 1, .entries = {1, 2}});
-	in_a_hurry = false;
+	skip_disk_wait = false;
 	wait();
-	check_stands(3, 2, 1);
+	check_state(3, 2, 1);
 	hear_append((Append){.term = 4, .after = 1, .after_term = 1, .entries = {2, 2, 4}});
-	check_stands(4, 4, 1);
+	check_state(4, 4, 1);
 	end();
 }
 
 TEST(an_entry_that_comes_back_behind_another_one_does_not_come_to_libraft_before_it_is_written)
 {
 	begin();
-	in_a_hurry = true;
+	skip_disk_wait = true;
 	hear_append((Append){.term = 5, .after = 1, .after_term = 1, .entries = {3, 5}});
 	hear_append((Append){.term = 6, .after = 1, .after_term = 1, .entries = {4, 5}});
-	in_a_hurry = false;
+	skip_disk_wait = false;
 	wait();
-	check_stands(5, 3, 1);
+	check_state(5, 3, 1);
 	hear_append((Append){.term = 6, .after = 1, .after_term = 1, .entries = {4, 5}});
-	check_stands(6, 3, 1);
+	check_state(6, 3, 1);
 	end();
 }
 
 TEST(entries_that_come_again_before_they_are_written_come_to_libraft)
 {
 	begin();
-	in_a_hurry = true;
+	skip_disk_wait = true;
 	hear_append((Append){.term = 2, .after = 1, .after_term = 1, .entries = {2, 2}});
 	hear_append((Append){.term = 3, .after = 1, .after_term = 1, .entries = {2, 2, 3}});
-	in_a_hurry = false;
+	skip_disk_wait = false;
 	wait();
-	check_stands(3, 4, 1);
+	check_state(3, 4, 1);
 	end();
 }
 
@@ -349,15 +349,15 @@ TEST(entries_that_come_again_before_they_are_written_come_to_libraft)
 TEST(a_snapshot_waits_until_the_one_before_it_is_written)
 {
 	begin();
-	in_a_hurry = true;
+	skip_disk_wait = true;
 	hear_snapshot(2, 9, 2);
 	hear_snapshot(2, 9, 2);
 	hear_snapshot(2, 12, 2);
-	in_a_hurry = false;
+	skip_disk_wait = false;
 	wait();
-	check_stands(2, 9, 9);
+	check_state(2, 9, 9);
 	hear_snapshot(2, 12, 2);
-	check_stands(2, 12, 12);
+	check_state(2, 12, 12);
 	end();
 }
 
@@ -384,8 +384,8 @@ TEST(a_server_asks_for_votes_for_itself_only)
 	vote->last_log_term = 1;
 	hear(message);
 	CHECK_INT(raft_voted_for(follower), 0);
-	vote->candidate_id = TEACHER;
+	vote->candidate_id = SENDER;
 	hear(message);
-	CHECK_INT(raft_voted_for(follower), TEACHER);
+	CHECK_INT(raft_voted_for(follower), SENDER);
 	end();
 }

@@ -16,7 +16,7 @@ describe('three members whose key is changed', () => {
     group = await MemberGroup.create(ids.length);
     await group.member(1).shows('a lease', ({ lease }) => lease > 0);
     group.member(1).tell('promote');
-    for (const member of group.members) await member.shows('a promotion', ({ beat }) => beat.promotion !== 0);
+    for (const member of group.members) await member.shows('a promotion', ({ heartbeat }) => heartbeat.promotion !== 0);
   });
   afterAll(() => {
     group.remove();
@@ -29,8 +29,9 @@ describe('three members whose key is changed', () => {
     Array.from(letters).map((letter) =>
       createHmac('sha256', Buffer.alloc(32, letter)).update('pgraft key fingerprint').digest('hex').slice(0, 8),
     );
-  const allLinked = async () => {
-    for (const member of group.members) await member.shows('its links with both', ({ linked }) => linked === 2, 10_000);
+  const allConnected = async () => {
+    for (const member of group.members)
+      await member.shows('its peer connections with both', ({ connected }) => connected === 2, 10_000);
   };
   /** All members agree on the term and the leader. */
   const allFollow = () =>
@@ -44,7 +45,7 @@ describe('three members whose key is changed', () => {
   const comesBack = async (id: number) => {
     group.signal('KILL', [group.member(id)]);
     await group.startWithKeys(id, held.get(id) ?? '');
-    await allLinked();
+    await allConnected();
     await allFollow();
   };
 
@@ -53,31 +54,28 @@ describe('three members whose key is changed', () => {
   });
 
   describe.each(steps)('by the step "%s"', (letters) => {
-    it.each(ids)(
-      'given to node %i as it runs: it greets whoever comes back, and whoever comes back greets it',
-      async (id) => {
-        const member = group.member(id);
-        member.tell(`keys ${letters}`);
-        const { term } = await member.shows('the keys', ({ keys }) => keys.join() === fingerprints(letters).join());
-        held.set(id, letters);
-        await allLinked();
-        expect((await member.status()).term, 'nobody stood for it').toBe(term);
-        await comesBack((id % ids.length) + 1);
-      },
-    );
+    it.each(ids)('given to node %i as it runs: it and a restarted peer authenticate each other', async (id) => {
+      const member = group.member(id);
+      member.tell(`keys ${letters}`);
+      const { term } = await member.shows('the keys', ({ keys }) => keys.join() === fingerprints(letters).join());
+      held.set(id, letters);
+      await allConnected();
+      expect((await member.status()).term, 'nobody stood for it').toBe(term);
+      await comesBack((id % ids.length) + 1);
+    });
   });
 
-  it('never took each other for strangers', () => {
+  it('never refused each other', () => {
     for (const { id, said } of group.members) expect(said.join('\n'), `node ${id}`).not.toContain('not authenticated');
   });
 
-  it('take one that still has the former key for a stranger, and it them', async () => {
+  it('refuse one that still has the former key, and are refused by it', async () => {
     group.signal('KILL', [group.member(3)]);
-    const stranger = await group.startWithKeys(3, first);
+    const outdated = await group.startWithKeys(3, first);
     const others = [group.member(1), group.member(2)];
-    for (const member of [stranger, ...others]) await member.shows('a refusal', ({ refused }) => refused > 0);
-    expect((await stranger.status()).linked).toBe(0);
-    expect(stranger.said.join('\n')).toContain('refused: not authenticated');
-    await stranger.shows('that it has no leader', ({ leader, quorum }) => leader === 0 && !quorum);
+    for (const member of [outdated, ...others]) await member.shows('a refusal', ({ refused }) => refused > 0);
+    expect((await outdated.status()).connected).toBe(0);
+    expect(outdated.said.join('\n')).toContain('refused: not authenticated');
+    await outdated.shows('that it has no leader', ({ leader, quorum }) => leader === 0 && !quorum);
   });
 });

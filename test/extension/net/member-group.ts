@@ -20,17 +20,17 @@ export interface MemberStatus {
   readonly lease: number;
   readonly published: number;
   readonly errors: number;
-  readonly beat: { readonly term: number; readonly promotion: number; readonly flush: number };
+  readonly heartbeat: { readonly term: number; readonly promotion: number; readonly flush: number };
   readonly peers: readonly {
     readonly id: number;
     readonly voter: boolean;
     readonly reachable: boolean;
-    readonly report: { readonly term: number; readonly end: number; readonly links: number };
+    readonly report: { readonly term: number; readonly end: number; readonly entries: number };
   }[];
   /** Each member's progress in the latest heartbeat. */
   readonly progress: readonly { readonly id: number; readonly match: number; readonly lag: number }[];
   /** The number of peers connected in both directions, and the suspected leader (0: none). */
-  readonly linked: number;
+  readonly connected: number;
   readonly suspected: number;
   /** The election timeout in use; then counts and a time as pgraft_log_get_stats() has them. */
   readonly timeout: number;

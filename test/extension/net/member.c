@@ -5,17 +5,17 @@
  *	  member <node id> <directory> <number of members> <election timeout ms>
  *
  *	  status					one line of JSON
- *	  report <term> <end LSN> [links]
- *								this server's report of its data, with as many links as fit if their number is not given
+ *	  report <term> <end LSN> [entries]
+ *								this server's report of its data, with as many entries as fit if their number is not given
  *	  promote					leader: commit intent and record of a promotion, and serve it
- *	  retire					serve it no more, so that nobody changes the configuration by himself
+ *	  retire					serve it no more, so that the leader makes no automatic repairs
  *	  add, standby, voter, remove <id>
  *								leader: change libraft's configuration, as bare as it is
  *	  meet, forget <id>
  *	  invite <id> <index> <incarnation>
  *	  dismiss <id> <index> <group id>
  *								a notice of removal, whether or not it is true
- *	  cut <id>					end the links with it, at this end, while both live
+ *	  cut <id>					end the peer connections with it, at this end, while both live
  *	  misjudge <id>				take it, the leader, for dead
  *	  keys <letter> [letter]	prove and accept the key, or two, of these letters from now on
  *
@@ -128,7 +128,7 @@ proposal_done(uint64_t ticket, bool committed)
 }
 
 static void
-say_log(void)
+print_log(void)
 {
 	const PgraftState *state = pgraft_log_state();
 
@@ -148,7 +148,7 @@ say_log(void)
 
 /* The presence that other servers have announced. */
 static void
-say_present(void)
+print_presence(void)
 {
 	const char *separator = "";
 
@@ -168,21 +168,21 @@ say_present(void)
 }
 
 static void
-say_detection(void)
+print_detection(void)
 {
 	const PgraftCounters *counters = &status.counters;
-	int linked = 0;
+	int connected = 0;
 
 	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
-		linked += pgraft_peers.to[id].stream != NULL && pgraft_peers.from[id].stream != NULL;
-	printf("\"linked\":%d,\"suspected\":%d,", linked, pgraft_detection_suspicion()->leader);
+		connected += pgraft_peers.to[id].stream != NULL && pgraft_peers.from[id].stream != NULL;
+	printf("\"connected\":%d,\"suspected\":%d,", connected, pgraft_detection_suspicion()->leader);
 	printf("\"timeout\":%u,\"suspicions\":%llu,\"judged\":%llu,\"silence\":%llu,", pgraft_raft()->election_timeout,
 		   (unsigned long long) counters->leader_suspicions, (unsigned long long) counters->leader_judged_dead,
 		   (unsigned long long) counters->longest_leader_silence_ms);
 }
 
 static void
-say_connections(void)
+print_connections(void)
 {
 	printf("\"refused\":%llu,\"silent\":%llu,\"keys\":[", (unsigned long long) status.counters.greetings_refused,
 		   (unsigned long long) status.counters.connections_silent);
@@ -192,21 +192,21 @@ say_connections(void)
 }
 
 static void
-say_status(void)
+print_status(void)
 {
 	int64_t now = pgraft_now_ms();
 
 	printf("{\"role\":%d,\"term\":%llu,\"leader\":%d,\"quorum\":%s,\"now\":%lld,\"lease\":%lld,\"published\":%lld",
 		   status.role, (unsigned long long) status.term, status.leader_id, status.quorum ? "true" : "false",
 		   (long long) now, (long long) status.lease_until_ms, (long long) lease_until_ms);
-	printf(",\"errors\":%llu,\"beat\":{\"term\":%llu,\"promotion\":%llu,\"flush\":%llu},\"peers\":[",
+	printf(",\"errors\":%llu,\"heartbeat\":{\"term\":%llu,\"promotion\":%llu,\"flush\":%llu},\"peers\":[",
 		   (unsigned long long) status.counters.errors, (unsigned long long) status.heartbeat.term,
 		   (unsigned long long) status.heartbeat.promotion_term, (unsigned long long) status.heartbeat.flush_lsn);
 	for (int i = 0; i < status.n_peers; i++)
 	{
 		const PgraftPeerStatus *peer = &status.peers[i];
 
-		printf("%s{\"id\":%d,\"voter\":%s,\"reachable\":%s,\"report\":{\"term\":%llu,\"end\":%llu,\"links\":%d}}",
+		printf("%s{\"id\":%d,\"voter\":%s,\"reachable\":%s,\"report\":{\"term\":%llu,\"end\":%llu,\"entries\":%d}}",
 			   i == 0 ? "" : ",", peer->node_id, peer->voter ? "true" : "false", peer->reachable ? "true" : "false",
 			   (unsigned long long) peer->report.term, (unsigned long long) peer->report.end_lsn,
 			   peer->report.n_entries);
@@ -217,10 +217,10 @@ say_status(void)
 			   (unsigned long long) status.heartbeat.progress[i].match_index,
 			   (long long) status.heartbeat.progress[i].lag_bytes);
 	printf("],");
-	say_detection();
-	say_connections();
-	say_log();
-	say_present();
+	print_detection();
+	print_connections();
+	print_log();
+	print_presence();
 	printf("}\n");
 	fflush(stdout);
 }
@@ -299,7 +299,7 @@ deal_with(const char *what, int32_t node_id)
 
 	snprintf(address, sizeof address, "127.0.0.1:%d", 7000 + node_id);
 	if (strcmp(what, "meet") == 0)
-		pgraft_presence_meet(node_id, address);
+		pgraft_presence_contact(node_id, address);
 	else if (strcmp(what, "forget") == 0)
 		pgraft_presence_forget(node_id);
 	else if (strcmp(what, "misjudge") == 0)
@@ -342,7 +342,7 @@ obey(const char *command)
 	char word[33];
 
 	if (strcmp(command, "status") == 0)
-		say_status();
+		print_status();
 	else if (strcmp(command, "promote") == 0)
 		propose(PGRAFT_ENTRY_INTENT, status.term, PGRAFT_ENTRY_INTENT);
 	else if (strcmp(command, "stream ended") == 0)
@@ -414,7 +414,7 @@ main(int n_args, char **args)
 		fatal("could not make the data directory");
 	uv_loop_init(&loop);
 	uv_poll_init(&loop, &commands, STDIN_FILENO);
-	uv_poll_start(&commands, UV_READABLE, commands_came);
+	uv_poll_start(&commands, UV_READABLE, read_commands);
 	pgraft_consensus_start(&loop, &config);
 	printf("%d\n", (int) getpid());
 	fflush(stdout);

@@ -53,7 +53,7 @@ fatal(const char *message)
 }
 
 static void
-commands_came(uv_poll_t *poll, int poll_status, int events)
+read_commands(uv_poll_t *poll, int poll_status, int events)
 {
 	char c;
 

@@ -125,7 +125,7 @@ describe('a cluster that grows from one member', () => {
     expect(outcome.message).toContain(`node ${first.id} leads`);
     await third.shows('that nobody else may promote', ({ successor }) => successor === first.id);
     first.tell('lag -1');
-    await first.shows('the lag in its beat', ({ serving }) => serving);
+    await first.shows('the lag in its heartbeat', ({ serving }) => serving);
     expect(await first.request(`set cluster_name after`)).toMatchObject({ code: Code.done });
   });
 
@@ -212,7 +212,7 @@ describe('a cluster that grows from one member', () => {
     await ends(group.member(4));
   });
 
-  it('R4: removes a member that lost its state, and adds it anew, without being asked', async () => {
+  it('R4: removes a member that lost its state, and adds it again, without being asked', async () => {
     const first = await group.leader();
     const [second] = others(first) as [ServingMember];
     await group.kill(second.id);

@@ -77,7 +77,7 @@ describe('a server without Raft state', () => {
     if (task.result?.state === 'fail') tellWhy(group);
   });
 
-  it('waits, and says so to whoever connects', async () => {
+  it('waits, and says so to every peer that connects', async () => {
     const leader = group.member(1);
     expect(await waiting.status()).toMatchObject({ role: unavailable, peers: [], present: [] });
     leader.tell('meet 2');
@@ -92,7 +92,7 @@ describe('a server without Raft state', () => {
   it('is let go of when it is forgotten', async () => {
     const leader = group.member(1);
     leader.tell('forget 2');
-    await waiting.shows('no links', (status) => status.present.length === 0);
+    await waiting.shows('no peer connections', (status) => status.present.length === 0);
     await leader.shows('no guest', (status) => status.present.length === 0);
   });
 
@@ -102,7 +102,7 @@ describe('a server without Raft state', () => {
     await leader.shows('that 2 waits', (status) => present(status, 2) !== undefined);
     leader.tell(`invite 2 1 ${incarnation(3)}`);
     leader.tell('forget 2'); // follows the invitation on the same connection
-    await waiting.shows('no links', (status) => status.present.length === 0);
+    await waiting.shows('no peer connections', (status) => status.present.length === 0);
     expect(await waiting.status()).toMatchObject({ role: unavailable });
     expect(group.files(2)).not.toContain('formed');
   });

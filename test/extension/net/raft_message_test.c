@@ -68,7 +68,7 @@ read_stream(size_t piece)
 	while (goes_on && at < w.pos)
 	{
 		uint8_t *into;
-		size_t n = pgraft_raft_reader_room(&reader, &into);
+		size_t n = pgraft_raft_reader_buffer(&reader, &into);
 
 		if (n > piece)
 			n = piece;
@@ -251,10 +251,10 @@ TEST(memory_grows_with_what_has_come_not_with_what_was_announced)
 
 	put_preamble(RAFT_APPEND_ENTRIES, PGRAFT_RAFT_HEADER_MAX);
 	pgraft_raft_reader_init(&reader, 2, "replica1:7002", came, NULL);
-	(void) pgraft_raft_reader_room(&reader, &into);
+	(void) pgraft_raft_reader_buffer(&reader, &into);
 	memcpy(into, bytes, w.pos);
 	CHECK(pgraft_raft_reader_advance(&reader, w.pos, &why));
-	CHECK_INT(pgraft_raft_reader_room(&reader, &into), 65536);
+	CHECK_INT(pgraft_raft_reader_buffer(&reader, &into), 65536);
 	pgraft_raft_reader_close(&reader);
 }
 

@@ -172,7 +172,7 @@ quotable(char *text)
 }
 
 static void
-say_status(void)
+print_status(void)
 {
 	printf("{\"role\":%d,\"term\":%llu,\"leader\":%d,\"serving\":%s,\"wanted\":%d,\"servers\":[", status.role,
 		   (unsigned long long) status.term, status.leader_id, serving_term != 0 ? "true" : "false",
@@ -218,7 +218,7 @@ obey(const char *command)
 	char word[16];
 
 	if (strcmp(command, "status") == 0)
-		say_status();
+		print_status();
 	else if (is_request(command, &request))
 		pgraft_consensus_request(&request, ++last_ticket);
 	else if (sscanf(command, "barriers %15s", word) == 1)
@@ -279,7 +279,7 @@ main(int n_args, char **args)
 		give_token(config.data_dir);
 	uv_loop_init(&loop);
 	uv_poll_init(&loop, &commands, STDIN_FILENO);
-	uv_poll_start(&commands, UV_READABLE, commands_came);
+	uv_poll_start(&commands, UV_READABLE, read_commands);
 	uv_timer_init(&loop, &role);
 	uv_timer_start(&role, role_turn, ROLE_TURN_MS, ROLE_TURN_MS);
 	pgraft_consensus_start(&loop, &config);

@@ -23,7 +23,7 @@ beforeAll(async () => {
   group.run(compile);
   const first = await leader(() => group.members);
   first.tell('promote'); // from then on every voter may stand
-  await first.shows('the promotion', ({ beat }) => beat.promotion > 0);
+  await first.shows('the promotion', ({ heartbeat }) => heartbeat.promotion > 0);
 }, 180_000);
 afterAll(() => {
   group.remove();
@@ -100,7 +100,10 @@ describe('pgraft-voter', () => {
     const { role, quorum, lease, now, peers } = await first.status();
     expect({ role, quorum }).toEqual({ role: leading, quorum: true });
     expect(lease).toBeGreaterThan(now);
-    expect(peers.find((peer) => peer.id === id)).toMatchObject({ reachable: true, report: { end: 0x4000, links: 0 } });
+    expect(peers.find((peer) => peer.id === id)).toMatchObject({
+      reachable: true,
+      report: { end: 0x4000, entries: 0 },
+    });
   });
 
   it('elects the only server that is left', async () => {
@@ -118,7 +121,7 @@ describe('pgraft-voter', () => {
     group.signal('KILL', other);
     await eventually('the other one to end', () => other.every(({ ended }) => ended), Boolean, 5_000);
     first.tell('promote'); // the other one does not have it in its log
-    await first.shows('the promotion', ({ beat }) => beat.promotion > 0);
+    await first.shows('the promotion', ({ heartbeat }) => heartbeat.promotion > 0);
     group.signal('KILL', [first]);
     await eventually('the leader to end', () => first.ended, Boolean, 5_000);
     for (const { id: node } of other) await group.start(node);

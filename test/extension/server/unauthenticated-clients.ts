@@ -115,7 +115,7 @@ export function unauthenticatedClients(group: () => ServerGroup): void {
       const guest = { from: 9, to: 2, name: 'guest', kind: 'peer' } as const;
       const silent = greetAndSay(target().ports.raft, secrets.raft_key, guest, Buffer.alloc(0));
       await expect(silent).rejects.toThrow('has not hung up');
-      expect(target().log()).toMatch(/pgraft: link from node 3 closed: no message has that length/);
+      expect(target().log()).toMatch(/pgraft: peer connection from node 3 closed: no message has that length/);
       await expectUnmoved();
     });
 

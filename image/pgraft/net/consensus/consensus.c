@@ -35,7 +35,7 @@ tick_raft(void)
 	pgraft_log_publish();
 	pgraft_detection_tick();
 	pgraft_detection_set_timeout();
-	pgraft_raft_tell_commits();
+	pgraft_raft_broadcast_commit();
 	pgraft_leadership_tick();
 	pgraft_membership_watch();
 	if (pgraft_leadership_is_certain())
@@ -62,7 +62,7 @@ publish_status(void)
 	status.counters = *pgraft_raft_counters();
 	pgraft_network_describe(&status);
 	pgraft_config->hooks.publish_status(&status);
-	pgraft_health_look(&status, pgraft_log_state());
+	pgraft_health_update(&status, pgraft_log_state());
 }
 
 static void
@@ -148,7 +148,7 @@ pgraft_consensus_propose(PgraftEntry *entry, uint64_t ticket)
 void
 pgraft_consensus_request(const PgraftRequest *request, uint64_t ticket)
 {
-	pgraft_requests_ask(request, ticket);
+	pgraft_requests_submit(request, ticket);
 }
 
 void

@@ -40,7 +40,7 @@ pgraft_network_describe(PgraftRaftStatus *status)
 }
 
 static void
-say_keys(void)
+log_keys(void)
 {
 	if (keys.n == 1)
 		pgraft_logf("the key %08" PRIx32 " is in use, and no other is accepted", fingerprints[0]);
@@ -57,14 +57,14 @@ pgraft_consensus_use_keys(const PgraftKeys *wanted)
 	pgraft_network_set_keys(wanted);
 	if (transport != NULL)
 		pgraft_transport_use_keys(transport, &keys);
-	say_keys();
+	log_keys();
 }
 
 /* ---- connections ---- */
 
 /* Only these messages count as contact. A server that merely announces its presence counts toward no majority. */
 static void
-member_message_came(int32_t from, const PgraftPeerMessage *message)
+on_member_message(int32_t from, const PgraftPeerMessage *message)
 {
 	pgraft_raft_note_heard(from);
 	switch (message->type)
@@ -77,47 +77,47 @@ member_message_came(int32_t from, const PgraftPeerMessage *message)
 			break;
 		case PGRAFT_PEER_HEARTBEAT:
 			pgraft_detection_heard(from, message->term);
-			pgraft_heartbeat_came(from, message);
+			pgraft_heartbeat_receive(from, message);
 			break;
 		default:
-			pgraft_heartbeat_came(from, message);
+			pgraft_heartbeat_receive(from, message);
 	}
 }
 
 static void
-message_came(int32_t from, const PgraftPeerMessage *message)
+on_message(int32_t from, const PgraftPeerMessage *message)
 {
 	switch (message->type)
 	{
 		case PGRAFT_PEER_PRESENT:
 		case PGRAFT_PEER_INVITE:
 		case PGRAFT_PEER_REMOVED:
-			pgraft_presence_came(from, message);
+			pgraft_presence_receive(from, message);
 			break;
 		default:
 			if (pgraft_raft_running() && pgraft_presence_admits(from))
-				member_message_came(from, message);
+				on_member_message(from, message);
 	}
 }
 
 static void
-network_connected(int32_t node_id)
+on_connected(int32_t node_id)
 {
 	pgraft_presence_connected(node_id);
 	pgraft_heartbeat_connected(node_id);
 }
 
 static void
-disconnected(int32_t node_id)
+on_disconnected(int32_t node_id)
 {
 	pgraft_presence_disconnected(node_id);
 	pgraft_detection_disconnected(node_id);
 }
 
 static void
-peer_came(int32_t node_id, uv_stream_t *stream)
+on_peer_stream(int32_t node_id, uv_stream_t *stream)
 {
-	if (pgraft_peer_possible(node_id))
+	if (pgraft_peer_id_valid(node_id))
 		pgraft_presence_pending(node_id, pgraft_members_identity(node_id)->address);
 	pgraft_peers_accept(node_id, stream);
 }
@@ -145,8 +145,8 @@ listen_for_servers(uv_loop_t *loop)
 		.silence_ms = pgraft_config->election_timeout_ms,
 		.crypto = pgraft_config->crypto,
 		.log = pgraft_config->hooks.log,
-		.peer_met = pgraft_members_met,
-		.peer_stream = peer_came,
+		.peer_authenticated = pgraft_members_set_identity,
+		.peer_stream = on_peer_stream,
 		.raft_message = pgraft_raft_receive,
 		.refusals = &pgraft_raft_counters()->greetings_refused,
 		.silent = &pgraft_raft_counters()->connections_silent,
@@ -167,14 +167,14 @@ pgraft_network_begin(uv_loop_t *loop)
 	const PgraftPeersConfig peers = {
 		.loop = loop,
 		.transport = listen_for_servers(loop),
-		.message = message_came,
-		.link_made = network_connected,
-		.link_ended = disconnected,
+		.message = on_message,
+		.connected = on_connected,
+		.disconnected = on_disconnected,
 		.log = pgraft_config->hooks.log,
 		.errors = &pgraft_raft_counters()->errors,
 	};
 
-	pgraft_members_met(&pgraft_config->self);
+	pgraft_members_set_identity(&pgraft_config->self);
 	pgraft_peers_init(&peers);
 	pgraft_heartbeat_init(loop);
 	pgraft_detection_init(loop);

@@ -15,11 +15,11 @@
 static const PgraftRaftStatus *raft; /* NULL before the first update */
 static const PgraftState *applied;
 static PgraftHealth health;
-static bool answers;
+static bool listening;
 static uv_timer_t lease_end;
 static PgraftOutage outage;
 static int64_t safe_ms; /* when a failover was last safe, or else the first update */
-static char told[EVENT_SIZE];
+static char last_event[EVENT_SIZE];
 
 /* ---- current state ---- */
 
@@ -31,7 +31,7 @@ newest_heartbeat(void)
 }
 
 static const PgraftProgress *
-health_progress(const PgraftHeartbeat *heartbeat, int32_t node_id)
+find_progress(const PgraftHeartbeat *heartbeat, int32_t node_id)
 {
 	for (int i = 0; heartbeat != NULL && i < heartbeat->n_progress; i++)
 		if (heartbeat->progress[i].node_id == node_id)
@@ -43,7 +43,7 @@ health_progress(const PgraftHeartbeat *heartbeat, int32_t node_id)
 static void
 describe_member(const PgraftPeerStatus *peer, PgraftHealthMember *member)
 {
-	const PgraftProgress *progress = health_progress(newest_heartbeat(), peer->node_id);
+	const PgraftProgress *progress = find_progress(newest_heartbeat(), peer->node_id);
 
 	member->node_id = peer->node_id;
 	memcpy(member->address, peer->address, sizeof member->address);
@@ -102,7 +102,7 @@ served_ms(void)
 }
 
 static void
-remember(void)
+track_outages(void)
 {
 	const int64_t now = pgraft_now_ms();
 
@@ -131,17 +131,17 @@ await_lease_end(void)
 }
 
 static void
-tell_role(void)
+broadcast_role(void)
 {
 	char bytes[EVENT_SIZE];
 	PgraftText event;
 
 	pgraft_text_begin(&event, bytes, sizeof bytes);
 	pgraft_write_role_event(&event, &health);
-	if (strcmp(bytes, told) == 0)
+	if (strcmp(bytes, last_event) == 0)
 		return;
-	strcpy(told, bytes);
-	pgraft_http_tell_streams(&event);
+	strcpy(last_event, bytes);
+	pgraft_http_broadcast(&event);
 }
 
 /* ---- interface ---- */
@@ -157,18 +157,18 @@ pgraft_health_now(void)
 	if (pgraft_config->hooks.describe_server != NULL)
 		pgraft_config->hooks.describe_server(&health.server);
 	describe_raft();
-	remember();
-	tell_role();
+	track_outages();
+	broadcast_role();
 	await_lease_end();
 	return &health;
 }
 
 void
-pgraft_health_look(const PgraftRaftStatus *status, const PgraftState *state)
+pgraft_health_update(const PgraftRaftStatus *status, const PgraftState *state)
 {
 	raft = status;
 	applied = state;
-	if (answers)
+	if (listening)
 		pgraft_health_now();
 }
 
@@ -182,10 +182,10 @@ pgraft_health_begin(uv_loop_t *loop)
 	if (config->health_port == 0)
 		return;
 	uv_timer_init(loop, &lease_end);
-	answers = pgraft_http_begin(loop, config->health_host, config->health_port, &why);
-	if (answers)
+	listening = pgraft_http_begin(loop, config->health_host, config->health_port, &why);
+	if (listening)
 		return;
-	snprintf(message, sizeof message, "nobody is told over HTTP how this server is: could not listen on %s:%u: %s",
+	snprintf(message, sizeof message, "the HTTP health endpoints are disabled: could not listen on %s:%u: %s",
 			 config->health_host, config->health_port, why);
 	config->hooks.warn(message);
 }
@@ -193,8 +193,8 @@ pgraft_health_begin(uv_loop_t *loop)
 void
 pgraft_health_end(void)
 {
-	if (!answers)
+	if (!listening)
 		return;
-	answers = false;
+	listening = false;
 	pgraft_http_end();
 }

@@ -19,7 +19,7 @@
 extern void pgraft_health_begin(uv_loop_t *loop);
 
 /* Call after any possible change. The caller owns both arguments and keeps them valid until the next call. */
-extern void pgraft_health_look(const PgraftRaftStatus *status, const PgraftState *state);
+extern void pgraft_health_update(const PgraftRaftStatus *status, const PgraftState *state);
 
 /* Closes all connections at shutdown, so that clients stop relying on this server. */
 extern void pgraft_health_end(void);

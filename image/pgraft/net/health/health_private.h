@@ -15,7 +15,7 @@ extern const PgraftHealth *pgraft_health_now(void);
 extern bool pgraft_http_begin(uv_loop_t *loop, const char *host, uint16_t port, const char **why);
 
 /* http.c: sends text to every client of the role stream. */
-extern void pgraft_http_tell_streams(const PgraftText *text);
+extern void pgraft_http_broadcast(const PgraftText *text);
 
 /* http.c: call once, and only if pgraft_http_begin() succeeded. */
 extern void pgraft_http_end(void);

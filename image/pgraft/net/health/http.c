@@ -21,27 +21,27 @@
 #define MAX_STREAMS 32
 
 /* The time a client has to send a complete request, or to read the response. */
-#define PATIENCE_MS		 10000
-#define SIGN_OF_LIFE_MS	 1000
-#define SIGN_OF_LIFE	 ": \n\n"
-#define ANSWER_SIZE		 (48 * 1024)
-#define HEAD_SIZE		 1024
-#define MAX_STREAM_QUEUE 4096
+#define CLIENT_TIMEOUT_MS 10000
+#define KEEPALIVE_MS	  1000
+#define KEEPALIVE		  ": \n\n"
+#define BODY_SIZE		  (48 * 1024)
+#define HEAD_SIZE		  1024
+#define MAX_STREAM_QUEUE  4096
 
 /* Rate limit, so that busy clients cannot starve Raft of CPU. Excess requests wait for the next window. */
-#define ANSWERS_IN_TURN 20
-#define TURN_MS			10
+#define RESPONSES_PER_WINDOW 20
+#define WINDOW_MS			 10
 
 /* Lingering close: drain input after the last response. Closing with unread input could discard that response. */
-#define FAREWELL_MS	   1000
-#define FAREWELL_BYTES (64 * 1024)
+#define LINGER_MS	 1000
+#define LINGER_BYTES (64 * 1024)
 
 typedef enum Stage
 {
-	READS = 0,
-	ANSWERS,
-	STREAMS,
-	ENDS
+	READING = 0,
+	RESPONDING,
+	STREAMING,
+	LINGERING
 } Stage;
 
 typedef struct HttpConnection
@@ -49,10 +49,10 @@ typedef struct HttpConnection
 	uv_tcp_t tcp;
 	struct HttpConnection *next;
 	Stage stage;
-	bool ends_next; /* close after the current response */
-	bool waits;		/* its request is waiting for the rate limit */
+	bool close_after; /* close after the current response */
+	bool throttled;	  /* its request is waiting for the rate limit */
 	int64_t since_ms;
-	size_t thrown_away;
+	size_t discarded;
 	size_t used;
 	size_t seen; /* bytes already scanned for the end of the request */
 	uv_shutdown_t shutdown;
@@ -67,9 +67,9 @@ typedef struct Output
 
 static uv_tcp_t listener;
 static uv_timer_t sweeper;
-static uv_timer_t next_turn;
-static int64_t turn_ms;
-static int n_answers; /* in this window */
+static uv_timer_t window_timer;
+static int64_t window_start_ms;
+static int n_responses; /* in this window */
 static HttpConnection *connections;
 static int n_connections;
 
@@ -108,33 +108,33 @@ static void serve(HttpConnection *c);
 static void http_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf);
 
 static void
-http_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
+alloc_buffer(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 {
 	HttpConnection *c = handle->data;
-	const size_t used = c->stage == READS ? c->used : 0;
+	const size_t used = c->stage == READING ? c->used : 0;
 
 	*buf = uv_buf_init(c->bytes + used, (unsigned) (sizeof c->bytes - used));
 }
 
 static void
-say_farewell(HttpConnection *c)
+linger(HttpConnection *c)
 {
-	move_to(c, ENDS);
+	move_to(c, LINGERING);
 	if (uv_shutdown(&c->shutdown, (uv_stream_t *) &c->tcp, NULL) != 0 ||
-		uv_read_start((uv_stream_t *) &c->tcp, http_room, http_read) != 0)
+		uv_read_start((uv_stream_t *) &c->tcp, alloc_buffer, http_read) != 0)
 		http_close(c);
 }
 
 static void
-answered(HttpConnection *c)
+response_written(HttpConnection *c)
 {
-	if (c->ends_next)
+	if (c->close_after)
 	{
-		say_farewell(c);
+		linger(c);
 		return;
 	}
-	move_to(c, READS);
-	if (uv_read_start((uv_stream_t *) &c->tcp, http_room, http_read) != 0)
+	move_to(c, READING);
+	if (uv_read_start((uv_stream_t *) &c->tcp, alloc_buffer, http_read) != 0)
 		http_close(c);
 	else if (c->used > 0)
 		serve(c);
@@ -150,8 +150,8 @@ http_written(uv_write_t *write, int status)
 		return;
 	if (status != 0)
 		http_close(c);
-	else if (c->stage == ANSWERS)
-		answered(c);
+	else if (c->stage == RESPONDING)
+		response_written(c);
 }
 
 static void
@@ -180,11 +180,11 @@ http_send(HttpConnection *c, const PgraftText *head, const PgraftText *body)
 
 /* Reading pauses until the response is written. */
 static void
-http_answer(HttpConnection *c, const PgraftText *head, const PgraftText *body, bool keep_alive)
+send_response(HttpConnection *c, const PgraftText *head, const PgraftText *body, bool keep_alive)
 {
 	uv_read_stop((uv_stream_t *) &c->tcp);
-	c->ends_next = !keep_alive;
-	move_to(c, ANSWERS);
+	c->close_after = !keep_alive;
+	move_to(c, RESPONDING);
 	http_send(c, head, body);
 }
 
@@ -196,7 +196,7 @@ http_refuse(HttpConnection *c, int status)
 
 	pgraft_text_begin(&head, bytes, sizeof bytes);
 	pgraft_http_write_head(&head, status, NULL, 0, false);
-	http_answer(c, &head, NULL, false);
+	send_response(c, &head, NULL, false);
 }
 
 static int
@@ -205,7 +205,7 @@ count_streams(void)
 	int n = 0;
 
 	for (const HttpConnection *c = connections; c != NULL; c = c->next)
-		n += c->stage == STREAMS;
+		n += c->stage == STREAMING;
 	return n;
 }
 
@@ -213,8 +213,8 @@ static void
 begin_stream(HttpConnection *c, const PgraftText *head, const PgraftText *first)
 {
 	uv_tcp_nodelay(&c->tcp, 1);
-	move_to(c, STREAMS);
-	(void) uv_read_start((uv_stream_t *) &c->tcp, http_room, http_read); /* to detect EOF; may be reading already */
+	move_to(c, STREAMING);
+	(void) uv_read_start((uv_stream_t *) &c->tcp, alloc_buffer, http_read); /* to detect EOF; may be reading already */
 	http_send(c, head, first);
 }
 
@@ -236,7 +236,7 @@ wants_page(const PgraftHttpRequest *request, const PgraftHttpResponse *answer)
 static void
 http_respond(HttpConnection *c, const PgraftHttpRequest *request)
 {
-	static char body_bytes[ANSWER_SIZE];
+	static char body_bytes[BODY_SIZE];
 	char head_bytes[HEAD_SIZE];
 	PgraftText body;
 	PgraftText head;
@@ -258,7 +258,7 @@ http_respond(HttpConnection *c, const PgraftHttpRequest *request)
 		if (get)
 			begin_stream(c, &head, &body);
 		else
-			http_answer(c, &head, NULL, false);
+			send_response(c, &head, NULL, false);
 		return;
 	}
 	if (request->method == PGRAFT_HTTP_OPTIONS)
@@ -274,48 +274,48 @@ http_respond(HttpConnection *c, const PgraftHttpRequest *request)
 	}
 	else
 		pgraft_http_write_head(&head, answer.status, answer.type, (int64_t) body.used, keep_alive);
-	http_answer(c, &head, get ? &body : NULL, keep_alive);
+	send_response(c, &head, get ? &body : NULL, keep_alive);
 }
 
 /* ---- requests ---- */
 
 /* The list has the newest connections first, so that a new client does not queue behind busy ones. */
 static void
-begin_turn(uv_timer_t *timer)
+begin_window(uv_timer_t *timer)
 {
 	HttpConnection *next;
 
-	turn_ms = 0;
+	window_start_ms = 0;
 	for (HttpConnection *c = connections; c != NULL; c = next)
 	{
 		next = c->next;
-		if (!c->waits)
+		if (!c->throttled)
 			continue;
-		c->waits = false;
+		c->throttled = false;
 		serve(c);
 	}
 }
 
 static bool
-has_turn(void)
+within_rate_limit(void)
 {
 	const int64_t now = pgraft_now_ms();
 
-	if (now - turn_ms >= TURN_MS)
+	if (now - window_start_ms >= WINDOW_MS)
 	{
-		turn_ms = now;
-		n_answers = 0;
+		window_start_ms = now;
+		n_responses = 0;
 	}
-	return n_answers++ < ANSWERS_IN_TURN;
+	return n_responses++ < RESPONSES_PER_WINDOW;
 }
 
 static void
-wait_for_turn(HttpConnection *c)
+throttle(HttpConnection *c)
 {
 	uv_read_stop((uv_stream_t *) &c->tcp);
-	c->waits = true;
-	if (!uv_is_active((const uv_handle_t *) &next_turn))
-		uv_timer_start(&next_turn, begin_turn, TURN_MS, 0);
+	c->throttled = true;
+	if (!uv_is_active((const uv_handle_t *) &window_timer))
+		uv_timer_start(&window_timer, begin_window, WINDOW_MS, 0);
 }
 
 static void
@@ -334,8 +334,8 @@ serve(HttpConnection *c)
 
 	if (result == PGRAFT_HTTP_INCOMPLETE)
 		await_rest(c);
-	else if (!has_turn())
-		wait_for_turn(c);
+	else if (!within_rate_limit())
+		throttle(c);
 	else if (result == PGRAFT_HTTP_INVALID)
 		http_refuse(c, 400);
 	else
@@ -348,10 +348,10 @@ serve(HttpConnection *c)
 }
 
 static void
-throw_away(HttpConnection *c, size_t size)
+discard(HttpConnection *c, size_t size)
 {
-	c->thrown_away += size;
-	if (c->thrown_away > FAREWELL_BYTES)
+	c->discarded += size;
+	if (c->discarded > LINGER_BYTES)
 		http_close(c);
 }
 
@@ -362,8 +362,8 @@ http_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 
 	if (nread < 0)
 		http_close(c);
-	else if (c->stage != READS)
-		throw_away(c, (size_t) nread);
+	else if (c->stage != READING)
+		discard(c, (size_t) nread);
 	else if (nread > 0)
 	{
 		c->used += (size_t) nread;
@@ -380,20 +380,20 @@ oldest_idle(void)
 	HttpConnection *oldest = NULL;
 
 	for (HttpConnection *c = connections; c != NULL; c = c->next)
-		if ((c->stage == READS || c->stage == ENDS) && (oldest == NULL || c->since_ms <= oldest->since_ms))
+		if ((c->stage == READING || c->stage == LINGERING) && (oldest == NULL || c->since_ms <= oldest->since_ms))
 			oldest = c;
 	return oldest;
 }
 
 /* Makes the kernel drop a client that no longer acknowledges data. */
 static void
-give_up_vanished(HttpConnection *c)
+set_user_timeout(HttpConnection *c)
 {
-	const unsigned patience = PATIENCE_MS;
+	const unsigned timeout_ms = CLIENT_TIMEOUT_MS;
 	int fd;
 
 	if (uv_fileno((uv_handle_t *) &c->tcp, &fd) == 0)
-		setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &patience, sizeof patience);
+		setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof timeout_ms);
 }
 
 static void
@@ -416,26 +416,26 @@ http_accept(uv_stream_t *from, int status)
 	c->next = connections;
 	connections = c;
 	n_connections++;
-	move_to(c, READS);
+	move_to(c, READING);
 	if (idle != NULL)
 		http_close(idle);
 	if (uv_accept(from, (uv_stream_t *) &c->tcp) != 0 || n_connections > MAX_CONNECTIONS ||
-		uv_read_start((uv_stream_t *) &c->tcp, http_room, http_read) != 0)
+		uv_read_start((uv_stream_t *) &c->tcp, alloc_buffer, http_read) != 0)
 		http_close(c);
 	else
-		give_up_vanished(c);
+		set_user_timeout(c);
 }
 
 /* A client that falls behind is disconnected. It gets the current role when it reconnects. */
 void
-pgraft_http_tell_streams(const PgraftText *text)
+pgraft_http_broadcast(const PgraftText *text)
 {
 	HttpConnection *next;
 
 	for (HttpConnection *c = connections; c != NULL; c = next)
 	{
 		next = c->next;
-		if (c->stage != STREAMS)
+		if (c->stage != STREAMING)
 			continue;
 		if (uv_stream_get_write_queue_size((uv_stream_t *) &c->tcp) > MAX_STREAM_QUEUE)
 			http_close(c);
@@ -447,18 +447,18 @@ pgraft_http_tell_streams(const PgraftText *text)
 static void
 http_sweep(uv_timer_t *timer)
 {
-	static char sign[] = SIGN_OF_LIFE;
-	const PgraftText sign_of_life = {.buf = sign, .size = sizeof sign, .used = sizeof sign - 1};
+	static char bytes[] = KEEPALIVE;
+	const PgraftText keepalive = {.buf = bytes, .size = sizeof bytes, .used = sizeof bytes - 1};
 	const int64_t now = pgraft_now_ms();
 	HttpConnection *next;
 
 	for (HttpConnection *c = connections; c != NULL; c = next)
 	{
 		next = c->next;
-		if (c->stage != STREAMS && now - c->since_ms >= (c->stage == ENDS ? FAREWELL_MS : PATIENCE_MS))
+		if (c->stage != STREAMING && now - c->since_ms >= (c->stage == LINGERING ? LINGER_MS : CLIENT_TIMEOUT_MS))
 			http_close(c);
 	}
-	pgraft_http_tell_streams(&sign_of_life);
+	pgraft_http_broadcast(&keepalive);
 }
 
 bool
@@ -482,9 +482,9 @@ pgraft_http_begin(uv_loop_t *loop, const char *host, uint16_t port, const char *
 		*why = uv_strerror(rc);
 		return false;
 	}
-	uv_timer_init(loop, &next_turn);
+	uv_timer_init(loop, &window_timer);
 	uv_timer_init(loop, &sweeper);
-	uv_timer_start(&sweeper, http_sweep, SIGN_OF_LIFE_MS, SIGN_OF_LIFE_MS);
+	uv_timer_start(&sweeper, http_sweep, KEEPALIVE_MS, KEEPALIVE_MS);
 	return true;
 }
 
@@ -493,7 +493,7 @@ pgraft_http_end(void)
 {
 	uv_close((uv_handle_t *) &listener, NULL);
 	uv_close((uv_handle_t *) &sweeper, NULL);
-	uv_close((uv_handle_t *) &next_turn, NULL);
+	uv_close((uv_handle_t *) &window_timer, NULL);
 	while (connections != NULL)
 		http_close(connections);
 }

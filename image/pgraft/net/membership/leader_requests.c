@@ -14,48 +14,47 @@
 #include "net/clock.h"
 #include "net/config.h"
 #include "net/membership/membership.h"
-#include "net/membership/moves.h"
+#include "net/membership/transitions.h"
 #include "net/membership/transfer.h"
 #include "net/peers/peers.h"
 #include "net/raft/leadership.h"
 #include "net/raft/log.h"
 #include "net/raft/raft_node.h"
 
-#define BEGIN_DEADLINE_MS  10000
-#define STREAM_PATIENCE_MS 2000
-#define PGRAFT_MAX_DOING   64
+#define BEGIN_DEADLINE_MS 10000
+#define STREAM_WAIT_MS	  2000
+#define MAX_JOBS		  64
 
-typedef enum PgraftDoingState
+typedef enum JobState
 {
-	PGRAFT_DOING_NONE = 0, /* a free slot */
-	PGRAFT_DOING_WAITS,	   /* until this leader is the primary and no other change is in progress */
-	PGRAFT_DOING_CHANGE,   /* its membership change or leadership transfer is in progress */
-	PGRAFT_DOING_PROPOSED  /* its entry is waiting to be committed */
-} PgraftDoingState;
+	JOB_NONE = 0, /* a free slot */
+	JOB_WAITING,  /* until this leader is the primary and no other change is in progress */
+	JOB_RUNNING,  /* its membership change or leadership transfer is in progress */
+	JOB_PROPOSED  /* its entry is waiting to be committed */
+} JobState;
 
-typedef struct PgraftDoing
+typedef struct Job
 {
-	PgraftDoingState state;
+	JobState state;
 	int32_t from;
 	uint64_t ticket;	/* the sender's */
 	const void *stream; /* the connection it arrived on */
 	PgraftRequest request;
 	int64_t since_ms;
 	uint64_t proposal; /* identifies the proposal in JOB_PROPOSED */
-} PgraftDoing;
+} Job;
 
-static const unsigned doing_moves[] = {
-	[PGRAFT_DOING_NONE] = PGRAFT_TO(PGRAFT_DOING_WAITS),
-	[PGRAFT_DOING_WAITS] =
-		PGRAFT_TO(PGRAFT_DOING_CHANGE) | PGRAFT_TO(PGRAFT_DOING_PROPOSED) | PGRAFT_TO(PGRAFT_DOING_NONE),
-	[PGRAFT_DOING_CHANGE] = PGRAFT_TO(PGRAFT_DOING_NONE),
-	[PGRAFT_DOING_PROPOSED] = PGRAFT_TO(PGRAFT_DOING_NONE),
+static const unsigned transitions[] = {
+	[JOB_NONE] = PGRAFT_TO(JOB_WAITING),
+	[JOB_WAITING] = PGRAFT_TO(JOB_RUNNING) | PGRAFT_TO(JOB_PROPOSED) | PGRAFT_TO(JOB_NONE),
+	[JOB_RUNNING] = PGRAFT_TO(JOB_NONE),
+	[JOB_PROPOSED] = PGRAFT_TO(JOB_NONE),
 };
 
-static PgraftDoing all_doing[PGRAFT_MAX_DOING];
-static uint64_t doing_term; /* all jobs belong to this term */
+static Job jobs[MAX_JOBS];
+static uint64_t jobs_term; /* all jobs belong to this term */
 static uint64_t last_proposal;
-static void (*tell_this_server)(int32_t leader, uint64_t ticket, const PgraftOutcome *outcome);
+static void (*on_local_outcome)(int32_t leader, uint64_t ticket, const PgraftOutcome *outcome);
 
 static const PgraftOutcome done = {.code = PGRAFT_OUTCOME_DONE};
 
@@ -103,11 +102,10 @@ busy_with(const PgraftRequest *other)
 }
 
 static const PgraftRequest *
-in_the_way(const PgraftRequest *request)
+find_conflict(const PgraftRequest *request)
 {
-	for (const PgraftDoing *other = all_doing; other < all_doing + PGRAFT_MAX_DOING; other++)
-		if (other->state != PGRAFT_DOING_NONE && is_exclusive(other->request.kind) &&
-			!compatible(request, &other->request))
+	for (const Job *other = jobs; other < jobs + MAX_JOBS; other++)
+		if (other->state != JOB_NONE && is_exclusive(other->request.kind) && !compatible(request, &other->request))
 			return &other->request;
 	return NULL;
 }
@@ -117,15 +115,15 @@ static bool
 is_busy(const PgraftRequest *request, PgraftOutcome *outcome)
 {
 	const PgraftChange *change = pgraft_membership_change();
-	const PgraftRequest *other = in_the_way(request);
-	PgraftRequest under_way = {0};
+	const PgraftRequest *other = find_conflict(request);
+	PgraftRequest running = {0};
 
 	if (other == NULL && change != NULL)
 	{
-		under_way.node_id = change->node_id;
-		under_way.kind = change->kind == PGRAFT_CHANGE_ADD ? PGRAFT_REQUEST_ADD_NODE : PGRAFT_REQUEST_REMOVE_NODE;
-		if (!compatible(request, &under_way))
-			other = &under_way;
+		running.node_id = change->node_id;
+		running.kind = change->kind == PGRAFT_CHANGE_ADD ? PGRAFT_REQUEST_ADD_NODE : PGRAFT_REQUEST_REMOVE_NODE;
+		if (!compatible(request, &running))
+			other = &running;
 	}
 	if (other != NULL)
 		*outcome = busy_with(other);
@@ -140,7 +138,7 @@ is_refused(const PgraftRequest *request, PgraftOutcome *outcome)
 
 	if (!pgraft_request_valid(request, outcome))
 		return true;
-	if (pgraft_transfer_is_under_way())
+	if (pgraft_transfer_in_progress())
 	{
 		*outcome = busy_with(&(PgraftRequest){.kind = PGRAFT_REQUEST_TRANSFER});
 		return true;
@@ -156,10 +154,10 @@ is_refused(const PgraftRequest *request, PgraftOutcome *outcome)
 /* ---- execution ---- */
 
 static void
-doing_move_to(PgraftDoing *doing, PgraftDoingState state)
+set_state(Job *job, JobState state)
 {
-	pgraft_check_move(doing_moves, doing->state, state, "go on with a request as the leader");
-	doing->state = state;
+	pgraft_check_transition(transitions, job->state, state, "go on with a request as the leader");
+	job->state = state;
 }
 
 static void
@@ -169,7 +167,7 @@ reply_to(int32_t from, uint64_t ticket, const PgraftOutcome *outcome)
 
 	if (from == pgraft_config->self.node_id)
 	{
-		tell_this_server(from, ticket, outcome);
+		on_local_outcome(from, ticket, outcome);
 		return;
 	}
 	message.term = pgraft_raft_term();
@@ -178,15 +176,15 @@ reply_to(int32_t from, uint64_t ticket, const PgraftOutcome *outcome)
 }
 
 static void
-reply(PgraftDoing *doing, const PgraftOutcome *outcome)
+reply(Job *job, const PgraftOutcome *outcome)
 {
-	doing_move_to(doing, PGRAFT_DOING_NONE);
-	reply_to(doing->from, doing->ticket, outcome);
+	set_state(job, JOB_NONE);
+	reply_to(job->from, job->ticket, outcome);
 }
 
 /* If `committed` is false, the entry's fate is unknown. */
 static void
-doing_committed(uint64_t proposal, bool committed)
+job_committed(uint64_t proposal, bool committed)
 {
 	PgraftOutcome outcome = done;
 
@@ -196,16 +194,16 @@ doing_committed(uint64_t proposal, bool committed)
 		outcome = pgraft_outcome(PGRAFT_OUTCOME_UNSURE, "Look at pgraft_get_config().",
 								 "node %d lost leadership meanwhile, so that the change may or may not have been made",
 								 pgraft_config->self.node_id);
-	for (PgraftDoing *doing = all_doing; doing < all_doing + PGRAFT_MAX_DOING; doing++)
-		if (doing->state == PGRAFT_DOING_PROPOSED && doing->proposal == proposal)
-			reply(doing, &outcome);
+	for (Job *job = jobs; job < jobs + MAX_JOBS; job++)
+		if (job->state == JOB_PROPOSED && job->proposal == proposal)
+			reply(job, &outcome);
 }
 
 static void
-propose_for(PgraftDoing *doing)
+propose_for(Job *job)
 {
 	static PgraftEntry entry;
-	const PgraftRequest *request = &doing->request;
+	const PgraftRequest *request = &job->request;
 
 	memset(&entry, 0, sizeof entry);
 	if (request->kind == PGRAFT_REQUEST_SET_CONFIG)
@@ -223,15 +221,15 @@ propose_for(PgraftDoing *doing)
 		entry.u.event.type = request->event_type;
 		snprintf(entry.u.event.detail, sizeof entry.u.event.detail, "%s", request->value);
 	}
-	doing_move_to(doing, PGRAFT_DOING_PROPOSED);
-	doing->proposal = ++last_proposal;
-	pgraft_log_propose(&entry, doing_committed, doing->proposal);
+	set_state(job, JOB_PROPOSED);
+	job->proposal = ++last_proposal;
+	pgraft_log_propose(&entry, job_committed, job->proposal);
 }
 
 void
 pgraft_leader_requests_begin(int32_t from, uint64_t ticket, const PgraftRequest *request)
 {
-	PgraftDoing *doing = all_doing;
+	Job *job = jobs;
 	PgraftOutcome outcome = pgraft_outcome(PGRAFT_OUTCOME_NO_LEADER, "Try again in a moment.", "node %d does not lead",
 										   pgraft_config->self.node_id);
 
@@ -242,24 +240,23 @@ pgraft_leader_requests_begin(int32_t from, uint64_t ticket, const PgraftRequest 
 		reply_to(from, ticket, &outcome);
 		return;
 	}
-	while (doing < all_doing + PGRAFT_MAX_DOING && doing->state != PGRAFT_DOING_NONE)
-		doing++;
-	if (doing == all_doing + PGRAFT_MAX_DOING)
+	while (job < jobs + MAX_JOBS && job->state != JOB_NONE)
+		job++;
+	if (job == jobs + MAX_JOBS)
 	{
-		outcome =
-			pgraft_outcome(PGRAFT_OUTCOME_BUSY, "Try again in a moment.", "%d changes are under way", PGRAFT_MAX_DOING);
+		outcome = pgraft_outcome(PGRAFT_OUTCOME_BUSY, "Try again in a moment.", "%d changes are under way", MAX_JOBS);
 		reply_to(from, ticket, &outcome);
 		return;
 	}
-	doing_move_to(doing, PGRAFT_DOING_WAITS);
-	doing->from = from;
-	doing->ticket = ticket;
-	doing->request = *request;
-	doing->since_ms = pgraft_now_ms();
-	doing->stream = pgraft_peers_streams(from).from;
-	doing_term = pgraft_raft_term();
+	set_state(job, JOB_WAITING);
+	job->from = from;
+	job->ticket = ticket;
+	job->request = *request;
+	job->since_ms = pgraft_now_ms();
+	job->stream = pgraft_peers_streams(from).from;
+	jobs_term = pgraft_raft_term();
 	if (!is_exclusive(request->kind))
-		propose_for(doing);
+		propose_for(job);
 }
 
 static void
@@ -279,31 +276,30 @@ end_addition(int32_t node_id)
 {
 	PgraftOutcome outcome = pgraft_outcome(PGRAFT_OUTCOME_STATE, "", "node %d is being removed", node_id);
 
-	for (PgraftDoing *doing = all_doing; doing < all_doing + PGRAFT_MAX_DOING; doing++)
+	for (Job *job = jobs; job < jobs + MAX_JOBS; job++)
 	{
-		if (doing->state != PGRAFT_DOING_NONE && doing->request.kind == PGRAFT_REQUEST_ADD_NODE &&
-			doing->request.node_id == node_id)
-			reply(doing, &outcome);
+		if (job->state != JOB_NONE && job->request.kind == PGRAFT_REQUEST_ADD_NODE && job->request.node_id == node_id)
+			reply(job, &outcome);
 	}
 }
 
 /* Requires pgraft_membership_settled(). */
 static void
-doing_begin(PgraftDoing *doing)
+run_job(Job *job)
 {
 	static PgraftMembershipView view;
-	const PgraftRequest *request = &doing->request;
+	const PgraftRequest *request = &job->request;
 	PgraftOutcome outcome;
 	int32_t candidate;
 
 	pgraft_membership_view(&view);
 	if (!pgraft_request_possible(&view, request, &outcome))
 	{
-		if (!may_wait(request, &outcome) || pgraft_now_ms() - doing->since_ms >= STREAM_PATIENCE_MS)
-			reply(doing, &outcome);
+		if (!may_wait(request, &outcome) || pgraft_now_ms() - job->since_ms >= STREAM_WAIT_MS)
+			reply(job, &outcome);
 		return;
 	}
-	doing_move_to(doing, PGRAFT_DOING_CHANGE);
+	set_state(job, JOB_RUNNING);
 	if (request->kind == PGRAFT_REQUEST_ADD_NODE ||
 		(request->kind == PGRAFT_REQUEST_REMOVE_NODE && request->node_id != view.self))
 	{
@@ -321,22 +317,22 @@ doing_begin(PgraftDoing *doing)
 	}
 	outcome = pgraft_outcome(PGRAFT_OUTCOME_STATE, "Wait until another voter streams and has caught up.",
 							 "node %d leads, and no other voter could take over", view.self);
-	reply(doing, &outcome);
+	reply(job, &outcome);
 }
 
 /* A duplicate of a running job shares its outcome. */
 static bool
-joins_another(const PgraftDoing *doing)
+is_duplicate(const Job *job)
 {
-	for (const PgraftDoing *other = all_doing; other < all_doing + PGRAFT_MAX_DOING; other++)
-		if (other != doing && other->state == PGRAFT_DOING_CHANGE && other->request.kind == doing->request.kind &&
-			other->request.node_id == doing->request.node_id)
+	for (const Job *other = jobs; other < jobs + MAX_JOBS; other++)
+		if (other != job && other->state == JOB_RUNNING && other->request.kind == job->request.kind &&
+			other->request.node_id == job->request.node_id)
 			return true;
 	return false;
 }
 
 static void
-give_up_waiting(PgraftDoing *doing)
+give_up_waiting(Job *job)
 {
 	PgraftOutcome outcome;
 
@@ -346,33 +342,33 @@ give_up_waiting(PgraftDoing *doing)
 	else
 		outcome = pgraft_outcome(PGRAFT_OUTCOME_NO_LEADER, "Try again when it accepts writes.",
 								 "node %d leads, but does not serve as the primary yet", pgraft_config->self.node_id);
-	reply(doing, &outcome);
+	reply(job, &outcome);
 }
 
 static void
-wait_to_begin(PgraftDoing *doing)
+wait_to_begin(Job *job)
 {
-	if (is_exclusive(doing->request.kind) && joins_another(doing))
-		doing_move_to(doing, PGRAFT_DOING_CHANGE);
+	if (is_exclusive(job->request.kind) && is_duplicate(job))
+		set_state(job, JOB_RUNNING);
 	else if (pgraft_membership_settled())
-		doing_begin(doing);
-	else if (pgraft_now_ms() - doing->since_ms >= BEGIN_DEADLINE_MS)
-		give_up_waiting(doing);
+		run_job(job);
+	else if (pgraft_now_ms() - job->since_ms >= BEGIN_DEADLINE_MS)
+		give_up_waiting(job);
 }
 
 void
 pgraft_leader_requests_tick(void)
 {
-	bool same_term = pgraft_raft_leads() && doing_term == pgraft_raft_term();
+	bool same_term = pgraft_raft_leads() && jobs_term == pgraft_raft_term();
 
-	for (PgraftDoing *doing = all_doing; doing < all_doing + PGRAFT_MAX_DOING; doing++)
+	for (Job *job = jobs; job < jobs + MAX_JOBS; job++)
 	{
-		if (doing->state == PGRAFT_DOING_NONE)
+		if (job->state == JOB_NONE)
 			continue;
-		if (!same_term || doing->stream != pgraft_peers_streams(doing->from).from)
-			doing_move_to(doing, PGRAFT_DOING_NONE);
-		else if (doing->state == PGRAFT_DOING_WAITS)
-			wait_to_begin(doing);
+		if (!same_term || job->stream != pgraft_peers_streams(job->from).from)
+			set_state(job, JOB_NONE);
+		else if (job->state == JOB_WAITING)
+			wait_to_begin(job);
 	}
 }
 
@@ -382,23 +378,22 @@ members_changed(const PgraftChange *change, const PgraftOutcome *outcome)
 {
 	PgraftRequestKind kind = change->kind == PGRAFT_CHANGE_ADD ? PGRAFT_REQUEST_ADD_NODE : PGRAFT_REQUEST_REMOVE_NODE;
 
-	for (PgraftDoing *doing = all_doing; doing < all_doing + PGRAFT_MAX_DOING; doing++)
+	for (Job *job = jobs; job < jobs + MAX_JOBS; job++)
 	{
-		if (doing->state == PGRAFT_DOING_CHANGE && doing->request.kind == kind &&
-			doing->request.node_id == change->node_id)
-			reply(doing, outcome);
+		if (job->state == JOB_RUNNING && job->request.kind == kind && job->request.node_id == change->node_id)
+			reply(job, outcome);
 	}
 }
 
 /* Called when a transfer was aborted. */
 static void
-leadership_stayed(const PgraftOutcome *outcome)
+transfer_aborted(const PgraftOutcome *outcome)
 {
-	for (PgraftDoing *doing = all_doing; doing < all_doing + PGRAFT_MAX_DOING; doing++)
+	for (Job *job = jobs; job < jobs + MAX_JOBS; job++)
 	{
-		if (doing->state == PGRAFT_DOING_CHANGE && (doing->request.kind == PGRAFT_REQUEST_TRANSFER ||
-													is_removal_of(&doing->request, pgraft_config->self.node_id)))
-			reply(doing, outcome);
+		if (job->state == JOB_RUNNING &&
+			(job->request.kind == PGRAFT_REQUEST_TRANSFER || is_removal_of(&job->request, pgraft_config->self.node_id)))
+			reply(job, outcome);
 	}
 }
 
@@ -406,7 +401,7 @@ void
 pgraft_leader_requests_init(uv_loop_t *loop,
 							void (*outcome)(int32_t leader, uint64_t ticket, const PgraftOutcome *outcome))
 {
-	tell_this_server = outcome;
+	on_local_outcome = outcome;
 	pgraft_membership_init(members_changed);
-	pgraft_transfer_init(loop, leadership_stayed);
+	pgraft_transfer_init(loop, transfer_aborted);
 }

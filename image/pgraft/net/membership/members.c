@@ -21,7 +21,7 @@
 
 #define RETRY_MS 10000
 
-static PgraftIdentity met[PGRAFT_MAX_NODES + 1]; /* by node id; node_id 0: unknown */
+static PgraftIdentity identities[PGRAFT_MAX_NODES + 1]; /* by node id; node_id 0: unknown */
 static bool mismatch_logged[PGRAFT_MAX_NODES + 1];
 static bool proposing; /* a MEMBER entry is waiting to be committed */
 
@@ -41,21 +41,21 @@ log_mismatch(const PgraftIdentity *peer)
 	mismatch_logged[peer->node_id] = true;
 	pgraft_logf(
 		"member %d (%s) has other data than the member of that id had, but kept its Raft state: remove it and add "
-		"it anew",
+		"it again",
 		peer->node_id, peer->name);
 }
 
 void
-pgraft_members_met(const PgraftIdentity *peer)
+pgraft_members_set_identity(const PgraftIdentity *peer)
 {
 	if (peer->node_id >= 1 && peer->node_id <= PGRAFT_MAX_NODES)
-		met[peer->node_id] = *peer;
+		identities[peer->node_id] = *peer;
 }
 
 const PgraftIdentity *
 pgraft_members_identity(int32_t node_id)
 {
-	return &met[node_id];
+	return &identities[node_id];
 }
 
 static bool
@@ -89,7 +89,7 @@ pgraft_members_propose(void)
 		return;
 	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
 	{
-		const PgraftIdentity *peer = &met[id];
+		const PgraftIdentity *peer = &identities[id];
 
 		if (peer->node_id == 0 || pgraft_raft_server(id) == NULL || !log_lacks(peer))
 			continue;
@@ -109,7 +109,7 @@ pgraft_members_propose(void)
 /* ---- the members file ---- */
 
 static void
-members_describe(char *text, size_t size)
+format_members(char *text, size_t size)
 {
 	const struct raft_configuration *configuration = pgraft_raft_configuration();
 	size_t used = 0;
@@ -143,7 +143,7 @@ write_members(const char *text)
 	if (rc == 0)
 		strcpy(written, text);
 	else
-		pgraft_logf("could not write \"%s\": %s; the members stand there as they were", path, strerror(rc));
+		pgraft_logf("could not write \"%s\": %s; the file keeps the previous members", path, strerror(rc));
 }
 
 /* Waits until all committed entries are applied, because a restarted member replays its whole log. */
@@ -156,7 +156,7 @@ pgraft_members_write(void)
 		return;
 	if (raft_last_applied(pgraft_raft()) < raft_commit_index(pgraft_raft()))
 		return;
-	members_describe(text, sizeof text);
+	format_members(text, sizeof text);
 	if (text[0] != '\0' && strcmp(text, written) != 0)
 		write_members(text);
 }

@@ -11,7 +11,7 @@
 #include "core/greeting.h"
 
 /* Stores and looks up a peer's identity. Its node_id is 0 if the peer has never authenticated. */
-extern void pgraft_members_met(const PgraftIdentity *peer);
+extern void pgraft_members_set_identity(const PgraftIdentity *peer);
 extern const PgraftIdentity *pgraft_members_identity(int32_t node_id);
 
 /* Proposes the next identity that the log lacks. Call in each loop iteration if pgraft_leadership_is_certain(). */

@@ -36,12 +36,12 @@ static struct
 	/* By node id: since when it is in the state but not in the configuration, or 0. */
 	int64_t orphan_since_ms[PGRAFT_MAX_NODES + 1];
 	char addresses[PGRAFT_MAX_NODES + 1][PGRAFT_ADDRESS_SIZE]; /* each id's last address in the configuration */
-	bool in_touch[PGRAFT_MAX_NODES + 1];
+	bool contacted[PGRAFT_MAX_NODES + 1];
 	int64_t invited_ms[PGRAFT_MAX_NODES + 1];
 	struct raft_change raft_change;
 } membership;
 
-static void (*tell_ended)(const PgraftChange *change, const PgraftOutcome *outcome);
+static void (*on_ended)(const PgraftChange *change, const PgraftOutcome *outcome);
 
 /* ---- the leader's view ---- */
 
@@ -51,8 +51,8 @@ pgraft_membership_settled(void)
 	const PgraftHeartbeat *heartbeat = pgraft_heartbeat_newest();
 
 	return pgraft_leadership_is_certain() && heartbeat != NULL && heartbeat->promotion_term == pgraft_raft_term() &&
-		   !pgraft_raft_configuration_changes() &&
-		   raft_last_applied(pgraft_raft()) >= pgraft_raft_configuration_index() && pgraft_transfer_lets_change() &&
+		   !pgraft_raft_configuration_pending() &&
+		   raft_last_applied(pgraft_raft()) >= pgraft_raft_configuration_index() && pgraft_transfer_allows_changes() &&
 		   !membership.changing && !membership.forgetting;
 }
 
@@ -134,18 +134,18 @@ pgraft_membership_view(PgraftMembershipView *view)
 
 /* A server that was removed for losing its state will be added again. Only the leader stays connected to it. */
 static void
-keep_in_touch(int32_t node_id, bool orphan)
+contact_orphan(int32_t node_id, bool orphan)
 {
 	if (orphan && pgraft_raft_leads())
 	{
 		if (!membership.change.asked || membership.change.node_id != node_id)
-			pgraft_presence_meet(node_id, membership.addresses[node_id]);
-		membership.in_touch[node_id] = true;
+			pgraft_presence_contact(node_id, membership.addresses[node_id]);
+		membership.contacted[node_id] = true;
 	}
-	else if (membership.in_touch[node_id])
+	else if (membership.contacted[node_id])
 	{
 		pgraft_presence_forget(node_id);
-		membership.in_touch[node_id] = false;
+		membership.contacted[node_id] = false;
 	}
 }
 
@@ -163,7 +163,7 @@ pgraft_membership_watch(void)
 			membership.orphan_since_ms[id] = 0;
 		else if (membership.orphan_since_ms[id] == 0)
 			membership.orphan_since_ms[id] = pgraft_now_ms();
-		keep_in_touch(id, orphan);
+		contact_orphan(id, orphan);
 	}
 }
 
@@ -216,7 +216,7 @@ done_text(void)
 		default:
 			return membership.change.asked && membership.change.kind == PGRAFT_CHANGE_REMOVE
 					   ? "is removed from the cluster"
-					   : "has lost its state: it is removed, to be added anew";
+					   : "has lost its state: it is removed, to be added again";
 	}
 }
 
@@ -238,7 +238,7 @@ changed(struct raft_change *unused, int status)
 }
 
 static int
-membership_submit(const PgraftStep *step, const char *address)
+submit_step(const PgraftStep *step, const char *address)
 {
 	struct raft_change *raft_change = &membership.raft_change;
 	raft_id id = (raft_id) step->node_id;
@@ -264,7 +264,7 @@ change_configuration(const PgraftStep *step, const char *address)
 
 	membership.changing = true;
 	membership.submitted = *step;
-	rc = membership_submit(step, address);
+	rc = submit_step(step, address);
 	if (rc == 0)
 		return;
 	membership.changing = false;
@@ -273,7 +273,7 @@ change_configuration(const PgraftStep *step, const char *address)
 }
 
 static void
-membership_want_barrier(int32_t newcomer)
+want_barrier(int32_t newcomer)
 {
 	uint64_t index = pgraft_raft_configuration_index();
 
@@ -307,7 +307,7 @@ invite(const PgraftMembershipView *view, int32_t node_id)
 }
 
 static void
-membership_finish(const PgraftOutcome *outcome)
+finish_change(const PgraftOutcome *outcome)
 {
 	PgraftChange change = membership.change;
 
@@ -315,7 +315,7 @@ membership_finish(const PgraftOutcome *outcome)
 		return;
 	pgraft_presence_forget(change.node_id);
 	memset(&membership.change, 0, sizeof membership.change);
-	tell_ended(&change, outcome);
+	on_ended(&change, outcome);
 }
 
 static void
@@ -328,7 +328,7 @@ take_step(const PgraftMembershipView *view, const PgraftChange *change, const Pg
 		case PGRAFT_STEP_NONE:
 			break;
 		case PGRAFT_STEP_CONNECT:
-			pgraft_presence_meet(step->node_id, change->address);
+			pgraft_presence_contact(step->node_id, change->address);
 			break;
 		case PGRAFT_STEP_FORGET_MEMBER:
 			forget_member(step->node_id);
@@ -337,7 +337,7 @@ take_step(const PgraftMembershipView *view, const PgraftChange *change, const Pg
 			invite(view, step->node_id);
 			break;
 		case PGRAFT_STEP_WANT_BARRIER:
-			membership_want_barrier(step->node_id);
+			want_barrier(step->node_id);
 			break;
 		case PGRAFT_STEP_ADD:
 			if (pgraft_state_member(pgraft_log_state(), step->node_id) != NULL)
@@ -350,10 +350,10 @@ take_step(const PgraftMembershipView *view, const PgraftChange *change, const Pg
 			change_configuration(step, "");
 			break;
 		case PGRAFT_STEP_DONE:
-			membership_finish(&done);
+			finish_change(&done);
 			break;
 		case PGRAFT_STEP_FAIL:
-			membership_finish(&step->outcome);
+			finish_change(&step->outcome);
 			break;
 	}
 }
@@ -410,11 +410,11 @@ pgraft_membership_change(void)
 bool
 pgraft_membership_is_changing(void)
 {
-	return membership.changing || pgraft_raft_configuration_changes();
+	return membership.changing || pgraft_raft_configuration_pending();
 }
 
 void
 pgraft_membership_init(void (*ended)(const PgraftChange *change, const PgraftOutcome *outcome))
 {
-	tell_ended = ended;
+	on_ended = ended;
 }

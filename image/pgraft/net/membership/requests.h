@@ -13,7 +13,7 @@
 #include "core/peer_message.h"
 
 /* See pgraft_consensus_request() and pgraft_consensus_forget_request(). */
-extern void pgraft_requests_ask(const PgraftRequest *request, uint64_t ticket);
+extern void pgraft_requests_submit(const PgraftRequest *request, uint64_t ticket);
 extern void pgraft_requests_forget(uint64_t ticket);
 
 /* Handles leader changes, lost connections and deadlines. Call in each loop iteration. */

@@ -9,7 +9,7 @@
 #include "core/request_checks.h"
 #include "net/clock.h"
 #include "net/config.h"
-#include "net/membership/moves.h"
+#include "net/membership/transitions.h"
 #include "net/peers/heartbeat.h"
 #include "net/raft/log.h"
 #include "net/raft/raft_node.h"
@@ -25,7 +25,7 @@ typedef enum TransferState
 	TRANSFER_OVER		/* leadership has moved; cancel the switchover if this server leads again */
 } TransferState;
 
-static const unsigned transfer_moves[] = {
+static const unsigned transitions[] = {
 	[TRANSFER_NONE] = PGRAFT_TO(TRANSFER_PROPOSED),
 	[TRANSFER_PROPOSED] = PGRAFT_TO(TRANSFER_PREPARING) | PGRAFT_TO(TRANSFER_NONE),
 	[TRANSFER_PREPARING] = PGRAFT_TO(TRANSFER_OVER) | PGRAFT_TO(TRANSFER_NONE),
@@ -38,19 +38,19 @@ static struct
 	int32_t to;
 	uint64_t term; /* the term in which it began */
 	int64_t since_ms;
-} asked;
+} requested;
 
 static uv_loop_t *loop;
-static void (*tell_given_up)(const PgraftOutcome *outcome);
+static void (*on_aborted)(const PgraftOutcome *outcome);
 static struct raft_transfer transfer;
 static bool transferring; /* libraft holds `transfer` */
 static bool stopping;
 
 static void
-transfer_move_to(TransferState state)
+set_state(TransferState state)
 {
-	pgraft_check_move(transfer_moves, asked.state, state, "go on with a transfer of leadership");
-	asked.state = state;
+	pgraft_check_transition(transitions, requested.state, state, "go on with a transfer of leadership");
+	requested.state = state;
 }
 
 static void
@@ -67,54 +67,54 @@ propose(int32_t to, PgraftProposalDone done)
 static bool
 still_leads(void)
 {
-	return pgraft_raft_leads() && pgraft_raft_term() == asked.term;
+	return pgraft_raft_leads() && pgraft_raft_term() == requested.term;
 }
 
 static bool
 is_begun(void)
 {
-	return asked.state == TRANSFER_PROPOSED || asked.state == TRANSFER_PREPARING;
+	return requested.state == TRANSFER_PROPOSED || requested.state == TRANSFER_PREPARING;
 }
 
 /* While failover is paused only the logged candidate may be promoted (R18), so make this server the candidate again. */
 static void
-transfer_give_up(const char *why)
+abort_transfer(const char *why)
 {
-	bool primary_prepares = asked.state == TRANSFER_PREPARING;
+	bool primary_prepares = requested.state == TRANSFER_PREPARING;
 	PgraftOutcome outcome = pgraft_outcome(
 		PGRAFT_OUTCOME_STATE, "Try again.", "the transfer to node %d was given up after %lld ms: %s; node %d leads",
-		asked.to, (long long) (pgraft_now_ms() - asked.since_ms), why, pgraft_config->self.node_id);
+		requested.to, (long long) (pgraft_now_ms() - requested.since_ms), why, pgraft_config->self.node_id);
 
-	transfer_move_to(TRANSFER_NONE);
+	set_state(TRANSFER_NONE);
 	if (primary_prepares)
 		pgraft_config->hooks.want_switchover(0);
-	if (pgraft_log_state()->candidate == asked.to)
+	if (pgraft_log_state()->candidate == requested.to)
 		propose(pgraft_config->self.node_id, NULL);
 	pgraft_config->hooks.log(outcome.message);
-	tell_given_up(&outcome);
+	on_aborted(&outcome);
 }
 
 static void
 transfer_committed(uint64_t unused, bool committed)
 {
-	if (asked.state != TRANSFER_PROPOSED || !still_leads())
+	if (requested.state != TRANSFER_PROPOSED || !still_leads())
 		return;
 	if (!committed)
 	{
-		transfer_give_up("it could not be written into the log");
+		abort_transfer("it could not be written into the log");
 		return;
 	}
-	transfer_move_to(TRANSFER_PREPARING);
-	pgraft_config->hooks.want_switchover(asked.to);
+	set_state(TRANSFER_PREPARING);
+	pgraft_config->hooks.want_switchover(requested.to);
 }
 
 void
 pgraft_transfer_begin(int32_t to)
 {
-	transfer_move_to(TRANSFER_PROPOSED);
-	asked.to = to;
-	asked.term = pgraft_raft_term();
-	asked.since_ms = pgraft_now_ms();
+	set_state(TRANSFER_PROPOSED);
+	requested.to = to;
+	requested.term = pgraft_raft_term();
+	requested.since_ms = pgraft_now_ms();
 	propose(to, transfer_committed);
 }
 
@@ -122,7 +122,7 @@ void
 pgraft_transfer_fail(const char *why)
 {
 	if (is_begun())
-		transfer_give_up(why);
+		abort_transfer(why);
 }
 
 /* Success needs no reply: the sender sees the new leader. The switchover is cancelled if this server leads again. */
@@ -130,13 +130,13 @@ void
 pgraft_transfer_tick(void)
 {
 	if (is_begun() && !still_leads())
-		transfer_move_to(asked.state == TRANSFER_PREPARING ? TRANSFER_OVER : TRANSFER_NONE);
+		set_state(requested.state == TRANSFER_PREPARING ? TRANSFER_OVER : TRANSFER_NONE);
 	else if (is_begun() && raft_transferee(pgraft_raft()) == 0 &&
-			 pgraft_now_ms() - asked.since_ms >= TRANSFER_DEADLINE_MS)
-		transfer_give_up("it took too long");
-	if (asked.state != TRANSFER_OVER || !pgraft_raft_leads())
+			 pgraft_now_ms() - requested.since_ms >= TRANSFER_DEADLINE_MS)
+		abort_transfer("it took too long");
+	if (requested.state != TRANSFER_OVER || !pgraft_raft_leads())
 		return;
-	transfer_move_to(TRANSFER_NONE);
+	set_state(TRANSFER_NONE);
 	pgraft_config->hooks.want_switchover(0);
 }
 
@@ -149,7 +149,7 @@ transfer_done(struct raft_transfer *unused)
 	if (stopping)
 		uv_stop(loop);
 	else if (is_begun() && still_leads())
-		transfer_give_up("it did not take over in time");
+		abort_transfer("it did not take over in time");
 }
 
 /* A server with incomplete data ranks last, because it would have to pass leadership on. */
@@ -218,20 +218,20 @@ pgraft_transfer_and_stop(void)
 }
 
 bool
-pgraft_transfer_is_under_way(void)
+pgraft_transfer_in_progress(void)
 {
 	return is_begun() || raft_transferee(pgraft_raft()) != 0;
 }
 
 bool
-pgraft_transfer_lets_change(void)
+pgraft_transfer_allows_changes(void)
 {
-	return !pgraft_transfer_is_under_way() && !transferring && !stopping;
+	return !pgraft_transfer_in_progress() && !transferring && !stopping;
 }
 
 void
-pgraft_transfer_init(uv_loop_t *own_loop, void (*given_up)(const PgraftOutcome *outcome))
+pgraft_transfer_init(uv_loop_t *own_loop, void (*aborted)(const PgraftOutcome *outcome))
 {
 	loop = own_loop;
-	tell_given_up = given_up;
+	on_aborted = aborted;
 }

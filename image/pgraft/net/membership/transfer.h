@@ -16,7 +16,7 @@
 #include "core/request.h"
 
 /* `aborted` is called when a requested transfer fails and this server is still the leader. */
-extern void pgraft_transfer_init(uv_loop_t *loop, void (*given_up)(const PgraftOutcome *outcome));
+extern void pgraft_transfer_init(uv_loop_t *loop, void (*aborted)(const PgraftOutcome *outcome));
 
 /* Call in each loop iteration. */
 extern void pgraft_transfer_tick(void);
@@ -32,7 +32,7 @@ extern bool pgraft_transfer_to(int32_t node_id);
 extern void pgraft_transfer_and_stop(void);
 
 /* A transfer in progress blocks membership changes, and so does a shutdown. */
-extern bool pgraft_transfer_is_under_way(void);
-extern bool pgraft_transfer_lets_change(void);
+extern bool pgraft_transfer_in_progress(void);
+extern bool pgraft_transfer_allows_changes(void);
 
 #endif

@@ -27,7 +27,7 @@ static uv_timer_t timer; /* for the probe's deadline, the next probe, or the cam
 static bool ended;
 static unsigned timeout_in_use_ms; /* libraft's current election timeout */
 
-static void detection_ask(void);
+static void start_probe(void);
 
 PgraftSuspicion *
 pgraft_detection_suspicion(void)
@@ -50,7 +50,7 @@ rank(void)
 		const struct raft_server *server = &configuration->servers[i];
 
 		before += server->role == RAFT_VOTER && server->id != self &&
-				  (server->id < self || pgraft_config->stands_last) && server->id != (raft_id) suspicion.leader &&
+				  (server->id < self || pgraft_config->campaigns_last) && server->id != (raft_id) suspicion.leader &&
 				  pgraft_peers_streams((int32_t) server->id).to != NULL;
 	}
 	return before;
@@ -104,14 +104,14 @@ pgraft_detection_set_timeout(void)
 /* ---- is the leader dead? ---- */
 
 static void
-stop_asking(void)
+stop_probe(void)
 {
 	uv_timer_stop(&timer);
 	pgraft_probe_end();
 }
 
 static void
-say_dead(const char *why)
+log_dead(const char *why)
 {
 	pgraft_raft_counters()->leader_judged_dead++;
 	if (suspicion.by_stream)
@@ -123,32 +123,32 @@ say_dead(const char *why)
 
 /* Ticks now instead of at the next regular tick, because the next voter campaigns shortly after. */
 static void
-stand_due(uv_timer_t *unused)
+campaign_due(uv_timer_t *unused)
 {
 	pgraft_detection_set_timeout();
 	pgraft_raft_tick();
 }
 
 static void
-stand_in_turn(void)
+schedule_campaign(void)
 {
-	uv_timer_start(&timer, stand_due, (uint64_t) (rank() * PGRAFT_ELECTION_STAGGER_MS + 1), 0);
+	uv_timer_start(&timer, campaign_due, (uint64_t) (rank() * PGRAFT_ELECTION_STAGGER_MS + 1), 0);
 }
 
 static void
-say_lives(int32_t leader)
+log_alive(int32_t leader)
 {
 	pgraft_logf("node %d, the leader, lives", leader);
 }
 
 static void
-ask_again_due(uv_timer_t *unused)
+probe_due(uv_timer_t *unused)
 {
-	detection_ask();
+	start_probe();
 }
 
 static void
-answered(PgraftProbeResult answer, const char *why)
+on_probe_result(PgraftProbeResult answer, const char *why)
 {
 	int32_t leader = suspicion.leader;
 	PgraftVerdict verdict = pgraft_suspicion_probed(&suspicion, answer, pgraft_now_ms());
@@ -160,28 +160,28 @@ answered(PgraftProbeResult answer, const char *why)
 			uv_timer_stop(&timer);
 		return;
 	}
-	stop_asking();
+	stop_probe();
 	if (verdict == PGRAFT_PROBE)
-		uv_timer_start(&timer, ask_again_due, PGRAFT_PROBE_RETRY_MS, 0);
+		uv_timer_start(&timer, probe_due, PGRAFT_PROBE_RETRY_MS, 0);
 	else if (verdict == PGRAFT_DEAD)
 	{
-		say_dead(why);
+		log_dead(why);
 		pgraft_raft_unfollow();
-		stand_in_turn();
+		schedule_campaign();
 	}
 	else if (verdict == PGRAFT_ALIVE)
-		say_lives(leader);
+		log_alive(leader);
 }
 
 static void
-no_answer_came(uv_timer_t *unused)
+probe_timed_out(uv_timer_t *unused)
 {
-	answered(PGRAFT_PROBE_TIMED_OUT, "no answer");
+	on_probe_result(PGRAFT_PROBE_TIMED_OUT, "no answer");
 }
 
 /* The consensus worker's address, or the postmaster's. */
 static struct sockaddr_in
-address_to_ask(void)
+probe_address(void)
 {
 	const PgraftMember *member = pgraft_state_member(pgraft_log_state(), suspicion.leader);
 	struct sockaddr_in address = pgraft_peers.to[suspicion.leader].reached;
@@ -193,13 +193,13 @@ address_to_ask(void)
 
 /* If the probe cannot start, the normal election timeout applies. */
 static void
-detection_ask(void)
+start_probe(void)
 {
-	struct sockaddr_in address = address_to_ask();
+	struct sockaddr_in address = probe_address();
 
-	stop_asking();
-	if (pgraft_probe_begin(loop, &address, answered))
-		uv_timer_start(&timer, no_answer_came, pgraft_probe_timeout_ms(pgraft_config->heartbeat_interval_ms), 0);
+	stop_probe();
+	if (pgraft_probe_begin(loop, &address, on_probe_result))
+		uv_timer_start(&timer, probe_timed_out, pgraft_probe_timeout_ms(pgraft_config->heartbeat_interval_ms), 0);
 }
 
 static void
@@ -208,12 +208,12 @@ suspect(int32_t leader)
 	pgraft_logf("the link to the leader, node %d, was closed", leader);
 	pgraft_raft_counters()->leader_suspicions++;
 	if (pgraft_suspicion_raise(&suspicion, leader, pgraft_raft_term(), pgraft_now_ms()) == PGRAFT_PROBE)
-		detection_ask();
+		start_probe();
 }
 
 /* The leader to probe; 0 unless this server is a voting follower that has been connected to it. */
 static int32_t
-leader_to_ask(void)
+leader_to_probe(void)
 {
 	const struct raft_server *self = pgraft_raft_server(pgraft_config->self.node_id);
 	int32_t leader = pgraft_raft_leader();
@@ -226,18 +226,18 @@ leader_to_ask(void)
 void
 pgraft_detection_disconnected(int32_t node_id)
 {
-	if (node_id != 0 && leader_to_ask() == node_id)
+	if (node_id != 0 && leader_to_probe() == node_id)
 		suspect(node_id);
 }
 
 void
 pgraft_detection_stream_ended(void)
 {
-	int32_t leader = leader_to_ask();
+	int32_t leader = leader_to_probe();
 
 	if (leader != 0 && pgraft_state_member(pgraft_log_state(), leader) != NULL &&
 		pgraft_suspicion_raise_by_stream(&suspicion, leader, pgraft_raft_term(), pgraft_now_ms()) == PGRAFT_PROBE)
-		detection_ask();
+		start_probe();
 }
 
 void
@@ -251,15 +251,15 @@ pgraft_detection_heard(int32_t from, uint64_t term)
 	pgraft_raft_counters()->longest_leader_silence_ms = (uint64_t) silence.longest_ms;
 	if (pgraft_suspicion_hear(&suspicion, from, term, now) != PGRAFT_ALIVE)
 		return;
-	stop_asking();
-	say_lives(from);
+	stop_probe();
+	log_alive(from);
 }
 
 void
 pgraft_detection_tick(void)
 {
 	if (pgraft_suspicion_over(&suspicion, pgraft_raft_term(), pgraft_now_ms()))
-		stop_asking();
+		stop_probe();
 }
 
 void

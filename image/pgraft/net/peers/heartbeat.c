@@ -92,7 +92,7 @@ acknowledge(int64_t sent_at_ms)
 }
 
 static void
-hear_heartbeat(int32_t from, const PgraftPeerMessage *message)
+handle_heartbeat(int32_t from, const PgraftPeerMessage *message)
 {
 	if (from == pgraft_config->self.node_id)
 		return;
@@ -106,7 +106,7 @@ hear_heartbeat(int32_t from, const PgraftPeerMessage *message)
 
 /* Ignores a timestamp that this server cannot have sent in this term. */
 static void
-hear_acknowledgement(int32_t from, const PgraftPeerMessage *message)
+handle_acknowledgement(int32_t from, const PgraftPeerMessage *message)
 {
 	if (heartbeat.leading_since_ms == 0 || message->term != heartbeat.term)
 		return;
@@ -149,23 +149,23 @@ keep_early_heartbeat(int32_t from, const PgraftPeerMessage *message)
 }
 
 static void
-hear_early_heartbeat(void)
+handle_early_heartbeat(void)
 {
 	if (heartbeat.early_from == 0 || heartbeat.early.term != heartbeat.term ||
 		heartbeat.early_from != heartbeat.leader_id)
 		return;
-	hear_heartbeat(heartbeat.early_from, &heartbeat.early);
+	handle_heartbeat(heartbeat.early_from, &heartbeat.early);
 	heartbeat.early_from = 0;
 }
 
 void
-pgraft_heartbeat_came(int32_t from, const PgraftPeerMessage *message)
+pgraft_heartbeat_receive(int32_t from, const PgraftPeerMessage *message)
 {
 	follow_raft();
 	if (message->type == PGRAFT_PEER_ACK)
-		hear_acknowledgement(from, message);
+		handle_acknowledgement(from, message);
 	else if (message->term == heartbeat.term && from == heartbeat.leader_id)
-		hear_heartbeat(from, message);
+		handle_heartbeat(from, message);
 	else if (message->term >= heartbeat.term)
 		keep_early_heartbeat(from, message);
 }
@@ -188,11 +188,11 @@ heartbeat_begin(void)
 
 /* Sends only a report of the current term. An older one waits until the role worker replaces it. */
 static void
-report_at_once(void)
+send_new_report(void)
 {
 	int32_t leader = heartbeat.leader_id;
 
-	if (heartbeat.reported || !pgraft_peer_possible(leader) || leader == pgraft_config->self.node_id)
+	if (heartbeat.reported || !pgraft_peer_id_valid(leader) || leader == pgraft_config->self.node_id)
 		return;
 	if (heartbeat.own_report.term != heartbeat.term || pgraft_peers.to[leader].stream == NULL)
 		return;
@@ -230,7 +230,7 @@ lease_until(void)
 }
 
 static void
-heartbeat_publish_lease(void)
+publish_lease(void)
 {
 	int64_t until = lease_until();
 
@@ -250,9 +250,9 @@ pgraft_heartbeat_tick(void)
 		heartbeat_begin();
 	else if (!pgraft_raft_leads())
 		uv_timer_stop(&heartbeat.timer);
-	hear_early_heartbeat();
-	report_at_once();
-	heartbeat_publish_lease();
+	handle_early_heartbeat();
+	send_new_report();
+	publish_lease();
 }
 
 const PgraftHeartbeat *
@@ -266,7 +266,7 @@ pgraft_heartbeat_report_of(int32_t node_id)
 {
 	static const PgraftReport none;
 
-	return pgraft_peer_possible(node_id) ? &heartbeat.reports[node_id] : &none;
+	return pgraft_peer_id_valid(node_id) ? &heartbeat.reports[node_id] : &none;
 }
 
 /* Omits data from a term other than the status's. */

@@ -17,7 +17,7 @@ extern void pgraft_heartbeat_init(uv_loop_t *loop);
 extern void pgraft_heartbeat_tick(void);
 
 /* Events: a heartbeat or acknowledgement arrived; an outgoing peer connection was established. */
-extern void pgraft_heartbeat_came(int32_t from, const PgraftPeerMessage *message);
+extern void pgraft_heartbeat_receive(int32_t from, const PgraftPeerMessage *message);
 extern void pgraft_heartbeat_connected(int32_t node_id);
 
 /* See pgraft_consensus_report(). */

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define REDIAL_MS		  100
-#define MOST_UNSENT_BYTES (64 * 1024)
+#define REDIAL_MS		 100
+#define MAX_UNSENT_BYTES (64 * 1024)
 
 PgraftPeers pgraft_peers;
 
@@ -19,7 +19,7 @@ typedef struct Sending
 	uint8_t frame[];
 } Sending;
 
-static void dial(PgraftLinkTo *link);
+static void dial(PgraftOutgoing *conn);
 
 static void
 redial_due(uv_timer_t *timer)
@@ -28,98 +28,98 @@ redial_due(uv_timer_t *timer)
 }
 
 static void
-redial_later(PgraftLinkTo *link)
+redial_later(PgraftOutgoing *conn)
 {
-	uv_timer_start(&link->redial, redial_due, REDIAL_MS, 0);
+	uv_timer_start(&conn->redial, redial_due, REDIAL_MS, 0);
 }
 
 static void
-end_link_to(PgraftLinkTo *link)
+close_outgoing(PgraftOutgoing *conn)
 {
-	pgraft_stream_close(&link->stream);
-	redial_later(link);
-	pgraft_peers.config.link_ended(link->node_id);
+	pgraft_stream_close(&conn->stream);
+	redial_later(conn);
+	pgraft_peers.config.disconnected(conn->node_id);
 }
 
 static void
-give_unexpected(uv_handle_t *handle, size_t suggested_size, uv_buf_t *buf)
+alloc_buffer(uv_handle_t *handle, size_t suggested_size, uv_buf_t *buf)
 {
-	PgraftLinkTo *link = handle->data;
+	PgraftOutgoing *conn = handle->data;
 
-	*buf = uv_buf_init((char *) link->unexpected, sizeof link->unexpected);
+	*buf = uv_buf_init((char *) conn->unexpected, sizeof conn->unexpected);
 }
 
 /* The peer never writes on this connection, so EOF, an error and data all close it. */
 static void
-heard_on_link_to(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
+on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 {
 	if (nread != 0)
-		end_link_to(stream->data);
+		close_outgoing(stream->data);
 }
 
 static void
-note_where(PgraftLinkTo *link)
+record_address(PgraftOutgoing *conn)
 {
-	int size = sizeof link->reached;
+	int size = sizeof conn->reached;
 
-	if (uv_tcp_getpeername((uv_tcp_t *) link->stream, (struct sockaddr *) &link->reached, &size) != 0)
-		link->reached.sin_family = 0;
+	if (uv_tcp_getpeername((uv_tcp_t *) conn->stream, (struct sockaddr *) &conn->reached, &size) != 0)
+		conn->reached.sin_family = 0;
 }
 
 static void
 dialled(void *arg, uv_stream_t *stream, int status, const char *why)
 {
-	PgraftLinkTo *link = arg;
+	PgraftOutgoing *conn = arg;
 
-	link->dialling = false;
-	link->failure = why;
+	conn->dialling = false;
+	conn->failure = why;
 	if (status == RAFT_CANCELED)
 		return;
 	if (status != 0)
 	{
-		redial_later(link);
+		redial_later(conn);
 		return;
 	}
-	link->stream = stream;
-	stream->data = link;
-	note_where(link);
-	if (strcmp(link->address, link->dialled) != 0 || uv_read_start(stream, give_unexpected, heard_on_link_to) != 0)
-		end_link_to(link);
+	conn->stream = stream;
+	stream->data = conn;
+	record_address(conn);
+	if (strcmp(conn->address, conn->dialled) != 0 || uv_read_start(stream, alloc_buffer, on_read) != 0)
+		close_outgoing(conn);
 	else
-		pgraft_peers.config.link_made(link->node_id);
+		pgraft_peers.config.connected(conn->node_id);
 }
 
 static void
-dial(PgraftLinkTo *link)
+dial(PgraftOutgoing *conn)
 {
 	PgraftPeersConfig *config = &pgraft_peers.config;
 
-	if (link->address[0] == '\0' || link->dialling || link->stream != NULL)
+	if (conn->address[0] == '\0' || conn->dialling || conn->stream != NULL)
 		return;
-	strcpy(link->dialled, link->address);
-	link->dialling = true;
-	if (!pgraft_transport_dial(config->transport, PGRAFT_STREAM_PEER, link->node_id, link->address, dialled, link))
+	strcpy(conn->dialled, conn->address);
+	conn->dialling = true;
+	if (!pgraft_transport_dial(config->transport, PGRAFT_STREAM_PEER, conn->node_id, conn->address, dialled, conn))
 	{
-		link->dialling = false;
-		redial_later(link);
+		conn->dialling = false;
+		redial_later(conn);
 	}
 }
 
 void
 pgraft_peers_connect(int32_t node_id, const char *address)
 {
-	PgraftLinkTo *link;
+	PgraftOutgoing *conn;
 
-	if (!pgraft_peer_possible(node_id) || strcmp(pgraft_peers.to[node_id].address, address) == 0)
+	if (!pgraft_peer_id_valid(node_id) || strcmp(pgraft_peers.to[node_id].address, address) == 0)
 		return;
-	link = &pgraft_peers.to[node_id];
-	snprintf(link->address, sizeof link->address, "%s", address);
-	link->failure = "";
-	link->reached.sin_family = 0;
-	if (link->stream != NULL)
-		end_link_to(link);
+	conn = &pgraft_peers.to[node_id];
+	snprintf(conn->address, sizeof conn->address, "%s", address);
+	conn->failure = "";
+	conn->reached.sin_family = 0;
+	if (conn->stream != NULL)
+		close_outgoing(conn);
 	else
-		dial(link);
+		dial(conn);
 }
 
 static void
@@ -129,7 +129,7 @@ sent(uv_write_t *write, int status)
 
 	free(write->data);
 	if (status != 0 && !uv_is_closing((uv_handle_t *) stream))
-		end_link_to(stream->data);
+		close_outgoing(stream->data);
 }
 
 void
@@ -137,29 +137,29 @@ pgraft_peers_send(int32_t node_id, const PgraftPeerMessage *message)
 {
 	uint8_t frame[PGRAFT_PEER_FRAME_SIZE];
 	size_t size = pgraft_peer_message_encode(message, frame, sizeof frame);
-	PgraftLinkTo *link;
+	PgraftOutgoing *conn;
 	Sending *sending;
 	uv_buf_t buf;
 
-	if (size == 0 || !pgraft_peer_possible(node_id) || pgraft_peers.to[node_id].stream == NULL)
+	if (size == 0 || !pgraft_peer_id_valid(node_id) || pgraft_peers.to[node_id].stream == NULL)
 		return;
-	link = &pgraft_peers.to[node_id];
+	conn = &pgraft_peers.to[node_id];
 	sending = malloc(sizeof *sending + size);
 	if (sending == NULL)
 		return;
 	sending->write.data = sending;
 	memcpy(sending->frame, frame, size);
 	buf = uv_buf_init((char *) sending->frame, (unsigned) size);
-	if (uv_write(&sending->write, link->stream, &buf, 1, sent) != 0)
+	if (uv_write(&sending->write, conn->stream, &buf, 1, sent) != 0)
 		free(sending);
-	else if (uv_stream_get_write_queue_size(link->stream) > MOST_UNSENT_BYTES)
-		end_link_to(link);
+	else if (uv_stream_get_write_queue_size(conn->stream) > MAX_UNSENT_BYTES)
+		close_outgoing(conn);
 }
 
 PgraftPeerStreams
 pgraft_peers_streams(int32_t node_id)
 {
-	if (!pgraft_peer_possible(node_id))
+	if (!pgraft_peer_id_valid(node_id))
 		return (PgraftPeerStreams){NULL, NULL};
 	return (PgraftPeerStreams){.to = pgraft_peers.to[node_id].stream, .from = pgraft_peers.from[node_id].stream};
 }
@@ -173,7 +173,7 @@ pgraft_peers_address(int32_t node_id)
 const char *
 pgraft_peers_failure(int32_t node_id)
 {
-	return pgraft_peer_possible(node_id) ? pgraft_peers.to[node_id].failure : "";
+	return pgraft_peer_id_valid(node_id) ? pgraft_peers.to[node_id].failure : "";
 }
 
 void

@@ -26,14 +26,14 @@ typedef struct PgraftPeersConfig
 	uv_loop_t *loop;
 	PgraftTransport *transport;
 	void (*message)(int32_t from, const PgraftPeerMessage *message);
-	void (*link_made)(int32_t to); /* messages can now be sent to it */
-	void (*link_ended)(int32_t node_id);
+	void (*connected)(int32_t to); /* messages can now be sent to it */
+	void (*disconnected)(int32_t node_id);
 	void (*log)(const char *message);
 	uint64_t *errors; /* counts malformed messages */
 } PgraftPeersConfig;
 
 /* The connection on which this server sends to a peer. */
-typedef struct PgraftLinkTo
+typedef struct PgraftOutgoing
 {
 	int32_t node_id;
 	char address[PGRAFT_ADDRESS_SIZE]; /* "": no connection wanted */
@@ -44,27 +44,27 @@ typedef struct PgraftLinkTo
 	const char *failure;		/* why the last dial failed, or "" */
 	uv_timer_t redial;
 	uint8_t unexpected[8]; /* read buffer; the peer never writes here */
-} PgraftLinkTo;
+} PgraftOutgoing;
 
 /* The connection on which this server receives from a peer. */
-typedef struct PgraftLinkFrom
+typedef struct PgraftIncoming
 {
 	int32_t node_id;
 	uv_stream_t *stream; /* NULL: not connected */
 	uint8_t received[PGRAFT_PEER_FRAME_SIZE];
 	size_t n_received;
-} PgraftLinkFrom;
+} PgraftIncoming;
 
 typedef struct PgraftPeers
 {
 	PgraftPeersConfig config;
 	int64_t last_error_log_ms;
-	PgraftLinkTo to[PGRAFT_MAX_NODES + 1];	   /* by node id */
-	PgraftLinkFrom from[PGRAFT_MAX_NODES + 1]; /* by node id; a new connection replaces the old one */
+	PgraftOutgoing to[PGRAFT_MAX_NODES + 1];   /* by node id */
+	PgraftIncoming from[PGRAFT_MAX_NODES + 1]; /* by node id; a new connection replaces the old one */
 } PgraftPeers;
 
 static inline bool
-pgraft_peer_possible(int32_t node_id)
+pgraft_peer_id_valid(int32_t node_id)
 {
 	return node_id >= 1 && node_id <= PGRAFT_MAX_NODES;
 }

@@ -20,7 +20,7 @@ static struct
 {
 	uv_timer_t timer;
 	void (*removed)(void);
-	PgraftPresence said; /* this server's last announcement */
+	PgraftPresence announced; /* this server's last announcement */
 	PgraftPresence heard[PGRAFT_MAX_NODES + 1];
 	int64_t heard_ms[PGRAFT_MAX_NODES + 1];					 /* 0: nothing since it connected */
 	char pending[PGRAFT_MAX_NODES + 1][PGRAFT_ADDRESS_SIZE]; /* advertised addresses, or "" */
@@ -32,7 +32,7 @@ static struct
 void
 pgraft_presence_pending(int32_t node_id, const char *address)
 {
-	if (pgraft_peer_possible(node_id))
+	if (pgraft_peer_id_valid(node_id))
 		snprintf(presences.pending[node_id], PGRAFT_ADDRESS_SIZE, "%s", address);
 }
 
@@ -48,7 +48,7 @@ pgraft_presence_disconnected(int32_t node_id)
  * peer that has no Raft state, whereas a server without Raft state always dials back.
  */
 static bool
-is_welcome(int32_t node_id)
+should_dial_back(int32_t node_id)
 {
 	if (pgraft_peers.from[node_id].stream == NULL)
 		return false;
@@ -60,7 +60,7 @@ pgraft_presence_address(int32_t node_id)
 {
 	if (presences.known[node_id][0] != '\0')
 		return presences.known[node_id];
-	return is_welcome(node_id) ? presences.pending[node_id] : "";
+	return should_dial_back(node_id) ? presences.pending[node_id] : "";
 }
 
 const char *
@@ -70,22 +70,22 @@ pgraft_presence_advertised(int32_t node_id)
 }
 
 void
-pgraft_presence_meet(int32_t node_id, const char *address)
+pgraft_presence_contact(int32_t node_id, const char *address)
 {
-	if (pgraft_peer_possible(node_id))
+	if (pgraft_peer_id_valid(node_id))
 		snprintf(presences.known[node_id], PGRAFT_ADDRESS_SIZE, "%s", address);
 }
 
 void
 pgraft_presence_forget(int32_t node_id)
 {
-	pgraft_presence_meet(node_id, "");
+	pgraft_presence_contact(node_id, "");
 }
 
 /* ---- sending ---- */
 
 static PgraftPresence
-present(void)
+own_presence(void)
 {
 	PgraftPresence presence;
 
@@ -106,33 +106,33 @@ is_same(const PgraftPresence *a, const PgraftPresence *b)
 }
 
 static void
-presence_say(int32_t node_id)
+announce_to(int32_t node_id)
 {
 	PgraftPeerMessage message = {.type = PGRAFT_PEER_PRESENT};
 
 	message.term = pgraft_raft_term();
-	message.u.presence = present();
+	message.u.presence = own_presence();
 	pgraft_peers_send(node_id, &message);
 }
 
 static void
-say_to_all(void)
+announce_to_all(void)
 {
-	presences.said = present();
+	presences.announced = own_presence();
 	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
-		presence_say(id);
+		announce_to(id);
 }
 
 static void
 repeat_due(uv_timer_t *timer)
 {
-	say_to_all();
+	announce_to_all();
 }
 
 void
 pgraft_presence_connected(int32_t node_id)
 {
-	presence_say(node_id);
+	announce_to(node_id);
 }
 
 static void
@@ -162,7 +162,7 @@ is_own_group(const char *group_id)
 }
 
 static void
-presence_hear(int32_t from, const PgraftPresence *presence)
+handle_presence(int32_t from, const PgraftPresence *presence)
 {
 	presences.heard[from] = *presence;
 	presences.heard_ms[from] = pgraft_now_ms();
@@ -174,9 +174,9 @@ presence_hear(int32_t from, const PgraftPresence *presence)
 
 /* Does not return. The next start finds the marker, clears the state and waits to be added. */
 static void
-give_up_state(const char *why)
+discard_state(const char *why)
 {
-	pgraft_group_give_up();
+	pgraft_group_discard();
 	presences.removed();
 	pgraft_config->hooks.fatal(why);
 }
@@ -192,15 +192,15 @@ static void
 removed(const PgraftMembershipNotice *notice)
 {
 	if (pgraft_raft_running() && is_own_group(notice->group_id) && notice->index > pgraft_group_known_index())
-		give_up_state("this server was removed from its cluster while it was away: it clears its Raft state and waits "
+		discard_state("this server was removed from its cluster while it was away: it clears its Raft state and waits "
 					  "to be added");
 }
 
 void
-pgraft_presence_came(int32_t from, const PgraftPeerMessage *message)
+pgraft_presence_receive(int32_t from, const PgraftPeerMessage *message)
 {
 	if (message->type == PGRAFT_PEER_PRESENT)
-		presence_hear(from, &message->u.presence);
+		handle_presence(from, &message->u.presence);
 	else if (message->type == PGRAFT_PEER_INVITE)
 		invited(&message->u.notice);
 	else
@@ -210,7 +210,7 @@ pgraft_presence_came(int32_t from, const PgraftPeerMessage *message)
 const PgraftPresence *
 pgraft_presence_of(int32_t node_id, int64_t *age_ms)
 {
-	if (!pgraft_peer_possible(node_id) || presences.heard_ms[node_id] == 0)
+	if (!pgraft_peer_id_valid(node_id) || presences.heard_ms[node_id] == 0)
 		return NULL;
 	*age_ms = pgraft_now_ms() - presences.heard_ms[node_id];
 	return &presences.heard[node_id];
@@ -238,10 +238,10 @@ pgraft_presence_tick(void)
 	PgraftPresence now;
 
 	if (pgraft_group_is_certain() && pgraft_raft_server(pgraft_config->self.node_id) == NULL)
-		give_up_state("this server was removed from its cluster: it clears its Raft state and waits to be added");
-	now = present();
-	if (!is_same(&now, &presences.said))
-		say_to_all();
+		discard_state("this server was removed from its cluster: it clears its Raft state and waits to be added");
+	now = own_presence();
+	if (!is_same(&now, &presences.announced))
+		announce_to_all();
 }
 
 void

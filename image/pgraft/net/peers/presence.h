@@ -32,7 +32,7 @@ extern const PgraftPresence *pgraft_presence_of(int32_t node_id, int64_t *age_ms
 extern bool pgraft_presence_admits(int32_t node_id);
 
 /* Adds or forgets a known peer. Once it is a member, its address in the configuration takes precedence. */
-extern void pgraft_presence_meet(int32_t node_id, const char *address);
+extern void pgraft_presence_contact(int32_t node_id, const char *address);
 extern void pgraft_presence_forget(int32_t node_id);
 
 /* The address at which to dial a non-member; "": do not dial. */
@@ -51,6 +51,6 @@ extern void pgraft_presence_invite(int32_t node_id, uint64_t index, const char *
 extern void pgraft_presence_pending(int32_t node_id, const char *address);
 extern void pgraft_presence_connected(int32_t node_id);
 extern void pgraft_presence_disconnected(int32_t node_id);
-extern void pgraft_presence_came(int32_t from, const PgraftPeerMessage *message);
+extern void pgraft_presence_receive(int32_t from, const PgraftPeerMessage *message);
 
 #endif

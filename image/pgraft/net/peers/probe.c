@@ -34,7 +34,7 @@ pgraft_probe_end(void)
 }
 
 static void
-probe_give_room(uv_handle_t *handle, size_t suggested_size, uv_buf_t *buf)
+alloc_buffer(uv_handle_t *handle, size_t suggested_size, uv_buf_t *buf)
 {
 	Probe *probe = handle->data;
 
@@ -51,7 +51,7 @@ connection_ended(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 }
 
 static PgraftProbeResult
-meaning(int status)
+classify(int status)
 {
 	switch (status)
 	{
@@ -77,9 +77,9 @@ probe_connected(uv_connect_t *connect, int status)
 
 	if (probe != current)
 		return;
-	if (status == 0 && uv_read_start((uv_stream_t *) &probe->tcp, probe_give_room, connection_ended) != 0)
+	if (status == 0 && uv_read_start((uv_stream_t *) &probe->tcp, alloc_buffer, connection_ended) != 0)
 		status = UV_ECONNRESET;
-	probe->probed(meaning(status), uv_strerror(status));
+	probe->probed(classify(status), uv_strerror(status));
 }
 
 bool

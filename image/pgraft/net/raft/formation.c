@@ -81,10 +81,10 @@ copy_group(const char *text, char *group_id)
 
 /* Formats `formed` and returns its length. The first line is a checksum of the rest. */
 static int
-formed_describe(const PgraftFormed *formed, char *whole, size_t whole_size)
+format_formed(const PgraftFormed *formed, char *contents, size_t contents_size)
 {
-	char *text = whole + CHECK_SIZE;
-	size_t size = whole_size - CHECK_SIZE;
+	char *text = contents + CHECK_SIZE;
+	size_t size = contents_size - CHECK_SIZE;
 	char first[CHECK_SIZE + 1];
 	int n = snprintf(text, size, "node_id=%d\n", formed->node_id);
 
@@ -96,7 +96,7 @@ formed_describe(const PgraftFormed *formed, char *whole, size_t whole_size)
 	if (formed->promises)
 		n += snprintf(text + n, size - (size_t) n, "promises=yes\n");
 	snprintf(first, sizeof first, CHECK_FORMAT, pgraft_crc32((const uint8_t *) text, (size_t) n));
-	memcpy(whole, first, CHECK_SIZE);
+	memcpy(contents, first, CHECK_SIZE);
 	return CHECK_SIZE + n;
 }
 
@@ -107,10 +107,10 @@ formed_describe(const PgraftFormed *formed, char *whole, size_t whole_size)
 static bool
 formed_is_as_written(const char *text, const PgraftFormed *formed)
 {
-	char whole[256];
+	char contents[256];
 
-	formed_describe(formed, whole, sizeof whole);
-	return (strcmp(text, whole) == 0 || strcmp(text, whole + CHECK_SIZE) == 0) &&
+	format_formed(formed, contents, sizeof contents);
+	return (strcmp(text, contents) == 0 || strcmp(text, contents + CHECK_SIZE) == 0) &&
 		   (formed->group_id[0] == '\0' || pgraft_incarnation_valid(formed->group_id));
 }
 
@@ -150,7 +150,7 @@ pgraft_formation_read(const PgraftFormation *f, PgraftFormed *formed, char *err,
 	if (!formed_is_as_written(text, formed))
 		return damaged(f, err, err_size);
 	if (formed_has_term(f))
-		return PGRAFT_FORMATION_WHOLE;
+		return PGRAFT_FORMATION_INTACT;
 	snprintf(err, err_size, "the Raft state in \"%s\" is lost", f->raft_dir);
 	return PGRAFT_FORMATION_LOST;
 }
@@ -177,7 +177,7 @@ int
 pgraft_formation_commit(const PgraftFormation *f, const PgraftFormed *formed)
 {
 	char text[256];
-	int n = formed_describe(formed, text, sizeof text);
+	int n = format_formed(formed, text, sizeof text);
 
 	return pgraft_write_durably(f->formed_path, text, (size_t) n);
 }
@@ -200,7 +200,7 @@ pgraft_formation_consumed(const PgraftFormation *f)
 }
 
 int
-pgraft_formation_give_up(const PgraftFormation *f)
+pgraft_formation_discard(const PgraftFormation *f)
 {
 	return pgraft_write_durably(f->removed_path, "yes\n", 4);
 }
@@ -208,16 +208,16 @@ pgraft_formation_give_up(const PgraftFormation *f)
 int
 pgraft_formation_clear(const PgraftFormation *f)
 {
-	static const char *const of_the_group[] = {"formed", "established", "members", "promised"};
+	static const char *const group_files[] = {"formed", "established", "members", "promised"};
 	char path[sizeof f->data_dir + 16];
 	int rc;
 
 	if (!pgraft_file_exists(f->removed_path))
 		return 0;
 	rc = pgraft_formation_consume(f);
-	for (size_t i = 0; i < sizeof of_the_group / sizeof of_the_group[0] && rc == 0; i++)
+	for (size_t i = 0; i < sizeof group_files / sizeof group_files[0] && rc == 0; i++)
 	{
-		snprintf(path, sizeof path, "%s/%s", f->data_dir, of_the_group[i]);
+		snprintf(path, sizeof path, "%s/%s", f->data_dir, group_files[i]);
 		rc = pgraft_remove_durably(path);
 	}
 	if (rc == 0)

@@ -40,7 +40,7 @@ typedef struct PgraftFormed
 typedef enum PgraftFormationState
 {
 	PGRAFT_FORMATION_NONE = 0,
-	PGRAFT_FORMATION_WHOLE,
+	PGRAFT_FORMATION_INTACT,
 	PGRAFT_FORMATION_LOST,	  /* missing or damaged; err has the details */
 	PGRAFT_FORMATION_UNKNOWN, /* unreadable; err has the reason */
 } PgraftFormationState;
@@ -66,7 +66,7 @@ extern int pgraft_formation_consume(const PgraftFormation *f);
 extern bool pgraft_formation_consumed(const PgraftFormation *f);
 
 /* After this server's removal, discard() marks its state as void. clear() deletes it, and resumes after a crash. */
-extern int pgraft_formation_give_up(const PgraftFormation *f);
+extern int pgraft_formation_discard(const PgraftFormation *f);
 extern int pgraft_formation_clear(const PgraftFormation *f);
 
 /* The term in `recover`, 0 if there is no such file.  false, with err filled, if it cannot be read. */

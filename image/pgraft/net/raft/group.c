@@ -29,7 +29,7 @@ static struct raft_fsm *fsm;
 static void
 stuck_joining(void)
 {
-	pgraft_group_give_up();
+	pgraft_group_discard();
 	pgraft_config->hooks.fatal(
 		"this server was stopped while it joined its cluster: it starts over, and waits to be added");
 }
@@ -110,14 +110,14 @@ recover(uint64_t term)
 
 	if (n > 0 && pgraft_config->recover_entries[n - 1].term > term)
 		term = pgraft_config->recover_entries[n - 1].term;
-	pgraft_logf("forms a Raft group of this server alone, anew from its data, in terms above %llu",
+	pgraft_logf("forms a Raft group of this server alone from its data, in terms above %llu",
 				(unsigned long long) term);
 
 	/* Set the id now, so that servers of the old group are never mistaken for members. */
 	formed = (PgraftFormed){0};
 	if (!pgraft_group_new_id(formed.group_id))
 		pgraft_fatal("name the new Raft group", "no random bytes");
-	pgraft_raft_layer()->least_term = term + 1; /* in libraft's numbering */
+	pgraft_raft_layer()->min_term = term + 1; /* in libraft's numbering */
 	recovering = true;
 	form(&alone);
 }
@@ -190,7 +190,7 @@ may_start(PgraftFormationState state, const char *why)
 		pgraft_config->hooks.lost(why);
 		return false;
 	}
-	if (state == PGRAFT_FORMATION_WHOLE && formed.node_id != pgraft_config->self.node_id)
+	if (state == PGRAFT_FORMATION_INTACT && formed.node_id != pgraft_config->self.node_id)
 	{
 		snprintf(message, sizeof message, "it belongs to node %d, but pgraft.node_id is %d", formed.node_id,
 				 pgraft_config->self.node_id);
@@ -216,7 +216,7 @@ pgraft_group_read(void)
 	if (!pgraft_formation_recovery(&files, &recovery_term, why, sizeof why))
 		pgraft_fatal("recover from this server's data", why);
 	found = pgraft_formation_read(&files, &formed, why, sizeof why);
-	if (found == PGRAFT_FORMATION_WHOLE && formed.promises &&
+	if (found == PGRAFT_FORMATION_INTACT && formed.promises &&
 		!pgraft_promises_read(&pgraft_raft_layer()->promises, files.promised_path, why, sizeof why))
 		found = PGRAFT_FORMATION_LOST;
 	return recovery_term != 0 || may_start(found, why);
@@ -231,7 +231,7 @@ pgraft_group_begin(uv_loop_t *own_loop, struct raft_uv_transport *own_transport)
 	transport = own_transport;
 	if (recovery_term != 0)
 		recover(recovery_term);
-	else if (found == PGRAFT_FORMATION_WHOLE)
+	else if (found == PGRAFT_FORMATION_INTACT)
 		resume();
 	else if (!pgraft_formation_consumed(&files) && pgraft_formation_has_token(&files) && initial->n > 0)
 		form(initial);
@@ -259,9 +259,9 @@ pgraft_group_form(char *err, size_t err_size)
 }
 
 void
-pgraft_group_give_up(void)
+pgraft_group_discard(void)
 {
-	pgraft_expect("note that this server has to be added again", pgraft_formation_give_up(&files));
+	pgraft_expect("note that this server has to be added again", pgraft_formation_discard(&files));
 }
 
 /* ---- group state ---- */
@@ -283,7 +283,7 @@ pgraft_group_known_index(void)
 bool
 pgraft_group_is_certain(void)
 {
-	return pgraft_raft_running() && !pgraft_group_is_joining() && !pgraft_raft_configuration_changes() &&
+	return pgraft_raft_running() && !pgraft_group_is_joining() && !pgraft_raft_configuration_pending() &&
 		   pgraft_raft_configuration_index() > formed.joined_at;
 }
 

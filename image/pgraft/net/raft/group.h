@@ -31,7 +31,7 @@ extern void pgraft_group_join(const PgraftMembershipNotice *invitation);
 extern void pgraft_group_tick(void);
 
 /* Marks this server's Raft state as void. The next start clears it (safety.md R4). */
-extern void pgraft_group_give_up(void);
+extern void pgraft_group_discard(void);
 
 /* "": unknown, or no group. */
 extern const char *pgraft_group_id(void);

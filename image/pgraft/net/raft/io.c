@@ -41,7 +41,7 @@ is_for_libraft(struct raft_io *io, const struct raft_message *message)
 
 /* A snapshot that arrives while another is being written makes libraft dereference NULL. The leader resends it. */
 static bool
-came_while_one_is_written(const struct raft_message *message)
+is_overlapping_snapshot(const struct raft_message *message)
 {
 	return message->type == RAFT_INSTALL_SNAPSHOT && pgraft_io_layer->snapshot_stored != NULL;
 }
@@ -58,7 +58,7 @@ pgraft_io_receive(struct raft_io *io, struct raft_message *message)
 		pgraft_io_layer->last_seen_ms[message->server_id] = pgraft_now_ms();
 	if (is_warming(message))
 		return;
-	if (came_while_one_is_written(message))
+	if (is_overlapping_snapshot(message))
 	{
 		pgraft_raft_message_drop(message);
 		return;

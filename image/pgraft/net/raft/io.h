@@ -24,7 +24,7 @@ typedef struct PgraftIo
 	int64_t last_seen_ms[PGRAFT_MAX_NODES + 1]; /* by node id */
 	raft_id self;
 	bool joining;		   /* safety.md R4: must neither vote nor accept leadership yet */
-	raft_term least_term;  /* a sole voter starts above this term */
+	raft_term min_term;	   /* a sole voter starts above this term */
 	raft_term stored_term; /* the term and vote in libraft's files */
 	raft_id stored_vote;
 	PgraftPromises promises;		 /* if open, libraft's files are checked against them */
@@ -41,7 +41,7 @@ typedef struct PgraftIo
 	void (*fatal)(const char *message);
 } PgraftIo;
 
-/* Installs the layer; a process has only one. The caller sets the callbacks, self, joining, least_term and promises. */
+/* Installs the layer; a process has only one. The caller sets the callbacks, self, joining, min_term and promises. */
 extern void pgraft_io_wrap(PgraftIo *layer, struct raft_io *io);
 
 /* Filters a validated message (raft_message.h) and passes it to libraft. Takes ownership of its buffers. */

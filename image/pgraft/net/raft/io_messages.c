@@ -56,17 +56,17 @@ contradicts_log(const struct raft *raft, const struct raft_append_entries *appen
  * dereference NULL at the next entry. The leader resends it.
  */
 static bool
-brings_back_too_soon(const struct raft *raft, const struct raft_append_entries *append)
+resends_in_flight_entry(const struct raft *raft, const struct raft_append_entries *append)
 {
-	bool anew = false;
+	bool diverged = false;
 
 	for (unsigned i = 0; i < append->n_entries; i++)
 	{
 		const raft_index index = append->prev_log_index + 1 + i;
 		const raft_term term = append->entries[i].term;
 
-		anew = anew || term_at(raft, index) != term;
-		if (anew && pgraft_io_is_being_written(index, term))
+		diverged = diverged || term_at(raft, index) != term;
+		if (diverged && pgraft_io_is_being_written(index, term))
 			return true;
 	}
 	return false;
@@ -75,7 +75,7 @@ brings_back_too_soon(const struct raft *raft, const struct raft_append_entries *
 static bool
 is_harmful_append(const struct raft *raft, const struct raft_append_entries *append)
 {
-	return contradicts_log(raft, append) || brings_back_too_soon(raft, append);
+	return contradicts_log(raft, append) || resends_in_flight_entry(raft, append);
 }
 
 /* A term has only one leader. */
@@ -87,7 +87,7 @@ is_second_leader(struct raft *raft, raft_term term)
 
 /* A stale leader's message is harmless: libraft rejects it and replies with the current term. */
 static bool
-is_past_leader(const struct raft *raft, raft_term term)
+is_stale_leader(const struct raft *raft, raft_term term)
 {
 	return term < raft_current_term(raft);
 }
@@ -102,10 +102,10 @@ pgraft_io_is_harmful(struct raft *raft, const struct raft_message *message)
 	{
 		case RAFT_APPEND_ENTRIES:
 			return is_second_leader(raft, append->term) ||
-				   (!is_past_leader(raft, append->term) && is_harmful_append(raft, append));
+				   (!is_stale_leader(raft, append->term) && is_harmful_append(raft, append));
 		case RAFT_INSTALL_SNAPSHOT:
 			return is_second_leader(raft, install->term) ||
-				   (!is_past_leader(raft, install->term) &&
+				   (!is_stale_leader(raft, install->term) &&
 					contradicts_committed(raft, install->last_index, install->last_term));
 		case RAFT_REQUEST_VOTE: /* libraft would grant the vote to a server other than the sender */
 			return message->request_vote.candidate_id != message->server_id;
@@ -128,7 +128,7 @@ end_before_next_configuration(struct raft_append_entries *append)
 
 /* If a message ends before the commit index, libraft would move the commit index back to that end. */
 static void
-take_nothing_committed_back(const struct raft *raft, struct raft_append_entries *append)
+keep_commit_index(const struct raft *raft, struct raft_append_entries *append)
 {
 	if (append->prev_log_index + append->n_entries < raft->commit_index && append->leader_commit > raft->commit_index)
 		append->leader_commit = raft->commit_index;
@@ -154,5 +154,5 @@ pgraft_io_adapt(const struct raft *raft, struct raft_message *message)
 	if (message->type != RAFT_APPEND_ENTRIES)
 		return;
 	end_before_next_configuration(&message->append_entries);
-	take_nothing_committed_back(raft, &message->append_entries);
+	keep_commit_index(raft, &message->append_entries);
 }

@@ -325,7 +325,7 @@ load(struct raft_io *io, raft_term *term, raft_id *voted_for, struct raft_snapsh
 		return rc;
 	if (pgraft_io_layer->joining)
 		pgraft_io_layer->stuck_joining();
-	*term = (*term > pgraft_io_layer->least_term ? *term : pgraft_io_layer->least_term) + 1;
+	*term = (*term > pgraft_io_layer->min_term ? *term : pgraft_io_layer->min_term) + 1;
 	*voted_for = 0;
 	pgraft_io_layer->counters.elections++;
 	return set_term(io, *term);

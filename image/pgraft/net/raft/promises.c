@@ -23,7 +23,7 @@
 
 /* FNV-1a. Each step is invertible, so any single wrong byte changes the hash. */
 static uint64_t
-promise_check_of(const char *text, size_t size)
+checksum(const char *text, size_t size)
 {
 	uint64_t hash = UINT64_C(0xcbf29ce484222325);
 
@@ -39,7 +39,7 @@ write_line(char *line, uint64_t number, const PgraftPromise *promise)
 	const size_t size = LINE_SIZE + 1;
 	int n = snprintf(line, size, FIELDS, number, promise->term, promise->vote, promise->last);
 
-	snprintf(line + n, size - (size_t) n, "%016" PRIx64 "\n", promise_check_of(line, (size_t) n));
+	snprintf(line + n, size - (size_t) n, "%016" PRIx64 "\n", checksum(line, (size_t) n));
 }
 
 static bool
@@ -128,7 +128,7 @@ pgraft_promises_read(PgraftPromises *promises, const char *path, char *why, size
 	if (rc == 0)
 		rc = open_file(promises, path);
 	if (rc != 0)
-		snprintf(why, why_size, "what it has promised cannot be told from \"%s\": %s", path,
+		snprintf(why, why_size, "its promised term, vote and log end cannot be read from \"%s\": %s", path,
 				 rc == EBADMSG || rc == EFBIG ? "it is damaged" : strerror(rc));
 	return rc == 0;
 }

@@ -22,7 +22,7 @@
 #define TICK_MS 10
 
 /* On each tick, a leader sends a heartbeat to every server that it has not written to for this long. */
-#define LEAST_SILENCE_MS 1
+#define MIN_IDLE_MS 1
 
 static struct raft raft;
 static struct raft_io io;
@@ -30,7 +30,7 @@ static PgraftIo layer;
 static PgraftRaftListener listener;
 static bool running;
 static unsigned tick_count;
-static uint64_t commit_told; /* leader: the last commit index sent to the followers */
+static uint64_t commit_sent; /* leader: the last commit index sent to the followers */
 
 /* libraft's terms are one higher than pgraft's (core/types.h). */
 static uint64_t
@@ -93,7 +93,7 @@ pgraft_raft_start(void)
 	raft_set_heartbeat_timeout(&raft, TICK_MS);
 	if (raft_start(&raft) != 0)
 		pgraft_fatal("start Raft", raft_errmsg(&raft));
-	raft_set_heartbeat_timeout(&raft, LEAST_SILENCE_MS);
+	raft_set_heartbeat_timeout(&raft, MIN_IDLE_MS);
 	running = true;
 }
 
@@ -186,7 +186,7 @@ pgraft_raft_configuration_index(void)
 }
 
 bool
-pgraft_raft_configuration_changes(void)
+pgraft_raft_configuration_pending(void)
 {
 	return raft.configuration_uncommitted_index != 0;
 }
@@ -294,7 +294,7 @@ pgraft_raft_describe(PgraftRaftStatus *status)
 	status->last_applied = raft_last_applied(&raft);
 	status->log_entries = status->last_index - raft.trail.offset;
 	status->snapshot_index = raft.trail.snapshot.index;
-	status->configuration_committed = !pgraft_raft_configuration_changes();
+	status->configuration_committed = !pgraft_raft_configuration_pending();
 	status->configuration_index =
 		status->configuration_committed ? raft.configuration_committed_index : raft.configuration_uncommitted_index;
 	describe_peers(status);
@@ -315,16 +315,16 @@ pgraft_raft_tick(void)
 }
 
 void
-pgraft_raft_tell_commits(void)
+pgraft_raft_broadcast_commit(void)
 {
 	uint64_t commit_index = raft_commit_index(&raft);
 
-	if (raft_state(&raft) != RAFT_LEADER || commit_index == commit_told)
+	if (raft_state(&raft) != RAFT_LEADER || commit_index == commit_sent)
 		return;
-	commit_told = commit_index;
+	commit_sent = commit_index;
 	raft_set_heartbeat_timeout(&raft, 0);
 	pgraft_raft_tick();
-	raft_set_heartbeat_timeout(&raft, LEAST_SILENCE_MS);
+	raft_set_heartbeat_timeout(&raft, MIN_IDLE_MS);
 }
 
 /*

@@ -42,7 +42,7 @@ extern const struct raft_server *pgraft_raft_server(int32_t node_id);
 
 /* The index of the latest committed configuration, and whether an uncommitted one follows it. */
 extern uint64_t pgraft_raft_configuration_index(void);
-extern bool pgraft_raft_configuration_changes(void);
+extern bool pgraft_raft_configuration_pending(void);
 
 /* A member's match index; 0 unless this server leads. For this server itself, its last index. */
 extern uint64_t pgraft_raft_match_index(int32_t node_id);
@@ -65,7 +65,7 @@ extern void pgraft_raft_receive(struct raft_message *message);
 extern void pgraft_raft_tick(void);
 
 /* Sends a new commit index to the followers immediately. Call in each loop iteration. */
-extern void pgraft_raft_tell_commits(void);
+extern void pgraft_raft_broadcast_commit(void);
 
 /* Keep the streams to the other members open: see raft_node.c. */
 extern void pgraft_raft_warm_streams(void);

@@ -83,7 +83,7 @@ proof_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 	}
 	if (pgraft_learn_caller_address(c))
 		end_resolving(t, c->greeting.peer.address);
-	t->config.peer_met(&c->greeting.peer);
+	t->config.peer_authenticated(&c->greeting.peer);
 	pass_on(t, &c->greeting, pgraft_connection_release(c));
 	free(c);
 }
@@ -161,7 +161,7 @@ pgraft_accept(uv_stream_t *listener, int status)
 		return;
 	}
 	name_remote(c);
-	if (t->n_incoming > PGRAFT_MAX_PENDING_GREETINGS || pending_of_host(t, c->remote) > PGRAFT_MAX_PENDING_OF_HOST)
+	if (t->n_incoming > PGRAFT_MAX_PENDING_GREETINGS || pending_of_host(t, c->remote) > PGRAFT_MAX_PENDING_PER_HOST)
 	{
 		refuse_because(c, "too many greetings at a time");
 		return;

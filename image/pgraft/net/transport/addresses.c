@@ -8,7 +8,7 @@
 #include "core/cluster_spec.h"
 #include "net/transport/transport_private.h"
 
-static PgraftKnownAddress *
+static PgraftCachedAddress *
 find(PgraftTransport *t, const char *address)
 {
 	for (size_t i = 0; i < sizeof t->known / sizeof t->known[0]; i++)
@@ -17,16 +17,16 @@ find(PgraftTransport *t, const char *address)
 	return NULL;
 }
 
-const PgraftKnownAddress *
-pgraft_known_address(PgraftTransport *t, const char *address)
+const PgraftCachedAddress *
+pgraft_cached_address(PgraftTransport *t, const char *address)
 {
 	return address[0] == '\0' ? NULL : find(t, address);
 }
 
 void
-pgraft_keep_address(PgraftTransport *t, const char *address, const struct sockaddr_in *sockaddr)
+pgraft_cache_address(PgraftTransport *t, const char *address, const struct sockaddr_in *sockaddr)
 {
-	PgraftKnownAddress *known = find(t, address);
+	PgraftCachedAddress *known = find(t, address);
 
 	if (known == NULL)
 		known = find(t, "");
@@ -40,14 +40,14 @@ pgraft_keep_address(PgraftTransport *t, const char *address, const struct sockad
 void
 pgraft_doubt_address(PgraftTransport *t, const char *address)
 {
-	PgraftKnownAddress *known = find(t, address);
+	PgraftCachedAddress *known = find(t, address);
 
 	if (known != NULL)
 		known->doubtful = true;
 }
 
 static bool
-is_called_from(const PgraftConnection *c, struct sockaddr_in *sockaddr)
+get_remote_address(const PgraftConnection *c, struct sockaddr_in *sockaddr)
 {
 	int size = sizeof *sockaddr;
 
@@ -55,12 +55,12 @@ is_called_from(const PgraftConnection *c, struct sockaddr_in *sockaddr)
 }
 
 void
-pgraft_keep_peer_address(PgraftConnection *c)
+pgraft_cache_peer_address(PgraftConnection *c)
 {
 	struct sockaddr_in sockaddr;
 
-	if (is_called_from(c, &sockaddr))
-		pgraft_keep_address(c->t, c->address, &sockaddr);
+	if (get_remote_address(c, &sockaddr))
+		pgraft_cache_address(c->t, c->address, &sockaddr);
 }
 
 /*
@@ -72,16 +72,16 @@ bool
 pgraft_learn_caller_address(PgraftConnection *c)
 {
 	const char *address = c->greeting.peer.address;
-	const PgraftKnownAddress *known = pgraft_known_address(c->t, address);
+	const PgraftCachedAddress *known = pgraft_cached_address(c->t, address);
 	struct sockaddr_in sockaddr;
 	char host[PGRAFT_ADDRESS_SIZE];
 	char why[256];
 	uint16_t port;
 
-	if ((known != NULL && !known->doubtful) || !is_called_from(c, &sockaddr) ||
+	if ((known != NULL && !known->doubtful) || !get_remote_address(c, &sockaddr) ||
 		!pgraft_address_parse(address, host, sizeof host, &port, why, sizeof why))
 		return false;
 	sockaddr.sin_port = htons(port);
-	pgraft_keep_address(c->t, address, &sockaddr);
+	pgraft_cache_address(c->t, address, &sockaddr);
 	return true;
 }

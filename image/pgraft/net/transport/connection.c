@@ -14,7 +14,7 @@
 #include "net/transport/transport_private.h"
 
 /* A busy network can stall this long, however short the election timeout is. */
-#define LEAST_USER_TIMEOUT_MS 1000
+#define MIN_USER_TIMEOUT_MS 1000
 
 static void
 begin_greeting(PgraftGreeting *greeting, const PgraftTransportConfig *config)
@@ -71,7 +71,7 @@ pgraft_connection_tune(const PgraftTransport *t, uv_tcp_t *tcp)
 {
 	int one = 1;
 	int three = 3;
-	unsigned user_timeout = t->config.silence_ms > LEAST_USER_TIMEOUT_MS ? t->config.silence_ms : LEAST_USER_TIMEOUT_MS;
+	unsigned user_timeout = t->config.silence_ms > MIN_USER_TIMEOUT_MS ? t->config.silence_ms : MIN_USER_TIMEOUT_MS;
 	int fd;
 
 	uv_tcp_nodelay(tcp, 1);
@@ -161,7 +161,7 @@ pgraft_connection_release(PgraftConnection *c)
 }
 
 static void
-give_buffer(uv_handle_t *handle, size_t suggested_size, uv_buf_t *buf)
+alloc_buffer(uv_handle_t *handle, size_t suggested_size, uv_buf_t *buf)
 {
 	PgraftConnection *c = handle->data;
 
@@ -173,7 +173,7 @@ pgraft_connection_read(PgraftConnection *c, uint8_t *into, size_t size, uv_read_
 {
 	c->reading = into;
 	c->missing = size;
-	if (uv_read_start((uv_stream_t *) c->tcp, give_buffer, cb) != 0)
+	if (uv_read_start((uv_stream_t *) c->tcp, alloc_buffer, cb) != 0)
 		pgraft_connection_abort(c);
 }
 

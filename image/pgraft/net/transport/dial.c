@@ -30,8 +30,8 @@ proof_written(uv_write_t *write, int status)
 		pgraft_connection_abort(c);
 		return;
 	}
-	pgraft_keep_peer_address(c);
-	t->config.peer_met(&c->greeting.peer);
+	pgraft_cache_peer_address(c);
+	t->config.peer_authenticated(&c->greeting.peer);
 	c->done(c->done_arg, pgraft_connection_release(c), 0, "");
 	free(c);
 }
@@ -70,7 +70,7 @@ hello_written(uv_write_t *write, int status)
 }
 
 static void
-say_hello(PgraftConnection *c)
+send_hello(PgraftConnection *c)
 {
 	uv_buf_t buf = uv_buf_init((char *) c->greeting.hello, sizeof c->greeting.hello);
 
@@ -82,7 +82,7 @@ say_hello(PgraftConnection *c)
 }
 
 static void
-kept_address_closed(uv_handle_t *handle)
+cached_address_closed(uv_handle_t *handle)
 {
 	PgraftConnection *c = handle->data;
 
@@ -104,11 +104,11 @@ dial_connected(uv_connect_t *connect, int status)
 	if (status != 0)
 		c->failure = uv_strerror(status);
 	if (status == 0)
-		say_hello(c);
+		send_hello(c);
 	else if (c->resolved)
 		pgraft_connection_abort(c);
 	else
-		uv_close((uv_handle_t *) c->tcp, kept_address_closed);
+		uv_close((uv_handle_t *) c->tcp, cached_address_closed);
 }
 
 static void
@@ -126,7 +126,7 @@ name_resolved(uv_getaddrinfo_t *resolver, int status, struct addrinfo *found)
 
 	c->resolving = false;
 	if (status == 0)
-		pgraft_keep_address(c->t, c->address, (const struct sockaddr_in *) found->ai_addr);
+		pgraft_cache_address(c->t, c->address, (const struct sockaddr_in *) found->ai_addr);
 	if (c->aborted)
 		pgraft_connection_maybe_free(c);
 	else if (status != 0)
@@ -183,7 +183,7 @@ pgraft_transport_dial(PgraftTransport *t, PgraftStreamKind kind, int32_t node_id
 					  PgraftDialled done, void *arg)
 {
 	PgraftConnection *c = pgraft_connection_new(t);
-	const PgraftKnownAddress *known;
+	const PgraftCachedAddress *known;
 
 	if (c == NULL)
 		return false;
@@ -193,7 +193,7 @@ pgraft_transport_dial(PgraftTransport *t, PgraftStreamKind kind, int32_t node_id
 	c->greeting.expected_peer = node_id;
 	snprintf(c->address, sizeof c->address, "%s", address);
 	snprintf(c->remote, sizeof c->remote, "%.*s", (int) sizeof c->remote - 1, address);
-	known = pgraft_known_address(t, address);
+	known = pgraft_cached_address(t, address);
 	if (known != NULL && (!known->doubtful || is_being_resolved(t, address)))
 		connect_to(c, (const struct sockaddr *) &known->sockaddr);
 	else

@@ -8,8 +8,8 @@
  * AppendEntries	u64 term, u64 previous index, u64 previous term, u64 commit index, u64 n,
  *					n times (u64 term, u8 type, 3 zeros, u32 size); payload: each entry's data, padded to 8 bytes
  * its result		u64 term, u64 rejected, u64 last index, u16 features, u16 capacity
- * InstallSnapshot	u64 term, u64 last index, u64 last term, u64 configuration's index, u64 its size, configuration (raft_payload.c),
- *					u64 size; payload: that many bytes
+ * InstallSnapshot	u64 term, u64 last index, u64 last term, u64 configuration's index, u64 its size,
+ *					configuration (raft_payload.c), u64 size; payload: that many bytes
  * TimeoutNow		u64 term, u64 last index, u64 last term
  *
  * Like libraft, we ignore extra bytes in a header. A well-formed message is rejected only for values that no server
@@ -27,7 +27,7 @@
 #define NEWEST_RESULT_VERSION 2
 
 static bool
-raft_message_refuse(const char **why, const char *reason)
+reject(const char **why, const char *reason)
 {
 	*why = reason;
 	return false;
@@ -44,9 +44,9 @@ pgraft_raft_preamble_decode(const uint8_t *bytes, PgraftRaftPreamble *preamble, 
 	preamble->version = (uint8_t) (kind >> 16);
 	preamble->header_size = (size_t) size;
 	if (preamble->type < RAFT_APPEND_ENTRIES || preamble->type > RAFT_TIMEOUT_NOW)
-		return raft_message_refuse(why, "a Raft message has an unknown type");
+		return reject(why, "a Raft message has an unknown type");
 	if (size == 0 || size > PGRAFT_RAFT_HEADER_MAX)
-		return raft_message_refuse(why, "no Raft message has a header of that size");
+		return reject(why, "no Raft message has a header of that size");
 	return true;
 }
 
@@ -239,5 +239,5 @@ pgraft_raft_header_decode(const PgraftRaftPreamble *preamble, const uint8_t *hea
 		*payload_size <= PGRAFT_RAFT_PAYLOAD_MAX)
 		return true;
 	pgraft_raft_message_drop(message);
-	return raft_message_refuse(why, "the header of a Raft message is cut off or a value in it is impossible");
+	return reject(why, "the header of a Raft message is cut off or a value in it is impossible");
 }

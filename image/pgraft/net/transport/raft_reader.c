@@ -7,14 +7,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#define FIRST_ROOM ((size_t) 64 * 1024)
+#define INITIAL_CAPACITY ((size_t) 64 * 1024)
 
 static void
 begin_part(PgraftRaftReader *reader, int part, size_t wanted)
 {
 	reader->part = part;
 	reader->wanted = wanted;
-	reader->filled = reader->room = 0;
+	reader->filled = reader->capacity = 0;
 	reader->bytes = NULL;
 }
 
@@ -33,31 +33,31 @@ pgraft_raft_reader_init(PgraftRaftReader *reader, raft_id from, const char *addr
 static bool
 grow(PgraftRaftReader *reader)
 {
-	size_t room = reader->room == 0 ? FIRST_ROOM : reader->room * 2;
+	size_t capacity = reader->capacity == 0 ? INITIAL_CAPACITY : reader->capacity * 2;
 	uint8_t *bytes;
 
-	if (room > reader->wanted)
-		room = reader->wanted;
-	bytes = raft_realloc(reader->bytes, room);
+	if (capacity > reader->wanted)
+		capacity = reader->wanted;
+	bytes = raft_realloc(reader->bytes, capacity);
 	if (bytes == NULL)
 		return false;
 	reader->bytes = bytes;
-	reader->room = room;
+	reader->capacity = capacity;
 	return true;
 }
 
 size_t
-pgraft_raft_reader_room(PgraftRaftReader *reader, uint8_t **into)
+pgraft_raft_reader_buffer(PgraftRaftReader *reader, uint8_t **into)
 {
 	if (reader->part == PGRAFT_RAFT_PREAMBLE)
 	{
 		*into = reader->preamble_bytes + reader->filled;
 		return reader->wanted - reader->filled;
 	}
-	if (reader->filled == reader->room && !grow(reader))
+	if (reader->filled == reader->capacity && !grow(reader))
 		return 0;
 	*into = reader->bytes + reader->filled;
-	return reader->room - reader->filled;
+	return reader->capacity - reader->filled;
 }
 
 /* Ownership of the message's buffers passes to the receiver. */

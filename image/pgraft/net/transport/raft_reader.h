@@ -27,9 +27,9 @@ typedef struct PgraftRaftReader
 	} part;
 	uint8_t preamble_bytes[PGRAFT_RAFT_PREAMBLE_SIZE];
 	PgraftRaftPreamble preamble;
-	uint8_t *bytes; /* the header or payload */
-	size_t wanted;	/* size of the current part */
-	size_t room;	/* allocated size of `bytes` */
+	uint8_t *bytes;	 /* the header or payload */
+	size_t wanted;	 /* size of the current part */
+	size_t capacity; /* allocated size of `bytes` */
 	size_t filled;
 	struct raft_message message; /* while its payload is read */
 } PgraftRaftReader;
@@ -39,7 +39,7 @@ extern void pgraft_raft_reader_init(PgraftRaftReader *reader, raft_id from, cons
 									PgraftRaftReceiver receiver, void *arg);
 
 /* Points *into at the buffer for the next read and returns its size, or 0 when out of memory. */
-extern size_t pgraft_raft_reader_room(PgraftRaftReader *reader, uint8_t **into);
+extern size_t pgraft_raft_reader_buffer(PgraftRaftReader *reader, uint8_t **into);
 
 /* Consumes n bytes of that buffer. Returns false, with a static string in *why, if the stream must be closed. */
 extern bool pgraft_raft_reader_advance(PgraftRaftReader *reader, size_t n, const char **why);

@@ -32,17 +32,17 @@ end_stream(PgraftRaftStream *s)
 }
 
 static void
-raft_stream_give_room(uv_handle_t *handle, size_t suggested_size, uv_buf_t *buf)
+alloc_buffer(uv_handle_t *handle, size_t suggested_size, uv_buf_t *buf)
 {
 	PgraftRaftStream *s = handle->data;
 	uint8_t *into = NULL;
-	size_t room = pgraft_raft_reader_room(&s->reader, &into);
+	size_t capacity = pgraft_raft_reader_buffer(&s->reader, &into);
 
-	*buf = uv_buf_init((char *) into, (unsigned) room);
+	*buf = uv_buf_init((char *) into, (unsigned) capacity);
 }
 
 static void
-heard(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
+on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 {
 	PgraftRaftStream *s = stream->data;
 	const char *why;
@@ -88,7 +88,7 @@ pgraft_raft_streams_accept(PgraftTransport *t, const PgraftIdentity *peer, uv_st
 		end_stream(t->raft_streams[peer->node_id]);
 	t->raft_streams[peer->node_id] = s;
 	t->n_raft_streams++;
-	if (uv_read_start(stream, raft_stream_give_room, heard) != 0)
+	if (uv_read_start(stream, alloc_buffer, on_read) != 0)
 		end_stream(s);
 }
 

@@ -31,7 +31,7 @@ typedef struct PgraftTransportConfig
 	unsigned silence_ms; /* drop a peer that acknowledges nothing for this long */
 	const PgraftCrypto *crypto;
 	void (*log)(const char *message);
-	void (*peer_met)(const PgraftIdentity *peer);
+	void (*peer_authenticated)(const PgraftIdentity *peer);
 	/* Takes ownership of an incoming PGRAFT_STREAM_PEER stream. */
 	void (*peer_stream)(int32_t node_id, uv_stream_t *stream);
 	/* Receives a validated libraft message and takes ownership of its buffers. */

@@ -25,7 +25,7 @@
 #define PGRAFT_MAX_PENDING_GREETINGS 64
 
 /* The limit per host, so that one host cannot lock out the others. A member needs two or three. */
-#define PGRAFT_MAX_PENDING_OF_HOST 16
+#define PGRAFT_MAX_PENDING_PER_HOST 16
 
 /* One connection whose greeting is under way, in either direction. */
 typedef struct PgraftConnection
@@ -60,12 +60,12 @@ typedef struct PgraftRaftStream
 	PgraftRaftReader reader;
 } PgraftRaftStream;
 
-typedef struct PgraftKnownAddress
+typedef struct PgraftCachedAddress
 {
 	char address[PGRAFT_ADDRESS_SIZE]; /* "" : unused */
 	struct sockaddr_in sockaddr;
 	bool doubtful; /* the last dial got no reply, or reached another server */
-} PgraftKnownAddress;
+} PgraftCachedAddress;
 
 struct PgraftTransport
 {
@@ -84,7 +84,7 @@ struct PgraftTransport
 	PgraftRefusals refusals;
 	PgraftRaftStream *raft_streams[PGRAFT_MAX_NODES + 1]; /* by node id */
 	int n_raft_streams;									  /* includes closing streams */
-	PgraftKnownAddress known[PGRAFT_MAX_NODES * 2];
+	PgraftCachedAddress known[PGRAFT_MAX_NODES * 2];
 };
 
 /* transport.c */
@@ -102,10 +102,10 @@ extern uv_stream_t *pgraft_connection_release(PgraftConnection *c);
 extern void pgraft_connection_maybe_free(PgraftConnection *c);
 
 /* addresses.c */
-extern const PgraftKnownAddress *pgraft_known_address(PgraftTransport *t, const char *address);
-extern void pgraft_keep_address(PgraftTransport *t, const char *address, const struct sockaddr_in *sockaddr);
+extern const PgraftCachedAddress *pgraft_cached_address(PgraftTransport *t, const char *address);
+extern void pgraft_cache_address(PgraftTransport *t, const char *address, const struct sockaddr_in *sockaddr);
 extern void pgraft_doubt_address(PgraftTransport *t, const char *address);
-extern void pgraft_keep_peer_address(PgraftConnection *c);
+extern void pgraft_cache_peer_address(PgraftConnection *c);
 
 /* Returns true if it cached the caller's source address. */
 extern bool pgraft_learn_caller_address(PgraftConnection *c);

@@ -4,7 +4,7 @@ import { eventually } from '../../support/eventually.js';
 import { leading, MemberGroup, type Member, type MemberStatus } from './member-group.js';
 
 const electionTimeout = 1_000;
-const none = { term: 0, end: 0, links: 0 };
+const none = { term: 0, end: 0, entries: 0 };
 
 describe('a member that is alone', () => {
   let group: MemberGroup;
@@ -54,8 +54,8 @@ describe('three members', () => {
 
   it('hear from the leader that it serves, and how far its WAL is', async () => {
     for (const member of group.members) {
-      const { beat } = await member.shows('a promotion', (status) => status.beat.promotion !== 0);
-      expect(beat).toEqual({ term: 1, promotion: 1, flush: 0x5000 });
+      const { heartbeat } = await member.shows('a promotion', (status) => status.heartbeat.promotion !== 0);
+      expect(heartbeat).toEqual({ term: 1, promotion: 1, flush: 0x5000 });
     }
   });
 
@@ -79,8 +79,8 @@ describe('three members', () => {
     await first.shows('the report', (status) => reportOf(status, second.id)?.end === 4096);
     second.tell(`report ${term} 5000`);
     const seen = await first.shows('the newer report', (status) => reportOf(status, second.id)?.end === 5000);
-    expect(reportOf(seen, second.id)).toEqual({ term, end: 5000, links: 8 });
-    expect(reportOf(seen, first.id)).toEqual({ term, end: 1024, links: 8 });
+    expect(reportOf(seen, second.id)).toEqual({ term, end: 5000, entries: 8 });
+    expect(reportOf(seen, first.id)).toEqual({ term, end: 1024, entries: 8 });
     expect(reportOf(seen, third.id)).toEqual(none);
     expect(reportOf(await third.status(), second.id)).toEqual(none);
   });
@@ -90,7 +90,7 @@ describe('three members', () => {
       expect(group.file(id, 'members')).toBe('1 127.0.0.1 5432\n2 127.0.0.1 5433\n3 127.0.0.1 5434\n');
   });
 
-  it('one that was killed is linked again when it comes back, and is asked for its report anew', async () => {
+  it('one that was killed is connected again when it comes back, and is asked for its report again', async () => {
     const first = await leader();
     const [second] = others(first) as [Member];
     const { term } = await first.status();
@@ -98,12 +98,12 @@ describe('three members', () => {
     await first.shows('it unreachable', (s) => s.peers.some(({ id, reachable }) => id === second.id && !reachable));
     await group.start(second.id);
     const again = group.member(second.id);
-    await again.shows('the beat', ({ beat }) => beat.term === term);
+    await again.shows('the heartbeat', ({ heartbeat }) => heartbeat.term === term);
     again.tell(`report ${term} 6000`);
     await first.shows('its new report', (status) => reportOf(status, second.id)?.end === 6000);
   });
 
-  it('one that was cut off from its name server, too, links itself with who calls it', async () => {
+  it('one that was cut off from its name server, too, dials back the peers that connect to it', async () => {
     const first = await leader();
     const [second] = others(first) as [Member];
     const { term } = await first.status();
@@ -111,12 +111,12 @@ describe('three members', () => {
     await first.shows('it unreachable', (s) => s.peers.some(({ id, reachable }) => id === second.id && !reachable));
     await group.startUnresolving(second.id);
     const again = group.member(second.id);
-    await again.shows('its links with both', ({ linked }) => linked === 2);
+    await again.shows('its peer connections with both', ({ connected }) => connected === 2);
     again.tell(`report ${term} 7000`);
     await first.shows('its report', (status) => reportOf(status, second.id)?.end === 7000);
   });
 
-  it('R15: when a majority is silent the lease runs from the last beat that it can have answered', async () => {
+  it('R15: when a majority is silent the lease runs from the last heartbeat that it can have answered', async () => {
     const first = await leader();
     group.signal('STOP', others(first));
     const { now: silent } = await first.status();
@@ -132,7 +132,7 @@ describe('three members', () => {
     await leader();
   });
 
-  it('R15: an answer that comes late renews the lease only from the beat that it is of', async () => {
+  it('R15: a late acknowledgement renews the lease only from the heartbeat that it is of', async () => {
     const first = await leader();
     const rest = others(first);
     group.signal('STOP', rest);

@@ -1,12 +1,12 @@
 /*
- * moves.h
+ * transitions.h
  *	  Checks state transitions against a table.
  *
  * A transition missing from the table is a bug. The member then exits and restarts, which clients survive, instead of
  * running in an unforeseen state.
  */
-#ifndef PGRAFT_MOVES_H
-#define PGRAFT_MOVES_H
+#ifndef PGRAFT_TRANSITIONS_H
+#define PGRAFT_TRANSITIONS_H
 
 #include <stdio.h>
 
@@ -17,13 +17,13 @@
 
 /* Exits unless the table allows the transition. */
 static inline void
-pgraft_check_move(const unsigned *allowed, unsigned from, unsigned to, const char *what)
+pgraft_check_transition(const unsigned *allowed, unsigned from, unsigned to, const char *what)
 {
 	char why[64];
 
 	if ((allowed[from] & PGRAFT_TO(to)) != 0)
 		return;
-	snprintf(why, sizeof why, "no move leads from state %u to state %u", from, to);
+	snprintf(why, sizeof why, "invalid transition from state %u to state %u", from, to);
 	pgraft_fatal(what, why);
 }
 
