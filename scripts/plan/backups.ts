@@ -3,25 +3,25 @@ import { z } from 'zod';
 import { scheduleText, type BackupSettings } from '../../cluster/backup-settings.js';
 import { count } from './format.js';
 
-/** As Terraform has them before and after; undefined for none. */
+/** The backup settings before and after the deploy; undefined means off. */
 export interface BackupChange {
   readonly before: BackupSettings | undefined;
   readonly after: BackupSettings | undefined;
 }
 
-const known = z.object({
+const schema = z.object({
   schedule: z.string(),
   days: z.number(),
   waiting: z.number(),
   s3: z.object({ bucket: z.string(), endpoint: z.string(), region: z.string(), path: z.string() }).optional(),
 });
 
-/** What Join was told. */
-export function backupTold(text: unknown): BackupSettings | undefined {
-  return typeof text === 'string' ? known.parse(JSON.parse(text)) : undefined;
+/** Parses the backup settings passed to the join hook. */
+export function parseBackupSettings(text: unknown): BackupSettings | undefined {
+  return typeof text === 'string' ? schema.parse(JSON.parse(text)) : undefined;
 }
 
-/** Undefined where nothing changes for them. */
+/** Undefined if the backup settings do not change. */
 export function backupSentence({ before, after }: BackupChange): string | undefined {
   if (JSON.stringify(before) === JSON.stringify(after)) return undefined;
   if (after === undefined) {

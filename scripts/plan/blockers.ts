@@ -1,8 +1,8 @@
-/** What a plan would destroy, or break for good. Pure. */
+/** Finds changes that would destroy data or permanently break the cluster. Pure. */
 import { fewestLeft, toleratedFailures } from '../../cluster/quorum.js';
 import { isOutOfReach } from '../../cluster/roll-order.js';
 import type { NodeChange } from './changes.js';
-import { refused, told, type Facts, type Finding, type ReviewInput } from './situation.js';
+import { refused, finding, type Facts, type Finding, type ReviewInput } from './situation.js';
 import { containers, count, list } from './format.js';
 
 export function blockersOf(input: ReviewInput, facts: Facts): Finding[] {
@@ -24,7 +24,7 @@ function replacedVolumes(nodes: readonly NodeChange[]): Finding[] {
   const stops =
     inUse.length === 0 ? '' : ` Docker refuses that while the container exists, and the deploy stops there.`;
   return [
-    told(
+    finding(
       `${volumes} would be deleted and recreated, although ${replaced.length === 1 ? 'that server stays' : 'those servers stay'} ` +
         `(because of ${list(causes)}): each of them loses its copy of the data.${stops} Undo that change; with protectData such a plan is refused.`,
       inUse.length === 0 ? undefined : 'It stops at the first volume, which Docker does not give up.',
@@ -39,7 +39,7 @@ function removedMajority({ changes, shrinkBelowMajority }: ReviewInput, { voters
   const what = `The volumes of ${removed.length} of ${count(voters.length, 'voter')} are removed, which is a majority`;
   return shrinkBelowMajority
     ? [
-        told(
+        finding(
           `${what}; shrinkBelowMajority allows it. Servers leave one by one, each after the others have all that was acknowledged.`,
         ),
       ]
@@ -56,7 +56,7 @@ function lostMajority(nodes: readonly NodeChange[], { voters }: Facts): Finding[
   if (lost.length === 0 || lost.length <= toleratedFailures(voters.length)) return [];
   const rest = voters.length - lost.length;
   return [
-    told(
+    finding(
       `The volumes of ${containers(lost)} are gone, and with them a majority: what is left (${rest} of ${voters.length}) cannot elect, ` +
         'and a deploy invents no data, so it fails. See npm run recover' +
         (rest === 0 ? ', and your backups.' : '.'),
@@ -67,7 +67,9 @@ function lostMajority(nodes: readonly NodeChange[], { voters }: Facts): Finding[
 
 function networkBlocker({ changes: { network } }: ReviewInput): Finding[] {
   if (network !== 'replaced' && network !== 'removed') return [];
-  return [told(`The cluster's network is ${network}: the servers lose each other, and writes stop. Undo that change.`)];
+  return [
+    finding(`The cluster's network is ${network}: the servers lose each other, and writes stop. Undo that change.`),
+  ];
 }
 
 function raftPortBlocker(nodes: readonly NodeChange[]): Finding[] {

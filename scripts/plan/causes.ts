@@ -1,4 +1,4 @@
-/** Which setting makes a server's container change, from the attributes that differ. Pure. */
+/** Maps a container's changed attributes back to the settings that caused them. Pure. */
 import { contentOf } from '../../cluster/image-tag.js';
 import {
   definitionLabel,
@@ -11,16 +11,16 @@ import { shownValue } from './redact.js';
 import type { Attributes, ResourceChange } from './terraform-plan.js';
 
 export interface Cause {
-  /** Key of the context of cdktf.json, `postgresSettings.<name>`, or where else it comes from. */
+  /** A context key of cdktf.json, `postgresSettings.<name>`, or a description of another source. */
   readonly setting: string;
-  /** As far as it is known and may be shown. */
+  /** The old and new values, if known, with secrets redacted. */
   readonly from?: string | undefined;
   readonly to?: string | undefined;
 }
 
 export const releaseSetting = 'postgresRelease';
 
-/** Why `change` is planned: what differs, by setting, each once. */
+/** The settings that cause `change`, without duplicates. */
 export function causesOf(change: ResourceChange): Cause[] {
   if (change.reason === 'replace_because_tainted') {
     return [{ setting: 'an earlier deploy, which was broken off while it made this' }];
@@ -45,10 +45,10 @@ export function postgresCauses(before: string, after: string): Cause[] {
     }));
 }
 
-/** What stands for a setting that is not given. */
+/** Placeholder for a setting without a value. */
 const unset = 'unset';
 
-/** The settings of PostgreSQL among `causes`; the values of those that are not given are undefined. */
+/** The PostgreSQL settings among `causes`; unset values become undefined. */
 export function settingChanges(causes: readonly Cause[]) {
   const given = (value: string | undefined) => (value === unset ? undefined : value);
   return causes.flatMap(({ setting, from, to }) => {
@@ -66,7 +66,7 @@ function differingKeys({ before = {}, after = {}, unknown }: ResourceChange): st
   return [...keys].filter((key) => unknown[key] !== true && canonical(before[key]) !== canonical(after[key])).sort();
 }
 
-/** Terraform's sets come in any order; nothing, an empty list and null are the same to it. */
+/** Normalizes a value for comparison: Terraform's sets are unordered, and absent, null and empty are equal. */
 function canonical(value: unknown): string {
   if (value === undefined || value === null) return '[]';
   return Array.isArray(value)
@@ -86,7 +86,7 @@ function attributeCauses(key: string, before: Attributes, after: Attributes): Ca
     case 'env':
       return environmentCauses(variables(before[key]), variables(after[key]));
     case 'ports':
-      // Docker publishes none of a container that does not run
+      // Docker reports no published ports for a stopped container.
       if (canonical(before[key]) === '[]') return [{ setting: 'its container is stopped' }];
       return portCauses(ports(before[key]), ports(after[key]));
     case 'labels':
@@ -112,7 +112,7 @@ function memory(value: unknown): string {
   return typeof value === 'number' && value > 0 ? `${value} MiB` : 'no limit';
 }
 
-/** Packages have their own cause, from a label. */
+/** Ignores package changes, which packageCauses() reports from a label. */
 function imageCauses(from: string, to: string): Cause[] {
   return contentOf(from) === contentOf(to) ? [] : [{ setting: 'image/', from, to }];
 }
@@ -122,7 +122,7 @@ function packageCauses(before: readonly Label[], after: readonly Label[]): Cause
   return from === to ? [] : [{ setting: 'packages', from, to }];
 }
 
-/** A server for which no release was asked has one all the same: `from` is undefined then, for withReleases() to fill in. */
+/** If no release was pinned, `from` is undefined and withReleases() fills in the running release. */
 function releaseCauses(before: readonly Label[], after: readonly Label[]): Cause[] {
   const [from, to] = [before, after].map((all) => all.find(({ label }) => label === releaseLabel)?.value);
   return from === to ? [] : [{ setting: releaseSetting, from, to: to ?? unset }];
@@ -193,7 +193,7 @@ function labels(value: unknown): readonly Label[] {
   return Array.isArray(value) ? (value as Label[]) : [];
 }
 
-/** Without those that follow from something else that differs. */
+/** The labels, except those derived from a setting that is reported separately. */
 function ownLabels(value: unknown): readonly Label[] {
   const derived = ['pgraft.memory', packagesLabel, releaseLabel, definitionLabel];
   return labels(value).filter(({ label }) => !derived.includes(label));

@@ -1,13 +1,13 @@
-/** From Terraform's plan to what it means for the cluster: servers, volumes, network, addresses. Pure. */
+/** Translates Terraform's plan into changes to the cluster's servers, volumes, network and addresses. Pure. */
 import { containerName, maximumNodes, nodeName, volumeName } from '../../cluster/topology.js';
-import { backupSentence, backupTold } from './backups.js';
+import { backupSentence, parseBackupSettings } from './backups.js';
 import { causesOf, postgresCauses, type Cause } from './causes.js';
 import { exporterSentence, poolersSentence } from './sidecars.js';
 import type { Attributes, ResourceChange, TerraformPlan } from './terraform-plan.js';
 
 /**
- * - `restored`: it was deployed, its container is gone, and it is recreated
- * - `updated`: its container changes in place and goes on running
+ * - `restored`: the server was deployed, but its container is gone and will be recreated
+ * - `updated`: the container changes in place and keeps running
  */
 export type NodeAction = 'none' | 'added' | 'removed' | 'replaced' | 'updated' | 'restored';
 /**
@@ -27,17 +27,17 @@ export interface NodeChange {
 }
 
 export interface ClusterChanges {
-  /** Terraform would change anything at all. */
+  /** Whether Terraform would change anything. */
   readonly any: boolean;
   /** Every server that is deployed or declared, by id. */
   readonly nodes: readonly NodeChange[];
-  /** Ids. */
+  /** Node ids before and after the deploy. */
   readonly deployed: readonly number[];
   readonly declared: readonly number[];
   /** The image that is built; undefined when none is. */
   readonly image: string | undefined;
   readonly network: 'kept' | 'new' | 'replaced' | 'removed' | 'lost';
-  /** Settings that running servers take over by a reload. */
+  /** Settings that running servers apply with a reload. */
   readonly reloads: readonly Cause[];
   /** Undefined where nothing changes for backups. */
   readonly backups: string | undefined;
@@ -45,7 +45,7 @@ export interface ClusterChanges {
   readonly poolers: string | undefined;
   /** Undefined where nothing changes for Prometheus. */
   readonly exporter: string | undefined;
-  /** Create hooks that run although no server changes: an earlier deploy did not come to its end. */
+  /** Create hooks that run although no server changes, because an earlier deploy was interrupted. */
   readonly unfinished: readonly string[];
   /** Addresses for clients, where they change. */
   readonly addresses: { readonly from: string; readonly to: string } | undefined;
@@ -62,7 +62,7 @@ export function changesOf(prefix: string, plan: TerraformPlan): ClusterChanges {
   const backups = backupsOf(plan);
   const poolers = poolersSentence(plan);
   const exporter = exporterSentence(plan);
-  // hooks that run, and no change of a server or a setting that would call for it
+  // If hooks run without one of these changes, they belong to an interrupted deploy.
   const explained =
     deployed.length === 0 ||
     reloads.length > 0 ||
@@ -86,13 +86,13 @@ export function changesOf(prefix: string, plan: TerraformPlan): ClusterChanges {
   };
 }
 
-/** A trial changes nothing, and runs again after each one that has failed. */
+/** A trial hook is not a change: it modifies nothing and reruns after every failure. */
 function isChange(change: ResourceChange): boolean {
   if (/^terraform_data\.trial\d$/.test(change.address)) return false;
   return change.address === imageAddress ? isBuilt(change) : change.action !== 'none';
 }
 
-/** Whether `node` is out of service for a while, or for good. */
+/** Whether the server is out of service during the deploy, temporarily or permanently. */
 export function isTouched({ action }: NodeChange): boolean {
   return action === 'replaced' || action === 'removed' || action === 'restored';
 }
@@ -111,7 +111,7 @@ function slot(prefix: string, id: number, plan: TerraformPlan): Slot[] {
   const volume = plan.resources.get(`docker_volume.${name}_data`);
   const leave = plan.resources.get(`terraform_data.leave${id}`);
   const after = container?.after !== undefined;
-  // a container that is gone has left the refreshed state, but its hook is still there
+  // A deleted container is missing from the refreshed state, but its leave hook remains.
   const before =
     container?.before !== undefined ||
     plan.gone.has(`docker_container.${name}`) ||
@@ -145,7 +145,7 @@ function nodeAction(before: boolean, after: boolean, container: ResourceChange |
 }
 
 function dataAction(before: boolean, volume: ResourceChange | undefined): DataAction {
-  // with its container the volume may be gone as well
+  // The volume may have been deleted along with its container.
   if (volume === undefined) return 'lost';
   const actions = { none: 'kept', update: 'kept', delete: 'removed', replace: 'replaced' } as const;
   if (volume.action !== 'create') return actions[volume.action];
@@ -168,7 +168,7 @@ function nodeCauses(action: NodeAction, container?: ResourceChange, volume?: Res
     case 'replaced':
     case 'updated': {
       const causes = container === undefined ? [] : causesOf(container);
-      // what it hangs on is new, and nothing of its own differs
+      // No attribute differs, so a dependency must have been replaced.
       const own = causes.length === 0 && volumeCauses.length === 0 ? [{ setting: 'constructs/' }] : causes;
       return [...own, ...volumeCauses];
     }
@@ -184,7 +184,7 @@ function builtImage({ resources }: TerraformPlan): string | undefined {
   return typeof name === 'string' ? name : undefined;
 }
 
-/** Its name has the hash of its content; where only its directory differs, another checkout has deployed the same. */
+/** The image name contains its content hash. If only the directory differs, another checkout deployed this image. */
 function isBuilt({ action, before, after, reason }: ResourceChange): boolean {
   if (action === 'replace' && reason !== 'replace_because_tainted') return before?.['name'] !== after?.['name'];
   return action !== 'none';
@@ -199,19 +199,19 @@ function networkOf({ resources, gone }: TerraformPlan): ClusterChanges['network'
   return network?.action === 'delete' ? 'removed' : 'kept';
 }
 
-/** Join hands these to the servers that run. */
+/** The settings that the join hook sends to running servers. */
 function reloadsOf({ resources }: TerraformPlan): Cause[] {
   const join = resources.get('terraform_data.join');
   const [from, to] = [join?.before, join?.after].map((attributes) => field(attributes, 'settings', 'triggers_replace'));
   return typeof from === 'string' && typeof to === 'string' ? postgresCauses(from, to) : [];
 }
 
-/** Join hands these to them, too. */
+/** Describes the change in the backup settings, which the join hook also sends. */
 function backupsOf({ resources }: TerraformPlan): string | undefined {
   const join = resources.get('terraform_data.join');
   if (join?.after === undefined) return undefined;
   const [before, after] = [join.before, join.after].map((attributes) =>
-    backupTold(field(attributes, 'backup', 'triggers_replace')),
+    parseBackupSettings(field(attributes, 'backup', 'triggers_replace')),
   );
   return backupSentence({ before, after });
 }
@@ -228,7 +228,7 @@ function addressesOf({ outputs }: TerraformPlan): ClusterChanges['addresses'] {
   return change.before === change.after ? undefined : { from: change.before, to: change.after };
 }
 
-/** A field of what a hook is given, or of what replaces it. */
+/** A field of a hook's input or replacement triggers. */
 function field(attributes: Attributes | undefined, name: string, of: 'input' | 'triggers_replace' = 'input'): unknown {
   const value = attributes?.[of];
   return typeof value === 'object' && value !== null ? (value as Attributes)[name] : undefined;

@@ -1,13 +1,13 @@
-/** The clusters in a plan of somebody else's stack, where the addresses of each have its construct's name in front. Pure. */
+/** Finds the clusters in the plan of a user's stack, where addresses are prefixed with the construct's name. Pure. */
 import { readPlan, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
 
 export interface PlannedCluster {
   readonly prefix: string;
-  /** Of its own resources only, by the addresses that a cluster alone has. */
+  /** Only this cluster's resources, with the construct's name removed from their addresses. */
   readonly plan: TerraformPlan;
 }
 
-/** What a cluster declares, whatever else there is in the stack. */
+/** Matches the addresses that a cluster declares. */
 const own =
   /^(docker_container\.(primary|replica\d|rw|ro|exporter)|docker_volume\.(primary|replica\d)_data|docker_network\.network|docker_image\.node|terraform_data\.(guard|join|teardown|pooler|pooler-image|exporter|exporter-image|(trial|leave|roll|check)\d))$/;
 

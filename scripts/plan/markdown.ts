@@ -1,25 +1,25 @@
-/** A review as a pull-request comment, below what GitHub takes. Pure. */
+/** Renders a review as a pull-request comment within GitHub's size limit. Pure. */
 import type { Cause } from './causes.js';
 import type { NodeChange } from './changes.js';
 import type { Group, Review } from './review.js';
 import { count } from './format.js';
 
-/** Bytes; GitHub takes 65,536 characters. */
-const longest = 60_000;
+/** GitHub accepts 65,536 characters. */
+const maximumBytes = 60_000;
 
-/** By which a comment of an earlier run is found. */
+/** The marker by which a later run finds this comment. */
 function markerOf(cluster: string): string {
   return `<!-- pgraft-plan: ${cluster} -->`;
 }
 
-/** @param raw the plan in Terraform's words */
+/** @param raw Terraform's own plan output */
 export function reviewMarkdown(review: Review, raw: string): string {
   const head = blocks([markerOf(review.cluster), reviewText(review)]);
-  // nine servers and their settings are far below
-  return `${folded(cut(head, longest / 2), raw)}\n`;
+  // Even a review of nine servers and their settings is far below this limit.
+  return `${folded(truncate(head, maximumBytes / 2), raw)}\n`;
 }
 
-/** Without what only a comment needs. */
+/** The review alone, without the comment marker and the raw plan. */
 export function reviewText(review: Review): string {
   return blocks([
     `## Plan for cluster \`${review.cluster}\``,
@@ -30,9 +30,9 @@ export function reviewText(review: Review): string {
   ]);
 }
 
-/** In place of a review that could not be made. */
+/** The comment to post when the review fails. */
 export function errorMarkdown(cluster: string, message: string): string {
-  const text = cut(message, longest / 2);
+  const text = truncate(message, maximumBytes / 2);
   const fence = fenceFor(text);
   return `${blocks([markerOf(cluster), `## Plan for cluster \`${cluster}\``, '**Error**: there is no plan, so nothing is known of what a deploy would do.', `${fence}text\n${text}\n${fence}`])}\n`;
 }
@@ -118,17 +118,17 @@ function quorumTable({ quorum: { before, up, after } }: Review): string {
   );
 }
 
-/** `head`, and as much of the raw plan as there is room for, folded. */
+/** Appends as much of the raw plan as fits, in a collapsed section. */
 function folded(head: string, raw: string): string {
   if (raw === '') return head;
-  const body = cut(raw.trim(), longest - bytes(head) - 500);
+  const body = truncate(raw.trim(), maximumBytes - bytes(head) - 500);
   const fence = fenceFor(body);
   const details = `<details><summary>Terraform's plan of stack cluster</summary>\n\n${fence}text\n${body}\n${fence}\n\n</details>`;
   return blocks([head, details]);
 }
 
-/** Whole lines of `text` within `limit` bytes. */
-function cut(text: string, limit: number): string {
+/** Truncates `text` to `limit` bytes at a line boundary. */
+function truncate(text: string, limit: number): string {
   if (bytes(text) <= limit) return text;
   const lines = text.split('\n');
   const kept: string[] = [];
@@ -145,13 +145,13 @@ function bytes(text: string): number {
   return Buffer.byteLength(text);
 }
 
-/** Longer than any in `text`. */
+/** A code fence longer than any run of backticks in `text`. */
 function fenceFor(text: string): string {
   const longestRun = Math.max(2, ...[...text.matchAll(/`+/g)].map(([run]) => run.length));
   return '`'.repeat(longestRun + 1);
 }
 
-/** As code, also in a table: values are whatever users wrote. */
+/** Formats arbitrary user text as inline code that is safe in a table. */
 function code(text: string): string {
   const flat = text.replaceAll(/\s+/g, ' ').replaceAll('|', '\\|');
   const short = flat.length > 200 ? `${flat.slice(0, 200)}…` : flat;

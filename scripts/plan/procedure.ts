@@ -1,4 +1,4 @@
-/** How a deploy goes about it: who is touched, in which order, whether leadership moves, how long writes wait. Pure. */
+/** Predicts a deploy's steps, their order, whether leadership moves and how long writes wait. Pure. */
 import { limitChanges } from '../../cluster/postgres-settings.js';
 import { toleratedFailures } from '../../cluster/quorum.js';
 import { rollOrder, type RollRules } from '../../cluster/roll-order.js';
@@ -8,34 +8,34 @@ import type { Facts } from './situation.js';
 import { containers } from './format.js';
 
 export interface Procedure {
-  /** How many servers are out of service at the same time, by what the deploy does. */
+  /** The most servers that are out of service at the same time during the deploy. */
   readonly atOnce: number;
-  /** In the order in which they happen; those of different kinds may change places. */
+  /** In execution order, although steps of different kinds may swap. */
   readonly steps: readonly string[];
   readonly leadership: string;
   readonly leadershipMoves: 'no' | 'yes' | 'perhaps';
   readonly writes: string;
-  /** Milliseconds that a write waits at most, as promised; null where nothing is. */
+  /** The promised maximum wait for a write, in milliseconds; null if there is no promise. */
   readonly longestWait: number | null;
   /** Writes stop for longer than a switchover takes. */
   readonly interrupts: boolean;
 }
 
-/** Promised, and measured by bench/outage: docs/performance.md. */
+/** Promised write gaps, measured by bench/outage; see docs/performance.md. */
 const gaps = {
   switchover: { words: '0.15 s expected, 0.4 s at most in 99 of 100', longest: 400 },
   standby: { words: 'some 50 ms expected, 0.2 s at most in 99 of 100', longest: 200 },
-  // neither of two can be promoted without the other
+  // With two servers, neither can be promoted without the other.
   switchoverOfTwo: { words: 'a second or so, until the old primary is back as a standby', longest: 2_000 },
 };
-/** A server from `docker stop` until it streams again, on this project's test machines. */
-const absence = 'some seconds (the checkpoint, the new container, the way back)';
+/** The time from `docker stop` until a server streams again, on this project's test machines. */
+const restartTime = 'some seconds (the checkpoint, the new container, the way back)';
 
 export function procedureOf(changes: ClusterChanges, facts: Facts): Procedure {
   const parts = partition(changes);
   const { first } = facts;
   return {
-    atOnce: first ? 0 : atOnceOf(parts, facts),
+    atOnce: first ? 0 : maxUnavailable(parts, facts),
     steps: first ? firstSteps(changes) : stepsOf(parts, changes, facts),
     ...leadershipOf(parts, facts, first),
     ...writesOf(parts, facts, first),
@@ -48,7 +48,7 @@ interface Parts {
   readonly replaced: readonly NodeChange[];
   readonly updated: readonly NodeChange[];
   readonly restored: readonly NodeChange[];
-  /** A limit of standbys is lowered: the primary goes first. */
+  /** A limit such as max_connections is lowered, so the primary is replaced first. */
   readonly primaryFirst: boolean;
 }
 
@@ -64,10 +64,10 @@ function partition({ nodes }: ClusterChanges): Parts {
   };
 }
 
-/** With those that are out of service already. */
-function atOnceOf({ removed, replaced, restored }: Parts, { sick }: Facts): number {
+/** Includes servers that are already out of service. */
+function maxUnavailable({ removed, replaced, restored }: Parts, { unhealthy }: Facts): number {
   if (removed.length + replaced.length + restored.length === 0) return 0;
-  return Math.max(1, restored.length, sick.length);
+  return Math.max(1, restored.length, unhealthy.length);
 }
 
 function firstSteps({ nodes }: ClusterChanges): string[] {
@@ -78,7 +78,7 @@ function firstSteps({ nodes }: ClusterChanges): string[] {
   ];
 }
 
-function stepsOf(parts: Parts, { image, reloads }: ClusterChanges, { primary, sick }: Facts): string[] {
+function stepsOf(parts: Parts, { image, reloads }: ClusterChanges, { primary, unhealthy }: Facts): string[] {
   const { added, removed, replaced, updated, restored, primaryFirst } = parts;
   const steps: string[] = [];
   if (image !== undefined) steps.push(`the image ${image} is built; if that fails, nothing else is changed`);
@@ -88,15 +88,15 @@ function stepsOf(parts: Parts, { image, reloads }: ClusterChanges, { primary, si
     );
   if (removed.length > 0) {
     const leads = removed.some(({ id }) => id === primary?.id);
-    const handOver = leads ? '; the one that leads hands leadership over first' : '';
+    const transfer = leads ? '; the one that leads hands leadership over first' : '';
     steps.push(
       removed.length === 1
         ? `${containers(removed)}: ${leads ? 'hands leadership over, and ' : ''}leaves the Raft group; then its container and its volume go`
-        : `${containers(removed)}: each leaves the Raft group, one after another${handOver}; then its container and its volume go`,
+        : `${containers(removed)}: each leaves the Raft group, one after another${transfer}; then its container and its volume go`,
     );
   }
   const rules = { primary: primary?.id, primaryFirst };
-  const [idle, ...serving] = rollOrder(replaced, ({ id }) => !sick.includes(id), rules);
+  const [idle, ...serving] = rollOrder(replaced, ({ id }) => !unhealthy.includes(id), rules);
   steps.push(...idleSteps(idle, replaced.length), ...rollSteps(serving, rules));
   if (updated.length > 0) steps.push(`${containers(updated)}: changed in place, without a restart`);
   if (added.length > 0)
@@ -143,7 +143,7 @@ function leadershipOf(
         : 'No server leads now.'
       : `${primary.container} leads.`;
   if (up !== undefined && primary === undefined) {
-    const comes = going.length + parts.restored.length > 0 && !isLost(parts, voters);
+    const comes = going.length + parts.restored.length > 0 && !isMajorityLost(parts, voters);
     return {
       leadership: comes ? `${now} One is elected when a majority is back.` : now,
       leadershipMoves: comes ? 'perhaps' : 'no',
@@ -177,8 +177,8 @@ function leadershipOf(
   };
 }
 
-/** Nobody can be elected any more. */
-function isLost({ restored }: Parts, voters: readonly number[]): boolean {
+/** Too many voters lost their data to elect a leader. */
+function isMajorityLost({ restored }: Parts, voters: readonly number[]): boolean {
   const lost = restored.filter(({ id, data }) => data === 'lost' && voters.includes(id));
   return lost.length > toleratedFailures(voters.length);
 }
@@ -194,7 +194,7 @@ function writesOf(parts: Parts, facts: Facts, first: boolean): Writes {
   if (parts.replaced.length > 0 && voters.length < 3) return interrupted(smallGap(voters.length, parts));
   if (parts.primaryFirst) {
     return interrupted(
-      `Writes wait once, while the server that leads restarts: ${absence}. ${standbyGap(parts)}`.trim(),
+      `Writes wait once, while the server that leads restarts: ${restartTime}. ${standbyGap(parts)}`.trim(),
     );
   }
   const standby = standbyGap(parts);
@@ -220,7 +220,7 @@ function standbyGap({ replaced }: Parts): string {
 }
 
 function smallGap(voters: number, { replaced }: Parts): string {
-  if (voters === 1) return `Writes and reads stop while the only server is replaced: ${absence}.`;
+  if (voters === 1) return `Writes and reads stop while the only server is replaced: ${restartTime}.`;
   const times = replaced.length === 1 ? 'once' : 'twice';
-  return `Of two servers both are needed to confirm a commit: writes stop ${times}, each time for ${absence}.`;
+  return `Of two servers both are needed to confirm a commit: writes stop ${times}, each time for ${restartTime}.`;
 }

@@ -1,4 +1,4 @@
-/** A plan and what is known of the running cluster, judged. Pure. */
+/** Reviews a plan against the state of the running cluster. Pure. */
 import { majority, synchronousCount, toleratedFailures } from '../../cluster/quorum.js';
 import type { Cause } from './causes.js';
 import { warningsOf } from './warnings.js';
@@ -26,7 +26,7 @@ export interface Review {
   readonly verdict: string;
   readonly dangers: readonly string[];
   readonly cares: readonly string[];
-  /** What is so already, and no matter of the plan. */
+  /** Existing conditions that the plan does not cause. */
   readonly remarks: readonly string[];
   readonly quorum: { readonly before: Group | null; readonly up: number | null; readonly after: Group | null };
   readonly data: DataReview;
@@ -36,9 +36,9 @@ export interface Review {
   readonly reloads: readonly Cause[];
   /** What the deploy means for backups, if anything. */
   readonly backups: string | null;
-  /** The same for clients of the poolers. */
+  /** What the deploy means for clients of the poolers, if anything. */
   readonly poolers: string | null;
-  /** The same for Prometheus, which asks the exporter. */
+  /** What the deploy means for Prometheus, if anything. */
   readonly exporter: string | null;
   /** What could not be found out. */
   readonly unknown: readonly string[];
@@ -49,16 +49,16 @@ export function review(input: ReviewInput): Review {
   const facts = factsOf(input);
   const procedure = procedureOf(changes, facts);
   const data = dataOf(changes);
-  const dangers = blockersOf(input, facts);
-  const cares = changes.any ? warningsOf(input, facts, procedure) : [];
-  const ending = [...dangers, ...cares].find((finding) => finding.ending !== undefined)?.ending;
-  const level = levelOf(changes.any, dangers, cares);
+  const blockers = blockersOf(input, facts);
+  const warnings = changes.any ? warningsOf(input, facts, procedure) : [];
+  const ending = [...blockers, ...warnings].find((finding) => finding.ending !== undefined)?.ending;
+  const level = levelOf(changes.any, blockers, warnings);
   return {
     cluster: prefix,
     level,
     verdict: headline({ input, facts, data, procedure, level, ending }),
-    dangers: dangers.map(({ text }) => text),
-    cares: cares.map(({ text }) => text),
+    dangers: blockers.map(({ text }) => text),
+    cares: warnings.map(({ text }) => text),
     remarks: [...remarks, ...(changes.any ? [] : idleRemarks(facts))],
     quorum: { before: groupOf(facts.voters.length), up: facts.up ?? null, after: groupOf(changes.declared.length) },
     data,
@@ -78,9 +78,9 @@ export function exitStatusOf(level: Level): number {
   return { none: 0, safe: 2, careful: 2, dangerous: 3 }[level];
 }
 
-function levelOf(any: boolean, dangers: readonly Finding[], cares: readonly Finding[]): Level {
-  if (dangers.length > 0) return 'dangerous';
-  if (cares.length > 0) return 'careful';
+function levelOf(any: boolean, blockers: readonly Finding[], warnings: readonly Finding[]): Level {
+  if (blockers.length > 0) return 'dangerous';
+  if (warnings.length > 0) return 'careful';
   return any ? 'safe' : 'none';
 }
 
@@ -94,7 +94,7 @@ function groupOf(servers: number): Group | null {
   };
 }
 
-/** A deploy that has nothing to do does not mend these. */
+/** Problems that a deploy without changes will not fix. */
 function idleRemarks({ stopped, problems }: Facts): string[] {
   if (stopped) return ['The cluster is stopped. A deploy does not start it; npm start does.'];
   return problems.length === 0

@@ -1,7 +1,7 @@
 /** What a deploy means for clients of the poolers, and for Prometheus. Pure. */
 import type { ResourceChange, TerraformPlan } from './terraform-plan.js';
 
-/** Undefined where nothing changes for them. */
+/** Undefined if the poolers do not change. */
 export function poolersSentence(plan: Pick<TerraformPlan, 'resources'>): string | undefined {
   return sentence(plan, ['rw', 'ro'], {
     create: (port) => `created: clients reach the cluster at port ${port}, too.`,

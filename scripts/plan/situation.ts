@@ -1,4 +1,4 @@
-/** What is known of the cluster as it runs now, beside the plan. Pure. */
+/** The inputs and findings of a review, and the facts it derives from the running cluster. Pure. */
 import { problemOf, problemsOf, quorumOf, votersOf } from '../status/health.js';
 import { findNode, primaryOf, type ClusterView } from '../status/view.js';
 import type { ClusterChanges } from './changes.js';
@@ -20,60 +20,63 @@ export interface OtherCluster {
 /** Everything that a review starts from. */
 export interface ReviewInput {
   readonly prefix: string;
-  /** A first deploy was begun, and has not made the servers a cluster. */
+  /** The first deploy started but has not formed the cluster. */
   readonly firstUnfinished: boolean;
   /** A deploy may remove the volumes of a majority. */
   readonly shrinkBelowMajority: boolean;
   readonly changes: ClusterChanges;
   readonly situation: Situation;
   readonly others: readonly OtherCluster[];
-  /** Why a deploy would refuse to create anything: ports and names that others have, a sentence each. */
+  /** Ports and names already in use, which make a deploy refuse to create anything; one sentence each. */
   readonly obstacles: readonly string[];
-  /** What else has to be said, such as that a deploy is under way. */
+  /** Other notes, such as that a deploy is in progress. */
   readonly remarks: readonly string[];
 }
 
-/** Something to be told before a plan is applied. */
+/** A warning or blocker to show before a plan is applied. */
 export interface Finding {
-  /** A sentence, or some. */
+  /** One or more sentences. */
   readonly text: string;
-  /** How the deploy ends because of it, where that is not well; a sentence. */
+  /** A sentence on how the deploy fails because of this finding, if it does. */
   readonly ending?: string | undefined;
 }
 
-export const told = (text: string, ending?: string): Finding => ({ text, ending });
-/** The deploy stops at that before it changes a server. */
+export const finding = (text: string, ending?: string): Finding => ({ text, ending });
+/** A finding that makes the deploy stop before it changes a server. */
 export const refused = (text: string): Finding =>
-  told(text, 'As things stand, the deploy refuses it, and the servers stay as they are.');
+  finding(text, 'As things stand, the deploy refuses it, and the servers stay as they are.');
 
-/** The deploy waits for something that does not come by itself. */
+/** A finding that makes the deploy wait for something that needs an operator. */
 export const stopsAt = (text: string): Finding =>
-  told(text, 'As things stand, the deploy does not come to its end, and the servers that there are stay as they are.');
+  finding(
+    text,
+    'As things stand, the deploy does not come to its end, and the servers that there are stay as they are.',
+  );
 
-/** The cluster before the deploy, as well as it is known. */
+/** The cluster before the deploy, as far as it is known. */
 export interface Facts {
-  /** The deploy makes the cluster: there is none yet. */
+  /** No cluster exists yet; the deploy creates it. */
   readonly first: boolean;
-  /** Ids of the voters: by the Raft group's word, else the servers that are deployed. */
+  /** Ids of the voters as reported by Raft, or else of the deployed servers. */
   readonly voters: readonly number[];
-  /** How many voters answer; undefined when nobody was asked. */
+  /** How many voters answer; undefined if the cluster was not read. */
   readonly up: number | undefined;
-  /** The server that accepts writes; undefined when none does, or nobody was asked. */
+  /** The server that accepts writes; undefined if none does or the cluster was not read. */
   readonly primary: { readonly id: number; readonly container: string } | undefined;
-  /** What keeps the cluster from being healthy; empty when it is healthy or nobody was asked. */
+  /** Health problems; empty if the cluster is healthy or was not read. */
   readonly problems: readonly string[];
-  /** Ids of servers that do not serve their part. */
-  readonly sick: readonly number[];
-  /** No container of it runs. */
+  /** Ids of the servers that have a problem. */
+  readonly unhealthy: readonly number[];
+  /** No server's container is running. */
   readonly stopped: boolean;
 }
 
 export function factsOf({ changes, situation, firstUnfinished }: ReviewInput): Facts {
   const first = changes.deployed.length === 0 || firstUnfinished;
-  const nothing = { up: undefined, primary: undefined, problems: [], sick: [], stopped: false };
+  const nothing = { up: undefined, primary: undefined, problems: [], unhealthy: [], stopped: false };
   if (first) return { first, voters: [], ...nothing };
   if (situation.kind !== 'live') {
-    // where nothing is there, nobody answers
+    // An absent cluster is known to have no voter up.
     const up = situation.kind === 'absent' ? 0 : undefined;
     return { first, voters: changes.deployed, ...nothing, up };
   }
@@ -85,11 +88,12 @@ export function factsOf({ changes, situation, firstUnfinished }: ReviewInput): F
     up: quorumOf(view).up,
     primary: primary === undefined ? undefined : { id: primary.id, container: primary.container },
     problems: problemsOf(view),
-    sick: view.nodes.map(({ id }) => id).filter((id) => problemOf(view, id) !== undefined),
+    unhealthy: view.nodes.map(({ id }) => id).filter((id) => problemOf(view, id) !== undefined),
     stopped: !view.nodes.some(({ docker }) => ['running', 'paused', 'restarting'].includes(docker.status)),
   };
 }
 
+/** Fills in the PostgreSQL release that each server runs, which the plan lacks unless it was pinned. */
 export function withReleases(changes: ClusterChanges, situation: Situation): ClusterChanges {
   if (situation.kind !== 'live') return changes;
   const { view } = situation;

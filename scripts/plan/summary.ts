@@ -1,4 +1,4 @@
-/** The verdict in a sentence. Pure. */
+/** The review's one-sentence summaries: the verdict, and what happens to the volumes. Pure. */
 import { toleratedFailures } from '../../cluster/quorum.js';
 import type { ClusterChanges, DataAction, NodeAction, NodeChange } from './changes.js';
 import type { Procedure } from './procedure.js';
@@ -6,24 +6,24 @@ import type { Level } from './review.js';
 import type { Facts, ReviewInput } from './situation.js';
 import { containers, count, list } from './format.js';
 
-interface Judged {
+interface HeadlineInput {
   readonly input: ReviewInput;
   readonly facts: Facts;
   readonly data: DataReview;
   readonly procedure: Procedure;
   readonly level: Level;
-  /** How the deploy ends, where that is not well. */
+  /** How the deploy fails, if it does. */
   readonly ending: string | undefined;
 }
 
-export function headline({ input, facts, data, procedure, level, ending }: Judged): string {
+export function headline({ input, facts, data, procedure, level, ending }: HeadlineInput): string {
   const { changes, prefix } = input;
   if (level === 'none') return 'nothing changes; a deploy has nothing to do.';
   const end = ending === undefined ? '' : ` ${ending}`;
   if (facts.first) return `${first(prefix, input)}${end}`;
-  // what does not come to its end has no such consequence
-  if (ending !== undefined) return `${what(changes, facts, data)}; ${dataClause(data, facts)}.${end}`;
-  return `${what(changes, facts, data)}; ${dataClause(data, facts)}, and ${writesClause(procedure, facts)}.`;
+  // A deploy that fails does not have the predicted effect on writes.
+  if (ending !== undefined) return `${changeClause(changes, facts, data)}; ${dataClause(data, facts)}.${end}`;
+  return `${changeClause(changes, facts, data)}; ${dataClause(data, facts)}, and ${writesClause(procedure, facts)}.`;
 }
 
 function first(prefix: string, { changes: { declared, deployed }, others }: ReviewInput): string {
@@ -37,7 +37,7 @@ function first(prefix: string, { changes: { declared, deployed }, others }: Revi
   return `creates cluster ${prefix} with ${count(declared.length, 'server')}${rest}.`;
 }
 
-function what(changes: ClusterChanges, { voters }: Facts, { replaced: emptied }: DataReview): string {
+function changeClause(changes: ClusterChanges, { voters }: Facts, { replaced: emptied }: DataReview): string {
   const { nodes, deployed, declared, reloads, image, unfinished } = changes;
   const of = (action: NodeAction) => nodes.filter((node) => node.action === action);
   const [added, removed, replaced, updated, restored] = (
@@ -84,7 +84,7 @@ function writesClause({ interrupts, leadershipMoves, writes }: Procedure, { up, 
   return writes === 'No write has to wait.' ? 'no write has to wait' : 'writes go on';
 }
 
-/** Names of volumes. */
+/** Volume names, grouped by what the deploy does to them. */
 export type DataReview = Readonly<Record<DataAction, readonly string[]>> & { readonly sentence: string };
 
 export function dataOf({ nodes }: Pick<ClusterChanges, 'nodes'>): DataReview {

@@ -1,4 +1,4 @@
-/** What `terraform show -json` says of a plan, as far as the review looks at it. Pure. */
+/** Parses the parts of `terraform show -json` that the review uses. Pure. */
 import { z } from 'zod';
 import { UserError } from '../lib/errors.js';
 
@@ -30,20 +30,20 @@ export interface ResourceChange {
   /** Such as `docker_container.primary`. */
   readonly address: string;
   readonly action: Action;
-  /** As the state has it, refreshed; undefined when it did not exist. */
+  /** The refreshed state; undefined if the resource does not exist. */
   readonly before: Attributes | undefined;
-  /** Undefined when it goes. */
+  /** Undefined if the resource is deleted. */
   readonly after: Attributes | undefined;
   /** What is known only after the apply; not compared. */
   readonly unknown: Attributes;
-  /** Terraform's word for why, such as `replace_because_tainted`. */
+  /** Terraform's action_reason, such as `replace_because_tainted`. */
   readonly reason: string | undefined;
 }
 
 export interface TerraformPlan {
-  /** Every resource of state and configuration, also those that stay, by address. */
+  /** Every resource in the state or configuration, including unchanged ones, by address. */
   readonly resources: ReadonlyMap<string, ResourceChange>;
-  /** What was found gone from Docker although the state has it: addresses. */
+  /** Addresses of resources that are in the state but missing from Docker. */
   readonly gone: ReadonlySet<string>;
   readonly outputs: Readonly<Record<string, { readonly before: unknown; readonly after: unknown }>>;
 }
@@ -63,7 +63,7 @@ export function readPlan(json: string): TerraformPlan {
   };
 }
 
-/** What is not JSON is refused by the schema. */
+/** Returns undefined for invalid JSON, which the schema then rejects. */
 function parse(json: string): unknown {
   try {
     return JSON.parse(json);

@@ -1,11 +1,19 @@
-/** What somebody should know before a plan is applied, short of data that is destroyed. Pure. */
+/** Finds risks to report before a plan is applied. Destructive changes are in blockers.ts. Pure. */
 import { majority, toleratedFailures } from '../../cluster/quorum.js';
 import { limitChanges } from '../../cluster/postgres-settings.js';
 import type { ClusterView } from '../status/view.js';
 import { settingChanges } from './causes.js';
 import { isTouched, type ClusterChanges, type NodeChange } from './changes.js';
 import type { Procedure } from './procedure.js';
-import { refused, stopsAt, told, type Facts, type Finding, type OtherCluster, type ReviewInput } from './situation.js';
+import {
+  refused,
+  stopsAt,
+  finding,
+  type Facts,
+  type Finding,
+  type OtherCluster,
+  type ReviewInput,
+} from './situation.js';
 import { containers, count, list } from './format.js';
 
 export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedure): Finding[] {
@@ -13,58 +21,60 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
   return [
     ...obstacles.map((obstacle) => obstacleWarning(obstacle, facts.first)),
     ...healthWarnings(input, facts),
-    ...(procedure.interrupts ? [told(procedure.writes)] : []),
+    ...(procedure.interrupts ? [finding(procedure.writes)] : []),
     ...[
       ...growWarnings(changes, facts),
       ...shrinkWarnings(changes.nodes, facts),
       ...lossWarnings(changes.nodes, facts),
       ...addressWarnings(input),
-    ].map((text) => told(text)),
+    ].map((text) => finding(text)),
     ...settingWarnings(changes.nodes),
     ...(changes.network === 'lost'
-      ? [told("The cluster's network is gone and is recreated; servers that run are not on it.")]
+      ? [finding("The cluster's network is gone and is recreated; servers that run are not on it.")]
       : []),
-    ...otherWarnings(input).map((text) => told(text)),
+    ...otherWarnings(input).map((text) => finding(text)),
   ];
 }
 
-/** The first deploy looks before it makes anything; later Docker finds out, unless npm start has looked. */
+/** Only the first deploy and npm start check for conflicts in advance; otherwise Docker fails on them. */
 function obstacleWarning(obstacle: string, first: boolean): Finding {
   return first
     ? refused(`The deploy refuses: ${obstacle}.`)
-    : told(`In the way: ${obstacle}. npm start refuses that; plain cdktf deploy fails when that server's turn comes.`);
+    : finding(
+        `In the way: ${obstacle}. npm start refuses that; plain cdktf deploy fails when that server's turn comes.`,
+      );
 }
 
-/** The hooks ask the servers themselves, and let nobody go before the cluster is healthy. */
+/** The hooks check health themselves, and take no server down until the cluster is healthy. */
 function healthWarnings({ changes, situation }: ReviewInput, facts: Facts): Finding[] {
   const { first, voters, up, problems, stopped } = facts;
   if (first || situation.kind === 'absent' || !asksServers(changes)) return [];
   if (situation.kind === 'unknown') {
     return [
-      told(
+      finding(
         'It is not known whether the cluster is healthy; the deploy looks, and stops before it changes a server if it is not.',
       ),
     ];
   }
   if (stopped) return [stoppedWarning(changes)];
   if (problems.length === 0) return [];
-  if (up !== undefined && up < majority(voters.length) && !isMended(changes, facts)) {
+  if (up !== undefined && up < majority(voters.length) && !coversUnhealthy(changes, facts)) {
     return [
       stopsAt(
         `${up} of ${count(voters.length, 'voter')} answer, which is no majority, and the deploy stops there: bring the others back (npm start) first.`,
       ),
     ];
   }
-  return sickWarnings(changes, facts, situation.view);
+  return unhealthyWarnings(changes, facts, situation.view);
 }
 
-/** A hook that looks at the whole cluster runs. */
+/** Whether the deploy runs a hook that checks the entire cluster. */
 function asksServers({ nodes, reloads, unfinished }: ClusterChanges): boolean {
   const asking = nodes.some(({ action }) => action !== 'none' && action !== 'updated');
   return asking || reloads.length > 0 || unfinished.length > 0;
 }
 
-/** Join asks every server that is declared, and a member leaves only behind a majority. */
+/** The join hook queries every declared server, and removing a member needs a majority. */
 function needsAll({ nodes, reloads, unfinished }: ClusterChanges): boolean {
   return (
     nodes.some(({ action }) => action === 'added' || action === 'removed') ||
@@ -81,40 +91,40 @@ function stoppedWarning(changes: ClusterChanges): Finding {
     );
   }
   const rest = started.length < changes.declared.length ? '; npm start starts the others' : '';
-  return told(`The cluster is stopped: the deploy starts ${containers(started)}${rest}.`);
+  return finding(`The cluster is stopped: the deploy starts ${containers(started)}${rest}.`);
 }
 
-/** Whoever does not serve is replaced, recreated, or leaves. */
-function isMended({ nodes }: ClusterChanges, { sick }: Facts): boolean {
+/** Whether the deploy replaces, recreates or removes every unhealthy server. */
+function coversUnhealthy({ nodes }: ClusterChanges, { unhealthy }: Facts): boolean {
   const going = nodes.filter(({ action }) => ['replaced', 'restored', 'removed'].includes(action));
-  return sick.length > 0 && sick.every((id) => going.some((node) => node.id === id));
+  return unhealthy.length > 0 && unhealthy.every((id) => going.some((node) => node.id === id));
 }
 
-/** Servers that do not serve go first, and nobody waits for them; those that stay as they are have to get well. */
-function sickWarnings(changes: ClusterChanges, facts: Facts, view: ClusterView): Finding[] {
-  const { sick, problems } = facts;
+/** Unhealthy servers that the deploy changes go first, without a wait. The deploy waits for the others to recover. */
+function unhealthyWarnings(changes: ClusterChanges, facts: Facts, view: ClusterView): Finding[] {
+  const { unhealthy, problems } = facts;
   const what = problems.join('; ');
-  if (isMended(changes, facts)) {
+  if (coversUnhealthy(changes, facts)) {
     const sentences = [
       { action: 'replaced', then: 'replaced first, and must get healthy before the next' },
       { action: 'restored', then: 'recreated first, and must get healthy before the next' },
       { action: 'removed', then: 'among those that leave' },
     ].flatMap(({ action, then }) => {
-      const some = changes.nodes.filter((node) => node.action === action && sick.includes(node.id));
+      const some = changes.nodes.filter((node) => node.action === action && unhealthy.includes(node.id));
       return some.length === 0 ? [] : [`${containers(some)} ${some.length === 1 ? 'is' : 'are'} ${then}`];
     });
-    // what makes them anew is all that is done
+    // No warning is needed if the deploy only recreates missing servers.
     const alone = changes.nodes.every(({ action }) => action === 'none' || action === 'restored');
     return alone && changes.reloads.length === 0
       ? []
-      : [told(`The cluster is not healthy (${what}): ${sentences.join('; ')}.`)];
+      : [finding(`The cluster is not healthy (${what}): ${sentences.join('; ')}.`)];
   }
-  const names = containers(view.nodes.filter(({ id }) => sick.includes(id)));
-  const who = sick.length === 0 ? 'that' : names;
+  const names = containers(view.nodes.filter(({ id }) => unhealthy.includes(id)));
+  const who = unhealthy.length === 0 ? 'that' : names;
   return [stopsAt(`The cluster is not healthy, and the deploy waits for ${who} and then stops: ${what}.`)];
 }
 
-/** More servers are not always more safety. */
+/** Growing from one server to two lowers availability. */
 function growWarnings({ declared, nodes }: ClusterChanges, { voters }: Facts): string[] {
   if (declared.length !== 2 || voters.length !== 1 || !nodes.some(({ action }) => action === 'added')) return [];
   return [
@@ -145,7 +155,7 @@ function shrinkWarnings(nodes: readonly NodeChange[], { voters }: Facts): string
 
 function lossWarnings(nodes: readonly NodeChange[], { voters }: Facts): string[] {
   const lost = nodes.filter(({ data }) => data === 'lost');
-  // that is a danger, and told there
+  // blockers.ts reports a lost majority.
   if (lost.length > toleratedFailures(voters.length)) return [];
   const restored = nodes.filter(({ action }) => action === 'restored');
   const copied =
@@ -195,7 +205,7 @@ function settingWarnings(nodes: readonly NodeChange[]): Finding[] {
   const tight =
     memory === undefined
       ? []
-      : [told(`The memory limit falls to ${memory.to ?? '?'}: a server that needs more is killed.`)];
+      : [finding(`The memory limit falls to ${memory.to ?? '?'}: a server that needs more is killed.`)];
   return [...limits, ...tight];
 }
 

@@ -1,4 +1,4 @@
-/** Sentences about the backups of a cluster. Pure. */
+/** Status lines and problems for the cluster's backups. Pure. */
 import prettyMs from 'pretty-ms';
 import { scheduleText } from '../../cluster/backup-settings.js';
 import { restorableRanges, type BackupsView } from './backups.js';
@@ -17,7 +17,7 @@ function ageText(view: ClusterView, time: number): string {
   return `${prettyMs(age, { secondsDecimalDigits: 0, unitCount: 2 })} ago`;
 }
 
-/** The block of the status page. */
+/** The Backups block of the status page. */
 export function backupLines(view: ClusterView, backups: BackupsView): string[] {
   const { made, underWay } = backups;
   const newest = made.at(-1);
@@ -37,7 +37,7 @@ export function backupLines(view: ClusterView, backups: BackupsView): string[] {
   ];
 }
 
-/** What keeps the cluster from being put back to each moment; empty when nothing does, or nobody has asked. */
+/** Problems that prevent point-in-time recovery; empty if there are none or backups were not read. */
 export function backupProblems(view: ClusterView): string[] {
   const { backups } = view;
   if (backups === undefined) return [];

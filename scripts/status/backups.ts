@@ -1,11 +1,11 @@
-/** What is known of a cluster's backups: read of the primary, which keeps what pgBackRest said last, so that no store far away is asked. */
+/** Reads backup state from the primary, which caches pgBackRest's last report to avoid querying a remote store. */
 import { z } from 'zod';
 import type { Endpoint } from './docker.js';
 import type { Sql } from './sql.js';
 
 const seconds = z.number().transform((time) => time * 1000);
 
-/** As `pgbackrest info --output=json` has it. */
+/** One backup in `pgbackrest info --output=json`. */
 const backup = z.object({
   label: z.string(),
   type: z.enum(['full', 'diff', 'incr']),
@@ -34,19 +34,19 @@ const info = z.array(
 export interface Backup {
   /** pgBackRest's name, such as 20261221-020000F. */
   readonly name: string;
-  /** Whether it stands alone; others need those before it. */
+  /** A full backup is self-contained; the others depend on earlier backups. */
   readonly isFull: boolean;
-  /** Milliseconds since 1970, as all times here. */
+  /** Milliseconds since the epoch, like all times in this file. */
   readonly start: number;
   readonly stop: number;
-  /** Bytes of the database, and what this backup takes in the store. */
+  /** Bytes in the database, and bytes that this backup takes in the store. */
   readonly size: number;
   readonly stored: number;
-  /** When it was last restored to see that it can be, and how long that took; undefined when it never was. */
+  /** Time and duration of the last test restore; undefined if there was none. */
   readonly rehearsed: { readonly at: number; readonly took: number } | undefined;
 }
 
-/** A time without WAL in the archive. */
+/** A period whose WAL is missing from the archive. */
 export interface Gap {
   readonly since: number;
   readonly until: number;
@@ -55,7 +55,7 @@ export interface Gap {
 export interface Backups {
   /** The oldest first. */
   readonly made: readonly Backup[];
-  /** Bytes, of one that is being made. */
+  /** Progress of the running backup, in bytes. */
   readonly underWay: { readonly size: number; readonly copied: number } | undefined;
 }
 
@@ -69,10 +69,10 @@ export interface BackupsView extends Backups {
   readonly schedule: string;
 }
 
-/** The note that a rehearsal leaves at the backup that it restored. */
+/** The pgBackRest annotation that a rehearsal adds to the backup it restored. */
 export const rehearsalNote = 'rehearsed';
 
-/** What pgBackRest says of an archive. */
+/** Parses the output of `pgbackrest info`. */
 export function readInfo(json: string): Backups {
   const [stanza] = info.parse(JSON.parse(json));
   if (stanza === undefined) return { made: [], underWay: undefined };
@@ -95,12 +95,12 @@ function toBackup({ label, type, timestamp, info: { size, repository }, annotati
   };
 }
 
-/** Times between which the cluster can be put back to any moment, the oldest first. */
+/** The time ranges available for point-in-time recovery, oldest first. */
 export function restorableRanges({ made, gaps, archivedAt }: Pick<BackupsView, 'made' | 'gaps' | 'archivedAt'>) {
   const ranges: { from: number; to: number }[] = [];
   for (const { start, stop } of made) {
     const gap = gaps.filter(({ until }) => until > start).sort((a, b) => a.since - b.since)[0];
-    // one that was begun in a gap has its own WAL, and nothing behind it
+    // A backup that started during a gap contains its own WAL, but no later WAL.
     const to = Math.max(stop, gap === undefined ? (archivedAt ?? stop) : gap.since);
     const last = ranges.at(-1);
     if (last !== undefined && last.to >= stop) last.to = Math.max(last.to, to);
@@ -121,23 +121,23 @@ const gapsQuery = `
   select extract(epoch from since)::float * 1000 as since, extract(epoch from until)::float * 1000 as until
     from public.pgraft_archive_gaps order by since`;
 
-/** @returns undefined when there are none, or the primary does not say */
+/** @returns undefined if backups are off or the primary does not answer */
 export async function readBackups(sql: Sql, primary: Endpoint, deadline: number): Promise<BackupsView | undefined> {
   try {
     const [row] = await sql.query(primary, facts, { deadline });
     if (row?.['wanted'] !== true) return undefined;
     const gaps = row['has_gaps'] === true ? await sql.query(primary, gapsQuery, { deadline }) : [];
-    const said = row['info'];
+    const report = row['info'];
     const failure = row['failure'];
     return {
-      ...(typeof said === 'string' ? readInfo(said) : { made: [], underWay: undefined }),
+      ...(typeof report === 'string' ? readInfo(report) : { made: [], underWay: undefined }),
       gaps: gaps.map(({ since, until }) => ({ since: Number(since), until: Number(until) })),
       archivedAt: typeof row['archived'] === 'number' ? row['archived'] : undefined,
       failure: typeof failure === 'string' ? failure.trim() : undefined,
       schedule: /^schedule=(.*)$/m.exec(String(row['plan']))?.[1] ?? 'never',
     };
   } catch {
-    // what is wrong with that server is told elsewhere
+    // health.ts reports a server that does not answer.
     return undefined;
   }
 }

@@ -1,12 +1,12 @@
-/** A server's PostgreSQL through its container, where the superuser needs no password. */
+/** Connects to PostgreSQL's Unix socket inside a container, where the superuser needs no password. */
 import { spawn } from 'node:child_process';
 import { Duplex } from 'node:stream';
 
 const socketPath = '/var/run/postgresql/.s.PGSQL.5432';
 
 /**
- * Copies standard input to the socket in one process, and the socket to standard output in the other, so that neither way waits for the other.
- * In Perl, of which every Debian has the base: servers of older versions have it, too.
+ * Relays stdin and stdout to the socket, with one process per direction so that neither blocks the other. It is written
+ * in Perl because every Debian image has perl-base, including those of older servers.
  */
 const relay = String.raw`
   use strict; use Socket;
@@ -20,21 +20,21 @@ const relay = String.raw`
   $sender ? kill(TERM => $sender) : shutdown($server, 1);`;
 
 /**
- * What a `pg.Client` takes for its socket; it is connected where its user (postgres, in the container) is asked for no password.
+ * Returns a stream that `pg.Client` can use as its socket. It connects as the container's postgres user.
  *
- * It ends when it is destroyed, or when either side has gone away: what docker said then is its error.
+ * The stream closes when it is destroyed or either side exits. If docker fails, its stderr becomes the error.
  */
 export function streamInto(container: string): Duplex {
   const child = spawn('docker', ['exec', '--interactive', container, 'perl', '-e', relay, socketPath]);
   const stream = Duplex.from({ writable: child.stdin, readable: child.stdout });
-  const said: string[] = [];
-  child.stderr.setEncoding('utf8').on('data', (text: string) => said.push(text));
+  const stderr: string[] = [];
+  child.stderr.setEncoding('utf8').on('data', (text: string) => stderr.push(text));
   child.once('error', (error) => stream.destroy(error));
   child.once('close', (status) => {
-    stream.destroy(status === 0 ? undefined : new Error(`docker exec ${container}: ${said.join('').trim()}`));
+    stream.destroy(status === 0 ? undefined : new Error(`docker exec ${container}: ${stderr.join('').trim()}`));
   });
   stream.once('close', () => child.kill());
-  // what the client also does with a socket
+  // The other net.Socket methods that pg calls.
   return Object.assign(stream, {
     setNoDelay: () => stream,
     setKeepAlive: () => stream,

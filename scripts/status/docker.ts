@@ -1,4 +1,4 @@
-/** What the Docker engine says, through the docker CLI (which knows the user's contexts and hosts). */
+/** Access to the Docker engine through the docker CLI, which knows the user's contexts and hosts. */
 import { z } from 'zod';
 import { exporterPortInside } from '../../cluster/exporter.js';
 import {
@@ -17,7 +17,7 @@ import { askWhetherDockerAnswers, dockerAnswer, engineProblem } from '../lib/doc
 import { UserError } from '../lib/errors.js';
 import { dockerWithInput, outcomeOf, type Outcome, type Shell } from '../lib/shell.js';
 
-/** What is read of a container. */
+/** A server's container. */
 export interface Container {
   /** Docker's id. */
   readonly id: string;
@@ -33,16 +33,16 @@ export interface Container {
   readonly since: string;
   /** Where this machine reaches its PostgreSQL; undefined when not published. */
   readonly postgres: Endpoint | undefined;
-  /** Its health checks on this machine; undefined when not published. */
+  /** Host port of the health endpoint; undefined when not published. */
   readonly healthPort?: number | undefined;
   /** Networks that it is connected to. */
   readonly networks: readonly string[];
-  /** Hash of what it was made of, from its label; undefined for one that an older version of this project made. */
+  /** Hash of the container definition, from its label; undefined if an older version created the container. */
   readonly definition?: string | undefined;
-  /** The image's tag, and the variables of ours, that it was made with. */
+  /** The image tag and PGRAFT_ variables that the container was created with. */
   readonly image?: string | undefined;
   readonly environment?: readonly string[] | undefined;
-  /** The release of PostgreSQL that was asked for, from its label. */
+  /** The requested PostgreSQL release, from its label. */
   readonly release?: string | undefined;
 }
 
@@ -51,22 +51,22 @@ export interface Endpoint {
   readonly port: number;
 }
 
-/** A container that leads clients to the servers. */
+/** A container that routes clients to the servers. */
 export interface Pooler extends Pick<Container, 'container' | 'status' | 'postgres'> {
   readonly leads: Leads;
-  /** To a server for each role and database. */
+  /** Pool size: server connections for each role and database. */
   readonly connections: number;
-  /** Where its sessions on the servers come from; undefined while it does not run. */
+  /** Source IP address of its server connections; undefined while it is not running. */
   readonly address: string | undefined;
 }
 
-/** A container that has the servers' metrics. */
+/** The container that exports the servers' metrics. */
 export interface Exporter extends Pick<Container, 'container' | 'status'> {
-  /** On this machine; undefined when not published. */
+  /** Host port; undefined when not published. */
   readonly port: number | undefined;
 }
 
-/** What remains of a cluster in Docker. */
+/** The Docker objects of a cluster. */
 export interface ClusterObjects {
   /** The servers. */
   readonly containers: readonly Container[];
@@ -90,18 +90,22 @@ export function containersOf({
 export interface Docker {
   /** Everything that carries the label of cluster `prefix`. */
   objects(prefix: string): Promise<ClusterObjects>;
-  /** Run a command in a container. `deadline` in milliseconds. @throws UserError only when the engine itself does not answer */
+  /**
+   * Runs a command in a container. `deadline` is in milliseconds.
+   *
+   * @throws UserError only when the engine itself does not answer
+   */
   exec(container: string, command: readonly string[], options: { input?: string; deadline: number }): Promise<Outcome>;
   start(containers: readonly string[]): Promise<void>;
-  /** Within the stop timeout that each container has; a server that leads hands leadership over. */
+  /** Uses each container's own stop timeout. A leader transfers leadership first. */
   stop(containers: readonly string[]): Promise<void>;
 }
 
-/** The status of a docker exec that never heard how the command ended: its engine has gone away, or did not note it. Docker says nothing then. */
-const unheard = 255;
+/** docker exec exits silently with this code if the engine went away or did not record the command's exit code. */
+const unknownExitCode = 255;
 
-/** Not in the terminal's process group, where Ctrl-C would end what brings a server back. */
-const outOfReach = { detached: true };
+/** Runs outside the terminal's process group, so Ctrl-C cannot interrupt a server's restart. */
+const ownProcessGroup = { detached: true };
 
 /** The Docker engine that the docker CLI talks to. */
 export function openDocker($: Shell, { deadline = 10_000 }: { deadline?: number } = {}): Docker {
@@ -123,20 +127,20 @@ export function openDocker($: Shell, { deadline = 10_000 }: { deadline?: number 
       const args = ['exec', '--interactive', container, ...command];
       const output = await dockerWithInput(args, { $, input, limit });
       const outcome = outcomeOf(output, `docker exec ${container} ${command.join(' ')}`, limit);
-      const isUnheard = output.exitCode === unheard && output.stderr.trim() === '';
-      const problem = isUnheard ? await askWhetherDockerAnswers($) : engineProblem(outcome.problem);
+      const isExitUnknown = output.exitCode === unknownExitCode && output.stderr.trim() === '';
+      const problem = isExitUnknown ? await askWhetherDockerAnswers($) : engineProblem(outcome.problem);
       if (problem !== undefined) throw new UserError(problem);
       return outcome;
     },
     async start(containers) {
       const limit = 60_000;
-      const output = await $({ ...outOfReach, timeout: limit, input: '' })`docker start ${[...containers]}`;
+      const output = await $({ ...ownProcessGroup, timeout: limit, input: '' })`docker start ${[...containers]}`;
       const fix = `fix that; or remove the container ("docker rm <name>"): npm start recreates it and keeps the data`;
       dockerAnswer(outcomeOf(output, 'docker start', limit), `docker start ${containers.join(' ')}`, fix);
     },
     async stop(containers) {
       const limit = 120_000;
-      const output = await $({ ...outOfReach, timeout: limit, input: '' })`docker stop ${[...containers]}`;
+      const output = await $({ ...ownProcessGroup, timeout: limit, input: '' })`docker stop ${[...containers]}`;
       dockerAnswer(outcomeOf(output, 'docker stop', limit), `docker stop ${containers.join(' ')}`, 'see docker ps');
     },
   };
@@ -169,7 +173,7 @@ async function inspect($: Shell, ids: readonly string[], deadline: number): Prom
   if (ids.length === 0) return { containers: [], poolers: [] };
   const output = await $`docker container inspect ${[...ids]}`;
   const outcome = outcomeOf(output, 'docker inspect', deadline);
-  // one that is removed meanwhile is an error for docker, but the others are printed all the same; of an engine that is gone it prints []
+  // If a container was removed meanwhile, docker fails but prints the others. If the engine is gone, it prints [].
   if (output.stdout.trim() === '' || engineProblem(outcome.problem) !== undefined) {
     dockerAnswer(outcome, 'docker container inspect');
   }

@@ -1,6 +1,6 @@
 /**
- * "Failover safe now?": if the primary died at this moment, would another server take over, with every acknowledged write, and accept
- * writes again? Pure.
+ * Answers "Failover safe now?": if the primary died now, would another server take over with every acknowledged write
+ * and accept writes? Pure.
  */
 import { majority, synchronousCount } from '../../cluster/quorum.js';
 import { problemOf, quorumOf, votersOf } from './health.js';
@@ -10,13 +10,13 @@ import { findNode, leaderOf, newestTerm, primaryOf, streamOf, type ClusterView, 
 
 export interface FailoverSafety {
   readonly safe: boolean;
-  /** Why not, and what to do, the gravest first; empty when it is safe. */
+  /** Why failover is unsafe and what to do, most severe first; empty when it is safe. */
   readonly reasons: readonly string[];
-  /** About how long nobody could write while a standby replays what it has received; undefined when that is a moment. */
+  /** Estimated write outage while a standby replays its received WAL; undefined if negligible. */
   readonly replaySeconds?: number | undefined;
 }
 
-/** What a standby replays in a second, about. */
+/** Approximate replay rate of a standby. */
 const replayedBytesPerSecond = 100 * 1024 ** 2;
 
 export function failoverSafety(view: ClusterView): FailoverSafety {
@@ -26,7 +26,7 @@ export function failoverSafety(view: ClusterView): FailoverSafety {
   return { safe: reasons.length === 0, reasons, ...(seconds > 0 && { replaySeconds: seconds }) };
 }
 
-/** `yes`, `yes, in about <n> s: <why not at once>`, or `no: <why, and what to do>`. */
+/** `yes`, `yes, in about <n> s: <cause of the delay>`, or `no: <why, and what to do>`. */
 export function failoverSentence(view: ClusterView): string {
   const { reasons, replaySeconds } = failoverSafety(view);
   const primary = primaryOf(view);
@@ -52,19 +52,19 @@ function position(lsn: string): number {
   return parseInt(high, 16) * 2 ** 32 + parseInt(low, 16);
 }
 
-/** While no server accepts writes: why, and what to do. */
+/** Explains why no server accepts writes, and what to do. */
 export function whyNoPrimary(view: ClusterView): string {
   const { up, voters, needed } = quorumOf(view);
   if (up < needed) {
     const silent = others(view).filter(({ raft }) => !raft.available);
-    return `${count(up, voters)} and ${needed} must, so writes wait; ${told(view, silent)}`;
+    return `${count(up, voters)} and ${needed} must, so writes wait; ${describeProblems(view, silent)}`;
   }
   const leader = leaderOf(view);
-  const patience = 'it takes seconds as a rule; if it lasts, npm run logs tells why';
-  if (leader === undefined) return `no server leads in term ${newestTerm(view)}: an election is under way; ${patience}`;
+  const hint = 'it takes seconds as a rule; if it lasts, npm run logs tells why';
+  if (leader === undefined) return `no server leads in term ${newestTerm(view)}: an election is under way; ${hint}`;
   const problem = leader.raft.available ? leader.raft.message : undefined;
   const why = problem === undefined ? '' : ` (${problem})`;
-  return `${leader.container} leads and accepts no writes yet${why}: a failover is under way; ${patience}`;
+  return `${leader.container} leads and accepts no writes yet${why}: a failover is under way; ${hint}`;
 }
 
 function reasonsAgainst(view: ClusterView, primary: NodeView): string[] {
@@ -86,22 +86,22 @@ function sizeReason(view: ClusterView): string | undefined {
   return undefined;
 }
 
-/** Enough of the others must be there to elect one of them, and to confirm its commits. */
+/** Enough standbys must be ready to elect a new primary and confirm its commits. */
 function readinessReason(view: ClusterView, primary: NodeView): string | undefined {
   const voters = votersOf(view).length;
   const standbys = others(view, primary);
   const ready = standbys.filter(isReady);
   const needed = majority(voters);
-  // where even all the others are too few, the size is the reason
+  // If even all standbys are too few, sizeReason() reports it.
   if (ready.length >= needed || voters - 1 < needed) return undefined;
-  const missing = told(
+  const missing = describeProblems(
     view,
     standbys.filter((node) => !isReady(node)),
   );
   return `without ${primary.container} ${ready.length} of ${voters} voters would be ready, and ${needed} must be; ${missing}`;
 }
 
-/** Votes, and may be promoted or confirm; a server with a message is kept from its role. */
+/** The server votes, and can be promoted or confirm commits. A Raft message means that its role is blocked. */
 function isReady({ raft }: NodeView): boolean {
   return raft.available && raft.message === undefined && raft.role !== 'rejoining';
 }
@@ -117,13 +117,13 @@ function settingReason(view: ClusterView, { container, raft }: NodeView): string
   return `${container}: the synchronous setting is not in force yet; that takes a moment as a rule, npm run logs tells more`;
 }
 
-/** What is acknowledged is on a majority only while enough standbys confirm. */
+/** A commit reaches a majority only while enough standbys confirm it. */
 function confirmationReason(view: ClusterView, primary: NodeView): string | undefined {
   const needed = synchronousCount(votersOf(view).length);
   const standbys = others(view, primary);
   const confirming = standbys.filter((node) => confirms(primary, node));
   if (confirming.length >= needed) return undefined;
-  const missing = told(
+  const missing = describeProblems(
     view,
     standbys.filter((node) => !confirms(primary, node)),
   );
@@ -142,7 +142,7 @@ function others(view: ClusterView, than?: NodeView): NodeView[] {
     .flatMap((id) => findNode(view, id) ?? []);
 }
 
-function told(view: ClusterView, nodes: readonly NodeView[]): string {
+function describeProblems(view: ClusterView, nodes: readonly NodeView[]): string {
   const logs = (name: string) => `npm run logs -- ${name} tells more`;
   return nodes.map(({ id, container, name }) => problemOf(view, id) ?? `${container}: ${logs(name)}`).join('; ');
 }

@@ -1,11 +1,11 @@
-/** The output of servers through `docker logs`, also across their restarts. */
+/** Reads the servers' logs with `docker logs`, follows them across restarts and merges them by time. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 
 export interface LogLine {
-  /** docker's timestamp: RFC 3339 with nine digits, in UTC, so that texts compare as times do. */
+  /** Docker's timestamp: RFC 3339 in UTC with nine fractional digits, so string order is time order. */
   readonly time: string;
   readonly node: string;
   readonly text: string;
@@ -19,7 +19,7 @@ export function readLogLine(node: string, line: string, previous: string): LogLi
   return { time, node, text: space === -1 ? '' : line.slice(space + 1) };
 }
 
-/** All lines in time order; lines of one server keep their order, also where their times are the same. */
+/** Sorts lines by time. The sort is stable, so a server's lines with equal times keep their order. */
 export function mergeLines(lines: readonly LogLine[]): LogLine[] {
   return [...lines].sort((a, b) => (a.time < b.time ? -1 : a.time > b.time ? 1 : 0));
 }
@@ -32,23 +32,22 @@ export interface LogSource {
 export interface LogReading {
   /** Only the last lines. @default - all */
   readonly tail?: number | undefined;
-  /** Go on with what comes, until this says stop. @default - end with what there is */
+  /** Follow the log until this signal aborts. @default - stop at the current end */
   readonly until?: AbortSignal | undefined;
 }
 
-/** Milliseconds before a server that has stopped is looked at again. */
-const lookAgainEvery = 500;
+/** Milliseconds between attempts to follow a stopped server. */
+const retryInterval = 500;
 
 /**
- * Hand each line of a server to `take`.
+ * Calls `onLine` for each log line of a server.
  *
- * `docker logs --follow` ends with the container's process, so a followed server that was stopped is followed again, from
- * its last line on, as soon as it runs.
+ * `docker logs --follow` exits when the container stops, so it is restarted from the last line seen.
  */
 export async function readLogs(
   { name, container }: LogSource,
   { tail, until }: LogReading,
-  take: (line: LogLine) => void,
+  onLine: (line: LogLine) => void,
 ): Promise<void> {
   let last = '';
   const read = async (args: readonly string[], from?: string) => {
@@ -57,10 +56,10 @@ export async function readLogs(
     until?.addEventListener('abort', stop, { once: true });
     await linesOf(child, (text) => {
       const line = readLogLine(name, text, last);
-      // --since takes the last line once more; and that there is no such container was said once
+      // Skip repeats: --since includes the last line, and each attempt may print "no such container".
       if (from !== undefined && line.time <= from) return;
       if (line.time > last) last = line.time;
-      take(line);
+      onLine(line);
     });
     until?.removeEventListener('abort', stop);
   };
@@ -68,15 +67,15 @@ export async function readLogs(
   if (until === undefined) return read(first);
   await read(['--follow', ...first]);
   for (;;) {
-    await pause(lookAgainEvery, until);
+    await pause(retryInterval, until);
     if (until.aborted) return;
     await read(['--follow', ...(last === '' ? [] : ['--since', last])], last);
   }
 }
 
-async function linesOf(child: ChildProcess, take: (text: string) => void): Promise<void> {
+async function linesOf(child: ChildProcess, onLine: (text: string) => void): Promise<void> {
   for (const stream of [child.stdout, child.stderr]) {
-    if (stream !== null) createInterface({ input: stream }).on('line', take);
+    if (stream !== null) createInterface({ input: stream }).on('line', onLine);
   }
   await once(child, 'close');
 }
@@ -85,6 +84,6 @@ async function pause(ms: number, until: AbortSignal): Promise<void> {
   try {
     await setTimeout(ms, undefined, { signal: until });
   } catch {
-    // asked to stop meanwhile
+    // Aborted.
   }
 }

@@ -1,4 +1,4 @@
-/** Colours by meaning. */
+/** Formatting for terminal output: colours by meaning, sizes and ages. */
 import pc from 'picocolors';
 import { hasColours } from '../lib/progress.js';
 
@@ -13,10 +13,10 @@ export interface Paint {
 
 const same = (text: string) => text;
 
-/** The words alone: for files, pipes, and people who want no colours. */
+/** No colours: for files, pipes and users who turn them off. */
 export const plain: Paint = { heading: same, good: same, notable: same, bad: same, leader: same, quiet: same };
 
-/** Colours where hasColours() says so. */
+/** Returns colours if the output supports them, otherwise `plain`. */
 export function paintFor(
   { isTTY }: { readonly isTTY?: boolean | undefined },
   env: Readonly<Record<string, string | undefined>> = process.env,

@@ -1,4 +1,4 @@
-/** What is wrong with a cluster, in sentences. Pure. */
+/** Finds and describes the problems that make a cluster unhealthy. Pure. */
 import { majority, quorumState, toleratedFailures } from '../../cluster/quorum.js';
 import { networkName } from '../../cluster/topology.js';
 import { backupProblems } from './backup-lines.js';
@@ -9,7 +9,7 @@ import { leaderOf, newestTerm, primaryOf, streamOf, type ClusterView, type NodeV
 import type { NodeState } from './node-state.js';
 import prettyMs from 'pretty-ms';
 
-/** Everything that keeps the cluster from being healthy, the gravest first; empty when it is healthy. */
+/** All problems, most severe first; empty when the cluster is healthy. */
 export function problemsOf(view: ClusterView): string[] {
   return [
     ...clusterProblems(view),
@@ -20,7 +20,7 @@ export function problemsOf(view: ClusterView): string[] {
   ];
 }
 
-/** As problemsOf, without those of servers that are no members (they come or go), nor of server `except`. */
+/** Problems of the cluster and its members only. Ignores server `except` and servers being added or removed. */
 export function problemsOfMembers(view: ClusterView, except?: number): string[] {
   const members = view.nodes.filter(({ id }) => id !== except && view.members.some((member) => member.id === id));
   return [...clusterProblems(view), ...members.flatMap((node) => nodeProblems(view, node))];
@@ -33,7 +33,7 @@ export function healthSentence(view: ClusterView): string {
   return problems.length === 0 ? `healthy: ${meaning}` : `not healthy: ${meaning}`;
 }
 
-/** The majority among the voters, by which of them answer. Until members are known, every node counts as one. */
+/** The quorum state, based on which voters answer. Until the members are known, every node counts as a voter. */
 export function quorumOf(view: ClusterView) {
   const voters = votersOf(view);
   const down = view.nodes.filter(({ raft }) => !raft.available).map(({ id }) => id);
@@ -42,11 +42,11 @@ export function quorumOf(view: ClusterView) {
 
 /** Ids of the voters; until members are known, of every node. */
 export function votersOf(view: ClusterView): number[] {
-  const told = view.members.filter(({ voter }) => voter).map(({ id }) => id);
-  return told.length > 0 ? told : view.nodes.map(({ id }) => id);
+  const reported = view.members.filter(({ voter }) => voter).map(({ id }) => id);
+  return reported.length > 0 ? reported : view.nodes.map(({ id }) => id);
 }
 
-/** What keeps one server from serving its part: undefined when it does. */
+/** The problem that keeps a server from performing its role, if any. */
 export function problemOf(view: ClusterView, id: number): string | undefined {
   const node = view.nodes.find((candidate) => candidate.id === id);
   return node === undefined ? `node ${id} is not part of the cluster` : nodeProblems(view, node)[0];
@@ -55,8 +55,8 @@ export function problemOf(view: ClusterView, id: number): string | undefined {
 function clusterProblems(view: ClusterView): string[] {
   const leader = leaderOf(view);
   const primary = primaryOf(view);
-  const hopeless = hopelessSentence(view, votersOf(view));
-  const problems: string[] = hopeless === undefined ? [] : [hopeless];
+  const lostMajority = hopelessSentence(view, votersOf(view));
+  const problems: string[] = lostMajority === undefined ? [] : [lostMajority];
   const writers = view.nodes.filter(({ postgres }) => postgres.accepting && !postgres.inRecovery);
   if (writers.length > 1) problems.push(`${names(writers)} are all out of recovery: only the leader should be`);
   if (leader === undefined) problems.push(`no Raft leader in term ${newestTerm(view)}`);
@@ -87,7 +87,7 @@ function processProblem(view: ClusterView, node: NodeView): string | undefined {
   const { container, docker, postgres, raft, entryPoint } = node;
   const since = sincePhrase(view, node);
   if (docker.status === 'paused') return `the container is paused${since}; docker unpause ${container} brings it back`;
-  if (docker.status !== 'running') return `the container is ${docker.status}${since}${wayBack(node)}`;
+  if (docker.status !== 'running') return `the container is ${docker.status}${since}${restartHint(node)}`;
   if (!docker.onNetwork) {
     const command = `docker network connect ${networkName(view.prefix)} ${container}`;
     return `cut off from the cluster's network${since}; ${command} brings it back`;
@@ -109,7 +109,7 @@ function copiedPhrase({ nodes }: ClusterView, { name }: NodeView): string {
   return copy === undefined ? '' : ` (${sizeText(copy.bytes)} so far)`;
 }
 
-/** The entry point knows of a disk that Raft cannot write to. */
+/** Prefers the entry point's message, which reports a disk that Raft cannot write to. */
 function whyNoRaft({ raft, entryPoint }: NodeView): string {
   if (entryPoint?.asked === true && entryPoint.state.message !== '') return entryPoint.state.message;
   return raft.available ? '' : raft.problem;
@@ -126,7 +126,7 @@ function lostProblem(view: ClusterView, { id, entryPoint }: NodeView): string {
   return `lost its Raft state${why}; is being added again by ${leader.container}`;
 }
 
-function wayBack({ container, docker }: NodeView): string {
+function restartHint({ container, docker }: NodeView): string {
   if (docker.status === 'exited' || docker.status === 'created') return `; docker start ${container} brings it back`;
   return docker.status === 'missing' ? '; npm start recreates it' : '';
 }
@@ -134,7 +134,7 @@ function wayBack({ container, docker }: NodeView): string {
 function membershipProblem(view: ClusterView, { id, raft }: NodeView): string | undefined {
   const leader = leaderOf(view);
   if (leader?.raft.available !== true || !raft.available) return undefined;
-  // one that was just elected may not know itself as the leader yet
+  // A newly elected leader may not report its own id as leader_id yet.
   if ((id !== leader.id && raft.leaderId !== leader.id) || raft.term !== leader.raft.term) {
     return `follows node ${raft.leaderId} in term ${raft.term}, not the leader, node ${leader.id} in term ${leader.raft.term}`;
   }
@@ -143,12 +143,12 @@ function membershipProblem(view: ClusterView, { id, raft }: NodeView): string | 
   return member.voter ? undefined : 'a spare: it does not vote';
 }
 
-/** The extension's own word for what keeps the server from its role. */
+/** The extension's explanation of what blocks the server's role. */
 function roleProblem({ raft }: NodeView): string | undefined {
   return raft.available ? raft.message : undefined;
 }
 
-/** Whoever reads a damaged page is told so by PostgreSQL; all else is served. */
+/** Only queries that read a damaged page fail; the server keeps serving the rest. */
 function pagesProblem(view: ClusterView, { id, container, postgres }: NodeView): string | undefined {
   const failures = postgres.accepting ? (postgres.checksumFailures ?? 0) : 0;
   if (failures === 0) return undefined;
@@ -175,20 +175,20 @@ function names(nodes: readonly NodeView[]): string {
   return nodes.map(({ container }) => container).join(' and ');
 }
 
-/** Without data, and not because the cluster is just being made. */
+/** The server lost its data or Raft state (R4). An empty server that may still form the cluster has not. */
 export function hasLostState({ lost, data, raft, formation }: NodeState): boolean {
   return lost === 'yes' || (data === 'none' && raft === 'none' && formation !== 'token');
 }
 
-/** By the word of its entry point, which is asked when PostgreSQL or Raft does not answer. */
+/** Relies on the entry point's state, which is read when PostgreSQL or Raft does not answer. */
 function isLost({ entryPoint, raft }: NodeView): boolean {
   return !raft.available && entryPoint?.asked === true && hasLostState(entryPoint.state);
 }
 
 /**
- * That no majority can come back by itself, and what to do; undefined while one can.
+ * Explains that the majority is permanently lost, and what to do; undefined while it can still return.
  *
- * A server that is down counts as whole: nobody knows better before it is started.
+ * A server that is down counts as intact, because its state is unknown until it starts.
  */
 export function hopelessSentence(view: ClusterView, voters: readonly number[]): string | undefined {
   const gone = view.nodes.filter((node) => voters.includes(node.id) && isLost(node));
@@ -200,7 +200,7 @@ export function hopelessSentence(view: ClusterView, voters: readonly number[]): 
   );
 }
 
-/** A cluster that is just being made has lost nothing. */
+/** A cluster that is still bootstrapping has nothing to lose. */
 function hasFormed({ nodes }: ClusterView): boolean {
   return nodes.some(
     ({ raft, entryPoint }) =>
@@ -211,8 +211,8 @@ function hasFormed({ nodes }: ClusterView): boolean {
 const day = 86_400_000;
 
 /**
- * When `node` stopped serving (ISO 8601), as well as it can be told: Docker knows when a container ended, the Raft group when
- * it last heard of a member. Undefined for one that serves, and where nobody knows.
+ * When `node` went down (ISO 8601): Docker's exit time, or else its last Raft heartbeat. Undefined if the node is up or
+ * the time is unknown.
  */
 export function downSince(view: ClusterView, { id, docker, postgres, raft }: NodeView): string | undefined {
   if (docker.status === 'exited' || docker.status === 'dead') return docker.since;
@@ -222,7 +222,7 @@ export function downSince(view: ClusterView, { id, docker, postgres, raft }: Nod
   return new Date(Date.parse(view.takenAt) - member.lastHeartbeatMs).toISOString();
 }
 
-/** ` since 14:03:12 UTC (2m 5s)`, with the date once it is long ago; empty where nobody knows. */
+/** ` since 14:03:12 UTC (2m 5s)`, with the date after one day; empty if unknown. */
 export function sincePhrase(view: ClusterView, node: NodeView): string {
   const since = downSince(view, node);
   if (since === undefined) return '';

@@ -1,4 +1,4 @@
-/** What `pgraft-node state` says about a node, read from outside of PostgreSQL. */
+/** Runs and parses `pgraft-node state`, which works without PostgreSQL. */
 import { z } from 'zod';
 import type { Docker } from './docker.js';
 
@@ -13,12 +13,12 @@ const schema = z.object({
   /** It lost its data or its Raft state, and was not added again yet. */
   lost: z.enum(['yes', 'no']).default('no'),
   phase: z.enum(['waiting', 'initializing', 'cloning', 'rejoining', 'starting', 'running', 'stopping', 'refused']),
-  /** Why it is in this phase, where that matters to whoever waits for it; empty for every other reason. */
+  /** Why the node is in this phase. Only reasons that affect waiting are listed; others are empty. */
   reason: z.enum(['', 'crashing', 'searching', 'copying', 'replaying', 'no-primary']).optional().catch(''),
   system_identifier: z.string(),
   /** What it waits for, or why it refused. */
   message: z.string(),
-  /** Why it finds no primary, where that does not pass by itself. An older image does not tell. */
+  /** A persistent reason why the node finds no primary. Older images do not report it. */
   obstacle: z.enum(['password', 'permission', 'refusal', 'connections']).optional().catch(undefined),
 });
 
@@ -30,8 +30,8 @@ export type NodeState = AnsweredState & { readonly reason: NonNullable<AnsweredS
 export type NodeAnswer =
   { readonly asked: true; readonly state: NodeState } | { readonly asked: false; readonly problem: string };
 
-/** An older image has no `reason`, and says it in its message. */
-function reasonOfOlder({ phase, message }: AnsweredState): NodeState['reason'] {
+/** Older images report no `reason`, so derive it from the message. */
+function legacyReason({ phase, message }: AnsweredState): NodeState['reason'] {
   if (phase === 'starting' && message.startsWith('replays its WAL')) return 'replaying';
   if (phase === 'starting' && message.startsWith('PostgreSQL ended with status')) return 'crashing';
   if (message.startsWith('copies the data of')) return 'copying';
@@ -39,14 +39,18 @@ function reasonOfOlder({ phase, message }: AnsweredState): NodeState['reason'] {
   return searches && (phase === 'rejoining' || phase === 'waiting') ? 'searching' : '';
 }
 
-/** Ask a node for its state. `deadline` in milliseconds. @throws UserError only when Docker itself does not answer */
+/**
+ * Asks a node for its state. `deadline` is in milliseconds.
+ *
+ * @throws UserError only when Docker itself does not answer
+ */
 export async function askState(docker: Docker, container: string, deadline: number): Promise<NodeAnswer> {
   const outcome = await docker.exec(container, ['pgraft-node', 'state'], { deadline });
   if (!outcome.ok) return { asked: false, problem: outcome.problem };
   return readState(outcome.stdout);
 }
 
-/** A node's answer from its `key=value` lines; keys that we do not know are passed over. */
+/** Parses `key=value` lines, ignoring unknown keys. */
 export function readState(text: string): NodeAnswer {
   const pairs = text
     .split('\n')
@@ -55,7 +59,7 @@ export function readState(text: string): NodeAnswer {
   const result = schema.safeParse({ system_identifier: '', message: '', ...Object.fromEntries(pairs) });
   if (result.success) {
     const { data } = result;
-    return { asked: true, state: { ...data, reason: data.reason ?? reasonOfOlder(data) } };
+    return { asked: true, state: { ...data, reason: data.reason ?? legacyReason(data) } };
   }
   const fields = [...new Set(result.error.issues.map((issue) => issue.path.join('.')))].join(', ');
   return { asked: false, problem: `pgraft-node state answered without a valid ${fields}` };

@@ -1,4 +1,4 @@
-/** Opens what a running cluster is read through: Docker, and SQL with the superuser's password. */
+/** Opens the connections to a running cluster: Docker, and SQL as the superuser. */
 import { systemClock, type Clock } from '../lib/clock.js';
 import { UserError } from '../lib/errors.js';
 import { readSecrets, recoverSecrets, secretsPath, type Secrets } from '../lib/secrets.js';
@@ -23,7 +23,7 @@ export async function openLive(prefix: string, provider?: ClusterView['provider'
   return { prefix, provider, docker, sql, secrets, clock: systemClock, close: () => sql?.close() };
 }
 
-/** SQL to the servers of one cluster, which are reached through their containers where they refuse the password. */
+/** Opens SQL access to a cluster. A server that rejects the password is reached through its container. */
 export function openClusterSql(docker: Docker, prefix: string, password: string): Sql {
   const containerOf = async ({ host, port }: Endpoint) => {
     const { containers } = await docker.objects(prefix);
@@ -46,10 +46,10 @@ export async function withLive<T>(
 }
 
 /**
- * The secrets as a configured server has them; undefined when no server gives them. They are not written to this machine
- * again: only the bootstrap does that, since a file says that there is a cluster, also after a destroy.
+ * Reads the secrets from a configured server; undefined if no server provides them. Does not save them: only bootstrap
+ * does, because the file implies that a cluster exists, even after a destroy.
  *
- * `formed` is what that server says, and its members are left open: only the group knows them.
+ * `formed` comes from the servers' state. `members` stays empty, because only the Raft group knows them.
  */
 export async function recoverFromServers(docker: Docker, prefix: string): Promise<Secrets | undefined> {
   const { containers } = await docker.objects(prefix);
@@ -58,11 +58,11 @@ export async function recoverFromServers(docker: Docker, prefix: string): Promis
     running.map(async ({ container }) => ({ container, answer: await askState(docker, container, 2_000) })),
   );
   const formed = answers.some(({ answer }) => answer.asked && answer.state.formation === 'consumed');
-  const giver = answers.find(({ answer }) => answer.asked && answer.state.configured === 'yes');
-  if (giver === undefined) return undefined;
+  const source = answers.find(({ answer }) => answer.asked && answer.state.configured === 'yes');
+  if (source === undefined) return undefined;
   const ask = async (name: string) => {
-    const outcome = await docker.exec(giver.container, ['pgraft-node', 'secret', name], { deadline: 2_000 });
-    if (!outcome.ok) throw new UserError(`${giver.container}: ${outcome.problem}`);
+    const outcome = await docker.exec(source.container, ['pgraft-node', 'secret', name], { deadline: 2_000 });
+    if (!outcome.ok) throw new UserError(`${source.container}: ${outcome.problem}`);
     return outcome.stdout;
   };
   return recoverSecrets(ask, { formed, members: [] });

@@ -1,18 +1,22 @@
-/** What keeps a server from serving its part, and whether that can end by itself: for everybody who waits for one. Pure. */
+/** For wait loops: whether a server is making progress or is blocked until an operator acts. Pure. */
 import { notYet, type Hindrance, type ProbeResult, type Outlook } from '../lib/wait.js';
 import { hopelessSentence, problemOf, votersOf } from './health.js';
 import type { ClusterView, NodeView } from './view.js';
 
 const seconds = 1_000;
 
-/** The state of a server that is waited for: what was seen, and whether there is use in waiting. @param ids the servers that matter; the whole group by default */
+/**
+ * Builds a "not yet" probe result that includes the servers' progress and blockers.
+ *
+ * @param ids the servers to consider; all by default
+ */
 export function notYetIn(view: ClusterView, seen: string, ids?: readonly number[]): ProbeResult<never> {
   return notYet(seen, outlookOf(view, ids));
 }
 
 function outlookOf(view: ClusterView, ids?: readonly number[]): Outlook {
   const nodes = view.nodes.filter(({ id }) => ids?.includes(id) ?? true);
-  const moving = nodes.flatMap((node) => movementOf(view, node)).join(' ');
+  const moving = nodes.flatMap((node) => progressOf(view, node)).join(' ');
   const hindrances = [
     ...(ids === undefined ? groupHindrances(view) : []),
     ...nodes.flatMap((node) => hindranceOf(view, node) ?? []),
@@ -25,7 +29,7 @@ function groupHindrances(view: ClusterView): Hindrance[] {
   return cause === undefined ? [] : [{ key: 'group', cause, patience: 10 * seconds }];
 }
 
-/** What hinders this server, and does not end without somebody; undefined when nothing does, or it may end by itself. */
+/** The server's problem if it needs an operator; undefined if there is none or it may resolve itself. */
 export function hindranceOf(view: ClusterView, node: NodeView): Hindrance | undefined {
   const kind = kindOf(node);
   if (kind === undefined) return undefined;
@@ -38,12 +42,12 @@ export function hindranceOf(view: ClusterView, node: NodeView): Hindrance | unde
 interface Kind {
   readonly name: string;
   readonly patience: number;
-  /** Where the problem itself does not say what to do. */
+  /** Set when the problem's own message gives no remedy. */
   readonly remedy?: string;
 }
 
 function kindOf({ container, docker, postgres, entryPoint }: NodeView): Kind | undefined {
-  // Docker itself starts one that has ended by itself
+  // Docker restarts a crashed container automatically.
   if (docker.status !== 'running') {
     return docker.status === 'restarting' ? undefined : { name: `is ${docker.status}`, patience: 20 * seconds };
   }
@@ -63,8 +67,8 @@ function kindOf({ container, docker, postgres, entryPoint }: NodeView): Kind | u
   return undefined;
 }
 
-/** What grows while its data is copied or completed, or it replays its own WAL. */
-function movementOf(view: ClusterView, { name, postgres, entryPoint }: NodeView): string[] {
+/** Values that change while the server copies data, catches up as an incomplete standby or replays its WAL. */
+function progressOf(view: ClusterView, { name, postgres, entryPoint }: NodeView): string[] {
   const streams = view.nodes.flatMap((node) => (node.postgres.accepting ? node.postgres.streams : []));
   const copies = view.nodes.flatMap((node) => (node.postgres.accepting ? (node.postgres.copies ?? []) : []));
   const copied = copies.filter((copy) => copy.name === name).map(({ bytes }) => `${name} ${bytes}`);

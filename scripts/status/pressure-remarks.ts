@@ -1,18 +1,18 @@
-/** Sentences about what builds up on the servers, each with the figure, the cause and what helps. Pure. */
+/** Describes each backlog that pressure.ts finds: its size, cause and remedy. Pure. */
 import prettyMs from 'pretty-ms';
 import type { Pressure } from './pressure.js';
 import { sizeText } from './format.js';
 import { findNode, type ClusterView } from './view.js';
 
 const minute = 60_000;
-/** Milliseconds after which each is told of: most end by themselves. */
-const patience = { prepared: 5 * minute, transaction: 30 * minute, reader: minute / 2 };
-/** Bytes of WAL that a slot may hold untold. */
+/** Milliseconds before each condition is reported, since most resolve themselves. */
+const reportAfter = { prepared: 5 * minute, transaction: 30 * minute, reader: minute / 2 };
+/** A slot is reported once it retains this many bytes of WAL. */
 const notableSlot = 256 * 1024 ** 2;
 
-/** Why servers cannot archive: their disks fill up until nobody can write. */
+/** Archiving failures. They count as problems because WAL fills the disk until writes stop. */
 export function archivingProblems(view: ClusterView): string[] {
-  return told(view, ({ archiving }, { container, age }) => {
+  return describeEach(view, ({ archiving }, { container, age }) => {
     if (archiving === null) return [];
     const waiting = `${sizeText(archiving.bytes)} of WAL wait in pg_wal, which grows until the disk is full`;
     const { failedAt, waitsSince } = archiving;
@@ -31,18 +31,18 @@ export function archivingProblems(view: ClusterView): string[] {
   });
 }
 
-/** What threatens a cluster that is healthy; empty when nothing does, or nobody has asked. */
+/** Risks to a cluster that is still healthy; empty if there are none or they were not read. */
 export function pressureRemarks(view: ClusterView): string[] {
-  return told(view, (pressure, about) => [
+  return describeEach(view, (pressure, context) => [
     ...walRemarks(pressure),
-    ...slotRemarks(pressure, about),
-    ...preparedRemarks(pressure, about),
-    ...transactionRemarks(pressure, about),
-    ...replayRemarks(pressure, about),
+    ...slotRemarks(pressure, context),
+    ...preparedRemarks(pressure, context),
+    ...transactionRemarks(pressure, context),
+    ...replayRemarks(pressure, context),
   ]);
 }
 
-interface About {
+interface ServerContext {
   readonly name: string;
   readonly container: string;
   /** Such as `5m`. */
@@ -50,7 +50,10 @@ interface About {
   readonly isOlder: (since: string, than: number) => boolean;
 }
 
-function told(view: ClusterView, sentences: (pressure: Pressure, about: About) => string[]): string[] {
+function describeEach(
+  view: ClusterView,
+  sentences: (pressure: Pressure, context: ServerContext) => string[],
+): string[] {
   const ageOf = (since: string) => Math.max(Date.parse(view.takenAt) - Date.parse(since), 0);
   const age = (since: string) => prettyMs(ageOf(since), { secondsDecimalDigits: 0, unitCount: 2 });
   const isOlder = (since: string, than: number) => ageOf(since) >= than;
@@ -62,7 +65,7 @@ function told(view: ClusterView, sentences: (pressure: Pressure, about: About) =
   });
 }
 
-/** Beyond what a checkpoint leaves behind under load; where archiving fails, that is the cause. */
+/** Reports more WAL than checkpoints leave under load, unless failed archiving already explains it. */
 function walRemarks({ archiving, wal }: Pressure): string[] {
   if (archiving !== null || wal.bytes <= wal.expected + 2 * wal.maximum) return [];
   const cause = 'checkpoints do not keep up with the writes';
@@ -72,7 +75,7 @@ function walRemarks({ archiving, wal }: Pressure): string[] {
   ];
 }
 
-function slotRemarks({ slots }: Pressure, { name }: About): string[] {
+function slotRemarks({ slots }: Pressure, { name }: ServerContext): string[] {
   return slots
     .filter(({ lost, bytes }) => lost || bytes >= notableSlot)
     .map((slot) => {
@@ -86,9 +89,9 @@ function slotRemarks({ slots }: Pressure, { name }: About): string[] {
     });
 }
 
-/** They survive a failover, locks included. */
-function preparedRemarks({ prepared }: Pressure, { age, isOlder }: About): string[] {
-  const old = prepared.filter(({ since }) => isOlder(since, patience.prepared));
+/** Prepared transactions survive a failover, including their locks. */
+function preparedRemarks({ prepared }: Pressure, { age, isOlder }: ServerContext): string[] {
+  const old = prepared.filter(({ since }) => isOlder(since, reportAfter.prepared));
   const [oldest] = old;
   if (oldest === undefined) return [];
   const { gid, database, since } = oldest;
@@ -97,23 +100,23 @@ function preparedRemarks({ prepared }: Pressure, { age, isOlder }: About): strin
   return [`${which} '${gid}' is ${age(since)} old: it keeps its locks and holds vacuum back; commit it, or ${end}`];
 }
 
-function transactionRemarks({ transaction }: Pressure, { age, isOlder }: About): string[] {
-  if (transaction === null || !isOlder(transaction.since, patience.transaction)) return [];
+function transactionRemarks({ transaction }: Pressure, { age, isOlder }: ServerContext): string[] {
+  if (transaction === null || !isOlder(transaction.since, reportAfter.transaction)) return [];
   const { pid, user, state, since } = transaction;
   const who = `session ${pid} (${user ?? 'unknown'}, ${state ?? 'unknown'})`;
   const end = `npm run psql -- -- -c "select pg_terminate_backend(${pid})"`;
   return [`${who} has had a transaction open for ${age(since)}, which holds vacuum back; ${end} ends it`];
 }
 
-/** The next primary has to replay first what waits there. */
-function replayRemarks({ replay }: Pressure, { name, age, isOlder }: About): string[] {
+/** Stalled replay slows a failover: a standby must replay its backlog before promotion. */
+function replayRemarks({ replay }: Pressure, { name, age, isOlder }: ServerContext): string[] {
   if (replay === null) return [];
   const on = `npm run psql -- ${name} -- -c`;
   if (replay.paused) {
     return [`replay is paused, so that a failover would take longer; ${on} "select pg_wal_replay_resume()" ends that`];
   }
   const { blocker } = replay;
-  if (blocker === null || !isOlder(blocker.since, patience.reader)) return [];
+  if (blocker === null || !isOlder(blocker.since, reportAfter.reader)) return [];
   const what = blocker.writesToClient ? 'whose client does not read its answer' : 'which reads';
   const end = `${on} "select pg_terminate_backend(${blocker.pid})"`;
   return [

@@ -1,21 +1,21 @@
-/** What builds up on a server while it serves, and stops it one day or makes the next failover long. */
+/** Reads backlogs that can eventually stop a server or slow a failover: WAL, slots, transactions and replay. */
 import { z } from 'zod';
 import type { AskedServer } from './setting-differences.js';
 import type { Sql } from './sql.js';
 
-// as PostgreSQL writes it, to ISO 8601
+// Converts PostgreSQL's timestamp format to ISO 8601.
 const time = z.string().transform((text) => new Date(text).toISOString());
 const bytes = z.coerce.number();
 
 const pressure = z.object({
-  /** The newest WAL file could not be archived, or nobody has said how: null when all is well, or nothing is to be archived. */
+  /** Set if archiving fails, stalls or has no command; null if it works or is not needed. */
   archiving: z
     .object({
-      /** Null where no command was tried, since there is none. */
+      /** Time of the last failure; null if none is recorded, as when there is no command. */
       failedAt: time.nullable(),
-      /** WAL waits, and nothing has been archived since then, long ago: of a command that hangs, or is not found, PostgreSQL counts no failure. */
+      /** When archiving stalled. PostgreSQL counts no failure for a command that hangs or is not found. */
       waitsSince: time.nullable(),
-      /** WAL that waits for it. */
+      /** WAL waiting to be archived. */
       bytes,
     })
     .nullable(),
@@ -27,12 +27,12 @@ const pressure = z.object({
     /** The setting max_wal_size. */
     maximum: bytes,
   }),
-  /** Slots of others than our servers. */
+  /** Replication slots other than the cluster's own. */
   slots: z.array(
     z.object({
       name: z.string(),
       active: z.boolean(),
-      /** What it held back is gone, such as WAL beyond max_slot_wal_keep_size. */
+      /** The slot was invalidated, for example by max_slot_wal_keep_size. */
       lost: z.boolean(),
       bytes,
     }),
@@ -42,11 +42,11 @@ const pressure = z.object({
   transaction: z
     .object({ pid: z.number(), user: z.string().nullable(), state: z.string().nullable(), since: time })
     .nullable(),
-  /** On a standby: what replay does not go on for. */
+  /** On a standby: why replay is stalled. */
   replay: z
     .object({
       paused: z.boolean(),
-      /** The session that it waits for. */
+      /** The session that blocks replay. */
       blocker: z
         .object({ pid: z.number(), user: z.string().nullable(), writesToClient: z.boolean(), since: time })
         .nullable(),
@@ -54,7 +54,7 @@ const pressure = z.object({
     .nullable(),
 });
 
-/** As pressure.ts read it of one server. */
+/** The backlogs of one server. */
 export type Pressure = z.infer<typeof pressure> & { readonly id: number };
 
 const query = `
@@ -102,8 +102,8 @@ const query = `
   from here`;
 
 /**
- * Ask every server. It looks through directories of WAL, so it is for a status that somebody reads, not for waits. One that does not answer is left
- * out.
+ * Queries every server, skipping those that do not answer. The query lists WAL directories, so use it for the status
+ * page and not in wait loops.
  *
  * @param deadline milliseconds for each server
  */

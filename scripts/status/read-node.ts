@@ -1,4 +1,4 @@
-/** One server, asked over SQL. */
+/** Reads one server's PostgreSQL and Raft state over SQL. */
 import { nodeName } from '../../cluster/topology.js';
 import { messageOf } from '../lib/errors.js';
 import type { Endpoint } from './docker.js';
@@ -52,9 +52,9 @@ const memberFacts = `
    order by node_id`;
 
 /**
- * Ask one server for everything; never throws.
+ * Reads a server's state; never throws.
  *
- * @param deadline milliseconds for each question; a server that does not answer the first is not asked the others
+ * @param deadline milliseconds for each query; after one fails, the rest are skipped
  */
 export async function readNode(sql: Sql, endpoint: Endpoint, deadline: number): Promise<SqlAnswer> {
   let postgres: PostgresView;
@@ -95,7 +95,7 @@ function readPostgres(facts: SqlRow, streams: readonly SqlRow[]): PostgresView {
   };
 }
 
-/** A server whose data is being copied anew (`<name>_clone`): no standby yet. */
+/** A base backup connection (`<name>_clone`), not a standby yet. */
 function isCopy(row: SqlRow): boolean {
   return String(row['application_name']).endsWith('_clone');
 }
@@ -104,7 +104,7 @@ function readCopy(row: SqlRow): CopyView {
   return { name: nameOfApplication(String(row['application_name'])), bytes: Number(row['copied']) };
 }
 
-/** A standby whose data is not whole streams under a name that nobody waits for (R3). */
+/** An incomplete standby streams under a name that is not in synchronous_standby_names (R3). */
 const incompleteName = /^pgraft_node_(\d+)_incomplete$/;
 
 function readStream(row: SqlRow): StreamView {
@@ -119,7 +119,7 @@ function readStream(row: SqlRow): StreamView {
   };
 }
 
-/** A standby's application_name is its node's name with the incarnation behind it (R10). */
+/** A standby's application_name is its node name followed by its incarnation (R10). */
 export function nameOfApplication(applicationName: string): string {
   const incomplete = incompleteName.exec(applicationName)?.[1];
   if (incomplete !== undefined) return nodeName(Number(incomplete));

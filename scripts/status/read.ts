@@ -1,4 +1,4 @@
-/** Docker and SQL, read in parallel with short deadlines, into one ClusterView. */
+/** Builds a ClusterView from Docker and SQL, querying the servers in parallel with short deadlines. */
 import { containerName, maximumNodes, networkName, nodeName, volumeName } from '../../cluster/topology.js';
 import { UserError } from '../lib/errors.js';
 import type { ClusterObjects, Container, Docker } from './docker.js';
@@ -12,20 +12,20 @@ export interface Sources {
   readonly prefix: string;
   readonly provider?: ClusterView['provider'];
   readonly docker: Docker;
-  /** Undefined when the superuser's password is not known: then nothing is asked over SQL. */
+  /** Undefined if the superuser's password is unknown; SQL queries are then skipped. */
   readonly sql: Sql | undefined;
-  /** Milliseconds for each question to a server. @default 900 */
+  /** Milliseconds for each query to a server. @default 900 */
   readonly deadline?: number;
 }
 
 export interface Reading {
-  /** What Docker said before, to be taken as still true. @default - ask again */
+  /** Cached Docker objects to use. @default - query Docker */
   readonly objects?: ClusterObjects;
   /** Ask the entry point of a server whose PostgreSQL does not answer. @default true */
   readonly askEntryPoint?: boolean;
 }
 
-const unasked = (problem: string): SqlAnswer => ({
+const noAnswer = (problem: string): SqlAnswer => ({
   postgres: { accepting: false, problem },
   raft: { available: false, problem },
   members: [],
@@ -55,7 +55,7 @@ export async function readCluster(sources: Sources, reading: Reading = {}): Prom
   return { prefix, provider, takenAt: new Date().toISOString(), nodes, members };
 }
 
-/** As readCluster. @throws UserError also when there is no cluster */
+/** Like readCluster. @throws UserError also when there is no cluster */
 export async function readExistingCluster(sources: Sources, reading: Reading = {}): Promise<ClusterView> {
   const view = await readCluster(sources, reading);
   if (view === undefined) throw new UserError(`there is no cluster ${sources.prefix}; npm start makes one`);
@@ -77,9 +77,9 @@ async function readServer(
   return { node: { id, name, container: full, docker: docked, entryPoint, endpoint, postgres, raft }, members };
 
   async function askSql(): Promise<SqlAnswer> {
-    if (!running) return unasked(`the container is ${container.status}`);
-    if (endpoint === undefined) return unasked('its port is not published');
-    if (sql === undefined) return unasked('the password is not known: the secrets are missing');
+    if (!running) return noAnswer(`the container is ${container.status}`);
+    if (endpoint === undefined) return noAnswer('its port is not published');
+    if (sql === undefined) return noAnswer('the password is not known: the secrets are missing');
     return readNode(sql, endpoint, deadline);
   }
 }
@@ -95,7 +95,7 @@ function lostNodes(prefix: string, { containers, volumes }: ClusterObjects): num
 }
 
 function missingNode(prefix: string, id: number): NodeView {
-  const { postgres, raft } = unasked('the container is missing');
+  const { postgres, raft } = noAnswer('the container is missing');
   return {
     id,
     name: nodeName(id),
@@ -108,19 +108,23 @@ function missingNode(prefix: string, id: number): NodeView {
   };
 }
 
-/** The leader's list of members, since it is the newest; else that of whoever has applied most. */
+/** The newest member list: the leader's, or else that of the server with the highest commit index. */
 function membersOf(read: readonly { node: NodeView; members: readonly MemberView[] }[]): readonly MemberView[] {
-  const telling = read.filter(({ members }) => members.length > 0);
+  const reporting = read.filter(({ members }) => members.length > 0);
   const applied = ({ node: { raft } }: { node: NodeView }) =>
     raft.available ? raft.commitIndex + (raft.state === 'leader' ? Number.MAX_SAFE_INTEGER / 2 : 0) : -1;
-  return telling.sort((a, b) => applied(b) - applied(a))[0]?.members ?? [];
+  return reporting.sort((a, b) => applied(b) - applied(a))[0]?.members ?? [];
 }
 
-/** Each question to Docker starts a process or two, which a machine that is starting servers can ill afford. */
+/** Milliseconds. Each Docker query spawns a process or two, which is costly while servers are starting. */
 const dockerEvery = 2_000;
 const entryPointEvery = 750;
 
-/** @returns a function that reads the cluster; it throws what readCluster throws */
+/**
+ * For frequent polling: runs SQL on every call, but caches the answers of Docker and the entry points.
+ *
+ * @returns a function that reads the cluster and throws what readCluster throws
+ */
 export function openWatch(sources: Sources, clock: Clock): () => Promise<ClusterView | undefined> {
   const answers = new Map<number, NodeAnswer>();
   let objects: { value: ClusterObjects; at: number } | undefined;

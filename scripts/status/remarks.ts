@@ -1,13 +1,13 @@
-/** What somebody who looks after a cluster would want to know although it serves. Pure. */
+/** Conditions that an operator should know about but that do not make the cluster unhealthy. Pure. */
 import { exporterRemarks } from './sidecars.js';
 import { pressureRemarks } from './pressure-remarks.js';
 import { sizeText } from './format.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type SettingDifference } from './view.js';
 
-/** A standby further behind than this (bytes: one segment of WAL) is named. */
+/** Report a standby that lags by at least this many bytes. */
 const notableLag = 16 * 1024 * 1024;
 
-/** Sentences about standbys that lag, what builds up, a changed password, a stopped exporter and settings that differ; empty when there is nothing to say. */
+/** Remarks on lagging standbys, backlogs, a changed password, a stopped exporter and settings that differ. */
 export function remarksOf(view: ClusterView): string[] {
   return [
     ...lagRemarks(view),
@@ -33,7 +33,7 @@ function lagRemarks(view: ClusterView): string[] {
   });
 }
 
-/** The role is the same on all servers. */
+/** Roles are replicated, so one remark covers all servers. */
 function passwordRemarks({ prefix, nodes }: ClusterView): string[] {
   const refusing = nodes.find(({ postgres }) => postgres.accepting && postgres.refusesPassword === true);
   if (refusing === undefined) return [];
@@ -51,6 +51,6 @@ function settingRemark(view: ClusterView, { name, values }: SettingDifference): 
     const shown = value === undefined ? 'unknown' : value === '' ? "''" : value;
     groups.set(shown, [...(groups.get(shown) ?? []), findNode(view, id)?.container ?? `node ${id}`]);
   }
-  const told = [...groups].map(([value, containers]) => `${value} on ${containers.join(' and ')}`);
-  return `setting ${name} differs: ${told.join(', ')}`;
+  const parts = [...groups].map(([value, containers]) => `${value} on ${containers.join(' and ')}`);
+  return `setting ${name} differs: ${parts.join(', ')}`;
 }

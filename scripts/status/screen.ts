@@ -1,4 +1,4 @@
-/** A terminal that is drawn again and again without flicker: each line overwrites the one before it. */
+/** Redraws the terminal without flicker by overwriting each line in place. */
 import { stripVTControlCharacters } from 'node:util';
 import wrapAnsi from 'wrap-ansi';
 
@@ -10,16 +10,16 @@ const eraseBelow = '\x1b[J';
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 export interface Screen {
-  /** Resolves when somebody ends it, with Ctrl-C or otherwise. */
+  /** Resolves on Ctrl-C or another termination signal. */
   readonly ended: Promise<void>;
   readonly closed: boolean;
-  /** Show `text` in place of what is shown. */
+  /** Replaces the screen's contents with `text`. */
   draw(text: string): void;
-  /** Give the terminal back, with the last picture left on it. */
+  /** Restores the terminal and prints the last frame. */
   close(): void;
 }
 
-/** Take the terminal over until a signal, such as Ctrl-C's, or `close`. */
+/** Takes over the terminal until a signal arrives or `close` is called. */
 export function openScreen(output: NodeJS.WriteStream): Screen {
   let closed = false;
   let last = '';
@@ -54,7 +54,7 @@ export function openScreen(output: NodeJS.WriteStream): Screen {
   };
 }
 
-/** Pure: what to send so that a terminal of that size shows `text`; it never scrolls. Empty lines go first when rows are few. */
+/** Renders `text` for a terminal of this size without scrolling. Drops empty lines first if it does not fit. Pure. */
 export function picture(text: string, columns: number, rows: number): string {
   const all = text.split('\n').flatMap((line) => wrapped(line, columns));
   const lines = all.length <= rows ? all : all.filter((line) => line !== '');
@@ -65,14 +65,14 @@ export function picture(text: string, columns: number, rows: number): string {
 
 const indent = '  ';
 
-/** Pure: `line` in pieces of at most `columns` characters, broken between words where there are any; colours go on. */
+/** Wraps `line` at `columns` characters, between words where possible, preserving colours. Pure. */
 export function wrapped(line: string, columns: number): string[] {
   if (stripVTControlCharacters(line).length <= columns) return [line];
   const [margin = ''] = /^ */.exec(line) ?? [];
-  const room = columns - margin.length;
-  const [first = '', ...rest] = wrapAnsi(line.slice(margin.length), room, { hard: true }).split('\n');
-  // only spaces were beyond the edge
+  const width = columns - margin.length;
+  const [first = '', ...rest] = wrapAnsi(line.slice(margin.length), width, { hard: true }).split('\n');
+  // Only trailing spaces overflowed.
   if (rest.length === 0) return [`${margin}${first}`];
-  const more = wrapAnsi(rest.join(' '), room - indent.length, { hard: true }).split('\n');
+  const more = wrapAnsi(rest.join(' '), width - indent.length, { hard: true }).split('\n');
   return [`${margin}${first}`, ...more.map((piece) => `${margin}${indent}${piece}`)];
 }

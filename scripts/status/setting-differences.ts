@@ -1,4 +1,4 @@
-/** Settings of PostgreSQL that differ between servers although nothing asks for that. */
+/** Finds PostgreSQL settings that differ unexpectedly between servers. */
 import type { Endpoint } from './docker.js';
 import type { Sql } from './sql.js';
 import type { SettingDifference } from './view.js';
@@ -9,14 +9,14 @@ export interface AskedServer {
   readonly endpoint: Endpoint;
 }
 
-/** Settings that have to differ: by what the server is called and where it is, or by the role that it has now. */
-const ownOfEachServer = [
+/** Settings that depend on a server's name, address or current role. */
+const perServerSettings = [
   'cluster_name',
   'pgraft.name',
   'pgraft.node_id',
   'pgraft.listen_address',
   'pgraft.advertise_address',
-  // each has the servers that there were when it came: it is for forming the group
+  // lists the servers that existed when this one was added; only used to form the group
   'pgraft.initial_cluster',
   // written by the role worker, see docs/interfaces.md
   'pgraft.sync_generation',
@@ -25,14 +25,14 @@ const ownOfEachServer = [
   'synchronous_standby_names',
   'wal_retrieve_retry_interval',
   'checkpoint_completion_target',
-  // off on the primary that took lowered limits, until it is started again (image/node/limits.sh)
+  // off on a primary that applied lowered limits, until its next restart (image/node/limits.sh)
   'hot_standby',
   // states that PostgreSQL shows as settings
   'in_hot_standby',
   'transaction_read_only',
 ];
 
-// of what our own session has set for itself (session-settings.ts) the files tell how others begin
+// For settings that our session overrides (sql.ts), read the value from the configuration files instead.
 const settings = `
   select s.name, case when s.source = 'client' then coalesce(f.setting, s.boot_val) else concat(s.setting, s.unit) end as value
     from pg_settings s
@@ -53,7 +53,7 @@ export async function readSettingDifferences(
   const answers = await Promise.all(
     servers.map(async ({ id, endpoint }) => {
       try {
-        const rows = await sql.query(endpoint, settings, { values: [ownOfEachServer], deadline });
+        const rows = await sql.query(endpoint, settings, { values: [perServerSettings], deadline });
         return [{ id, values: new Map(rows.map(({ name, value }) => [String(name), String(value)])) }];
       } catch {
         // what is wrong with that server is told elsewhere
@@ -64,7 +64,7 @@ export async function readSettingDifferences(
   return compareSettings(answers.flat());
 }
 
-/** Pure: the settings that not all of `servers` have with the same value, by name. */
+/** The settings whose values differ among `servers`, sorted by name. Pure. */
 export function compareSettings(
   servers: readonly { readonly id: number; readonly values: ReadonlyMap<string, string> }[],
 ): SettingDifference[] {

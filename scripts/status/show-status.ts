@@ -1,4 +1,4 @@
-/** The status on the terminal: once, or again and again. */
+/** Prints the status page, once or continuously. */
 import { setTimeout } from 'node:timers/promises';
 import { messageOf, UserError } from '../lib/errors.js';
 import { problemsOf } from './health.js';
@@ -18,16 +18,16 @@ export interface Shown {
   readonly dockerProvider: NonNullable<ClusterView['provider']>;
 }
 
-/** Milliseconds from one reading to the next while watching, and for each server's settings and what builds up there. */
+/** Milliseconds: the refresh interval of --watch, and the deadline for each detail query. */
 const refreshEvery = 1_000;
-const settingsDeadline = 2_000;
+const detailsDeadline = 2_000;
 
-/** Exit status of a status command: 0 healthy, 1 not healthy, 2 no cluster. */
+/** Prints the status. @returns the exit status: 0 healthy, 1 not healthy, 2 no cluster */
 export async function printStatus(shown: Shown, { json = false }: { json?: boolean } = {}): Promise<number> {
   return withLive(shown, async (live) => {
     const view = await readStatus(live);
     if (view === undefined) {
-      console.error(absence(shown));
+      console.error(noClusterMessage(shown));
       return 2;
     }
     console.log(json ? statusJson(view) : statusPage(view, paintFor(process.stdout)));
@@ -36,9 +36,9 @@ export async function printStatus(shown: Shown, { json = false }: { json?: boole
 }
 
 /**
- * Show the status until somebody ends it.
+ * Refreshes the status until interrupted.
  *
- * @returns 0: being ended is how it ends well
+ * @returns 0, since an interrupt is the normal way to exit
  * @throws UserError without a terminal
  */
 export async function watchStatus(shown: Shown): Promise<number> {
@@ -61,18 +61,18 @@ export async function watchStatus(shown: Shown): Promise<number> {
   }
   return 0;
 
-  /** What matters most stands above, where it is seen however low the window is. */
+  /** The verdict comes first, so it is visible even in a short window. */
   function watchPage(view: ClusterView): string {
     const problems = problemsOf(view).length;
     const word = problems === 0 ? paint.good('healthy') : paint.bad(`not healthy (${problems})`);
     return `${header()}  ${word}\n\n${statusPage(view, paint)}`;
   }
 
-  /** A cluster can come, go and come back with another password, so everything is opened anew. */
+  /** Reconnects for each frame, because the cluster may have been recreated with another password. */
   async function frame(): Promise<string> {
     try {
       const view = await withLive(shown, readStatus);
-      return view === undefined ? `${header()}\n\n${absence(shown)}` : watchPage(view);
+      return view === undefined ? `${header()}\n\n${noClusterMessage(shown)}` : watchPage(view);
     } catch (error) {
       return `${header()}\n\n${paint.bad(messageOf(error))}`;
     }
@@ -83,7 +83,7 @@ async function readStatus(live: Live): Promise<ClusterView | undefined> {
   const objects = await live.docker.objects(live.prefix);
   const [read, poolers] = await Promise.all([
     readCluster(live, { objects }),
-    readPoolers(live.docker, objects, settingsDeadline),
+    readPoolers(live.docker, objects, detailsDeadline),
   ]);
   if (read === undefined) return undefined;
   const view = { ...read, poolers, exporter: objects.exporter };
@@ -92,9 +92,9 @@ async function readStatus(live: Live): Promise<ClusterView | undefined> {
     endpoint !== undefined && postgres.accepting ? [{ id, endpoint }] : [],
   );
   const primary = primaryOf(view)?.endpoint;
-  const differences = await readSettingDifferences(live.sql, answering, settingsDeadline);
-  const pressures = await readPressures(live.sql, answering, settingsDeadline);
-  const backups = primary === undefined ? undefined : await readBackups(live.sql, primary, settingsDeadline);
+  const differences = await readSettingDifferences(live.sql, answering, detailsDeadline);
+  const pressures = await readPressures(live.sql, answering, detailsDeadline);
+  const backups = primary === undefined ? undefined : await readBackups(live.sql, primary, detailsDeadline);
   return { ...view, differences, pressures, backups };
 }
 
@@ -102,6 +102,6 @@ function header(): string {
   return `${new Date().toISOString().slice(11, 19)} UTC`;
 }
 
-function absence({ prefix }: Shown): string {
+function noClusterMessage({ prefix }: Shown): string {
   return `there is no cluster ${prefix} on this Docker engine; npm start makes one`;
 }

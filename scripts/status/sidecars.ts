@@ -1,4 +1,4 @@
-/** Where the poolers lead, by their own word. */
+/** Status of the containers that run beside the servers: the poolers and the exporter. */
 import type { Leads } from '../../cluster/pooler.js';
 import type { ClusterObjects, Docker, Exporter } from './docker.js';
 import type { ClusterView } from './view.js';
@@ -6,20 +6,20 @@ import type { ClusterView } from './view.js';
 export interface PoolerView {
   readonly container: string;
   readonly leads: Leads;
-  /** On this machine; undefined when not published. */
+  /** Host port; undefined when not published. */
   readonly port: number | undefined;
-  /** Containers that its clients get to; empty while they wait for one. */
+  /** Containers that clients are routed to; empty while clients wait for a server. */
   readonly to: readonly string[];
-  /** Why nobody gets in, and what to do; undefined when all is well. */
+  /** Why clients cannot connect, and what to do; undefined when they can. */
   readonly problem: string | undefined;
 }
 
-/** Of a container beside the servers that does not run. Pure. */
+/** The problem of a pooler or exporter that is not running. */
 function stoppedProblem(status: string): string {
   return `the container is ${status}; npm start starts it`;
 }
 
-/** Undefined when there are none. */
+/** Asks each pooler for its targets; undefined if the cluster has no poolers. */
 export async function readPoolers(
   docker: Docker,
   { poolers = [] }: Pick<ClusterObjects, 'poolers'>,
@@ -37,7 +37,7 @@ export async function readPoolers(
   );
 }
 
-/** The block of the status page. Pure. */
+/** The Poolers block of the status page. Pure. */
 export function poolerLines(poolers: readonly PoolerView[]): string[] {
   const width = Math.max(...poolers.map(({ container }) => container.length));
   return poolers.map(({ container, leads, port, to, problem }) => {
@@ -47,18 +47,18 @@ export function poolerLines(poolers: readonly PoolerView[]): string[] {
   });
 }
 
-/** What keeps clients out. Pure. */
+/** Problems that keep clients from connecting. Pure. */
 export function poolerProblems(poolers: readonly PoolerView[] = []): string[] {
   return poolers.flatMap(({ container, problem }) => (problem === undefined ? [] : [`${container}: ${problem}`]));
 }
 
-/** The block of the status page. */
+/** The Monitoring block of the status page. Pure. */
 export function exporterLine({ container, port, status }: Exporter): string {
   const what = status === 'running' ? 'metrics for Prometheus' : stoppedProblem(status);
   return `${container} : port ${port ?? 'unknown'}, ${what}`;
 }
 
-/** A cluster is healthy without it. */
+/** A stopped exporter is only a remark: the cluster is healthy without it. Pure. */
 export function exporterRemarks({ exporter }: Pick<ClusterView, 'exporter'>): string[] {
   if (exporter === undefined || exporter.status === 'running') return [];
   return [`${exporter.container}: ${stoppedProblem(exporter.status)}`];

@@ -7,12 +7,12 @@ import { within } from '../lib/clock.js';
 import type { Endpoint } from './docker.js';
 import { streamInto } from './container-socket.js';
 
-/** Sent when a session begins, which wins over postgresql.conf, ALTER DATABASE and ALTER ROLE. */
-const settings = {
-  // clusters of older versions have the extension there, others in pg_catalog
+/** Settings our sessions rely on. Sent at login, they override postgresql.conf, ALTER DATABASE and ALTER ROLE. */
+const sessionSettings = {
+  // Older clusters have the extension in public, newer ones in pg_catalog.
   search_path: 'public',
   role: 'none',
-  // what cannot be loaded, or raises an error at each login, would keep us out
+  // A missing library or a failing login trigger would lock us out.
   session_preload_libraries: '',
   local_preload_libraries: '',
   event_triggers: 'off',
@@ -32,12 +32,12 @@ const settings = {
   standard_conforming_strings: 'on',
 } as const;
 
-/** For the parameter `options` of a connection: blanks separate options there, unless a backslash stands before them. */
-export const sessionOptions = Object.entries(settings)
+/** The `options` connection parameter. Spaces separate options unless escaped with a backslash. */
+export const sessionOptions = Object.entries(sessionSettings)
   .map(([name, value]) => `-c ${name}=${value.replaceAll(' ', '\\ ')}`)
   .join(' ');
 
-/** On the server itself, where no password is needed. */
+/** The psql command to run inside a container, where no password is needed. */
 export const asSuperuser = ['psql', '--no-psqlrc', '--username', 'postgres', '--dbname', 'postgres'];
 
 export interface SqlRow {
@@ -65,7 +65,11 @@ export interface Sql {
 export interface SqlOptions {
   /** @default postgres */
   readonly database?: string;
-  /** The container of a server that refuses the password: it is asked there, where none is needed. @default - the refusal is the answer */
+  /**
+   * Finds the container of a server that rejects the password, to connect there without one.
+   *
+   * @default - the query fails
+   */
   readonly containerOf?: (endpoint: Endpoint) => Promise<string | undefined>;
 }
 
@@ -74,25 +78,25 @@ interface Session {
   readonly stream: Duplex;
 }
 
-/** Where a session begins. */
-interface Way {
+/** How to reach a server. */
+interface Route {
   readonly endpoint: Endpoint;
-  /** Instead of the endpoint. */
+  /** If set, connect through this container instead of the endpoint. */
   readonly container: string | undefined;
   readonly deadline: number;
 }
 
-/** Milliseconds: docker takes its time to begin a process in a container. */
+/** Milliseconds; docker exec is slow to start a process. */
 const containerDeadline = 5_000;
-/** Milliseconds between two logins where others have used up the connections. */
-const crowdedPause = 50;
-/** SQLSTATEs: a wrong password, or none that could be right; too many connections. */
+/** Milliseconds between login attempts while the server has no free connection. */
+const retryPause = 50;
+/** SQLSTATEs: invalid_password, invalid_authorization_specification, too_many_connections. */
 const refusals = ['28P01', '28000'];
-const crowded = '53300';
+const tooManyConnections = '53300';
 
 /**
- * One connection a server, kept while it works: a wait looks many times a second, and each new connection costs the
- * server a process and a SCRAM exchange.
+ * Keeps one connection per server: wait loops poll many times a second, and each new connection costs the server a
+ * process and a SCRAM exchange.
  *
  * @param password the superuser's
  */
@@ -106,7 +110,7 @@ export function openSql(password: string, { database = 'postgres', containerOf }
       () => undefined,
     );
   };
-  // one that its server has ended meanwhile says nothing about the server
+  // Forget a session when it closes, so that a stale connection is not mistaken for a failed server.
   const keep = (key: string, session: Promise<Session>) => {
     sessions.set(key, session);
     session.then(
@@ -128,7 +132,7 @@ export function openSql(password: string, { database = 'postgres', containerOf }
       const work = session.then(async ({ client }) => client.query<SqlRow>(text, [...values]));
       return (await within(limit, 'PostgreSQL', work)).rows;
     } catch (error) {
-      // an error of the statement leaves a good connection, but telling the two apart is not worth it
+      // The connection survives a statement error, but distinguishing that case is not worth it.
       drop(key, session);
       throw error;
     }
@@ -160,24 +164,24 @@ function codeOf(error: unknown): string {
   return error instanceof pg.DatabaseError ? (error.code ?? '') : '';
 }
 
-/** Sessions that come again and again take the superuser's connections too, for as long as they log in: so it is tried again. */
-async function open(way: Way, login: { password: string; database: string }): Promise<Session> {
-  const until = performance.now() + way.deadline - 2 * crowdedPause;
+/** Retries on too_many_connections: other clients occupy even the superuser's reserved slots while they log in. */
+async function open(route: Route, login: { password: string; database: string }): Promise<Session> {
+  const until = performance.now() + route.deadline - 2 * retryPause;
   for (;;) {
     try {
-      return await connect(way, login);
+      return await connect(route, login);
     } catch (error) {
-      if (codeOf(error) !== crowded || performance.now() > until) throw error;
-      await sleep(crowdedPause);
+      if (codeOf(error) !== tooManyConnections || performance.now() > until) throw error;
+      await sleep(retryPause);
     }
   }
 }
 
 async function connect(
-  { endpoint: { host, port }, container, deadline }: Way,
+  { endpoint: { host, port }, container, deadline }: Route,
   { password, database }: { password: string; database: string },
 ): Promise<Session> {
-  // our own stream, so that a server that no longer answers is left without saying goodbye
+  // Owning the stream lets us drop an unresponsive server without a termination handshake.
   const stream = container === undefined ? new Socket() : streamInto(container);
   const client = new pg.Client({
     host,
@@ -204,11 +208,11 @@ async function connect(
   return { client, stream };
 }
 
-/** Milliseconds; a server that does not answer says nothing about its passwords. */
+/** Milliseconds. A timeout does not count as a rejected password. */
 const loginDeadline = 1_000;
 const wrongPassword = '28P01';
 
-/** Any of `endpoints` refuses `password` of role `app`. */
+/** Whether any of `endpoints` rejects `password` for role `app`, which means that the stored password is stale. */
 export async function refusesApplication(endpoints: readonly Endpoint[], password: string): Promise<boolean> {
   return (await Promise.all(endpoints.map(async (endpoint) => isRefused(endpoint, password)))).includes(true);
 }

@@ -1,4 +1,4 @@
-/** The status page: the three documented blocks, then what we add. Pure. */
+/** The status page: the three blocks of the reference documentation, followed by our own. Pure. */
 import { backupLines } from './backup-lines.js';
 import { failoverSafety, failoverSentence } from './failover.js';
 import { downSince, healthSentence, problemsOf, quorumOf } from './health.js';
@@ -11,7 +11,7 @@ import { leaderOf, newestTerm, primaryOf, streamOf, type ClusterView, type NodeV
 /**
  * The page as text, without a final line feed.
  *
- * @param paint colours; without them the three blocks are the documented ones to the letter
+ * @param paint colours; without them, the first three blocks match the reference exactly
  */
 export function statusPage(view: ClusterView, paint: Paint = plain): string {
   const blocks = [
@@ -29,7 +29,7 @@ export function statusPage(view: ClusterView, paint: Paint = plain): string {
   return blocks.map((lines) => lines.join('\n')).join('\n\n');
 }
 
-/** The page as one JSON value, for programs: the view, and what is concluded from it. */
+/** The page as JSON: the view and the conclusions drawn from it. */
 export function statusJson(view: ClusterView): string {
   const problems = problemsOf(view);
   const { voters, up, needed } = quorumOf(view);
@@ -139,7 +139,7 @@ function failoverLines(view: ClusterView, paint: Paint): string[] {
   ];
 }
 
-/** The newest one that any server knows. */
+/** The newest promotion that any server knows. */
 function promotionOf({ nodes }: ClusterView): Promotion | undefined {
   const known = nodes.flatMap(({ raft }) => (raft.available ? (raft.promotion ?? []) : []));
   return known.sort((a, b) => b.term - a.term)[0];

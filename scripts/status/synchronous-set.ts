@@ -1,24 +1,24 @@
-/** Who must confirm a commit: the primary's synchronous_standby_names, read. Pure. */
+/** Parses the primary's synchronous_standby_names: the standbys that must confirm a commit. Pure. */
 import { nameOfApplication } from './read-node.js';
 import { primaryOf, type ClusterView } from './view.js';
 
 export interface SynchronousSet {
-  /** How many of `standbys` must confirm; 0 when a commit waits for nobody. */
+  /** How many of `standbys` must confirm; 0 when commits do not wait. */
   readonly needed: number;
   /** Names of nodes. */
   readonly standbys: readonly string[];
-  /** Every process that applies the setting has it, as the extension tells. */
+  /** The extension reports that every process that uses the setting has loaded it. */
   readonly inForce: boolean;
 }
 
-/** What counts now; undefined while no server accepts writes. */
+/** The current synchronous set; undefined while no server accepts writes. */
 export function synchronousSetOf(view: ClusterView): SynchronousSet | undefined {
   const primary = primaryOf(view);
   if (primary?.postgres.accepting !== true || !primary.raft.available) return undefined;
   return { ...readSynchronousNames(primary.postgres.synchronousNames), inForce: primary.raft.synchronousInForce };
 }
 
-/** `ANY 1 ("replica1_0a1b2c3d", "replica2_4e5f6a7b")`, as the extension writes it. A bare list waits for its first. */
+/** Parses `ANY 1 ("replica1_0a1b2c3d", "replica2_4e5f6a7b")`, the extension's format. A bare list means FIRST 1. */
 export function readSynchronousNames(setting: string): Omit<SynchronousSet, 'inForce'> {
   const counted = /^\s*(?:any|first)?\s*(\d+)\s*\((.*)\)\s*$/is.exec(setting);
   const list = counted?.[2] ?? setting;
@@ -35,7 +35,7 @@ export function synchronousSentence(view: ClusterView): string {
   return `${who} (${inForce ? 'in force' : 'not in force yet'})`;
 }
 
-/** A voter that has not said its name yet stands in the setting as `<id>_unknown`, which no standby satisfies. */
+/** A voter that has not reported its name yet appears as `<id>_unknown`, which matches no standby. */
 function nameOf(application: string): string {
   const unknown = /^(\d+)_unknown$/.exec(application)?.[1];
   return unknown === undefined ? nameOfApplication(application) : `node ${unknown} (not heard of yet)`;

@@ -1,4 +1,4 @@
-/** ClusterView: everything that was seen of a running cluster at one moment. Plain values. */
+/** ClusterView, a snapshot of a running cluster as plain values, and lookups in it. */
 import type { BackupsView } from './backups.js';
 import type { NodeAnswer } from './node-state.js';
 import type { Endpoint, Exporter } from './docker.js';
@@ -15,23 +15,23 @@ export interface ClusterView {
   readonly provider?: 'registry' | 'embedded' | undefined;
   /** Every server that Docker or the Raft group knows, by id. */
   readonly nodes: readonly NodeView[];
-  /** The members that the Raft group has, as the leader (else any member) tells; empty when nobody tells. */
+  /** The Raft members as reported by the leader, or else by another member; empty if none answers. */
   readonly members: readonly MemberView[];
-  /** Settings that differ between servers and need not; undefined when nobody asked for them. */
+  /** Settings that differ unexpectedly between servers; undefined if not read. */
   readonly differences?: readonly SettingDifference[];
-  /** What builds up on the servers that answer; undefined when nobody asked for it. */
+  /** Backlogs on the servers that answer; undefined if not read. */
   readonly pressures?: readonly Pressure[];
-  /** Undefined when there are none, or nobody asked for them. */
+  /** Undefined if backups are off or were not read. */
   readonly backups?: BackupsView | undefined;
-  /** As backups. */
+  /** Undefined if there are no poolers or they were not read. */
   readonly poolers?: readonly PoolerView[] | undefined;
   readonly exporter?: Exporter | undefined;
 }
 
-/** A setting of PostgreSQL that not all servers have with the same value. */
+/** A PostgreSQL setting whose value differs between servers. */
 export interface SettingDifference {
   readonly name: string;
-  /** By id of the node, its unit behind it; undefined where the server does not know the setting. */
+  /** Each node's value, with its unit; undefined if the server does not know the setting. */
   readonly values: readonly { readonly id: number; readonly value: string | undefined }[];
 }
 
@@ -41,7 +41,7 @@ export interface NodeView {
   readonly name: string;
   readonly container: string;
   readonly docker: DockerView;
-  /** The entry point's own word; read only when PostgreSQL or its Raft did not answer. */
+  /** The output of `pgraft-node state`; read only when PostgreSQL or Raft did not answer. */
   readonly entryPoint: NodeAnswer | undefined;
   readonly endpoint: Endpoint | undefined;
   readonly postgres: PostgresView;
@@ -49,7 +49,7 @@ export interface NodeView {
 }
 
 export interface DockerView {
-  /** Docker's word, or `missing` when there is no such container. */
+  /** Docker's container status, or `missing` when there is no such container. */
   readonly status: string;
   readonly health: string | undefined;
   /** When it came into this status (ISO 8601). */
@@ -69,17 +69,17 @@ export type PostgresView =
       /** End of WAL applied; on the primary the same as written. */
       readonly replayedLsn: string;
       readonly systemIdentifier: string;
-      /** Of its package, such as 17.12-0+deb13u1. */
+      /** The Debian package version, such as 17.12-0+deb13u1. */
       readonly release?: string | undefined;
       /** The setting synchronous_standby_names as the server has it. */
       readonly synchronousNames: string;
-      /** How often a page was read whose checksum was wrong, since the server's statistics began. @default 0 */
+      /** Page checksum failures since the statistics were last reset. @default 0 */
       readonly checksumFailures?: number | undefined;
-      /** The superuser has another password than the cluster's, so that it was asked through its container. @default false */
+      /** The server rejected the stored superuser password and was queried through its container. @default false */
       readonly refusesPassword?: boolean;
-      /** On the primary: who streams from it. */
+      /** On the primary: the streaming standbys. */
       readonly streams: readonly StreamView[];
-      /** On the primary: who copies its data. @default - nobody */
+      /** On the primary: the base backups in progress. @default - none */
       readonly copies?: readonly CopyView[];
     };
 
@@ -95,7 +95,7 @@ export interface CopyView {
 export interface StreamView {
   /** Name of the node, from application_name. */
   readonly name: string;
-  /** Its new data is being completed, so it confirms nothing yet (R3). @default false */
+  /** An incomplete standby is still catching up and confirms no commits (R3). @default false */
   readonly incomplete?: boolean;
   readonly state: string;
   readonly syncState: string;
@@ -111,7 +111,7 @@ export type RaftView =
       /** leader, follower, candidate or unavailable. */
       readonly state: string;
       readonly term: number;
-      /** 0 when it knows none. */
+      /** 0 when no leader is known. */
       readonly leaderId: number;
       /** primary, standby, promoting, rejoining or waiting. */
       readonly role: string;
@@ -124,11 +124,11 @@ export type RaftView =
       readonly failoverEnabled: boolean;
       /** The newest recorded promotion that it knows; undefined when it knows none. */
       readonly promotion?: Promotion | undefined;
-      /** What keeps the server from its role, in the extension's words; undefined when nothing does. */
+      /** The extension's explanation of what blocks the server's role, if anything. */
       readonly message?: string | undefined;
     };
 
-/** Who became the primary, and with which timeline. */
+/** The server that was promoted in a term, and its new timeline. */
 export interface Promotion {
   readonly term: number;
   readonly nodeId: number;
@@ -141,7 +141,7 @@ export interface MemberView {
   readonly name: string;
   readonly state: string;
   readonly voter: boolean;
-  /** Milliseconds since the teller heard of it; undefined when it never did. */
+  /** Milliseconds since the reporting server last heard from this member; undefined if it never did. */
   readonly lastHeartbeatMs?: number | undefined;
 }
 
@@ -149,14 +149,14 @@ export function findNode(view: ClusterView, id: number): NodeView | undefined {
   return view.nodes.find((node) => node.id === id);
 }
 
-/** The Raft leader: the one server that says so of itself in the newest term. */
+/** The Raft leader. If several servers claim to lead, the newest term wins. */
 export function leaderOf(view: ClusterView): NodeView | undefined {
   return view.nodes
     .filter((node) => node.raft.available && node.raft.state === 'leader')
     .sort((a, b) => termOf(b) - termOf(a))[0];
 }
 
-/** The server that accepts writes; where an old one has not heard of its end yet, that of the newest term. */
+/** The server that accepts writes. If a deposed primary still claims to, the newest term wins. */
 export function primaryOf(view: ClusterView): NodeView | undefined {
   return view.nodes
     .filter(({ postgres, raft }) => postgres.accepting && !postgres.inRecovery && raft.available && raft.writable)
@@ -185,9 +185,9 @@ interface Named {
 }
 
 /**
- * The server that `given` names: by its name (replica1), its container (pgraft-replica1) or its id (2).
+ * Finds a server by name (replica1), container (pgraft-replica1) or id (2).
  *
- * @throws UserError naming those that there are
+ * @throws UserError listing the valid names
  */
 export function pickNode<T extends Named>(nodes: readonly T[], given: string): T {
   const node = nodes.find(({ id, name, container }) => [String(id), name, container].includes(given));

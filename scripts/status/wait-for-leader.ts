@@ -1,28 +1,28 @@
-/** A cluster between two leaders is none that a plan can speak of: an election is over in a moment. */
+/** Waits out an election, so that plan review does not describe a cluster that is briefly without a leader. */
 import { majority } from '../../cluster/quorum.js';
 import type { Clock } from '../lib/clock.js';
 import { votersOf } from './health.js';
 import { primaryOf, type ClusterView } from './view.js';
 
-// an election after a silent death takes two seconds, and the answer may be late on a busy machine
-const patience = 5_000;
-const pause = 200;
+// An election after a silent failure takes two seconds, and a busy machine may answer late.
+const timeout = 5_000;
+const pollInterval = 200;
 
 /**
- * Look until a server accepts writes, for up to five seconds; no longer than once where no majority runs.
+ * Polls for up to five seconds until a server accepts writes. Returns immediately if no majority is running.
  *
- * @returns what was seen last
+ * @returns the last view read
  */
 export async function waitForLeader(
-  look: () => Promise<ClusterView | undefined>,
+  read: () => Promise<ClusterView | undefined>,
   clock: Clock,
 ): Promise<ClusterView | undefined> {
   const start = clock.now();
   for (;;) {
-    const view = await look();
+    const view = await read();
     if (view === undefined || primaryOf(view) !== undefined || !majorityRuns(view)) return view;
-    if (clock.now() - start >= patience) return view;
-    await clock.sleep(pause);
+    if (clock.now() - start >= timeout) return view;
+    await clock.sleep(pollInterval);
   }
 }
 

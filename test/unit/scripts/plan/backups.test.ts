@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { backupSentence, backupTold } from '../../../../scripts/plan/backups.js';
+import { backupSentence, parseBackupSettings } from '../../../../scripts/plan/backups.js';
 
 const here = { schedule: '02:00', days: 14, waiting: 3072 };
 const there = { ...here, s3: { bucket: 'backups', endpoint: 'store.example.org', region: 'r', path: '/team' } };
@@ -23,8 +23,8 @@ describe('what a deploy means for backups', () => {
     expect(backupSentence({ before, after })).toContain(sentence);
   });
 
-  it('is read of what the hook Join was told', () => {
-    expect(backupTold(undefined)).toBeUndefined();
-    expect(backupTold(JSON.stringify(there))).toEqual(there);
+  it('is parsed from the input of the join hook', () => {
+    expect(parseBackupSettings(undefined)).toBeUndefined();
+    expect(parseBackupSettings(JSON.stringify(there))).toEqual(there);
   });
 });
