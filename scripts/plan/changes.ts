@@ -97,6 +97,19 @@ export function isTouched({ action }: NodeChange): boolean {
   return action === 'replaced' || action === 'removed' || action === 'restored';
 }
 
+export type NodesByAction = Readonly<Record<Exclude<NodeAction, 'none'>, readonly NodeChange[]>>;
+
+export function byAction(nodes: readonly NodeChange[]): NodesByAction {
+  const of = (action: NodeAction) => nodes.filter((node) => node.action === action);
+  return {
+    added: of('added'),
+    removed: of('removed'),
+    replaced: of('replaced'),
+    updated: of('updated'),
+    restored: of('restored'),
+  };
+}
+
 interface Slot {
   readonly node: NodeChange;
   /** It is deployed now. */

@@ -3,7 +3,7 @@ import { limitChanges } from '../../cluster/postgres-settings.js';
 import { toleratedFailures } from '../../cluster/quorum.js';
 import { rollOrder, type RollRules } from '../../cluster/roll-order.js';
 import { settingChanges } from './causes.js';
-import type { ClusterChanges, NodeChange } from './changes.js';
+import { byAction, type ClusterChanges, type NodeChange, type NodesByAction } from './changes.js';
 import type { Facts } from './situation.js';
 import { containers } from './format.js';
 
@@ -37,29 +37,19 @@ export function procedureOf(changes: ClusterChanges, facts: Facts): Procedure {
   return {
     atOnce: first ? 0 : maxUnavailable(parts, facts),
     steps: first ? firstSteps(changes) : stepsOf(parts, changes, facts),
-    ...leadershipOf(parts, facts, first),
-    ...writesOf(parts, facts, first),
+    ...leadershipOf(parts, facts),
+    ...writesOf(parts, facts),
   };
 }
 
-interface Parts {
-  readonly added: readonly NodeChange[];
-  readonly removed: readonly NodeChange[];
-  readonly replaced: readonly NodeChange[];
-  readonly updated: readonly NodeChange[];
-  readonly restored: readonly NodeChange[];
+interface Parts extends NodesByAction {
   /** A limit such as max_connections is lowered, so the primary is replaced first. */
   readonly primaryFirst: boolean;
 }
 
 function partition({ nodes }: ClusterChanges): Parts {
-  const of = (action: NodeChange['action']) => nodes.filter((node) => node.action === action);
   return {
-    added: of('added'),
-    removed: of('removed'),
-    replaced: of('replaced'),
-    updated: of('updated'),
-    restored: of('restored'),
+    ...byAction(nodes),
     primaryFirst: limitChanges(settingChanges(nodes.flatMap(({ causes }) => causes))).primaryFirst,
   };
 }
@@ -131,8 +121,7 @@ function rollSteps(order: readonly (readonly NodeChange[])[], { primary, primary
 
 function leadershipOf(
   parts: Parts,
-  { primary, voters, up }: Facts,
-  first: boolean,
+  { first, primary, voters, up }: Facts,
 ): Pick<Procedure, 'leadership' | 'leadershipMoves'> {
   if (first) return { leadership: 'Nobody leads yet.', leadershipMoves: 'no' };
   const going = [...parts.removed, ...parts.replaced];
@@ -185,8 +174,7 @@ function isMajorityLost({ restored }: Parts, voters: readonly number[]): boolean
 
 type Writes = Pick<Procedure, 'writes' | 'longestWait' | 'interrupts'>;
 
-function writesOf(parts: Parts, facts: Facts, first: boolean): Writes {
-  const { voters, primary, up } = facts;
+function writesOf(parts: Parts, { first, voters, primary, up }: Facts): Writes {
   const going = [...parts.removed, ...parts.replaced];
   if (first) return unpromised('There is nothing to interrupt.');
   if (up !== undefined && primary === undefined) return unpromised('No server accepts writes now.');

@@ -1,6 +1,6 @@
 /** The review's one-sentence summaries: the verdict, and what happens to the volumes. Pure. */
 import { toleratedFailures } from '../../cluster/quorum.js';
-import type { ClusterChanges, DataAction, NodeAction, NodeChange } from './changes.js';
+import { byAction, type ClusterChanges, type DataAction } from './changes.js';
 import type { Procedure } from './procedure.js';
 import type { Level } from './review.js';
 import type { Facts, ReviewInput } from './situation.js';
@@ -39,20 +39,17 @@ function first(prefix: string, { changes: { declared, deployed }, others }: Revi
 
 function changeClause(changes: ClusterChanges, { voters }: Facts, { replaced: emptied }: DataReview): string {
   const { nodes, deployed, declared, reloads, image, unfinished } = changes;
-  const of = (action: NodeAction) => nodes.filter((node) => node.action === action);
-  const [added, removed, replaced, updated, restored] = (
-    ['added', 'removed', 'replaced', 'updated', 'restored'] as const
-  ).map(of);
+  const { added, removed, replaced, updated, restored } = byAction(nodes);
   const parts: string[] = [];
-  if (restored?.length) parts.push(`recreates ${containers(restored)}`);
-  if (added?.length) parts.push(`grows from ${voters.length} to ${count(declared.length, 'server')}`);
-  if (removed?.length) parts.push(`shrinks from ${voters.length} to ${count(declared.length, 'server')}`);
-  if (replaced?.length) {
+  if (restored.length > 0) parts.push(`recreates ${containers(restored)}`);
+  if (added.length > 0) parts.push(`grows from ${voters.length} to ${count(declared.length, 'server')}`);
+  if (removed.length > 0) parts.push(`shrinks from ${voters.length} to ${count(declared.length, 'server')}`);
+  if (replaced.length > 0) {
     const all = replaced.length === deployed.length;
     const who = all && replaced.length > 1 ? `all ${replaced.length} servers` : containers(replaced);
     parts.push(`replaces ${who}${replaced.length > 1 ? ', one at a time' : ''}`);
   }
-  if (updated?.length) parts.push(`changes ${containers(updated)} in place`);
+  if (updated.length > 0) parts.push(`changes ${containers(updated)} in place`);
   if (reloads.length > 0)
     parts.push(
       `has the servers reload ${list(reloads.map(({ setting }) => setting.replace(/^postgresSettings\./, '')))}`,
@@ -75,13 +72,13 @@ function dataClause({ removed, replaced, lost }: DataReview, { voters }: Facts):
   return 'all data is kept';
 }
 
-function writesClause({ interrupts, leadershipMoves, writes }: Procedure, { up, primary, voters }: Facts): string {
+function writesClause({ interrupts, leadershipMoves, longestWait }: Procedure, { up, primary, voters }: Facts): string {
   const time = voters.length === 2 ? 'for a second or so' : 'for some tenths of a second';
   if (up !== undefined && primary === undefined) return 'writes do not go through now';
   if (interrupts) return 'writes stop for some seconds meanwhile';
   if (leadershipMoves === 'yes') return `writes wait once, ${time}, while leadership moves`;
   if (leadershipMoves === 'perhaps') return `writes wait ${time} if leadership moves`;
-  return writes === 'No write has to wait.' ? 'no write has to wait' : 'writes go on';
+  return longestWait === 0 ? 'no write has to wait' : 'writes go on';
 }
 
 /** Volume names, grouped by what the deploy does to them. */
@@ -96,10 +93,10 @@ export function dataOf({ nodes }: Pick<ClusterChanges, 'nodes'>): DataReview {
     replaced: of('replaced'),
     lost: of('lost'),
   };
-  return { ...volumes, sentence: dataSentence(nodes, volumes) };
+  return { ...volumes, sentence: dataSentence(volumes) };
 }
 
-function dataSentence(nodes: readonly NodeChange[], volumes: Readonly<Record<DataAction, readonly string[]>>): string {
+function dataSentence(volumes: Readonly<Record<DataAction, readonly string[]>>): string {
   const { kept, removed, replaced, lost } = volumes;
   const parts: string[] = [];
   if (removed.length > 0) parts.push(`${list(removed)} deleted, with the data`);
@@ -108,6 +105,6 @@ function dataSentence(nodes: readonly NodeChange[], volumes: Readonly<Record<Dat
   if (volumes.new.length > 0) parts.push(`${list(volumes.new)} new`);
   if (parts.length === 0)
     return `${kept.length === 1 ? 'The volume is' : `All ${count(kept.length, 'volume')} are`} kept.`;
-  if (kept.length > 0) parts.unshift(kept.length === nodes.length ? 'all kept' : `${list(kept)} kept`);
+  if (kept.length > 0) parts.unshift(`${list(kept)} kept`);
   return `${parts.join('; ')}.`;
 }

@@ -96,7 +96,7 @@ function stoppedWarning(changes: ClusterChanges): Finding {
 
 /** Whether the deploy replaces, recreates or removes every unhealthy server. */
 function coversUnhealthy({ nodes }: ClusterChanges, { unhealthy }: Facts): boolean {
-  const going = nodes.filter(({ action }) => ['replaced', 'restored', 'removed'].includes(action));
+  const going = nodes.filter(isTouched);
   return unhealthy.length > 0 && unhealthy.every((id) => going.some((node) => node.id === id));
 }
 

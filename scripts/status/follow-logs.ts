@@ -67,7 +67,8 @@ export async function readLogs(
   if (until === undefined) return read(first);
   await read(['--follow', ...first]);
   for (;;) {
-    await pause(retryInterval, until);
+    // The timer rejects only when aborted.
+    await setTimeout(retryInterval, undefined, { signal: until }).catch(() => undefined);
     if (until.aborted) return;
     await read(['--follow', ...(last === '' ? [] : ['--since', last])], last);
   }
@@ -78,12 +79,4 @@ async function linesOf(child: ChildProcess, onLine: (text: string) => void): Pro
     if (stream !== null) createInterface({ input: stream }).on('line', onLine);
   }
   await once(child, 'close');
-}
-
-async function pause(ms: number, until: AbortSignal): Promise<void> {
-  try {
-    await setTimeout(ms, undefined, { signal: until });
-  } catch {
-    // Aborted.
-  }
 }

@@ -1,4 +1,4 @@
-/** Formatting for terminal output: colours by meaning, sizes and ages. */
+/** Formatting for terminal output: colours by meaning, and sizes. */
 import pc from 'picocolors';
 import { hasColours } from '../lib/progress.js';
 

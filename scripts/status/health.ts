@@ -5,7 +5,7 @@ import { backupProblems } from './backup-lines.js';
 import { poolerProblems } from './sidecars.js';
 import { archivingProblems } from './pressure-remarks.js';
 import { sizeText } from './format.js';
-import { leaderOf, newestTerm, primaryOf, streamOf, type ClusterView, type NodeView } from './view.js';
+import { findNode, leaderOf, newestTerm, primaryOf, streamOf, type ClusterView, type NodeView } from './view.js';
 import type { NodeState } from './node-state.js';
 import prettyMs from 'pretty-ms';
 
@@ -48,7 +48,7 @@ export function votersOf(view: ClusterView): number[] {
 
 /** The problem that keeps a server from performing its role, if any. */
 export function problemOf(view: ClusterView, id: number): string | undefined {
-  const node = view.nodes.find((candidate) => candidate.id === id);
+  const node = findNode(view, id);
   return node === undefined ? `node ${id} is not part of the cluster` : nodeProblems(view, node)[0];
 }
 
@@ -193,9 +193,9 @@ function isLost({ entryPoint, raft }: NodeView): boolean {
 export function hopelessSentence(view: ClusterView, voters: readonly number[]): string | undefined {
   const gone = view.nodes.filter((node) => voters.includes(node.id) && isLost(node));
   if (gone.length === 0 || !hasFormed(view) || gone.length <= toleratedFailures(voters.length)) return undefined;
-  const names = gone.map(({ container }) => container).join(', ');
+  const containers = gone.map(({ container }) => container).join(', ');
   return (
-    `no majority of ${voters.length} can come back: the Raft state of ${names} is lost. Nothing happens by itself; ` +
+    `no majority of ${voters.length} can come back: the Raft state of ${containers} is lost. Nothing happens by itself; ` +
     'npm run recover tells from which server the cluster can go on'
   );
 }

@@ -1,7 +1,6 @@
 /** Reads backlogs that can eventually stop a server or slow a failover: WAL, slots, transactions and replay. */
 import { z } from 'zod';
-import type { AskedServer } from './setting-differences.js';
-import type { Sql } from './sql.js';
+import { readEach, type ServerEndpoint, type Sql } from './sql.js';
 
 // Converts PostgreSQL's timestamp format to ISO 8601.
 const time = z.string().transform((text) => new Date(text).toISOString());
@@ -107,17 +106,13 @@ const query = `
  *
  * @param deadline milliseconds for each server
  */
-export async function readPressures(sql: Sql, servers: readonly AskedServer[], deadline: number): Promise<Pressure[]> {
-  const answers = await Promise.all(
-    servers.map(async ({ id, endpoint }) => {
-      try {
-        const [row] = await sql.query(endpoint, query, { deadline });
-        return [{ ...pressure.parse(row), id }];
-      } catch {
-        // what is wrong with that server is told elsewhere
-        return [];
-      }
-    }),
-  );
-  return answers.flat();
+export async function readPressures(
+  sql: Sql,
+  servers: readonly ServerEndpoint[],
+  deadline: number,
+): Promise<Pressure[]> {
+  return readEach(servers, async ({ id, endpoint }) => {
+    const [row] = await sql.query(endpoint, query, { deadline });
+    return { ...pressure.parse(row), id };
+  });
 }

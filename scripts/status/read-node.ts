@@ -67,8 +67,7 @@ export async function readNode(sql: Sql, endpoint: Endpoint, deadline: number): 
       ...(sql.refusesPassword?.(endpoint) === true && { refusesPassword: true }),
     };
   } catch (error) {
-    const problem = messageOf(error);
-    return { postgres: { accepting: false, problem }, raft: { available: false, problem }, members: [] };
+    return noAnswer(messageOf(error));
   }
   try {
     const [facts] = await sql.query(endpoint, raftFacts, { deadline });
@@ -77,6 +76,11 @@ export async function readNode(sql: Sql, endpoint: Endpoint, deadline: number): 
   } catch (error) {
     return { postgres, raft: { available: false, problem: messageOf(error) }, members: [] };
   }
+}
+
+/** The result for a server that could not be queried. */
+export function noAnswer(problem: string): SqlAnswer {
+  return { postgres: { accepting: false, problem }, raft: { available: false, problem }, members: [] };
 }
 
 function readPostgres(facts: SqlRow, streams: readonly SqlRow[]): PostgresView {

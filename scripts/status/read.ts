@@ -3,7 +3,7 @@ import { containerName, maximumNodes, networkName, nodeName, volumeName } from '
 import { UserError } from '../lib/errors.js';
 import type { ClusterObjects, Container, Docker } from './docker.js';
 import { askState, type NodeAnswer } from './node-state.js';
-import { readNode, type SqlAnswer } from './read-node.js';
+import { noAnswer, readNode, type SqlAnswer } from './read-node.js';
 import type { Sql } from './sql.js';
 import type { ClusterView, DockerView, MemberView, NodeView } from './view.js';
 import type { Clock } from '../lib/clock.js';
@@ -24,12 +24,6 @@ export interface Reading {
   /** Ask the entry point of a server whose PostgreSQL does not answer. @default true */
   readonly askEntryPoint?: boolean;
 }
-
-const noAnswer = (problem: string): SqlAnswer => ({
-  postgres: { accepting: false, problem },
-  raft: { available: false, problem },
-  members: [],
-});
 
 /**
  * Read the cluster as it is now. Servers that do not answer are part of the view; only Docker itself not answering is an
@@ -139,7 +133,7 @@ export function openWatch(sources: Sources, clock: Clock): () => Promise<Cluster
     return view && { ...view, nodes: view.nodes.map(remember) };
   };
 
-  function remember(node: ClusterView['nodes'][number]) {
+  function remember(node: NodeView) {
     if (node.entryPoint !== undefined) answers.set(node.id, node.entryPoint);
     if (node.postgres.accepting && node.raft.available) answers.delete(node.id);
     return { ...node, entryPoint: node.entryPoint ?? answers.get(node.id) };

@@ -26,15 +26,12 @@ export function openScreen(output: NodeJS.WriteStream): Screen {
   let end: () => void = () => undefined;
   const ended = new Promise<void>((resolve) => (end = resolve));
   const paint = () => output.write(picture(last, output.columns, output.rows));
-  const onResize = () => {
-    paint();
-  };
   const onSignal = () => {
     closed = true;
     end();
   };
   output.write(toAlternate);
-  output.on('resize', onResize);
+  output.on('resize', paint);
   for (const name of signals) process.on(name, onSignal);
   return {
     ended,
@@ -47,7 +44,7 @@ export function openScreen(output: NodeJS.WriteStream): Screen {
     },
     close() {
       closed = true;
-      output.off('resize', onResize);
+      output.off('resize', paint);
       for (const name of signals) process.off(name, onSignal);
       output.write(`${toNormal}${last}\n`);
     },

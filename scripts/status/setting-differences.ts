@@ -1,13 +1,6 @@
 /** Finds PostgreSQL settings that differ unexpectedly between servers. */
-import type { Endpoint } from './docker.js';
-import type { Sql } from './sql.js';
+import { readEach, type ServerEndpoint, type Sql } from './sql.js';
 import type { SettingDifference } from './view.js';
-
-/** A server that answers. */
-export interface AskedServer {
-  readonly id: number;
-  readonly endpoint: Endpoint;
-}
 
 /** Settings that depend on a server's name, address or current role. */
 const perServerSettings = [
@@ -47,21 +40,14 @@ const settings = `
  */
 export async function readSettingDifferences(
   sql: Sql,
-  servers: readonly AskedServer[],
+  servers: readonly ServerEndpoint[],
   deadline: number,
 ): Promise<SettingDifference[]> {
-  const answers = await Promise.all(
-    servers.map(async ({ id, endpoint }) => {
-      try {
-        const rows = await sql.query(endpoint, settings, { values: [perServerSettings], deadline });
-        return [{ id, values: new Map(rows.map(({ name, value }) => [String(name), String(value)])) }];
-      } catch {
-        // what is wrong with that server is told elsewhere
-        return [];
-      }
-    }),
-  );
-  return compareSettings(answers.flat());
+  const answers = await readEach(servers, async ({ id, endpoint }) => {
+    const rows = await sql.query(endpoint, settings, { values: [perServerSettings], deadline });
+    return { id, values: new Map(rows.map(({ name, value }) => [String(name), String(value)])) };
+  });
+  return compareSettings(answers);
 }
 
 /** The settings whose values differ among `servers`, sorted by name. Pure. */

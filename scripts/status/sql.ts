@@ -91,8 +91,11 @@ const containerDeadline = 5_000;
 /** Milliseconds between login attempts while the server has no free connection. */
 const retryPause = 50;
 /** SQLSTATEs: invalid_password, invalid_authorization_specification, too_many_connections. */
-const refusals = ['28P01', '28000'];
+const wrongPassword = '28P01';
+const refusals = [wrongPassword, '28000'];
 const tooManyConnections = '53300';
+/** Overrides PGSSLMODE and similar variables: the servers are on this machine. */
+const withoutTls = { ssl: false, sslnegotiation: 'postgres' } as const;
 
 /**
  * Keeps one connection per server: wait loops poll many times a second, and each new connection costs the server a
@@ -156,6 +159,20 @@ export function openSql(password: string, { database = 'postgres', containerOf }
   };
 }
 
+export interface ServerEndpoint {
+  readonly id: number;
+  readonly endpoint: Endpoint;
+}
+
+/** Runs `read` on all servers in parallel and omits failures: health.ts reports servers that do not answer. */
+export async function readEach<T>(
+  servers: readonly ServerEndpoint[],
+  read: (server: ServerEndpoint) => Promise<T>,
+): Promise<T[]> {
+  const results = await Promise.allSettled(servers.map(read));
+  return results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+}
+
 function keyOf({ host, port }: Endpoint): string {
   return `${host}:${port}`;
 }
@@ -191,9 +208,7 @@ async function connect(
     password,
     application_name: 'pgraft-cluster scripts',
     options: sessionOptions,
-    // not what the shell's PGSSLMODE and the like ask for: the servers are on this machine
-    ssl: false,
-    sslnegotiation: 'postgres',
+    ...withoutTls,
     connectionTimeoutMillis: deadline,
     stream: () => stream,
   });
@@ -210,7 +225,6 @@ async function connect(
 
 /** Milliseconds. A timeout does not count as a rejected password. */
 const loginDeadline = 1_000;
-const wrongPassword = '28P01';
 
 /** Whether any of `endpoints` rejects `password` for role `app`, which means that the stored password is stale. */
 export async function refusesApplication(endpoints: readonly Endpoint[], password: string): Promise<boolean> {
@@ -219,13 +233,7 @@ export async function refusesApplication(endpoints: readonly Endpoint[], passwor
 
 async function isRefused({ host, port }: Endpoint, password: string): Promise<boolean> {
   const login = { host, port, user: 'app', database: 'app', password };
-  // not what the shell's PGSSLMODE and the like ask for: the servers are on this machine
-  const client = new pg.Client({
-    ...login,
-    ssl: false,
-    sslnegotiation: 'postgres',
-    connectionTimeoutMillis: loginDeadline,
-  });
+  const client = new pg.Client({ ...login, ...withoutTls, connectionTimeoutMillis: loginDeadline });
   client.on('error', () => undefined);
   try {
     await client.connect();

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { Outcome } from '../../../../scripts/lib/shell.js';
-import type { Pooler } from '../../../../scripts/status/docker.js';
+import { containersOf, readContainers, type Pooler } from '../../../../scripts/status/docker.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
-import { poolerLines, readPoolers } from '../../../../scripts/status/sidecars.js';
+import { remarksOf } from '../../../../scripts/status/remarks.js';
+import { exporterLine, poolerLines, readPoolers } from '../../../../scripts/status/sidecars.js';
 import { failed, fakeDocker, healthyView, ok } from '../fakes.js';
 
 const pooler = (changes: Partial<Pooler> = {}): Pooler => ({
@@ -48,5 +49,41 @@ describe('the poolers on the status page', () => {
     [pooler(), failed('it does not run'), 'pgraft-rw: it does not run; see docker logs pgraft-rw'],
   ])('make a cluster unhealthy when nobody gets in', async (one, answer, problem) => {
     expect(problemsOf({ ...healthyView(3), poolers: await read([one], answer) })).toEqual([problem]);
+  });
+});
+
+const exporter = { container: 'pgraft-exporter', status: 'running', port: 9187 };
+
+describe('the exporter on the status page', () => {
+  it('says where Prometheus finds it', () => {
+    expect(exporterLine(exporter)).toBe('pgraft-exporter : port 9187, metrics for Prometheus');
+    expect(remarksOf({ ...healthyView(3), exporter })).toEqual([]);
+  });
+
+  it('is worth a remark when it does not run: the cluster is healthy without it', () => {
+    const view = { ...healthyView(3), exporter: { ...exporter, status: 'exited' } };
+    expect(problemsOf(view)).toEqual([]);
+    expect(remarksOf(view)).toEqual(['pgraft-exporter: the container is exited; npm start starts it']);
+  });
+});
+
+describe('what docker inspect says', () => {
+  it('tells the exporter from the servers', () => {
+    const inspected = (name: string, label: string, port: number) => ({
+      Id: name,
+      Name: `/${name}`,
+      State: { Status: 'running', StartedAt: '', FinishedAt: '' },
+      Config: { Labels: { 'pgraft.cluster': 'pgraft', [label]: '1' } },
+      HostConfig: { PortBindings: { [`${port}/tcp`]: [{ HostIp: '127.0.0.1', HostPort: `${port}` }] } },
+      NetworkSettings: {},
+    });
+    const found = readContainers(
+      JSON.stringify([
+        inspected('pgraft-exporter', 'pgraft.exporter', 9187),
+        inspected('pgraft-primary', 'pgraft.node', 5432),
+      ]),
+    );
+    expect(found.exporter).toEqual(exporter);
+    expect(containersOf(found).map(({ container }) => container)).toEqual(['pgraft-primary', 'pgraft-exporter']);
   });
 });
