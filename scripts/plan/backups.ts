@@ -25,11 +25,11 @@ export function parseBackupSettings(text: unknown): BackupSettings | undefined {
 export function backupSentence({ before, after }: BackupChange): string | undefined {
   if (JSON.stringify(before) === JSON.stringify(after)) return undefined;
   if (after === undefined) {
-    return 'turned off. Those that there are stay, and moments up to the deploy can be restored; later ones cannot.';
+    return 'turned off. Existing backups stay, and moments up to the deploy can be restored; later ones cannot.';
   }
   const plan = `${scheduleText(after)}, kept for ${count(after.days, 'day')}`;
   if (before === undefined)
-    return `turned on, to ${placeText(after)}: ${plan}. The first one begins at once; nothing can be restored until it is made.`;
+    return `turned on, to ${placeText(after)}: ${plan}. The first backup starts immediately; nothing can be restored until it is made.`;
   if (placeText(before) === placeText(after)) return `${plan}.`;
   return (
     `go to ${placeText(after)} instead of ${placeText(before)}, beginning with a full one: ${plan}. ` +

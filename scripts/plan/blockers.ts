@@ -27,7 +27,7 @@ function replacedVolumes(nodes: readonly NodeChange[]): Finding[] {
     finding(
       `${volumes} would be deleted and recreated, although ${replaced.length === 1 ? 'that server stays' : 'those servers stay'} ` +
         `(because of ${list(causes)}): each of them loses its copy of the data.${stops} Undo that change; with protectData such a plan is refused.`,
-      inUse.length === 0 ? undefined : 'It stops at the first volume, which Docker does not give up.',
+      inUse.length === 0 ? undefined : 'It stops at the first volume, which Docker refuses to remove.',
     ),
   ];
 }
@@ -58,7 +58,7 @@ function lostMajority(nodes: readonly NodeChange[], { voters }: Facts): Finding[
   return [
     finding(
       `The volumes of ${containers(lost)} are gone, and with them a majority: what is left (${rest} of ${voters.length}) cannot elect, ` +
-        'and a deploy invents no data, so it fails. See npm run recover' +
+        'and a deploy cannot recreate the data, so it fails. See npm run recover' +
         (rest === 0 ? ', and your backups.' : '.'),
       'It fails: no majority can come back.',
     ),

@@ -23,7 +23,7 @@ export const releaseSetting = 'postgresRelease';
 /** The settings that cause `change`, without duplicates. */
 export function causesOf(change: ResourceChange): Cause[] {
   if (change.reason === 'replace_because_tainted') {
-    return [{ setting: 'an earlier deploy, which was broken off while it made this' }];
+    return [{ setting: 'an earlier deploy, which was interrupted while creating this' }];
   }
   const { before = {}, after = {} } = change;
   const causes = differingKeys(change).flatMap((key) => attributeCauses(key, before, after));

@@ -29,7 +29,7 @@ const gaps = {
   switchoverOfTwo: { words: 'a second or so, until the old primary is back as a standby', longest: 2_000 },
 };
 /** The time from `docker stop` until a server streams again, on this project's test machines. */
-const restartTime = 'some seconds (the checkpoint, the new container, the way back)';
+const restartTime = 'some seconds (the checkpoint, the new container, the rejoin)';
 
 export function procedureOf(changes: ClusterChanges, facts: Facts): Procedure {
   const parts = partition(changes);
@@ -78,11 +78,11 @@ function stepsOf(parts: Parts, { image, reloads }: ClusterChanges, { primary, un
     );
   if (removed.length > 0) {
     const leads = removed.some(({ id }) => id === primary?.id);
-    const transfer = leads ? '; the one that leads hands leadership over first' : '';
+    const transfer = leads ? '; the leader transfers leadership first' : '';
     steps.push(
       removed.length === 1
-        ? `${containers(removed)}: ${leads ? 'hands leadership over, and ' : ''}leaves the Raft group; then its container and its volume go`
-        : `${containers(removed)}: each leaves the Raft group, one after another${transfer}; then its container and its volume go`,
+        ? `${containers(removed)}: ${leads ? 'transfers leadership, and ' : ''}leaves the Raft group; then its container and volume are removed`
+        : `${containers(removed)}: each leaves the Raft group, one after another${transfer}; then its container and volume are removed`,
     );
   }
   const rules = { primary: primary?.id, primaryFirst };
@@ -99,7 +99,7 @@ function idleSteps(idle: readonly NodeChange[], all: number): string[] {
   if (idle.length === 0) return [];
   const how = idle.length === all ? 'replaced' : 'replaced first';
   const turns = idle.length === 1 ? '' : ', one at a time';
-  return [`${containers(idle)}: ${how}${turns}; nobody is served there now`];
+  return [`${containers(idle)}: ${how}${turns}; no clients are served there now`];
 }
 
 function rollSteps(order: readonly (readonly NodeChange[])[], { primary, primaryFirst }: RollRules): string[] {
@@ -109,8 +109,8 @@ function rollSteps(order: readonly (readonly NodeChange[])[], { primary, primary
   return groups.map((group) => {
     if (group[0]?.id === primary) {
       const how = primaryFirst
-        ? 'replaced first, and promoted again, since a standby must not have less than the primary'
-        : `replaced${alone ? '' : ' last, after it has handed leadership over'}`;
+        ? 'replaced first, and promoted again, since a standby must not have lower limits than the primary'
+        : `replaced${alone ? '' : ' last, after it has transferred leadership'}`;
       return `${containers(group)} (leads): ${how}`;
     }
     if (!alone && group.length === 1) return `${containers(group)}: replaced, and healthy before the next`;
@@ -123,7 +123,7 @@ function leadershipOf(
   parts: Parts,
   { first, primary, voters, up }: Facts,
 ): Pick<Procedure, 'leadership' | 'leadershipMoves'> {
-  if (first) return { leadership: 'Nobody leads yet.', leadershipMoves: 'no' };
+  if (first) return { leadership: 'There is no leader yet.', leadershipMoves: 'no' };
   const going = [...parts.removed, ...parts.replaced];
   const now =
     primary === undefined
@@ -147,7 +147,7 @@ function leadershipOf(
   }
   if (voters.length === 1)
     return {
-      leadership: `${now} There is nobody to hand leadership to; it is promoted again when it is back.`,
+      leadership: `${now} No other server can take over; it is promoted again when it is back.`,
       leadershipMoves: 'no',
     };
   const certain =

@@ -48,10 +48,7 @@ export const refused = (text: string): Finding =>
 
 /** A finding that makes the deploy wait for something that needs an operator. */
 export const stopsAt = (text: string): Finding =>
-  finding(
-    text,
-    'As things stand, the deploy does not come to its end, and the servers that there are stay as they are.',
-  );
+  finding(text, 'As things stand, the deploy cannot finish, and the existing servers stay as they are.');
 
 /** The cluster before the deploy, as far as it is known. */
 export interface Facts {

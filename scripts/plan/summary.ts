@@ -28,7 +28,7 @@ export function headline({ input, facts, data, procedure, level, ending }: Headl
 
 function first(prefix: string, { changes: { declared, deployed }, others }: ReviewInput): string {
   if (deployed.length > 0)
-    return `goes on with the first deploy of cluster ${prefix} (${count(declared.length, 'server')}), which did not end.`;
+    return `resumes the first deploy of cluster ${prefix} (${count(declared.length, 'server')}), which did not end.`;
   const beside = others.map((other) => other.prefix);
   const rest =
     beside.length === 0
@@ -54,12 +54,12 @@ function changeClause(changes: ClusterChanges, { voters }: Facts, { replaced: em
     parts.push(
       `has the servers reload ${list(reloads.map(({ setting }) => setting.replace(/^postgresSettings\./, '')))}`,
     );
-  if (parts.length === 0 && changes.backups !== undefined) parts.push('tells the servers about backups');
+  if (parts.length === 0 && changes.backups !== undefined) parts.push('changes the backup settings');
   if (parts.length === 0 && changes.poolers !== undefined) parts.push('changes the poolers');
   if (parts.length === 0 && changes.exporter !== undefined) parts.push('changes the exporter');
   if (parts.length === 0 && emptied.length > 0) parts.push(`recreates ${list(emptied)}`);
   if (parts.length === 0 && image !== undefined) parts.push(`builds the image ${image}`);
-  if (parts.length === 0 && unfinished.length > 0) parts.push('goes on with what an earlier deploy has not finished');
+  if (parts.length === 0 && unfinished.length > 0) parts.push('resumes an unfinished deploy');
   return parts.length === 0 ? 'changes nothing that the servers notice' : parts.join(', and ');
 }
 

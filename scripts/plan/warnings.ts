@@ -52,7 +52,7 @@ function healthWarnings({ changes, situation }: ReviewInput, facts: Facts): Find
   if (situation.kind === 'unknown') {
     return [
       finding(
-        'It is not known whether the cluster is healthy; the deploy looks, and stops before it changes a server if it is not.',
+        'It is not known whether the cluster is healthy; the deploy checks, and stops before it changes a server if it is not.',
       ),
     ];
   }
@@ -128,7 +128,7 @@ function unhealthyWarnings(changes: ClusterChanges, facts: Facts, view: ClusterV
 function growWarnings({ declared, nodes }: ClusterChanges, { voters }: Facts): string[] {
   if (declared.length !== 2 || voters.length !== 1 || !nodes.some(({ action }) => action === 'added')) return [];
   return [
-    'Two servers keep two copies of the data, and both are needed: the loss of either stops writes. Three do not have that.',
+    'Two servers keep two copies of the data, and both are needed: the loss of either stops writes. Three servers survive the loss of one.',
   ];
 }
 
@@ -174,7 +174,7 @@ function addressWarnings({ changes: { addresses, nodes } }: ReviewInput): string
   return [
     ...(bound !== undefined && isAny(bound.to)
       ? [
-          'The ports are published on every address of this machine: whoever reaches it reaches PostgreSQL and Raft there.',
+          'The ports are published on every address of this machine: any host that can reach it can reach PostgreSQL and Raft.',
         ]
       : []),
     ...(moved

@@ -29,10 +29,10 @@ export function backupLines(view: ClusterView, backups: BackupsView): string[] {
       ? []
       : [`Being made: ${sizeText(underWay.copied)} of ${sizeText(underWay.size)} copied`]),
     range === undefined
-      ? 'Can be put back to: nothing yet'
-      : `Can be put back to: any moment from ${momentText(range.from)} to ${momentText(range.to)} (${ageText(view, range.to)})`,
+      ? 'Can be restored to: nothing yet'
+      : `Can be restored to: any moment from ${momentText(range.from)} to ${momentText(range.to)} (${ageText(view, range.to)})`,
     rehearsed === undefined
-      ? 'Last rehearsal: none; npm run backup -- --rehearse restores the newest one to see that it can be'
+      ? 'Last rehearsal: none; npm run backup -- --rehearse tests a restore of the newest backup'
       : `Last rehearsal: ${ageText(view, rehearsed.at)}, took ${prettyMs(rehearsed.took)}`,
   ];
 }
@@ -48,8 +48,8 @@ export function backupProblems(view: ClusterView): string[] {
   if (failure !== undefined) problems.push(`the last backup failed: ${failure}`);
   if (gap !== undefined && (newest === undefined || newest.start < gap.until)) {
     problems.push(
-      `the archive lacks WAL since ${momentText(gap.since)}, which was given up while the store took none: later moments ` +
-        `cannot be restored until the next backup, which ${underWay === undefined ? 'begins when the store takes it' : 'is being made'}`,
+      `the archive lacks WAL since ${momentText(gap.since)}, which was dropped while the store was unavailable: later moments ` +
+        `cannot be restored until the next backup, which ${underWay === undefined ? 'starts when the store is available' : 'is being made'}`,
     );
   }
   const planned = schedule === 'never' ? Number.POSITIVE_INFINITY : 25 * hour;

@@ -60,7 +60,7 @@ export function whyNoPrimary(view: ClusterView): string {
     return `${count(up, voters)} and ${needed} must, so writes wait; ${describeProblems(view, silent)}`;
   }
   const leader = leaderOf(view);
-  const hint = 'it takes seconds as a rule; if it lasts, npm run logs tells why';
+  const hint = 'it usually takes seconds; if it lasts, see npm run logs';
   if (leader === undefined) return `no server leads in term ${newestTerm(view)}: an election is under way; ${hint}`;
   const problem = leader.raft.available ? leader.raft.message : undefined;
   const why = problem === undefined ? '' : ` (${problem})`;
@@ -81,7 +81,7 @@ function reasonsAgainst(view: ClusterView, primary: NodeView): string[] {
 function sizeReason(view: ClusterView): string | undefined {
   const remedy = 'a cluster of three (PGRAFT_NODES=3) survives the loss of one';
   const voters = votersOf(view).length;
-  if (voters === 1) return `there is one server, and nobody to take over from it; ${remedy}`;
+  if (voters === 1) return `there is one server, and no standby to take over; ${remedy}`;
   if (voters === 2) return `there are two servers, and both are needed: the loss of either stops writes; ${remedy}`;
   return undefined;
 }
@@ -114,7 +114,7 @@ function pauseReason({ raft }: NodeView): string | undefined {
 function settingReason(view: ClusterView, { container, raft }: NodeView): string | undefined {
   if (raft.available && raft.message !== undefined) return `${container}: ${raft.message}`;
   if (synchronousSetOf(view)?.inForce === true) return undefined;
-  return `${container}: the synchronous setting is not in force yet; that takes a moment as a rule, npm run logs tells more`;
+  return `${container}: the synchronous setting is not in force yet; it usually takes a moment; if it lasts, see npm run logs`;
 }
 
 /** A commit reaches a majority only while enough standbys confirm it. */

@@ -26,7 +26,7 @@ export function archivingProblems(view: ClusterView): string[] {
     const remedy =
       view.backups === undefined
         ? `docker logs ${container} has the error of archive_command; correct it in postgresSettings`
-        : `the store of backups does not take it: docker logs ${container} has its answer`;
+        : `the backup store rejects it: docker logs ${container} has its answer`;
     return [`archiving fails, last ${age(failedAt)} ago: ${waiting}; ${remedy}`];
   });
 }
@@ -81,10 +81,10 @@ function slotRemarks({ slots }: Pressure, { name }: ServerContext): string[] {
     .map((slot) => {
       const drop = `npm run psql -- ${name} -- -c "select pg_drop_replication_slot('${slot.name}')"`;
       if (slot.lost) {
-        return `the replication slot ${slot.name} is lost: what it held back is gone (pg_replication_slots says why); begin its consumer with a new copy, and drop it: ${drop}`;
+        return `the replication slot ${slot.name} is lost: what it held back is gone (pg_replication_slots says why); reinitialize its consumer, and drop the slot: ${drop}`;
       }
-      const cause = slot.active ? 'its consumer lags' : 'nobody uses it';
-      const remedy = slot.active ? 'see to the consumer' : `start its consumer, or drop it: ${drop}`;
+      const cause = slot.active ? 'its consumer lags' : 'it is inactive';
+      const remedy = slot.active ? 'check the consumer' : `start its consumer, or drop it: ${drop}`;
       return `the replication slot ${slot.name} holds ${sizeText(slot.bytes)} of WAL: ${cause}; ${remedy}`;
     });
 }

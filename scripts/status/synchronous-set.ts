@@ -29,7 +29,7 @@ export function readSynchronousNames(setting: string): Omit<SynchronousSet, 'inF
 /** `any 1 of replica1, replica2 (in force)`. */
 export function synchronousSentence(view: ClusterView): string {
   const set = synchronousSetOf(view);
-  if (set === undefined) return 'nobody, since no server accepts writes';
+  if (set === undefined) return 'no standby, since no server accepts writes';
   const { needed, standbys, inForce } = set;
   const who = needed === 0 ? 'no other server' : `any ${needed} of ${standbys.join(', ')}`;
   return `${who} (${inForce ? 'in force' : 'not in force yet'})`;

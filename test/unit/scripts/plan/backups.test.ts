@@ -12,7 +12,7 @@ describe('what a deploy means for backups', () => {
 
   it.each([
     [undefined, here, 'turned on, to a volume of this machine: made at 02:00 UTC, kept for 14 days.'],
-    [here, undefined, 'turned off. Those that there are stay'],
+    [here, undefined, 'turned off. Existing backups stay'],
     [here, { ...here, schedule: 'never', days: 1 }, 'made by hand only, kept for 1 day.'],
     [
       here,

@@ -7,7 +7,7 @@ interface Plan {
   readonly resource_changes: readonly { readonly address: string }[];
 }
 
-/** The resources of a cluster as they stand in a stack of somebody's own, behind the construct's name. */
+/** The resources of a cluster in a user's stack, prefixed with the construct's name. */
 function inStack(name: string, before: World | undefined, after: World): Plan['resource_changes'] {
   const { resource_changes } = JSON.parse(planOf(before, after)) as Plan;
   return resource_changes.map((change) => ({ ...change, address: change.address.replace('.', `.${name}_`) }));

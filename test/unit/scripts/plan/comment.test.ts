@@ -15,7 +15,7 @@ type Script = (require: unknown, context: unknown, github: unknown) => Promise<v
 const workflow = readFileSync(join(import.meta.dirname, '../../../../docs/plan-comment.yml'), 'utf8');
 const mine = '<!-- pgraft-plan: pgraft -->';
 
-/** What stands below `script: |`. */
+/** The text below `script: |`. */
 function commentScript(): Script {
   const [, text] = /^( *)script: \|\n((?:\1 .*\n?|\n)+)/m.exec(workflow)?.slice(1) ?? [];
   if (text === undefined) throw new Error('the workflow has no script');

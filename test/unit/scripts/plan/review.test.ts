@@ -49,7 +49,7 @@ function judged({
   });
 }
 
-/** As judged, for what was never deployed. */
+/** Like judged(), for a cluster that was never deployed. */
 function judgedFirst(after: World, situation: Situation, more: Partial<ReviewInput> = {}): Review {
   const plan = planOf(undefined, after);
   const changes = changesOf(after.prefix, readPlan(plan));

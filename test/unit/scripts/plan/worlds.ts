@@ -49,7 +49,7 @@ type Resources = ReadonlyMap<string, Attributes>;
 export interface Drift {
   /** Addresses of what Terraform finds gone from Docker. */
   readonly gone?: readonly string[];
-  /** Addresses of what an earlier deploy was broken off at. */
+  /** Addresses of resources tainted by an interrupted deploy. */
   readonly tainted?: readonly string[];
 }
 
@@ -67,7 +67,7 @@ function planJson(before: Resources | undefined, after: Resources, drift: Drift,
   const addresses = [...new Set([...old.keys(), ...after.keys()])].sort();
   const gone = drift.gone ?? [];
   const replaced = new Set<string>();
-  // containers come before the hooks that hang on their ids
+  // containers come before the hooks that depend on their ids
   for (const address of addresses) if (isReplaced(address, old, after, gone, drift, replaced)) replaced.add(address);
   const resource_changes = addresses.map((address) => {
     const from = gone.includes(address) ? null : (old.get(address) ?? null);

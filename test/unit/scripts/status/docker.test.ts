@@ -14,7 +14,7 @@ describe('a server', () => {
     rmSync(directory, { recursive: true });
   });
 
-  /** What our scripts have of a docker program that does only this. */
+  /** A Docker client backed by a stub docker program. */
   function dockerThat(does: string): Docker {
     writeFileSync(join(directory, 'docker'), `#!/bin/sh\n${does}\n`, { mode: 0o755 });
     return openDocker($({ env: { ...process.env, PATH: `${directory}:${process.env['PATH'] ?? ''}` } }));

@@ -78,7 +78,7 @@ describe('failover is not safe', () => {
     [
       'with one server',
       healthyView(1),
-      'there is one server, and nobody to take over from it; a cluster of three (PGRAFT_NODES=3) survives the loss of one',
+      'there is one server, and no standby to take over; a cluster of three (PGRAFT_NODES=3) survives the loss of one',
     ],
     [
       'with two servers',
@@ -103,7 +103,7 @@ describe('failover is not safe', () => {
     [
       'while the synchronous setting is not in force',
       withRaft(healthyView(3), 1, { synchronousInForce: false }),
-      'pgraft-primary: the synchronous setting is not in force yet; that takes a moment as a rule, npm run logs tells more',
+      'pgraft-primary: the synchronous setting is not in force yet; it usually takes a moment; if it lasts, see npm run logs',
     ],
     [
       'while something keeps the primary from its role',
@@ -128,12 +128,12 @@ describe('failover is not safe', () => {
     [
       'while an election is under way',
       leaderless(stopped(healthyView(3), 1), 2, 3),
-      'no server leads in term 2: an election is under way; it takes seconds as a rule; if it lasts, npm run logs tells why',
+      'no server leads in term 2: an election is under way; it usually takes seconds; if it lasts, see npm run logs',
     ],
     [
       'while the leader is being promoted',
       withRaft(leaderless(stopped(healthyView(3), 1), 2, 3), 2, { state: 'leader', leaderId: 2, role: 'promoting' }),
-      'pgraft-replica1 leads and accepts no writes yet: a failover is under way; it takes seconds as a rule; if it lasts, npm run logs tells why',
+      'pgraft-replica1 leads and accepts no writes yet: a failover is under way; it usually takes seconds; if it lasts, see npm run logs',
     ],
   ])('%s', (_, view, reason) => {
     expect(failoverSafety(view)).toMatchObject({ safe: false });

@@ -46,13 +46,13 @@ describe('what builds up', () => {
     [
       'a slot that nobody uses',
       { slots: [{ name: 'debezium', active: false, lost: false, bytes: 1024 * mebibyte }] },
-      'pgraft-primary: the replication slot debezium holds 1.0 GiB of WAL: nobody uses it; start its consumer, or drop it: ' +
+      'pgraft-primary: the replication slot debezium holds 1.0 GiB of WAL: it is inactive; start its consumer, or drop it: ' +
         `npm run psql -- primary -- -c "select pg_drop_replication_slot('debezium')"`,
     ],
     [
       'a slot whose consumer lags',
       { slots: [{ name: 'debezium', active: true, lost: false, bytes: 1024 * mebibyte }] },
-      'its consumer lags; see to the consumer',
+      'its consumer lags; check the consumer',
     ],
     [
       'a slot that is lost',
@@ -99,7 +99,7 @@ describe('what builds up', () => {
   ])('makes a cluster unhealthy where WAL cannot be archived', (failedAt, waitsSince, problem) => {
     const view = under({
       archiving: { failedAt, waitsSince, bytes: 512 * mebibyte },
-      // that is the cause: not told twice
+      // the cause is reported only once
       wal: { ...idle.wal, bytes: 5000 * mebibyte },
     });
     expect(problemsOf(view)).toEqual([expect.stringContaining(`pgraft-primary: ${problem}`)]);

@@ -88,8 +88,8 @@ pgraft-replica2   : waiting, timeline 2, LSN 0/3000148, not streaming
 
 === Failover ===
 Last promotion: node 1 in term 1, timeline 2
-Commits are confirmed by: nobody, since no server accepts writes
-Failover safe now: no: pgraft-replica1 leads and accepts no writes yet: a failover is under way; it takes seconds as a rule; if it lasts, npm run logs tells why
+Commits are confirmed by: no standby, since no server accepts writes
+Failover safe now: no: pgraft-replica1 leads and accepts no writes yet: a failover is under way; it usually takes seconds; if it lasts, see npm run logs
 
 === Health ===
 Quorum: 2 of 3 voters answer, 2 needed

@@ -9,7 +9,7 @@ const primary = primaryOf(led)?.id ?? 0;
 const leaderless = withNode(led, primary, { postgres: silent, raft: { available: false, problem: 'no answer' } });
 const stopped = { status: 'exited', health: undefined, since: undefined, onNetwork: true } as const;
 
-/** What is seen in the end, and after how many looks, when the cluster is led from the look `ledFrom` on. */
+/** The final view and the number of polls, if a leader appears at poll `ledFrom`. */
 async function seen(view: ClusterView | undefined, ledFrom = Infinity) {
   let looks = 0;
   const look = () => {
