@@ -14,25 +14,32 @@ export function openReport(output: NodeJS.WriteStream = process.stdout): Report 
   return output.isTTY ? terminalReport(output) : lineReport((line) => output.write(`${line}\n`));
 }
 
-/** Steps as plain lines, one when done, and one for each progress report. */
-export function lineReport(write: (line: string) => void): Report {
+/** Shows a running step as the current activity of `progress`, and prints a line when it ends. */
+export function progressReport({ working, detail, print }: Omit<Progress, 'end'>): Report {
   return {
-    note: write,
+    note: print,
     async step(title, work) {
       const start = performance.now();
       const took = () => prettyMs(performance.now() - start);
+      working(title);
       try {
-        const value = await work((line) => {
-          write(`  ${line}`);
-        });
-        write(`✓ ${title} (${took()})`);
+        const value = await work(detail);
+        print(`✓ ${title} (${took()})`);
         return value;
       } catch (error) {
-        write(`✗ ${title} (${took()})`);
+        print(`✗ ${title} (${took()})`);
         throw error;
       }
     },
   };
+}
+
+/** Prints a line for each finished step and for each progress update. */
+export function lineReport(print: (line: string) => void): Report {
+  const detail = (line: string) => {
+    print(`  ${line}`);
+  };
+  return progressReport({ working: () => undefined, detail, print });
 }
 
 /** Reports substeps as the progress of an enclosing step. */
@@ -52,37 +59,7 @@ function terminalReport(output: NodeJS.WriteStream): Report {
     note: (line) => output.write(`${line}\n`),
     async step(title, work) {
       const progress = openProgress(output, process.stderr);
-      progress.working(title);
-      try {
-        const lines = lineReport((line) => {
-          progress.print(line);
-        });
-        return await lines.step(title, async () =>
-          work((detail) => {
-            progress.detail(detail);
-          }),
-        );
-      } finally {
-        progress.end();
-      }
-    },
-  };
-}
-
-/** Steps as finished lines, and as what is being worked on until then. */
-export function progressReport(progress: Progress): Report {
-  return {
-    note: (line) => {
-      progress.print(line);
-    },
-    async step(title, work) {
-      const begun = performance.now();
-      progress.working(title);
-      const value = await work((line) => {
-        progress.detail(line);
-      });
-      progress.print(`✓ ${title} (${prettyMs(performance.now() - begun)})`);
-      return value;
+      return progressReport(progress).step(title, work).finally(progress.end);
     },
   };
 }
