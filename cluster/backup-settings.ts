@@ -1,6 +1,6 @@
 /** The setting `backup`: where backups go, when they are made, and how long they are kept. Pure. */
 import { z } from 'zod';
-import { numberBetween, optional } from './setting-types.js';
+import { numberBetween, objectLike, optional } from './setting-types.js';
 
 const text = (what: string) => z.string({ error: `not text; write ${what}` }).min(1, { error: `empty; write ${what}` });
 
@@ -23,36 +23,24 @@ const endpoint = text('the host of the store, such as s3.eu-central-1.amazonaws.
       'no host of a store that is reached by https; write it as s3.eu-central-1.amazonaws.com, or with a port behind a colon',
   });
 
-const s3 = z.strictObject(
-  {
-    bucket: text('the name of the bucket'),
-    endpoint,
-    region: text('the region of the bucket').default('us-east-1'),
-    /** Within the bucket. */
-    path: text('a path within the bucket, such as /backups')
-      .transform((path) => `/${path.replaceAll(/^\/+|\/+$/g, '')}`)
-      .default('/'),
-    /** The file with the store's CA certificate. @default - Debian's trusted CAs */
-    certificate: text('the path of a PEM file').optional(),
-  },
-  {
-    error: (issue) =>
-      issue.code === 'invalid_type' ? 'not an object; write {"bucket": "…", "endpoint": "…"}' : undefined,
-  },
-);
+const s3 = objectLike('{"bucket": "…", "endpoint": "…"}', {
+  bucket: text('the name of the bucket'),
+  endpoint,
+  region: text('the region of the bucket').default('us-east-1'),
+  /** Within the bucket. */
+  path: text('a path within the bucket, such as /backups')
+    .transform((path) => `/${path.replaceAll(/^\/+|\/+$/g, '')}`)
+    .default('/'),
+  /** The file with the store's CA certificate. @default - Debian's trusted CAs */
+  certificate: text('the path of a PEM file').optional(),
+});
 
-const settings = z.strictObject(
-  {
-    schedule: schedule.default('02:00'),
-    days: numberBetween(1, 3650, 'the days to which the cluster can be put back').default(14),
-    waiting: numberBetween(64, 3072, 'the MiB of WAL that may wait for the store').default(3072),
-    s3: s3.optional(),
-  },
-  {
-    error: (issue) =>
-      issue.code === 'invalid_type' ? 'not an object; write {"schedule": "02:00"}, or true' : undefined,
-  },
-);
+const settings = objectLike('{"schedule": "02:00"}, or true', {
+  schedule: schedule.default('02:00'),
+  days: numberBetween(1, 3650, 'the days to which the cluster can be put back').default(14),
+  waiting: numberBetween(64, 3072, 'the MiB of WAL that may wait for the store').default(3072),
+  s3: s3.optional(),
+});
 
 export const backupSettings = optional(settings);
 

@@ -41,7 +41,7 @@ const schema = z.strictObject({
 export type ClusterRecord = Readonly<z.infer<typeof schema>>;
 
 /** The files that version 0.1.0 used instead of the record. */
-export const formerNotes = ['first-deploy.json', 'unfinished', 'strangers.json', 'failover-paused'];
+export const legacyFiles = ['first-deploy.json', 'unfinished', 'strangers.json', 'failover-paused'];
 
 export function recordPath(root: string, prefix: string): string {
   return resolve(root, stateDirectory(prefix), 'cluster.json');
@@ -49,16 +49,16 @@ export function recordPath(root: string, prefix: string): string {
 
 /** Read the record, or the legacy files until it is first written. @throws SettingsError when a file is damaged */
 export function readRecord(path: string): ClusterRecord {
-  const record = parsed(path, schema, healthy('{"firstDeploy": {"attempt": 1, "finished": true}}'));
+  const record = parsed(path, schema, rewriteFix('{"firstDeploy": {"attempt": 1, "finished": true}}'));
   if (record !== undefined) return record;
-  const [first = '', unfinished = '', strangers = '', paused = ''] = formerNotes.map((name) =>
+  const [first = '', unfinished = '', unmanaged = '', paused = ''] = legacyFiles.map((name) =>
     join(dirname(path), name),
   );
   const fix = 'remove it: containers of a killed deploy are then named, and not removed';
   return {
-    firstDeploy: parsed(first, firstDeploy, healthy('{"attempt": 1, "finished": true}')),
+    firstDeploy: parsed(first, firstDeploy, rewriteFix('{"attempt": 1, "finished": true}')),
     unfinished: existsSync(unfinished) || undefined,
-    unmanaged: parsed(strangers, z.object({ strangers: z.array(z.string()) }), fix)?.strangers,
+    unmanaged: parsed(unmanaged, z.object({ strangers: z.array(z.string()) }), fix)?.strangers,
     failoverPaused: existsSync(paused) || undefined,
   };
 }
@@ -69,7 +69,7 @@ export function currentAttempt(last: ClusterRecord['firstDeploy']): number {
   return last.finished ? last.attempt : last.attempt + 1;
 }
 
-function healthy(text: string): string {
+function rewriteFix(text: string): string {
   return `write ${text} into it where npm run status says that the cluster is healthy, else false in place of true`;
 }
 

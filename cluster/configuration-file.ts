@@ -24,7 +24,7 @@ export function readConfiguration(bytes: Buffer, names: readonly string[]): Conf
     content = JSON.parse(text);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
-    return mistake(describe(text, stopIn(text)));
+    return mistake(describe(text, syntaxErrorOffset(text)));
   }
   if (!isObject(content)) return mistake('line 1: no object; write {"context": {"nodes": 3}}');
   const misplaced = Object.keys(content).flatMap((key) => {
@@ -45,18 +45,18 @@ function isObject(value: unknown): value is Record<string, unknown> {
 }
 
 /** The offset of the syntax error, found by bisection because Node does not always report it. */
-function stopIn(text: string): number {
+function syntaxErrorOffset(text: string): number {
   let low = 0;
   let high = text.trimEnd().length;
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
-    if (canGoOn(text.slice(0, middle + 1))) low = middle + 1;
+    if (isJsonPrefix(text.slice(0, middle + 1))) low = middle + 1;
     else high = middle;
   }
   return low;
 }
 
-function canGoOn(beginning: string): boolean {
+function isJsonPrefix(beginning: string): boolean {
   try {
     JSON.parse(beginning);
     return true;

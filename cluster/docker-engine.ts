@@ -8,7 +8,7 @@ import { readTextFile } from '../setup/text-file.mjs';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-const usualHost = 'unix:///var/run/docker.sock';
+const defaultHost = 'unix:///var/run/docker.sock';
 
 /** An engine chosen by DOCKER_HOST or a docker context. */
 export interface DockerEngine {
@@ -47,7 +47,7 @@ export function engineVariables(env: Environment = process.env): Record<string, 
   if (env['DOCKER_HOST']) return named;
   const engine = chosenEngine(env);
   // DOCKER_CONTEXT=default overrides the current context
-  if (engine === undefined) return env['DOCKER_CONTEXT'] ? { ...named, DOCKER_HOST: usualHost } : {};
+  if (engine === undefined) return env['DOCKER_CONTEXT'] ? { ...named, DOCKER_HOST: defaultHost } : {};
   const { host, certificates } = engine;
   const secure: Record<string, string> =
     certificates === undefined ? {} : { DOCKER_CERT_PATH: certificates, DOCKER_TLS_VERIFY: '1' };
@@ -56,7 +56,7 @@ export function engineVariables(env: Environment = process.env): Record<string, 
 
 /** An error message if the engine is remote, because its servers could not be reached from here. */
 export function unreachable(engine: DockerEngine | undefined): string | undefined {
-  if (engine === undefined || !isElsewhere(engine.host)) return undefined;
+  if (engine === undefined || !isRemote(engine.host)) return undefined;
   return (
     `the Docker engine ${engine.host} (${engine.source}) is on another machine, and the servers are reached at ports of this one; ` +
     'run this there, or choose an engine of this machine'
@@ -77,7 +77,7 @@ export function limitsSwap(): boolean {
   }
 }
 
-function isElsewhere(host: string): boolean {
+function isRemote(host: string): boolean {
   if (host.startsWith('ssh://')) return true;
   const name = /^(?:tcp|https?):\/\/(\[[^\]]+\]|[^:/]+)/.exec(host)?.[1];
   return name !== undefined && !/^(localhost|127\.[\d.]+|\[::1\]|0\.0\.0\.0)$/i.test(name);

@@ -1,13 +1,10 @@
 /** The setting `exporter` and the container that it declares. Pure. */
-import { z } from 'zod';
-import { numberBetween, optional } from './setting-types.js';
+import type { z } from 'zod';
+import { numberBetween, objectLike, optional } from './setting-types.js';
 
-const settings = z.strictObject(
-  { port: numberBetween(1, 65535, 'the port that Prometheus asks').optional() },
-  {
-    error: (issue) => (issue.code === 'invalid_type' ? 'not an object; write {"port": 9187}, or true' : undefined),
-  },
-);
+const settings = objectLike('{"port": 9187}, or true', {
+  port: numberBetween(1, 65535, 'the port that Prometheus asks').optional(),
+});
 
 export const exporterSettings = optional(settings);
 
@@ -23,7 +20,7 @@ export interface ExporterSpec {
 export const exporterPortInside = 9187;
 
 /** The offset from `postgresPort`, chosen so that the default cluster gets the conventional port. */
-const portsAbove = exporterPortInside - 5432;
+const portOffset = exporterPortInside - 5432;
 
 /** The cluster's exporter; undefined unless `exporter` is set. */
 export function exporterOf({
@@ -36,5 +33,5 @@ export function exporterOf({
   readonly exporter?: ExporterSettings | undefined;
 }): ExporterSpec | undefined {
   if (exporter === undefined) return undefined;
-  return { container: `${prefix}-exporter`, port: exporter.port ?? postgresPort + portsAbove };
+  return { container: `${prefix}-exporter`, port: exporter.port ?? postgresPort + portOffset };
 }

@@ -30,7 +30,6 @@ const slot = {
   container: z.string(),
 };
 
-const guard = z.strictObject({ hook: z.literal('guard'), prefix: z.string() });
 const trial = z.strictObject({ hook: z.literal('trial'), ...slot });
 const leave = z.strictObject({ hook: z.literal('leave'), ...slot, present: z.enum(['yes', 'no']) });
 const roll = z.strictObject({
@@ -43,27 +42,22 @@ const roll = z.strictObject({
   raftAddress: z.string().default(''),
 });
 const check = z.strictObject({ hook: z.literal('check'), ...slot, containerId: z.string().min(1) });
-const join = z.strictObject({ hook: z.literal('join'), prefix: z.string() });
-const credentials = z.strictObject({ hook: z.literal('credentials'), prefix: z.string() });
-const poolerImage = z.strictObject({ hook: z.literal('pooler-image'), prefix: z.string() });
-const pooler = z.strictObject({ hook: z.literal('pooler'), prefix: z.string() });
-const exporterImage = z.strictObject({ hook: z.literal('exporter-image'), prefix: z.string() });
-const exporter = z.strictObject({ hook: z.literal('exporter'), prefix: z.string() });
-const teardown = z.strictObject({ hook: z.literal('teardown'), prefix: z.string() });
+/** The input of a hook that concerns the whole cluster. */
+const clusterWide = <H extends string>(hook: H) => z.strictObject({ hook: z.literal(hook), prefix: z.string() });
 
 const hookInput = z.discriminatedUnion('hook', [
-  guard,
+  clusterWide('guard'),
   trial,
   leave,
   roll,
   check,
-  join,
-  credentials,
-  poolerImage,
-  pooler,
-  exporterImage,
-  exporter,
-  teardown,
+  clusterWide('join'),
+  clusterWide('credentials'),
+  clusterWide('pooler-image'),
+  clusterWide('pooler'),
+  clusterWide('exporter-image'),
+  clusterWide('exporter'),
+  clusterWide('teardown'),
 ]);
 
 const cluster = z.strictObject({

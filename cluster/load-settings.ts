@@ -67,7 +67,7 @@ function readEnvFile(root: string): Record<string, string> {
 function readContext(path: string): Readonly<Record<string, unknown>> {
   if (!existsSync(path)) return {};
   const { app, context, mistakes } = readConfiguration(
-    asked(path, () => readFileSync(path)),
+    orSettingsError(path, () => readFileSync(path)),
     settingNames,
   );
   if (isInstalled && app !== undefined && !app.includes('pgraft-cluster/scripts/synth.mjs')) return {};
@@ -86,11 +86,11 @@ function readRemembered(path: string): Record<string, unknown> {
 }
 
 function read(path: string): string | undefined {
-  return asked(path, () => readTextFile(path));
+  return orSettingsError(path, () => readTextFile(path));
 }
 
 /** An unreadable file is an error: ignoring it would silently drop its settings. */
-function asked<T>(path: string, reading: () => T): T {
+function orSettingsError<T>(path: string, reading: () => T): T {
   try {
     return reading();
   } catch (error) {

@@ -1,16 +1,11 @@
 /** The setting `pooler` and the containers that it declares. Pure. */
-import { z } from 'zod';
-import { numberBetween, optional } from './setting-types.js';
+import type { z } from 'zod';
+import { numberBetween, objectLike, optional } from './setting-types.js';
 
-const settings = z.strictObject(
-  {
-    port: numberBetween(1, 65534, 'the port for writes, before the one for reads').optional(),
-    connections: numberBetween(1, 10_000, "the server's connections for each role and database").default(20),
-  },
-  {
-    error: (issue) => (issue.code === 'invalid_type' ? 'not an object; write {"port": 6432}, or true' : undefined),
-  },
-);
+const settings = objectLike('{"port": 6432}, or true', {
+  port: numberBetween(1, 65534, 'the port for writes, before the one for reads').optional(),
+  connections: numberBetween(1, 10_000, "the server's connections for each role and database").default(20),
+});
 
 export const poolerSettings = optional(settings);
 
@@ -29,7 +24,7 @@ export interface PoolerSpec {
 }
 
 /** The offset from `postgresPort`, so that clusters with distinct server ports get distinct pooler ports. */
-const portsAbove = 1000;
+const portOffset = 1000;
 
 /** The poolers of a cluster, none unless `pooler` is set. */
 export function poolersOf({
@@ -42,7 +37,7 @@ export function poolersOf({
   readonly pooler?: PoolerSettings | undefined;
 }): PoolerSpec[] {
   if (pooler === undefined) return [];
-  const { port = postgresPort + portsAbove } = pooler;
+  const { port = postgresPort + portOffset } = pooler;
   return [
     { name: 'rw', container: `${prefix}-rw`, leads: 'primary', port },
     { name: 'ro', container: `${prefix}-ro`, leads: 'standby', port: port + 1 },

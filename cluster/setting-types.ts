@@ -6,6 +6,13 @@ export function numberBetween(low: number, high: number, what: string) {
   return z.int({ error }).min(low, { error }).max(high, { error });
 }
 
+/** An object with exactly these keys. `example` is suggested when the value is not an object. */
+export function objectLike<Shape extends z.ZodRawShape>(example: string, shape: Shape) {
+  return z.strictObject(shape, {
+    error: (issue) => (issue.code === 'invalid_type' ? `not an object; write ${example}` : undefined),
+  });
+}
+
 /** A feature that is `false` (off), `true` (on with all defaults) or an object of `settings`. */
 export function optional<S extends z.ZodType>(settings: S) {
   return z
@@ -15,7 +22,6 @@ export function optional<S extends z.ZodType>(settings: S) {
     }, settings.optional())
     .optional();
 }
-
 
 interface NameList {
   /** Matches a valid name. */

@@ -27,7 +27,7 @@ const wholeNumber = (low: number, high: number, what: string) =>
   });
 
 /** Normalize an address as Docker does. Any other spelling would show as a change in every plan. */
-function shortest(address: string): string {
+function canonicalAddress(address: string): string {
   return isIP(address) === 6 ? new URL(`http://[${address}]`).hostname.slice(1, -1) : address;
 }
 
@@ -73,7 +73,7 @@ const schema = z.strictObject({
     .refine((value) => isIP(value) !== 0 && !value.includes('%'), {
       error: 'not an IP address; choose one of this machine, such as 127.0.0.1',
     })
-    .transform(shortest)
+    .transform(canonicalAddress)
     .default('127.0.0.1')
     .describe('Address of this machine that the ports are published on'),
   memory: wholeNumber(256, 1024 * 1024, 'the MiB of each server')

@@ -30,7 +30,7 @@ export interface HookProps {
    */
   readonly when: 'create' | 'destroy';
   /** A best-effort hook that runs with the same input when the resource is destroyed. @default - none */
-  readonly atTheEnd?: string;
+  readonly onDestroy?: string;
   /** The resource is replaced, and so the hook runs, when one of these changes. @default - never */
   readonly triggers?: Readonly<Record<string, string>>;
   readonly dependsOn: readonly ITerraformDependable[];
@@ -46,9 +46,9 @@ export function declareHook(scope: Construct, props: HookProps): TerraformResour
     dependsOn: props.dependsOn,
     provisioners: [
       provisioner(props, command(props)),
-      ...(props.atTheEnd === undefined
+      ...(props.onDestroy === undefined
         ? []
-        : [provisioner({ ...props, when: 'destroy' }, commandOf(context, props.atTheEnd))]),
+        : [provisioner({ ...props, when: 'destroy' }, commandOf(context, props.onDestroy))]),
     ],
   });
 }

@@ -124,7 +124,7 @@ export class PgraftCluster extends Construct {
       input: { hook: 'guard', prefix: context.cluster.prefix },
       when: 'create',
       // the guard is also destroyed last
-      atTheEnd: 'sweep',
+      onDestroy: 'sweep',
       ...(attempt > 1 && { triggers: { attempt: String(attempt) } }),
       dependsOn: [],
     });

@@ -31,7 +31,7 @@ export interface ResourceProps {
 export function declareResource(scope: Construct, id: string, props: ResourceProps): TerraformResource {
   const { type, name, attributes, dependsOn, lifecycle, provisioners } = props;
   const [provider = ''] = type.split('_');
-  const resource = new (surroundings(scope).core.TerraformResource)(scope, id, {
+  const resource = new (enclosingStack(scope).core.TerraformResource)(scope, id, {
     terraformResourceType: type,
     // makes cdktf reject a stack that lacks the provider; the `terraform` provider is built in
     ...(provider !== 'terraform' && { terraformGeneratorMetadata: { providerName: provider } }),
@@ -51,15 +51,15 @@ const places = [import.meta.url, join(process.cwd(), 'package.json'), process.ar
 
 /** The stack that contains `scope`. @throws Error when there is none */
 export function stackOf(scope: Construct): TerraformStack {
-  return surroundings(scope).stack;
+  return enclosingStack(scope).stack;
 }
 
-function surroundings(scope: Construct): { readonly core: Core; readonly stack: TerraformStack } {
+function enclosingStack(scope: Construct): { readonly core: Core; readonly stack: TerraformStack } {
   for (const place of places) {
     for (const name of ['cdktf', 'cdktn']) {
       const core = load(place, name);
       const stack = core && scope.node.scopes.findLast((one) => one instanceof core.TerraformStack);
-      if (core !== undefined && stack !== undefined) return { core, stack: stack };
+      if (core !== undefined && stack !== undefined) return { core, stack };
     }
   }
   throw new Error(`${scope.node.path}: it stands in no stack; make it in a TerraformStack of cdktf or cdktn`);

@@ -45,7 +45,7 @@ export function declareStack(app: App, settings: ClusterSettings, root: string, 
  *
  * @param root the project's directory, absolute, since Terraform runs in the directory of the synthesized stack
  */
-export function declareTerraform(stack: TerraformStack, settings: ClusterSettings, root: string): void {
+function declareTerraform(stack: TerraformStack, settings: ClusterSettings, root: string): void {
   new LocalBackend(stack, { path: statePath(root, settings.prefix) });
   new DockerProvider(stack, 'docker', engineOfContext());
   stack.addOverride('terraform.required_version', `>=${oldestVersion('terraform')}`);

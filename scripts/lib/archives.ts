@@ -88,11 +88,11 @@ export function archiveFor(
   now = new Date(),
 ): { archive: Archive; isNew: boolean } {
   const current = currentArchive(prefix);
-  const place = s3 === undefined ? {} : { s3: placeOf(s3, current) };
-  if (current !== undefined && samePlace(current.s3, s3)) return { archive: { ...current, ...place }, isNew: false };
-  const moment = now.toISOString().replaceAll(/[-:]/g, '').replace('T', '-').slice(0, 15);
+  const place = s3 === undefined ? {} : { s3: storeOf(s3, current) };
+  if (current !== undefined && sameLocation(current.s3, s3)) return { archive: { ...current, ...place }, isNew: false };
+  const timestamp = now.toISOString().replaceAll(/[-:]/g, '').replace('T', '-').slice(0, 15);
   const encryption = randomBytes(32).toString('base64url');
-  return { archive: { name: `${prefix}-${moment}`, encryption, ...place }, isNew: true };
+  return { archive: { name: `${prefix}-${timestamp}`, encryption, ...place }, isNew: true };
 }
 
 /** Like archiveFor(), but saves the archive, so that its key is on disk before any server uses it. */
@@ -132,16 +132,16 @@ function write(prefix: string, archives: readonly Archive[]): void {
   writePrivateFile(archivesPath(prefix), `${JSON.stringify(archives, undefined, 2)}\n`);
 }
 
-function samePlace(known: Archive['s3'], declared: S3Store | undefined): boolean {
+function sameLocation(known: Archive['s3'], declared: S3Store | undefined): boolean {
   if (known === undefined || declared === undefined) return known === declared;
   return (['bucket', 'endpoint', 'path'] as const).every((part) => known[part] === declared[part]);
 }
 
-function placeOf({ certificate, ...s3 }: S3Store, current: Archive | undefined): NonNullable<Archive['s3']> {
-  return { ...s3, ...(certificate !== undefined && { certificate: encoded(certificate) }), ...keysOf(current) };
+function storeOf({ certificate, ...s3 }: S3Store, current: Archive | undefined): NonNullable<Archive['s3']> {
+  return { ...s3, ...(certificate !== undefined && { certificate: readCertificate(certificate) }), ...keysOf(current) };
 }
 
-function encoded(path: string): string {
+function readCertificate(path: string): string {
   const text = readTextFile(resolve(projectDirectory, path));
   const fix = 'write the path of a PEM file with the certificate of the authority';
   if (text === undefined) throw new UserError(`backup.s3.certificate = "${path}": there is no such file; ${fix}`);

@@ -1,8 +1,8 @@
 /** Finds foreign containers that use a cluster's network or volumes. Docker removes neither while it is in use. */
 import { clusterLabel, networkName } from '../../cluster/topology.js';
-import { dockerAnswer } from './docker-command.js';
+import { dockerRows } from './docker-command.js';
 import { UserError } from './errors.js';
-import { outcomeOf, type Shell } from './shell.js';
+import type { Shell } from './shell.js';
 
 export interface Attached {
   readonly container: string;
@@ -11,28 +11,20 @@ export interface Attached {
   readonly name: string;
 }
 
-const limit = 10_000;
-
 /** Call before a destroy. @throws UserError naming each foreign container and the command that detaches it */
 export async function refuseWhileAttached(prefix: string, $: Shell): Promise<void> {
-  const quick = $({ timeout: limit, input: '' });
-  const ask = async (args: readonly string[]) => {
-    const answer = dockerAnswer(outcomeOf(await quick`docker ${args}`, 'docker', limit), `docker ${args[0] ?? ''}`);
-    return answer.split('\n').filter((line) => line !== '');
-  };
+  const query = async (args: readonly string[]) => dockerRows($, args, `docker ${args[0] ?? ''}`);
   const usersOf = async (kind: Attached['kind'], name: string, more: readonly string[]): Promise<Attached[]> => {
     const format = `{{.Names}}\t{{.Label "${clusterLabel}"}}`;
-    const rows = await ask(['ps', '--all', '--filter', `${kind}=${name}`, ...more, '--format', format]);
-    return rows
-      .map((row) => row.split('\t'))
-      .flatMap(([container = '', cluster]) => (cluster === prefix ? [] : [{ container, kind, name }]));
+    const rows = await query(['ps', '--all', '--filter', `${kind}=${name}`, ...more, '--format', format]);
+    return rows.flatMap(([container = '', cluster]) => (cluster === prefix ? [] : [{ container, kind, name }]));
   };
-  const volumes = await ask(['volume', 'ls', '--quiet', '--filter', `label=${clusterLabel}=${prefix}`]);
+  const volumes = await query(['volume', 'ls', '--quiet', '--filter', `label=${clusterLabel}=${prefix}`]);
   // a stopped container blocks the removal of a volume, but not of a network
   const up = ['running', 'paused', 'restarting'].flatMap((status) => ['--filter', `status=${status}`]);
   const attached = await Promise.all([
     usersOf('network', networkName(prefix), up),
-    ...volumes.map(async (volume) => usersOf('volume', volume, [])),
+    ...volumes.flat().map(async (volume) => usersOf('volume', volume, [])),
   ]);
   const obstacles = attached.flat().map(describeAttached);
   if (obstacles.length > 0) throw new UserError(`nothing was removed: ${obstacles.join('\n       ')}`);

@@ -1,11 +1,17 @@
 /** Cancellation by Ctrl-C: a wait ends immediately, and its caller reports the state of the cluster. */
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Clock } from './clock.js';
 import { InterruptedError } from './errors.js';
-import type { SignalSource } from './interruption.js';
 
-const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+/** The source of signals: this process, or a fake in tests. */
+export interface SignalSource {
+  on(name: NodeJS.Signals, listener: (name: NodeJS.Signals) => void): unknown;
+  off(name: NodeJS.Signals, listener: (name: NodeJS.Signals) => void): unknown;
+}
+
+export const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /** Milliseconds in which a second signal is a duplicate: npm forwards the one that the terminal has already sent. */
-const sameWish = 1_000;
+const duplicateWindow = 1_000;
 
 /** The user's requests to stop. Each signal aborts with an InterruptedError. */
 export interface Cancellation {
@@ -31,13 +37,13 @@ export async function withCancellation<T>(
     if (!end.signal.aborted) {
       first = now();
       end.abort(new InterruptedError(name, 'interrupted'));
-    } else if (now() - first >= sameWish) insist.abort(new InterruptedError(name, 'interrupted'));
+    } else if (now() - first >= duplicateWindow) insist.abort(new InterruptedError(name, 'interrupted'));
   };
-  for (const name of signals) source.on(name, listener);
+  for (const name of stopSignals) source.on(name, listener);
   try {
     return await work({ end: end.signal, insist: insist.signal });
   } finally {
-    for (const name of signals) source.off(name, listener);
+    for (const name of stopSignals) source.off(name, listener);
   }
 }
 
@@ -54,11 +60,11 @@ export function stoppableClock(clock: Clock, signal: AbortSignal): Clock {
 export async function unlessAborted<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
   const done = new AbortController();
   const aborted = new Promise<never>((_, reject) => {
-    const give = () => {
+    const onAbort = () => {
       reject(signal.reason as Error);
     };
-    if (signal.aborted) give();
-    else signal.addEventListener('abort', give, { once: true, signal: done.signal });
+    if (signal.aborted) onAbort();
+    else signal.addEventListener('abort', onAbort, { once: true, signal: done.signal });
   });
   try {
     return await Promise.race([work, aborted]);
@@ -69,20 +75,12 @@ export async function unlessAborted<T>(signal: AbortSignal, work: Promise<T>): P
 }
 
 /** Milliseconds by which a signal may reach this process later than its children. */
-const together = 50;
+const signalDelay = 50;
 
 /** Whether the user has interrupted. Waits briefly, because a child's exit may be noticed before the signal. */
 export async function isAborted(signal: AbortSignal): Promise<boolean> {
-  if (signal.aborted) return true;
-  return new Promise((resolve) => {
-    const answer = () => {
-      clearTimeout(timer);
-      signal.removeEventListener('abort', answer);
-      resolve(signal.aborted);
-    };
-    const timer = setTimeout(answer, together);
-    signal.addEventListener('abort', answer);
-  });
+  await delay(signalDelay, undefined, { signal }).catch(() => undefined);
+  return signal.aborted;
 }
 
 /** Wait for `work`. A failure after Ctrl-C counts as the interruption, because child processes get the signal too. */

@@ -9,14 +9,15 @@ import { freemem, hostname, totalmem } from 'node:os';
 import { z } from 'zod';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import type { ClusterTopology } from '../../cluster/topology.js';
-import { dockerAnswer } from './docker-command.js';
+import { dockerRows } from './docker-command.js';
 import { listObjects, type NamedObject } from './guards.js';
-import { outcomeOf, type Shell } from './shell.js';
+import type { Shell } from './shell.js';
 
 /** In MiB, like the next two. An idle primary uses 97 MiB. */
 export const memoryOfServer = 100;
 /** A new data directory (66 MiB) plus some WAL: a server stops when its disk is full. */
 export const diskOfServer = 256;
+/** Building the image takes 1.6 GiB. */
 export const diskOfImage = 2048;
 
 /** The resources of the Docker host, in MiB. */
@@ -41,7 +42,6 @@ export interface Need {
   readonly memoryLimit: number | undefined;
 }
 
-const limit = 10_000;
 const info = z.object({
   MemTotal: z.number(),
   MemoryLimit: z.boolean().default(true),
@@ -59,8 +59,8 @@ export async function findShortages(
   { image, memory }: Pick<HookCluster['server'], 'image' | 'memory'>,
   $: Shell,
 ): Promise<string[]> {
-  const [objects, isBuilt, room] = await Promise.all([listObjects($), hasImage(image, $), readCapacity($)]);
-  return shortages(room, {
+  const [objects, isBuilt, capacity] = await Promise.all([listObjects($), hasImage(image, $), readCapacity($)]);
+  return shortages(capacity, {
     ...missingOf(objects, topology),
     image: !isBuilt,
     memoryLimit: memory === 0 ? undefined : memory,
@@ -72,25 +72,21 @@ export function missingOf(
   objects: readonly NamedObject[],
   { prefix, nodes }: ClusterTopology,
 ): Pick<Need, 'containers' | 'volumes'> {
-  const isThere = (kind: NamedObject['kind'], name: string) =>
+  const exists = (kind: NamedObject['kind'], name: string) =>
     objects.some((object) => object.kind === kind && object.name === name && object.cluster === prefix);
   return {
-    containers: nodes.filter(({ container }) => !isThere('container', container)).length,
-    volumes: nodes.filter(({ volume }) => !isThere('volume', volume)).length,
+    containers: nodes.filter(({ container }) => !exists('container', container)).length,
+    volumes: nodes.filter(({ volume }) => !exists('volume', volume)).length,
   };
 }
 
-async function ask($: Shell, args: readonly string[]): Promise<string> {
-  const output = await $({ timeout: limit, input: '' })`docker ${args}`;
-  return dockerAnswer(outcomeOf(output, 'docker', limit), 'Docker does not answer');
-}
-
 export async function hasImage(tag: string, $: Shell): Promise<boolean> {
-  return (await ask($, ['image', 'ls', '--quiet', tag])) !== '';
+  return (await dockerRows($, ['image', 'ls', '--quiet', tag])).length > 0;
 }
 
 async function readCapacity($: Shell): Promise<Capacity> {
-  const engine = info.parse(JSON.parse(await ask($, ['info', '--format', '{{json .}}'])));
+  const [json = ''] = (await dockerRows($, ['info', '--format', '{{json .}}'])).flat();
+  const engine = info.parse(JSON.parse(json));
   const local = engine.Name === hostname() && engine.MemTotal === totalmem();
   return {
     memory: mebibytes(engine.MemTotal),
@@ -112,8 +108,8 @@ export async function freeSpace(directory: string): Promise<number | undefined> 
 }
 
 /** One message for each shortage. */
-export function shortages(room: Capacity, need: Need): string[] {
-  return [...shortagesOfMemory(room, need), ...shortagesOfDisk(room, need)];
+export function shortages(capacity: Capacity, need: Need): string[] {
+  return [...shortagesOfMemory(capacity, need), ...shortagesOfDisk(capacity, need)];
 }
 
 function shortagesOfMemory(
@@ -135,8 +131,8 @@ function shortagesOfMemory(
     );
   }
   const needed = containers * memoryOfServer;
-  const there = freeMemory ?? memory;
-  if (needed > there) {
+  const available = freeMemory ?? memory;
+  if (needed > available) {
     const has = freeMemory === undefined ? `has ${memory} MiB of memory` : `has ${freeMemory} MiB of memory free`;
     found.push(
       `Docker's machine ${has}, and ${countOf(containers)} need${containers === 1 ? 's' : ''} ${needed} MiB when idle (${memoryOfServer} MiB ` +

@@ -1,7 +1,13 @@
 /** Writes the local record of a cluster (see cluster/cluster-record.ts) and its remembered settings. */
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { currentAttempt, formerNotes, readRecord, recordPath, type ClusterRecord } from '../../cluster/cluster-record.js';
+import {
+  currentAttempt,
+  legacyFiles,
+  readRecord,
+  recordPath,
+  type ClusterRecord,
+} from '../../cluster/cluster-record.js';
 import { rememberedSettingsPath } from '../../cluster/load-settings.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
 import { readTextFile } from '../../setup/text-file.mjs';
@@ -22,18 +28,18 @@ export function changeRecord(prefix: string, changes: ClusterRecord, root = proj
     return;
   }
   writePrivateFile(path, `${text}\n`);
-  removeFormerNotes(path);
+  removeLegacyFiles(path);
 }
 
 export function forgetRecord(prefix: string, root = projectDirectory): void {
   const path = recordPath(root, prefix);
   // remove the legacy files first: without the record they would be read again
-  removeFormerNotes(path);
+  removeLegacyFiles(path);
   removePrivateFile(path);
 }
 
-function removeFormerNotes(path: string): void {
-  for (const name of formerNotes) rmSync(join(dirname(path), name), { force: true });
+function removeLegacyFiles(path: string): void {
+  for (const name of legacyFiles) rmSync(join(dirname(path), name), { force: true });
 }
 
 /** Whether the first deploy, or one by npm start, has begun and not succeeded. */
@@ -43,31 +49,33 @@ export function isDeployUnfinished(prefix: string, root = projectDirectory): boo
 }
 
 /** One field of the record, for code that needs no other. */
-interface Note<T> {
+interface RecordField<T> {
   read(): T | undefined;
   write(value: T): void;
   forget(): void;
 }
 
-export type DeployRecord = Note<readonly string[]>;
-export type PauseNote = Note<true>;
+export type DeployRecord = RecordField<readonly string[]>;
+export type PauseNote = RecordField<true>;
 
 /** The containers that Terraform did not know when the last deploy began; undefined before the first one. */
 export function openDeployRecord(prefix: string): DeployRecord {
-  return openNote(prefix, 'unmanaged');
+  return openField(prefix, 'unmanaged');
 }
 
 export function openPauseNote(prefix: string): PauseNote {
-  return openNote(prefix, 'failoverPaused');
+  return openField(prefix, 'failoverPaused');
 }
 
-function openNote<K extends keyof ClusterRecord>(prefix: string, field: K): Note<NonNullable<ClusterRecord[K]>> {
+function openField<K extends keyof ClusterRecord>(
+  prefix: string,
+  field: K,
+): RecordField<NonNullable<ClusterRecord[K]>> {
   const write = (value?: ClusterRecord[K]) => {
     changeRecord(prefix, { [field]: value });
   };
   return { read: () => readRecord(recordPath(projectDirectory, prefix))[field] ?? undefined, write, forget: write };
 }
-
 
 /** Call only right after the guards have passed: any unmanaged object that appears later belongs to this deploy. */
 export function beginFirstDeploy(prefix: string, root = projectDirectory): void {
@@ -85,7 +93,6 @@ export function finishFirstDeploy(prefix: string, root = projectDirectory): void
 export function isFirstDeployUnfinished(prefix: string, root = projectDirectory): boolean {
   return readRecord(recordPath(root, prefix)).firstDeploy?.finished === false;
 }
-
 
 /** Remember settings that were given to a command. loadSettings() applies them until the cluster is destroyed. */
 export function rememberSettings(prefix: string, settings: Partial<ClusterSettings>): void {

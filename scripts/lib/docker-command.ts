@@ -1,6 +1,8 @@
+/** Runs docker commands, and turns their failures into messages with a cause and a fix. */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { permissionFix } from '../../setup/docker.mjs';
+import { waitForExit } from './command.js';
 import { UserError, type InterruptedError } from './errors.js';
 import { outcomeOf, type Outcome, type Shell } from './shell.js';
 
@@ -8,16 +10,16 @@ import { outcomeOf, type Outcome, type Shell } from './shell.js';
 export function engineProblem(problem: string): string | undefined {
   const right = permissionFix(problem);
   if (right !== undefined) return `this user has no right to use Docker: ${problem}; ${right}`;
-  return silence.test(problem) ? unanswered(problem) : undefined;
+  return unreachableEngine.test(problem) ? unanswered(problem) : undefined;
 }
 
 /** An unreachable engine, in the wording of Docker 20.10 and of 29, or a connection lost during a request. */
-const silence =
+const unreachableEngine =
   /^unexpected EOF$|cannot connect to the docker daemon|failed to connect to the docker api|error during connect|is the docker daemon running/i;
-const lookAtDocker = 'start Docker, or see "docker info" for what is wrong with it';
+const engineFix = 'start Docker, or see "docker info" for what is wrong with it';
 
 function unanswered(problem: string): string {
-  return `Docker does not answer: ${problem}; ${lookAtDocker}`;
+  return `Docker does not answer: ${problem}; ${engineFix}`;
 }
 
 /**
@@ -27,55 +29,66 @@ function unanswered(problem: string): string {
  * @param fix ends the error message, unless the engine itself is the problem
  * @throws UserError with the cause and the fix
  */
-export function dockerAnswer({ ok, stdout, problem }: Outcome, what: string, fix = lookAtDocker): string {
+export function dockerAnswer({ ok, stdout, problem }: Outcome, what: string, fix = engineFix): string {
   if (ok) return stdout;
   throw new UserError(engineProblem(problem) ?? `${what}: ${problem}; ${fix}`);
 }
 
+const queryLimit = 10_000;
+
+/** The output of a quick docker query as rows of tab-separated columns. @throws UserError that begins with `what` */
+export async function dockerRows(
+  $: Shell,
+  args: readonly string[],
+  what = 'Docker does not answer',
+): Promise<string[][]> {
+  const output = await $({ timeout: queryLimit, input: '' })`docker ${args}`;
+  return dockerAnswer(outcomeOf(output, 'docker', queryLimit), what)
+    .split('\n')
+    .filter((line) => line !== '')
+    .map((line) => line.split('\t'));
+}
+
 /** Cause and fix if Docker does not answer within `limit` milliseconds; undefined if it does. */
-export async function askWhetherDockerAnswers($: Shell, limit = 10_000): Promise<string | undefined> {
+export async function askWhetherDockerAnswers($: Shell, limit = queryLimit): Promise<string | undefined> {
   const asked = $({ timeout: limit, input: '' })`docker version --format ${'{{.Server.Version}}'}`;
   const outcome = outcomeOf(await asked, 'docker version', limit);
   return outcome.ok ? undefined : (engineProblem(outcome.problem) ?? unanswered(outcome.problem));
 }
 
-
 export interface LongCommand {
   /** Standard input. */
   readonly input: string;
   /** Called for each line of standard output. */
-  readonly hear: (line: string) => void;
+  readonly onLine: (line: string) => void;
   /** Terminates the command. */
   readonly end: AbortSignal;
 }
 
 /** How many of the last lines of standard error go into the error message. */
-const told = 4;
+const errorLines = 4;
 
 /** Run a long docker command and stream its output. @throws UserError with its last error lines; InterruptedError */
-export async function dockerLines(args: readonly string[], { input, hear, end }: LongCommand): Promise<void> {
+export async function dockerLines(args: readonly string[], { input, onLine, end }: LongCommand): Promise<void> {
   end.throwIfAborted();
   const child = spawn('docker', [...args], { stdio: ['pipe', 'pipe', 'pipe'], detached: true });
   const errors: string[] = [];
   const stop = () => child.kill('SIGTERM');
   end.addEventListener('abort', stop, { once: true });
-  createInterface({ input: child.stdout }).on('line', hear);
+  createInterface({ input: child.stdout }).on('line', onLine);
   createInterface({ input: child.stderr }).on('line', (line) => {
     errors.push(line);
-    errors.splice(0, errors.length - told);
+    errors.splice(0, errors.length - errorLines);
   });
   // a command that fails early may exit without reading its input
   child.stdin.on('error', () => undefined);
   child.stdin.end(input);
   try {
-    const status = await new Promise<number | null>((resolve, reject) => {
-      child.once('error', reject);
-      child.once('close', resolve);
-    });
+    const status = await waitForExit(child);
     if (end.aborted) throw end.reason as InterruptedError;
     if (status === 0) return;
     const own = errors.findLast((line) => line.startsWith('pgraft-node: '))?.slice('pgraft-node: '.length);
-    throw new UserError(own ?? (errors.join('; ') || `docker ended with status ${status ?? 'unknown'}`));
+    throw new UserError(own ?? (errors.join('; ') || `docker ended with status ${status}`));
   } finally {
     end.removeEventListener('abort', stop);
   }

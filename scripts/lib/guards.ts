@@ -4,9 +4,9 @@ import { statePath } from '../../cluster/state-path.js';
 import { variableOf } from '../../cluster/settings.js';
 import { clusterLabel, hostPorts, type ClusterTopology } from '../../cluster/topology.js';
 import { isDeployUnfinished } from './deploy-record.js';
-import { dockerAnswer } from './docker-command.js';
+import { dockerRows } from './docker-command.js';
 import { projectDirectory } from './paths.js';
-import { outcomeOf, type Shell } from './shell.js';
+import type { Shell } from './shell.js';
 import { deployedIds } from './terraform-state.js';
 
 /** A running container that publishes ports on the host. */
@@ -147,19 +147,10 @@ export function publishedPorts(text: string): number[] {
 
 const limit = 10_000;
 
-async function table($: Shell, args: readonly string[]): Promise<string[][]> {
-  const output = await $({ timeout: limit, input: '' })`docker ${args}`;
-  const text = dockerAnswer(outcomeOf(output, 'docker', limit), 'Docker does not answer');
-  return text
-    .split('\n')
-    .filter((line) => line !== '')
-    .map((line) => line.split('\t'));
-}
-
 const labelColumn = `{{.Label "${clusterLabel}"}}`;
 
 async function listPublishers($: Shell): Promise<Publisher[]> {
-  const rows = await table($, ['ps', '--format', `{{.Names}}\t${labelColumn}\t{{.Ports}}`]);
+  const rows = await dockerRows($, ['ps', '--format', `{{.Names}}\t${labelColumn}\t{{.Ports}}`]);
   return rows.map(([container = '', cluster = '', ports = '']) => ({
     container,
     cluster,
@@ -171,9 +162,9 @@ async function listPublishers($: Shell): Promise<Publisher[]> {
 export async function listObjects($: Shell): Promise<NamedObject[]> {
   const columns = (name: string, id: string) => ['--format', `{{${name}}}\t{{${id}}}\t${labelColumn}`];
   const [containers, networks, volumes] = await Promise.all([
-    table($, ['ps', '--all', '--no-trunc', ...columns('.Names', '.ID')]),
-    table($, ['network', 'ls', '--no-trunc', ...columns('.Name', '.ID')]),
-    table($, ['volume', 'ls', ...columns('.Name', '.Name')]),
+    dockerRows($, ['ps', '--all', '--no-trunc', ...columns('.Names', '.ID')]),
+    dockerRows($, ['network', 'ls', '--no-trunc', ...columns('.Name', '.ID')]),
+    dockerRows($, ['volume', 'ls', ...columns('.Name', '.Name')]),
   ]);
   const named = (kind: NamedObject['kind'], rows: string[][]) =>
     rows.map(([name = '', id = '', cluster = '']) => ({ kind, name, id, cluster }));

@@ -7,23 +7,17 @@
  */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { statusOf } from './command.js';
+import { stopSignals, type SignalSource } from './cancellation.js';
+import { waitForExit } from './command.js';
 import { terraformBelow } from './processes.mjs';
 
-const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /** Milliseconds between scans for a new terraform process: the program starts several in sequence. */
-const lookEvery = 200;
+const scanEvery = 200;
 
 export interface Ended {
   readonly status: number;
   /** The first signal received, if any. */
   readonly interruptedBy: NodeJS.Signals | undefined;
-}
-
-/** The source of signals: this process, or a fake in tests. */
-export interface SignalSource {
-  on(name: NodeJS.Signals, listener: (name: NodeJS.Signals) => void): unknown;
-  off(name: NodeJS.Signals, listener: (name: NodeJS.Signals) => void): unknown;
 }
 
 export interface Command {
@@ -44,7 +38,7 @@ export interface Command {
  */
 export async function runToCompletion(
   { program, args, cwd, env, terraform, output }: Command,
-  tell: (line: string) => void,
+  notify: (line: string) => void,
   source: SignalSource = process,
 ): Promise<Ended> {
   let interruptedBy: NodeJS.Signals | undefined;
@@ -70,22 +64,17 @@ export async function runToCompletion(
     // npm forwards the signal that the terminal has already sent
     if (interruptedBy !== undefined) return;
     interruptedBy = name;
-    tell('\nInterrupted. Terraform finishes what it has begun and then stops; please wait.');
+    notify('\nInterrupted. Terraform finishes what it has begun and then stops; please wait.');
     askToStop();
-    timer = setInterval(askToStop, lookEvery);
+    timer = setInterval(askToStop, scanEvery);
   };
-  for (const name of signals) source.on(name, onSignal);
+  for (const name of stopSignals) source.on(name, onSignal);
   try {
-    const status = await new Promise<number>((resolve, reject) => {
-      child.once('error', reject);
-      child.once('close', (exitCode, by) => {
-        resolve(statusOf({ exitCode, signal: by }));
-      });
-    });
+    const status = await waitForExit(child);
     return { status, interruptedBy };
   } finally {
     clearInterval(timer);
-    for (const name of signals) source.off(name, onSignal);
+    for (const name of stopSignals) source.off(name, onSignal);
   }
 }
 

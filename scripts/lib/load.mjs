@@ -29,7 +29,7 @@ const cache = isInstalled
   : join(root, 'node_modules', '.cache', 'pgraft-cluster');
 const anHour = 3_600_000;
 /** Packages that almost every command loads. Unbundled, reading their files takes a third of a command's time. */
-const along = [
+const bundledPackages = [
   '@balena/dockerignore',
   'commander',
   'log-update',
@@ -48,7 +48,7 @@ const lastInstall = statSync(join(root, isInstalled ? '..' : 'node_modules', '.p
   throwIfNoEntry: false,
 });
 /** The directories of main.ts, the commands and the hooks. */
-const loaded = ['', 'scripts', join('scripts', 'hooks')];
+const entryDirectories = ['', 'scripts', join('scripts', 'hooks')];
 
 /**
  * @param {string} file from the project's directory, such as scripts/status.ts
@@ -118,14 +118,14 @@ async function build(sources, compiled) {
   // keep state and secrets out of the user's repository
   if (isInstalled) writeFileSync(join(dirname(cache), '.gitignore'), '*\n');
   removeOld();
-  const aside = mkdtempSync(join(cache, 'new-'));
+  const temporary = mkdtempSync(join(cache, 'new-'));
   try {
     const { metafile } = await esbuild.build({
       absWorkingDir: root,
       metafile: true,
-      entryPoints: sources.filter((source) => loaded.includes(relative(root, dirname(source)))),
+      entryPoints: sources.filter((source) => entryDirectories.includes(relative(root, dirname(source)))),
       outbase: root,
-      outdir: aside,
+      outdir: temporary,
       outExtension: { '.js': '.mjs' },
       ...{ bundle: true, splitting: true, format: 'esm', platform: 'node', target: 'node20' },
       logLevel: 'silent',
@@ -137,10 +137,10 @@ async function build(sources, compiled) {
       return !sources.includes(path) && !isOfPackage(path);
     });
     if (elsewhere.length > 0) throw new Error(`changes of ${elsewhere.join(', ')} would not be seen`);
-    chmodSync(aside, 0o755);
-    renameSync(aside, compiled);
+    chmodSync(temporary, 0o755);
+    renameSync(temporary, compiled);
   } catch (error) {
-    rmSync(aside, { recursive: true, force: true });
+    rmSync(temporary, { recursive: true, force: true });
     if (!existsSync(compiled)) throw error;
   }
 }
@@ -199,7 +199,7 @@ const packages = {
     build.onResolve({ filter: /^[^./]/ }, ({ path, kind, importer }) => {
       if (kind === 'entry-point' || isBuiltin(path)) return undefined;
       if (isOfPackage(importer)) return path === 'pg-native' ? { path, external: true } : undefined;
-      if (lastInstall !== undefined && along.includes(path)) return undefined;
+      if (lastInstall !== undefined && bundledPackages.includes(path)) return undefined;
       return { path: isInstalled ? import.meta.resolve(path) : path, external: true };
     });
   },

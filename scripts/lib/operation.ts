@@ -5,10 +5,10 @@
 import { existsSync, mkdirSync, readlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { lockInfoPath, statePath } from '../../cluster/state-path.js';
-import { claimLock, holderOf, isAlive, ownerOf, readLock, withLockOrFail } from '../../setup/lock.mjs';
+import { claimLock, holderOf, ownerOf, withLockOrFail } from '../../setup/lock.mjs';
 import { UserError } from './errors.js';
 import { clusterDirectory, projectDirectory } from './paths.js';
-import { describeProcess, runningTerraform, type Describe, type ProcessFacts } from './processes.mjs';
+import { ancestors, runningTerraform, type Describe, type ProcessFacts } from './processes.mjs';
 import { openRollingUpdateLock } from './rolling-update-lock.js';
 
 /**
@@ -52,7 +52,7 @@ function lockPath(directory: string): string {
 export function refuseDuringDeploy(
   prefix: string,
   root = projectDirectory,
-  terraform?: ReturnType<typeof workingTerraform>,
+  terraform?: readonly WorkingProcess[],
 ): void {
   const running = terraformWithin(root, terraform);
   const lock = lockInfoPath(statePath(root, prefix));
@@ -93,19 +93,19 @@ const changing = ['deploy', 'apply', 'destroy'];
  * @throws UserError naming the running operation, before anything is synthesized
  */
 export function claimDeploy(prefix: string, place: LockPlace): 'deploy' | 'destroy' | undefined {
-  const { outdir, directory = clusterDirectory(prefix), describe = describeProcess, from = process.pid } = place;
+  const { outdir, directory = clusterDirectory(prefix), describe, from } = place;
   const above = ancestors(describe, from);
   const cdktf = above.find((facts) => actionOf(facts) !== undefined);
-  const path = join(directory, 'operation.lock');
-  const held = readLock(path);
+  const path = lockPath(directory);
+  const held = holderOf(path);
   // the holder is npm start or npm run destroy, which started this process
-  if (held !== undefined && isAlive(held) && above.some(({ pid }) => pid === held.pid)) return undefined;
+  if (held !== undefined && above.some(({ pid }) => pid === held.pid)) return undefined;
   const action = cdktf && actionOf(cdktf);
   if (cdktf === undefined || action === undefined || !changing.includes(action)) {
-    if (held !== undefined && isAlive(held) && held.outdir === outdir) throw underWay(prefix, held);
+    if (held?.outdir === outdir) throw underWay(prefix, held);
     return undefined;
   }
-  if (held !== undefined && isAlive(held)) throw underWay(prefix, held);
+  if (held !== undefined) throw underWay(prefix, held);
   // a killed cdktf leaves its terraform running
   const left = (place.terraform ?? workingTerraform)().find((one) => one.directory?.startsWith(`${outdir}/`) === true);
   if (left !== undefined) throw underWay(prefix, { pid: left.pid, what: 'terraform, of a deploy that was killed,' });
@@ -116,7 +116,7 @@ export function claimDeploy(prefix: string, place: LockPlace): 'deploy' | 'destr
 }
 
 /** All terraform processes of this machine, with their working directories. */
-export function workingTerraform(): WorkingProcess[] {
+function workingTerraform(): WorkingProcess[] {
   return runningTerraform().map(({ pid }) => ({ pid, directory: directoryOf(pid) }));
 }
 
@@ -144,14 +144,6 @@ export function underWay(
   return new UserError(
     `"${what}" is under way on cluster ${prefix} (process ${pid}): nothing was changed; run this again when that has ended`,
   );
-}
-
-function ancestors(describe: Describe, from: number): ProcessFacts[] {
-  const found: ProcessFacts[] = [];
-  for (let facts = describe(from); facts !== undefined && facts.pid > 1; facts = describe(facts.parent)) {
-    found.push(facts);
-  }
-  return found;
 }
 
 /** The cdktf subcommand, such as `deploy`; undefined if the process is not cdktf. */

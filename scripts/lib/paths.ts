@@ -8,7 +8,7 @@ import {
   readdirSync,
   renameSync,
   rmSync,
-  writeSync,
+  writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { stateDirectory } from '../../cluster/state-path.js';
@@ -25,20 +25,14 @@ export function clusterDirectory(prefix: string): string {
 export function writePrivateFile(path: string, text: string): void {
   const directory = dirname(path);
   mkdirSync(directory, { recursive: true, mode: 0o700 });
-  removeAsides(path);
-  const aside = `${path}.${process.pid}.new`;
+  removeStaleTemporaries(path);
+  const temporary = `${path}.${process.pid}.new`;
   try {
-    const file = openSync(aside, 'w', 0o600);
-    try {
-      chmodSync(aside, 0o600);
-      writeSync(file, text);
-      fsyncSync(file);
-    } finally {
-      closeSync(file);
-    }
-    renameSync(aside, path);
+    writeFileSync(temporary, text, { mode: 0o600, flush: true });
+    chmodSync(temporary, 0o600);
+    renameSync(temporary, path);
   } catch (error) {
-    rmSync(aside, { force: true });
+    rmSync(temporary, { force: true });
     throw error;
   }
   syncDirectory(directory);
@@ -46,12 +40,12 @@ export function writePrivateFile(path: string, text: string): void {
 
 /** Remove a file of writePrivateFile(), and any temporary file that a killed writer left. */
 export function removePrivateFile(path: string): void {
-  removeAsides(path);
+  removeStaleTemporaries(path);
   rmSync(path, { force: true });
 }
 
 /** Remove the temporary files of writers that have exited. */
-function removeAsides(path: string): void {
+function removeStaleTemporaries(path: string): void {
   const directory = dirname(path);
   if (!existsSync(directory)) return;
   const prefix = `${basename(path)}.`;

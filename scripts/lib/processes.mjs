@@ -25,6 +25,15 @@ import { basename } from 'node:path';
 /** @type {Describe} */
 export const describeProcess = (pid) => (existsSync('/proc/self/stat') ? fromProc(pid) : fromPs(pid));
 
+/** Process `from` and its ancestors, nearest first, without init. */
+export function ancestors(describe = describeProcess, from = process.pid) {
+  const found = [];
+  for (let facts = describe(from); facts !== undefined && facts.pid > 1; facts = describe(facts.parent)) {
+    found.push(facts);
+  }
+  return found;
+}
+
 /**
  * The terraform (or tofu) process that this process runs under; undefined when started by hand.
  *
@@ -35,10 +44,7 @@ export function ancestorTerraform(
   describe = describeProcess,
   { from = process.pid, binary = process.env['TERRAFORM_BINARY_NAME'] } = {},
 ) {
-  for (let facts = describe(from); facts !== undefined && facts.pid > 1; facts = describe(facts.parent)) {
-    if (isTerraform(facts, binary)) return facts;
-  }
-  return undefined;
+  return ancestors(describe, from).find((facts) => isTerraform(facts, binary));
 }
 
 /** @type {{ terraform: ProcessFacts | undefined } | undefined} */
@@ -57,10 +63,7 @@ export function terraformOfRun() {
  * @param {Describe} describe
  */
 export function runsUnder(ancestor, describe = describeProcess, from = process.pid) {
-  for (let facts = describe(from); facts !== undefined && facts.pid > 1; facts = describe(facts.parent)) {
-    if (facts.parent === ancestor) return true;
-  }
-  return false;
+  return ancestors(describe, from).some(({ parent }) => parent === ancestor);
 }
 
 /**

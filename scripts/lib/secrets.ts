@@ -29,14 +29,14 @@ const schema = z.strictObject({
 export type Secrets = z.infer<typeof schema>;
 
 /** Maps the names of `pgraft-node secret` to the fields that they recover. */
-const kept = {
+const recoverable = {
   superuser: 'superuser_password',
   replication: 'replication_password',
   application: 'application_password',
   raft: 'raft_key',
 } as const;
 
-export type SecretName = keyof typeof kept;
+export type SecretName = keyof typeof recoverable;
 
 /** The secrets file of cluster `prefix`; made by its bootstrap, removed with the cluster. */
 export function secretsPath(prefix: string, directory = clusterDirectory(prefix)): string {
@@ -117,10 +117,10 @@ export async function recoverSecrets(
   ask: (name: SecretName) => Promise<string>,
   { formed, members }: Pick<Secrets, 'formed' | 'members'>,
 ): Promise<Secrets> {
-  const names = Object.keys(kept) as SecretName[];
+  const names = Object.keys(recoverable) as SecretName[];
   try {
-    const values = await Promise.all(names.map(async (name) => [kept[name], (await ask(name)).trim()] as const));
-    const given = Object.fromEntries(values) as Record<(typeof kept)[SecretName], string>;
+    const values = await Promise.all(names.map(async (name) => [recoverable[name], (await ask(name)).trim()] as const));
+    const given = Object.fromEntries(values) as Record<(typeof recoverable)[SecretName], string>;
     const [raft_key, former_raft_key] = given.raft_key.split(/\r?\n/);
     return schema.parse({ ...generateSecrets(), ...given, raft_key, former_raft_key, formed, members });
   } catch (error) {

@@ -29,8 +29,8 @@ export function outcomeOf(output: ProcessOutput, what: string, limit: number): O
     return { ok: false, stdout, problem: `${what} took longer than ${limit} ms and was stopped` };
   }
   if (signal !== null) return { ok: false, stdout, problem: `${what} was ended by ${signal}` };
-  const told = output.stderr.trim().replace(/\s*\n\s*/g, '; ');
-  return { ok: false, stdout, problem: told === '' ? `${what} ended with status ${exitCode ?? 'unknown'}` : told };
+  const error = output.stderr.trim().replace(/\s*\n\s*/g, '; ');
+  return { ok: false, stdout, problem: error === '' ? `${what} ended with status ${exitCode ?? 'unknown'}` : error };
 }
 
 /** Run docker with `input`. A broken pipe is ignored: docker has then failed early and reports the cause itself. */

@@ -67,8 +67,8 @@ export async function planStack(
     const terraform = async (args: readonly string[], limit: number): Promise<Outcome> => {
       const output = await $({ cwd: stack, env: environment, timeout: limit, input: '' })`${program} ${args}`;
       const outcome = outcomeOf(output, `${program} ${args[0] ?? ''}`, limit);
-      const told = terraformErrors(output.stderr);
-      return outcome.ok || told === '' ? outcome : { ...outcome, problem: told };
+      const errors = terraformErrors(output.stderr);
+      return outcome.ok || errors === '' ? outcome : { ...outcome, problem: errors };
     };
     const planArguments = ['plan', '-input=false', '-no-color', '-lock=false', '-out=tfplan', ...options];
     let planned = await terraform(planArguments, limits.plan);

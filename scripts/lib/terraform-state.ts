@@ -66,7 +66,7 @@ export async function deployedObjects(
   isWorking: IsWorking = isTerraformWorking,
 ): Promise<DeployedObject[]> {
   if (!existsSync(path) || isUnwritten(path)) return [];
-  const { resources } = await readWhole(path, clock, isWorking);
+  const { resources } = await readCompleteState(path, clock, isWorking);
   return resources
     .filter(({ type }) => type !== 'terraform_data')
     .flatMap(({ type, instances }) =>
@@ -107,7 +107,7 @@ export async function expectOwnStates(prefix: string): Promise<void> {
 export async function backUpState(prefix: string, root = projectDirectory): Promise<void> {
   const path = statePath(root, prefix);
   if (!existsSync(path) || isUnwritten(path)) return;
-  const { text } = await readWhole(path, systemClock, isTerraformWorking);
+  const { text } = await readCompleteState(path, systemClock, isTerraformWorking);
   writePrivateFile(`${path}.backup`, text);
 }
 
@@ -123,12 +123,12 @@ function isUnwritten(path: string): boolean {
 }
 
 /** @throws UserError when the state stays invalid, unless a killed Terraform left it and it can be restored */
-async function readWhole(path: string, clock: Clock, isWorking: IsWorking): Promise<State> {
+async function readCompleteState(path: string, clock: Clock, isWorking: IsWorking): Promise<State> {
   // fail immediately on another user's file: waiting would not help
   accessSync(path, constants.R_OK);
   const fix = `${path} is damaged; put ${path}.backup in its place, the last state that was whole`;
   try {
-    return await waitUntil('a whole Terraform state', async () => Promise.resolve(lookAt(path)), {
+    return await waitUntil('a whole Terraform state', async () => Promise.resolve(probeState(path)), {
       deadline,
       fix,
       clock,
@@ -152,7 +152,7 @@ class EncryptedStateError extends UserError {
 }
 
 /** @throws EncryptedStateError because an encrypted state would otherwise parse as an empty one */
-function lookAt(path: string): ProbeResult<State> {
+function probeState(path: string): ProbeResult<State> {
   const text = readFileSync(path, 'utf8');
   const content = parsed(text);
   if (encrypted.safeParse(content).success) throw new EncryptedStateError(path);
@@ -175,10 +175,10 @@ function restore(path: string): State | undefined {
     rmSync(path, { force: true });
     return { text: '', resources: [] };
   }
-  const look = lookAt(backup);
-  if (!look.done) return undefined;
-  writePrivateFile(path, look.value.text);
-  return look.value;
+  const result = probeState(backup);
+  if (!result.done) return undefined;
+  writePrivateFile(path, result.value.text);
+  return result.value;
 }
 
 export interface DeployedCluster {

@@ -81,8 +81,8 @@ function isOwn(directory: string, root: string, prefix: string): boolean {
   }
 }
 
-/** Added to the environment of what synthesizes the stacks, and of Terraform, which has a flag for it and no variable. */
-export const withoutColours: Readonly<Record<string, string>> = {
+/** Disables colours in synthesis and in Terraform, which has only a flag for that. */
+const withoutColours: Readonly<Record<string, string>> = {
   FORCE_COLOR: '0',
   ...Object.fromEntries(['init', 'plan', 'apply', 'destroy'].map((command) => [`TF_CLI_ARGS_${command}`, '-no-color'])),
 };

@@ -19,7 +19,7 @@ const cannotBuild = {
   fix: 'Docker 24 to 27.4 refuses this build while its images are in the containerd image store: update Docker to 27.5 or newer, or turn that store off.',
 };
 /** Matches a line of a hook, and captures its resource and text. */
-const ofHook = /(terraform_data\.\w+) \(local-exec\): ?(.*)$/;
+const hookLine = /(terraform_data\.\w+) \(local-exec\): ?(.*)$/;
 
 /** @param path the log file, in an existing directory; it is truncated when the first line arrives */
 export function openTranscript(path: string): Transcript {
@@ -32,8 +32,8 @@ export function openTranscript(path: string): Transcript {
       appendFileSync(path, `${line}\n`);
     },
     excerpt() {
-      const told = hookErrors(lines);
-      if (told.length > 0) return told.join('\n');
+      const errors = hookErrors(lines);
+      if (errors.length > 0) return errors.join('\n');
       const first = lines.findIndex((line) => beginsError.test(line));
       const end = first === -1 ? lines.slice(-longest.end) : lines.slice(first, first + longest.error);
       // Terraform breaks lines and draws a border
@@ -46,16 +46,16 @@ export function openTranscript(path: string): Transcript {
 /** The distinct errors that hooks printed, without the `error:` prefix. Continuation lines are indented. */
 function hookErrors(lines: readonly string[]): string[] {
   const errors: string[] = [];
-  let speaking: string | undefined;
+  let failingHook: string | undefined;
   for (const line of lines) {
-    const [, resource, text = ''] = ofHook.exec(line) ?? [];
+    const [, resource, text = ''] = hookLine.exec(line) ?? [];
     if (resource === undefined) continue;
     if (text.startsWith('error: ')) {
-      speaking = resource;
+      failingHook = resource;
       errors.push(text.slice('error: '.length));
-    } else if (speaking === resource && text.startsWith('    ')) {
+    } else if (failingHook === resource && text.startsWith('    ')) {
       errors.push(`${errors.pop() ?? ''}\n${text}`);
-    } else if (speaking === resource) speaking = undefined;
+    } else if (failingHook === resource) failingHook = undefined;
   }
   return [...new Set(errors)];
 }

@@ -44,11 +44,11 @@ export interface WaitOptions {
 const quietFor = 1_500;
 const repeatAfter = 5_000;
 /** Pauses grow to this fraction of the time waited: most probes start processes that compete with the awaited work. */
-const partOfWait = 1 / 10;
+const backoffFraction = 1 / 10;
 /** A hindrance ends after being absent this long. One that recurs sooner, as in a crash loop, is continuous. */
-const interruption = 15_000;
+const hindranceGap = 15_000;
 /** A wait lasts at least this long after the last sign of progress, regardless of its deadline. */
-const stillness = 120_000;
+const stallTimeout = 120_000;
 /** A probe that began in time may overrun the deadline by this much. */
 const grace = 2_000;
 
@@ -69,34 +69,34 @@ export async function waitUntil<T>(
   const { clock, deadline, every = 75, longestPause = 500, progress } = options;
   const given = typeof deadline === 'number' ? () => deadline : deadline;
   const start = clock.now();
-  const lasting = openHindrances();
-  const movedAt = openMovement();
+  const persistent = trackHindrances();
+  const movedAt = trackProgress();
   let moved: number | undefined;
-  const limit = () => Math.max(given(), moved === undefined ? 0 : moved - start + stillness);
-  const tell = teller(what, start, progress);
+  const limit = () => Math.max(given(), moved === undefined ? 0 : moved - start + stallTimeout);
+  const report = throttledProgress(what, start, progress);
   for (;;) {
     const left = Math.max(limit() - (clock.now() - start), 0);
-    const look = await lookOnce(probe, left + grace);
-    if (look.done) return look.value;
-    const { seen } = look;
+    const result = await probeOnce(probe, left + grace);
+    if (result.done) return result.value;
+    const { seen } = result;
     const waited = clock.now() - start;
-    const hindrance = lasting(look.hindrances ?? [], clock.now());
+    const hindrance = persistent(result.hindrances ?? [], clock.now());
     if (hindrance !== undefined) {
       throw new UserError(
         `waited ${prettyMs(waited)} for ${what}; last seen: ${hindrance.cause}; this does not end by itself; ${options.fix}`,
       );
     }
-    moved = movedAt(look.moving, clock.now());
+    moved = movedAt(result.moving, clock.now());
     if (waited >= limit()) {
       throw new UserError(`waited ${prettyMs(waited)} for ${what}; last seen: ${seen}; ${options.fix}`);
     }
-    tell(seen, clock.now());
-    const pause = Math.max(every, Math.min(waited * partOfWait, longestPause));
+    report(seen, clock.now());
+    const pause = Math.max(every, Math.min(waited * backoffFraction, longestPause));
     await clock.sleep(Math.min(pause, limit() - waited));
   }
 }
 
-async function lookOnce<T>(probe: () => Promise<ProbeResult<T>>, limit: number): Promise<ProbeResult<T>> {
+async function probeOnce<T>(probe: () => Promise<ProbeResult<T>>, limit: number): Promise<ProbeResult<T>> {
   try {
     return await within(limit, 'the probe', probe());
   } catch (error) {
@@ -106,12 +106,12 @@ async function lookOnce<T>(probe: () => Promise<ProbeResult<T>>, limit: number):
 }
 
 /** @returns a function that takes each probe's hindrances and returns the first that has outlasted its patience */
-function openHindrances() {
+function trackHindrances() {
   const known = new Map<string, { readonly first: number; readonly last: number }>();
   return (hindrances: readonly Hindrance[], now: number) => {
     for (const { key } of hindrances) {
       const before = known.get(key);
-      const first = before === undefined || now - before.last > interruption ? now : before.first;
+      const first = before === undefined || now - before.last > hindranceGap ? now : before.first;
       known.set(key, { first, last: now });
     }
     return hindrances.find(({ key, patience }) => now - (known.get(key)?.first ?? now) >= patience);
@@ -119,7 +119,7 @@ function openHindrances() {
 }
 
 /** @returns a function that takes each probe's `moving` and returns when it last changed, if ever */
-function openMovement() {
+function trackProgress() {
   let before: string | undefined;
   let at: number | undefined;
   return (moving: string | undefined, now: number) => {
@@ -129,19 +129,19 @@ function openMovement() {
   };
 }
 
-function teller(what: string, start: number, progress: WaitOptions['progress']) {
-  let told: { seen: string; at: number } | undefined;
+function throttledProgress(what: string, start: number, progress: WaitOptions['progress']) {
+  let last: { seen: string; at: number } | undefined;
   return (seen: string, now: number) => {
     if (progress === undefined || now - start < quietFor) return;
-    if (told !== undefined && sameBut(told.seen, seen) && now - told.at < repeatAfter) return;
-    if (told !== undefined && now - told.at < 1_000) return;
-    told = { seen, at: now };
+    if (last !== undefined && sameExceptFigures(last.seen, seen) && now - last.at < repeatAfter) return;
+    if (last !== undefined && now - last.at < 1_000) return;
+    last = { seen, at: now };
     progress(`waiting for ${what} (${prettyMs(now - start, { secondsDecimalDigits: 0 })}): ${seen}`);
   };
 }
 
 /** Whether only times and sizes in brackets differ, such as "(36s)" and "(3.2 GiB so far)". */
-function sameBut(one: string, other: string): boolean {
+function sameExceptFigures(one: string, other: string): boolean {
   const timeless = (text: string) => text.replaceAll(/\([\d.]+ ?(ms|s|m|h|d|B|[KMGT]iB)\b[^)]*\)/g, '');
   return timeless(one) === timeless(other);
 }
