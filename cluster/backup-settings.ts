@@ -7,7 +7,7 @@ const text = (what: string) => z.string({ error: `not text; write ${what}` }).mi
 const schedule = text('times of the day, such as 02:00')
   .transform((times) => times.replaceAll(/\s+/g, ''))
   .refine((times) => times === 'never' || /^([01]\d|2[0-3]):[0-5]\d(,([01]\d|2[0-3]):[0-5]\d)*$/.test(times), {
-    error: 'no times of the day; write 02:00, or 02:00,14:00, in UTC, or never',
+    error: 'not a list of times; write 02:00, or 02:00,14:00, in UTC, or never',
   });
 
 /** Accepts a scheme and a trailing slash, as copied from a provider's documentation. */
@@ -19,8 +19,7 @@ const endpoint = text('the host of the store, such as s3.eu-central-1.amazonaws.
       .replace(/\/+$/, ''),
   )
   .refine((address) => /^[A-Za-z0-9.-]+(:\d{1,5})?$/.test(address), {
-    error:
-      'no host of a store that is reached by https; write it as s3.eu-central-1.amazonaws.com, or with a port behind a colon',
+    error: 'not the host of an https store; write it as s3.eu-central-1.amazonaws.com, or as host:port',
   });
 
 const s3 = objectLike('{"bucket": "…", "endpoint": "…"}', {
@@ -37,7 +36,7 @@ const s3 = objectLike('{"bucket": "…", "endpoint": "…"}', {
 
 const settings = objectLike('{"schedule": "02:00"}, or true', {
   schedule: schedule.default('02:00'),
-  days: numberBetween(1, 3650, 'the days to which the cluster can be put back').default(14),
+  days: numberBetween(1, 3650, 'the retention in days').default(14),
   waiting: numberBetween(64, 3072, 'the MiB of WAL that may wait for the store').default(3072),
   s3: s3.optional(),
 });

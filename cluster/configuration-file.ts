@@ -26,17 +26,15 @@ export function readConfiguration(bytes: Buffer, names: readonly string[]): Conf
     if (!(error instanceof SyntaxError)) throw error;
     return mistake(describe(text, syntaxErrorOffset(text)));
   }
-  if (!isObject(content)) return mistake('line 1: no object; write {"context": {"nodes": 3}}');
+  if (!isObject(content)) return mistake('line 1: not an object; write {"context": {"nodes": 3}}');
   const misplaced = Object.keys(content).flatMap((key) => {
     const line = `line ${lineOf(text, text.indexOf(JSON.stringify(key)))}, ${JSON.stringify(key)}`;
     if (key !== 'context' && key.toLowerCase() === 'context') return [`${line}: write it in small letters`];
-    return names.includes(key)
-      ? [`${line}: stands beside "context", where nobody looks for it; move it into "context"`]
-      : [];
+    return names.includes(key) ? [`${line}: has no effect outside "context"; move it into "context"`] : [];
   });
   const { context = {}, app: command } = content;
   const app = typeof command === 'string' ? command : undefined;
-  if (!isObject(context)) return { app, ...mistake(...misplaced, '"context": no object; write {"nodes": 3}') };
+  if (!isObject(context)) return { app, ...mistake(...misplaced, '"context": not an object; write {"nodes": 3}') };
   return { app, context, mistakes: misplaced };
 }
 
@@ -73,7 +71,7 @@ function describe(text: string, position: number): string {
   if (found === undefined)
     return `line ${lineOf(text, position)}: the file ends too early; a closing } or " is missing`;
   if (before.endsWith(',') && /[}\]]/.test(found)) {
-    return `line ${lineOf(text, before.length - 1)}: a comma behind the last entry; remove it`;
+    return `line ${lineOf(text, before.length - 1)}: a comma after the last entry; remove it`;
   }
   const line = `line ${lineOf(text, position)}`;
   if (found === '/' || found === '#') return `${line}: a comment, which JSON does not have; remove it`;

@@ -3,7 +3,7 @@ import type { z } from 'zod';
 import { numberBetween, objectLike, optional } from './setting-types.js';
 
 const settings = objectLike('{"port": 9187}, or true', {
-  port: numberBetween(1, 65535, 'the port that Prometheus asks').optional(),
+  port: numberBetween(1, 65535, 'the port that Prometheus scrapes').optional(),
 });
 
 export const exporterSettings = optional(settings);

@@ -32,13 +32,13 @@ interface NameList {
 
 const libraries: NameList = {
   pattern: /^[A-Za-z_][A-Za-z0-9_-]*$/,
-  mistake: 'is no name of a library; write it without directory and ending, such as pg_stat_statements',
+  mistake: 'is not the name of a library; write it without directory and ending, such as pg_stat_statements',
 };
 
 /** Follows Debian policy. apt-get would read a leading hyphen as an option, and a trailing one as "remove". */
 const packages: NameList = {
   pattern: /^[a-z0-9][a-z0-9+.-]*[a-z0-9+.]$/,
-  mistake: 'is no name of a Debian package; write it without a version, such as postgresql-17-pgvector',
+  mistake: 'is not the name of a Debian package; write it without a version, such as postgresql-17-pgvector',
 };
 
 /** pgraft is always loaded, so listing it is allowed and has no effect. */

@@ -56,16 +56,16 @@ const schema = z.strictObject({
     ),
   postgresPort: wholeNumber(1, lastPort, 'a port')
     .default(5432)
-    .describe("PostgreSQL's port of node 1 on this machine; node i has the (i-1)th after it"),
+    .describe('Host port of PostgreSQL on node 1; further nodes use the following ports'),
   raftPort: wholeNumber(1, lastPort, 'a port')
     .default(7001)
     .describe(
-      "Raft's port of node 1, inside and on this machine; node i has the (i-1)th after it. Not to be changed in a running cluster",
+      'Raft port of node 1, in the container and on the host; further nodes use the following ports. Cannot be changed in a running cluster',
     ),
   healthPort: wholeNumber(1, lastPort, 'a port')
     .optional()
     .describe(
-      "Port on this machine of node 1's health checks, metrics and page; node i has the (i-1)th after it. Without it they are reached on the cluster's network only. See [health.md](health.md)",
+      "Host port of node 1's health checks, metrics and status page; further nodes use the following ports. Without it they are reached on the cluster's network only. See [health.md](health.md)",
     ),
   bindAddress: z
     .string({ error: 'not an IP address; choose one of this machine, such as 127.0.0.1' })
@@ -87,12 +87,12 @@ const schema = z.strictObject({
   preloadLibraries: libraryList
     .prefault(['pg_stat_statements'])
     .describe(
-      'Libraries that PostgreSQL loads when it starts (`shared_preload_libraries`), beside pgraft: a JSON array, or names with commas between them',
+      'Libraries that PostgreSQL loads when it starts (`shared_preload_libraries`), beside pgraft: a JSON array, or comma-separated names',
     ),
   packages: packageList
     .prefault([])
     .describe(
-      'Debian packages that are added to the image, such as `postgresql-17-pgvector`: a JSON array, or names with commas between them',
+      'Debian packages that are added to the image, such as `postgresql-17-pgvector`: a JSON array, or comma-separated names',
     ),
   postgresRelease: z
     .string({ error: "not text; write a version of Debian's package postgresql-17, such as 17.12-0+deb13u1" })
@@ -101,13 +101,13 @@ const schema = z.strictObject({
     })
     .optional()
     .describe(
-      'Least release of PostgreSQL in the image, such as `17.12-0+deb13u1`. `npm run update-postgres` asks for the newest',
+      'Minimum PostgreSQL release in the image, such as `17.12-0+deb13u1`. `npm run update-postgres` asks for the newest',
     ),
   postgresSettings: postgresSettings
     .default({})
     .describe('Settings of postgresql.conf by name, as a JSON object, such as `{"work_mem": "64MB"}`'),
   backup: backupSettings.describe(
-    'Backups, from which the cluster can be put back to any moment: `true`, or a JSON object, such as `{"schedule": "02:00", "days": 14}`. See [backups.md](backups.md)',
+    'Backups with point-in-time recovery: `true`, or a JSON object, such as `{"schedule": "02:00", "days": 14}`. See [backups.md](backups.md)',
   ),
   pooler: poolerSettings.describe(
     'One address for writes and one for reads, through PgBouncer: `true`, or a JSON object, such as `{"port": 6432, "connections": 20}`. See [pooler.md](pooler.md)',

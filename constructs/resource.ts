@@ -62,7 +62,7 @@ function enclosingStack(scope: Construct): { readonly core: Core; readonly stack
       if (core !== undefined && stack !== undefined) return { core, stack };
     }
   }
-  throw new Error(`${scope.node.path}: it stands in no stack; make it in a TerraformStack of cdktf or cdktn`);
+  throw new Error(`${scope.node.path}: it is not in a stack; create it in a TerraformStack of cdktf or cdktn`);
 }
 
 function load(place: string, name: string): Core | undefined {

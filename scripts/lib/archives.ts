@@ -143,7 +143,7 @@ function storeOf({ certificate, ...s3 }: S3Store, current: Archive | undefined):
 
 function readCertificate(path: string): string {
   const text = readTextFile(resolve(projectDirectory, path));
-  const fix = 'write the path of a PEM file with the certificate of the authority';
+  const fix = 'write the path of a PEM file with the CA certificate';
   if (text === undefined) throw new UserError(`backup.s3.certificate = "${path}": there is no such file; ${fix}`);
   if (text.includes('-----BEGIN CERTIFICATE-----')) return Buffer.from(text).toString('base64');
   throw new UserError(`backup.s3.certificate = "${path}": it has no certificate; ${fix}`);

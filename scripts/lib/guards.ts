@@ -110,7 +110,7 @@ export function unmanagedObstacles(unmanaged: readonly NamedObject[]): string[] 
   const [first] = unmanaged;
   if (first === undefined) return [];
   return [
-    `${listed(unmanaged)} ${unmanaged.length === 1 ? 'is' : 'are'} labelled as of cluster ${first.cluster}, and the Terraform ` +
+    `${listed(unmanaged)} ${unmanaged.length === 1 ? 'is' : 'are'} labelled as part of cluster ${first.cluster}, and the Terraform ` +
       'state of this checkout does not know that: it belongs to another checkout, or that state was lost. Work in that ' +
       'checkout, take the cluster over into this one with npm run adopt, choose another prefix with PGRAFT_PREFIX, or, if it ' +
       'may go with all its data, run: ' +

@@ -25,16 +25,16 @@ export function parseRecoveryTarget(text: string): RecoveryTarget {
       ? 'Z'
       : zone.replace(/^([+-]\d{2}):?(\d{2})?$/, (_, h: string, m = '00') => `${h}:${m}`);
     const at = Date.parse(`${date}T${hours.replace(/^(\d):/, '0$1:')}${offset}`);
-    if (Number.isNaN(at)) throw new UserError(`"${given}" is no time that there is; write it as 2026-12-21 18:00:00`);
+    if (Number.isNaN(at)) throw new UserError(`"${given}" is not a valid time; write it as 2026-12-21 18:00:00`);
     return { kind: 'time', at };
   }
   if (/^\d{4}-|^\d{1,2}:\d{2}/.test(given))
     throw new UserError(
-      `"${given}" is no time with a date; write it as 2026-12-21 18:00:00, with a zone behind it if it is not this machine's`,
+      `"${given}" needs both a date and a time; write it as 2026-12-21 18:00:00, followed by a time zone unless it is local time`,
     );
   if (given === '' || given.length > longestName || /[^\x20-\x7e]/.test(given))
     throw new UserError(
-      `"${given.slice(0, longestName)}" is no moment; write latest, a time, a backup's name or that of a restore point`,
+      `"${given.slice(0, longestName)}" is not a recovery target; write latest, a time, a backup's name or that of a restore point`,
     );
   return { kind: 'name', name: given };
 }

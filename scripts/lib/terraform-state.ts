@@ -126,9 +126,9 @@ function isUnwritten(path: string): boolean {
 async function readCompleteState(path: string, clock: Clock, isWorking: IsWorking): Promise<State> {
   // fail immediately on another user's file: waiting would not help
   accessSync(path, constants.R_OK);
-  const fix = `${path} is damaged; put ${path}.backup in its place, the last state that was whole`;
+  const fix = `${path} is damaged; put ${path}.backup in its place, the last complete state`;
   try {
-    return await waitUntil('a whole Terraform state', async () => Promise.resolve(probeState(path)), {
+    return await waitUntil('a complete Terraform state', async () => Promise.resolve(probeState(path)), {
       deadline,
       fix,
       clock,

@@ -55,13 +55,13 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
         told = performance.now();
         progress(line);
       };
-      const hear = (line: string) => {
+      const onLine = (line: string) => {
         const [, key = '', value = ''] = /^(\w+)=(.*)$/.exec(line) ?? [];
         said.set(key, value);
         if (key === 'copied') tell(copiedText(Number(value), performance.now() - begun));
         if (key === 'replaying' && value !== '') tell(`replays the WAL behind the backup, now at segment ${value}`);
       };
-      await dockerLines(args, { input: lines.map((line) => `${line}\n`).join(''), hear, end });
+      await dockerLines(args, { input: lines.map((line) => `${line}\n`).join(''), onLine, end });
     },
   );
   return { bytes: Number(said.get('size') ?? 0), lastCommit: said.get('last_commit') ?? '' };

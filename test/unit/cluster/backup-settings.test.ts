@@ -43,12 +43,12 @@ describe('the setting backup', () => {
   });
 
   it.each([
-    [{ schedule: '25:00' }, 'backup "schedule" = "25:00" (context of cdktf.json): no times of the day; write 02:00'],
-    [{ schedule: 'daily' }, 'no times of the day'],
-    [{ days: 0 }, 'choose the days to which the cluster can be put back, a whole number from 1 to 3650'],
+    [{ schedule: '25:00' }, 'backup "schedule" = "25:00" (context of cdktf.json): not a list of times; write 02:00'],
+    [{ schedule: 'daily' }, 'not a list of times'],
+    [{ days: 0 }, 'choose the retention in days, a whole number from 1 to 3650'],
     [{ waiting: 9000 }, 'choose the MiB of WAL that may wait for the store, a whole number from 64 to 3072'],
     [{ s3: { endpoint: 'a.b' } }, 'write the name of the bucket'],
-    [{ s3: { bucket: 'b', endpoint: 'http://a.b' } }, 'no host of a store that is reached by https'],
+    [{ s3: { bucket: 'b', endpoint: 'http://a.b' } }, 'not the host of an https store'],
     [{ s3: 'bucket' }, 'not an object; write {"bucket": "…", "endpoint": "…"}'],
     [{ when: '02:00' }, 'when'],
     ['daily', 'not an object; write {"schedule": "02:00"}, or true'],

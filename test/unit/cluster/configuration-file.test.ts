@@ -11,18 +11,18 @@ describe('cdktf.json', () => {
   });
 
   it.each([
-    ['{\n"context": {"nodes": 3,\n}}', 'line 2: a comma behind the last entry; remove it'],
+    ['{\n"context": {"nodes": 3,\n}}', 'line 2: a comma after the last entry; remove it'],
     ['{\n// mine\n"context": {}}', 'line 2: a comment, which JSON does not have; remove it'],
     ['// mine\n{"context": {}}', 'line 1: a comment, which JSON does not have; remove it'],
     ['{\n"context": {"prefix": exc}\n}', 'line 2: "e" is not expected there; make it JSON again'],
-    ['{\n"context": {"packages": ["a",]}\n}', 'line 2: a comma behind the last entry; remove it'],
+    ['{\n"context": {"packages": ["a",]}\n}', 'line 2: a comma after the last entry; remove it'],
     ["{'context': {}}", 'line 1: a single quote; JSON has double ones'],
     ['{"context": {"nodes": 3\n"prefix": "a"}}', 'line 1: no comma at its end; add it'],
     ['{"context": {"nodes": 3}', 'line 1: the file ends too early; a closing } or " is missing'],
     ['{"Context": {"nodes": 3}}', 'line 1, "Context": write it in small letters'],
-    ['{\n"nodes": 3}', 'line 2, "nodes": stands beside "context", where nobody looks for it; move it into "context"'],
-    ['{"context": []}', '"context": no object; write {"nodes": 3}'],
-    ['[]', 'line 1: no object; write {"context": {"nodes": 3}}'],
+    ['{\n"nodes": 3}', 'line 2, "nodes": has no effect outside "context"; move it into "context"'],
+    ['{"context": []}', '"context": not an object; write {"nodes": 3}'],
+    ['[]', 'line 1: not an object; write {"context": {"nodes": 3}}'],
     ['\uFEFF{}', 'line 1: begins with a byte order mark, which cdktf cannot read; save it as UTF-8 without one'],
     [Buffer.from('{}', 'utf16le'), 'line 1: saved as UTF-16, which cdktf cannot read; save it as UTF-8'],
   ])('names line and cause: %j', (text, mistake) => {

@@ -133,14 +133,14 @@ describe('bad settings are refused with value, source, cause and fix:', () => {
       'packages',
       '--purge,postgresql-17-cron=1.6,postgresql-17-',
       ['--purge', 'postgresql-17-cron=1.6', 'postgresql-17-'],
-      'is no name of a Debian package; write it without a version, such as postgresql-17-pgvector',
+      'is not the name of a Debian package; write it without a version, such as postgresql-17-pgvector',
     ],
     [
       'PGRAFT_PRELOAD_LIBRARIES',
       'preloadLibraries',
       'auto_explain,,$libdir/x.so',
       ['', '$libdir/x.so'],
-      'is no name of a library; write it without directory and ending, such as pg_stat_statements',
+      'is not the name of a library; write it without directory and ending, such as pg_stat_statements',
     ],
   ])('%s: each name that is none', (variable, key, text, names, cause) => {
     expect(fromEnvironment({ [variable]: text })).toEqual(

@@ -74,7 +74,9 @@ describe('unmanagedObstacles', () => {
       object('network', 'pgraft-network'),
       object('volume', 'pgraft-primary-data'),
     ]);
-    expect(obstacle).toContain('network pgraft-network, volume pgraft-primary-data are labelled as of cluster pgraft');
+    expect(obstacle).toContain(
+      'network pgraft-network, volume pgraft-primary-data are labelled as part of cluster pgraft',
+    );
     expect(obstacle).toContain('it belongs to another checkout, or that state was lost');
     expect(obstacle).toContain('run: docker volume rm pgraft-primary-data && docker network rm pgraft-network');
   });

@@ -30,12 +30,12 @@ describe('a moment to restore', () => {
   });
 
   it.each([
-    ['2026-13-45 18:00', 'is no time that there is'],
-    ['2026-12-21', 'is no time with a date'],
-    ['18:00', 'is no time with a date'],
-    ['', 'is no moment'],
-    ['x'.repeat(64), 'is no moment'],
-    ['a\nrepo1-path=/', 'is no moment'],
+    ['2026-13-45 18:00', 'is not a valid time'],
+    ['2026-12-21', 'needs both a date and a time'],
+    ['18:00', 'needs both a date and a time'],
+    ['', 'is not a recovery target'],
+    ['x'.repeat(64), 'is not a recovery target'],
+    ['a\nrepo1-path=/', 'is not a recovery target'],
   ])('is not %j', (text, cause) => {
     expect(() => parseRecoveryTarget(text)).toThrow(cause);
   });

@@ -43,7 +43,7 @@ describe('deployedIds', () => {
   it('are not taken for none while a later one writes', async () => {
     writeFileSync(path, '');
     writeFileSync(`${path}.backup`, '{"resources": []}');
-    await expect(deployedIds(path, fakeClock())).rejects.toThrow('waited 2s for a whole Terraform state');
+    await expect(deployedIds(path, fakeClock())).rejects.toThrow('waited 2s for a complete Terraform state');
   });
 
   it.each(['{', '{"resources": [{}]}'])('are not guessed from a damaged state: %j', async (text) => {
