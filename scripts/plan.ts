@@ -3,16 +3,16 @@ import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { loadSettings } from '../cluster/load-settings.js';
 import { SettingsError } from '../cluster/settings.js';
+import { readTextFile } from '../setup/text-file.mjs';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { UserError } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
 import { knownSecrets } from './lib/secrets.js';
-import { withoutSecrets } from './plan/redact.js';
-import { errorMarkdown, reviewMarkdown, reviewText } from './plan/markdown.js';
-import { exitStatusOf, type Review } from './plan/review.js';
 import { planReview, reviewsOf } from './operations/plan-review.js';
-import { readTextFile } from '../setup/text-file.mjs';
+import { errorMarkdown, reviewMarkdown, reviewText } from './plan/markdown.js';
+import { withoutSecrets } from './plan/redact.js';
+import { exitStatusOf, type Review } from './plan/review.js';
 
 const command = openCommand('plan')
   .description("Show what cdktf deploy '*' would do to the cluster, and change nothing.")
@@ -34,20 +34,20 @@ await main(async () => {
   try {
     const settings = loadSettings(projectDirectory);
     const { review, raw } = await planReview(settings);
-    const clean = cleanerOf(settings.prefix);
-    if (file !== undefined) writeFileSync(file, clean(reviewMarkdown(review, raw)));
-    console.log(clean(json ? JSON.stringify(review, undefined, 2) : reviewText(review)));
+    const redact = redactorOf(settings.prefix);
+    if (file !== undefined) writeFileSync(file, redact(reviewMarkdown(review, raw)));
+    console.log(redact(json ? JSON.stringify(review, undefined, 2) : reviewText(review)));
     return exitStatusOf(review.level);
   } catch (error) {
     if (!(error instanceof UserError) && !(error instanceof SettingsError)) throw error;
-    tellError(error);
+    writeError(error);
     throw error;
   }
 
   /** Writes the error to the outputs too, so that the comment of an earlier plan does not stay. */
-  function tellError(error: Error): void {
+  function writeError(error: Error): void {
     const cluster = prefixInUse();
-    const message = cleanerOf(cluster)(error.message);
+    const message = redactorOf(cluster)(error.message);
     if (file !== undefined) writeFileSync(file, errorMarkdown(cluster, message));
     if (json) console.log(JSON.stringify({ cluster, level: 'error', verdict: message }, undefined, 2));
   }
@@ -58,14 +58,14 @@ async function reviewFile(path: string, comment: string | undefined): Promise<nu
   const text = readTextFile(resolve(process.env['INIT_CWD'] ?? '.', path));
   if (text === undefined) throw new UserError(`there is no file ${path}; write terraform show -json tfplan > ${path}`);
   const reviews = await reviewsOf(text);
-  const told = (write: (review: Review) => string) =>
-    reviews.map((review) => cleanerOf(review.cluster)(write(review))).join('\n\n');
+  const render = (write: (review: Review) => string) =>
+    reviews.map((review) => redactorOf(review.cluster)(write(review))).join('\n\n');
   if (comment !== undefined)
     writeFileSync(
       comment,
-      told((review) => reviewMarkdown(review, '')),
+      render((review) => reviewMarkdown(review, '')),
     );
-  console.log(json ? JSON.stringify(reviews, undefined, 2) : told(reviewText));
+  console.log(json ? JSON.stringify(reviews, undefined, 2) : render(reviewText));
   return Math.max(...reviews.map(({ level }) => exitStatusOf(level)));
 }
 
@@ -79,7 +79,7 @@ function prefixInUse(): string {
 }
 
 /** @returns a function that redacts the cluster's secrets */
-function cleanerOf(prefix: string): (text: string) => string {
+function redactorOf(prefix: string): (text: string) => string {
   const secrets = knownSecrets(prefix);
   return (text) => withoutSecrets(text, secrets);
 }

@@ -25,7 +25,7 @@ await main(async () => {
   const { container, options } = await withLive(settings, async (live) => {
     const view = await readExistingCluster(live, { askEntryPoint: false });
     const server = given === undefined ? pickPrimary(view) : pickNode(view.nodes, given);
-    return { container: server.container, options: await optionsThatLetIn(server.container, live.docker) };
+    return { container: server.container, options: await loginOptions(server.container, live.docker) };
   });
   const terminal = process.stdin.isTTY && process.stdout.isTTY ? ['--tty'] : [];
   const environment = options === '' ? [] : ['--env', `PGOPTIONS=${options}`];
@@ -35,7 +35,7 @@ await main(async () => {
 });
 
 /** Server, database or role settings can block every login. Override them then, so that the user can fix them. */
-async function optionsThatLetIn(container: string, docker: Docker): Promise<string> {
+async function loginOptions(container: string, docker: Docker): Promise<string> {
   const login = async (options: string) => {
     const psql = ['env', `PGOPTIONS=${options}`, ...asSuperuser, '--command', 'select 1'];
     return docker.exec(container, psql, { deadline: 10_000 });

@@ -6,7 +6,7 @@ import { withOperation } from './lib/operation.js';
 import { projectDirectory } from './lib/paths.js';
 import { openReport } from './lib/report.js';
 import { $ } from './lib/shell.js';
-import { askFor, findReleases } from './operations/update-postgres.js';
+import { findReleases, requestRelease } from './operations/update-postgres.js';
 
 openCommand('update-postgres')
   .description(
@@ -25,7 +25,7 @@ await main(async () => {
       );
       return 0;
     }
-    askFor(newest, settings.prefix);
+    requestRelease(newest, settings.prefix);
     const before = installed === undefined ? '' : `; the image has ${installed}`;
     console.log(
       `PostgreSQL ${newest} is available${before}. The next deploy builds an image with it and replaces the servers one by one, ` +

@@ -7,7 +7,7 @@ import { openReport } from '../lib/report.js';
 import { readSecrets, secretsPath, writeSecrets } from '../lib/secrets.js';
 import { $ } from '../lib/shell.js';
 import { backUpState, forgetFormerState } from '../lib/terraform-state.js';
-import { handOverBackups } from '../operations/backup-settings.js';
+import { sendBackupSettings } from '../operations/backup-settings.js';
 import { bootstrap } from '../operations/bootstrap.js';
 import { openDocker } from '../status/docker.js';
 import { openClusterSql, recoverFromServers } from '../status/open.js';
@@ -35,6 +35,6 @@ await main(async () => {
       recover: async () => recoverFromServers(docker, prefix),
     },
   });
-  await handOverBackups(cluster, { docker, report });
+  await sendBackupSettings(cluster, { docker, report });
   return 0;
 });

@@ -5,13 +5,13 @@ import { main } from '../lib/command.js';
 import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { withDepartureTools } from '../operations/departure-tools.js';
 import { expectTried } from '../operations/expect-tried.js';
-import { leaveCluster } from '../operations/remove-member.js';
+import { removeMember } from '../operations/remove-member.js';
 
 await main(async () => {
   const { input, cluster } = readHookCall('leave', process.env);
   if (input.present === 'yes') await expectTried(cluster);
   // this process owns the lock, because no later hook continues the removal
   const lock = openRollingUpdateLock(cluster.prefix, ownerOf(process.pid));
-  await withDepartureTools(cluster, lock, async (tools) => leaveCluster(input, tools));
+  await withDepartureTools(cluster, lock, async (tools) => removeMember(input, tools));
   return 0;
 });

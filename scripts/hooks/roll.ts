@@ -4,7 +4,7 @@ import { main } from '../lib/command.js';
 import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { withDepartureTools } from '../operations/departure-tools.js';
 import { expectTried } from '../operations/expect-tried.js';
-import { letRoll } from '../operations/roll.js';
+import { prepareReplacement } from '../operations/roll.js';
 
 await main(async () => {
   const { input, cluster } = readHookCall('roll', process.env);
@@ -13,6 +13,8 @@ await main(async () => {
     return 0;
   }
   await expectTried(cluster);
-  await withDepartureTools(cluster, openRollingUpdateLock(cluster.prefix), async (tools) => letRoll(input, tools));
+  await withDepartureTools(cluster, openRollingUpdateLock(cluster.prefix), async (tools) =>
+    prepareReplacement(input, tools),
+  );
   return 0;
 });

@@ -11,8 +11,8 @@ await main(async () => {
   const volume = backupsVolume(input.prefix);
   const quick = $({ timeout: limit, input: '' });
   const options = ['--rm', '--network', 'none', '--volume', `${volume}:/backups:ro`, '--entrypoint', 'ls'];
-  const looked = await quick`docker run ${options} ${cluster.server.image} -A /backups`;
-  const { ok, stdout } = outcomeOf(looked, 'docker run', limit);
+  const listing = await quick`docker run ${options} ${cluster.server.image} -A /backups`;
+  const { ok, stdout } = outcomeOf(listing, 'docker run', limit);
   // a volume that cannot be listed may hold backups
   if (ok && stdout.trim() === '') await quick`docker volume rm ${volume}`;
   else console.log(`its backups stay, in volume ${volume}; docker volume rm ${volume} removes them`);

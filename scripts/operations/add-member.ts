@@ -9,7 +9,7 @@ import { notYetIn } from '../status/outlook.js';
 import type { Sql } from '../status/sql.js';
 import { findNode, leaderOf, primaryOf, streamOf, type ClusterView, type NodeView } from '../status/view.js';
 
-export interface GrowTools {
+export interface AddMemberTools {
   readonly sql: Sql;
   readonly clock: Clock;
   readonly report: Report;
@@ -22,7 +22,7 @@ type Newcomer = Pick<NodeSpec, 'id' | 'container' | 'hostname' | 'raftPort'>;
 const deadlines = { member: 3_600_000, call: 60_000, refused: 60_000, failing: 60_000 };
 
 /** The member ids as the leader reports them; undefined without a leader. */
-export function membersToldBy(view: ClusterView): number[] | undefined {
+export function membersFromLeader(view: ClusterView): number[] | undefined {
   return leaderOf(view) === undefined || view.members.length === 0 ? undefined : view.members.map(({ id }) => id);
 }
 
@@ -31,7 +31,7 @@ export function membersToldBy(view: ClusterView): number[] | undefined {
  *
  * @throws UserError naming the server and the cause; the cluster keeps running, and the next deploy resumes here
  */
-export async function addMember(node: Newcomer, { sql, clock, report, look }: GrowTools): Promise<void> {
+export async function addMember(node: Newcomer, { sql, clock, report, look }: AddMemberTools): Promise<void> {
   const { id, container, hostname, raftPort } = node;
   const fix = `the cluster goes on without it; see docker logs ${container}, then deploy again: it goes on from here`;
   let refusedSince: number | undefined;
@@ -64,9 +64,9 @@ export async function addMember(node: Newcomer, { sql, clock, report, look }: Gr
       return notYet('it was added, and is not seen yet');
     } catch (error) {
       refusedSince ??= clock.now();
-      const said = `pgraft_add_node(${id}, '${hostname}', ${raftPort}): ${messageOf(error)}`;
-      if (clock.now() - refusedSince < deadlines.refused) return notYet(said);
-      throw new UserError(`${container} could not be added for ${deadlines.refused / 1000} s: ${said}; ${fix}`);
+      const problem = `pgraft_add_node(${id}, '${hostname}', ${raftPort}): ${messageOf(error)}`;
+      if (clock.now() - refusedSince < deadlines.refused) return notYet(problem);
+      throw new UserError(`${container} could not be added for ${deadlines.refused / 1000} s: ${problem}; ${fix}`);
     }
   }
 

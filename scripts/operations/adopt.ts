@@ -17,14 +17,14 @@ import { projectDirectory, writePrivateFile } from '../lib/paths.js';
 import type { Report } from '../lib/report.js';
 import { secretsPath, writeSecrets, type Secrets } from '../lib/secrets.js';
 import { outcomeOf, type Shell } from '../lib/shell.js';
-import { deployDirectory, findTerraform } from '../lib/terraform.js';
 import { planStack } from '../lib/terraform-plan.js';
 import { deployedIds } from '../lib/terraform-state.js';
+import { deployDirectory, findTerraform } from '../lib/terraform.js';
+import type { Review } from '../plan/review.js';
 import type { ClusterObjects, Container } from '../status/docker.js';
 import { withLive, type Live } from '../status/open.js';
 import { readExistingCluster } from '../status/read.js';
 import type { ClusterView } from '../status/view.js';
-import type { Review } from '../plan/review.js';
 import { planReview } from './plan-review.js';
 import { rebuildState, type Present } from './rebuilt-state.js';
 
@@ -36,9 +36,9 @@ import { rebuildState, type Present } from './rebuilt-state.js';
  */
 export async function adopt({ prefix, dockerProvider }: ClusterSettings, $: Shell, report: Report): Promise<Review> {
   await refuseKnown(prefix);
-  const found = await withLive({ prefix, dockerProvider }, lookAround);
+  const found = await withLive({ prefix, dockerProvider }, inspectCluster);
   const { containers, secrets, members } = found;
-  const settings = keepSettings(prefix, found);
+  const settings = rememberActualSettings(prefix, found);
   const program = await findTerraform($);
   const state = statePath(projectDirectory, prefix);
   const undo = () => {
@@ -83,7 +83,7 @@ interface Found extends Pick<ClusterObjects, 'containers' | 'poolers' | 'exporte
   readonly members: readonly number[];
 }
 
-async function lookAround(live: Live): Promise<Found> {
+async function inspectCluster(live: Live): Promise<Found> {
   const { docker, prefix, secrets } = live;
   const view: ClusterView = await readExistingCluster(live);
   const members = view.members.map(({ id }) => id);
@@ -100,7 +100,10 @@ async function lookAround(live: Live): Promise<Found> {
  * Remembers the settings in which the running cluster differs from the declared ones. Otherwise the next deploy would
  * remove servers or move their ports.
  */
-function keepSettings(prefix: string, { containers, poolers = [], exporter, members }: Found): ClusterSettings {
+function rememberActualSettings(
+  prefix: string,
+  { containers, poolers = [], exporter, members }: Found,
+): ClusterSettings {
   const declared = loadSettings(projectDirectory);
   const raft = containers.flatMap(({ node, environment = [] }) => {
     const port = environment.flatMap((text) => /^PGRAFT_LISTEN_ADDRESS=.*:(\d+)$/.exec(text)?.[1] ?? [])[0];

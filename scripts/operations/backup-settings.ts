@@ -17,7 +17,7 @@ import { projectDirectory } from '../lib/paths.js';
 import type { Report } from '../lib/report.js';
 import type { Docker } from '../status/docker.js';
 
-export interface HandOverTools {
+export interface BackupSettingsTools {
   readonly docker: Docker;
   readonly report: Report;
 }
@@ -25,29 +25,29 @@ export interface HandOverTools {
 const deadline = 60_000;
 
 /** @throws UserError naming the server and its error about the repository */
-export async function handOverBackups(
+export async function sendBackupSettings(
   { prefix, nodes, backup }: Pick<HookCluster, 'prefix' | 'nodes' | 'backup'>,
-  { docker, report }: HandOverTools,
+  { docker, report }: BackupSettingsTools,
 ): Promise<void> {
   const containers = nodes.map(({ container }) => container);
   if (currentArchive(prefix) === undefined) await findArchive(prefix, containers, docker);
   if (backup === undefined) {
     if (currentArchive(prefix) === undefined) return;
-    await report.step('backups are turned off; those that there are stay', async () => tell(containers, [], docker));
+    await report.step('backups are turned off; those that there are stay', async () => send(containers, [], docker));
     closeArchives(prefix);
     return;
   }
   const { archive, isNew } = openArchive(prefix, backup);
   const where =
     archive.s3 === undefined ? 'a volume of this machine' : `${archive.s3.bucket} at ${archive.s3.endpoint}`;
-  await report.step(`backups go to ${where}`, async () => tell(containers, backupLines(archive, backup), docker));
+  await report.step(`backups go to ${where}`, async () => send(containers, backupLines(archive, backup), docker));
   if (!isNew) return;
   report.note(
     `backups are encrypted: keep a copy of ${relative(projectDirectory, archivesPath(prefix))} elsewhere. Without it nobody can read them`,
   );
 }
 
-async function tell(containers: readonly string[], lines: readonly string[], docker: Docker): Promise<void> {
+async function send(containers: readonly string[], lines: readonly string[], docker: Docker): Promise<void> {
   const input = lines.map((line) => `${line}\n`).join('');
   const outcomes = await Promise.all(
     containers.map(async (container) => ({

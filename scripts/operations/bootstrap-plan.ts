@@ -38,8 +38,8 @@ export type BootstrapPlan =
 export function planBootstrap(nodes: readonly AnsweredNode[], knowledge: Knowledge): BootstrapPlan {
   const refusing = nodes.filter(({ state }) => state.phase === 'refused');
   if (refusing.length > 0) return stop(refusing.map(refusal).join('; '));
-  const unmanaged = differentSystems(nodes);
-  if (unmanaged !== undefined) return stop(unmanaged);
+  const mismatch = differentSystems(nodes);
+  if (mismatch !== undefined) return stop(mismatch);
   const formed = knowledge.formed || nodes.some(({ state }) => state.formation === 'consumed');
   return formed ? planFormed(nodes) : planUnformed(nodes);
 }
@@ -56,8 +56,8 @@ function planFormed(nodes: readonly AnsweredNode[]): BootstrapPlan {
   const outside = empty.filter(({ state }) => state.formation !== 'token');
   const begun = empty.filter(({ state }) => state.formation === 'token');
   if (begun.length === 0) {
-    const untold = outside.filter(({ state }) => state.configured === 'no');
-    return { kind: 'verify', configure: ids(untold), copies: outside.length > 0 };
+    const unconfigured = outside.filter(({ state }) => state.configured === 'no');
+    return { kind: 'verify', configure: ids(unconfigured), copies: outside.length > 0 };
   }
   const unasked = begun.filter(({ state }) => state.phase !== 'cloning');
   return { kind: 'form', configure: [], initialize: false, clone: ids(unasked) };
@@ -98,8 +98,8 @@ function refusal({ container, state }: AnsweredNode): string {
 function differentSystems(nodes: readonly AnsweredNode[]): string | undefined {
   const known = nodes.filter(({ state }) => state.system_identifier !== '');
   if (new Set(known.map(({ state }) => state.system_identifier)).size <= 1) return undefined;
-  const told = known.map(({ container, state }) => `${container} of system ${state.system_identifier}`).join(', ');
-  return `the servers have data of different clusters (${told}); bring back the volumes that belong together`;
+  const systems = known.map(({ container, state }) => `${container} of system ${state.system_identifier}`).join(', ');
+  return `the servers have data of different clusters (${systems}); bring back the volumes that belong together`;
 }
 
 const stop = (reason: string): BootstrapPlan => ({ kind: 'stop', reason });

@@ -16,10 +16,10 @@ import { notYetIn } from '../status/outlook.js';
 import { openWatch } from '../status/read.js';
 import type { Sql } from '../status/sql.js';
 import { findNode, leaderOf, type ClusterView } from '../status/view.js';
-import { addMember, membersToldBy } from './add-member.js';
+import { addMember, membersFromLeader } from './add-member.js';
 import { planBootstrap, type AnsweredNode, type BootstrapPlan } from './bootstrap-plan.js';
 import { bootstrapTitles } from './deploy-lines.js';
-import { openRefusal, runNodeCommand, sendSecrets, sendSettings, waitForState } from './node-commands.js';
+import { openRefusalDetector, runNodeCommand, sendSecrets, sendSettings, waitForState } from './node-commands.js';
 
 export interface DeclaredCluster extends ClusterTopology {
   /** Settings that need no restart, as lines of postgresql.conf. */
@@ -68,15 +68,15 @@ export async function bootstrap(cluster: DeclaredCluster, tools: BootstrapTools)
   store.save(secrets);
   const sql = tools.openSql(secrets.superuser_password);
   try {
-    const run = new Run(cluster, tools, sql, secrets);
+    const run = new Bootstrap(cluster, tools, sql, secrets);
     if (plan.kind === 'form') await run.form(plan);
     else {
-      await run.mend(plan);
+      await run.provision(plan);
       // reload first: the current settings may be what blocks our health queries
       await run.reload();
     }
-    await run.lead();
-    await run.grow();
+    await run.awaitLeader();
+    await run.addNewMembers();
     run.remember();
     await run.healthy(plan.kind === 'verify' && plan.copies ? deadlines.copies : deadlines.healthy);
   } finally {
@@ -95,7 +95,7 @@ async function answerOf(
 }
 
 /** The state and the steps of one bootstrap. */
-class Run {
+class Bootstrap {
   readonly #cluster: DeclaredCluster;
   readonly #tools: BootstrapTools;
   readonly #look: () => Promise<ClusterView | undefined>;
@@ -133,7 +133,7 @@ class Run {
   }
 
   /** Servers clone by themselves once they have the secrets. The leader re-adds members that lost their volumes. */
-  async mend({ configure }: Extract<BootstrapPlan, { kind: 'verify' }>): Promise<void> {
+  async provision({ configure }: Extract<BootstrapPlan, { kind: 'verify' }>): Promise<void> {
     if (configure.length === 0) return;
     const names = configure.map((id) => this.#node(id).container).join(', ');
     await this.#tools.report.step(`secrets handed over to ${names}`, async () =>
@@ -141,7 +141,7 @@ class Run {
     );
   }
 
-  async lead(): Promise<void> {
+  async awaitLeader(): Promise<void> {
     await this.#tools.report.step(bootstrapTitles.leader, async (progress) => {
       const leads = async () => {
         const view = await this.#view();
@@ -153,18 +153,18 @@ class Run {
   }
 
   /** Adds the declared servers that are not yet members, one at a time (S6). */
-  async grow(): Promise<void> {
-    const members = membersToldBy(await this.#view());
+  async addNewMembers(): Promise<void> {
+    const members = membersFromLeader(await this.#view());
     const newcomers = this.#cluster.nodes.filter(({ id }) => members !== undefined && !members.includes(id));
     if (newcomers.length === 0) return;
     const { docker } = this.#tools;
-    const untold = await Promise.all(
+    const unconfigured = await Promise.all(
       newcomers.map(async ({ id, container }) => {
         const answer = await askState(docker, container, deadlines.state);
         return answer.asked && answer.state.configured === 'no' ? [id] : [];
       }),
     );
-    await this.#configure(untold.flat(), { form: false });
+    await this.#configure(unconfigured.flat(), { form: false });
     const look = async () => this.#view();
     const sql = this.#sql;
     for (const node of newcomers) await addMember(node, { ...this.#tools, sql, look });
@@ -185,25 +185,25 @@ class Run {
   async healthy(deadline: number): Promise<void> {
     const { report } = this.#tools;
     await report.step('the leader accepts writes and every standby streams', async (progress) => {
-      const fits = async () => {
+      const isHealthy = async () => {
         const view = await this.#view();
         const problems = this.#describe(view);
         return problems === '' ? found(view) : notYetIn(view, problems, this.#concerned(view));
       };
-      await this.#wait('a writable primary and streaming standbys', fits, deadline, progress);
+      await this.#wait('a writable primary and streaming standbys', isHealthy, deadline, progress);
     });
   }
 
   async #configure(ids: readonly number[], { form }: { form: boolean }): Promise<void> {
     const { docker } = this.#tools;
-    const handOver = { docker, secrets: this.#secrets, nodes: this.#cluster.nodes, form };
-    await Promise.all(ids.map(async (id) => sendSecrets(this.#node(id).container, handOver)));
+    const payload = { docker, secrets: this.#secrets, nodes: this.#cluster.nodes, form };
+    await Promise.all(ids.map(async (id) => sendSecrets(this.#node(id).container, payload)));
   }
 
   async #accepting(id: number, deadline: number, progress: (line: string) => void): Promise<void> {
     const { container } = this.#node(id);
     const { clock } = this.#tools;
-    const refusal = openRefusal(clock);
+    const refusal = openRefusalDetector(clock);
     const accepts = async (): Promise<ProbeResult<true>> => {
       const view = await this.#view();
       const node = findNode(view, id);

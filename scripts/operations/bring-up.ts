@@ -24,10 +24,10 @@ import { askState } from '../status/node-state.js';
 import { withLive, type Live } from '../status/open.js';
 import { openWatch, readCluster } from '../status/read.js';
 import type { ClusterView } from '../status/view.js';
-import { handOverBackups } from './backup-settings.js';
+import { sendBackupSettings } from './backup-settings.js';
 import { offerSettings, sendSecrets } from './node-commands.js';
 import { endPause } from './pause.js';
-import { openWayIn } from './replication-role.js';
+import { repairReplicationRole } from './replication-role.js';
 import { settle } from './settle.js';
 import { sweepKilledDeploy } from './sweep-killed.js';
 import { removeLeftovers } from './sweep.js';
@@ -53,10 +53,10 @@ export async function bringUp(settings: ClusterSettings, options: BringUpOptions
   // directory for the record does not exist yet.
   const hasDeployed = openDeployRecord(prefix).read() !== undefined;
   if (hasDeployed) await sweep(settings, options.report);
-  const terraform = await prepare(settings, options.report);
+  const terraform = await preflight(settings, options.report);
   return withOperation(prefix, 'npm start', async () => {
     if (!hasDeployed) await sweep(settings, options.report);
-    return bringUpAlone(settings, terraform, options);
+    return bringUpLocked(settings, terraform, options);
   });
 }
 
@@ -65,7 +65,7 @@ async function sweep(settings: ClusterSettings, report: Report): Promise<void> {
 }
 
 /** Creates nothing, not even the directory of the lock. @returns the Terraform binary to use */
-async function prepare(settings: ClusterSettings, report: Report): Promise<string> {
+async function preflight(settings: ClusterSettings, report: Report): Promise<string> {
   const { prefix } = settings;
   return report.step('ports and names are free, memory and disk suffice', async () => {
     // after a killed first deploy the Guard hook cleans up, under Terraform's lock
@@ -74,8 +74,8 @@ async function prepare(settings: ClusterSettings, report: Report): Promise<strin
     if (isDeployUnfinished(prefix) && !sweepComes) {
       await removeLeftovers(await findUnmanaged(prefix, $), ['container', 'network'], $);
     }
-    const looked = findObstacles(clusterTopology(settings), $, { sweepComes });
-    const [program, obstacles] = await Promise.all([findTerraform($), looked]);
+    const checking = findObstacles(clusterTopology(settings), $, { sweepComes });
+    const [program, obstacles] = await Promise.all([findTerraform($), checking]);
     const { memory = 0, packages, postgresRelease } = settings;
     const image = imageTag(programDirectory, packages, postgresRelease);
     obstacles.push(...(await findShortages(clusterTopology(settings), { image, memory }, $)));
@@ -84,7 +84,7 @@ async function prepare(settings: ClusterSettings, report: Report): Promise<strin
   });
 }
 
-async function bringUpAlone(
+async function bringUpLocked(
   settings: ClusterSettings,
   terraform: string,
   { report, beforeDeploy, output }: BringUpOptions,
@@ -93,7 +93,7 @@ async function bringUpAlone(
   beforeDeploy?.();
   await startStopped(prefix, report);
   // a replaced server may need the replication role to rejoin
-  await withLive(settings, async (live) => letIn(await readCluster(live), live, report));
+  await withLive(settings, async (live) => repairRole(await readCluster(live), live, report));
   changeRecord(prefix, { unfinished: true });
   const { status, interruptedBy, cause, log } = await runStacks('deploy', settings, terraform, output);
   if (status !== 0 && interruptedBy !== undefined) {
@@ -108,36 +108,36 @@ async function bringUpAlone(
   }
   changeRecord(prefix, { unfinished: undefined });
   return withLive(settings, async (live) => {
-    await tellForgetful(settings, live, report);
-    await takeBackSettings(settings, live, report);
-    await handOverBackups(
+    await resendSecrets(settings, live, report);
+    await resendSettings(settings, live, report);
+    await sendBackupSettings(
       { prefix, nodes: clusterTopology(settings).nodes, backup: settings.backup },
       { docker: live.docker, report: nestedReport(() => undefined) },
     );
     const view = await readCluster(live);
     // failover is still paused if a deploy was killed during the primary's in-place restart and then reverted
     if (view !== undefined) await endPause(live, view, openPauseNote(prefix));
-    await letIn(view, live, report);
+    await repairRole(view, live, report);
     return report.step('the cluster is healthy', async (progress) =>
       settle(openWatch(live, live.clock), live.clock, progress),
     );
   });
 }
 
-async function letIn(view: ClusterView | undefined, live: Live, report: Report): Promise<void> {
-  const problem = view === undefined ? undefined : await openWayIn(view, live);
+async function repairRole(view: ClusterView | undefined, live: Live, report: Report): Promise<void> {
+  const problem = view === undefined ? undefined : await repairReplicationRole(view, live);
   if (problem !== undefined) report.note(problem);
 }
 
 /** No Terraform hook runs when a volume is emptied or damaged while its container stays. */
-async function tellForgetful(settings: ClusterSettings, { docker, secrets }: Live, report: Report): Promise<void> {
+async function resendSecrets(settings: ClusterSettings, { docker, secrets }: Live, report: Report): Promise<void> {
   if (secrets?.formed !== true) return;
   const { nodes } = clusterTopology(settings);
   const answers = await Promise.all(
     nodes.map(async ({ container }) => ({ container, answer: await askState(docker, container, 5_000) })),
   );
-  const forgetful = answers.filter(({ answer }) => answer.asked && answer.state.configured === 'no');
-  for (const { container } of forgetful) {
+  const unconfigured = answers.filter(({ answer }) => answer.asked && answer.state.configured === 'no');
+  for (const { container } of unconfigured) {
     await report.step(`${container} gets the secrets again`, async () =>
       sendSecrets(container, { docker, secrets, nodes }),
     );
@@ -145,7 +145,7 @@ async function tellForgetful(settings: ClusterSettings, { docker, secrets }: Liv
 }
 
 /** Repairs settings that were changed by hand or damaged. A deploy sends them only when the declaration changes. */
-async function takeBackSettings(settings: ClusterSettings, { docker }: Live, report: Report): Promise<void> {
+async function resendSettings(settings: ClusterSettings, { docker }: Live, report: Report): Promise<void> {
   const reloadable = reloadableLines(settings);
   const { nodes } = clusterTopology(settings);
   await Promise.all(nodes.map(async ({ container }) => offerSettings(container, { docker, reloadable, report })));

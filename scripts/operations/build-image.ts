@@ -10,7 +10,7 @@ import { outcomeOf, type Shell } from '../lib/shell.js';
 
 const limit = 1_200_000;
 /** How many lines of a failed build are shown. */
-const told = 40;
+const shownLines = 40;
 /** How Docker's builders, the classic one and BuildKit, announce a step. */
 const step = /^(?:Step \d+\/\d+ : |#\d+ \[[^\]]*\d+\/\d+\] )(.+)$/;
 
@@ -49,14 +49,14 @@ async function build(title: string, { image, context, options }: Build, { $, rep
       timeout: limit,
       input: '',
     })`docker build ${['--tag', image, ...options, context]}`;
-    const hear = (part: Buffer) => {
+    const onData = (part: Buffer) => {
       for (const line of part.toString().split('\n')) {
         const [, what] = step.exec(line) ?? [];
         if (what !== undefined) progress(`waiting for the image: ${what}`);
       }
     };
-    building.stdout.on('data', hear);
-    building.stderr.on('data', hear);
+    building.stdout.on('data', onData);
+    building.stderr.on('data', onData);
     const output = await building;
     const { ok, problem } = outcomeOf(output, 'docker build', limit);
     if (ok && !(await hasImage(image, $)))
@@ -72,6 +72,6 @@ async function build(title: string, { image, context, options }: Build, { $, rep
 
 /** The last lines of the output, indented for an error message. */
 function endOf({ stdout, stderr }: { readonly stdout: string; readonly stderr: string }): string {
-  const lines = `${stdout.trimEnd()}\n${stderr.trimEnd()}`.split('\n').slice(-told);
+  const lines = `${stdout.trimEnd()}\n${stderr.trimEnd()}`.split('\n').slice(-shownLines);
   return lines.map((line) => `\n    ${line}`).join('');
 }

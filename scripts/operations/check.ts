@@ -11,9 +11,9 @@ import type { NodeState } from '../status/node-state.js';
 import { notYetIn } from '../status/outlook.js';
 import type { Sql } from '../status/sql.js';
 import { findNode, primaryOf, type ClusterView } from '../status/view.js';
-import { openRefusal, sendSecrets, sendSettings, waitForState, type SecretsToSend } from './node-commands.js';
+import { openRefusalDetector, sendSecrets, sendSettings, waitForState, type SecretsToSend } from './node-commands.js';
 import { endPause } from './pause.js';
-import { openWayIn } from './replication-role.js';
+import { repairReplicationRole } from './replication-role.js';
 
 export interface CheckTools {
   readonly docker: Docker;
@@ -34,17 +34,17 @@ export interface CheckTools {
   readonly reloadable: string;
 }
 
-export type Standing = 'member' | 'newcomer' | 'lost';
+export type Membership = 'member' | 'newcomer' | 'lost';
 
 // clone time grows with the data
 const deadlines = { answer: 60_000, healthy: 120_000, copied: 3_600_000, hopeless: 10_000 };
 
 /** Classifies a server by its own state and the known members. Pure. */
-export function standing(
+export function membershipOf(
   id: number,
   state: NodeState,
   { formed, members }: { formed: boolean; members: readonly number[] },
-): Standing {
+): Membership {
   if (state.formation === 'consumed' && state.data === 'present') return 'member';
   // a server with a formation token is part of a bootstrap in progress, which the Join hook continues
   if (!formed || state.formation === 'token') return 'newcomer';
@@ -87,19 +87,19 @@ async function endOwnPause({ look, pause, sql }: CheckTools): Promise<void> {
 async function checkHealth({ id, container }: Checked, tools: CheckTools): Promise<void> {
   const { docker, clock, report, look, known } = tools;
   const seeLog = `see docker logs ${container}`;
-  const mend = `${seeLog}; no other server was replaced after it: fix that, or set back what was changed, then deploy again`;
-  const refusal = openRefusal(clock);
+  const fix = `${seeLog}; no other server was replaced after it: fix that, or set back what was changed, then deploy again`;
+  const refusal = openRefusalDetector(clock);
   const state = await report.step(`${container} answers`, async (progress) =>
     waitForState(container, docker, { deadline: deadlines.answer, fix: seeLog, clock, progress }),
   );
-  const standingNow = await currentStanding();
+  const membership = await currentMembership();
   // needed before its first start: the Join hook sends settings only when they change
-  if (standingNow !== 'member' && tools.reloadable !== '') await sendSettings(container, tools);
-  if (standingNow === 'newcomer') return;
-  if (standingNow === 'lost' && state.configured === 'no') {
-    await report.step(`${container} lost its volume, and gets the secrets again`, async () => tellSecrets());
+  if (membership !== 'member' && tools.reloadable !== '') await sendSettings(container, tools);
+  if (membership === 'newcomer') return;
+  if (membership === 'lost' && state.configured === 'no') {
+    await report.step(`${container} lost its volume, and gets the secrets again`, async () => resendSecrets());
   }
-  let wayIsOpen = false;
+  let repairTried = false;
   await report.step(`${container} is healthy`, async (progress) => {
     const lasts = debounce(deadlines.hopeless, clock);
     const probe = async () => {
@@ -107,24 +107,24 @@ async function checkHealth({ id, container }: Checked, tools: CheckTools): Promi
       if (view === undefined) return notYet('no container of the cluster is left');
       const node = findNode(view, id);
       const refused = refusal(node?.entryPoint);
-      if (refused !== undefined) throw new UserError(`${container} refuses to start: ${refused}; ${mend}`);
+      if (refused !== undefined) throw new UserError(`${container} refuses to start: ${refused}; ${fix}`);
       const hopeless = view.members.length > 0 ? hopelessSentence(view, votersOf(view)) : undefined;
       if (lasts(hopeless !== undefined)) throw new UserError(`${container} cannot become healthy: ${hopeless}`);
       const problem = problemOf(view, id);
-      if (problem === undefined || isAllItCan(view, id)) return found(true);
-      if (!wayIsOpen && primaryOf(view) !== undefined) {
-        wayIsOpen = true;
-        const closed = await openWayIn(view, tools);
-        if (closed !== undefined) report.note(closed);
+      if (problem === undefined || lacksOnlyQuorum(view, id)) return found(true);
+      if (!repairTried && primaryOf(view) !== undefined) {
+        repairTried = true;
+        const failure = await repairReplicationRole(view, tools);
+        if (failure !== undefined) report.note(failure);
       }
       return notYetIn(view, problem, [id]);
     };
-    const deadline = standingNow === 'lost' ? deadlines.copied : deadlines.healthy;
+    const deadline = membership === 'lost' ? deadlines.copied : deadlines.healthy;
     tools.lock.update(id, { limit: deadline });
-    await waitUntil(`${container} to be healthy`, probe, { deadline, fix: mend, clock, progress });
+    await waitUntil(`${container} to be healthy`, probe, { deadline, fix: fix, clock, progress });
   });
 
-  async function tellSecrets(): Promise<void> {
+  async function resendSecrets(): Promise<void> {
     const { secrets, nodes } = tools;
     if (secrets !== undefined) return sendSecrets(container, { docker, secrets, nodes });
     throw new UserError(
@@ -133,19 +133,19 @@ async function checkHealth({ id, container }: Checked, tools: CheckTools): Promi
   }
 
   /** The Raft group's member list wins; the list on this machine is the fallback. */
-  async function currentStanding(): Promise<Standing> {
-    const first = standing(id, state, known);
+  async function currentMembership(): Promise<Membership> {
+    const first = membershipOf(id, state, known);
     if (state.formation === 'token' || (first === 'member' && known.members.includes(id))) return first;
     const members = (await look())?.members.map((member) => member.id) ?? [];
     if (members.length === 0) return first;
     // a server may have finished its clone without ever being added
     if (first === 'member') return members.includes(id) ? 'member' : 'newcomer';
-    return standing(id, state, { formed: true, members });
+    return membershipOf(id, state, { formed: true, members });
   }
 }
 
 /** The server runs, but no majority answers. It cannot become healthy until the others are replaced after it. */
-function isAllItCan(view: ClusterView, id: number): boolean {
+function lacksOnlyQuorum(view: ClusterView, id: number): boolean {
   const { up, needed } = quorumOf(view);
   return up < needed && findNode(view, id)?.raft.available === true;
 }

@@ -13,12 +13,12 @@ import { readExistingCluster } from '../status/read.js';
 import { primaryOf } from '../status/view.js';
 import { verifierOf } from './replication-role.js';
 
-const deadlines = { query: 10_000, tell: 10_000, ready: 60_000 };
+const deadlines = { query: 10_000, exec: 10_000, ready: 60_000 };
 /** PostgreSQL's default. */
 const scramRounds = 4096;
 const fix = 'see docker logs of that container, then deploy again';
 
-interface Introduced {
+interface CompanionSetup {
   /** Its program is `pgraft-<companion>`. Its role and the schema of its functions are `pgraft_<companion>`. */
   readonly companion: Companion;
   readonly containers: readonly string[];
@@ -27,8 +27,8 @@ interface Introduced {
 }
 
 /** @throws UserError when no server accepts writes, or a container rejects the configuration */
-async function introduceCompanions(
-  { companion, containers, grants }: Introduced,
+async function provisionCompanions(
+  { companion, containers, grants }: CompanionSetup,
   { nodes }: Pick<HookCluster, 'nodes'>,
   live: Live,
 ): Promise<void> {
@@ -51,7 +51,7 @@ async function introduceCompanions(
   for (const container of containers) {
     const { ok, problem } = await docker.exec(container, [`pgraft-${companion}`, 'configure'], {
       input,
-      deadline: deadlines.tell,
+      deadline: deadlines.exec,
     });
     if (!ok) throw new UserError(`${container}: ${problem}; ${fix}`);
   }
@@ -63,13 +63,13 @@ async function waitForCompanion(
   { isReady, unready }: { readonly isReady: (state: string) => boolean; readonly unready: string },
   { docker, clock, progress }: Pick<Live, 'docker' | 'clock'> & Pick<WaitOptions, 'progress'>,
 ): Promise<void> {
-  const look = async () => {
+  const probe = async () => {
     const { ok, problem, stdout } = await docker.exec(container, [`pgraft-${companion}`, 'state'], {
-      deadline: deadlines.tell,
+      deadline: deadlines.exec,
     });
     return ok && isReady(stdout) ? found(stdout) : notYet(ok ? unready : problem);
   };
-  await waitUntil(`${container} to be ready`, look, { deadline: deadlines.ready, fix, clock, progress });
+  await waitUntil(`${container} to be ready`, probe, { deadline: deadlines.ready, fix, clock, progress });
 }
 
 /** The pooler can log in and read password verifiers, also of roles created later, and nothing else. */
@@ -91,7 +91,7 @@ export async function configurePoolers(
   const { poolers = [] } = cluster;
   const containers = poolers.map(({ container }) => container);
   await report.step('the poolers know the servers', async () =>
-    introduceCompanions({ companion: 'pooler', containers, grants: poolerGrants }, cluster, live),
+    provisionCompanions({ companion: 'pooler', containers, grants: poolerGrants }, cluster, live),
   );
   const leads = { isReady: (state: string) => state.includes('held=no'), unready: 'clients wait' };
   for (const { container, port } of poolers) {
@@ -131,7 +131,7 @@ export async function configureExporter(
   if (cluster.exporter === undefined) return;
   const { container, port } = cluster.exporter;
   await report.step(`${container} has the servers' metrics for Prometheus at port ${port}`, async (progress) => {
-    await introduceCompanions(
+    await provisionCompanions(
       { companion: 'exporter', containers: [container], grants: exporterGrants },
       cluster,
       live,

@@ -37,7 +37,7 @@ export async function withDepartureTools<T>(
   });
 }
 
-/** Who has the lock, as somebody who waits is told. @throws UserError when waiting for it is in vain */
+/** Describes the lock's holder for a progress line. @throws UserError when the holder has failed or is overdue */
 export function describeHolder(holder: LockHolder, waiting: string, now: number): string {
   const hopeless = whyStuck(holder, now);
   if (hopeless === undefined) return `${holder.container} ${holder.what}`;

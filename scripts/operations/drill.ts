@@ -1,7 +1,7 @@
 /** The documented failover drill: a leadership transfer, then checks that the cluster is healthy again. */
+import { noCancellation, orInterrupted, stoppableClock } from '../lib/cancellation.js';
 import { InterruptedError, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
-import { noCancellation, orInterrupted, stoppableClock } from '../lib/cancellation.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../lib/wait.js';
 import { problemsOf, votersOf } from '../status/health.js';
 import type { Live } from '../status/open.js';
@@ -20,7 +20,7 @@ const fix = 'see npm run status and npm run logs';
  */
 export async function drill(live: Live, report: Report, end = noCancellation.end): Promise<ClusterView> {
   try {
-    return await orInterrupted(end, play({ ...live, clock: stoppableClock(live.clock, end) }, report));
+    return await orInterrupted(end, runSteps({ ...live, clock: stoppableClock(live.clock, end) }, report));
   } catch (error) {
     if (!(error instanceof InterruptedError)) throw error;
     const sentence =
@@ -29,7 +29,7 @@ export async function drill(live: Live, report: Report, end = noCancellation.end
   }
 }
 
-async function play(live: Live, report: Report): Promise<ClusterView> {
+async function runSteps(live: Live, report: Report): Promise<ClusterView> {
   const look = openWatch(live, live.clock);
   const view = async () => {
     const seen = await look();
@@ -38,16 +38,19 @@ async function play(live: Live, report: Report): Promise<ClusterView> {
   };
   const waiting = { deadline: deadlines.healthy, fix, clock: live.clock };
   const before = await report.step('1. The cluster is healthy', async () => expectHealthy(await view(), live));
-  const { primary, target } = partners(before);
-  await report.step(`2. Leadership goes from ${primary.container} to ${target.container}`, async () => {
-    await call(live, primary, 'select pgraft_transfer_leadership($1)', [target.id]);
+  const { primary, candidate } = chooseCandidate(before);
+  await report.step(`2. Leadership goes from ${primary.container} to ${candidate.container}`, async () => {
+    await call(live, primary, 'select pgraft_transfer_leadership($1)', [candidate.id]);
   });
-  await report.step(`3. Every server says that ${target.container} leads, and it accepts writes`, async (progress) => {
-    const agreed = async () => agreement(await view(), await asked(live, before.nodes), target);
-    await waitUntil(`${target.container} to lead`, agreed, { ...waiting, deadline: deadlines.leads, progress });
-  });
+  await report.step(
+    `3. Every server says that ${candidate.container} leads, and it accepts writes`,
+    async (progress) => {
+      const agreed = async () => agreement(await view(), await askForLeader(live, before.nodes), candidate);
+      await waitUntil(`${candidate.container} to lead`, agreed, { ...waiting, deadline: deadlines.leads, progress });
+    },
+  );
   await report.step('4. Automatic failover is enabled on every server', async (progress) => {
-    await call(live, target, "select pgraft_set_config('failover_enabled', 'true')");
+    await call(live, candidate, "select pgraft_set_config('failover_enabled', 'true')");
     const enabled = async () => {
       const paused = (await view()).nodes.filter(({ raft }) => !raft.available || !raft.failoverEnabled);
       return paused.length === 0
@@ -57,7 +60,7 @@ async function play(live: Live, report: Report): Promise<ClusterView> {
     await waitUntil('failover_enabled to be true', enabled, { ...waiting, progress });
   });
   return report.step(
-    `5. ${primary.container} streams from ${target.container}: the cluster is healthy`,
+    `5. ${primary.container} streams from ${candidate.container}: the cluster is healthy`,
     async (progress) => {
       const healthy = async () => {
         const seen = await view();
@@ -85,17 +88,17 @@ function expectHealthy(view: ClusterView, { sql }: Live): ClusterView {
 }
 
 /** The current primary, and the voter with the least lag. Pure. */
-export function partners(view: ClusterView): { primary: NodeView; target: NodeView } {
+export function chooseCandidate(view: ClusterView): { primary: NodeView; candidate: NodeView } {
   const primary = primaryOf(view);
   if (primary === undefined) throw new UserError('no server accepts writes now; see npm run status');
   const voters = votersOf(view);
   const lag = (node: NodeView) => streamOf(primary, node)?.flushLagBytes ?? Number.POSITIVE_INFINITY;
-  const [target] = view.nodes
+  const [candidate] = view.nodes
     .filter(({ id }) => id !== primary.id && voters.includes(id))
     .sort((a, b) => lag(a) - lag(b) || a.id - b.id);
-  if (target === undefined)
+  if (candidate === undefined)
     throw new UserError('no other server votes: there is nobody to hand over to; nothing was changed');
-  return { primary, target };
+  return { primary, candidate };
 }
 
 /** One server's answer to the documented leader query. */
@@ -106,7 +109,7 @@ export interface Answer {
   readonly leader: number;
 }
 
-async function asked(live: Live, nodes: readonly NodeView[]): Promise<Answer[]> {
+async function askForLeader(live: Live, nodes: readonly NodeView[]): Promise<Answer[]> {
   return Promise.all(
     nodes.map(async (node) => {
       const rows = await call(live, node, 'select pgraft_is_leader() as leads, pgraft_get_leader() as leader');
@@ -121,14 +124,14 @@ async function asked(live: Live, nodes: readonly NodeView[]): Promise<Answer[]> 
 }
 
 /** Whether all servers see `candidate` as the leader, and it accepts writes. Pure. */
-export function agreement(view: ClusterView, answers: readonly Answer[], target: NodeView): ProbeResult<true> {
-  const dissent = answers.find(({ id, leads, leader }) => leader !== target.id || leads !== (id === target.id));
+export function agreement(view: ClusterView, answers: readonly Answer[], candidate: NodeView): ProbeResult<true> {
+  const dissent = answers.find(({ id, leads, leader }) => leader !== candidate.id || leads !== (id === candidate.id));
   if (dissent !== undefined) {
     const { container, leads, leader } = dissent;
     return notYet(`${container} says pgraft_get_leader() = ${leader}, pgraft_is_leader() = ${leads}`);
   }
-  if (leaderOf(view)?.id !== target.id || primaryOf(view)?.id !== target.id) {
-    return notYet(`${target.container} does not accept writes yet`);
+  if (leaderOf(view)?.id !== candidate.id || primaryOf(view)?.id !== candidate.id) {
+    return notYet(`${candidate.container} does not accept writes yet`);
   }
   return found(true);
 }

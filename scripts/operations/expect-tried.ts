@@ -19,7 +19,7 @@ import { $ } from '../lib/shell.js';
 import { openDocker } from '../status/docker.js';
 import { buildCompanionImage, buildImage } from './build-image.js';
 import { trialTitle } from './deploy-lines.js';
-import { letClientsIn, trySettings, tryStore, type TrialTools } from './trial.js';
+import { repairLogins, trySettings, tryStore, type TrialTools } from './trial.js';
 
 const quiet = () => undefined;
 /** Seconds to wait for the first caller to build and try the image. */
@@ -50,7 +50,7 @@ export async function expectTried(
         if (cluster.exporter !== undefined) await buildCompanionImage('exporter', tools);
         await tools.report.step(trialTitle, async () => trySettings(cluster, tools));
         await tryStore(cluster, tools);
-        await letClientsIn(cluster, tools);
+        await repairLogins(cluster, tools);
         changeRecord(prefix, { tried: { settings } });
       } catch (error) {
         changeRecord(prefix, { tried: { settings, problem: messageOf(error), run } });

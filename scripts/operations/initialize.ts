@@ -24,7 +24,7 @@ export interface InitOptions {
  * @throws UserError when a cluster of another size exists, or a step fails
  */
 export async function initialize(settings: ClusterSettings, { progress, beforeDeploy }: InitOptions): Promise<void> {
-  const present = await lookAround(settings);
+  const present = await inspectCluster(settings);
   if (present?.formed === true) {
     const { prefix, nodes } = settings;
     if (present.size !== nodes) throw new UserError(otherSize(prefix, present.size, nodes));
@@ -38,11 +38,11 @@ export async function initialize(settings: ClusterSettings, { progress, beforeDe
     report: quietReport(progress),
     beforeDeploy: () => {
       beforeDeploy();
-      page.come('begin');
+      page.complete('begin');
     },
-    output: page.hear,
+    output: page.onLine,
   });
-  page.comeAll();
+  page.completeAll();
 }
 
 interface Present {
@@ -51,7 +51,7 @@ interface Present {
   readonly size: number;
 }
 
-async function lookAround(settings: ClusterSettings): Promise<Present | undefined> {
+async function inspectCluster(settings: ClusterSettings): Promise<Present | undefined> {
   return withLive(settings, async (live) => {
     const view = await readCluster(live);
     if (view === undefined) return undefined;
@@ -84,7 +84,7 @@ function quietReport(progress: Progress): Report {
 function openPage(cluster: ClusterTopology, progress: Progress) {
   const waiting = initLines(cluster);
   const proven = new Set<InitLine['id']>();
-  const come = (...ids: InitLine['id'][]) => {
+  const complete = (...ids: InitLine['id'][]) => {
     for (const id of ids) proven.add(id);
     for (let [line] = waiting; line !== undefined && proven.has(line.id); [line] = waiting) {
       progress.print(`✓ ${line.text}`);
@@ -94,14 +94,14 @@ function openPage(cluster: ClusterTopology, progress: Progress) {
     progress.working(next?.id === 'end' ? 'Waiting until every server is healthy...' : (next?.text ?? ''));
   };
   return {
-    come,
-    comeAll: () => {
-      come(...waiting.map(({ id }) => id));
+    complete,
+    completeAll: () => {
+      complete(...waiting.map(({ id }) => id));
     },
-    hear: (line: string) => {
+    onLine: (line: string) => {
       const detail = progressIn(line);
       if (detail !== undefined) progress.detail(detail);
-      come(...provenBy(line, cluster));
+      complete(...provenBy(line, cluster));
     },
   };
 }

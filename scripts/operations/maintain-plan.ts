@@ -6,7 +6,7 @@ import { problemOf, problemsOf, votersOf } from '../status/health.js';
 import { primaryOf, type ClusterView, type NodeView } from '../status/view.js';
 
 /** @throws UserError when writes would stop without `node`, or the cluster is unhealthy */
-export function expectSpared(view: ClusterView, node: NodeView): void {
+export function expectCanStop(view: ClusterView, node: NodeView): void {
   const reason = whyNeeded(view, node);
   if (reason !== undefined) throw new UserError(`${node.container} cannot go out of service now: ${reason}`);
 }

@@ -4,8 +4,6 @@
  */
 import prettyMs from 'pretty-ms';
 import { volumeName } from '../../cluster/topology.js';
-import { InterruptedError, messageOf, UserError } from '../lib/errors.js';
-import { nestedReport, type Report } from '../lib/report.js';
 import {
   isAborted,
   noCancellation,
@@ -14,17 +12,19 @@ import {
   unlessAborted,
   type Cancellation,
 } from '../lib/cancellation.js';
+import { InterruptedError, messageOf, UserError } from '../lib/errors.js';
+import { nestedReport, type Report } from '../lib/report.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../lib/wait.js';
 import { problemOf } from '../status/health.js';
 import type { Live } from '../status/open.js';
-import { pickNode, primaryOf, type NodeView } from '../status/view.js';
 import { openWatch, readExistingCluster } from '../status/read.js';
+import { pickNode, primaryOf, type NodeView } from '../status/view.js';
 import { spareStandby } from './hold-clients.js';
-import { expectSpared } from './maintain-plan.js';
+import { expectCanStop } from './maintain-plan.js';
 import { settle } from './settle.js';
 import { switchover } from './switchover.js';
 
-const deadlines = { look: 900, clients: 10_000, caughtUp: 60_000 };
+const deadlines = { query: 900, clients: 10_000, caughtUp: 60_000 };
 const fix = 'see npm run status and npm run logs';
 
 /** Runs a command on this machine. @returns its exit status */
@@ -56,13 +56,13 @@ export interface Maintained {
  * @throws UserError when the cluster needs the server (it was not touched) or it does not rejoin; InterruptedError
  */
 export async function maintain(live: Live, options: MaintainOptions): Promise<Maintained> {
-  const run = new Run(live, options);
+  const run = new Maintenance(live, options);
   const node = await orInterrupted(options.cancellation?.end ?? noCancellation.end, run.begin());
   await run.prepare(node);
   return run.perform(node);
 }
 
-class Run {
+class Maintenance {
   readonly #cancellation: Cancellation;
   readonly #steps: { title: string; took: number }[] = [];
 
@@ -79,7 +79,7 @@ class Run {
       throw new UserError('the superuser password is not known: the secrets are missing; run npm start');
     }
     const node = pickNode(view.nodes, this.options.node);
-    expectSpared(view, node);
+    expectCanStop(view, node);
     return node;
   }
 
@@ -90,17 +90,17 @@ class Run {
       this.#cancellation.end.throwIfAborted();
     } catch (error) {
       if (!(error instanceof InterruptedError)) throw error;
-      const said = error.message === 'interrupted' ? '' : `${error.message.replace(/^interrupted: /, '')}; `;
-      throw new InterruptedError(error.signal, `interrupted: ${said}${node.container} was not taken out of service`);
+      const detail = error.message === 'interrupted' ? '' : `${error.message.replace(/^interrupted: /, '')}; `;
+      throw new InterruptedError(error.signal, `interrupted: ${detail}${node.container} was not taken out of service`);
     }
   }
 
   async #ready(node: NodeView): Promise<void> {
-    await this.#clientsLeave(node);
-    await this.#follow(node);
+    await this.#drainClients(node);
+    await this.#ensureStandby(node);
     await this.#catchUp(node);
     // the cluster may have changed since the first check
-    expectSpared(await readExistingCluster(this.live), node);
+    expectCanStop(await readExistingCluster(this.live), node);
   }
 
   async perform(node: NodeView): Promise<Maintained> {
@@ -116,7 +116,7 @@ class Run {
       // in a terminal, Ctrl-C also ends the docker command
       if (!(await isAborted(this.#cancellation.end))) throw error;
     } finally {
-      await this.#comeBack(node, ended);
+      await this.#rejoin(node, ended);
     }
     const away = clock.now() - begun;
     const { end } = this.#cancellation;
@@ -128,7 +128,7 @@ class Run {
   }
 
   /** Gives open transactions time to finish. New connections are not blocked. */
-  async #clientsLeave(node: NodeView): Promise<void> {
+  async #drainClients(node: NodeView): Promise<void> {
     const { clock } = this.live;
     await unlessAborted(this.#cancellation.end, spareStandby(this.live, node));
     const [first] = await this.#ask(node, sessionsQuery);
@@ -145,7 +145,7 @@ class Run {
     });
   }
 
-  async #follow(node: NodeView): Promise<void> {
+  async #ensureStandby(node: NodeView): Promise<void> {
     const leads = primaryOf(await readExistingCluster(this.live))?.id === node.id;
     await this.#step(
       leads ? `2. Another server takes over from ${node.container}` : `2. ${node.container} follows`,
@@ -190,7 +190,7 @@ class Run {
     return status;
   }
 
-  async #comeBack({ id, container }: NodeView, ended: number | undefined): Promise<void> {
+  async #rejoin({ id, container }: NodeView, ended: number | undefined): Promise<void> {
     const { docker, clock } = this.live;
     try {
       await this.#step(`5. ${container} streams and counts again`, async (progress) => {
@@ -233,7 +233,7 @@ class Run {
   async #ask({ endpoint, container }: NodeView, text: string, values: readonly unknown[] = []) {
     const { sql } = this.live;
     if (sql === undefined || endpoint === undefined) throw new UserError(`${container} cannot be asked; ${fix}`);
-    return unlessAborted(this.#cancellation.end, sql.query(endpoint, text, { values, deadline: deadlines.look }));
+    return unlessAborted(this.#cancellation.end, sql.query(endpoint, text, { values, deadline: deadlines.query }));
   }
 }
 

@@ -1,8 +1,8 @@
 /** Makes a backup or archives WAL on demand, and reports progress. */
 import prettyMs from 'pretty-ms';
+import { noCancellation, unlessAborted } from '../lib/cancellation.js';
 import { UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
-import { noCancellation, unlessAborted } from '../lib/cancellation.js';
 import { found, notYet, waitUntil } from '../lib/wait.js';
 import { readInfo, type Backup } from '../status/backups.js';
 import { sizeText } from '../status/format.js';
@@ -11,7 +11,7 @@ import { readCluster, readExistingCluster } from '../status/read.js';
 import { primaryOf } from '../status/view.js';
 
 const deadlines = { backup: 86_400_000, list: 60_000, query: 5_000, stored: 120_000 };
-const lookEvery = 1_000;
+const pollInterval = 1_000;
 
 export interface MakeBackupOptions {
   /** Forces a full backup. @default - pgBackRest's choice */
@@ -31,15 +31,15 @@ export async function makeBackup(
     const begun = clock.now();
     const command = ['pgraft-node', 'backup', ...(full ? ['full'] : [])];
     const making = docker.exec(container, command, { deadline: deadlines.backup });
-    const tell = async () => {
+    const reportProgress = async () => {
       const { underWay } = await readBackupsOf(live, container);
       if (underWay !== undefined && underWay.copied > 0) progress(progressText(underWay, clock.now() - begun));
     };
     await unlessAborted(
       end,
       whileWaiting(making, async () => {
-        await tell().catch(() => undefined);
-        await clock.sleep(lookEvery);
+        await reportProgress().catch(() => undefined);
+        await clock.sleep(pollInterval);
       }),
     );
     const outcome = await making;

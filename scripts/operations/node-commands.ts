@@ -88,7 +88,7 @@ export async function offerSettings(
 const crashing = 10_000;
 
 /** @returns a function that takes each state of a server, and returns the reason once the server refuses to start */
-export function openRefusal(clock: Clock): (answer: NodeAnswer | undefined) => string | undefined {
+export function openRefusalDetector(clock: Clock): (answer: NodeAnswer | undefined) => string | undefined {
   const lasts = debounce(crashing, clock);
   return (answer) => {
     if (answer?.asked !== true) return undefined;

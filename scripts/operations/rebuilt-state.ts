@@ -92,11 +92,11 @@ function dockerObject({ type, change }: Planned, { objects, containers }: Presen
   const found = objects.find(({ kind, name }) => type === `docker_${kind}` && name === after['name']);
   if (found === undefined) return undefined;
   const container = type === 'docker_container' ? containers.find(({ id }) => id === found.id) : undefined;
-  return { ...after, ...(container && asItIs(after, container)), id: found.id };
+  return { ...after, ...(container && actualAttributes(after, container)), id: found.id };
 }
 
 /** The actual attributes that show whether, and why, a container differs from its declaration. */
-function asItIs(declared: Values, { image, environment, definition }: Container): Values {
+function actualAttributes(declared: Values, { image, environment, definition }: Container): Values {
   const labels = (declared['labels'] as readonly { label: string; value: string }[]).flatMap((label) => {
     if (label.label !== definitionLabel) return [label];
     return definition === undefined ? [] : [{ ...label, value: definition }];

@@ -11,7 +11,7 @@ export interface Position {
   readonly term: number;
   readonly lsn: string;
   /** An incomplete standby's last known position before its rewind or clone (R3). That data is gone. */
-  readonly witness?: { readonly term: number; readonly lsn: string } | undefined;
+  readonly lastKnown?: { readonly term: number; readonly lsn: string } | undefined;
   /** The highest term in its Raft state or its promotion history. */
   readonly raftTerm: number;
 }
@@ -40,7 +40,7 @@ export interface Survey {
   readonly members: readonly number[];
   readonly leader: Leader | undefined;
   /** The survey waited for an intact majority to elect a leader, or for the only voter to become the primary. */
-  readonly gaveTime: boolean;
+  readonly waited: boolean;
   readonly servers: readonly Surveyed[];
 }
 
@@ -62,15 +62,15 @@ export type RecoverPlan =
 
 /** @param given the server that the user named, if any */
 export function planRecovery(survey: Survey, given: Surveyed | undefined): RecoverPlan {
-  const { voters, leader, gaveTime, servers } = survey;
+  const { voters, leader, waited, servers } = survey;
   const leading = servers.find(({ id }) => id === leader?.id);
   const stuck = isStuck(survey) ? leading : undefined;
   // if the user names the stuck leader, keep its group: starting over with the same data would not help
   if (leader !== undefined && (stuck === undefined || stuck === given)) return planAdding(survey, leader, given);
   const obstacle = obstacleOf(survey);
   if (obstacle !== undefined) return stop(obstacle);
-  const whole = wholeVoters({ voters, servers });
-  if (whole.length >= majority(voters.length) && !gaveTime) {
+  const whole = intactVoters({ voters, servers });
+  if (whole.length >= majority(voters.length) && !waited) {
     return stop(
       `${list(whole)} have their data and their Raft state, and are a majority of ${voters.length}: they elect a leader by ` +
         'themselves; if they do not, npm run logs tells why',
@@ -89,8 +89,8 @@ export function planRecovery(survey: Survey, given: Surveyed | undefined): Recov
 }
 
 /** Whether the only voter leads, but has not become the primary in time. */
-function isStuck({ voters, leader, gaveTime }: Survey): boolean {
-  return leader !== undefined && isAlone(voters, leader) && !leader.writable && gaveTime;
+function isStuck({ voters, leader, waited }: Survey): boolean {
+  return leader !== undefined && isAlone(voters, leader) && !leader.writable && waited;
 }
 
 /** Whether `leader` is the only voter. */
@@ -144,8 +144,8 @@ function obstacleOf({ servers }: Survey): string | undefined {
 }
 
 /** The running voters that have both their data and their Raft state. */
-export function wholeVoters({ voters, servers }: Pick<Survey, 'voters' | 'servers'>): Surveyed[] {
-  return servers.filter(({ id, found }) => voters.includes(id) && found !== undefined && isWhole(found));
+export function intactVoters({ voters, servers }: Pick<Survey, 'voters' | 'servers'>): Surveyed[] {
+  return servers.filter(({ id, found }) => voters.includes(id) && found !== undefined && isIntact(found));
 }
 
 /** One line for each server. */
@@ -166,17 +166,17 @@ function describe({ status, found }: Surveyed): string {
   if (position.data === 'doubtful') return `data that must not be started, ${raft}`;
   const words = `data up to ${position.lsn} after the promotion of term ${position.term}`;
   if (position.data === 'whole') return `${words}, ${raft}`;
-  return `${words}, not complete yet${witnessed(position)}, ${raft}`;
+  return `${words}, not complete yet${lastKnownText(position)}, ${raft}`;
 }
 
-function witnessed({ witness }: Position): string {
-  return witness === undefined
+function lastKnownText({ lastKnown }: Position): string {
+  return lastKnown === undefined
     ? ''
-    : ` (before it was rewound or cloned it had data up to ${witness.lsn} after the promotion of term ${witness.term})`;
+    : ` (before it was rewound or cloned it had data up to ${lastKnown.lsn} after the promotion of term ${lastKnown.term})`;
 }
 
 /** An incomplete standby votes too, and its last known position counts (R3). */
-function isWhole({ state, position }: NonNullable<Surveyed['found']>): boolean {
+function isIntact({ state, position }: NonNullable<Surveyed['found']>): boolean {
   return ['whole', 'incomplete'].includes(position.data) && state.raft === 'present' && !hasLostState(state);
 }
 
@@ -216,7 +216,7 @@ interface Choice {
 function choice(given: Surveyed | undefined, { newest, stuck, next, servers }: Choice): string {
   const names = namesOf(newest);
   const command = `npm run recover -- ${newest[0]?.name ?? ''}`;
-  const rest = `${formerly(servers)}${otherwise(stuck, next)}`;
+  const rest = `${lastKnownPositions(servers)}${stuckLeaderText(stuck, next)}`;
   if (given === undefined) {
     const whole = newest.some(isIncomplete) ? 'No server has whole data. ' : '';
     return (
@@ -231,15 +231,15 @@ function choice(given: Surveyed | undefined, { newest, stuck, next, servers }: C
 }
 
 /** The last known positions of incomplete standbys. That data is gone, and may have been acknowledged. */
-function formerly(servers: readonly Surveyed[]): string {
+function lastKnownPositions(servers: readonly Surveyed[]): string {
   return servers
     .flatMap(({ name, found }) =>
-      found?.position.witness === undefined ? [] : [`; ${name}${witnessed(found.position)}`],
+      found?.position.lastKnown === undefined ? [] : [`; ${name}${lastKnownText(found.position)}`],
     )
     .join('');
 }
 
-function otherwise(stuck: Surveyed | undefined, next: readonly Surveyed[]): string {
+function stuckLeaderText(stuck: Surveyed | undefined, next: readonly Surveyed[]): string {
   if (stuck === undefined || next.length === 0) return '';
   return `; ${stuck.name} leads a group of its own and does not become its primary: the next newest data is that of ${namesOf(next)}`;
 }

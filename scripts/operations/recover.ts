@@ -62,7 +62,7 @@ class Run {
     if (stuck !== undefined) await this.#forget([stuck]);
     const rest = others.filter((other) => other !== stuck);
     if (rest.length > 0) await this.#forget(rest);
-    await this.#goOn(plan);
+    await this.#startNewGroup(plan);
   }
 
   async #forget(others: readonly Surveyed[]): Promise<void> {
@@ -72,7 +72,7 @@ class Run {
     });
   }
 
-  async #goOn({ chosen, term }: Recovery): Promise<void> {
+  async #startNewGroup({ chosen, term }: Recovery): Promise<void> {
     await this.report.step(`${chosen.container} goes on alone and accepts writes`, async (progress) => {
       const word = isIncomplete(chosen) ? ['incomplete'] : [];
       await runNodeCommand(chosen.container, ['recover', String(term), ...word], { docker: this.live.docker });
@@ -89,7 +89,7 @@ class Run {
   async add(server: Surveyed, chosen: Surveyed): Promise<void> {
     const { id, container } = server;
     await this.report.step(`${container} was added`, async (progress) => {
-      await this.#tellSecrets(server);
+      await this.#resendSecrets(server);
       const runs = async () => {
         const view = await this.#view();
         const node = findNode(view, id);
@@ -119,7 +119,7 @@ class Run {
     try {
       await sql.query(endpoint, 'select pgraft_add_node($1, $2, $3)', { values, deadline: deadlines.added });
     } catch (error) {
-      if (!mayPass(error)) throw new UserError(`${chosen.container}, pgraft_add_node: ${messageOf(error)}; ${fix}`);
+      if (!isRetryable(error)) throw new UserError(`${chosen.container}, pgraft_add_node: ${messageOf(error)}; ${fix}`);
       return notYet(messageOf(error));
     }
     return found(true);
@@ -140,7 +140,7 @@ class Run {
   async #forgetOne(server: Surveyed, progress: (line: string) => void): Promise<void> {
     const { docker } = this.live;
     const { container } = server;
-    await this.#tellSecrets(server);
+    await this.#resendSecrets(server);
     await runNodeCommand(container, ['forget'], { docker });
     const forgotten = async () => {
       const answer = await askState(docker, container, 5 * seconds);
@@ -152,7 +152,7 @@ class Run {
   }
 
   /** A server that lost its volume has no secrets. Sending them twice is harmless. */
-  async #tellSecrets({ container, found: was }: Surveyed): Promise<void> {
+  async #resendSecrets({ container, found: was }: Surveyed): Promise<void> {
     const { docker, secrets } = this.live;
     if (was?.state.configured !== 'no' || secrets === undefined) return;
     await sendSecrets(container, { docker, secrets, nodes: this.cluster.nodes });
@@ -183,10 +183,10 @@ class Run {
 }
 
 /** 55000, 55006 and 57P03 mean "try later" (docs/sql.md). The others mean that the outcome is unknown. */
-const passing = /^(?:55000|55006|57P0[1-3]|40003|08...)$/;
+const retryableStates = /^(?:55000|55006|57P0[1-3]|40003|08...)$/;
 
 /** Whether a retry of pgraft_add_node() may succeed. An error without an SQLSTATE is a connection error. */
-export function mayPass(error: unknown): boolean {
+export function isRetryable(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : '';
-  return !/^[0-9A-Z]{5}$/.test(code) || passing.test(code);
+  return !/^[0-9A-Z]{5}$/.test(code) || retryableStates.test(code);
 }

@@ -27,7 +27,7 @@ export function majorityGuard(
 }
 
 /** Why server `id` cannot be removed yet; undefined when a majority of the remaining voters is healthy. */
-export function whyStay(view: ClusterView, id: number): string | undefined {
+export function whyNotRemovable(view: ClusterView, id: number): string | undefined {
   if (primaryOf(view) === undefined) {
     return `no server accepts writes: ${whyNoPrimary(view)}`;
   }
@@ -44,7 +44,7 @@ export function whyStay(view: ClusterView, id: number): string | undefined {
 
 /** The stopped voters that block the removal of server `id`. */
 export function stoppedFor(view: ClusterView, id: number): NodeView[] {
-  if (whyStay(view, id) === undefined) return [];
+  if (whyNotRemovable(view, id) === undefined) return [];
   const others = votersOf(view).flatMap((other) => (other === id ? [] : (findNode(view, other) ?? [])));
   const isStopped = ({ docker }: NodeView) => ['exited', 'paused', 'dead'].includes(docker.status);
   const stopped = others.filter(isStopped);

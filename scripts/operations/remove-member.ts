@@ -11,7 +11,7 @@ import { describeHolder, existing, type DepartureTools } from './departure-tools
 import { isMember, whyLeavingIsDone } from './departure.js';
 import { spareStandby } from './hold-clients.js';
 import { endPause } from './pause.js';
-import { candidateFor, majorityGuard, stoppedFor, whyStay } from './remove-member-plan.js';
+import { candidateFor, majorityGuard, stoppedFor, whyNotRemovable } from './remove-member-plan.js';
 import { otherMembers } from './roll-plan.js';
 import { switchover } from './switchover.js';
 
@@ -20,7 +20,7 @@ const deadlines = { leaving: 300_000, call: 60_000, settled: 60_000, lock: 180_0
 const fix = 'it was not removed and goes on; fix that (npm run status tells more), then deploy again';
 
 /** @throws UserError when the server is still a member, or its group has no majority */
-export async function leaveCluster(input: InputOf<'leave'>, tools: DepartureTools): Promise<void> {
+export async function removeMember(input: InputOf<'leave'>, tools: DepartureTools): Promise<void> {
   const { live, report, cluster, lock, pause } = tools;
   const { node: id, container } = input;
   const view = await readCluster(live);
@@ -47,7 +47,7 @@ export async function leaveCluster(input: InputOf<'leave'>, tools: DepartureTool
   const staysStopped = debounce(deadlines.stopped, live.clock);
   try {
     await report.step(`${container} has left the Raft group`, async (progress) =>
-      waitUntil(`${container} to leave`, async () => tryToLeave(progress), {
+      waitUntil(`${container} to leave`, async () => tryToRemove(progress), {
         ...waiting,
         deadline: deadlines.leaving,
         every: 250,
@@ -65,28 +65,28 @@ export async function leaveCluster(input: InputOf<'leave'>, tools: DepartureTool
     lock.release(id);
   }
 
-  async function tryToLeave(progress: (line: string) => void): Promise<ProbeResult<true>> {
+  async function tryToRemove(progress: (line: string) => void): Promise<ProbeResult<true>> {
     tools.expectRun();
     const now = existing(await look(), cluster.prefix);
     if (!isMember(now, id, true)) return found(true);
-    const reason = whyStay(now, id);
+    const reason = whyNotRemovable(now, id);
     if (reason !== undefined) {
-      // somebody else's lock may be what brings the others back
+      // another hook may need the lock to bring the other servers back
       lock.release(id);
-      return keep(now, reason);
+      return blocked(now, reason);
     }
     staysStopped(false);
     const holder = lock.take({ node: id, container, what: 'leaves the cluster' }, deadlines.lock);
     if (holder !== undefined && holder.node !== id) return notYet(describeHolder(holder, container, tools.now()));
     if (primaryOf(now)?.id === id) {
-      await handOver(now, progress);
+      await transferLeadership(now, progress);
       return notYet('leadership went to a server that stays');
     }
     return remove(now);
   }
 
   /** A container is also down while it is replaced, so fail only if it stays stopped. */
-  function keep(now: ClusterView, reason: string): ProbeResult<never> {
+  function blocked(now: ClusterView, reason: string): ProbeResult<never> {
     const idle = lock.holder() === undefined;
     const stopped = idle ? stoppedFor(now, id) : [];
     if (!staysStopped(stopped.length > 0)) return notYetIn(now, reason, idle ? otherMembers(now, id) : []);
@@ -97,7 +97,7 @@ export async function leaveCluster(input: InputOf<'leave'>, tools: DepartureTool
     );
   }
 
-  async function handOver(now: ClusterView, progress: (line: string) => void): Promise<void> {
+  async function transferLeadership(now: ClusterView, progress: (line: string) => void): Promise<void> {
     const candidate = candidateFor(now, id, declared);
     if (candidate === undefined) throw new Error(`${container} leads, and no server that stays can take over`);
     await switchover(live, { to: candidate.name, report: nestedReport(progress) });

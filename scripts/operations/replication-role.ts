@@ -14,13 +14,16 @@ import { primaryOf, type ClusterView } from '../status/view.js';
 const deadline = 10_000;
 const role = 'pgraft_replication';
 
-export interface WayInTools {
+export interface ReplicationRoleTools {
   readonly sql: Sql | undefined;
   readonly secrets: Pick<Secrets, 'replication_password'> | undefined;
 }
 
 /** Does nothing when no server accepts writes. @returns why the repair failed; otherwise undefined */
-export async function openWayIn(view: ClusterView, { sql, secrets }: WayInTools): Promise<string | undefined> {
+export async function repairReplicationRole(
+  view: ClusterView,
+  { sql, secrets }: ReplicationRoleTools,
+): Promise<string | undefined> {
   const primary = primaryOf(view);
   if (sql === undefined || secrets === undefined || primary?.endpoint === undefined) return undefined;
   const { endpoint, container } = primary;
@@ -31,7 +34,7 @@ export async function openWayIn(view: ClusterView, { sql, secrets }: WayInTools)
       // the locked-out standby may be the one that would have to acknowledge this commit
       'set local synchronous_commit = local',
       readFileSync(join(programDirectory, 'image/pgraft/pgraft-way-in.sql'), 'utf8').trimEnd().replace(/;$/, ''),
-      ...(fits(row?.['rolpassword'], secrets.replication_password)
+      ...(matchesPassword(row?.['rolpassword'], secrets.replication_password)
         ? []
         : [`alter role ${role} password '${verifierOf(secrets.replication_password)}'`]),
     ];
@@ -54,7 +57,7 @@ export function verifierOf(password: string, salt = randomBytes(16), rounds = 1)
 }
 
 /** Whether `verifier`, read from pg_authid, matches `password`. */
-export function fits(verifier: unknown, password: string): boolean {
+export function matchesPassword(verifier: unknown, password: string): boolean {
   if (typeof verifier !== 'string') return false;
   const [, rounds, salt] = /^SCRAM-SHA-256\$(\d+):([^$]+)\$/.exec(verifier) ?? [];
   if (rounds === undefined || salt === undefined) return false;

@@ -28,13 +28,13 @@ export interface RestoredData {
 }
 
 /** Milliseconds between progress lines. */
-const tellEvery = 2_000;
+const progressInterval = 2_000;
 
 /** @throws UserError when the restore fails; InterruptedError */
 export async function restoreData(options: RestoreDataOptions): Promise<RestoredData> {
   const { archive, prefix, moment, server, volume, report, end } = options;
   const libraries = server.environment.filter((variable) => variable.startsWith('PGRAFT_PRELOAD_LIBRARIES='));
-  const said = new Map<string, string>();
+  const values = new Map<string, string>();
   const lines = [...archiveLines(archive), recoveryTargetLine(moment), ...(volume === undefined ? ['check=yes'] : [])];
   const args = [
     ...['run', '--rm', '--interactive', '--no-healthcheck'],
@@ -49,22 +49,23 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
     volume === undefined ? 'the backup is restored and looked through' : 'the backup is restored',
     async (progress) => {
       const begun = performance.now();
-      let told = begun;
-      const tell = (line: string) => {
-        if (performance.now() - told < tellEvery) return;
-        told = performance.now();
+      let reportedAt = begun;
+      const reportProgress = (line: string) => {
+        if (performance.now() - reportedAt < progressInterval) return;
+        reportedAt = performance.now();
         progress(line);
       };
       const onLine = (line: string) => {
         const [, key = '', value = ''] = /^(\w+)=(.*)$/.exec(line) ?? [];
-        said.set(key, value);
-        if (key === 'copied') tell(copiedText(Number(value), performance.now() - begun));
-        if (key === 'replaying' && value !== '') tell(`replays the WAL behind the backup, now at segment ${value}`);
+        values.set(key, value);
+        if (key === 'copied') reportProgress(copiedText(Number(value), performance.now() - begun));
+        if (key === 'replaying' && value !== '')
+          reportProgress(`replays the WAL behind the backup, now at segment ${value}`);
       };
       await dockerLines(args, { input: lines.map((line) => `${line}\n`).join(''), onLine, end });
     },
   );
-  return { bytes: Number(said.get('size') ?? 0), lastCommit: said.get('last_commit') ?? '' };
+  return { bytes: Number(values.get('size') ?? 0), lastCommit: values.get('last_commit') ?? '' };
 }
 
 function copiedText(percent: number, took: number): string {

@@ -1,16 +1,16 @@
 /** Creates a new cluster from a backup. The source cluster is left unchanged. */
+import { hookCluster } from '../../cluster/container-definition.js';
 import { imageTag } from '../../cluster/image-tag.js';
 import { loadSettings } from '../../cluster/load-settings.js';
 import { variableOf, type ClusterSettings } from '../../cluster/settings.js';
 import { clusterLabel, clusterTopology, hostPorts, volumeName } from '../../cluster/topology.js';
-import { hookCluster } from '../../cluster/container-definition.js';
 import { currentArchive, readArchives, type Archive } from '../lib/archives.js';
 import { changeRecord, forgetRecord, forgetSettings, rememberSettings } from '../lib/deploy-record.js';
 import { dockerAnswer } from '../lib/docker-command.js';
 import { UserError } from '../lib/errors.js';
 import { isFree, listed } from '../lib/guards.js';
-import type { RecoveryTarget } from '../lib/recovery-target.js';
 import { programDirectory, projectDirectory } from '../lib/paths.js';
+import type { RecoveryTarget } from '../lib/recovery-target.js';
 import type { Report } from '../lib/report.js';
 import { $, outcomeOf } from '../lib/shell.js';
 import { momentText } from '../status/backup-lines.js';
@@ -70,7 +70,7 @@ export async function prepareRestore(
   const variables = { PGRAFT_PREFIX: as, ...Object.fromEntries(given) };
   Object.assign(process.env, variables);
   const wanted = loadSettings(projectDirectory, { ...process.env, ...ports.variables });
-  lendKeys(archive, wanted);
+  reuseS3Keys(archive, wanted);
   const image = imageTag(programDirectory, settings.packages, settings.postgresRelease);
   const { server } = hookCluster(settings, image);
   await buildImage(server, { $, report });
@@ -94,7 +94,7 @@ export async function prepareRestore(
 }
 
 /** The new cluster backs up to the same bucket, and the user may not have its keys at hand. */
-function lendKeys({ s3 }: Archive, { backup }: ClusterSettings): void {
+function reuseS3Keys({ s3 }: Archive, { backup }: ClusterSettings): void {
   if (s3 === undefined || backup?.s3?.bucket !== s3.bucket || backup.s3.endpoint !== s3.endpoint) return;
   process.env['PGRAFT_S3_KEY'] ||= s3.key;
   process.env['PGRAFT_S3_SECRET'] ||= s3.secret;
@@ -128,22 +128,22 @@ async function expectInRange(live: Live, moment: RecoveryTarget, report: Report)
   const gaps = (await readBackups(live.sql, primary.endpoint, limit))?.gaps ?? [];
   const ranges = restorableRanges({ made, gaps, archivedAt: Date.now() });
   if (ranges.some(({ from, to }) => moment.at >= from && moment.at <= to)) return;
-  const told = ranges.map(({ from, to }) => `from ${momentText(from)} to ${momentText(to)}`).join(', and ');
+  const available = ranges.map(({ from, to }) => `from ${momentText(from)} to ${momentText(to)}`).join(', and ');
   throw new UserError(
-    `--to ${momentText(moment.at)}: the backups do not have that moment; they have ${told || 'none yet'}`,
+    `--to ${momentText(moment.at)}: the backups do not have that moment; they have ${available || 'none yet'}`,
   );
 }
 
 /** Finds ports for the new cluster, because the source cluster keeps the declared ones. */
 async function freePorts(settings: ClusterSettings) {
   const { postgresPort, raftPort, healthPort, pooler, exporter, bindAddress } = settings;
-  for (let away = 100; away <= 2000; away += 100) {
+  for (let offset = 100; offset <= 2000; offset += 100) {
     const moved = {
-      postgresPort: postgresPort + away,
-      raftPort: raftPort + away,
-      ...(healthPort !== undefined && { healthPort: healthPort + away }),
-      ...(pooler?.port !== undefined && { pooler: { ...pooler, port: pooler.port + away } }),
-      ...(exporter?.port !== undefined && { exporter: { port: exporter.port + away } }),
+      postgresPort: postgresPort + offset,
+      raftPort: raftPort + offset,
+      ...(healthPort !== undefined && { healthPort: healthPort + offset }),
+      ...(pooler?.port !== undefined && { pooler: { ...pooler, port: pooler.port + offset } }),
+      ...(exporter?.port !== undefined && { exporter: { port: exporter.port + offset } }),
     };
     const wanted = hostPorts(clusterTopology({ ...settings, ...moved }));
     const free = await Promise.all(wanted.map(async ({ port }) => isFree(port, bindAddress)));

@@ -2,9 +2,9 @@
 import type { limitChanges, LimitChange } from '../../cluster/postgres-settings.js';
 import { rollOrder } from '../../cluster/roll-order.js';
 import { UserError } from '../lib/errors.js';
+import type { Container } from '../status/docker.js';
 import { problemsOfMembers, votersOf } from '../status/health.js';
 import { findNode, primaryOf, type ClusterView, type NodeView } from '../status/view.js';
-import type { Container } from '../status/docker.js';
 
 /**
  * Whether a lowered limit has to reach the primary before the standbys.
@@ -13,10 +13,10 @@ import type { Container } from '../status/docker.js';
  */
 export function isPrimaryFirst({ lowered, raised, primaryFirst, conflict }: ReturnType<typeof limitChanges>): boolean {
   if (!conflict) return primaryFirst;
-  const told = (some: readonly LimitChange[]) =>
+  const describe = (some: readonly LimitChange[]) =>
     some.map(({ name, from, to }) => `${name} ${from} -> ${to}`).join(', ');
   throw new UserError(
-    `${told(raised)} is raised, which must reach the standbys first, and ${told(lowered)} is lowered, which must reach the ` +
+    `${describe(raised)} is raised, which must reach the standbys first, and ${describe(lowered)} is lowered, which must reach the ` +
       'primary first; nothing was replaced: make the two changes in two deploys',
   );
 }
@@ -48,7 +48,7 @@ export function predecessors(
 }
 
 /** Why the container of member `id` must keep running; undefined when it can be stopped. */
-export function whyKeep(view: ClusterView, id: number): string | undefined {
+export function whyNotStoppable(view: ClusterView, id: number): string | undefined {
   const node = findNode(view, id);
   // stopping a server that does not serve costs nothing
   if (node === undefined || !serves(node)) return undefined;

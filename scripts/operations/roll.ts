@@ -16,7 +16,7 @@ import { isMember, whyRollingIsDone, whyUnreachable } from './departure.js';
 import { spareStandby } from './hold-clients.js';
 import { runNodeCommand } from './node-commands.js';
 import { endPause, pauseFailover } from './pause.js';
-import { isPrimaryFirst, otherMembers, outdatedMembers, predecessors, whyKeep } from './roll-plan.js';
+import { isPrimaryFirst, otherMembers, outdatedMembers, predecessors, whyNotStoppable } from './roll-plan.js';
 import { switchover } from './switchover.js';
 
 const deadlines = {
@@ -24,8 +24,8 @@ const deadlines = {
   lock: 6 * 3_600_000,
   idle: 60_000,
   healthy: 120_000,
-  look: 2_000,
-  // of the lock: until the container is let go, and from then until the new one answers
+  query: 2_000,
+  // how long the lock is held: until the container may stop, and from then until the new one answers
   leaving: 300_000,
   replaced: 240_000,
 };
@@ -34,12 +34,12 @@ const fix = 'it was not replaced and goes on; fix that (npm run status tells mor
 const orderRemedy =
   'it was not replaced and goes on: deploy all servers at once, without -target and with the default -parallelism';
 
-function nobodyWrites(view: ClusterView): string {
+function noPrimaryText(view: ClusterView): string {
   return `no server accepts writes (${whyNoPrimary(view)})`;
 }
 
 /** @throws UserError when the container must not be replaced; it keeps running unchanged */
-export async function letRoll(input: InputOf<'roll'>, tools: DepartureTools): Promise<void> {
+export async function prepareReplacement(input: InputOf<'roll'>, tools: DepartureTools): Promise<void> {
   const { report, lock, live } = tools;
   const { node: id, container } = input;
   const done = await whyDone(input, tools);
@@ -54,7 +54,7 @@ export async function letRoll(input: InputOf<'roll'>, tools: DepartureTools): Pr
       `${container} cannot be replaced: the superuser password is not known; run npm start, then deploy again`,
     );
   }
-  const run = new Run(input, tools);
+  const run = new Replacement(input, tools);
   const gone = await report.step(`${container} holds the rolling-update lock`, async (progress) =>
     run.awaitLock(progress),
   );
@@ -63,7 +63,7 @@ export async function letRoll(input: InputOf<'roll'>, tools: DepartureTools): Pr
     return;
   }
   try {
-    await run.letGo();
+    await run.prepareToStop();
     lock.update(id, { what: 'is replaced', limit: deadlines.replaced });
   } catch (error) {
     // stops the rolling update for the other servers too
@@ -79,9 +79,9 @@ async function whyDone(input: InputOf<'roll'>, { live, cluster }: DepartureTools
   return whyRollingIsDone(input, { containerExists, member: isMember(view, input.node, live.secrets?.formed) });
 }
 
-class Run {
+class Replacement {
   readonly #look: () => Promise<ClusterView | undefined>;
-  /** Hears whether nobody has the lock. */
+  /** Returns true once the lock has been free for too long. */
   readonly #idleLasts: (holds: boolean) => boolean;
 
   constructor(
@@ -99,11 +99,11 @@ class Run {
     return waitUntil('the rolling-update lock', probe, { deadline: deadlines.lock, every: 300, fix, clock, progress });
   }
 
-  async letGo(): Promise<void> {
+  async prepareToStop(): Promise<void> {
     const { report, live, pause } = this.tools;
     const { node: id, container } = this.input;
     const view = await report.step(`${container} can be spared`, async (progress) =>
-      waitUntil(`the others to be healthy, before ${container} goes`, async () => this.#spared(), {
+      waitUntil(`the others to be healthy, before ${container} goes`, async () => this.#canStop(), {
         deadline: deadlines.healthy,
         fix,
         clock: live.clock,
@@ -137,7 +137,8 @@ class Run {
     if (this.#isDone(view, containers)) return found(true);
     const first = await this.#first(view, containers);
     if (first.length > 0) return this.#idle(`${first.join(', ')} first`, orderRemedy);
-    if (primaryOf(view) === undefined && whyKeep(view, id) !== undefined) return this.#idle(nobodyWrites(view), fix);
+    if (primaryOf(view) === undefined && whyNotStoppable(view, id) !== undefined)
+      return this.#idle(noPrimaryText(view), fix);
     const other = lock.take({ node: id, container, what: 'is about to be replaced' }, deadlines.leaving);
     if (other !== undefined && other.node !== id) return this.#busy(describeHolder(other, container, now()));
     await endPause(live, view, pause);
@@ -163,7 +164,7 @@ class Run {
     return notYet(seen);
   }
 
-  /** Nobody has the lock, and this server must not take it: for a while that is in order. */
+  /** The lock is free, but this server must not take it yet. Fails if that lasts. */
   #idle(seen: string, remedy: string): ProbeResult<never> {
     if (!this.#idleLasts(true)) return notYet(seen);
     throw new UserError(
@@ -171,9 +172,9 @@ class Run {
     );
   }
 
-  async #spared(): Promise<ProbeResult<ClusterView>> {
+  async #canStop(): Promise<ProbeResult<ClusterView>> {
     const view = existing(await this.#look(), this.tools.cluster.prefix);
-    const reason = whyKeep(view, this.input.node);
+    const reason = whyNotStoppable(view, this.input.node);
     return reason === undefined ? found(view) : notYetIn(view, reason, otherMembers(view, this.input.node));
   }
 
@@ -183,7 +184,7 @@ class Run {
     const endpoint = primaryOf(view)?.endpoint;
     if (live.sql === undefined || endpoint === undefined) return false;
     const text = 'select name, setting from pg_settings where name = any ($1)';
-    const rows = await live.sql.query(endpoint, text, { values: [standbyLimits], deadline: deadlines.look });
+    const rows = await live.sql.query(endpoint, text, { values: [standbyLimits], deadline: deadlines.query });
     const changes = rows.map((row) => {
       const name = String(row['name']);
       return { name, from: String(row['setting']), to: cluster.limits[name] };

@@ -8,10 +8,10 @@
  * key, all servers still challenge with the old one. Once they hold a former key, all servers know both.
  */
 import { createHmac } from 'node:crypto';
+import { noCancellation, orInterrupted, stoppableClock } from '../lib/cancellation.js';
 import { InterruptedError, messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { generateRaftKey, raftKeys, type Secrets } from '../lib/secrets.js';
-import { noCancellation, orInterrupted, stoppableClock } from '../lib/cancellation.js';
 import { found, notYet, waitUntil } from '../lib/wait.js';
 import type { Live } from '../status/open.js';
 import { readExistingCluster } from '../status/read.js';
@@ -48,16 +48,16 @@ export function fingerprintOf(key: string): string {
  */
 export async function rotateKey(live: Live, options: RotateOptions): Promise<{ fingerprint: string }> {
   const { end = noCancellation.end } = options;
-  const run = new Run({ ...live, clock: stoppableClock(live.clock, end) }, options, end);
+  const run = new Rotation({ ...live, clock: stoppableClock(live.clock, end) }, options, end);
   try {
     return await orInterrupted(end, run.perform());
   } catch (error) {
     if (!(error instanceof InterruptedError)) throw error;
-    throw new InterruptedError(error.signal, `interrupted: ${run.standing()}`);
+    throw new InterruptedError(error.signal, `interrupted: ${run.describeKeys()}`);
   }
 }
 
-class Run {
+class Rotation {
   #secrets: Secrets | undefined;
 
   constructor(
@@ -84,7 +84,7 @@ class Run {
   }
 
   /** Describes the state of the keys after an interruption. */
-  standing(): string {
+  describeKeys(): string {
     if (this.#secrets === undefined || raftKeys(this.#secrets).length === 1) return 'the key is as it was';
     return 'the servers go on with both keys; npm run rotate-key goes on from here';
   }
@@ -97,7 +97,7 @@ class Run {
     }
     const view = await readExistingCluster(this.live);
     const nodes = serversOf(view);
-    const held = await this.#look(nodes).catch((error: unknown) => {
+    const held = await this.#fingerprints(nodes).catch((error: unknown) => {
       throw new UserError(`${messageOf(error)}; nothing was changed; see npm run status`);
     });
     const known = raftKeys(secrets).map(fingerprintOf);
@@ -105,7 +105,7 @@ class Run {
     const members = secrets.members.length > 0 ? secrets.members : view.members.map(({ id }) => id);
     this.#secrets = { ...secrets, formed: true, members };
     // drop a second key that is not on record; this is safe because every server challenges with the first
-    if (known.length === 1 && held.some((keys) => keys.length > 1)) await this.#give(nodes, [secrets.raft_key]);
+    if (known.length === 1 && held.some((keys) => keys.length > 1)) await this.#sendKeys(nodes, [secrets.raft_key]);
     return { nodes, secrets: this.#secrets };
   }
 
@@ -116,7 +116,7 @@ class Run {
     const next = before.next_raft_key ?? generate();
     this.#save({ ...before, next_raft_key: next });
     await report.step(`2. Every server accepts the new key ${fingerprintOf(next)} too`, async (progress) =>
-      this.#give(nodes, [former, next], progress),
+      this.#sendKeys(nodes, [former, next], progress),
     );
     const both = { ...before, raft_key: next, next_raft_key: undefined, former_raft_key: former };
     return this.#finish(nodes, this.#save(both));
@@ -128,16 +128,20 @@ class Run {
     const keys = raftKeys(both);
     const [key = '', former = ''] = keys;
     await report.step(`3. Every server uses the key ${fingerprintOf(key)}`, async (progress) =>
-      this.#give(nodes, keys, progress),
+      this.#sendKeys(nodes, keys, progress),
     );
     await report.step(`4. No server accepts the key ${fingerprintOf(former)} any more`, async (progress) =>
-      this.#give(nodes, [key], progress),
+      this.#sendKeys(nodes, [key], progress),
     );
     return this.#save({ ...both, former_raft_key: undefined });
   }
 
   /** Sends `keys` to all servers and waits until they report them. */
-  async #give(nodes: readonly NodeView[], keys: readonly string[], progress?: (line: string) => void): Promise<void> {
+  async #sendKeys(
+    nodes: readonly NodeView[],
+    keys: readonly string[],
+    progress?: (line: string) => void,
+  ): Promise<void> {
     this.end.throwIfAborted();
     const { docker, clock } = this.live;
     const input = keys.map((key) => `${key}\n`).join('');
@@ -146,7 +150,7 @@ class Run {
     );
     const wanted = keys.map(fingerprintOf).join(', ');
     const taken = async () => {
-      const held = await this.#look(nodes);
+      const held = await this.#fingerprints(nodes);
       const late = nodes.filter((_, index) => held[index]?.join(', ') !== wanted).map(({ container }) => container);
       return late.length === 0 ? found(true) : notYet(`${late.join(', ')} has not taken it`);
     };
@@ -155,7 +159,7 @@ class Run {
   }
 
   /** The key fingerprints of each server. */
-  async #look(nodes: readonly NodeView[]): Promise<string[][]> {
+  async #fingerprints(nodes: readonly NodeView[]): Promise<string[][]> {
     return Promise.all(nodes.map(async (node) => this.#ask(node)));
   }
 

@@ -9,7 +9,7 @@ import type { Live } from '../status/open.js';
 import { openWatch } from '../status/read.js';
 import { sessionOptions } from '../status/sql.js';
 import { leaderOf, type ClusterView, type NodeView } from '../status/view.js';
-import { isAlone, wholeVoters, type Leader, type Position, type Survey, type Surveyed } from './recover-plan.js';
+import { intactVoters, isAlone, type Leader, type Position, type Survey, type Surveyed } from './recover-plan.js';
 
 // `psql` includes the time that docker needs to start a process in the container
 const deadlines = { psql: 10_000, state: 5_000, position: 60_000, election: 30_000, promotion: 60_000 };
@@ -31,29 +31,29 @@ export async function survey(live: Live, first: ClusterView): Promise<Survey> {
   const remembered = live.secrets?.members ?? [];
   const votersIn = (view: ClusterView) =>
     view.members.length === 0 && remembered.length > 0 ? remembered : votersOf(view);
-  const limit = timeToGive(servers, votersIn(first), serving ?? leaderIn(first));
+  const limit = timeToWait(servers, votersIn(first), serving ?? leaderIn(first));
   // after a wait, the first view is stale
-  const view = limit === 0 ? first : await awaitBetter(live, first, limit);
+  const view = limit === 0 ? first : await awaitPrimary(live, first, limit);
   const members = view.members.map(({ id }) => id);
-  return { voters: votersIn(view), members, leader: serving ?? leaderIn(view), gaveTime: limit > 0, servers };
+  return { voters: votersIn(view), members, leader: serving ?? leaderIn(view), waited: limit > 0, servers };
 }
 
 /** A server that accepts writes is the leader, even if we cannot reach its port. */
 async function findServing({ docker }: Live, servers: readonly Surveyed[]): Promise<Leader | undefined> {
   const running = servers.filter(({ status }) => status === 'running').map(({ container }) => container);
-  const [serving] = await whoAcceptsWrites(docker, running);
+  const [serving] = await writableContainers(docker, running);
   const server = servers.find(({ container }) => container === serving);
   return server && { id: server.id, writable: true };
 }
 
 /** Milliseconds to wait for an intact majority's election or the only voter's promotion; 0 if neither is due. */
-function timeToGive(servers: readonly Surveyed[], voters: readonly number[], leader: Leader | undefined): number {
+function timeToWait(servers: readonly Surveyed[], voters: readonly number[], leader: Leader | undefined): number {
   if (leader !== undefined) return isAlone(voters, leader) && !leader.writable ? deadlines.promotion : 0;
-  return wholeVoters({ voters, servers }).length >= majority(voters.length) ? deadlines.election : 0;
+  return intactVoters({ voters, servers }).length >= majority(voters.length) ? deadlines.election : 0;
 }
 
 /** The cluster as soon as its leader accepts writes, or as it is after `limit`. */
-async function awaitBetter({ clock, ...live }: Live, first: ClusterView, limit: number): Promise<ClusterView> {
+async function awaitPrimary({ clock, ...live }: Live, first: ClusterView, limit: number): Promise<ClusterView> {
   const until = clock.now() + limit;
   const look = openWatch(live, clock);
   let view = first;
@@ -75,11 +75,11 @@ async function surveyOne({ docker, prefix }: Live, node: NodeView, volumes: read
   const volume = volumes.find((candidate) => candidate === volumeName(prefix, id));
   const surveyed = { id, name, container, status, volume };
   if (status !== 'running') return { ...surveyed, found: undefined };
-  const [answer, told] = await Promise.all([
+  const [answer, outcome] = await Promise.all([
     askState(docker, container, deadlines.state),
     docker.exec(container, ['pgraft-node', 'position'], { deadline: deadlines.position }),
   ]);
-  const position = told.ok ? readPosition(told.stdout) : undefined;
+  const position = outcome.ok ? readPosition(outcome.stdout) : undefined;
   const found = answer.asked && position !== undefined ? { state: answer.state, position } : undefined;
   return { ...surveyed, found };
 }
@@ -89,7 +89,7 @@ export function readPosition(text: string): Position | undefined {
   const result = schema.safeParse(Object.fromEntries(text.split('\n').map((line) => line.split('='))));
   if (!result.success) return undefined;
   const { data, term, lsn, raft_term: raftTerm, witness_term: old, witness_lsn: end } = result.data;
-  return { data, term, lsn, raftTerm, witness: end === '' ? undefined : { term: old, lsn: end } };
+  return { data, term, lsn, raftTerm, lastKnown: end === '' ? undefined : { term: old, lsn: end } };
 }
 
 /**
@@ -98,7 +98,7 @@ export function readPosition(text: string): Position | undefined {
  *
  * @throws UserError when Docker does not answer
  */
-async function whoAcceptsWrites(docker: Docker, containers: readonly string[]): Promise<string[]> {
+async function writableContainers(docker: Docker, containers: readonly string[]): Promise<string[]> {
   const query = 'select writable from pgraft_get_cluster_status()';
   const psql = ['psql', '--no-psqlrc', '--no-align', '--tuples-only', '--dbname=postgres', `--command=${query}`];
   const asked = containers.map(async (container) => {

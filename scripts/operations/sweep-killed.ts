@@ -14,7 +14,7 @@ import { withLive, type Live } from '../status/open.js';
 import { notYetIn } from '../status/outlook.js';
 import { readCluster } from '../status/read.js';
 import { isMember } from './departure.js';
-import { otherMembers, whyKeep } from './roll-plan.js';
+import { otherMembers, whyNotStoppable } from './roll-plan.js';
 
 const deadlines = { spared: 60_000, remove: 30_000 };
 
@@ -32,13 +32,13 @@ export async function sweepKilledDeploy(
   const { prefix } = settings;
   const {
     record = openDeployRecord(prefix),
-    spare = async (name: string) => withLive(settings, async (live) => letGo(name, live)),
+    stopContainer = async (name: string) => withLive(settings, async (live) => stopWhenSafe(name, live)),
   } = tools;
   await expectOwnStates(prefix);
-  const unmanaged = await containersUnknown(prefix, $);
+  const unmanaged = await unmanagedContainers(prefix, $);
   const leftovers = await leftoversOf(prefix, unmanaged, record, $);
   for (const { name, id } of leftovers) {
-    await spare(name);
+    await stopContainer(name);
     await remove({ name, id }, [], $);
   }
   // for a new cluster, the Guard hook creates the record
@@ -51,7 +51,7 @@ export async function sweepKilledDeploy(
 export interface SweepTools {
   readonly record?: DeployRecord;
   /** Resolves once the container is stopped. */
-  readonly spare?: (container: string) => Promise<void>;
+  readonly stopContainer?: (container: string) => Promise<void>;
 }
 
 /** Removes the leftovers without regard for availability, because the cluster is being destroyed. */
@@ -60,12 +60,12 @@ export async function sweepBeforeTeardown(
   $: Shell,
   record: DeployRecord = openDeployRecord(prefix),
 ): Promise<void> {
-  const leftovers = await leftoversOf(prefix, await containersUnknown(prefix, $), record, $);
+  const leftovers = await leftoversOf(prefix, await unmanagedContainers(prefix, $), record, $);
   for (const leftover of leftovers) await remove(leftover, ['--force'], $);
   record.forget();
 }
 
-async function containersUnknown(prefix: string, $: Shell): Promise<NamedObject[]> {
+async function unmanagedContainers(prefix: string, $: Shell): Promise<NamedObject[]> {
   return (await findUnmanaged(prefix, $)).filter(({ kind }) => kind === 'container');
 }
 
@@ -81,8 +81,8 @@ async function leftoversOf(
 ): Promise<NamedObject[]> {
   const before = record.read();
   if (before === undefined || isFirstDeployUnfinished(prefix)) return [];
-  const news = unmanaged.filter(({ id }) => !before.includes(id));
-  return news.length > 0 && (await hasOwnNetwork(prefix, $)) ? news : [];
+  const added = unmanaged.filter(({ id }) => !before.includes(id));
+  return added.length > 0 && (await hasOwnNetwork(prefix, $)) ? added : [];
 }
 
 function clusterState(prefix: string): string {
@@ -107,14 +107,14 @@ async function remove(
 }
 
 /** Stops a container once the others are healthy, as the Roll hook would. A leader switches over as it stops. */
-export async function letGo(container: string, live: Live): Promise<void> {
+export async function stopWhenSafe(container: string, live: Live): Promise<void> {
   const { containers } = await live.docker.objects(live.prefix);
   const server = containers.find((one) => one.container === container);
   if (server === undefined || ['created', 'exited', 'dead'].includes(server.status)) return;
   const spared = async () => {
     const view = await readCluster(live);
     if (view === undefined || !isMember(view, server.node, live.secrets?.formed)) return found(true);
-    const reason = whyKeep(view, server.node);
+    const reason = whyNotStoppable(view, server.node);
     return reason === undefined ? found(true) : notYetIn(view, reason, otherMembers(view, server.node));
   };
   if (server.status === 'paused')

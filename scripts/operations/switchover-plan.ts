@@ -7,7 +7,7 @@ import { problemOf, quorumOf, votersOf } from '../status/health.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type NodeView } from '../status/view.js';
 
 /** The maximum lag of a candidate in bytes; equals PGRAFT_MOST_TRANSFER_LAG of the extension. */
-const mostLag = 16 * 1024 * 1024;
+const maximumLag = 16 * 1024 * 1024;
 
 export interface SwitchoverPlan {
   readonly from: NodeView;
@@ -29,21 +29,21 @@ export function planSwitchover(view: ClusterView, to?: NodeView): SwitchoverPlan
     );
   }
   const from = primaryOf(view);
-  if (from === undefined) throw new UserError(`${whyNobodyLeads(view)}; ${unchanged}`);
-  const obstacle = pauseObstacle(from) ?? (to === undefined ? nobody(view, from) : obstacleOf(view, from, to));
+  if (from === undefined) throw new UserError(`${noPrimaryText(view)}; ${unchanged}`);
+  const obstacle = pauseObstacle(from) ?? (to === undefined ? whyNoCandidate(view, from) : obstacleOf(view, from, to));
   const reason = obstacle ?? majorityObstacle(view, from);
   if (reason !== undefined) throw new UserError(`${reason}; ${unchanged}`);
-  return { from, to, others: serversBut(view, from) };
+  return { from, to, others: serversExcept(view, from) };
 }
 
-function serversBut({ nodes }: ClusterView, { id }: NodeView): NodeView[] {
+function serversExcept({ nodes }: ClusterView, { id }: NodeView): NodeView[] {
   return nodes.filter((node) => node.id !== id);
 }
 
-function whyNobodyLeads(view: ClusterView): string {
+function noPrimaryText(view: ClusterView): string {
   const { up, needed } = quorumOf(view);
-  const said = whyNoPrimary(view);
-  return up < needed ? `no majority: ${said}` : `no server accepts writes, and so none can hand over: ${said}`;
+  const reason = whyNoPrimary(view);
+  return up < needed ? `no majority: ${reason}` : `no server accepts writes, and so none can hand over: ${reason}`;
 }
 
 function pauseObstacle({ raft }: NodeView): string | undefined {
@@ -57,31 +57,31 @@ function pauseObstacle({ raft }: NodeView): string | undefined {
 /** Why `node` cannot take over from `from`; undefined when it can. */
 function obstacleOf(view: ClusterView, from: NodeView, node: NodeView): string | undefined {
   if (node.id === from.id) {
-    const others = serversBut(view, from).map(({ name }) => name);
+    const others = serversExcept(view, from).map(({ name }) => name);
     return `${node.container} is the primary already; choose one of ${others.join(', ')}`;
   }
   const problem = problemOf(view, node.id);
   if (problem !== undefined) return `${problem}; so it cannot take over: ${otherChoice(view, from)}`;
   const lag = streamOf(from, node)?.flushLagBytes ?? 0;
-  if (lag <= mostLag) return undefined;
+  if (lag <= maximumLag) return undefined;
   return (
-    `${node.container} lags ${sizeText(lag)} behind ${from.container}, more than ${sizeText(mostLag)}, and cannot take over: ` +
+    `${node.container} lags ${sizeText(lag)} behind ${from.container}, more than ${sizeText(maximumLag)}, and cannot take over: ` +
     `wait until it has caught up (npm run status -- --watch), or ${otherChoice(view, from)}`
   );
 }
 
 function otherChoice(view: ClusterView, from: NodeView): string {
-  const ready = serversBut(view, from).filter((node) => canTakeOver(view, from, node));
+  const ready = serversExcept(view, from).filter((node) => canTakeOver(view, from, node));
   return ready.length === 0 ? 'no other server can, either' : `choose ${ready.map(({ name }) => name).join(' or ')}`;
 }
 
 function canTakeOver(view: ClusterView, from: NodeView, node: NodeView): boolean {
-  return problemOf(view, node.id) === undefined && (streamOf(from, node)?.flushLagBytes ?? 0) <= mostLag;
+  return problemOf(view, node.id) === undefined && (streamOf(from, node)?.flushLagBytes ?? 0) <= maximumLag;
 }
 
 /** The reason for each standby when none can take over; undefined when one can. */
-function nobody(view: ClusterView, from: NodeView): string | undefined {
-  const others = serversBut(view, from);
+function whyNoCandidate(view: ClusterView, from: NodeView): string | undefined {
+  const others = serversExcept(view, from);
   if (others.some((node) => canTakeOver(view, from, node))) return undefined;
   const reasons = others.map(
     (node) =>

@@ -66,7 +66,7 @@ async function tryOnce(args: readonly string[], input: string, $: Shell): Promis
  * Sends the reloadable settings early to servers that refuse logins, because their current settings may be the cause.
  * The other servers get them after the rolling update, since the settings may need the new image.
  */
-export async function letClientsIn(
+export async function repairLogins(
   { prefix, reloadable }: HookCluster,
   { docker, report }: Pick<TrialTools, 'docker' | 'report'>,
 ): Promise<void> {

@@ -2,9 +2,9 @@
 import { imageTag } from '../../cluster/image-tag.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
 import { baseImage } from '../../setup/docker.mjs';
+import { rememberSettings } from '../lib/deploy-record.js';
 import { UserError } from '../lib/errors.js';
 import { programDirectory } from '../lib/paths.js';
-import { rememberSettings } from '../lib/deploy-record.js';
 import { outcomeOf, required, type Shell } from '../lib/shell.js';
 
 export interface Releases {
@@ -14,19 +14,19 @@ export interface Releases {
   readonly newest: string;
 }
 
-const limits = { inspect: 30_000, look: 120_000 };
+const limits = { inspect: 30_000, lookup: 120_000 };
 const variable = 'PGRAFT_POSTGRES_RELEASE';
 /** Without --error-on, a failed index download is only a warning, and the installed release looks like the newest. */
 const lookUp = 'apt-get update --quiet=2 --error-on=any >&2 && apt-cache policy postgresql-17';
 
 /** @throws UserError when Debian's package index cannot be read */
 export async function findReleases(settings: ClusterSettings, $: Shell): Promise<Releases> {
-  const image = await imageToLookFrom(settings, $);
+  const image = await imageForLookup(settings, $);
   // as root, since apt writes its lists
   const run = ['run', '--rm', '--pull', 'never', '--user', 'root', '--entrypoint', 'sh', image, '-c', lookUp];
-  const looked = await $({ timeout: limits.look, input: '' })`docker ${run}`;
+  const output = await $({ timeout: limits.lookup, input: '' })`docker ${run}`;
   const fix = "see that containers reach Debian's packages, as a build of the image has to; nothing was changed";
-  const policy = required(outcomeOf(looked, 'apt-get update', limits.look), 'looking for the newest release', fix);
+  const policy = required(outcomeOf(output, 'apt-get update', limits.lookup), 'looking for the newest release', fix);
   const { installed, newest } = readPolicy(policy);
   if (newest === undefined) throw new UserError(`Debian's packages have no PostgreSQL 17; ${fix}`);
   return { installed, newest };
@@ -39,7 +39,7 @@ export function readPolicy(text: string): { installed: string | undefined; newes
 }
 
 /** The image of these settings, or its base image if it is not built yet. */
-async function imageToLookFrom({ packages, postgresRelease }: ClusterSettings, $: Shell): Promise<string> {
+async function imageForLookup({ packages, postgresRelease }: ClusterSettings, $: Shell): Promise<string> {
   const built = imageTag(programDirectory, packages, postgresRelease);
   const quick = $({ timeout: limits.inspect, input: '' });
   for (const image of [built, baseImage]) {
@@ -51,7 +51,7 @@ async function imageToLookFrom({ packages, postgresRelease }: ClusterSettings, $
 }
 
 /** Makes the next deploy build an image with `release`. @throws UserError when a variable overrides the release */
-export function askFor(release: string, prefix: string): void {
+export function requestRelease(release: string, prefix: string): void {
   const given = process.env[variable];
   if (given !== undefined && given !== '') {
     throw new UserError(

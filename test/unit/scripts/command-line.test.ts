@@ -1,4 +1,4 @@
-/** What a user sees who gives a command wrong arguments: one row each. Nothing is asked of Docker, nothing is set up before. */
+/** The error for each wrong argument, one row each. These tests need neither Docker nor any set-up. */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -8,7 +8,7 @@ const long = 'x'.repeat(3000);
 const cutOff = `${'x'.repeat(63)}…`;
 const server = 'give the name of a server (replica1), its container or its id';
 
-/** The command, its arguments, what is said about them. */
+/** The command, its arguments and the expected error. */
 const rows: readonly [command: string, args: readonly string[], says: string][] = [
   ['start', ['--bogus'], 'npm start takes no argument, and was given "--bogus"'],
   ['start', [''], 'npm start takes no argument, and was given ""'],
@@ -53,7 +53,7 @@ const rows: readonly [command: string, args: readonly string[], says: string][] 
   ['pgraft_cluster', ['start', '--bogus'], 'npm start takes no argument, and was given "--bogus"'],
 ];
 
-/** Where they are, as package.json has it. */
+/** The commands as package.json defines them. */
 const programs: Readonly<Record<string, readonly string[]>> = {
   start: ['start.mjs'],
   pgraft_cluster: ['pgraft_cluster.mjs'],
@@ -62,7 +62,7 @@ const programs: Readonly<Record<string, readonly string[]>> = {
   fuzz: ['--import', 'tsx', 'test/fuzz/run.ts'],
 };
 
-/** Docker, were it asked, would say something else. */
+/** A command that reached Docker would fail with a different error. */
 const env = { ...process.env, DOCKER_HOST: 'unix:///nowhere/docker.sock', NO_COLOR: '1' };
 
 async function run(
@@ -101,12 +101,12 @@ describe('a wrong argument is one line and exit status 1:', () => {
 });
 
 describe('an option that was typed before --, which npm keeps for itself,', () => {
-  it('counts all the same', async () => {
+  it('still takes effect', async () => {
     const kept = { npm_lifecycle_event: 'status', npm_config_json: 'true', npm_config_watch: 'true' };
     expect((await run('status', [], kept)).output).toContain('--json and --watch exclude each other');
   });
 
-  it('is missed aloud where its value is lost', async () => {
+  it('is reported when its value is lost', async () => {
     const kept = { npm_lifecycle_event: 'logs', npm_config_tail: 'true' };
     expect((await run('logs', ['3'], kept)).output).toContain('write npm run logs -- --tail');
   });
@@ -119,7 +119,7 @@ describe('an option that was typed before --, which npm keeps for itself,', () =
     },
   );
 
-  it('is missed aloud in a script of another name, too', async () => {
+  it('is also reported in a script of another name', async () => {
     const script = { npm_lifecycle_event: 'db:switch', npm_lifecycle_script: 'pgraft-cluster switchover' };
     const { output } = await run('switchover', [], { ...script, npm_config_dry_run: 'true' });
     expect(output).toContain("unknown option '--dry-run'");
@@ -128,12 +128,12 @@ describe('an option that was typed before --, which npm keeps for itself,', () =
   it.each([
     ['--dry-run', { npm_config_dry_run: 'true' }],
     ['--nodes', { npm_config_nodes: '5' }],
-  ])('is missed aloud by npm start: %s', async (option, kept) => {
+  ])('is reported by npm start: %s', async (option, kept) => {
     const { output } = await run('start', [], { npm_lifecycle_event: 'start', ...kept });
     expect(output).toContain(`npm start takes no argument, and was given "${option}"`);
   });
 
-  it('of another command that runs this one means nothing here', async () => {
+  it('is ignored when it belongs to a command that runs this one', async () => {
     const kept = { npm_lifecycle_event: 'start', npm_config_json: 'true' };
     expect((await run('status', ['--watch', 'x'], kept)).output).toContain('too many arguments');
   });

@@ -1,16 +1,16 @@
-/** A whole cluster played in memory: what `pgraft-node` and PostgreSQL would answer while it is brought up. */
-import { failed, fakeClock, fakeDocker, ok, state, stateLines, container } from './fakes.js';
-import type { NodeState } from '../../../scripts/status/node-state.js';
+/** An in-memory cluster that answers as `pgraft-node` and PostgreSQL do during a bootstrap. */
+import type { Outcome } from '../../../scripts/lib/shell.js';
 import type { Docker, Endpoint } from '../../../scripts/status/docker.js';
+import type { NodeState } from '../../../scripts/status/node-state.js';
 import type { Live } from '../../../scripts/status/open.js';
 import type { Sql, SqlRow } from '../../../scripts/status/sql.js';
-import type { Outcome } from '../../../scripts/lib/shell.js';
+import { container, failed, fakeClock, fakeDocker, ok, state, stateLines } from './fakes.js';
 
 export interface FakeNode {
   state: NodeState;
   /** Accepts connections. */
   up: boolean;
-  /** What a command of pgraft-node fails with, by command. */
+  /** The error of each pgraft-node command that is to fail. */
   readonly broken: Record<string, string>;
   /** Does not answer `pgraft-node state`. */
   deaf?: string;
@@ -22,7 +22,7 @@ export interface FakeCluster {
   readonly nodes: FakeNode[];
   /** Commands of pgraft-node in the order they came, `state` left out: "replica1 configure". */
   readonly orders: string[];
-  /** What was handed over on standard input, by node. */
+  /** The standard input that each node received. */
   readonly inputs: Map<string, string>;
   passwords: string[];
 }
@@ -50,9 +50,9 @@ export function fakeCluster(states: Partial<NodeState>[]): FakeCluster {
 }
 
 /**
- * That many members, as a command has them open. `answer` gives the rows of what the cluster itself does not know.
+ * A running cluster as a command sees it. `answer` supplies the rows for queries that the fake does not know.
  *
- * @returns also every statement, in the order they came
+ * @returns the cluster, and every statement in the order received
  */
 export function fakeLive(count: number, answer: (text: string, endpoint: Endpoint) => Awaitable<SqlRow[] | undefined>) {
   const member = { data: 'present', raft: 'present', formation: 'consumed', configured: 'yes' } as const;
@@ -90,7 +90,7 @@ function obey(node: FakeNode, command: string): Outcome {
   return ok();
 }
 
-/** Rows as the servers' functions give them, by what the statement reads from. */
+/** The rows that the servers' SQL functions return, chosen by the statement's text. */
 function answer(nodes: readonly FakeNode[], { port }: Endpoint, text: string): SqlRow[] {
   const id = port - 5431;
   if (nodes[id - 1]?.up !== true) throw new Error('connect ECONNREFUSED');

@@ -1,4 +1,4 @@
-/** A running group played in memory: servers that lead, follow, leave, join, and are replaced. */
+/** An in-memory Raft group whose servers lead, follow, and are added, removed or replaced. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { clusterTopology } from '../../../cluster/topology.js';
 import type { PauseNote } from '../../../scripts/lib/deploy-record.js';
@@ -6,7 +6,7 @@ import type { LockHolder, RollingUpdateLock } from '../../../scripts/lib/rolling
 import type { Container } from '../../../scripts/status/docker.js';
 import type { Live } from '../../../scripts/status/open.js';
 import type { SqlRow } from '../../../scripts/status/sql.js';
-import { container, fakeClock, failed, ok, state, stateLines } from './fakes.js';
+import { container, failed, fakeClock, ok, state, stateLines } from './fakes.js';
 
 export interface FakeServer {
   readonly id: number;
@@ -24,7 +24,7 @@ export class FakeGroup {
   readonly servers: FakeServer[];
   leader = 1;
   failoverEnabled = true;
-  /** What pgraft_add_node makes of a server: a spare where its caller did not wait for the end. */
+  /** The result of pgraft_add_node: a learner if its caller did not wait until the end. */
   addedAs: 'voter' | 'spare' = 'voter';
   limits: Record<string, number> = { max_connections: 100, max_worker_processes: 8 };
   /** What was done, in order: "remove 4", "transfer 1 -> 2", "add 4", "failover false", "replica1 lower". */
@@ -197,7 +197,7 @@ export class FakeGroup {
   }
 }
 
-/** What hooks are told of `nodes` servers, each declared as `definition`. */
+/** The hook input for `nodes` servers, each declared as `definition`. */
 export function declared(nodes: number, changes: Partial<HookCluster> = {}, definition = 'old'): HookCluster {
   const props = { nodes, prefix: 'pgraft', postgresPort: 5432, raftPort: 7001, bindAddress: '127.0.0.1' };
   const topology = clusterTopology(props);
@@ -208,7 +208,7 @@ export function declared(nodes: number, changes: Partial<HookCluster> = {}, defi
 
 export type FakeLock = RollingUpdateLock & { current: LockHolder | undefined; readonly log: string[] };
 
-/** The rolling-update lock in memory; `current` may be set to another's. */
+/** An in-memory rolling-update lock. Set `current` to simulate another holder. */
 export function fakeLock(): FakeLock {
   const log: string[] = [];
   return {

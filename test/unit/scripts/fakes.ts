@@ -1,4 +1,4 @@
-/** Stand-ins for time, Docker, SQL and the report, so that what the scripts do is tested without any of them. */
+/** Fakes of the clock, Docker, SQL and the report. */
 import type { Clock } from '../../../scripts/lib/clock.js';
 import type { Report } from '../../../scripts/lib/report.js';
 import type { Outcome } from '../../../scripts/lib/shell.js';
@@ -6,7 +6,7 @@ import type { ClusterObjects, Container, Docker } from '../../../scripts/status/
 import type { NodeState } from '../../../scripts/status/node-state.js';
 import type { ClusterView, NodeView } from '../../../scripts/status/view.js';
 
-/** A clock that moves only when somebody sleeps. */
+/** A clock that advances only during sleep(). */
 export function fakeClock(): Clock & { readonly slept: number[] } {
   let now = 1_000;
   const slept: number[] = [];
@@ -36,7 +36,7 @@ export function silentReport(): Report & { readonly titles: string[] } {
 export const ok = (stdout = ''): Outcome => ({ ok: true, stdout, problem: '' });
 export const failed = (problem: string): Outcome => ({ ok: false, stdout: '', problem });
 
-/** A state as an empty, unconfigured node gives it. */
+/** The state of an empty, unconfigured node. */
 export function state(changes: Partial<NodeState> = {}): NodeState {
   return {
     data: 'none',
@@ -75,7 +75,7 @@ export function container(node: number, changes: Partial<Container> = {}): Conta
   };
 }
 
-/** A Docker of given containers whose `exec` is played by `answer`. */
+/** A fake Docker with the given containers; `answer` implements `exec`. */
 export function fakeDocker(
   containers: readonly Container[],
   answer: (container: string, command: readonly string[], input: string) => Outcome,

@@ -12,7 +12,7 @@ describe('scripts/hooks/run.mjs', () => {
   let directory: string;
 
   beforeAll(() => {
-    // a project without packages: whatever has to be compiled cannot even be loaded in it
+    // a project without packages, in which no TypeScript hook can be loaded
     directory = mkdtempSync(join(tmpdir(), 'pgraft-hook-run-'));
     const kit = ['load.mjs', 'processes.mjs'].map((name) => join('scripts', 'lib', name));
     const setup = ['commands.mjs', 'directories.mjs', 'env-syntax.mjs', 'text-file.mjs'].map((name) =>
@@ -27,7 +27,7 @@ describe('scripts/hooks/run.mjs', () => {
     rmSync(directory, { recursive: true });
   });
 
-  /** Run a hook of `project` as a child of a process that calls itself `terraform <action>`, and says that `caller` is its number. */
+  /** Runs a hook of `project` under a process named `terraform <action>`, passing `caller` as its process id. */
   async function underTerraform(action: string, hook: string, project: string, caller = '$$') {
     const script = join(directory, action);
     writeFileSync(script, `'${process.execPath}' '${join(project, run)}' ${hook} ${caller}\nexit $?\n`);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeState } from '../../../../scripts/status/node-state.js';
 import { planBootstrap } from '../../../../scripts/operations/bootstrap-plan.js';
+import type { NodeState } from '../../../../scripts/status/node-state.js';
 import { container, state } from '../fakes.js';
 
 const nothing = { formed: false };
@@ -51,7 +51,7 @@ describe('planBootstrap, group not formed', () => {
       { initialize: false, clone: [] },
     ],
     ['all have data', [data, data, data], { initialize: false, clone: [] }],
-  ])('goes on when it was broken off after %s', (_, states, expected) => {
+  ])('resumes after an interruption following %s', (_, states, expected) => {
     expect(planBootstrap(nodes(...states), nothing)).toEqual({ kind: 'form', configure: [1, 2, 3], ...expected });
   });
 
@@ -94,7 +94,7 @@ describe('planBootstrap, group formed', () => {
     });
   });
 
-  it('finishes a copy that was broken off while the others formed the group', () => {
+  it('finishes a copy that was interrupted while the others formed the group', () => {
     expect(planBootstrap(nodes(member, member, token), nothing)).toEqual({
       kind: 'form',
       configure: [],
@@ -107,7 +107,7 @@ describe('planBootstrap, group formed', () => {
     expect(reason(planBootstrap(nodes({}, {}, {}), remembered))).toContain('all volumes were lost');
   });
 
-  it('hands the secrets to a member whose volume was lost, which copies its data by itself', () => {
+  it('sends the secrets to a member that lost its volume, which then clones by itself', () => {
     expect(planBootstrap(nodes(member, {}, member), remembered)).toEqual({
       kind: 'verify',
       configure: [2],
@@ -120,7 +120,7 @@ describe('planBootstrap, group formed', () => {
     });
   });
 
-  it('leaves a member alone whose data and Raft state do not belong together: it begins anew by itself', () => {
+  it('leaves a member with mismatched data and Raft state to reinitialize itself', () => {
     expect(planBootstrap(nodes(member, { ...member, incarnation: 'mismatch' }, member), remembered)).toEqual({
       kind: 'verify',
       configure: [],
@@ -128,7 +128,7 @@ describe('planBootstrap, group formed', () => {
     });
   });
 
-  it('hands the secrets to a newcomer, which copies the data by itself', () => {
+  it('sends the secrets to a new server, which then clones by itself', () => {
     expect(planBootstrap(nodes(member, member, member, {}), remembered)).toEqual({
       kind: 'verify',
       configure: [4],
@@ -145,9 +145,9 @@ describe('planBootstrap, any time', () => {
       'pgraft.election_timeout is bad',
     ],
   ])('stops when a server %s', (_, broken, cause) => {
-    const told = reason(planBootstrap(nodes(member, broken, member), remembered));
-    expect(told).toContain('pgraft-replica1 refuses to start');
-    expect(told).toContain(cause);
+    const systems = reason(planBootstrap(nodes(member, broken, member), remembered));
+    expect(systems).toContain('pgraft-replica1 refuses to start');
+    expect(systems).toContain(cause);
   });
 
   it('never initialises where a server has data or the group is known to have formed', () => {

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { clusterTopology } from '../../../../cluster/topology.js';
 import { generateSecrets, type Secrets } from '../../../../scripts/lib/secrets.js';
-import type { Docker } from '../../../../scripts/status/docker.js';
 import { bootstrap, type BootstrapTools } from '../../../../scripts/operations/bootstrap.js';
+import type { Docker } from '../../../../scripts/status/docker.js';
 import { fakeCluster, type FakeCluster, type FakeNode } from '../fake-cluster.js';
 import { fakeClock, silentReport } from '../fakes.js';
 
@@ -70,7 +70,7 @@ describe('bootstrap', () => {
     expect(cluster.passwords).toEqual([kept?.superuser_password]);
   });
 
-  it('hands the same secrets, the whole cluster and one token to every server, over standard input only', async () => {
+  it('sends the same secrets, member list and token to every server, over standard input only', async () => {
     const cluster = fakeCluster([{}, {}, {}]);
     await bootstrap(topology(3), tools(cluster));
 
@@ -91,7 +91,7 @@ describe('bootstrap', () => {
     expect(kept).toMatchObject({ formed: true, members: [1] });
   });
 
-  it('goes on with the secrets and the token of the run that was broken off', async () => {
+  it('reuses the secrets and the token of an interrupted run', async () => {
     kept = generateSecrets();
     const before = kept;
     const told = { configured: 'yes', formation: 'token' } as const;
@@ -118,7 +118,7 @@ describe('bootstrap', () => {
     expect(cluster.orders).toEqual(reloads(3));
   });
 
-  it('hands settings that a reload can take to every server, the first one alone', async () => {
+  it('sends reloadable settings to one server first, then to the others', async () => {
     kept = { ...generateSecrets(), formed: true, members: [1, 2, 3] };
     const cluster = fakeCluster([member, member, member]);
     await bootstrap(topology(3, "work_mem = '8MB'"), tools(cluster));
@@ -134,7 +134,7 @@ describe('bootstrap', () => {
     expect(refusing.orders).toEqual(['primary settings']);
   });
 
-  it('hands settings over before it waits for anybody: those that the servers have may be why nobody gets in', async () => {
+  it('sends settings before any wait, because the current ones may block logins', async () => {
     kept = { ...generateSecrets(), formed: true, members: [1, 2, 3] };
     const cluster = fakeCluster([member, member, member]);
     for (const node of cluster.nodes) node.up = false;
@@ -195,7 +195,7 @@ describe('bootstrap', () => {
     expect(waited).toBeLessThan(11_000);
   });
 
-  it('stops at once when a server refuses to start', async () => {
+  it('stops immediately when a server refuses to start', async () => {
     const cluster = fakeCluster([{}]);
     const clock = fakeClock();
     const refusing = afterInitialize(cluster, { phase: 'refused', message: 'no space left on device' });
@@ -206,7 +206,7 @@ describe('bootstrap', () => {
   });
 });
 
-/** The cluster's Docker, with node 1 down and in another state from when it was told to initialise. */
+/** The cluster's Docker, except that node 1 is down and in another state after the `initialize` command. */
 function afterInitialize({ docker, nodes }: FakeCluster, changes: Partial<FakeNode['state']>): Docker {
   const [first] = nodes;
   if (first === undefined) throw new Error('one server');

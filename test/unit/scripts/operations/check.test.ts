@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { generateSecrets, type Secrets } from '../../../../scripts/lib/secrets.js';
-import { checkNode, standing } from '../../../../scripts/operations/check.js';
-import type { ClusterView } from '../../../../scripts/status/view.js';
+import { checkNode, membershipOf } from '../../../../scripts/operations/check.js';
 import type { NodeState } from '../../../../scripts/status/node-state.js';
 import type { Sql } from '../../../../scripts/status/sql.js';
-import { fakePause, fakeLock } from '../fake-group.js';
+import type { ClusterView } from '../../../../scripts/status/view.js';
+import { fakeLock, fakePause } from '../fake-group.js';
 import {
   container,
   fakeClock,
@@ -20,15 +20,15 @@ import {
 const known = { formed: true, members: [1, 2, 3] };
 const member = state({ data: 'present', raft: 'present', formation: 'consumed', configured: 'yes', phase: 'running' });
 
-describe('standing', () => {
+describe('membershipOf', () => {
   it.each<[string, number, NodeState, typeof known, string]>([
     ['has its data', 2, member, known, 'member'],
     ['is empty before the group has formed', 2, state(), { formed: false, members: [] }, 'newcomer'],
-    ['was broken off in a bootstrap', 3, state({ formation: 'token' }), known, 'newcomer'],
+    ['was interrupted in a bootstrap', 3, state({ formation: 'token' }), known, 'newcomer'],
     ['is a member without data', 2, state(), known, 'lost'],
     ['is new to the group', 4, state(), known, 'newcomer'],
   ])('of a server that %s', (_, id, its, knowledge, expected) => {
-    expect(standing(id, its, knowledge)).toBe(expected);
+    expect(membershipOf(id, its, knowledge)).toBe(expected);
   });
 });
 
@@ -98,11 +98,11 @@ describe('checkNode', () => {
     await expect(check(member, [down])).rejects.toThrow(/for pgraft-replica1 to be healthy; last seen: .*ECONNREFUSED/);
   });
 
-  it('lets a newcomer be as soon as it answers', async () => {
+  it('accepts a new server as soon as it answers', async () => {
     expect(await check(state(), [undefined], { formed: false, members: [] })).toBe(1);
   });
 
-  it('tells a member whose volume was lost the secrets, never the token, and waits until it was added anew', async () => {
+  it('sends a member that lost its volume the secrets but no token, and waits until it is re-added', async () => {
     const absent = withNode(healthyView(3), 2, { postgres: { accepting: false, problem: 'cloning' } });
     expect(await check(state(), [healthyView(3), absent, healthyView(3)], { formed: false, members: [] })).toBe(3);
     expect(told).toHaveLength(1);
@@ -115,19 +115,19 @@ describe('checkNode', () => {
     expect(told).toEqual([]);
   });
 
-  it('stops plainly at one whose secrets are nowhere', async () => {
+  it('fails with a clear error when the secrets are missing', async () => {
     await expect(check(state(), [healthyView(3)], known, { secrets: undefined })).rejects.toThrow(
       'its secrets are neither here nor on a server that runs',
     );
   });
 
-  it('stops at once when the member refuses to start', async () => {
+  it('stops immediately when the member refuses to start', async () => {
     const entryPoint = { asked: true, state: state({ phase: 'refused', message: 'bad setting' }) } as const;
     const refusing = withNode(healthyView(3), 2, { postgres: { accepting: false, problem: 'refused' }, entryPoint });
     await expect(check(member, [refusing])).rejects.toThrow('pgraft-replica1 refuses to start: bad setting');
   });
 
-  it('stops after ten seconds at one that ends at every start, and not at one that ended once', async () => {
+  it('fails after ten seconds of crash looping, but not after one crash', async () => {
     const message =
       'PostgreSQL ended with status 1 after 40 ms (could not map shared memory); it is started again as a standby';
     const postgres = { accepting: false, problem: 'refused' } as const;
@@ -159,13 +159,13 @@ describe('checkNode', () => {
     await expect(check(member, [views[0]])).rejects.toThrow('pgraft-replica1 to be healthy; last seen: ');
   });
 
-  it('lets a newcomer be that has its copy from a grow that was broken off, and was not added yet', async () => {
+  it('accepts a new server that has cloned in an interrupted deploy but was not added', async () => {
     const two = { ...healthyView(3), members: healthyView(3).members.filter(({ id }) => id !== 2) };
     expect(await check(member, [two], { formed: true, members: [1, 3] })).toBe(1);
     await expect(check(member, [two])).rejects.toThrow('pgraft-replica1 to be healthy; last seen: ');
   });
 
-  it('releases the lock of its own server, and nobody else’s', async () => {
+  it('releases the lock only for its own server', async () => {
     lock.take({ node: 2, container: 'pgraft-replica1', what: 'is replaced' }, 60_000);
     await check(member, [healthyView(3)]);
     expect(lock.current).toBeUndefined();
@@ -174,7 +174,7 @@ describe('checkNode', () => {
     expect(lock.current?.node).toBe(3);
   });
 
-  it('leaves in the lock that its server failed, so that nobody else goes', async () => {
+  it('records a failure in the lock, so that no other server is replaced', async () => {
     lock.take({ node: 2, container: 'pgraft-replica1', what: 'is replaced' }, 60_000);
     const down = withNode(healthyView(3), 2, { postgres: { accepting: false, problem: 'connect ECONNREFUSED' } });
     await expect(check(member, [down])).rejects.toThrow('ECONNREFUSED');
@@ -197,7 +197,7 @@ describe('checkNode', () => {
     expect(pause.read()).toBeUndefined();
   });
 
-  it('hands settings that a reload can take to one without data, before anything else', async () => {
+  it('first sends reloadable settings to a server without data', async () => {
     reloadable = "work_mem = '8MB'";
     await check(member, [healthyView(3)]);
     expect(told).toEqual([]);

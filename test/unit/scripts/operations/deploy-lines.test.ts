@@ -3,7 +3,7 @@ import { finishedIn, progressIn } from '../../../../scripts/operations/deploy-li
 
 const hook = (text: string) => `cluster  \x1b[1mterraform_data.join (join) (local-exec):\x1b[0m \x1b[0m${text}`;
 
-describe('of what cdktf prints', () => {
+describe('the output of a deploy', () => {
   it.each([
     [hook('✓ pgraft-replica3 has a copy of the data (2.6s)'), '✓ pgraft-replica3 has a copy of the data (2.6s)'],
     ['cluster  terraform_data.trial1 (local-exec): ✓ the image is built (1m2s)', '✓ the image is built (1m2s)'],
@@ -11,7 +11,7 @@ describe('of what cdktf prints', () => {
       'cluster  docker_volume.replica4_data (replica4/data): Destruction complete after 0s',
       '✓ volume two-replica4-data is deleted',
     ],
-  ])('a person sees what is done: %s', (line, shown) => {
+  ])('shows a finished step: %s', (line, shown) => {
     expect(finishedIn(line, 'two')).toBe(shown);
   });
 
@@ -21,11 +21,11 @@ describe('of what cdktf prints', () => {
     [hook('✓ two-replica1 holds the rolling-update lock (10.1s)')],
     [hook('  waiting for two-primary to answer (2s): ✓ nothing')],
     ['╷ Warning: Incomplete lock file information for providers'],
-  ])('a person does not see %s', (line) => {
+  ])('hides %s', (line) => {
     expect(finishedIn(line, 'two')).toBeUndefined();
   });
 
-  it('what is waited for is told', () => {
+  it('shows waits as progress', () => {
     expect(progressIn(hook('  waiting for the Raft group (5s): no leader'))).toBe(
       'waiting for the Raft group (5s): no leader',
     );

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { InterruptedError } from '../../../../scripts/lib/errors.js';
+import { agreement, chooseCandidate, drill } from '../../../../scripts/operations/drill.js';
 import type { SqlRow } from '../../../../scripts/status/sql.js';
-import { agreement, drill, partners } from '../../../../scripts/operations/drill.js';
 import { fakeLive } from '../fake-cluster.js';
 import { healthyView, silentReport, withNode } from '../fakes.js';
 
@@ -12,21 +12,21 @@ if (one === undefined || two === undefined || three === undefined) throw new Err
 const says = (leader: number) =>
   view.nodes.map(({ id, container }) => ({ id, container, leads: id === leader, leader }));
 
-describe('partners', () => {
-  it('are the primary and the voter that lags least', () => {
-    expect(partners(view)).toMatchObject({ primary: { id: 1 }, target: { id: 2 } });
+describe('chooseCandidate', () => {
+  it('returns the primary and the voter with the least lag', () => {
+    expect(chooseCandidate(view)).toMatchObject({ primary: { id: 1 }, candidate: { id: 2 } });
     const streams = [
       { name: 'replica1', state: 'streaming', syncState: 'quorum', flushLagBytes: 9, replayLagBytes: 9 },
       { name: 'replica2', state: 'streaming', syncState: 'quorum', flushLagBytes: 3, replayLagBytes: 3 },
     ];
     const { postgres } = one;
     if (!postgres.accepting) throw new Error('it accepts');
-    expect(partners(withNode(view, 1, { postgres: { ...postgres, streams } })).target.id).toBe(3);
+    expect(chooseCandidate(withNode(view, 1, { postgres: { ...postgres, streams } })).candidate.id).toBe(3);
   });
 
-  it('are no spares', () => {
+  it('never chooses a learner', () => {
     const members = view.members.map((member) => (member.id === 2 ? { ...member, voter: false } : member));
-    expect(partners({ ...view, members }).target.id).toBe(3);
+    expect(chooseCandidate({ ...view, members }).candidate.id).toBe(3);
   });
 });
 
@@ -56,13 +56,13 @@ describe('drill', () => {
   const live = (count: number, answer: (text: string) => SqlRow[] | undefined = () => undefined) =>
     fakeLive(count, answer);
 
-  it('refuses one server, and hands nothing over', async () => {
+  it('refuses a single server without a leadership transfer', async () => {
     const { opened, asked } = live(1);
     await expect(drill(opened, silentReport())).rejects.toThrow('there is one server, and nobody to hand over to');
     expect(asked.join()).not.toContain('pgraft_transfer_leadership');
   });
 
-  it('refuses a cluster that is not healthy, with the reason, and hands nothing over', async () => {
+  it('refuses an unhealthy cluster with the reason, without a leadership transfer', async () => {
     const { opened, asked } = live(3, (text) => (text.includes('pg_stat_replication') ? [] : undefined));
     await expect(drill(opened, silentReport())).rejects.toThrow(
       /the cluster is not healthy, .*pgraft-replica1: does not stream from pgraft-primary/,
@@ -80,7 +80,7 @@ describe('drill', () => {
     );
   });
 
-  it('that is interrupted says so, and leaves what was begun to itself', async () => {
+  it('reports an interruption and lets the transfer finish by itself', async () => {
     const controller = new AbortController();
     const { opened, asked } = fakeLive(3, (text) => {
       if (!text.includes('pgraft_transfer_leadership')) {

@@ -13,7 +13,7 @@ const pooler = (leads: Pooler['leads']): Pooler => ({
   connections: 20,
 });
 
-/** @param sessions what each question for the pooler's sessions finds; the last one again and again */
+/** @param sessions the results of successive queries for the pooler's sessions; the last one repeats */
 function clusterWith(poolers: readonly Pooler[], sessions: readonly (readonly string[])[]) {
   const done: string[] = [];
   let asked = 0;
@@ -49,7 +49,7 @@ function clusterWith(poolers: readonly Pooler[], sessions: readonly (readonly st
 }
 
 describe('a planned change of the primary', () => {
-  it('goes on at once where there are no poolers', async () => {
+  it('starts immediately without poolers', async () => {
     const { done, hold } = clusterWith([], []);
     expect(await hold).toBe('changed');
     expect(done).toEqual(['change']);
@@ -61,7 +61,7 @@ describe('a planned change of the primary', () => {
     expect(done).toEqual(['pgraft-rw hold 15', 'change', 'pgraft-rw release']);
   });
 
-  it('does not begin while a transaction goes on, which it names; nobody else waits meanwhile', async () => {
+  it('waits for an open transaction and names it, without holding other clients', async () => {
     const { done, hold } = clusterWith(
       [pooler('primary')],
       [['app (report) has a transaction open for 40 s, process 7']],
@@ -70,7 +70,7 @@ describe('a planned change of the primary', () => {
     expect(done).toEqual(['pgraft-rw release']);
   });
 
-  it('lets the others on when one that has just begun takes longer, and tries again', async () => {
+  it('releases the clients and retries when a new transaction takes too long', async () => {
     const many = Array.from({ length: 250 }, () => ['app']);
     const { done, hold } = clusterWith([pooler('primary')], [[], ...many, [], []]);
     expect(await hold).toBe('changed');
@@ -79,7 +79,7 @@ describe('a planned change of the primary', () => {
   });
 });
 
-describe('a standby that goes', () => {
+describe('a standby that is about to stop', () => {
   it('gets no new clients, and those that it has may end', async () => {
     const { done, live, primary } = clusterWith([pooler('standby')], [['app'], ['app'], []]);
     await spareStandby(live, primary);

@@ -37,7 +37,7 @@ describe('the lines of --init', () => {
     [hook(`  waiting for pgraft-primary to accept connections (1s): ${bootstrapTitles.leader}`), []],
     ['docker_network.network: Creating...', []],
     ['', []],
-  ])('come true by what cdktf prints: %j', (line, expected) => {
+  ])('are completed by the deploy output: %j', (line, expected) => {
     expect(provenBy(line, cluster(3))).toEqual(expected);
   });
 });

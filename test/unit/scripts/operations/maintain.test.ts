@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { InterruptedError, UserError } from '../../../../scripts/lib/errors.js';
 import type { Cancellation } from '../../../../scripts/lib/cancellation.js';
-import type { Live } from '../../../../scripts/status/open.js';
-import type { ClusterView, NodeView } from '../../../../scripts/status/view.js';
+import { InterruptedError, UserError } from '../../../../scripts/lib/errors.js';
 import { whyNeeded } from '../../../../scripts/operations/maintain-plan.js';
 import { maintain, maintainedSentence } from '../../../../scripts/operations/maintain.js';
+import type { Live } from '../../../../scripts/status/open.js';
+import type { ClusterView, NodeView } from '../../../../scripts/status/view.js';
 import { fakeLive } from '../fake-cluster.js';
 import { healthyView, silentReport, withNode } from '../fakes.js';
 
@@ -29,7 +29,7 @@ describe('whyNeeded', () => {
     expect(whyNeeded(healthy, pick(healthy, id))).toBeUndefined();
   });
 
-  it('is nothing for a spare beside two voters', () => {
+  it('is nothing for a learner beside two voters', () => {
     const members = healthy.members.map((member) => ({ ...member, voter: member.id !== 3 }));
     const nodes = healthy.nodes.filter(({ id }) => id !== 3);
     expect(whyNeeded({ ...healthy, nodes, members }, pick(healthy, 3))).toBeUndefined();
@@ -75,14 +75,14 @@ describe('whyNeeded', () => {
       /^no server accepts writes: no server leads/,
     ],
   ];
-  it.each(refusals)('is told of a server that is %s', (_, view, id, reason) => {
+  it.each(refusals)('gives the reason for a server that is %s', (_, view, id, reason) => {
     expect(whyNeeded(view, pick(view, id))).toMatch(reason);
     expect(whyNeeded(view, pick(view, id))).toMatch(/; it was not touched$/);
   });
 });
 
 describe('maintain', () => {
-  /** Node 1 leads; what is done to containers and run, in order. */
+  /** Node 1 leads. Records container actions and commands in order. */
   function live({ servers = 3, startFails = false, transactions = (): number => 0 } = {}) {
     const { opened: asIs } = fakeLive(servers, (text) => {
       if (text.includes('as sessions')) return [{ sessions: 2, now: '2026-01-02' }];
@@ -124,7 +124,7 @@ describe('maintain', () => {
     expect(done).toEqual(['stop pgraft-replica1', 'start pgraft-replica1']);
   });
 
-  it('tells a command what it is about', async () => {
+  it('describes the server to the command in variables', async () => {
     const { opened } = live();
     let told: Readonly<Record<string, string>> = {};
     const run = async (_: readonly string[], environment: Readonly<Record<string, string>>) => {
@@ -155,7 +155,7 @@ describe('maintain', () => {
     );
   });
 
-  it('gives transactions 10 s to end, and then goes on', async () => {
+  it('gives transactions 10 s to end, then continues', async () => {
     const { opened, done, clock } = live({ transactions: () => 1 });
     const begun = clock.now();
     await maintain(opened, { node: '2', command: [], run: runs(done, 0), report });

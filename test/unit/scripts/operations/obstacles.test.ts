@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { refuseObstacles } from '../../../../scripts/operations/obstacles.js';
 import { container, fakeDocker, ok } from '../fakes.js';
 
-/** The second of two servers answers a query about `catalogue` so. */
+/** Two servers, of which the second returns a row for a query on `catalogue`. */
 const tryWith = async (settings: string, catalogue: string, answer: string) =>
   refuseObstacles([container(1), container(2)], {
     environment: [`PGRAFT_POSTGRES_SETTINGS=${settings}`],

@@ -5,7 +5,7 @@ import { container } from '../fakes.js';
 const docker = 'registry.terraform.io/kreuzwerker/docker';
 const builtin = 'terraform.io/builtin/terraform';
 
-/** A plan as `terraform show -json` has it: without what is not known yet, such as ids. */
+/** A plan as `terraform show -json` prints it, without values that are still unknown, such as ids. */
 const plan = JSON.stringify({
   terraform_version: '1.11.4',
   planned_values: {
@@ -113,7 +113,7 @@ describe('a rebuilt Terraform state', () => {
     expect(roll?.instances[0].dependencies).toEqual(['docker_container.primary', 'docker_volume.primary_data']);
   });
 
-  it('says what a server is that is not as declared, so that the next deploy replaces it', () => {
+  it('records the actual attributes of an outdated server, so that the next deploy replaces it', () => {
     const other = container(1, { definition: 'older', image: 'old', environment: ['PGRAFT_NODE_ID=1', 'PGRAFT_X=1'] });
     expect(rebuilt({ containers: [other] }).attributes('docker_container.primary')).toMatchObject({
       image: 'old',

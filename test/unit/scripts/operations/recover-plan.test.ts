@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeState } from '../../../../scripts/status/node-state.js';
 import {
   describeSurvey,
   planRecovery,
@@ -8,6 +7,7 @@ import {
   type Surveyed,
 } from '../../../../scripts/operations/recover-plan.js';
 import { readPosition } from '../../../../scripts/operations/survey.js';
+import type { NodeState } from '../../../../scripts/status/node-state.js';
 import { container, state } from '../fakes.js';
 
 const member: Partial<NodeState> = { data: 'present', raft: 'present', formation: 'consumed', configured: 'yes' };
@@ -24,7 +24,7 @@ function server(id: number, its: Partial<NodeState> | string, where: Partial<Pos
 
 function plan(servers: Surveyed[], given?: number, more: Partial<Survey> = {}) {
   const ids = servers.map(({ id }) => id);
-  const survey: Survey = { voters: ids, members: ids, leader: undefined, gaveTime: false, servers, ...more };
+  const survey: Survey = { voters: ids, members: ids, leader: undefined, waited: false, servers, ...more };
   return planRecovery(
     survey,
     servers.find(({ id }) => id === given),
@@ -34,19 +34,19 @@ function plan(servers: Surveyed[], given?: number, more: Partial<Survey> = {}) {
 const reason = (decided: ReturnType<typeof plan>) =>
   decided.kind === 'stop' ? decided.reason : `no stop but ${decided.chosen.name}`;
 
-/** Data that was rewound or cloned, and what was there before. */
+/** An incomplete standby with its last known position. */
 const unfinished = (lsn: string): Partial<Position> => ({
   data: 'incomplete',
   lsn,
-  witness: { term: 5, lsn: '0/9000000' },
+  lastKnown: { term: 5, lsn: '0/9000000' },
 });
 
 describe('planRecovery', () => {
-  it('goes on from the one server of a cluster of one', () => {
+  it('recovers from the one server of a cluster of one', () => {
     expect(plan([server(1, lost, { raftTerm: 4 })], 1)).toMatchObject({ kind: 'recover', others: [], term: 4 });
   });
 
-  it('goes on from the survivor of three, in a term above all that any server knows', () => {
+  it('recovers from the survivor of three, in a term above all that any server knows', () => {
     const servers = [
       server(1, member, { raftTerm: 5 }),
       server(2, lost, { raftTerm: 7 }),
@@ -105,9 +105,9 @@ describe('planRecovery', () => {
     expect(reason(plan(servers, 1, { leader }))).toContain(cause);
   });
 
-  it('goes on when a whole majority was given time and elected nobody', () => {
+  it('recovers when an intact majority has elected no leader in time', () => {
     const servers = [server(1, member), server(2, member), server(3, lost)];
-    expect(plan(servers, 1, { gaveTime: true }).kind).toBe('recover');
+    expect(plan(servers, 1, { waited: true }).kind).toBe('recover');
   });
 
   describe('where the chosen server leads already', () => {
@@ -130,7 +130,7 @@ describe('planRecovery', () => {
       );
     });
 
-    it('leaves alone who was removed or added on purpose, or is down', () => {
+    it('ignores servers that were removed or added on purpose, or are down', () => {
       const rest = [server(1, member), server(2, member), server(3, 'exited')];
       expect(reason(plan(rest, 1, alone))).toContain('is mended by itself');
     });
@@ -141,7 +141,7 @@ describe('planRecovery', () => {
       voters: [1],
       members: [1],
       leader: { id: 1, writable: false },
-      gaveTime: true,
+      waited: true,
     };
     const servers = [server(1, member, { lsn: '0/5000000' }), server(2, lost, { lsn: '0/4000000' }), server(3, lost)];
 
@@ -170,7 +170,7 @@ describe('planRecovery', () => {
   describe('R3: data that was rewound or cloned, and is not complete', () => {
     const newer = server(2, lost, unfinished('0/8000000'));
 
-    it('comes after whole data, however far it goes, and is told of', () => {
+    it('ranks below complete data regardless of its position, and is reported', () => {
       const servers = [server(1, lost), newer];
       expect(plan(servers, 1).kind).toBe('recover');
       expect(reason(plan(servers, 2))).toMatch(
@@ -181,7 +181,7 @@ describe('planRecovery', () => {
       );
     });
 
-    it('is gone on from where nobody has whole data, which is said', () => {
+    it('is used, with a warning, when no server has complete data', () => {
       const servers = [server(1, lost, { data: 'doubtful', lsn: '' }), newer, server(3, lost, unfinished('0/7000000'))];
       expect(plan(servers, 2).kind).toBe('recover');
       expect(reason(plan(servers, 3))).toContain('replica1 has');
@@ -202,7 +202,7 @@ describe('planRecovery', () => {
     );
   });
 
-  it('says how a container that cannot be started is made anew around its data', () => {
+  it('explains how to recreate a broken container and keep its data', () => {
     expect(reason(plan([server(1, lost), server(2, 'exited')], 1))).toContain('docker rm pgraft-replica1 && npm start');
   });
 
@@ -224,7 +224,7 @@ describe('describeSurvey', () => {
       server(5, 'running'),
       server(6, lost, unfinished('2/0')),
     ];
-    expect(describeSurvey({ voters: [], members: [], leader: undefined, gaveTime: false, servers })).toEqual([
+    expect(describeSurvey({ voters: [], members: [], leader: undefined, waited: false, servers })).toEqual([
       'pgraft-primary  : data up to 1/0 after the promotion of term 3, Raft state lost (newest)',
       'pgraft-replica1 : data that must not be started, Raft state whole',
       'pgraft-replica2 : no data',
@@ -246,13 +246,13 @@ describe('readPosition', () => {
     });
   });
 
-  it('reads what a witness had', () => {
+  it('reads the last known position of an incomplete standby', () => {
     expect(
       readPosition('data=incomplete\nterm=3\nlsn=0/3000148\nwitness_term=5\nwitness_lsn=0/9000000\nraft_term=7\n'),
-    ).toMatchObject({ data: 'incomplete', witness: { term: 5, lsn: '0/9000000' } });
+    ).toMatchObject({ data: 'incomplete', lastKnown: { term: 5, lsn: '0/9000000' } });
   });
 
-  it('knows nothing from anything else', () => {
+  it('returns undefined for any other output', () => {
     expect(readPosition('pgraft-node: unknown command')).toBeUndefined();
   });
 });

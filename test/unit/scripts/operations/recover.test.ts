@@ -2,13 +2,13 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { parseSettings } from '../../../../cluster/settings.js';
 import { clusterTopology } from '../../../../cluster/topology.js';
 import { generateSecrets } from '../../../../scripts/lib/secrets.js';
+import { planRecovery } from '../../../../scripts/operations/recover-plan.js';
+import { isRetryable, recover } from '../../../../scripts/operations/recover.js';
+import { survey } from '../../../../scripts/operations/survey.js';
 import type { NodeState } from '../../../../scripts/status/node-state.js';
 import type { Live } from '../../../../scripts/status/open.js';
-import type { Sql, SqlRow } from '../../../../scripts/status/sql.js';
 import { readCluster } from '../../../../scripts/status/read.js';
-import { planRecovery } from '../../../../scripts/operations/recover-plan.js';
-import { mayPass, recover } from '../../../../scripts/operations/recover.js';
-import { survey } from '../../../../scripts/operations/survey.js';
+import type { Sql, SqlRow } from '../../../../scripts/status/sql.js';
 import { container, fakeClock, fakeDocker, ok, silentReport, state, stateLines } from '../fakes.js';
 
 const coded = (code: string, message: string) => Object.assign(new Error(message), { code });
@@ -21,9 +21,9 @@ class Group {
   writable = true;
   /** This machine reaches the servers' ports. */
   reachable = true;
-  /** What pgraft_add_node() fails with, one each time. */
+  /** The errors of successive calls of pgraft_add_node(). */
   failures: Error[] = [];
-  /** Commands but the reading ones, and statements that change something. */
+  /** The commands and statements that change something. */
   readonly orders: string[] = [];
   readonly told: string[] = [];
   readonly clock = fakeClock();
@@ -56,7 +56,7 @@ class Group {
     return { prefix: 'pgraft', provider: 'registry', docker, sql, secrets: this.secrets, clock: this.clock, close };
   }
 
-  /** As `npm run recover -- <name of id>` does it; the reason when it stops. */
+  /** Runs the equivalent of `npm run recover -- <name of id>`. @returns the reason if it stops */
   async run(id: number): Promise<string> {
     const view = await readCluster(this.live);
     if (view === undefined) throw new Error('there is a cluster');
@@ -132,7 +132,7 @@ beforeEach(() => {
 });
 
 describe('npm run recover', () => {
-  it('lets the others forget, one go on, and adds the others', async () => {
+  it('makes the others forget the group, starts a new one, and adds them', async () => {
     await expect(group.run(1)).resolves.toBe('recovered');
     expect(group.orders).toEqual([
       'pgraft-replica1 forget',
@@ -143,7 +143,7 @@ describe('npm run recover', () => {
     ]);
   });
 
-  it('broken off at an add, goes on with the adding alone', async () => {
+  it('only adds the remaining servers after an interrupted add', async () => {
     group.failures = [coded('42501', 'permission denied')];
     await expect(group.run(1)).rejects.toThrow('permission denied; see npm run status');
     expect(group.members).toEqual([1]);
@@ -164,7 +164,7 @@ describe('npm run recover', () => {
     expect(group.orders).toEqual(Array.from({ length: 5 }, () => add(3)));
   });
 
-  it('gives the asking up after ten minutes, and says what was answered', async () => {
+  it('stops retrying after ten minutes and reports the last error', async () => {
     group.members = [1, 2];
     group.failures = Array.from({ length: 1_000 }, () => coded('55000', 'its data is of another cluster'));
     await expect(group.run(1)).rejects.toThrow(
@@ -172,7 +172,7 @@ describe('npm run recover', () => {
     );
   });
 
-  it('tells the secrets to one that it adds and whose volume was lost', async () => {
+  it('sends the secrets to an added server that lost its volume', async () => {
     group.members = [1, 2];
     group.unconfigured.add(3);
     await expect(group.run(1)).resolves.toBe('recovered');
@@ -180,20 +180,20 @@ describe('npm run recover', () => {
     expect(group.told[0]).toContain(`raft_key=${group.secrets.raft_key}`);
   });
 
-  it('stops where the group is whole', async () => {
+  it('stops when the group is intact', async () => {
     group.members = [1, 2, 3];
     await expect(group.run(1)).resolves.toContain('is mended by itself');
     expect(group.orders).toEqual([]);
   });
 
-  it('stops where a server accepts writes by its own word, though no port answers', async () => {
+  it('stops when a server reports that it accepts writes, although no port answers', async () => {
     group.members = [1, 2, 3];
     group.reachable = false;
     await expect(group.run(2)).resolves.toContain('pgraft-primary accepts writes: ');
     expect(group.orders).toEqual([]);
   });
 
-  it('waits for the only voter to serve; where it never does, another may go on, and that one forgets first', async () => {
+  it('waits for the only voter to serve, and otherwise makes it forget first and recovers from another', async () => {
     group.members = [1];
     group.writable = false;
     const before = group.clock.now();
@@ -203,7 +203,7 @@ describe('npm run recover', () => {
     expect(group.orders).toEqual(['pgraft-primary forget', 'pgraft-replica2 forget', 'pgraft-replica1 recover 3']);
   });
 
-  it('tells the server that nobody has whole data (R3)', async () => {
+  it('passes the incomplete flag when no server has complete data (R3)', async () => {
     for (const id of ids) group.incomplete.add(id);
     await expect(group.run(1)).resolves.toBe('recovered');
     expect(group.orders).toContain('pgraft-primary recover 3 incomplete');
@@ -217,12 +217,12 @@ describe('npm run recover', () => {
   });
 });
 
-describe('mayPass', () => {
+describe('isRetryable', () => {
   it.each(['55000', '55006', '57P03', '57P01', '40003', '08006', 'ECONNREFUSED'])('%s', (code) => {
-    expect(mayPass(coded(code, ''))).toBe(true);
+    expect(isRetryable(coded(code, ''))).toBe(true);
   });
 
   it.each(['42501', '42710', '22023', '42883'])('not %s', (code) => {
-    expect(mayPass(coded(code, ''))).toBe(false);
+    expect(isRetryable(coded(code, ''))).toBe(false);
   });
 });

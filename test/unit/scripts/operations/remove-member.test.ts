@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { containerName } from '../../../../cluster/topology.js';
 import type { DepartureTools } from '../../../../scripts/operations/departure-tools.js';
-import { candidateFor, majorityGuard, whyStay } from '../../../../scripts/operations/remove-member-plan.js';
-import { leaveCluster } from '../../../../scripts/operations/remove-member.js';
+import { candidateFor, majorityGuard, whyNotRemovable } from '../../../../scripts/operations/remove-member-plan.js';
+import { removeMember } from '../../../../scripts/operations/remove-member.js';
 import { declared, FakeGroup, fakeLock, fakePause } from '../fake-group.js';
 import { healthyView, silentReport, withNode } from '../fakes.js';
 
@@ -14,30 +14,30 @@ const down = {
 const without = (count: number, ...ids: number[]) =>
   ids.reduce((view, id) => withNode(view, id, down), healthyView(count));
 
-describe('whyStay', () => {
+describe('whyNotRemovable', () => {
   it('lets one of three, of two and of five go', () => {
-    for (const count of [2, 3, 5]) expect(whyStay(healthyView(count), count)).toBeUndefined();
+    for (const count of [2, 3, 5]) expect(whyNotRemovable(healthyView(count), count)).toBeUndefined();
   });
 
   it('lets a server go that is down, where the others are a majority of themselves', () => {
-    expect(whyStay(without(3, 3), 3)).toBeUndefined();
+    expect(whyNotRemovable(without(3, 3), 3)).toBeUndefined();
   });
 
   it('keeps it while the live voters that remain are no majority of the new membership', () => {
-    expect(whyStay(without(5, 2, 3), 5)).toMatch(
+    expect(whyNotRemovable(without(5, 2, 3), 5)).toMatch(
       /^2 of the 4 voters that remain are healthy, and 3 must be: pgraft-replica1: the container is exited.*pgraft-replica2: /,
     );
   });
 
   it('keeps it while there is no primary, and when it is the only voter', () => {
-    expect(whyStay(without(3, 1), 3)).toMatch(/^no server accepts writes: /);
-    expect(whyStay(healthyView(1), 1)).toMatch(/^it is the only voter; npm run destroy/);
+    expect(whyNotRemovable(without(3, 1), 3)).toMatch(/^no server accepts writes: /);
+    expect(whyNotRemovable(healthyView(1), 1)).toMatch(/^it is the only voter; npm run destroy/);
   });
 
-  it('lets a spare go whatever the others do', () => {
+  it('allows the removal of a learner regardless of the others', () => {
     const five = without(5, 2, 3);
     const members = five.members.map((member) => ({ ...member, voter: member.id !== 5 }));
-    expect(whyStay({ ...five, members }, 5)).toBeUndefined();
+    expect(whyNotRemovable({ ...five, members }, 5)).toBeUndefined();
   });
 });
 
@@ -74,7 +74,7 @@ describe('majorityGuard', () => {
 });
 
 describe('candidateFor', () => {
-  it('is the one that lacks least, of those that stay', () => {
+  it('is the remaining voter with the least lag', () => {
     const group = healthyView(5);
     expect(candidateFor(group, 1, [2, 3])?.id).toBe(2);
     expect(candidateFor(withNode(group, 2, down), 1, [2, 3])?.id).toBe(3);
@@ -82,7 +82,7 @@ describe('candidateFor', () => {
   });
 });
 
-describe('leaveCluster', () => {
+describe('removeMember', () => {
   function leaving(group: FakeGroup, id: number, to: number, changes: Partial<DepartureTools> = {}) {
     const lock = fakeLock();
     const input = {
@@ -102,7 +102,7 @@ describe('leaveCluster', () => {
       now: () => Date.now(),
       ...changes,
     };
-    return { lock, work: () => leaveCluster(input, tools) };
+    return { lock, work: () => removeMember(input, tools) };
   }
 
   it('removes the member with the lock, and releases the lock', async () => {
@@ -113,7 +113,7 @@ describe('leaveCluster', () => {
     expect(lock.log).toEqual(['take 3', 'release 3']);
   });
 
-  it('first hands leadership to a server that stays', async () => {
+  it('first transfers leadership to a server that stays', async () => {
     const group = new FakeGroup(5);
     group.leader = 5;
     group.server(1).lag = 4096;
@@ -129,7 +129,7 @@ describe('leaveCluster', () => {
     expect(lock.log).toEqual([]);
   });
 
-  it('removes one that is down, and a spare', async () => {
+  it('removes a server that is down, and a learner', async () => {
     const group = new FakeGroup(4);
     group.server(4).up = false;
     group.server(3).member = 'spare';
@@ -138,7 +138,7 @@ describe('leaveCluster', () => {
     expect(group.done).toEqual(['remove 4', 'remove 3']);
   });
 
-  it('stops at once, without the lock, where those that remain are no majority and were stopped', async () => {
+  it('stops immediately, without the lock, where those that remain are no majority and were stopped', async () => {
     const group = new FakeGroup(5);
     group.server(2).up = false;
     group.server(3).up = false;
@@ -151,7 +151,7 @@ describe('leaveCluster', () => {
     expect(lock.log).toEqual([]);
   });
 
-  it('stops at once where the majority is lost', async () => {
+  it('stops immediately where the majority is lost', async () => {
     const group = new FakeGroup(3);
     group.server(1).up = false;
     group.server(2).up = false;
@@ -184,7 +184,7 @@ describe('leaveCluster', () => {
     expect(group.done).toEqual(['remove 3']);
   });
 
-  it('goes on once the others are back', async () => {
+  it('continues once the others are back', async () => {
     const group = new FakeGroup(5);
     group.server(2).up = false;
     group.server(3).up = false;
@@ -235,7 +235,7 @@ describe('leaveCluster', () => {
     expect(lock.current.node).toBe(2);
   });
 
-  it('begins nothing any more once the deploy was ended', async () => {
+  it('starts no new work after the deploy has ended', async () => {
     const group = new FakeGroup(3);
     const { UserError } = await import('../../../../scripts/lib/errors.js');
     const { work } = leaving(group, 3, 2, {

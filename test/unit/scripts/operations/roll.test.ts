@@ -2,8 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { limitChanges } from '../../../../cluster/postgres-settings.js';
 import { containerName } from '../../../../cluster/topology.js';
 import type { DepartureTools } from '../../../../scripts/operations/departure-tools.js';
-import { isPrimaryFirst, outdatedMembers, predecessors, whyKeep } from '../../../../scripts/operations/roll-plan.js';
-import { letRoll } from '../../../../scripts/operations/roll.js';
+import {
+  isPrimaryFirst,
+  outdatedMembers,
+  predecessors,
+  whyNotStoppable,
+} from '../../../../scripts/operations/roll-plan.js';
+import { prepareReplacement } from '../../../../scripts/operations/roll.js';
 import { declared, FakeGroup, fakeLock, fakePause, type FakeLock } from '../fake-group.js';
 import { healthyView, silentReport, withNode } from '../fakes.js';
 
@@ -59,12 +64,12 @@ describe('the order of a roll', () => {
     expect([1, 2, 3].map((id) => ids(id, view, [1, 2, 3], true))).toEqual([[], [1], [1]]);
   });
 
-  it('begins with who does not serve', () => {
+  it('begins with the servers that do not serve', () => {
     const broken = withNode(view, 3, down);
     expect([1, 2, 3].map((id) => ids(id, broken))).toEqual([[2, 3], [3], []]);
   });
 
-  it('waits for nobody who is made as declared', () => {
+  it('does not wait for up-to-date servers', () => {
     expect(ids(1, view, [1])).toEqual([]);
   });
 
@@ -76,26 +81,26 @@ describe('the order of a roll', () => {
   });
 });
 
-describe('whyKeep', () => {
+describe('whyNotStoppable', () => {
   it('lets a member of a healthy cluster go, and one that does not serve whatever the others do', () => {
-    expect(whyKeep(healthyView(3), 2)).toBeUndefined();
+    expect(whyNotStoppable(healthyView(3), 2)).toBeUndefined();
     const two = withNode(withNode(healthyView(3), 2, down), 3, down);
-    expect(whyKeep(two, 3)).toBeUndefined();
-    expect(whyKeep(two, 1)).toMatch(/pgraft-replica1: the container is exited/);
+    expect(whyNotStoppable(two, 3)).toBeUndefined();
+    expect(whyNotStoppable(two, 1)).toMatch(/pgraft-replica1: the container is exited/);
   });
 
   it('does not mind a newcomer that is no member yet', () => {
     const grown = healthyView(4);
     const three = { ...grown, members: grown.members.slice(0, 3) };
-    expect(whyKeep(withNode(three, 4, down), 2)).toBeUndefined();
+    expect(whyNotStoppable(withNode(three, 4, down), 2)).toBeUndefined();
   });
 
   it('lets the only server go', () => {
-    expect(whyKeep(healthyView(1), 1)).toBeUndefined();
+    expect(whyNotStoppable(healthyView(1), 1)).toBeUndefined();
   });
 });
 
-describe('letRoll', () => {
+describe('prepareReplacement', () => {
   function rolling(group: FakeGroup, id: number, changes: Partial<DepartureTools> & { lock?: FakeLock } = {}) {
     const lock = changes.lock ?? fakeLock();
     const containerId = `id-${id}`;
@@ -112,7 +117,7 @@ describe('letRoll', () => {
       now: () => Date.now(),
       ...changes,
     };
-    return { lock, work: () => letRoll(input, tools) };
+    return { lock, work: () => prepareReplacement(input, tools) };
   }
 
   /** What Terraform and Check do once a Roll has ended. */
@@ -129,7 +134,7 @@ describe('letRoll', () => {
     expect(lock.current).toMatchObject({ node: 2, what: 'is replaced' });
   });
 
-  it('of three at once is one at a time, the primary last and without leadership', async () => {
+  it('serializes three parallel hooks, with the primary last and after a switchover', async () => {
     const group = new FakeGroup(3);
     const lock = fakeLock();
     const order: number[] = [];
@@ -232,14 +237,14 @@ describe('letRoll', () => {
     );
   });
 
-  it('stops when another had its lock long ago and no word came of it', async () => {
+  it('stops when another holder of the lock is long overdue', async () => {
     const group = new FakeGroup(3);
     const lock = fakeLock();
     lock.current = { pid: 1, started: '1', node: 2, container: 'pgraft-replica1', until: 0, what: 'is replaced' };
     await expect(rolling(group, 3, { lock }).work()).rejects.toThrow('pgraft-replica1 is replaced and is overdue');
   });
 
-  it('keeps the container of a primary that cannot hand over', async () => {
+  it('keeps the container of a primary whose switchover fails', async () => {
     const group = new FakeGroup(3);
     for (const id of [2, 3]) group.server(id).definition = 'new';
     group.broken.transfer = 'node 2 lacks entries of the Raft log';
@@ -248,7 +253,7 @@ describe('letRoll', () => {
     expect(lock.current?.failed).toContain('pgraft-primary goes on as the primary');
   });
 
-  it('of the only server asks nobody to take over', async () => {
+  it('needs no switchover for the only server', async () => {
     const group = new FakeGroup(1);
     const { lock, work } = rolling(group, 1);
     await work();
@@ -270,7 +275,7 @@ describe('letRoll', () => {
     };
     await Promise.all([one(2), one(3), one(1)]);
     expect(group.done.slice(0, 3)).toEqual(['failover false', 'primary lower', 'replaced 1']);
-    // the first to come afterwards enables it, had Check not
+    // the next hook enables failover if Check has not
     expect(group.done.slice(3)).toEqual(['failover true', 'replaced 2', 'replaced 3']);
     expect(pause.read()).toBeUndefined();
   });

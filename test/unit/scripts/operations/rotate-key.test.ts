@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { InterruptedError } from '../../../../scripts/lib/errors.js';
 import { configureLines, generateSecrets, raftKeys, type Secrets } from '../../../../scripts/lib/secrets.js';
-import type { Live } from '../../../../scripts/status/open.js';
 import { fingerprintOf, rotateKey } from '../../../../scripts/operations/rotate-key.js';
+import type { Live } from '../../../../scripts/status/open.js';
 import { fakeLive } from '../fake-cluster.js';
 import { failed, ok, silentReport } from '../fakes.js';
 
@@ -14,7 +14,7 @@ class Keys {
   readonly secrets: Secrets = { ...generateSecrets(), formed: true, members: [1, 2, 3] };
   readonly held = containers.map(() => [this.secrets.raft_key]);
   file: Secrets | undefined = this.secrets;
-  /** What every server held, after each change of one of them. */
+  /** The keys of all servers after each change. */
   readonly history: string[][][] = [];
   readonly misunderstood: string[] = [];
   readonly report = silentReport();
@@ -52,13 +52,13 @@ class Keys {
       ...opened.docker,
       exec: (container, command, options) => {
         if (command[1] !== 'raft-key') return opened.docker.exec(container, command, options);
-        return Promise.resolve(this.#give(container, (options.input ?? '').trimEnd().split('\n')));
+        return Promise.resolve(this.#sendKeys(container, (options.input ?? '').trimEnd().split('\n')));
       },
     };
     return { ...opened, docker, secrets };
   }
 
-  #give(container: string, keys: string[]) {
+  #sendKeys(container: string, keys: string[]) {
     const index = containers.indexOf(container);
     if (container === this.deaf) return failed('it does not answer');
     const [used = ''] = this.held[index] ?? [];
@@ -168,7 +168,7 @@ describe('rotateKey', () => {
     expect(keys.expectOneKey()).not.toBe(keys.secrets.raft_key);
   });
 
-  it('refuses when a server uses a key that nobody remembers here', async () => {
+  it('refuses when a server uses a key that is not on record', async () => {
     keys.held[1] = ['c'.repeat(64)];
     await expect(keys.rotate()).rejects.toThrow(
       `pgraft-replica1 uses a key (${fingerprintOf('c'.repeat(64))}) that is not remembered here`,
@@ -182,7 +182,7 @@ describe('rotateKey', () => {
     expect(keys.history).toEqual([]);
   });
 
-  it('interrupted, says how things stand', async () => {
+  it('reports the state of the keys when interrupted', async () => {
     const wish = new AbortController();
     wish.abort(new InterruptedError('SIGINT', 'interrupted'));
     await expect(keys.rotate({ end: wish.signal })).rejects.toThrow('interrupted: ');
@@ -195,7 +195,7 @@ describe('a server that is configured while the key is changed', () => {
     [{ next_raft_key: 'b'.repeat(64) }, ['a', 'b']],
     [{ former_raft_key: 'c'.repeat(64) }, ['a', 'c']],
     [{}, ['a']],
-  ])('is told %j', (more, letters) => {
+  ])('receives %j', (more, letters) => {
     const secrets = { ...generateSecrets(), raft_key: 'a'.repeat(64), ...more };
     const lines = configureLines(secrets, { initialCluster: 'primary=a:7001', form: false }).split('\n');
     const [first, second] = letters.map((letter) => letter.repeat(64));

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { ClusterView } from '../../../../scripts/status/view.js';
 import { settle } from '../../../../scripts/operations/settle.js';
+import type { ClusterView } from '../../../../scripts/status/view.js';
 import { fakeClock, healthyView, state, withNode } from '../fakes.js';
 
 const minute = 60_000;
@@ -38,7 +38,7 @@ describe('settle', () => {
     await expect(late).rejects.toThrow(/waited 1[12]m.* for a healthy cluster; last seen: .*waiting: as the test says/);
   });
 
-  it('ends after two minutes when nobody copies', async () => {
+  it('ends after two minutes when no server clones', async () => {
     await expect(settled(() => inPhase('waiting'))).rejects.toThrow(/waited 2m.* for a healthy cluster/);
   });
 

@@ -5,10 +5,10 @@ import { statePath } from '../../../../cluster/state-path.js';
 import type { DeployRecord } from '../../../../scripts/lib/deploy-record.js';
 import { clusterDirectory, projectDirectory } from '../../../../scripts/lib/paths.js';
 import type { Shell } from '../../../../scripts/lib/shell.js';
-import { letGo, sweepBeforeTeardown, sweepKilledDeploy } from '../../../../scripts/operations/sweep-killed.js';
+import { stopWhenSafe, sweepBeforeTeardown, sweepKilledDeploy } from '../../../../scripts/operations/sweep-killed.js';
 import { FakeGroup } from '../fake-group.js';
 
-/** No cluster is called that, so its directory holds nothing but the state that these tests make. */
+/** No real cluster has this name, so its directory holds only the state that these tests write. */
 const prefix = 'unit-test-sweep-killed';
 const settings = { prefix, dockerProvider: 'embedded' } as const;
 
@@ -44,7 +44,7 @@ function fakeRecord(begun: readonly string[] | undefined): DeployRecord & { writ
   };
 }
 
-/** Terraform's state, which knows these. */
+/** A Terraform state that contains the given objects. */
 function deployed(...ids: string[]): void {
   const path = statePath(projectDirectory, prefix);
   mkdirSync(dirname(path), { recursive: true });
@@ -54,7 +54,7 @@ function deployed(...ids: string[]): void {
 
 describe('what a killed deploy of a running cluster left', () => {
   let spared: string[];
-  const spare = async (name: string) => Promise.resolve(void spared.push(name));
+  const stopContainer = async (name: string) => Promise.resolve(void spared.push(name));
   beforeEach(() => {
     spared = [];
     deployed('known-id', 'network-id');
@@ -63,10 +63,10 @@ describe('what a killed deploy of a running cluster left', () => {
     rmSync(clusterDirectory(prefix), { recursive: true });
   });
 
-  it('is stopped when it can be spared, and removed; what Terraform knows stays', async () => {
+  it('is stopped when that is safe, then removed; managed containers stay', async () => {
     const { shell, removed } = fakeShell();
     const record = fakeRecord([]);
-    expect(await sweepKilledDeploy(settings, shell, { record, spare })).toEqual(['made']);
+    expect(await sweepKilledDeploy(settings, shell, { record, stopContainer })).toEqual(['made']);
     expect(spared).toEqual(['made']);
     expect(removed).toEqual(['docker container rm made-id']);
     expect(record.written).toEqual([]);
@@ -78,7 +78,7 @@ describe('what a killed deploy of a running cluster left', () => {
   ])('stays when it %s, and is noted', async (_, begun) => {
     const { shell, removed } = fakeShell();
     const record = fakeRecord(begun);
-    expect(await sweepKilledDeploy(settings, shell, { record, spare })).toEqual([]);
+    expect(await sweepKilledDeploy(settings, shell, { record, stopContainer })).toEqual([]);
     expect(removed).toEqual([]);
     expect(record.written).toEqual(['made-id']);
   });
@@ -87,7 +87,7 @@ describe('what a killed deploy of a running cluster left', () => {
     deployed();
     const { shell, removed } = fakeShell();
     const record = fakeRecord(undefined);
-    expect(await sweepKilledDeploy(settings, shell, { record, spare })).toEqual([]);
+    expect(await sweepKilledDeploy(settings, shell, { record, stopContainer })).toEqual([]);
     expect(removed).toEqual([]);
     expect(record.written).toBeUndefined();
   });
@@ -95,7 +95,7 @@ describe('what a killed deploy of a running cluster left', () => {
   it('stays when the network is another checkout’s: so is the cluster', async () => {
     deployed('known-id');
     const { shell, removed } = fakeShell();
-    await sweepKilledDeploy(settings, shell, { record: fakeRecord([]), spare });
+    await sweepKilledDeploy(settings, shell, { record: fakeRecord([]), stopContainer });
     expect(removed).toEqual([]);
   });
 
@@ -103,7 +103,7 @@ describe('what a killed deploy of a running cluster left', () => {
     const resources = [{ type: 'docker_volume', instances: [{ attributes: { id: 'x', name: 'shop-primary-data' } }] }];
     writeFileSync(statePath(projectDirectory, prefix), JSON.stringify({ resources }));
     const { shell, removed } = fakeShell();
-    await expect(sweepKilledDeploy(settings, shell, { record: fakeRecord([]), spare })).rejects.toThrow(
+    await expect(sweepKilledDeploy(settings, shell, { record: fakeRecord([]), stopContainer })).rejects.toThrow(
       /is not the state of cluster unit-test-sweep-killed: it has docker_volume shop-primary-data\. A deploy or a destroy would remove that/,
     );
     expect(removed).toEqual([]);
@@ -118,7 +118,7 @@ describe('what a killed deploy of a running cluster left', () => {
   });
 });
 
-describe('letGo', () => {
+describe('stopWhenSafe', () => {
   const stopping = (group: FakeGroup) => {
     const { live } = group;
     const stopped: string[] = [];
@@ -126,12 +126,12 @@ describe('letGo', () => {
     return { stopped, live: { ...live, docker: { ...live.docker, stop } } };
   };
 
-  it('stops a member that the others can spare, and a newcomer whatever they do', async () => {
+  it('stops a member that is not needed, and a new server regardless of the others', async () => {
     const group = new FakeGroup(3, 1);
     const { live, stopped } = stopping(group);
-    await letGo('pgraft-replica1', live);
+    await stopWhenSafe('pgraft-replica1', live);
     group.server(2).up = false;
-    await letGo('pgraft-replica3', live);
+    await stopWhenSafe('pgraft-replica3', live);
     expect(stopped).toEqual(['pgraft-replica1', 'pgraft-replica3']);
   });
 
@@ -139,7 +139,7 @@ describe('letGo', () => {
     const group = new FakeGroup(3);
     group.server(3).up = false;
     const { live, stopped } = stopping(group);
-    await expect(letGo('pgraft-replica1', live)).rejects.toThrow(
+    await expect(stopWhenSafe('pgraft-replica1', live)).rejects.toThrow(
       /last seen: .*pgraft-replica2: the container is exited.*pgraft-replica1 was made by a deploy that was killed/,
     );
     expect(stopped).toEqual([]);

@@ -5,7 +5,7 @@ import type { NamedObject } from '../../../../scripts/lib/guards.js';
 import type { Shell } from '../../../../scripts/lib/shell.js';
 import { removeLeftovers, sweepFirstDeploy } from '../../../../scripts/operations/sweep.js';
 
-/** No cluster is called that, so its directory holds nothing but the record that these tests make. */
+/** No real cluster has this name, so its directory holds only the record that these tests write. */
 const prefix = 'unit-test-sweep';
 
 describe('sweepFirstDeploy', () => {
@@ -69,7 +69,7 @@ describe('removeLeftovers', () => {
   const object = (kind: NamedObject['kind'], id: string): NamedObject => ({ kind, name: id, id, cluster: 'pgraft' });
   const all = [object('network', 'n1'), object('volume', 'v1'), object('container', 'c1'), object('container', 'c2')];
 
-  /** A docker that knows c1 as never started, and notes what it is told to remove. */
+  /** A fake docker that lists c1 as never started, and records removals. */
   function fakeShell(): { shell: Shell; removed: string[] } {
     const removed: string[] = [];
     const run = (parts: TemplateStringsArray, ...values: (string | readonly string[])[]) => {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { InterruptedError } from '../../../../scripts/lib/errors.js';
-import type { SqlRow } from '../../../../scripts/status/sql.js';
-import type { ClusterView, NodeView } from '../../../../scripts/status/view.js';
 import { planSwitchover } from '../../../../scripts/operations/switchover-plan.js';
 import { switchedSentence, switchover } from '../../../../scripts/operations/switchover.js';
+import type { SqlRow } from '../../../../scripts/status/sql.js';
+import type { ClusterView, NodeView } from '../../../../scripts/status/view.js';
 import { fakeLive } from '../fake-cluster.js';
 import { healthyView, silentReport, state, withNode } from '../fakes.js';
 
@@ -138,14 +138,14 @@ describe('switchover', () => {
     throw Object.assign(new Error(message), { code, severity: 'ERROR', hint: 'Try again.' });
   };
 
-  it('puts through what the server refuses with, and says who leads', async () => {
+  it('passes on the refusal of the server, and names the leader', async () => {
     const { opened } = live(() => 1, failing('55000', 'node 2 lacks entries of the Raft log'));
     await expect(switchover(opened, { to: 'replica1', report })).rejects.toThrow(
       'pgraft_transfer_leadership: node 2 lacks entries of the Raft log. Try again.; pgraft-primary goes on as the primary',
     );
   });
 
-  it('is refused while somebody changes the cluster, with who that is', async () => {
+  it('is refused during another operation, which it names', async () => {
     const changers = (id: number) => (id === 3 ? [{ who: 'postgres from 172.18.0.1 (psql)', pid: 77 }] : []);
     const { opened, asked } = live(() => 1, undefined, changers);
     await expect(switchover(opened, { report })).rejects.toThrow(
@@ -154,7 +154,7 @@ describe('switchover', () => {
     expect(asked.join()).not.toContain('pgraft_transfer_leadership($1)');
   });
 
-  it('names them also when the change began between the look and the call', async () => {
+  it('also names an operation that began between the check and the call', async () => {
     let looks = 0;
     const changers = (id: number) => (id === 1 && ++looks > 1 ? [{ who: 'app', pid: 78 }] : []);
     const { opened } = live(() => 1, failing('55006', 'leadership is being transferred'), changers);
@@ -199,7 +199,7 @@ describe('switchover', () => {
     expect(calls).toBe(2);
   });
 
-  it('looks who leads when the connection is lost before the answer', async () => {
+  it('checks which server leads when the connection is lost before the answer', async () => {
     const lost = () => {
       throw new Error('Connection terminated unexpectedly');
     };
@@ -207,7 +207,7 @@ describe('switchover', () => {
     expect(await switchover(opened, { report })).toMatchObject({ from: { id: 1 }, to: { id: 2 }, copied: false });
   });
 
-  it('asks nothing of the servers when the end comes before the call, and says how things stand', async () => {
+  it('sends no request when interrupted before the call, and reports the state', async () => {
     const { opened, asked } = live(() => 1);
     const end = AbortSignal.abort(new InterruptedError('SIGINT', 'interrupted'));
     await expect(switchover(opened, { report, end })).rejects.toThrow(
@@ -216,7 +216,7 @@ describe('switchover', () => {
     expect(asked.join()).not.toContain('pgraft_transfer_leadership($1)');
   });
 
-  it('stops waiting when the end is asked for meanwhile', async () => {
+  it('stops waiting when interrupted', async () => {
     const { opened } = live(() => 0);
     const controller = new AbortController();
     const clock = {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { HookCluster } from '../../../../cluster/hook-input.js';
 import { clusterTopology } from '../../../../cluster/topology.js';
 import type { Shell } from '../../../../scripts/lib/shell.js';
-import { letClientsIn, trySettings } from '../../../../scripts/operations/trial.js';
+import { repairLogins, trySettings } from '../../../../scripts/operations/trial.js';
 import { container, failed, fakeDocker, ok, silentReport } from '../fakes.js';
 
 const cluster: HookCluster = {
@@ -14,7 +14,7 @@ const cluster: HookCluster = {
   shrinkBelowMajority: false,
 };
 
-/** Docker on the command line, which ends so; `asked` hears its arguments. */
+/** A fake docker command with the given result; `asked` receives its arguments. */
 function shell(ended: { exitCode: number; stderr?: string }, asked: string[][] = []): Shell {
   const output = { signal: null, stdout: '', stderr: '', duration: 1, ...ended };
   const running = Object.assign(Promise.resolve(output), { stdin: { on: () => undefined } });
@@ -73,8 +73,8 @@ describe('settings are tried', () => {
   });
 });
 
-describe('servers that let nobody in', () => {
-  it('get the settings at once; the others, and one that cannot take them, are left', async () => {
+describe('servers that refuse logins', () => {
+  it('get the settings early; other servers are skipped, and a failure is tolerated', async () => {
     const told: string[] = [];
     const notes: string[] = [];
     const docker = fakeDocker([container(1), container(2), container(3)], (name, [program], given) => {
@@ -83,7 +83,7 @@ describe('servers that let nobody in', () => {
       return name === 'pgraft-replica2' ? failed('pgraft-node: an older one') : ok();
     });
     const report = { ...silentReport(), note: (line: string) => notes.push(line) };
-    await letClientsIn(cluster, { docker, report });
+    await repairLogins(cluster, { docker, report });
     expect(told).toEqual(["pgraft-replica1: work_mem = '8MB'\n", "pgraft-replica2: work_mem = '8MB'\n"]);
     expect(notes).toEqual(['pgraft-replica2, settings of PostgreSQL: an older one']);
   });

@@ -5,11 +5,11 @@ import { loadSettings } from '../../../../cluster/load-settings.js';
 import { parseSettings } from '../../../../cluster/settings.js';
 import { clusterDirectory, projectDirectory } from '../../../../scripts/lib/paths.js';
 import type { Shell } from '../../../../scripts/lib/shell.js';
+import { findReleases, readPolicy, requestRelease } from '../../../../scripts/operations/update-postgres.js';
 import { causesOf } from '../../../../scripts/plan/causes.js';
 import type { ClusterChanges } from '../../../../scripts/plan/changes.js';
 import { withReleases } from '../../../../scripts/plan/situation.js';
 import type { ResourceChange } from '../../../../scripts/plan/terraform-plan.js';
-import { askFor, findReleases, readPolicy } from '../../../../scripts/operations/update-postgres.js';
 import { healthyView, withNode } from '../fakes.js';
 
 const base = 'debian:trixie-slim';
@@ -41,13 +41,13 @@ describe('npm run update-postgres', () => {
   const settings = parseSettings({});
   const built = imageTag(projectDirectory);
 
-  it('looks from the image that the servers have', async () => {
+  it('queries apt in the image of the servers', async () => {
     const { $, lines } = fakeDocker([built, base], policy(older, newer));
     expect(await findReleases(settings, $)).toEqual({ installed: older, newest: newer });
     expect(lines.at(-1)).toContain(` ${built} `);
   });
 
-  it('looks from the base image before the other one is built', async () => {
+  it('queries apt in the base image until the server image is built', async () => {
     const { $, lines } = fakeDocker([base], policy('(none)', newer));
     expect(await findReleases(settings, $)).toEqual({ installed: undefined, newest: newer });
     expect(lines.at(-1)).toContain(` ${base} `);
@@ -84,7 +84,7 @@ describe('a release that is asked for', () => {
   it('is kept with the cluster, and names another image', () => {
     vi.stubEnv('PGRAFT_PREFIX', prefix);
     vi.stubEnv('PGRAFT_POSTGRES_RELEASE', '');
-    askFor(newer, prefix);
+    requestRelease(newer, prefix);
     expect(loadSettings(projectDirectory).postgresRelease).toBe(newer);
     const tags = [undefined, older, newer].map((release) => imageTag(projectDirectory, [], release));
     expect(new Set(tags).size).toBe(3);
@@ -93,7 +93,7 @@ describe('a release that is asked for', () => {
   it('is refused where a variable would win over it', () => {
     vi.stubEnv('PGRAFT_POSTGRES_RELEASE', older);
     expect(() => {
-      askFor(newer, prefix);
+      requestRelease(newer, prefix);
     }).toThrow(`PGRAFT_POSTGRES_RELEASE is ${older}, which wins: set it to ${newer}`);
   });
 
