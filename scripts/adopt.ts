@@ -6,12 +6,12 @@ import { withOperation } from './lib/operation.js';
 import { projectDirectory } from './lib/paths.js';
 import { openReport } from './lib/report.js';
 import { $ } from './lib/shell.js';
-import { reviewText } from './plan/markdown.js';
 import { adopt } from './operations/adopt.js';
+import { reviewText } from './plan/markdown.js';
 
 openCommand('adopt')
   .description(
-    'Take a running cluster over into this checkout, when its Terraform state was lost or is in another checkout. Nothing in Docker is changed.',
+    'Adopt a running cluster into this checkout when its Terraform state was lost or is in another checkout. Nothing in Docker is changed.',
   )
   .parse();
 

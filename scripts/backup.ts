@@ -1,21 +1,21 @@
 /** npm run backup: makes a backup now, or rehearses a restore. */
 import prettyMs from 'pretty-ms';
 import { loadSettings } from '../cluster/load-settings.js';
+import { withCancellation } from './lib/cancellation.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { projectDirectory } from './lib/paths.js';
 import { openReport } from './lib/report.js';
-import { withCancellation } from './lib/cancellation.js';
 import { makeBackup } from './operations/make-backup.js';
 import { rehearse } from './operations/rehearse.js';
-import { withLive } from './status/open.js';
 import { sizeText } from './status/format.js';
+import { withLive } from './status/open.js';
 
 const command = openCommand('backup')
-  .description('Make a backup now, beside those of the schedule.')
-  .option('--full', 'one that needs no other; otherwise it has what changed since the last one')
-  .option('--rehearse', 'make none, but restore the newest into a container of its own, and look through it')
-  .addHelpText('after', '\nThe primary makes it, and goes on serving. Backups have to be on: see docs/backups.md.')
+  .description('Make a backup now, in addition to the scheduled ones.')
+  .option('--full', 'make a full backup instead of an incremental one')
+  .option('--rehearse', 'only restore the newest backup into a temporary container and check it')
+  .addHelpText('after', '\nThe primary makes it and keeps serving. Backups must be enabled: see docs/backups.md.')
   .parse();
 const { full = false, rehearse: only = false } = command.opts<{ full?: boolean; rehearse?: boolean }>();
 

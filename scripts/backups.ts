@@ -9,14 +9,14 @@ import { projectDirectory } from './lib/paths.js';
 import { backupServer, readBackupsOf } from './operations/make-backup.js';
 import { backupLines, momentText } from './status/backup-lines.js';
 import { readBackups, type Backup } from './status/backups.js';
+import { sizeText } from './status/format.js';
 import { withLive } from './status/open.js';
 import { readExistingCluster } from './status/read.js';
-import { sizeText } from './status/format.js';
 import { primaryOf } from './status/view.js';
 
 const command = openCommand('backups')
-  .description('List the backups, and tell to which moments the cluster can be put back.')
-  .option('--json', 'for programs')
+  .description('List the backups and the time ranges that can be restored.')
+  .option('--json', 'print one JSON value')
   .parse();
 const { json = false } = command.opts<{ json?: boolean }>();
 
@@ -31,7 +31,9 @@ await main(async () => {
     const known =
       endpoint === undefined || live.sql === undefined ? undefined : await readBackups(live.sql, endpoint, deadline);
     if (known === undefined)
-      throw new UserError(`the primary of ${prefix} does not tell about its archive; npm run status tells why`);
+      throw new UserError(
+        `the primary of ${prefix} does not report the state of its archive; npm run status tells why`,
+      );
     const backups = { ...known, made, underWay };
     if (json) {
       console.log(JSON.stringify(backups, undefined, 2));

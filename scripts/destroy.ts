@@ -44,12 +44,12 @@ await main(async () => {
 async function confirmed(prefix: string, found: readonly RemovedObject[]): Promise<boolean> {
   if (options.yes === true || options.autoApprove === true) return true;
   if (!process.stdin.isTTY)
-    throw new UserError('this removes all data; say so where nobody can be asked: npm run destroy -- --yes');
+    throw new UserError('this removes all data; without a terminal, confirm it with: npm run destroy -- --yes');
   console.log(
     `This removes cluster ${prefix} with all its data: ${found.length === 0 ? 'nothing found' : listed(found)}`,
   );
   const terminal = createInterface({ input: process.stdin, output: process.stdout });
-  const given = terminal.question(`Type the name of the cluster (${prefix}) to go on: `);
+  const given = terminal.question(`Type the name of the cluster (${prefix}) to continue: `);
   // readline receives Ctrl-C as a key and not as a signal; Ctrl-D closes the input without an answer
   const givenUp = new Promise<never>((_, reject) => {
     const end = () => {

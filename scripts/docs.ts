@@ -7,7 +7,7 @@ import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { projectDirectory } from './lib/paths.js';
 
-openCommand('docs').description('Make docs/settings.md of the schema of the settings.').parse();
+openCommand('docs').description('Generate docs/settings.md from the settings schema.').parse();
 
 await main(async () => {
   const path = join(projectDirectory, 'docs/settings.md');

@@ -2,13 +2,13 @@
 import prettyMs from 'pretty-ms';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
-import { failoverSentence } from './status/failover.js';
-import { primaryOf } from './status/view.js';
 import { changeCluster } from './operations/change-cluster.js';
 import { drill } from './operations/drill.js';
+import { failoverSentence } from './status/failover.js';
+import { primaryOf } from './status/view.js';
 
 openCommand('drill')
-  .description('Hand leadership over to another server, see that it took over, and that failover is enabled again.')
+  .description('Transfer leadership to another server, then check that it leads and that failover is enabled.')
   .addHelpText(
     'after',
     '\nIt begins only with a healthy cluster of two servers or more. Clients have to connect again.',

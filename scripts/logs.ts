@@ -17,7 +17,7 @@ const mergeWindow = 250;
 const command = openCommand('logs')
   .description('Show the output of the servers (PostgreSQL, Raft and the entry point) in time order.')
   .argument('[node]', 'name, container or id of one server', serverArgument)
-  .option('-f, --follow', 'go on with what comes')
+  .option('-f, --follow', 'keep printing new lines')
   .option('-n, --tail <lines>', 'only the last lines of each server', wholeNumber)
   .parse();
 const { follow = false, tail } = command.opts<{ follow?: boolean; tail?: number }>();

@@ -15,7 +15,7 @@ const command = openCommand('maintain')
   .addHelpText(
     'after',
     `
-It refuses where writes would not go on meanwhile. A server that leads hands leadership over first. The command gets
+It refuses if writes would stop. A leader switches over first. The command gets
 
   MAINTAIN_NODE       its name (replica1)
   MAINTAIN_ID         its id (2)
@@ -60,7 +60,7 @@ await main(async () => {
 async function expectProgram(program: string | undefined): Promise<void> {
   if (program === undefined) return;
   if (program.startsWith('-'))
-    throw new UserError(`unknown option "${program}"; a command stands after the server and --`);
+    throw new UserError(`unknown option "${program}"; put a command after the server and --`);
   const output = await $({ input: '' })`command -v ${program}`;
   if (output.exitCode !== 0)
     throw new UserError(`there is no program "${program}" on this machine; nothing was changed`);

@@ -42,7 +42,7 @@ async function loginOptions(container: string, docker: Docker): Promise<string> 
   };
   const usual = await login('');
   if (usual.ok || !(await login(sessionOptions)).ok) return '';
-  console.error(`${container} lets nobody in with its settings (${usual.problem}): this session has its own`);
+  console.error(`${container} refuses logins with its settings (${usual.problem}): this session has its own`);
   return sessionOptions;
 }
 
@@ -55,6 +55,6 @@ function split(
   const rest = dashes === -1 ? [] : argv.slice(dashes + 1);
   const before = args.slice(0, args.length - rest.length);
   if (before.length > 1)
-    throw new UserError(`"${before[1] ?? ''}" is one argument too many; psql's own stand after --`);
+    throw new UserError(`"${before[1] ?? ''}" is one argument too many; put psql's arguments after --`);
   return { given: before[0], rest };
 }

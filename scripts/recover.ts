@@ -6,25 +6,29 @@ import { main } from './lib/command.js';
 import { UserError } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
 import { openReport } from './lib/report.js';
-import { withLive, type Live } from './status/open.js';
-import { paintFor } from './status/format.js';
-import { pickNode } from './status/view.js';
-import { readExistingCluster } from './status/read.js';
-import { statusPage } from './status/status-page.js';
 import { changeCluster } from './operations/change-cluster.js';
 import { describeSurvey, planRecovery } from './operations/recover-plan.js';
 import { recover } from './operations/recover.js';
 import { survey } from './operations/survey.js';
+import { paintFor } from './status/format.js';
+import { withLive, type Live } from './status/open.js';
+import { readExistingCluster } from './status/read.js';
+import { statusPage } from './status/status-page.js';
+import { pickNode } from './status/view.js';
 
 const command = openCommand('recover')
   .description(
-    'The last resort, when no majority of the Raft group can come back: go on from the server with the newest data.',
+    'The last resort, when no majority of the Raft group can come back: recover from the server with the newest data.',
   )
-  .argument('[node]', 'name, container or id of that server; without it, only tell what each one has', serverArgument)
-  .option('--dry-run', 'tell what would be done, and change nothing')
+  .argument(
+    '[node]',
+    'name, container or id of that server; without it, only list the data of each server',
+    serverArgument,
+  )
+  .option('--dry-run', 'show what would be done, and change nothing')
   .addHelpText(
     'after',
-    '\nWhat only lost servers had is gone. While a majority is there it refuses. Broken off, it may be run again.',
+    '\nData that only the lost servers had is gone. It refuses while a majority exists. If interrupted, run it again.',
   )
   .parse();
 const [given] = command.args;
@@ -41,11 +45,11 @@ await main(async () => {
     if (plan.kind === 'stop') throw new UserError(plan.reason);
     const others = plan.others.map(({ container }) => container).join(', ');
     if (dryRun) {
-      const rest = others === '' ? '' : `; ${others} would be added to it, their data made to fit`;
+      const rest = others === '' ? '' : `; ${others} would be added to it, their data rewound or cloned as needed`;
       report.note(
         plan.kind === 'add'
-          ? `${others} would be added to the group of ${plan.chosen.container}, their data made to fit: nothing was changed`
-          : `${plan.chosen.container} would go on as a new group, in a term above ${plan.term}${rest}: nothing was changed`,
+          ? `${others} would be added to the group of ${plan.chosen.container}, their data rewound or cloned as needed: nothing was changed`
+          : `${plan.chosen.container} would start a new group, in a term above ${plan.term}${rest}: nothing was changed`,
       );
       return 0;
     }

@@ -1,21 +1,21 @@
 /** npm run restore: creates a new cluster from a backup, next to the source cluster. */
 import prettyMs from 'pretty-ms';
 import { loadSettings } from '../cluster/load-settings.js';
+import { withCancellation } from './lib/cancellation.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
-import { parseRecoveryTarget } from './lib/recovery-target.js';
 import { projectDirectory } from './lib/paths.js';
+import { parseRecoveryTarget } from './lib/recovery-target.js';
 import { openReport } from './lib/report.js';
-import { withCancellation } from './lib/cancellation.js';
 import { bringUp } from './operations/bring-up.js';
 import { finishedIn } from './operations/deploy-lines.js';
 import { prepareRestore } from './operations/restore.js';
-import { withLive } from './status/open.js';
 import { paintFor, sizeText } from './status/format.js';
+import { withLive } from './status/open.js';
 import { statusPage } from './status/status-page.js';
 
 const command = openCommand('restore')
-  .description('Make a new cluster from a backup. The cluster that the backup is of stays as it is.')
+  .description('Make a new cluster from a backup. The source cluster is not changed.')
   .requiredOption(
     '--to <moment>',
     'latest, a time (2026-12-21 18:00:00), the name of a backup, or that of a restore point',
@@ -25,7 +25,7 @@ const command = openCommand('restore')
   .addHelpText(
     'after',
     `
-A time without a zone is one of this machine. The new cluster gets passwords, ports and an archive of its own; its
+A time without a zone is local time. The new cluster gets passwords, ports and an archive of its own; its
 subscriptions are disabled. Commands find it by the variable PGRAFT_PREFIX.
 
 Example: npm run restore -- --to "2026-12-21 17:59:30" --as before-the-drop`,
@@ -53,7 +53,7 @@ await main(async () => {
   console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);
   const variables = Object.entries(prepared.variables).map(([name, value]) => `${name}=${value}`);
   console.log(
-    `Cluster ${as} is there after ${prettyMs(performance.now() - begun)}. Commands find it after: export ${variables.join(' ')}\n` +
+    `Cluster ${as} is ready after ${prettyMs(performance.now() - begun)}. Commands find it after: export ${variables.join(' ')}\n` +
       'Connect with: psql "$(npm run -s url)". npm run destroy removes it.',
   );
   return 0;

@@ -7,11 +7,11 @@ import { changeCluster } from './operations/change-cluster.js';
 import { rotateKey } from './operations/rotate-key.js';
 
 openCommand('rotate-key')
-  .description('Change the key that the servers prove to each other, while they run and are written to.')
+  .description('Rotate the key with which the servers authenticate each other, without interrupting writes.')
   .addHelpText(
     'after',
     '\nEvery server has to answer: first all of them learn the new key, then all use it, then all forget the former one. Each step is\n' +
-      'seen on every server before the next. Interrupted, or failed half-way, the cluster goes on with both keys: run it again.\n' +
+      'seen on every server before the next. After an interruption or failure the cluster keeps running with both keys: run it again.\n' +
       '\nExample: npm run rotate-key',
   )
   .parse();

@@ -10,7 +10,7 @@ const command = openCommand('switchover')
   .addHelpText(
     'after',
     '\nCommits under way are finished first; those that come meanwhile wait, and fail with SQLSTATE 57P03, not made, once the other\n' +
-      'server leads. Clients have to connect again. Where nobody can take over it refuses, and changes nothing.\n' +
+      'server leads. Clients have to connect again. Without a candidate it refuses and changes nothing.\n' +
       '\nExample: npm run switchover -- replica1',
   )
   .parse();

@@ -18,7 +18,7 @@ await main(async () => {
   const settings = loadSettings(projectDirectory);
   return withOperation(settings.prefix, 'npm run update-postgres', async () => {
     const look = async () => findReleases(settings, $);
-    const { installed, newest } = await openReport().step("Debian's packages were looked at", look);
+    const { installed, newest } = await openReport().step("Debian's packages were checked", look);
     if (installed === newest) {
       console.log(
         `The image has PostgreSQL ${newest}, the newest release; npm run plan tells whether every server has it.`,

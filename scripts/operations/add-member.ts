@@ -33,7 +33,7 @@ export function membersFromLeader(view: ClusterView): number[] | undefined {
  */
 export async function addMember(node: Newcomer, { sql, clock, report, look }: AddMemberTools): Promise<void> {
   const { id, container, hostname, raftPort } = node;
-  const fix = `the cluster goes on without it; see docker logs ${container}, then deploy again: it goes on from here`;
+  const fix = `the cluster keeps running without it; see docker logs ${container}, then deploy again: it resumes from here`;
   let refusedSince: number | undefined;
   let waitingSince: number | undefined;
   const options = { deadline: deadlines.member, every: 150, fix, clock };
@@ -93,5 +93,5 @@ export async function addMember(node: Newcomer, { sql, clock, report, look }: Ad
 function catchingUp(view: ClusterView, primary: NodeView, id: number): string {
   const node = findNode(view, id);
   const lag = node === undefined ? undefined : streamOf(primary, node)?.flushLagBytes;
-  return lag === undefined ? 'a spare: it does not stream yet' : `a spare: it lacks ${lag} bytes of WAL`;
+  return lag === undefined ? 'a learner: it does not stream yet' : `a learner: it lacks ${lag} bytes of WAL`;
 }

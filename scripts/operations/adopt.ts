@@ -90,7 +90,7 @@ async function inspectCluster(live: Live): Promise<Found> {
   if (secrets?.formed !== true || members.length === 0 || isFirstDeployUnfinished(prefix)) {
     const down = view.nodes.filter(({ docker: { status } }) => status === 'exited').map(({ container }) => container);
     const start = down.length === 0 ? '' : `; start its servers first: docker start ${down.join(' ')}`;
-    throw new UserError(`no server of cluster ${prefix} tells who its members are${start}; nothing was changed`);
+    throw new UserError(`no server of cluster ${prefix} reports its members${start}; nothing was changed`);
   }
   const { containers, poolers, exporter } = await docker.objects(prefix);
   return { containers, poolers, exporter, secrets, members };

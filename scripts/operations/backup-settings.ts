@@ -43,7 +43,7 @@ export async function sendBackupSettings(
   await report.step(`backups go to ${where}`, async () => send(containers, backupLines(archive, backup), docker));
   if (!isNew) return;
   report.note(
-    `backups are encrypted: keep a copy of ${relative(projectDirectory, archivesPath(prefix))} elsewhere. Without it nobody can read them`,
+    `backups are encrypted: keep a copy of ${relative(projectDirectory, archivesPath(prefix))} elsewhere. They cannot be read without it`,
   );
 }
 

@@ -117,7 +117,7 @@ class Bootstrap {
     const { docker, report } = this.#tools;
     const first = this.#node(1);
     if (configure.length > 0) {
-      await report.step('secrets handed over', async () => this.#configure(configure, { form: true }));
+      await report.step('secrets sent', async () => this.#configure(configure, { form: true }));
     }
     await report.step(bootstrapTitles.first(first.container), async (progress) => {
       if (initialize) await runNodeCommand(first.container, ['initialize'], { docker });
@@ -136,9 +136,7 @@ class Bootstrap {
   async provision({ configure }: Extract<BootstrapPlan, { kind: 'verify' }>): Promise<void> {
     if (configure.length === 0) return;
     const names = configure.map((id) => this.#node(id).container).join(', ');
-    await this.#tools.report.step(`secrets handed over to ${names}`, async () =>
-      this.#configure(configure, { form: false }),
-    );
+    await this.#tools.report.step(`secrets sent to ${names}`, async () => this.#configure(configure, { form: false }));
   }
 
   async awaitLeader(): Promise<void> {
@@ -228,7 +226,7 @@ class Bootstrap {
     progress: (line: string) => void,
     container = this.#node(1).container,
   ): Promise<T> {
-    const fix = `see docker logs ${container}, then deploy again: it goes on from here`;
+    const fix = `see docker logs ${container}, then deploy again: it resumes from here`;
     return waitUntil(what, probe, { deadline, every: 60, fix, clock: this.#tools.clock, progress });
   }
 

@@ -99,12 +99,12 @@ async function bringUpLocked(
   if (status !== 0 && interruptedBy !== undefined) {
     throw new InterruptedError(
       interruptedBy,
-      'interrupted: what was made so far stays; npm start goes on from there, npm run destroy removes it',
+      'interrupted: what was made so far stays; npm start resumes from there, npm run destroy removes it',
     );
   }
   if (status !== 0) {
     const why = (await askWhetherDockerAnswers($)) ?? cause;
-    throw new UserError(`${why}\nnpm start goes on from there; all that Terraform said is in ${log}`);
+    throw new UserError(`${why}\nnpm start resumes from there; the full Terraform output is in ${log}`);
   }
   changeRecord(prefix, { unfinished: undefined });
   return withLive(settings, async (live) => {

@@ -95,7 +95,7 @@ export async function configurePoolers(
   );
   const leads = { isReady: (state: string) => state.includes('held=no'), unready: 'clients wait' };
   for (const { container, port } of poolers) {
-    await report.step(`${container} leads clients of port ${port} to a server`, async (progress) =>
+    await report.step(`${container} routes clients of port ${port} to a server`, async (progress) =>
       waitForCompanion({ companion: 'pooler', container }, leads, { ...live, progress }),
     );
   }

@@ -42,7 +42,7 @@ export function describeHolder(holder: LockHolder, waiting: string, now: number)
   const hopeless = whyStuck(holder, now);
   if (hopeless === undefined) return `${holder.container} ${holder.what}`;
   throw new UserError(
-    `${hopeless}; ${waiting} was not touched and goes on: fix that (npm run status, npm run logs), then deploy again`,
+    `${hopeless}; ${waiting} was not touched and keeps running: fix that (npm run status, npm run logs), then deploy again`,
   );
 }
 

@@ -3,7 +3,7 @@ import { stripVTControlCharacters } from 'node:util';
 
 /** Hidden steps: a more informative one always follows. */
 const preliminary =
-  /^✓ (all \d+ servers answer|\S+ answers|\S+ holds the rolling-update lock|\S+ can be spared|secrets handed over|settings that need no restart are the declared ones) \(/;
+  /^✓ (all \d+ servers answer|\S+ answers|\S+ holds the rolling-update lock|\S+ can be stopped|secrets sent|settings that need no restart are the declared ones) \(/;
 
 /** Strips what cdktf adds to a Terraform line: colours, and the construct name after a resource, such as `(node)`. */
 export function terraformLine(printed: string): string {

@@ -77,7 +77,7 @@ function expectHealthy(view: ClusterView, { sql }: Live): ClusterView {
     throw new UserError('the superuser password is not known: the secrets are missing; run npm start');
   if (votersOf(view).length === 1) {
     throw new UserError(
-      'there is one server, and nobody to hand over to: a drill needs two or more (PGRAFT_NODES=3 npm start); nothing was changed',
+      'there is one server, and no candidate to take over: a drill needs two or more (PGRAFT_NODES=3 npm start); nothing was changed',
     );
   }
   const problems = problemsOf(view);
@@ -97,7 +97,7 @@ export function chooseCandidate(view: ClusterView): { primary: NodeView; candida
     .filter(({ id }) => id !== primary.id && voters.includes(id))
     .sort((a, b) => lag(a) - lag(b) || a.id - b.id);
   if (candidate === undefined)
-    throw new UserError('no other server votes: there is nobody to hand over to; nothing was changed');
+    throw new UserError('no other server votes: there is no candidate to take over; nothing was changed');
   return { primary, candidate };
 }
 

@@ -138,10 +138,11 @@ class Maintenance {
       const look = async () => {
         const [row] = await this.#ask(node, transactionsQuery, [first?.['now']]);
         const left = Number(row?.['transactions']);
-        return left === 0 || clock.now() >= until ? found(left) : notYet(`${left} transactions go on`);
+        return left === 0 || clock.now() >= until ? found(left) : notYet(`${left} transactions are still open`);
       };
       const left = await waitUntil('them to end', look, this.#waiting(2 * deadlines.clients, progress));
-      if (left > 0) progress(`${left} transactions go on after ${prettyMs(deadlines.clients)}, and are cut off`);
+      if (left > 0)
+        progress(`${left} transactions are still open after ${prettyMs(deadlines.clients)}, and are cut off`);
     });
   }
 
@@ -212,10 +213,7 @@ class Maintenance {
       const command = (ended ?? 0) === 0 ? '' : `the command ended with status ${ended}; `;
       if (!(error instanceof InterruptedError)) throw new UserError(`${command}${messageOf(error)}`);
       const problem = problemOf(await readExistingCluster(this.live), id) ?? `${container} is back`;
-      throw new InterruptedError(
-        error.signal,
-        `interrupted: ${command}${problem}; npm run status shows how it goes on`,
-      );
+      throw new InterruptedError(error.signal, `interrupted: ${command}${problem}; npm run status shows its progress`);
     }
   }
 

@@ -77,7 +77,7 @@ export function planRecovery(survey: Survey, given: Surveyed | undefined): Recov
     );
   }
   const newest = newestOf(servers);
-  if (newest.length === 0) return stop('no server has whole data: restore a backup; nothing was changed');
+  if (newest.length === 0) return stop('no server has complete data: restore a backup; nothing was changed');
   // a stuck leader may never serve, so the next newest server is allowed too
   const next = stuck === undefined ? [] : newestOf(servers.filter((server) => server !== stuck));
   if (given === undefined || ![...newest, ...next].includes(given)) {
@@ -109,7 +109,7 @@ function planAdding(survey: Survey, { id, writable }: Leader, given: Surveyed | 
     const name = chosen?.container ?? `node ${id}`;
     if (isStuck(survey)) return stop(`${name} leads alone, and does not become the primary: npm run logs tells why`);
     const does = writable ? 'accepts writes' : 'leads';
-    return stop(`${name} ${does}: what is lost is mended by itself, see npm run status; nothing was changed`);
+    return stop(`${name} ${does}: the cluster repairs lost servers by itself, see npm run status; nothing was changed`);
   }
   if (given === chosen) return { kind: 'add', chosen, others };
   return stop(
@@ -162,7 +162,7 @@ function describe({ status, found }: Surveyed): string {
   if (found === undefined) return status === 'running' ? 'does not say how far its data goes' : status;
   const { state, position } = found;
   if (position.data === 'none') return 'no data';
-  const raft = hasLostState(state) ? 'Raft state lost' : 'Raft state whole';
+  const raft = hasLostState(state) ? 'Raft state lost' : 'Raft state intact';
   if (position.data === 'doubtful') return `data that must not be started, ${raft}`;
   const words = `data up to ${position.lsn} after the promotion of term ${position.term}`;
   if (position.data === 'whole') return `${words}, ${raft}`;
@@ -218,16 +218,16 @@ function choice(given: Surveyed | undefined, { newest, stuck, next, servers }: C
   const command = `npm run recover -- ${newest[0]?.name ?? ''}`;
   const rest = `${lastKnownPositions(servers)}${stuckLeaderText(stuck, next)}`;
   if (given === undefined) {
-    const whole = newest.some(isIncomplete) ? 'No server has whole data. ' : '';
+    const whole = newest.some(isIncomplete) ? 'No server has complete data. ' : '';
     return (
       `nothing was changed. ${whole}The newest data is that of ${names}; what only servers that are lost had is gone${rest}. ` +
-      `To go on from there: ${command}`
+      `To recover from it: ${command}`
     );
   }
   if (isIncomplete(given) && !newest.some(isIncomplete)) {
-    return `the data of ${given.name} was rewound or cloned, and is not complete yet${rest}; ${names} has whole data: say ${command}`;
+    return `the data of ${given.name} was rewound or cloned, and is not complete yet${rest}; ${names} has complete data: say ${command}`;
   }
-  return `${given.name} has not the newest data, ${names} has: going on from ${given.name} would lose what was acknowledged${rest}; say ${command}`;
+  return `${given.name} does not have the newest data, ${names} has: recovering from ${given.name} would lose what was acknowledged${rest}; say ${command}`;
 }
 
 /** The last known positions of incomplete standbys. That data is gone, and may have been acknowledged. */

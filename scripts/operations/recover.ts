@@ -29,7 +29,7 @@ const deadlines = {
   added: 600 * seconds,
   healthy: 120 * seconds,
 };
-const fix = 'see npm run status and npm run logs, then run this command again: it goes on from here';
+const fix = 'see npm run status and npm run logs, then run this command again: it resumes from here';
 
 /** @throws UserError naming the server, the step, the last thing seen and what to do */
 export async function recover(
@@ -73,7 +73,7 @@ class Run {
   }
 
   async #startNewGroup({ chosen, term }: Recovery): Promise<void> {
-    await this.report.step(`${chosen.container} goes on alone and accepts writes`, async (progress) => {
+    await this.report.step(`${chosen.container} leads a new group and accepts writes`, async (progress) => {
       const word = isIncomplete(chosen) ? ['incomplete'] : [];
       await runNodeCommand(chosen.container, ['recover', String(term), ...word], { docker: this.live.docker });
       const serves = async () => {

@@ -17,7 +17,7 @@ import { switchover } from './switchover.js';
 
 /** The removal may have to wait while other servers are replaced, each under its own deadline. */
 const deadlines = { leaving: 300_000, call: 60_000, settled: 60_000, lock: 180_000, stopped: 20_000 };
-const fix = 'it was not removed and goes on; fix that (npm run status tells more), then deploy again';
+const fix = 'it was not removed and keeps running; fix that (npm run status tells more), then deploy again';
 
 /** @throws UserError when the server is still a member, or its group has no majority */
 export async function removeMember(input: InputOf<'leave'>, tools: DepartureTools): Promise<void> {
@@ -92,7 +92,7 @@ export async function removeMember(input: InputOf<'leave'>, tools: DepartureTool
     if (!staysStopped(stopped.length > 0)) return notYetIn(now, reason, idle ? otherMembers(now, id) : []);
     const names = stopped.map((node) => node.container).join(', ');
     throw new UserError(
-      `${container} cannot leave: ${reason}; it was not removed and goes on. Nobody has started ${names} meanwhile: do so ` +
+      `${container} cannot leave: ${reason}; it was not removed and keeps running. Nobody has started ${names} meanwhile: do so ` +
         'with docker start (npm start does it, and then deploys), and deploy again',
     );
   }

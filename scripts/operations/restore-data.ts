@@ -46,7 +46,7 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
     ...[server.image, 'restore'],
   ];
   await report.step(
-    volume === undefined ? 'the backup is restored and looked through' : 'the backup is restored',
+    volume === undefined ? 'the backup is restored and checked' : 'the backup is restored',
     async (progress) => {
       const begun = performance.now();
       let reportedAt = begun;
@@ -60,7 +60,7 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
         values.set(key, value);
         if (key === 'copied') reportProgress(copiedText(Number(value), performance.now() - begun));
         if (key === 'replaying' && value !== '')
-          reportProgress(`replays the WAL behind the backup, now at segment ${value}`);
+          reportProgress(`replays the WAL after the backup, now at segment ${value}`);
       };
       await dockerLines(args, { input: lines.map((line) => `${line}\n`).join(''), onLine, end });
     },

@@ -115,7 +115,7 @@ async function archiveFor(live: Live, { prefix }: ClusterSettings, from: string 
 
 function expectRestorable(moment: RecoveryTarget, now: number): void {
   if (moment.kind === 'time' && moment.at > now)
-    throw new UserError(`--to ${momentText(moment.at)}: that is yet to come; write latest for the newest moment`);
+    throw new UserError(`--to ${momentText(moment.at)}: that is in the future; write latest for the newest moment`);
 }
 
 /** Also makes the primary archive its latest WAL. Without a primary nothing is checked. */

@@ -29,10 +29,10 @@ const deadlines = {
   leaving: 300_000,
   replaced: 240_000,
 };
-const fix = 'it was not replaced and goes on; fix that (npm run status tells more), then deploy again';
+const fix = 'it was not replaced and keeps running; fix that (npm run status tells more), then deploy again';
 
 const orderRemedy =
-  'it was not replaced and goes on: deploy all servers at once, without -target and with the default -parallelism';
+  'it was not replaced and keeps running: deploy all servers at once, without -target and with the default -parallelism';
 
 function noPrimaryText(view: ClusterView): string {
   return `no server accepts writes (${whyNoPrimary(view)})`;
@@ -102,7 +102,7 @@ class Replacement {
   async prepareToStop(): Promise<void> {
     const { report, live, pause } = this.tools;
     const { node: id, container } = this.input;
-    const view = await report.step(`${container} can be spared`, async (progress) =>
+    const view = await report.step(`${container} can be stopped`, async (progress) =>
       waitUntil(`the others to be healthy, before ${container} goes`, async () => this.#canStop(), {
         deadline: deadlines.healthy,
         fix,
@@ -115,7 +115,7 @@ class Replacement {
     const primary = primaryOf(view);
     if (primary?.id !== id) return;
     if (await this.#isPrimaryFirst(view)) {
-      await report.step(`${container} takes its lowered settings without handing over`, async () => {
+      await report.step(`${container} takes its lowered settings without a switchover`, async () => {
         await pauseFailover(live, primary, pause);
         await runNodeCommand(container, ['lower'], { docker: live.docker, fix });
       });

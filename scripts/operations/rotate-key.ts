@@ -19,7 +19,8 @@ import type { ClusterView, NodeView } from '../status/view.js';
 import { runNodeCommand } from './node-commands.js';
 
 const deadlines = { ask: 5_000, inUse: 30_000 };
-const again = 'the cluster goes on with both keys; fix that, then run npm run rotate-key again: it goes on from here';
+const again =
+  'the cluster keeps running with both keys; fix that, then run npm run rotate-key again: it resumes from here';
 
 const fingerprintsQuery = 'select key_fingerprints from pgraft_log_get_stats()';
 
@@ -86,7 +87,7 @@ class Rotation {
   /** Describes the state of the keys after an interruption. */
   describeKeys(): string {
     if (this.#secrets === undefined || raftKeys(this.#secrets).length === 1) return 'the key is as it was';
-    return 'the servers go on with both keys; npm run rotate-key goes on from here';
+    return 'the servers keep running with both keys; npm run rotate-key resumes from here';
   }
 
   /** @throws UserError, before any change, unless every server answers and uses a known key */

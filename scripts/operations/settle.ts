@@ -19,7 +19,7 @@ export async function settle(
   let limit = deadlines.healthy;
   const probe = async () => {
     const view = await look();
-    if (view === undefined) throw new UserError('the deploy ended well and left no container; see its output above');
+    if (view === undefined) throw new UserError('the deploy succeeded but left no container; see its output above');
     if (isCopying(view)) limit = Math.min(clock.now() - start + deadlines.healthy, deadlines.copied);
     const problems = problemsOf(view);
     return problems.length === 0 ? found(view) : notYetIn(view, problems.join('; '));

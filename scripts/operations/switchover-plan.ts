@@ -25,7 +25,7 @@ export function planSwitchover(view: ClusterView, to?: NodeView): SwitchoverPlan
   const unchanged = 'nothing was changed';
   if (votersOf(view).length === 1) {
     throw new UserError(
-      `there is one server, and nobody to hand over to: a switchover needs two or more (PGRAFT_NODES=3 npm start); ${unchanged}`,
+      `there is one server, and no candidate to take over: a switchover needs two or more (PGRAFT_NODES=3 npm start); ${unchanged}`,
     );
   }
   const from = primaryOf(view);
@@ -43,14 +43,16 @@ function serversExcept({ nodes }: ClusterView, { id }: NodeView): NodeView[] {
 function noPrimaryText(view: ClusterView): string {
   const { up, needed } = quorumOf(view);
   const reason = whyNoPrimary(view);
-  return up < needed ? `no majority: ${reason}` : `no server accepts writes, and so none can hand over: ${reason}`;
+  return up < needed
+    ? `no majority: ${reason}`
+    : `no server accepts writes, so a switchover is not possible: ${reason}`;
 }
 
 function pauseObstacle({ raft }: NodeView): string | undefined {
   if (!raft.available || raft.failoverEnabled) return undefined;
   return (
     'failover is paused (failover_enabled is false): enable it first (npm run psql -- -- -c ' +
-    `"select pgraft_set_config('failover_enabled', 'true')"), or hand over by SQL (pgraft_transfer_leadership), which a pause allows`
+    `"select pgraft_set_config('failover_enabled', 'true')"), or transfer leadership by SQL (pgraft_transfer_leadership), which a pause allows`
   );
 }
 

@@ -61,7 +61,7 @@ async function remove(
   }
   if (status !== 0) {
     const why = (await askWhetherDockerAnswers($)) ?? cause;
-    throw new UserError(`${why}\n${rest}; run it again. All that Terraform said is in ${log}`);
+    throw new UserError(`${why}\n${rest}; run it again. The full Terraform output is in ${log}`);
   }
   if (left.length > 0 && unfinished) {
     await removeLeftovers(await findUnmanaged(settings.prefix, $), ['container', 'volume', 'network'], $);

@@ -91,7 +91,7 @@ describe('a cluster with backups', () => {
   });
 
   it.each([
-    ['a time that is yet to come', ['--to', '2199-01-01 00:00', '--as', 'x'], 'that is yet to come'],
+    ['a time that is in the future', ['--to', '2199-01-01 00:00', '--as', 'x'], 'that is in the future'],
     [
       'a time before the first backup',
       ['--to', '2020-01-01 00:00', '--as', 'x'],

@@ -118,7 +118,7 @@ describe('a cluster at all kinds of terminals:', () => {
     [
       script('destroy'),
       1,
-      /^error: this removes all data; say so where nobody can be asked: npm run destroy -- --yes$/m,
+      /^error: this removes all data; without a terminal, confirm it with: npm run destroy -- --yes$/m,
     ],
     [`echo 'select 40 + 2' | ${script('psql')} -- -- -XAt`, 0, /^42$/m],
     [script('plan'), 0, /No change/],

@@ -80,7 +80,7 @@ describe('whatever was done to it in ordinary use, a cluster of three', () => {
       expect(await status()).toContain('Cluster is healthy: 3 of 3 servers up');
       const session = await scripts.npm('psql', '--', '--tuples-only', '--command', 'SELECT 6 * 7');
       expect(session.stdout.trim()).toBe('42');
-      expect(session.stderr).toContain('lets nobody in with its settings');
+      expect(session.stderr).toContain('refuses logins with its settings');
       const old = await forkPrimary();
       await becomesHealthy(recovery);
       expect(await old.log()).toContain('pg_rewind: Done!');

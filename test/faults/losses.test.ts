@@ -101,7 +101,7 @@ describe.each([1, 3])('the last resort, in a cluster of %i', (nodes) => {
     // with the same data to the last byte either may be named
     for (const other of cluster.others(survivor)) {
       const plan = await scripts.plan(other);
-      if (plan.kind === 'stop') expect(plan.reason).toContain('has not the newest data');
+      if (plan.kind === 'stop') expect(plan.reason).toContain('does not have the newest data');
     }
     const before = (await survivor.exec('pgraft-node', 'position')).match(/^raft_term=(\d+)$/m)?.[1];
     await scripts.recover(survivor);

@@ -12,7 +12,7 @@ export const deployMoments: readonly Moment[] = [
   { line: /docker_network\.network: Creating/ },
   { line: container.creating },
   { line: container.creating, plus: 300 },
-  { line: /secrets handed over/ },
+  { line: /secrets sent/ },
   { line: /primary has data and accepts connections/ },
   { line: /the Raft group has a leader/ },
 ];

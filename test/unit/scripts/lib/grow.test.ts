@@ -68,7 +68,7 @@ describe('growing a running cluster', () => {
     const group = new FakeGroup(3, 2);
     group.broken.add = 'it does not answer';
     await expect(join(group, 5)).rejects.toThrow(
-      /^pgraft-replica3 could not be added for 60 s: pgraft_add_node\(4, 'pgraft-replica3', 7004\): it does not answer; the cluster goes on without it; .*deploy again/,
+      /^pgraft-replica3 could not be added for 60 s: pgraft_add_node\(4, 'pgraft-replica3', 7004\): it does not answer; the cluster keeps running without it; .*deploy again/,
     );
     expect(changes(group)).toEqual(['replica3 configure', 'replica4 configure']);
     expect(kept?.members).toEqual([1, 2, 3]);

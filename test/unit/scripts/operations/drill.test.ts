@@ -58,7 +58,7 @@ describe('drill', () => {
 
   it('refuses a single server without a leadership transfer', async () => {
     const { opened, asked } = live(1);
-    await expect(drill(opened, silentReport())).rejects.toThrow('there is one server, and nobody to hand over to');
+    await expect(drill(opened, silentReport())).rejects.toThrow('there is one server, and no candidate to take over');
     expect(asked.join()).not.toContain('pgraft_transfer_leadership');
   });
 

@@ -65,7 +65,7 @@ describe('planRecovery', () => {
     const newer = server(2, lost, { term: 3, lsn: '1/0' });
     const newest = server(3, lost, { term: 3, lsn: '10/0' });
     const given = (id: number) => reason(plan([older, newer, newest], id));
-    expect(given(1)).toMatch(/^primary has not the newest data, replica2 has: .*npm run recover -- replica2$/);
+    expect(given(1)).toMatch(/^primary does not have the newest data, replica2 has: .*npm run recover -- replica2$/);
     expect(given(2)).toContain('replica2 has');
     expect(given(3)).toBe('no stop but replica2');
   });
@@ -100,7 +100,7 @@ describe('planRecovery', () => {
     ['a server is stopped', [server(1, lost), server(2, 'exited')], undefined, 'pgraft-replica1 is down'],
     ['two are stopped', [server(1, 'exited'), server(2, 'paused')], undefined, 'are down'],
     ['a server does not answer', [server(1, lost), server(2, 'running')], undefined, 'cannot be asked'],
-    ['no data can be used', [server(1, lost, { data: 'doubtful' })], undefined, 'no server has whole data'],
+    ['no data can be used', [server(1, lost, { data: 'doubtful' })], undefined, 'no server has complete data'],
   ])('refuses while %s', (_, servers, leader, cause) => {
     expect(reason(plan(servers, 1, { leader }))).toContain(cause);
   });
@@ -132,7 +132,7 @@ describe('planRecovery', () => {
 
     it('ignores servers that were removed or added on purpose, or are down', () => {
       const rest = [server(1, member), server(2, member), server(3, 'exited')];
-      expect(reason(plan(rest, 1, alone))).toContain('is mended by itself');
+      expect(reason(plan(rest, 1, alone))).toContain('repairs lost servers by itself');
     });
   });
 
@@ -174,7 +174,7 @@ describe('planRecovery', () => {
       const servers = [server(1, lost), newer];
       expect(plan(servers, 1).kind).toBe('recover');
       expect(reason(plan(servers, 2))).toMatch(
-        /^the data of replica1 was rewound or cloned, .* primary has whole data: say/,
+        /^the data of replica1 was rewound or cloned, .* primary has complete data: say/,
       );
       expect(reason(plan(servers))).toContain(
         'replica1 (before it was rewound or cloned it had data up to 0/9000000 after the promotion of term 5)',
@@ -185,7 +185,7 @@ describe('planRecovery', () => {
       const servers = [server(1, lost, { data: 'doubtful', lsn: '' }), newer, server(3, lost, unfinished('0/7000000'))];
       expect(plan(servers, 2).kind).toBe('recover');
       expect(reason(plan(servers, 3))).toContain('replica1 has');
-      expect(reason(plan(servers))).toContain('No server has whole data. The newest data is that of replica1');
+      expect(reason(plan(servers))).toContain('No server has complete data. The newest data is that of replica1');
     });
 
     it('does not keep its server from voting: a majority with it may come back by itself', () => {
@@ -226,7 +226,7 @@ describe('describeSurvey', () => {
     ];
     expect(describeSurvey({ voters: [], members: [], leader: undefined, waited: false, servers })).toEqual([
       'pgraft-primary  : data up to 1/0 after the promotion of term 3, Raft state lost (newest)',
-      'pgraft-replica1 : data that must not be started, Raft state whole',
+      'pgraft-replica1 : data that must not be started, Raft state intact',
       'pgraft-replica2 : no data',
       'pgraft-replica3 : exited',
       'pgraft-replica4 : does not say how far its data goes',

@@ -182,7 +182,7 @@ describe('npm run recover', () => {
 
   it('stops when the group is intact', async () => {
     group.members = [1, 2, 3];
-    await expect(group.run(1)).resolves.toContain('is mended by itself');
+    await expect(group.run(1)).resolves.toContain('repairs lost servers by itself');
     expect(group.orders).toEqual([]);
   });
 

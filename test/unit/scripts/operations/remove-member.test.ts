@@ -144,7 +144,7 @@ describe('removeMember', () => {
     group.server(3).up = false;
     const { lock, work } = leaving(group, 5, 4);
     await expect(work()).rejects.toThrow(
-      /^pgraft-replica4 cannot leave: 2 of the 4 voters that remain are healthy.*it was not removed and goes on\. Nobody has started pgraft-replica1, pgraft-replica2 meanwhile/,
+      /^pgraft-replica4 cannot leave: 2 of the 4 voters that remain are healthy.*it was not removed and keeps running\. Nobody has started pgraft-replica1, pgraft-replica2 meanwhile/,
     );
     expect(group.clock.now()).toBeLessThan(30_000);
     expect(group.done).toEqual([]);
@@ -229,7 +229,7 @@ describe('removeMember', () => {
       failed,
     };
     await expect(work()).rejects.toThrow(
-      `pgraft-replica1 was replaced, and that failed: ${failed}; pgraft-replica2 was not touched and goes on`,
+      `pgraft-replica1 was replaced, and that failed: ${failed}; pgraft-replica2 was not touched and keeps running`,
     );
     expect(group.done).toEqual([]);
     expect(lock.current.node).toBe(2);

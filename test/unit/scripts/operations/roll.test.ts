@@ -196,7 +196,7 @@ describe('prepareReplacement', () => {
     group.server(3).definition = 'new';
     const { lock, work } = rolling(group, 2);
     await expect(work()).rejects.toThrow(
-      /for the others to be healthy, before pgraft-replica1 goes; last seen: .*pgraft-replica2: the container is exited.*it was not replaced and goes on/,
+      /for the others to be healthy, before pgraft-replica1 goes; last seen: .*pgraft-replica2: the container is exited.*it was not replaced and keeps running/,
     );
     expect(lock.current?.failed).toContain('pgraft-replica2: the container is exited');
   });
@@ -222,7 +222,7 @@ describe('prepareReplacement', () => {
     for (const id of [2, 3]) Object.assign(group.server(id), { up: false, definition: 'new' });
     const { lock, work } = rolling(group, 1);
     await expect(work()).rejects.toThrow(
-      /^pgraft-primary waits .*: no server accepts writes \(1 of 3 voters answers and 2 must.*\); it was not replaced and goes on; fix that/,
+      /^pgraft-primary waits .*: no server accepts writes \(1 of 3 voters answers and 2 must.*\); it was not replaced and keeps running; fix that/,
     );
     expect(lock.current).toBeUndefined();
   });

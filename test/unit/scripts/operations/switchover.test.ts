@@ -95,7 +95,7 @@ describe('planSwitchover', () => {
       'finds nobody who leads',
       nobodyLeads(healthy),
       2,
-      /^no server accepts writes, and so none can hand over: no server leads/,
+      /^no server accepts writes, so a switchover is not possible: no server leads/,
     ],
     [
       'finds failover paused',
@@ -109,7 +109,7 @@ describe('planSwitchover', () => {
       undefined,
       /^no standby can take over from pgraft-primary: pgraft-replica1 lags .*; pgraft-replica2 lags /,
     ],
-    ['is alone', healthyView(1), undefined, /^there is one server, and nobody to hand over to/],
+    ['is alone', healthyView(1), undefined, /^there is one server, and no candidate to take over/],
   ];
   it.each(refusals)('refuses a server that %s', (_, view, id, reason) => {
     expect(() => planSwitchover(view, id === undefined ? undefined : pick(view, id))).toThrow(reason);
