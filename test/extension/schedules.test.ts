@@ -20,7 +20,7 @@ const deadline = 300_000;
 /** How many are played (vitest.config.ts). */
 const count = Number(process.env['PGRAFT_TEST_SCHEDULES']);
 const state = ['state_machine', 'promotions', 'events', 'codec', 'snapshot', 'cluster_spec'];
-const core = ['policy', 'position', 'sync_names', ...state].map((name) => `core/${name}`);
+const core = ['policy', 'position', 'sync_names', 'text_writer', ...state].map((name) => `core/${name}`);
 const messages = ['raft/io_messages', 'transport/raft_payload'].map((name) => `net/${name}`);
 const model = [...[...core, ...messages].map((name) => `/source/${name}.c`), '/tests/schedules/*.c'].join(' ');
 const warnings = ['-Wall', '-Wextra', '-Werror', '-Wshadow', '-Wmissing-prototypes'];

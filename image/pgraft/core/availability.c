@@ -5,12 +5,7 @@
 #include "core/availability.h"
 
 #include "core/health_parts.h"
-
-static int
-majority_of(int voters)
-{
-	return voters / 2 + 1;
-}
+#include "core/sync_names.h"
 
 PgraftFailoverObstacle
 pgraft_failover_obstacle(const PgraftHealth *health)
@@ -33,13 +28,13 @@ pgraft_failover_obstacle(const PgraftHealth *health)
 		return PGRAFT_FAILOVER_NO_PRIMARY;
 	if (voters < 3)
 		return PGRAFT_FAILOVER_TOO_FEW_SERVERS;
-	if (ready < majority_of(voters))
+	if (ready <= voters / 2)
 		return PGRAFT_FAILOVER_TOO_FEW_READY;
 	if (!health->state->failover_enabled)
 		return PGRAFT_FAILOVER_PAUSED;
 	if (here && !health->server.sync_in_force)
 		return PGRAFT_FAILOVER_SETTING_NOT_IN_FORCE;
-	return confirming < voters / 2 ? PGRAFT_FAILOVER_TOO_FEW_CONFIRM : PGRAFT_FAILOVER_SAFE;
+	return confirming < pgraft_sync_count(voters) ? PGRAFT_FAILOVER_TOO_FEW_CONFIRM : PGRAFT_FAILOVER_SAFE;
 }
 
 const char *

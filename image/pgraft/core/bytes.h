@@ -12,6 +12,8 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "core/types.h"
+
 typedef struct ByteWriter
 {
 	uint8_t *buf;
@@ -169,6 +171,36 @@ get_string(ByteReader *r, char *field, size_t field_size)
 	get_bytes(r, field, length);
 	if (bounded_length(field, field_size) != length)
 		r->failed = true;
+}
+
+#define PGRAFT_PROMOTION_BYTES 28
+
+static inline void
+pgraft_put_promotion(ByteWriter *w, const PgraftPromotion *promotion)
+{
+	put_u64(w, promotion->term);
+	put_u32(w, (uint32_t) promotion->node_id);
+	put_u32(w, promotion->timeline);
+	put_u32(w, promotion->parent);
+	put_u64(w, promotion->fork_lsn);
+}
+
+static inline void
+pgraft_get_promotion(ByteReader *r, PgraftPromotion *promotion)
+{
+	promotion->term = get_u64(r);
+	promotion->node_id = get_i32(r);
+	promotion->timeline = get_u32(r);
+	promotion->parent = get_u32(r);
+	promotion->fork_lsn = get_u64(r);
+}
+
+/* Fails a decoder with a static reason. */
+static inline bool
+decode_error(const char **why, const char *reason)
+{
+	*why = reason;
+	return false;
 }
 
 #endif

@@ -6,25 +6,12 @@
  */
 #include "core/cluster_spec.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
+
+#include "core/text_parts.h"
 
 #define HOST_MAX  253
 #define QUOTE_MAX 80 /* characters of bad input that an error quotes */
-
-static bool spec_refuse(char *err, size_t err_size, const char *format, ...) __attribute__((format(printf, 3, 4)));
-
-static bool
-spec_refuse(char *err, size_t err_size, const char *format, ...)
-{
-	va_list args;
-
-	va_start(args, format);
-	(void) vsnprintf(err, err_size, format, args);
-	va_end(args);
-	return false;
-}
 
 /* ASCII only: the locale must not decide what a name is. */
 static bool
@@ -45,12 +32,6 @@ is_space(char c)
 	return c == ' ' || c == '\t' || c == '\n' || c == '\r';
 }
 
-static char
-to_lower(char c)
-{
-	return (c >= 'A' && c <= 'Z') ? (char) (c - 'A' + 'a') : c;
-}
-
 bool
 pgraft_name_valid(const char *name)
 {
@@ -67,18 +48,9 @@ pgraft_name_valid(const char *name)
 bool
 pgraft_incarnation_valid(const char *incarnation)
 {
-	size_t length = strlen(incarnation);
+	const size_t digits = strspn(incarnation, "0123456789abcdefABCDEF");
 
-	if (length != PGRAFT_INCARNATION_SIZE - 1)
-		return false;
-	for (size_t i = 0; i < length; i++)
-	{
-		char c = to_lower(incarnation[i]);
-
-		if (!is_digit(c) && !(c >= 'a' && c <= 'f'))
-			return false;
-	}
-	return true;
+	return digits == PGRAFT_INCARNATION_SIZE - 1 && incarnation[digits] == '\0';
 }
 
 static bool
@@ -102,17 +74,11 @@ pgraft_host_valid(const char *host)
 static uint16_t
 port_value(const char *text)
 {
-	uint32_t value = 0;
+	uint64_t value;
 
-	if (strlen(text) > 5 || text[0] == '0')
+	if (text[0] == '0' || !pgraft_take_number(&text, 10, UINT16_MAX, &value) || *text != '\0')
 		return 0;
-	for (const char *p = text; *p != '\0'; p++)
-	{
-		if (!is_digit(*p))
-			return 0;
-		value = value * 10 + (uint32_t) (*p - '0');
-	}
-	return value <= UINT16_MAX ? (uint16_t) value : 0;
+	return (uint16_t) value;
 }
 
 bool
@@ -122,23 +88,23 @@ pgraft_address_parse(const char *text, char *host, size_t host_size, uint16_t *p
 	size_t length;
 
 	if (colon == NULL)
-		return spec_refuse(err, err_size, "address \"%.*s\" has no port: expected host:port", QUOTE_MAX, text);
+		return pgraft_parse_error(err, err_size, "address \"%.*s\" has no port: expected host:port", QUOTE_MAX, text);
 	if (text[0] == '[' || strchr(colon + 1, ':') != NULL)
-		return spec_refuse(err, err_size,
-						   "address \"%.*s\" is IPv6, which Raft's addresses do not support: "
-						   "use a host name or an IPv4 address",
-						   QUOTE_MAX, text);
+		return pgraft_parse_error(err, err_size,
+								  "address \"%.*s\" is IPv6, which Raft's addresses do not support: "
+								  "use a host name or an IPv4 address",
+								  QUOTE_MAX, text);
 	length = (size_t) (colon - text);
 	if (!host_valid(text, length))
-		return spec_refuse(err, err_size, "address \"%.*s\" has a bad host: expected 1 to %d of A-Z a-z 0-9 . -",
-						   QUOTE_MAX, text, HOST_MAX);
+		return pgraft_parse_error(err, err_size, "address \"%.*s\" has a bad host: expected 1 to %d of A-Z a-z 0-9 . -",
+								  QUOTE_MAX, text, HOST_MAX);
 	if (length >= host_size)
-		return spec_refuse(err, err_size, "address \"%.*s\" has a host of %zu characters, and only %zu fit", QUOTE_MAX,
-						   text, length, host_size - 1);
+		return pgraft_parse_error(err, err_size, "address \"%.*s\" has a host of %zu characters, and only %zu fit",
+								  QUOTE_MAX, text, length, host_size - 1);
 	*port = port_value(colon + 1);
 	if (*port == 0)
-		return spec_refuse(err, err_size, "address \"%.*s\" has a bad port: expected a number from 1 to 65535",
-						   QUOTE_MAX, text);
+		return pgraft_parse_error(err, err_size, "address \"%.*s\" has a bad port: expected a number from 1 to 65535",
+								  QUOTE_MAX, text);
 	memcpy(host, text, length);
 	host[length] = '\0';
 	return true;
@@ -148,7 +114,7 @@ pgraft_address_parse(const char *text, char *host, size_t host_size, uint16_t *p
 static bool
 address_equal(const char *a, const char *b)
 {
-	while (*a != '\0' && to_lower(*a) == to_lower(*b))
+	while (*a != '\0' && pgraft_ascii_lower(*a) == pgraft_ascii_lower(*b))
 	{
 		a++;
 		b++;
@@ -182,28 +148,28 @@ add_node(PgraftClusterSpec *spec, const char *begin, const char *end, char *err,
 	uint16_t port;
 
 	if (equals == NULL)
-		return spec_refuse(err, err_size, "\"%.*s\" has no \"=\": expected name=host:port", quoted, begin);
+		return pgraft_parse_error(err, err_size, "\"%.*s\" has no \"=\": expected name=host:port", quoted, begin);
 	if (spec->n >= PGRAFT_MAX_NODES)
-		return spec_refuse(err, err_size, "\"%.*s\" is one too many: at most %d nodes", quoted, begin,
-						   PGRAFT_MAX_NODES);
+		return pgraft_parse_error(err, err_size, "\"%.*s\" is one too many: at most %d nodes", quoted, begin,
+								  PGRAFT_MAX_NODES);
 	node = &spec->nodes[spec->n];
 	if (!copy_trimmed(node->name, sizeof(node->name), begin, equals) || !pgraft_name_valid(node->name))
-		return spec_refuse(err, err_size,
-						   "\"%.*s\" has a bad name: expected 1 to %d of A-Z a-z 0-9 _ -, "
-						   "beginning with a letter",
-						   quoted, begin, PGRAFT_NAME_SIZE - 1);
+		return pgraft_parse_error(err, err_size,
+								  "\"%.*s\" has a bad name: expected 1 to %d of A-Z a-z 0-9 _ -, "
+								  "beginning with a letter",
+								  quoted, begin, PGRAFT_NAME_SIZE - 1);
 	if (!copy_trimmed(node->address, sizeof(node->address), equals + 1, end))
-		return spec_refuse(err, err_size, "\"%.*s\" has an address of more than %d characters", quoted, begin,
-						   PGRAFT_ADDRESS_SIZE - 1);
+		return pgraft_parse_error(err, err_size, "\"%.*s\" has an address of more than %d characters", quoted, begin,
+								  PGRAFT_ADDRESS_SIZE - 1);
 	if (!pgraft_address_parse(node->address, host, sizeof(host), &port, err, err_size))
 		return false;
 	for (int i = 0; i < spec->n; i++)
 	{
 		if (strcmp(spec->nodes[i].name, node->name) == 0)
-			return spec_refuse(err, err_size, "name \"%s\" is there twice: each node has its own", node->name);
+			return pgraft_parse_error(err, err_size, "name \"%s\" is there twice: each node has its own", node->name);
 		if (address_equal(spec->nodes[i].address, node->address))
-			return spec_refuse(err, err_size, "address \"%.*s\" is there twice: each node has its own", QUOTE_MAX,
-							   node->address);
+			return pgraft_parse_error(err, err_size, "address \"%.*s\" is there twice: each node has its own",
+									  QUOTE_MAX, node->address);
 	}
 	spec->n++;
 	return true;
@@ -224,8 +190,8 @@ pgraft_spec_parse(const char *text, PgraftClusterSpec *spec, char *err, size_t e
 		while (text < end && is_space(*text))
 			text++;
 		if (text == end)
-			return spec_refuse(err, err_size, "node %d is empty: expected name=host:port between the commas",
-							   spec->n + 1);
+			return pgraft_parse_error(err, err_size, "node %d is empty: expected name=host:port between the commas",
+									  spec->n + 1);
 		if (!add_node(spec, text, end, err, err_size))
 			return false;
 		if (*end == '\0')

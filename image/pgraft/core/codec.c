@@ -6,7 +6,8 @@
  *		u8 version, u8 type, i64 at_ms, u64 term, i32 node_id, then by type
  *		CONFIG	string key, string value
  *		MEMBER	u16 postgres_port, string name, string incarnation
- *		RECORD, RECOVERED	u16 n_entries, n_entries times (u64 term, i32 node_id, u32 timeline, u32 parent, u64 fork_lsn)
+ *		RECORD, RECOVERED	u16 n_entries, n_entries times
+ *				(u64 term, i32 node_id, u32 timeline, u32 parent, u64 fork_lsn)
  *		EVENT	i32 type, string detail
  *		INTENT, LEADER, REMOVED, TRANSFER	nothing
  *
@@ -15,7 +16,6 @@
 #include "core/codec.h"
 
 #include "core/bytes.h"
-#include "core/codec_parts.h"
 
 #define ENTRY_VERSION 1
 
@@ -137,13 +137,6 @@ get_payload(ByteReader *r, PgraftEntry *entry)
 	}
 }
 
-static bool
-codec_reject(const char **why, const char *reason)
-{
-	*why = reason;
-	return false;
-}
-
 bool
 pgraft_entry_decode(const uint8_t *buf, size_t size, PgraftEntry *entry, const char **why)
 {
@@ -152,23 +145,23 @@ pgraft_entry_decode(const uint8_t *buf, size_t size, PgraftEntry *entry, const c
 
 	memset(entry, 0, sizeof(*entry));
 	if (size < 2)
-		return codec_reject(why, "the entry is cut off");
+		return decode_error(why, "the entry is cut off");
 	if (get_u8(&r) != ENTRY_VERSION)
-		return codec_reject(why, "the entry has an unknown version");
+		return decode_error(why, "the entry has an unknown version");
 	type = get_u8(&r);
 	if (type < PGRAFT_ENTRY_CONFIG || type > PGRAFT_ENTRY_RECOVERED)
-		return codec_reject(why, "the entry has an unknown type");
+		return decode_error(why, "the entry has an unknown type");
 	entry->type = (PgraftEntryType) type;
 	entry->at_ms = (int64_t) get_u64(&r);
 	entry->term = get_u64(&r);
 	entry->node_id = get_i32(&r);
 	get_payload(&r, entry);
 	if (r.failed)
-		return codec_reject(why, "the entry is cut off or a value in it is too long");
+		return decode_error(why, "the entry is cut off or a value in it is too long");
 	if (r.pos != r.size)
-		return codec_reject(why, "the entry has trailing bytes");
+		return decode_error(why, "the entry has trailing bytes");
 	if (!entry_in_range(entry))
-		return codec_reject(why, "a value in the entry is out of range");
+		return decode_error(why, "a value in the entry is out of range");
 	return true;
 }
 

@@ -23,8 +23,8 @@ typedef struct Filter
 	bool tagged; /* asks for tags or a replication state that no server has */
 } Filter;
 
-const PgraftHealthMember *
-pgraft_health_member(const PgraftHealth *health, int32_t node_id)
+static const PgraftHealthMember *
+find_member(const PgraftHealth *health, int32_t node_id)
 {
 	for (int i = 0; i < health->n_members; i++)
 		if (health->members[i].node_id == node_id)
@@ -59,7 +59,7 @@ is_primary(const PgraftHealth *health, const Filter *filter)
 static bool
 is_streaming(const PgraftHealth *health)
 {
-	const PgraftHealthMember *self = pgraft_health_member(health, health->node_id);
+	const PgraftHealthMember *self = find_member(health, health->node_id);
 
 	return health->primary_id != 0 && health->primary_id != health->node_id && self != NULL && self->lag_bytes >= 0;
 }
@@ -79,7 +79,7 @@ static bool
 is_replica(const PgraftHealth *health, const Filter *filter)
 {
 	return health->server.running && health->server.in_recovery && health->server.role != PGRAFT_ROLE_REJOINING &&
-		   pgraft_health_member(health, health->node_id) != NULL && !filter->tagged &&
+		   find_member(health, health->node_id) != NULL && !filter->tagged &&
 		   (!filter->streaming || is_streaming(health)) && is_within_lag(health, filter);
 }
 
@@ -92,7 +92,7 @@ is_read_only(const PgraftHealth *health, const Filter *filter)
 static bool
 is_quorum(const PgraftHealth *health, const Filter *filter)
 {
-	return is_replica(health, filter) && is_streaming(health) && pgraft_health_member(health, health->node_id)->voter;
+	return is_replica(health, filter) && is_streaming(health) && find_member(health, health->node_id)->voter;
 }
 
 static bool
@@ -116,7 +116,7 @@ is_read_only_synchronous(const PgraftHealth *health, const Filter *filter)
 static bool
 is_asynchronous(const PgraftHealth *health, const Filter *filter)
 {
-	return is_replica(health, filter) && !pgraft_health_member(health, health->node_id)->voter;
+	return is_replica(health, filter) && !find_member(health, health->node_id)->voter;
 }
 
 /* Standby clusters are not supported. */

@@ -22,8 +22,7 @@ extern void pgraft_write_overview(PgraftText *text, const PgraftHealth *health);
 /* health_metrics.c */
 extern void pgraft_write_metrics(PgraftText *text, const PgraftHealth *health);
 
-/* health.c.  Returns NULL if the node is not a member. */
-extern const PgraftHealthMember *pgraft_health_member(const PgraftHealth *health, int32_t node_id);
+/* health.c */
 extern int pgraft_health_voters(const PgraftHealth *health);
 
 /* Does a commit wait for every standby, rather than for a quorum of them? */

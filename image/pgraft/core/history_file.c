@@ -16,67 +16,56 @@
 #include "core/text_parts.h"
 
 #define HISTORY_FIELDS "timeline term fork_lsn parent_timeline node_id"
-#define ENTRY_FORMAT   "%" PRIu32 " %" PRIu64 " %" PRIX32 "/%" PRIX32 " %" PRIu32 " %" PRId32 "\n"
+#define FIRST_TIMELINE 1
 
-#define CHECK_LABEL "# " HISTORY_FIELDS ", crc32 "
-#define CHECK_SIZE	8 /* digits */
+#define CHECK_LABEL		  "# " HISTORY_FIELDS ", crc32 "
+#define FIRST_LINE_LENGTH (sizeof CHECK_LABEL "00000000\n" - 1)
 
-static uint32_t
-checksum_of(const char *entries)
+static void
+format_first_line(char line[FIRST_LINE_LENGTH + 1], const char *rest)
 {
-	return pgraft_crc32((const uint8_t *) entries, strlen(entries));
+	const uint32_t checksum = pgraft_crc32((const uint8_t *) rest, strlen(rest));
+
+	(void) snprintf(line, FIRST_LINE_LENGTH + 1, CHECK_LABEL "%08" PRIx32 "\n", checksum);
 }
 
-static int
-write_first_line(char *buf, size_t size, uint32_t checksum)
+void
+pgraft_write_history_entry(PgraftText *text, const PgraftPromotion *entry)
 {
-	return snprintf(buf, size, CHECK_LABEL "%08" PRIx32 "\n", checksum);
+	pgraft_text_add(text, "%" PRIu32 " %" PRIu64 " " PGRAFT_LSN_FORMAT " %" PRIu32 " %" PRId32 "\n", entry->timeline,
+					entry->term, PGRAFT_LSN_ARGS(entry->fork_lsn), entry->parent, entry->node_id);
 }
 
 /* Writes a placeholder for the checksum, and fills it in last. */
 size_t
 pgraft_history_format(const PgraftPromotion *entries, int n, char *buf, size_t size)
 {
-	size_t used = 0;
-	int length = write_first_line(buf, size, 0);
-	const int first = length;
+	char first[FIRST_LINE_LENGTH + 1];
+	PgraftText text;
 
-	for (int i = 0;; i++)
-	{
-		if (length < 0 || (size_t) length >= size - used)
-			return 0;
-		used += (size_t) length;
-		if (i >= n)
-			break;
-		length = snprintf(buf + used, size - used, ENTRY_FORMAT, entries[i].timeline, entries[i].term,
-						  (uint32_t) (entries[i].fork_lsn >> 32), (uint32_t) entries[i].fork_lsn, entries[i].parent,
-						  entries[i].node_id);
-	}
-	snprintf(buf + sizeof CHECK_LABEL - 1, CHECK_SIZE + 1, "%08" PRIx32, checksum_of(buf + first));
-	buf[first - 1] = '\n'; /* snprintf() put its NUL here */
-	return used;
+	pgraft_text_begin(&text, buf, size);
+	pgraft_text_add(&text, CHECK_LABEL "00000000\n");
+	for (int i = 0; i < n; i++)
+		pgraft_write_history_entry(&text, &entries[i]);
+	if (text.failed)
+		return 0;
+	format_first_line(first, buf + FIRST_LINE_LENGTH);
+	memcpy(buf, first, FIRST_LINE_LENGTH);
+	return text.used;
 }
 
 /* True also without a checksum.  Damage that turns the first line into a plain comment leaves the entries intact. */
 static bool
 checksum_matches(const char *text)
 {
-	char first[sizeof CHECK_LABEL + CHECK_SIZE + 1];
-	const size_t length = sizeof first - 1;
+	char first[FIRST_LINE_LENGTH + 1];
 
 	if (strncmp(text, CHECK_LABEL, sizeof CHECK_LABEL - 1) != 0)
 		return true;
-	if (strlen(text) < length)
+	if (strlen(text) < FIRST_LINE_LENGTH)
 		return false;
-	write_first_line(first, sizeof first, checksum_of(text + length));
-	return strncmp(text, first, length) == 0;
-}
-
-static void
-skip_spaces(const char **text)
-{
-	while (**text == ' ' || **text == '\t')
-		(*text)++;
+	format_first_line(first, text + FIRST_LINE_LENGTH);
+	return strncmp(text, first, FIRST_LINE_LENGTH) == 0;
 }
 
 /* Consumes a number and the spaces after it, of which there must be at least one. */
@@ -85,7 +74,7 @@ take_field(const char **text, uint64_t max, uint64_t *value)
 {
 	if (!pgraft_take_number(text, 10, max, value) || (**text != ' ' && **text != '\t'))
 		return false;
-	skip_spaces(text);
+	pgraft_skip_blanks(text);
 	return true;
 }
 
@@ -93,7 +82,7 @@ take_field(const char **text, uint64_t max, uint64_t *value)
 static bool
 is_blank(const char *line)
 {
-	skip_spaces(&line);
+	pgraft_skip_blanks(&line);
 	return *line == '#' || *line == '\n';
 }
 
@@ -105,10 +94,10 @@ pgraft_take_history_entry(const char **text, PgraftPromotion *entry)
 	if (!take_field(text, UINT32_MAX, &timeline) || !take_field(text, UINT64_MAX, &term) ||
 		!pgraft_take_lsn(text, &fork_lsn) || (**text != ' ' && **text != '\t'))
 		return false;
-	skip_spaces(text);
+	pgraft_skip_blanks(text);
 	if (!take_field(text, UINT32_MAX, &parent) || !pgraft_take_number(text, 10, INT32_MAX, &node_id))
 		return false;
-	skip_spaces(text);
+	pgraft_skip_blanks(text);
 	if (!pgraft_take_char(text, '\n'))
 		return false;
 	*entry = (PgraftPromotion){
@@ -186,25 +175,20 @@ pgraft_history_parse(const char *text, PgraftPromotion *entries, int max, char *
 	return n;
 }
 
-#define FIRST_TIMELINE 1
-
 size_t
 pgraft_timeline_history_format(const PgraftPromotion *entries, int n, char *buf, size_t size)
 {
-	size_t used = 0;
+	PgraftText text;
 
 	if (n < 1 || entries[0].parent != FIRST_TIMELINE)
 		return 0;
+	pgraft_text_begin(&text, buf, size);
 	for (int i = 0; i < n; i++)
 	{
-		const PgraftPromotion *entry = &entries[i];
-		const int length =
-			snprintf(buf + used, size - used, "%" PRIu32 "\t%" PRIX32 "/%" PRIX32 "\tterm %" PRIu64 "\n", entry->parent,
-					 (uint32_t) (entry->fork_lsn >> 32), (uint32_t) entry->fork_lsn, entry->term);
-
-		if (entry->fork_lsn == 0 || length < 0 || (size_t) length >= size - used)
+		if (entries[i].fork_lsn == 0)
 			return 0;
-		used += (size_t) length;
+		pgraft_text_add(&text, "%" PRIu32 "\t" PGRAFT_LSN_FORMAT "\tterm %" PRIu64 "\n", entries[i].parent,
+						PGRAFT_LSN_ARGS(entries[i].fork_lsn), entries[i].term);
 	}
-	return used;
+	return text.failed ? 0 : text.used;
 }

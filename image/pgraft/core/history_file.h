@@ -10,7 +10,11 @@
 #ifndef PGRAFT_HISTORY_FILE_H
 #define PGRAFT_HISTORY_FILE_H
 
+#include "core/text_writer.h"
 #include "core/types.h"
+
+/* Enough for the longest history. */
+#define PGRAFT_HISTORY_TEXT_SIZE (PGRAFT_MAX_PROMOTIONS * 80 + 256)
 
 /* Returns the length written (without NUL), or 0 if it does not fit. */
 extern size_t pgraft_history_format(const PgraftPromotion *entries, int n, char *buf, size_t size);
@@ -20,6 +24,9 @@ extern size_t pgraft_history_format(const PgraftPromotion *entries, int n, char 
  * that do not ascend, or more than max entries.
  */
 extern int pgraft_history_parse(const char *text, PgraftPromotion *entries, int max, char *err, size_t err_size);
+
+/* Appends one entry and its newline. */
+extern void pgraft_write_history_entry(PgraftText *text, const PgraftPromotion *entry);
 
 /* Parses one entry and advances *text past its newline.  Returns false if it is malformed. */
 extern bool pgraft_take_history_entry(const char **text, PgraftPromotion *entry);

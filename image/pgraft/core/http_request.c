@@ -7,16 +7,12 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "core/text_parts.h"
+
 bool
 pgraft_span_is(PgraftSpan span, const char *text)
 {
 	return span.size == strlen(text) && memcmp(span.at, text, span.size) == 0;
-}
-
-static char
-small_letter(char c)
-{
-	return c >= 'A' && c <= 'Z' ? (char) (c - 'A' + 'a') : c;
 }
 
 /* Ignores the case of span.  text must be lower case. */
@@ -28,7 +24,7 @@ begins_with(PgraftSpan span, const char *text)
 	if (span.size < size)
 		return false;
 	for (size_t i = 0; i < size; i++)
-		if (small_letter(span.at[i]) != text[i])
+		if (pgraft_ascii_lower(span.at[i]) != text[i])
 			return false;
 	return true;
 }

@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/text_parts.h"
+
 #define LINE_ENDS "\r\n"
 
 static const char fingerprint_label[] = "pgraft key fingerprint";
@@ -64,16 +66,10 @@ pgraft_keys_parse(const char *text, PgraftKeys *keys, char *why, size_t why_size
 		size_t used = trimmed(text, length);
 
 		if (used > 0 && keys->n == PGRAFT_MAX_KEYS)
-		{
-			snprintf(why, why_size, "there are more than %d keys in it", PGRAFT_MAX_KEYS);
-			return false;
-		}
+			return pgraft_parse_error(why, why_size, "there are more than %d keys in it", PGRAFT_MAX_KEYS);
 		if (used > 0 && !parse_key(text, used, &keys->key[keys->n++]))
-		{
-			snprintf(why, why_size, "line %d is no key of %d to %d bytes in lower-case hex", line,
-					 PGRAFT_MINIMAL_KEY_SIZE, PGRAFT_KEY_SIZE);
-			return false;
-		}
+			return pgraft_parse_error(why, why_size, "line %d is no key of %d to %d bytes in lower-case hex", line,
+									  PGRAFT_MINIMAL_KEY_SIZE, PGRAFT_KEY_SIZE);
 		text += length;
 		text += *text == '\r';
 		text += *text == '\n';

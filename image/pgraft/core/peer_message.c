@@ -13,7 +13,7 @@
 
 #include <string.h>
 
-#include "core/codec_parts.h"
+#include "core/bytes.h"
 #include "core/peer_parts.h"
 
 #define MESSAGE_VERSION 2
@@ -179,13 +179,6 @@ get_heartbeat(ByteReader *r, uint64_t term, PgraftHeartbeat *heartbeat)
 	}
 }
 
-static bool
-message_reject(const char **why, const char *reason)
-{
-	*why = reason;
-	return false;
-}
-
 bool
 pgraft_peer_message_decode(const uint8_t *buf, size_t size, PgraftPeerMessage *message, const char **why)
 {
@@ -195,11 +188,11 @@ pgraft_peer_message_decode(const uint8_t *buf, size_t size, PgraftPeerMessage *m
 
 	memset(message, 0, sizeof(*message));
 	if (r.failed)
-		return message_reject(why, "the message is cut off");
+		return decode_error(why, "the message is cut off");
 	if (version != MESSAGE_VERSION)
-		return message_reject(why, "the message has an unknown version");
+		return decode_error(why, "the message has an unknown version");
 	if (type < PGRAFT_PEER_HEARTBEAT || type > PGRAFT_PEER_OUTCOME)
-		return message_reject(why, "the message has an unknown type");
+		return decode_error(why, "the message has an unknown type");
 	message->type = (PgraftPeerMessageType) type;
 	message->term = get_u64(&r);
 	message->seq = get_u64(&r);
@@ -211,11 +204,11 @@ pgraft_peer_message_decode(const uint8_t *buf, size_t size, PgraftPeerMessage *m
 	else
 		pgraft_get_peer_membership(&r, message);
 	if (r.failed)
-		return message_reject(why, "the message is cut off or a value in it does not fit");
+		return decode_error(why, "the message is cut off or a value in it does not fit");
 	if (r.pos != r.size)
-		return message_reject(why, "the message has trailing bytes");
+		return decode_error(why, "the message has trailing bytes");
 	if (!in_range(message))
-		return message_reject(why, "a value in the message is out of range");
+		return decode_error(why, "a value in the message is out of range");
 	return true;
 }
 

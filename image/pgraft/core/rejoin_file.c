@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "core/history_file.h"
 #include "core/cluster_spec.h"
+#include "core/history_file.h"
 #include "core/text_parts.h"
 
 static const char *const state_names[] = {
@@ -18,34 +18,25 @@ static const char *const state_names[] = {
 	[PGRAFT_REJOIN_DONE] = "done",
 };
 
-#define LSN_FORMAT	 "%" PRIX32 "/%" PRIX32
-#define LSN_ARGS(at) (uint32_t)((at) >> 32), (uint32_t) (at)
-
 size_t
 pgraft_rejoin_format(const PgraftRejoin *rejoin, char *buf, size_t size)
 {
-	size_t used = 0;
-	int length = snprintf(buf, size,
-						  "how %s\nstate %s\ndata %s\nnode %" PRId32 "\nhost %s\nport %u\nterm %" PRIu64 "\n"
-						  "until " LSN_FORMAT "\nend " LSN_FORMAT "\n",
-						  rejoin->clone ? "clone" : "rewind", state_names[rejoin->state],
-						  rejoin->incomplete ? "incomplete" : "whole", rejoin->node_id,
-						  rejoin->host[0] == '\0' ? "-" : rejoin->host, rejoin->port, rejoin->term,
-						  LSN_ARGS(rejoin->until_lsn), LSN_ARGS(rejoin->old.end_lsn));
+	PgraftText text;
 
-	for (int i = 0;; i++)
+	pgraft_text_begin(&text, buf, size);
+	pgraft_text_add(&text,
+					"how %s\nstate %s\ndata %s\nnode %" PRId32 "\nhost %s\nport %u\nterm %" PRIu64 "\n"
+					"until " PGRAFT_LSN_FORMAT "\nend " PGRAFT_LSN_FORMAT "\n",
+					rejoin->clone ? "clone" : "rewind", state_names[rejoin->state],
+					rejoin->incomplete ? "incomplete" : "whole", rejoin->node_id,
+					rejoin->host[0] == '\0' ? "-" : rejoin->host, rejoin->port, rejoin->term,
+					PGRAFT_LSN_ARGS(rejoin->until_lsn), PGRAFT_LSN_ARGS(rejoin->old.end_lsn));
+	for (int i = 0; i < rejoin->old.n_entries; i++)
 	{
-		const PgraftPromotion *entry = &rejoin->old.entries[i];
-
-		if (length < 0 || (size_t) length >= size - used)
-			return 0;
-		used += (size_t) length;
-		if (i >= rejoin->old.n_entries)
-			return used;
-		length =
-			snprintf(buf + used, size - used, "link %" PRIu32 " %" PRIu64 " " LSN_FORMAT " %" PRIu32 " %" PRId32 "\n",
-					 entry->timeline, entry->term, LSN_ARGS(entry->fork_lsn), entry->parent, entry->node_id);
+		pgraft_text_add(&text, "link ");
+		pgraft_write_history_entry(&text, &rejoin->old.entries[i]);
 	}
+	return text.failed ? 0 : text.used;
 }
 
 static bool
@@ -163,29 +154,19 @@ pgraft_rejoin_parse(const char *text, PgraftRejoin *rejoin, char *err, size_t er
 		char *value;
 
 		if (end == NULL || length >= sizeof line)
-		{
-			(void) snprintf(err, err_size, "a line is cut off or too long: %.60s", text);
-			return false;
-		}
+			return pgraft_parse_error(err, err_size, "a line is cut off or too long: %.60s", text);
 		memcpy(line, text, length);
 		line[length] = '\0';
 		value = strchr(line, ' ');
 		if (value != NULL)
 			*value++ = '\0';
 		if (value == NULL || !parse_line(line, value, rejoin))
-		{
-			(void) snprintf(err, err_size, "cannot be understood: %.60s", text);
-			return false;
-		}
+			return pgraft_parse_error(err, err_size, "cannot be understood: %.60s", text);
 		note_seen(line, seen);
 		text = end + 1;
 	}
 	for (size_t i = 0; i < N_REQUIRED; i++)
-	{
-		if (seen[i])
-			continue;
-		(void) snprintf(err, err_size, "there is no line \"%s\"", required[i]);
-		return false;
-	}
+		if (!seen[i])
+			return pgraft_parse_error(err, err_size, "there is no line \"%s\"", required[i]);
 	return true;
 }

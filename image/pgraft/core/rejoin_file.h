@@ -13,6 +13,8 @@
 
 #include "core/types.h"
 
+#define PGRAFT_REJOIN_TEXT_SIZE 4096
+
 typedef enum PgraftRejoinState
 {
 	PGRAFT_REJOIN_REQUESTED = 1, /* the data is untouched */

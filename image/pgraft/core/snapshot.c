@@ -17,7 +17,6 @@
 
 #include "core/bytes.h"
 #include "core/cluster_spec.h"
-#include "core/codec_parts.h"
 
 #define SNAPSHOT_MAGIC	 0x53524750 /* "PGRS" */
 #define SNAPSHOT_VERSION 2

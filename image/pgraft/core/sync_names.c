@@ -5,9 +5,10 @@
 #include "core/sync_names.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+
+#include "core/text_writer.h"
 
 /*
  * PostgreSQL truncates application_name to 63 bytes, but not synchronous_standby_names.  A longer name would never
@@ -32,33 +33,15 @@ pgraft_application_name(const PgraftMember *member, char *buf, size_t size)
 						INCARNATION_DIGITS, member->incarnation);
 }
 
-static void names_append(char *buf, size_t size, size_t *used, const char *format, ...)
-	__attribute__((format(printf, 4, 5)));
-
-/* *used is size once something did not fit. */
 static void
-names_append(char *buf, size_t size, size_t *used, const char *format, ...)
-{
-	va_list args;
-	int length;
-
-	if (*used >= size)
-		return;
-	va_start(args, format);
-	length = vsnprintf(buf + *used, size - *used, format, args);
-	va_end(args);
-	*used = (length < 0 || (size_t) length >= size - *used) ? size : *used + (size_t) length;
-}
-
-static void
-append_voter(const PgraftState *state, int32_t node_id, bool first, char *buf, size_t size, size_t *used)
+append_voter(const PgraftState *state, int32_t node_id, bool first, PgraftText *text)
 {
 	const PgraftMember unknown = {.node_id = node_id};
 	const PgraftMember *member = pgraft_state_member(state, node_id);
 	char name[APPLICATION_NAME_MAX + 1];
 
 	pgraft_application_name(member != NULL ? member : &unknown, name, sizeof(name));
-	names_append(buf, size, used, "%s\"%s\"", first ? "" : ", ", name);
+	pgraft_text_add(text, "%s\"%s\"", first ? "" : ", ", name);
 }
 
 static bool
@@ -80,28 +63,28 @@ pgraft_format_sync_names(const PgraftState *state, int32_t self, const int32_t *
 {
 	bool self_votes = names_contain(voters, n_voters, self);
 	int n_others = 0;
-	size_t used = 0;
+	PgraftText text;
 
 	if (size == 0)
 		return -1;
-	buf[0] = '\0';
+	pgraft_text_begin(&text, buf, size);
 	if (n_voters == 1 && self_votes)
 		return 0;
-	names_append(buf, size, &used, "ANY %d (", pgraft_sync_count(n_voters) + (self_votes ? 0 : 1));
+	pgraft_text_add(&text, "ANY %d (", pgraft_sync_count(n_voters) + (self_votes ? 0 : 1));
 	for (int i = 0; i < n_voters; i++)
 	{
 		if (voters[i] == self)
 			continue;
-		append_voter(state, voters[i], n_others == 0, buf, size, &used);
+		append_voter(state, voters[i], n_others == 0, &text);
 		n_others++;
 	}
 
 	/* An unknown configuration must not mean "release every waiting commit", nor be a syntax error. */
 	if (n_others == 0)
-		append_voter(state, 0, true, buf, size, &used);
-	names_append(buf, size, &used, ")");
-	if (used < size)
-		return (int) used;
+		append_voter(state, 0, true, &text);
+	pgraft_text_add(&text, ")");
+	if (!text.failed)
+		return (int) text.used;
 	buf[0] = '\0';
 	return -1;
 }

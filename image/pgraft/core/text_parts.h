@@ -1,12 +1,43 @@
 /*
  * text_parts.h
- *	  Strict parsing of the numbers in state files.  sscanf() would accept blanks, signs, prefixes and overflow.
+ *	  Helpers for parsing text strictly.  sscanf() would accept blanks, signs, prefixes and overflow.
  */
 #ifndef PGRAFT_TEXT_PARTS_H
 #define PGRAFT_TEXT_PARTS_H
 
+#include <inttypes.h>
+#include <stdarg.h>
 #include <stdbool.h>
-#include <stdint.h>
+#include <stdio.h>
+
+#define PGRAFT_LSN_FORMAT	 "%" PRIX32 "/%" PRIX32
+#define PGRAFT_LSN_ARGS(lsn) (uint32_t)((lsn) >> 32), (uint32_t) (lsn)
+
+/* Writes the reason to err, and returns false. */
+__attribute__((format(printf, 3, 4))) static inline bool
+pgraft_parse_error(char *err, size_t err_size, const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	(void) vsnprintf(err, err_size, format, args);
+	va_end(args);
+	return false;
+}
+
+/* Unlike tolower(), independent of the locale. */
+static inline char
+pgraft_ascii_lower(char c)
+{
+	return c >= 'A' && c <= 'Z' ? (char) (c - 'A' + 'a') : c;
+}
+
+static inline void
+pgraft_skip_blanks(const char **text)
+{
+	while (**text == ' ' || **text == '\t')
+		(*text)++;
+}
 
 static inline int
 pgraft_digit_value(char c, unsigned base)

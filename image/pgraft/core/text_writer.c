@@ -13,8 +13,9 @@
 void
 pgraft_text_begin(PgraftText *text, char *buf, size_t size)
 {
-	*text = (PgraftText){.buf = buf, .size = size};
-	buf[0] = '\0';
+	*text = (PgraftText){.buf = buf, .size = size, .failed = size == 0};
+	if (size > 0)
+		buf[0] = '\0';
 }
 
 void

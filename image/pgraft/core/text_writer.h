@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* buf always ends with a NUL. */
+/* buf always ends with a NUL, unless its size is 0. */
 typedef struct PgraftText
 {
 	char *buf;

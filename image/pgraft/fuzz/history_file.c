@@ -25,7 +25,7 @@ ascending(int n)
 static void
 same_again(int n)
 {
-	static char text[PGRAFT_MAX_PROMOTIONS * 80 + 256];
+	static char text[PGRAFT_HISTORY_TEXT_SIZE];
 	char err[256];
 
 	HOLDS(pgraft_history_format(entries, n, text, sizeof text) == strlen(text));

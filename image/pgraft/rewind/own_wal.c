@@ -2,7 +2,8 @@
  * own_wal.c
  *	  Restores a server's own WAL up to the fork, after pg_rewind has removed the files that the primary lacks.
  *
- *	  pgraft-own-wal <kept segments> <pg_wal> <bytes of a segment> <first LSN> <LSN of the fork> <its timeline> <new timeline>
+ *	  pgraft-own-wal <kept segments> <pg_wal> <bytes of a segment> <first LSN> <LSN of the fork>
+ *					 <its timeline> <new timeline>
  *
  * Recovery replays this server's own segments from the first LSN to the fork, and streams the rest.  WAL after the fork
  * never reached the primary, and is cut off.  All other segments are recycled for the WAL to be received, because

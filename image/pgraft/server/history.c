@@ -16,7 +16,6 @@
 #include "server/history.h"
 
 /* An entry takes at most 70 characters. */
-#define HISTORY_TEXT_SIZE (PGRAFT_MAX_PROMOTIONS * 80 + 256)
 
 static const char *
 history_path(void)
@@ -30,9 +29,9 @@ history_path(void)
 void
 pgraft_history_load(PgraftHistory *history)
 {
-	char *text = palloc(HISTORY_TEXT_SIZE);
+	char *text = palloc(PGRAFT_HISTORY_TEXT_SIZE);
 	char why[256];
-	int rc = pgraft_read_file(history_path(), text, HISTORY_TEXT_SIZE);
+	int rc = pgraft_read_file(history_path(), text, PGRAFT_HISTORY_TEXT_SIZE);
 
 	history->n = 0;
 	if (rc != 0 && rc != ENOENT)
@@ -51,8 +50,8 @@ pgraft_history_load(PgraftHistory *history)
 void
 pgraft_history_save(const PgraftHistory *history)
 {
-	char *text = palloc(HISTORY_TEXT_SIZE);
-	size_t size = pgraft_history_format(history->entries, history->n, text, HISTORY_TEXT_SIZE);
+	char *text = palloc(PGRAFT_HISTORY_TEXT_SIZE);
+	size_t size = pgraft_history_format(history->entries, history->n, text, PGRAFT_HISTORY_TEXT_SIZE);
 	int rc = size == 0 ? EFBIG : pgraft_write_durably(history_path(), text, size);
 
 	pfree(text);
@@ -71,11 +70,11 @@ pgraft_history_write_timeline_files(const PgraftHistory *history)
 	/* Let PostgreSQL fetch the primary's file: that one is archived, and the archive may refuse different content. */
 	if (XLogArchiveMode == ARCHIVE_MODE_ALWAYS)
 		return;
-	text = palloc(HISTORY_TEXT_SIZE);
+	text = palloc(PGRAFT_HISTORY_TEXT_SIZE);
 	for (int n = history->n; n > 0; n--)
 	{
 		const TimeLineID timeline = history->entries[n - 1].timeline;
-		const size_t size = pgraft_timeline_history_format(history->entries, n, text, HISTORY_TEXT_SIZE);
+		const size_t size = pgraft_timeline_history_format(history->entries, n, text, PGRAFT_HISTORY_TEXT_SIZE);
 		char path[MAXPGPATH];
 		char name[MAXFNAMELEN];
 

@@ -17,11 +17,9 @@
 
 #include "core/rejoin_file.h"
 #include "net/files.h"
+#include "tools/log.h"
 #include "tools/timeline_files.h"
-#include "tools/say.h"
 #include "tools/wal_directory.h"
-
-#define REJOIN_TEXT_SIZE 4096
 
 /* ---- promotions by hand ---- */
 
@@ -30,7 +28,7 @@ static void
 request_clone(const PgraftReport *old, const char *rejoin_file)
 {
 	const PgraftRejoin rejoin = {.clone = true, .state = PGRAFT_REJOIN_WORKING, .incomplete = true, .old = *old};
-	char text[REJOIN_TEXT_SIZE];
+	char text[PGRAFT_REJOIN_TEXT_SIZE];
 	const size_t size = pgraft_rejoin_format(&rejoin, text, sizeof text);
 	const int rc = pgraft_write_durably(rejoin_file, text, size);
 
@@ -125,7 +123,7 @@ bool
 pgraft_discard_unreachable(const PgraftData *data, const char *rejoin_file)
 {
 	const uint64_t left = left_at(data, data->recovery_timeline);
-	char text[REJOIN_TEXT_SIZE];
+	char text[PGRAFT_REJOIN_TEXT_SIZE];
 	char why[256];
 	PgraftRejoin rejoin;
 

@@ -7,6 +7,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -14,14 +16,13 @@
 #include "core/history_file.h"
 #include "core/position.h"
 #include "net/files.h"
-#include "tools/crc32c.h"
 #include "tools/layout.h"
-#include "tools/say.h"
+#include "tools/log.h"
 
 static bool
 read_history(const char *directory, PgraftData *data, char *err, size_t err_size)
 {
-	static char text[PGRAFT_MAX_PROMOTIONS * 80 + 256]; /* as server/history.c has it */
+	static char text[PGRAFT_HISTORY_TEXT_SIZE];
 	char path[PATH_MAX];
 	int rc;
 
@@ -51,6 +52,12 @@ get(const uint8_t *control, int offset)
 }
 
 static bool
+control_is_intact(const uint8_t *control)
+{
+	return get(control, CONTROL_CHECK) == pgraft_crc32c(0, control, CONTROL_CHECK);
+}
+
+static bool
 is_segment_size(uint32_t size)
 {
 	return size >= 1024 * 1024 && size <= 1024 * 1024 * 1024 && (size & (size - 1)) == 0;
@@ -62,7 +69,6 @@ read_control_file(const char *directory, PgraftData *data)
 {
 	uint8_t control[CONTROL_SIZE] = {0};
 	char path[PATH_MAX];
-	uint32_t check;
 	int fd;
 	bool complete;
 
@@ -71,11 +77,10 @@ read_control_file(const char *directory, PgraftData *data)
 	complete = fd >= 0 && read(fd, control, sizeof control) == (ssize_t) sizeof control;
 	if (fd >= 0)
 		close(fd);
-	check = pgraft_crc32c_end(pgraft_crc32c_add(pgraft_crc32c_begin(), control, CONTROL_CHECK));
 	data->wal.segment_size = 0;
 	data->timeline = 0;
 	data->recovery_point = 0;
-	if (!complete || get(control, CONTROL_VERSION) != CONTROL_VERSION_17 || get(control, CONTROL_CHECK) != check ||
+	if (!complete || get(control, CONTROL_VERSION) != CONTROL_VERSION_17 || !control_is_intact(control) ||
 		!is_segment_size(get(control, CONTROL_SEGMENT_SIZE)))
 		return;
 	data->wal.segment_size = get(control, CONTROL_SEGMENT_SIZE);
@@ -146,4 +151,27 @@ pgraft_data_report(const PgraftData *data, uint64_t end_lsn, PgraftReport *repor
 	report->end_lsn = end_lsn;
 	report->n_entries = n;
 	memcpy(report->entries, data->entries + data->n_entries - n, sizeof(PgraftPromotion) * (size_t) n);
+}
+
+void
+pgraft_begin_first_timeline(const char *directory)
+{
+	const uint32_t first = 1;
+	uint8_t control[CONTROL_SIZE] = {0};
+	char path[PATH_MAX];
+	uint32_t check;
+	int fd;
+
+	(void) snprintf(path, sizeof path, "%s/global/pg_control", directory);
+	fd = open(path, O_RDWR);
+	if (fd < 0 || pread(fd, control, sizeof control, 0) != (ssize_t) sizeof control)
+		pgraft_fail("could not read %s: %s; restore the backup again", path, strerror(errno));
+	if (!control_is_intact(control))
+		pgraft_fail("%s is damaged; restore the backup again", path);
+	memcpy(control + CONTROL_CHECKPOINT_TIMELINE, &first, sizeof first);
+	memcpy(control + CONTROL_PREVIOUS_TIMELINE, &first, sizeof first);
+	check = pgraft_crc32c(0, control, CONTROL_CHECK);
+	memcpy(control + CONTROL_CHECK, &check, sizeof check);
+	if (pwrite(fd, control, sizeof control, 0) != (ssize_t) sizeof control || fsync(fd) != 0 || close(fd) != 0)
+		pgraft_fail("could not write %s: %s; look at the volume's disk", path, strerror(errno));
 }

@@ -30,4 +30,10 @@ extern PgraftPosition pgraft_data_position(const PgraftData *data);
 /* Fills report with end_lsn and the newest history entries. */
 extern void pgraft_data_report(const PgraftData *data, uint64_t end_lsn, PgraftReport *report);
 
+/*
+ * Puts a restored backup on timeline 1, as initdb does, because no promotion of the new cluster led to any other
+ * timeline (safety.md R17).  PostgreSQL must be shut down, and pg_resetwal must create new WAL before the next start.
+ */
+extern void pgraft_begin_first_timeline(const char *directory);
+
 #endif

@@ -15,17 +15,13 @@
 
 #include "core/position.h"
 #include "core/rejoin_file.h"
+#include "core/text_parts.h"
 #include "net/files.h"
 #include "tools/before_start.h"
 #include "tools/data_directory.h"
-#include "tools/first_timeline.h"
-#include "tools/timeline_files.h"
+#include "tools/log.h"
 #include "tools/new_numbers.h"
-#include "tools/say.h"
-
-#define REJOIN_TEXT_SIZE 4096
-#define LSN_FORMAT		 "%" PRIX32 "/%" PRIX32
-#define LSN_ARGS(at)	 (uint32_t)((at) >> 32), (uint32_t) (at)
+#include "tools/timeline_files.h"
 
 static PgraftData data;
 
@@ -132,7 +128,7 @@ term(char **arguments)
 static bool
 read_rejoin(const char *path, char *text, PgraftRejoin *rejoin, char *why, size_t why_size)
 {
-	const int rc = pgraft_read_file(path, text, REJOIN_TEXT_SIZE);
+	const int rc = pgraft_read_file(path, text, PGRAFT_REJOIN_TEXT_SIZE);
 
 	why[0] = '\0';
 	if (rc == ENOENT)
@@ -149,7 +145,7 @@ read_rejoin(const char *path, char *text, PgraftRejoin *rejoin, char *why, size_
 static void
 print_rejoin(const PgraftRejoin *rejoin)
 {
-	char text[REJOIN_TEXT_SIZE];
+	char text[PGRAFT_REJOIN_TEXT_SIZE];
 
 	(void) pgraft_rejoin_format(rejoin, text, sizeof text);
 	(void) fputs(text, stdout);
@@ -158,7 +154,7 @@ print_rejoin(const PgraftRejoin *rejoin)
 static void
 show_rejoin(char **arguments)
 {
-	char text[REJOIN_TEXT_SIZE];
+	char text[PGRAFT_REJOIN_TEXT_SIZE];
 	char why[256];
 	PgraftRejoin rejoin;
 
@@ -175,7 +171,7 @@ static void
 set_rejoin(char **arguments)
 {
 	const char *path = arguments[0];
-	char text[2 * REJOIN_TEXT_SIZE];
+	char text[2 * PGRAFT_REJOIN_TEXT_SIZE];
 	char why[256];
 	PgraftRejoin rejoin;
 	size_t size;
@@ -209,7 +205,7 @@ print_position(const char *prefix, PgraftPosition position)
 {
 	printf("%sterm=%" PRIu64 "\n%slsn=", prefix, position.term, prefix);
 	if (position.lsn != 0)
-		printf(LSN_FORMAT, LSN_ARGS(position.lsn));
+		printf(PGRAFT_LSN_FORMAT, PGRAFT_LSN_ARGS(position.lsn));
 	puts("");
 }
 
@@ -218,7 +214,7 @@ static PgraftPosition
 last_known_position(const char *raft_directory)
 {
 	char path[PATH_MAX];
-	char text[REJOIN_TEXT_SIZE];
+	char text[PGRAFT_REJOIN_TEXT_SIZE];
 	char why[256];
 	PgraftRejoin rejoin;
 	PgraftPosition position = {0};

@@ -12,12 +12,12 @@
 #include "core/history_file.h"
 #include "core/position.h"
 #include "net/files.h"
-#include "tools/say.h"
+#include "tools/log.h"
 
 static int
 read_primary(const char *path, PgraftPromotion *entries)
 {
-	static char text[PGRAFT_MAX_PROMOTIONS * 80 + 256]; /* as server/history.c has it */
+	static char text[PGRAFT_HISTORY_TEXT_SIZE];
 	char why[256] = "it is empty";
 	const int rc = pgraft_read_file(path, text, sizeof text);
 	int n;

@@ -13,17 +13,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/text_parts.h"
 #include "core/history_file.h"
+#include "core/text_parts.h"
 #include "net/files.h"
-#include "tools/say.h"
+#include "tools/log.h"
 #include "tools/wal_directory.h"
-
-static void
-skip_blanks(const char **text)
-{
-	*text += strspn(*text, " \t");
-}
 
 static bool
 take_step(const char *line, PgraftTimelineSwitch *step)
@@ -32,7 +26,7 @@ take_step(const char *line, PgraftTimelineSwitch *step)
 
 	if (!pgraft_take_number(&line, 10, UINT32_MAX, &timeline) || (*line != ' ' && *line != '\t'))
 		return false;
-	skip_blanks(&line);
+	pgraft_skip_blanks(&line);
 	step->timeline = (uint32_t) timeline;
 	return pgraft_take_lsn(&line, &step->lsn);
 }
@@ -45,7 +39,7 @@ take_steps(const char *text, PgraftTimelineSwitch **steps)
 
 	for (const char *line = text; *line != '\0'; line += strcspn(line, "\n"), line += *line == '\n')
 	{
-		skip_blanks(&line);
+		pgraft_skip_blanks(&line);
 		if (*line == '#' || *line == '\n' || *line == '\0')
 			continue;
 		if (n == capacity)

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "tools/say.h"
+#include "tools/log.h"
 
 #define SEGMENT_DIGITS 24
 

@@ -16,9 +16,36 @@
 #include <unistd.h>
 
 #include "core/text_parts.h"
-#include "tools/crc32c.h"
 #include "tools/layout.h"
-#include "tools/say.h"
+#include "tools/log.h"
+
+#define CRC32C_POLYNOMIAL UINT32_C(0x82F63B78)
+
+static uint32_t crc_table[256];
+
+static void
+fill_crc_table(void)
+{
+	for (uint32_t i = 0; i < 256; i++)
+	{
+		uint32_t value = i;
+
+		for (int bit = 0; bit < 8; bit++)
+			value = value >> 1 ^ ((value & 1) != 0 ? CRC32C_POLYNOMIAL : 0);
+		crc_table[i] = value;
+	}
+}
+
+uint32_t
+pgraft_crc32c(uint32_t crc, const uint8_t *bytes, size_t size)
+{
+	if (crc_table[1] == 0)
+		fill_crc_table();
+	crc = ~crc;
+	for (size_t i = 0; i < size; i++)
+		crc = crc_table[(crc ^ bytes[i]) & 0xFF] ^ crc >> 8;
+	return ~crc;
+}
 
 typedef struct Reader
 {
@@ -131,16 +158,16 @@ take_bytes(Record *record, uint64_t done, const uint8_t *bytes, uint64_t size)
 		bytes += n;
 		size -= n;
 	}
-	record->check = pgraft_crc32c_add(record->check, bytes, size);
+	record->check = pgraft_crc32c(record->check, bytes, size);
 }
 
 static bool
 is_valid(const Record *record, uint64_t previous)
 {
 	const uint64_t named = get(record->header + RECORD_PREVIOUS, 8);
-	const uint32_t check = pgraft_crc32c_add(record->check, record->header, RECORD_CHECK);
+	const uint32_t check = pgraft_crc32c(record->check, record->header, RECORD_CHECK);
 
-	return pgraft_crc32c_end(check) == get(record->header + RECORD_CHECK, 4) &&
+	return check == get(record->header + RECORD_CHECK, 4) &&
 		   (previous == 0 ? named < record->begin : named == previous);
 }
 
@@ -172,7 +199,7 @@ read_record(Reader *reader, uint64_t at, uint64_t previous, Record *record)
 	size = get(reader->page + at % WAL_PAGE_SIZE, 4);
 	if (size < RECORD_HEADER_SIZE)
 		return false;
-	*record = (Record){.begin = at, .check = pgraft_crc32c_begin()};
+	*record = (Record){.begin = at};
 	while (true)
 	{
 		const uint64_t capacity = reader->at + WAL_PAGE_SIZE - at;

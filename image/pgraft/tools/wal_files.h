@@ -7,6 +7,7 @@
 
 #include <limits.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 typedef struct PgraftWalFiles
@@ -37,5 +38,8 @@ extern uint64_t pgraft_timeline_end(const PgraftWalFiles *files, uint32_t timeli
 
 /* The name of the segment that lsn is in: 24 digits and the NUL. */
 extern void pgraft_segment_name(const PgraftWalFiles *files, uint32_t timeline, uint64_t lsn, char name[25]);
+
+/* The CRC-32C of WAL records and pg_control.  crc is that of the preceding bytes, or 0 at the start. */
+extern uint32_t pgraft_crc32c(uint32_t crc, const uint8_t *bytes, size_t size);
 
 #endif

@@ -116,7 +116,7 @@ may_vote(void)
 static bool
 read_position(const char *path, PgraftReport *report)
 {
-	char text[4096];
+	char text[PGRAFT_REJOIN_TEXT_SIZE];
 	char why[256];
 	PgraftRejoin rejoin;
 

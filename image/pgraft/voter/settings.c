@@ -55,8 +55,9 @@ value_in(const char *lines, const char *name)
 	return value;
 }
 
-unsigned
-pgraft_voter_setting(const char *lines, const char *name, unsigned otherwise)
+/* Returns the number or milliseconds in the last line "name = 'value'", or `otherwise` if it is absent or invalid. */
+static unsigned
+numeric_setting(const char *lines, const char *name, unsigned otherwise)
 {
 	const char *value = value_in(lines, name);
 	char *end;
@@ -119,10 +120,9 @@ pgraft_voter_settings(PgraftConsensusConfig *config, char *why, size_t why_size)
 		return false;
 	snprintf(config->listen_host, sizeof config->listen_host, "%.63s", host);
 	read_health_address(config, lines);
-	config->election_timeout_ms = pgraft_voter_setting(lines, "pgraft.election_timeout", PGRAFT_ELECTION_TIMEOUT_MS);
-	config->heartbeat_interval_ms =
-		pgraft_voter_setting(lines, "pgraft.heartbeat_interval", PGRAFT_HEARTBEAT_INTERVAL_MS);
-	config->snapshot_threshold = pgraft_voter_setting(lines, "pgraft.snapshot_threshold", PGRAFT_SNAPSHOT_THRESHOLD);
-	config->trailing_entries = pgraft_voter_setting(lines, "pgraft.trailing_entries", PGRAFT_TRAILING_ENTRIES);
+	config->election_timeout_ms = numeric_setting(lines, "pgraft.election_timeout", PGRAFT_ELECTION_TIMEOUT_MS);
+	config->heartbeat_interval_ms = numeric_setting(lines, "pgraft.heartbeat_interval", PGRAFT_HEARTBEAT_INTERVAL_MS);
+	config->snapshot_threshold = numeric_setting(lines, "pgraft.snapshot_threshold", PGRAFT_SNAPSHOT_THRESHOLD);
+	config->trailing_entries = numeric_setting(lines, "pgraft.trailing_entries", PGRAFT_TRAILING_ENTRIES);
 	return true;
 }

@@ -13,7 +13,4 @@
  */
 extern bool pgraft_voter_settings(PgraftConsensusConfig *config, char *why, size_t why_size);
 
-/* Returns the number or milliseconds in the last line "name = 'value'", or `otherwise` if it is absent or invalid. */
-extern unsigned pgraft_voter_setting(const char *lines, const char *name, unsigned otherwise);
-
 #endif

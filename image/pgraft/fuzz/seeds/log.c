@@ -4,7 +4,7 @@
  */
 #include "fuzz/seeds/seeds.h"
 
-#include "core/codec_parts.h"
+#include "core/bytes.h"
 #include "core/state_machine.h"
 
 static PgraftState state;

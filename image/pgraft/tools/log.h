@@ -1,9 +1,9 @@
 /*
- * say.h
+ * log.h
  *	  The log and fatal errors of pgraft-data.  Both go to standard error, in the format of the entry point's log.
  */
-#ifndef PGRAFT_SAY_H
-#define PGRAFT_SAY_H
+#ifndef PGRAFT_TOOLS_LOG_H
+#define PGRAFT_TOOLS_LOG_H
 
 #include <stddef.h>
 

@@ -1,8 +1,8 @@
 /*
- * say.c
- *	  See say.h.
+ * log.c
+ *	  See log.h.
  */
-#include "tools/say.h"
+#include "tools/log.h"
 
 #include <stdarg.h>
 #include <stdio.h>
