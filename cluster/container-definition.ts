@@ -3,7 +3,18 @@ import { createHash } from 'node:crypto';
 import type { HookCluster } from './hook-input.js';
 import { declaredLimits, postgresConfLines, reloadableLines, splitPostgresSettings } from './postgres-settings.js';
 import type { ClusterSettings } from './settings.js';
-import { clusterLabel, clusterTopology, definitionLabel, healthPortInside, nodeLabel, packagesLabel, postgresPortInside, releaseLabel, type ClusterTopology, type NodeSpec } from './topology.js';
+import {
+  clusterLabel,
+  clusterTopology,
+  definitionLabel,
+  healthPortInside,
+  nodeLabel,
+  packagesLabel,
+  postgresPortInside,
+  releaseLabel,
+  type ClusterTopology,
+  type NodeSpec,
+} from './topology.js';
 
 /** Seconds from SIGTERM to SIGKILL: enough for a leadership transfer and a fast shutdown. */
 const stopSeconds = 60;
@@ -85,7 +96,6 @@ export function trialHash({
 export function definitionHash(definition: object): string {
   return createHash('sha256').update(JSON.stringify(definition)).digest('hex').slice(0, 12);
 }
-
 
 /** The description of the declared cluster that every hook receives. @param image tag of the node image */
 export function hookCluster(settings: ClusterSettings, image: string): HookCluster {

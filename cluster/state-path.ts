@@ -38,7 +38,6 @@ export function foreignState({
   return 'TF_ENCRYPTION is set, and the commands of a cluster have to read its state; unset it';
 }
 
-
 /**
  * Refuse to synthesize cluster `prefix` to an `outdir` that was last used for another cluster. Terraform would offer to
  * migrate that cluster's state, and then replace its servers.

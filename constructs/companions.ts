@@ -87,7 +87,6 @@ export class Companions extends Construct {
   }
 }
 
-
 /** One container that exports the metrics of all servers to Prometheus. */
 export class Exporter extends Companions {
   constructor(scope: Construct, id: string, site: CompanionSite, { container, port }: ExporterSpec) {
@@ -101,7 +100,6 @@ export class Exporter extends Companions {
     super(scope, id, site, { companion: 'exporter', containers: [only] });
   }
 }
-
 
 /** Two PgBouncer containers, one for writes and one for reads. They follow role changes by themselves. */
 export class Poolers extends Companions {

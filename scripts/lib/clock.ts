@@ -34,7 +34,6 @@ export async function within<T>(ms: number, what: string, work: Promise<T>): Pro
   }
 }
 
-
 /**
  * Ignore a condition until it persists. Call the result at every poll: it returns true once the condition has held
  * continuously for `ms` milliseconds.

@@ -183,7 +183,7 @@ describe('the cluster stack', () => {
     expect(exporter).toMatchObject({ name: 'pgraft-exporter', ports: [{ internal: 9187, external: 9187 }] });
   });
 
-  it('hands PostgreSQL settings over as they are: Terraform sees no template in them', () => {
+  it('passes PostgreSQL settings unchanged: Terraform sees no template in them', () => {
     const postgresSettings = { log_line_prefix: '%m %{x} ${y}', jit_provider: '%{x}', shared_buffers: '64MB' };
     const cluster = synthesize({ postgresSettings });
     const environment = resources(cluster, 'docker_container')['primary']?.['env'];

@@ -65,7 +65,7 @@ describe('main.ts', () => {
       return path;
     };
 
-    it('goes on with the same cluster', () => {
+    it('accepts the same cluster', () => {
       initialized('pgraft');
       expect(run({}).status).toBe(0);
     });

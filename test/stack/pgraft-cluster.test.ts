@@ -31,7 +31,7 @@ describe('PgraftCluster', () => {
     };
   };
 
-  it('stands twice in one stack, each cluster under its own name', () => {
+  it('can be used twice in one stack, each cluster under its own name', () => {
     new DockerProvider(stack, 'docker');
     const shop = new declared(stack, 'shop-db', { nodes: 1 });
     const audit = new PgraftCluster(stack, 'audit-db', { nodes: 1, postgresPort: 6001, raftPort: 8001 });

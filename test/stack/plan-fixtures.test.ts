@@ -26,7 +26,7 @@ describe('the plans of the tests', () => {
       const [type = '', name = ''] = address.split('.');
       const attributes = plan.resources.get(address)?.after ?? {};
       for (const [key, value] of Object.entries(resources(cluster, type)[name] ?? {})) {
-        // what Terraform alone knows, what is not known before the apply, and what differs by the image, which is another one here
+        // ignore values that only Terraform knows, that are unknown before the apply, or that depend on the image
         if (['//', 'depends_on', 'lifecycle', 'image'].includes(key) || JSON.stringify(value).includes('${')) continue;
         expect(sorted(attributes[key]), key).toEqual(sorted(value));
       }

@@ -13,7 +13,7 @@ interface Trial {
 const trialOf = (context: Block = {}) => resources(synthesize(context), 'terraform_data')['trial1'] as unknown as Trial;
 
 describe('the trial', () => {
-  it('runs again for whatever PostgreSQL hears of, and for nothing else', () => {
+  it('runs again only for changes that affect PostgreSQL', () => {
     const plain = trialOf().triggers_replace.settings;
     const hears: Block[] = [
       { postgresSettings: { work_mem: '8MB' } },

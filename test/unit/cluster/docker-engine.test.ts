@@ -35,7 +35,7 @@ describe('the Docker engine', () => {
     expect(chosenEngine(env)).toEqual({ host: 'unix:///run/other.sock', source: 'DOCKER_HOST' });
   });
 
-  it('is told to Terraform by its address, since the provider looks for contexts itself', () => {
+  it('is passed to Terraform by address, since the provider resolves contexts itself', () => {
     expect(engineVariables({ HOME: home, DOCKER_CONTEXT: 'colima' })).toEqual({
       DOCKER_HOST: colima,
       DOCKER_CONTEXT: '',
@@ -46,7 +46,7 @@ describe('the Docker engine', () => {
     expect(engineVariables({ HOME: home, DOCKER_HOST: 'unix:///run/other.sock' })).toEqual({});
   });
 
-  it('is that at the usual socket where nothing else is said, or what is said cannot be read', () => {
+  it('is the default socket when the configuration is missing or unreadable', () => {
     expect(chosenEngine({ HOME: home })).toBeUndefined();
     writeFileSync(join(home, '.docker', 'config.json'), '{');
     expect(chosenEngine({ HOME: home })).toBeUndefined();

@@ -49,7 +49,7 @@ describe('quorum', () => {
     expect(quorumState([1, 2, 3], down).meaning).toBe(meaning);
   });
 
-  it('of nobody is not writable', () => {
+  it('of no voters is not writable', () => {
     expect(quorumState([], []).writable).toBe(false);
   });
 });

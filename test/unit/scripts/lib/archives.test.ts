@@ -28,7 +28,7 @@ afterEach(() => {
 });
 
 describe('the archives of a cluster', () => {
-  it('begin with the first backup settings, and stay the same with others of the same place', () => {
+  it('begin with the first backup settings, and continue while the location is unchanged', () => {
     const now = new Date('2026-12-21T18:30:05Z');
     const first = openArchive('one', settings, now);
     expect(first).toMatchObject({ isNew: true, archive: { name: 'one-20261221-183005' } });
@@ -36,7 +36,7 @@ describe('the archives of a cluster', () => {
     expect(statSync(archivesPath('one')).mode & 0o777).toBe(0o600);
   });
 
-  it('begin anew in another place, and for a cluster that is made anew; the older ones stay readable', () => {
+  it('start again for a new location or a recreated cluster; older ones stay readable', () => {
     const first = openArchive('one', settings, new Date(0)).archive;
     Object.entries(keys).forEach(([name, value]) => vi.stubEnv(name, value));
     const second = openArchive('one', elsewhere, new Date(1000)).archive;
@@ -60,7 +60,7 @@ describe('the archives of a cluster', () => {
     expect(currentArchive('one')?.s3?.secret).toBe('other');
   });
 
-  it('are read back from what a server was told', () => {
+  it('are recovered from a server’s configuration', () => {
     const certificate = join(directory, 'authority.pem');
     writeFileSync(certificate, '\uFEFF-----BEGIN CERTIFICATE-----\r\nMII\r\n-----END CERTIFICATE-----\r\n');
     Object.entries(keys).forEach(([name, value]) => vi.stubEnv(name, value));
@@ -87,7 +87,7 @@ describe('the archives of a cluster', () => {
   });
 });
 
-describe('what servers are told', () => {
+describe('the URI style sent to servers', () => {
   it('is the bucket in the name of the host for Amazon, and in the path for others', () => {
     const archive = { name: 'one-1', encryption: 'e', s3: { ...s3, key: 'k', secret: 's' } };
     expect(archiveLines(archive)).toContain('repo1-s3-uri-style=path');

@@ -18,14 +18,14 @@ function fakeShell(users: { readonly network?: string; readonly volume?: string 
 }
 
 describe('before a cluster is destroyed', () => {
-  it('nothing is said while only its own containers use it', async () => {
+  it('its own containers are no obstacle', async () => {
     await expect(refuseWhileAttached('two', fakeShell({}))).resolves.toBeUndefined();
   });
 
   it.each([
     [{ network: 'shop' }, 'docker network disconnect two-network shop'],
     [{ volume: 'backup' }, 'docker rm --force backup'],
-  ])('whoever else uses it is named with the command that ends that: %j', async (users, command) => {
+  ])('a foreign container is named with the command that detaches it: %j', async (users, command) => {
     const refused = refuseWhileAttached('two', fakeShell(users));
     await expect(refused).rejects.toThrow(/^nothing was removed: /);
     await expect(refused).rejects.toThrow(command);

@@ -12,7 +12,7 @@ import { fakeClock } from '../fakes.js';
 const never = new Promise<void>(() => undefined);
 
 describe('withCancellation', () => {
-  it('hears the first signal as the wish to end', async () => {
+  it('cancels at the first signal', async () => {
     const source = new EventEmitter();
     await withCancellation(async ({ end, insist }) => {
       expect(end.aborted).toBe(false);
@@ -24,7 +24,7 @@ describe('withCancellation', () => {
     }, source);
   });
 
-  it('takes one that comes within a second for the same wish, and a later one for another', async () => {
+  it('ignores a duplicate signal within a second, and insists at a later one', async () => {
     const source = new EventEmitter();
     let now = 5_000;
     const press = (at: number) => {
@@ -53,7 +53,7 @@ describe('withCancellation', () => {
 });
 
 describe('unlessAborted', () => {
-  it('gives what the work gives', async () => {
+  it('returns the result of the work', async () => {
     expect(await unlessAborted(new AbortController().signal, Promise.resolve(1))).toBe(1);
   });
   it('throws the reason at once, before and during the work', async () => {
@@ -81,14 +81,14 @@ describe('orInterrupted', () => {
   const failing = Promise.reject(new Error('docker was ended by SIGINT'));
   failing.catch(() => undefined);
 
-  it('takes an error for the interruption once that has come, and for itself before', async () => {
+  it('treats an error as the interruption only after the signal', async () => {
     const end = new AbortController();
     await expect(orInterrupted(end.signal, failing)).rejects.toThrow('docker was ended by SIGINT');
     end.abort(new Error('interrupted'));
     await expect(orInterrupted(end.signal, failing)).rejects.toThrow('interrupted');
   });
 
-  it('hears of a program that Ctrl-C has ended before it hears of Ctrl-C', async () => {
+  it('recognizes Ctrl-C when a child exits before the signal arrives', async () => {
     const end = new AbortController();
     const ended = orInterrupted(end.signal, failing);
     setImmediate(() => {

@@ -18,28 +18,28 @@ import { dockerAnswer } from '../../../../scripts/lib/docker-command.js';
 const room: Capacity = { memory: 8000, freeMemory: 6000, directory: '/var/lib/docker', freeDisk: 50_000 };
 const three: Need = { containers: 3, volumes: 3, image: false, memoryLimit: undefined };
 
-describe('room for the servers', () => {
-  it('is there where memory and disk suffice to the last MiB', () => {
+describe('capacity for the servers', () => {
+  it('suffices when memory and disk suffice to the last MiB', () => {
     const tight = { ...room, freeMemory: 3 * memoryOfServer, freeDisk: 3 * diskOfServer };
     expect(shortages(room, three)).toEqual([]);
     expect(shortages(tight, three)).toEqual([]);
     expect(shortages({ ...tight, freeDisk: tight.freeDisk + diskOfImage }, { ...three, image: true })).toEqual([]);
   });
 
-  it('is not there with too little free memory, with figures and fix', () => {
+  it('is short with too little free memory, with figures and fix', () => {
     expect(shortages({ ...room, freeMemory: 299 }, three)).toEqual([
       "Docker's machine has 299 MiB of memory free, and 3 new servers need 300 MiB when idle (100 MiB each); " +
         'end what else uses memory, give Docker more, or choose fewer servers with PGRAFT_NODES',
     ]);
   });
 
-  it('goes by all memory where the free one cannot be known', () => {
+  it('uses total memory when free memory is unknown', () => {
     const far = { ...room, freeMemory: undefined, freeDisk: undefined };
     expect(shortages({ ...far, memory: 300 }, three)).toEqual([]);
     expect(shortages({ ...far, memory: 299 }, three)[0]).toContain('has 299 MiB of memory, and 3 new servers');
   });
 
-  it('is not there with a memory limit above all memory; limits may add up to more', () => {
+  it('is short when one memory limit exceeds total memory; their sum may', () => {
     expect(shortages(room, { ...three, memoryLimit: 8000 })).toEqual([]);
     expect(shortages(room, { ...three, memoryLimit: 8001 })).toEqual([
       "memory = 8001 MiB for each server is more than the 8000 MiB that Docker's whole machine has, so it limits nothing; " +
@@ -47,7 +47,7 @@ describe('room for the servers', () => {
     ]);
   });
 
-  it('is not there for a memory limit that the kernel does not keep', () => {
+  it('is short when the kernel cannot enforce the memory limit', () => {
     const without = { ...room, limitsMemory: false };
     expect(shortages(without, three)).toEqual([]);
     expect(shortages(without, { ...three, memoryLimit: 512 })).toEqual([
@@ -56,7 +56,7 @@ describe('room for the servers', () => {
     ]);
   });
 
-  it('is not there with too little disk, with figures and fix', () => {
+  it('is short with too little disk, with figures and fix', () => {
     expect(shortages({ ...room, freeDisk: 767 }, three)).toEqual([
       '/var/lib/docker, where Docker keeps images and volumes, has 767 MiB free, and 768 MiB are needed: 256 MiB for the data of ' +
         'each of 3 new servers; make room there (see "docker system df"), or choose fewer servers with PGRAFT_NODES',
@@ -65,7 +65,7 @@ describe('room for the servers', () => {
     expect(withImage).toContain('has 2815 MiB free, and 2816 MiB are needed: 2048 MiB to build the image, 256 MiB');
   });
 
-  it('is there for servers that exist already, on the fullest machine', () => {
+  it('suffices for existing servers, even on a full machine', () => {
     const full = { ...room, freeMemory: 0, freeDisk: 0 };
     expect(shortages(full, { containers: 0, volumes: 0, image: false, memoryLimit: 9000 })).toEqual([]);
   });
@@ -121,7 +121,7 @@ describe('dockerAnswer', () => {
     'permission denied while trying to connect to the Docker daemon socket at unix:///var/run/docker.sock: Get "http://x": ' +
       'dial unix /var/run/docker.sock: connect: permission denied',
     'permission denied while trying to connect to the docker API at unix:///var/run/docker.sock',
-  ])('tells one who may not use Docker what to do, and not to start it: %s', (problem) => {
+  ])('suggests a permission fix, not a start, when access is denied: %s', (problem) => {
     const ask = () => dockerAnswer(failed(problem), 'Docker does not answer');
     expect(ask).toThrow(`this user has no right to use Docker: ${problem}; run as a user who may use Docker`);
     expect(ask).toThrow('usermod -aG docker');
@@ -131,7 +131,7 @@ describe('dockerAnswer', () => {
   it.each([
     'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?',
     'error during connect: ssh: Permission denied (publickey).',
-  ])('tells everybody else to look after Docker: %s', (problem) => {
+  ])('suggests checking Docker for other errors: %s', (problem) => {
     const ask = () => dockerAnswer(failed(problem), 'Docker does not answer');
     expect(ask).toThrow(`Docker does not answer: ${problem}; start Docker`);
     expect(ask).not.toThrow('usermod');

@@ -13,11 +13,11 @@ describe('debounce', () => {
     return lasts(holds);
   };
 
-  it('tells once it has held for that long', () => {
+  it('is true once the condition has held long enough', () => {
     expect([at(0, true), at(499, true), at(500, true), at(9_000, true)]).toEqual([false, false, true, true]);
   });
 
-  it('begins anew when it did not hold at a look', () => {
+  it('starts again when the condition was false at a poll', () => {
     expect([at(0, true), at(400, false), at(600, true), at(1_099, true), at(1_100, true)]).toEqual([
       false,
       false,
@@ -27,7 +27,7 @@ describe('debounce', () => {
     ]);
   });
 
-  it('is not told by a look after which nobody looked', () => {
+  it('does not count time before the first poll', () => {
     expect(at(9_000, true)).toBe(false);
   });
 });

@@ -28,7 +28,7 @@ describe('the record of a cluster', () => {
     rmSync(root, { recursive: true });
   });
 
-  it('counts an attempt more for each that was broken off, and none more once the cluster has formed', () => {
+  it('counts each interrupted attempt, until the cluster has formed', () => {
     expect(attempt()).toBe(1);
     beginFirstDeploy('pgraft', root);
     expect(isFirstDeployUnfinished('pgraft', root)).toBe(true);
@@ -48,7 +48,7 @@ describe('the record of a cluster', () => {
     expect(attempt()).toBe(1);
   });
 
-  it('says that a deploy is unfinished from its beginning until it has ended well, and then says nothing', () => {
+  it('marks a deploy as unfinished until it succeeds', () => {
     expect(isDeployUnfinished('pgraft', root)).toBe(false);
     changeRecord('pgraft', { unfinished: true }, root);
     changeRecord('pgraft', { unfinished: true }, root);
@@ -75,7 +75,7 @@ describe('the record of a cluster', () => {
     expect(read()).toEqual({ ...record, ...other });
   });
 
-  it('takes over all of them together, and does not ask them again', () => {
+  it('migrates all legacy files together, and does not read them again', () => {
     write('first-deploy.json', '{"attempt":3,"finished":true}');
     write('strangers.json', '{"strangers":[]}');
     write('unfinished', '');

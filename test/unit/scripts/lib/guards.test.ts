@@ -36,7 +36,7 @@ describe('portObstacles', () => {
 });
 
 describe('nameObstacles', () => {
-  it('names what has our names without our label, and nothing else', () => {
+  it('names only objects that have our names but not our label', () => {
     const obstacles = nameObstacles(
       [
         { kind: 'container', name: 'pgraft-primary', id: 'id of pgraft-primary', cluster: '' },
@@ -69,7 +69,7 @@ describe('unmanagedObstacles', () => {
     expect(unmanagedObstacles([])).toEqual([]);
   });
 
-  it('name what has our label without being ours, where it may belong, and how it goes', () => {
+  it('name labelled objects that are not in the state, their likely origin, and how to remove them', () => {
     const [obstacle] = unmanagedObstacles([
       object('network', 'pgraft-network'),
       object('volume', 'pgraft-primary-data'),
@@ -107,7 +107,7 @@ describe('publishedPorts', () => {
 });
 
 describe('isFree', () => {
-  it('tells a port that somebody listens on from one that nobody does', async () => {
+  it('distinguishes a busy port from a free one', async () => {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const { port } = server.address() as AddressInfo;

@@ -32,7 +32,7 @@ describe('runToCompletion', () => {
     return runToCompletion(command, (line) => told.push(line), source);
   }
 
-  /** In place of terraform: on the first interruption it finishes its work, which takes until the file `go` is there. */
+  /** A fake terraform: after the first signal it keeps working until the file `go` exists. */
   const terraform = `./terraform -c '
     trap "echo interrupted >> log; interrupted=yes" INT
     touch up

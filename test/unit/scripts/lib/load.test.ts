@@ -81,7 +81,7 @@ describe('scripts/lib/load.mjs', () => {
     }
   });
 
-  it('has packages compiled along, and sees that npm has installed others', () => {
+  it('bundles packages, and notices a new npm install', () => {
     const install = (version: string) => {
       write('node_modules/zod/package.json', '{ "main": "index.js" }');
       write('node_modules/zod/index.js', `exports.version = require('node:path').basename('of/${version}');\n`);
@@ -97,7 +97,7 @@ describe('scripts/lib/load.mjs', () => {
     expect(greeting()).toBe(said('2'));
   });
 
-  it('works where nothing can be kept', () => {
+  it('works without a writable cache', () => {
     write(cache, 'in the way');
     expect(greeting()).toBe(said('hello'));
   });

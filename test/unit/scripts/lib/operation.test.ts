@@ -35,7 +35,7 @@ describe('withOperation', () => {
     expect(await alone('npm run switchover', async () => Promise.resolve('done'))).toBe('done');
   });
 
-  it('is seen by who only looks, and creates nothing', async () => {
+  it('can be checked without creating a file', async () => {
     const nowhere = join(directory, 'nowhere');
     refuseDuringOperation('pgraft', nowhere);
     expect(existsSync(nowhere)).toBe(false);
@@ -47,7 +47,7 @@ describe('withOperation', () => {
     });
   });
 
-  it('ends also with work that fails', async () => {
+  it('releases the lock when the work fails', async () => {
     await expect(alone('one', async () => Promise.reject(new Error('no')))).rejects.toThrow('no');
     expect(existsSync(join(directory, 'operation.lock'))).toBe(false);
   });
@@ -177,7 +177,7 @@ describe('claimDeploy', () => {
     expect(lock().pid).toBe(start);
   });
 
-  it('names the deploy that goes on, not its terraform', async () => {
+  it('names the running deploy, not its terraform', async () => {
     const [first, second] = [await living(), await living()];
     const outdir = '/project/cdktf.out';
     claim('deploy', first, 1, outdir);
@@ -199,7 +199,7 @@ describe('claimDeploy', () => {
     }
   });
 
-  it('tells a deploy that begins from a destroy, and from one that npm start goes on with', async () => {
+  it('distinguishes a new deploy from a destroy and from one under npm start', async () => {
     const [start, cdktf] = [await living(), await living()];
     expect(claim('destroy', cdktf)).toBe('destroy');
     rmSync(join(directory, 'operation.lock'));
@@ -215,7 +215,7 @@ describe('claimDeploy', () => {
     expect(lock().pid).toBe(next);
   });
 
-  it('lets through what only looks, unless it would write where a running deploy reads', async () => {
+  it('allows read-only commands, unless they would overwrite the stacks of a running deploy', async () => {
     const [first, other] = [await living(), await living()];
     claim('synth', other);
     expect(existsSync(join(directory, 'operation.lock'))).toBe(false);

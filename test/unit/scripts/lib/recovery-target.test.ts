@@ -6,7 +6,7 @@ const at = (text: string) => {
   return moment.kind === 'time' ? new Date(moment.at).toISOString() : moment.kind;
 };
 
-describe('a moment to restore', () => {
+describe('a recovery target', () => {
   it.each([
     ['2026-12-21 18:00:00Z', '2026-12-21T18:00:00.000Z'],
     ['2026-12-21T18:00:00.5Z', '2026-12-21T18:00:00.500Z'],

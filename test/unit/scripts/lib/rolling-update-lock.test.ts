@@ -19,13 +19,13 @@ describe('the rolling-update lock', () => {
   });
   const open = (owner = ownerOf(process.pid)) => openRollingUpdateLock('pgraft', owner, directory);
 
-  it('is had by one server at a time, and told to the others', () => {
+  it('is held by one server at a time, and names its holder to the others', () => {
     expect(open().take(two, 60_000)).toBeUndefined();
     expect(open().take(three, 60_000)).toMatchObject({ ...two, pid: process.pid });
     expect(open().holder()).toMatchObject(two);
   });
 
-  it('outlives the hook that took it, and is ended by that server’s own only', () => {
+  it('outlives the hook that took it, and is released only by the same server', () => {
     open().take(two, 60_000);
     open().release(3);
     expect(open().holder()?.node).toBe(2);
@@ -48,7 +48,7 @@ describe('the rolling-update lock', () => {
     expect(open().holder()).toBeUndefined();
   });
 
-  it('takes notes from its own server only', () => {
+  it('accepts updates only from its holder', () => {
     open().take(two, 1_000);
     open().update(3, { failed: 'no' });
     open().update(2, { what: 'is started', limit: 3_600_000 });
@@ -57,7 +57,7 @@ describe('the rolling-update lock', () => {
     expect(open().holder()?.until).toBeGreaterThan(Date.now() + 3_500_000);
   });
 
-  it('is worth waiting for until it has failed or is long over', () => {
+  it('is stuck once its holder has failed or is overdue', () => {
     const lock = { ...two, ...dead, until: 100_000 };
     expect(whyStuck(lock, 100_000)).toBeUndefined();
     expect(whyStuck(lock, 131_000)).toContain('pgraft-replica1 is replaced and is overdue');

@@ -39,7 +39,7 @@ describe('generateSecrets', () => {
 });
 
 describe('the secrets file', () => {
-  it('comes back as it was written, for its owner alone, with nothing left beside it', () => {
+  it('is read back unchanged, is owner-only, and leaves no temporary file', () => {
     const path = join(directory, 'cluster', 'secrets.json');
     const secrets = { ...generateSecrets(), formed: true, members: [1, 2, 3] };
     writeSecrets(path, secrets);
@@ -50,7 +50,7 @@ describe('the secrets file', () => {
     expect(readdirSync(join(directory, 'cluster'))).toEqual(['secrets.json']);
   });
 
-  it('of a process that was killed while it wrote goes with the next one, and when the cluster goes', () => {
+  it('has a killed writer’s temporary file removed by the next write or removal', () => {
     const path = secretsPath('pgraft', directory);
     const killed = spawnSync('true').pid;
     const aside = (pid: number) => `${path}.${pid}.new`;
@@ -127,7 +127,7 @@ describe('configureLines', () => {
   const secrets = generateSecrets();
   const initialCluster = 'primary=pgraft-primary:7001';
 
-  it('has one key=value line for each thing a node is told', () => {
+  it('has one key=value line for each value that a node needs', () => {
     expect(configureLines(secrets, { initialCluster, form: true }).split('\n')).toEqual([
       'initial_cluster=primary=pgraft-primary:7001',
       `raft_key=${secrets.raft_key}`,

@@ -56,7 +56,7 @@ describe('planStack', () => {
     ]);
   });
 
-  it('makes a new directory ready for Terraform first', async () => {
+  it('initializes a new directory first', async () => {
     const { $, calls } = fakeShell((command, earlier) => {
       if (!command.includes(' plan ') || earlier.some((before) => before.includes(' init '))) return {};
       return { status: 1, stderr: 'Error: Backend initialization required, please run "terraform init"' };
@@ -66,7 +66,7 @@ describe('planStack', () => {
     expect(own).toEqual(['plan', 'init', 'plan', 'show']);
   });
 
-  it('begins anew where the directory was made for another state', async () => {
+  it('recreates a directory that was made for another state', async () => {
     const stale = join(directory, 'stacks', 'cluster', '.terraform');
     mkdirSync(stale, { recursive: true });
     const note = { backend: { config: { path: '/elsewhere/terraform.cluster.tfstate' } } };
@@ -75,7 +75,7 @@ describe('planStack', () => {
     expect(existsSync(stale)).toBe(false);
   });
 
-  it('believes the state where Docker cannot be asked', async () => {
+  it('trusts the state when Docker is unreachable', async () => {
     const { $, calls } = fakeShell(() => ({}));
     await planStack(settings, 'tofu', $, { refresh: false, directory });
     const planned = calls.filter(({ command }) => command.startsWith('tofu plan'));
@@ -87,7 +87,7 @@ describe('planStack', () => {
     }
   });
 
-  it('says in one sentence what Terraform has against it, without its warnings', async () => {
+  it('reports Terraform’s errors in one sentence, without its warnings', async () => {
     const stderr = [
       '',
       'There are some problems with the CLI configuration:',
@@ -134,7 +134,7 @@ async function status(socketPath: string, path: string): Promise<number | undefi
   });
 }
 
-describe('what stands in for a Docker engine that is out of reach', () => {
+describe('the stub for an unreachable Docker engine', () => {
   it('answers a ping and nothing else, and is gone afterwards', async () => {
     const socket = await withDockerStandIn(async (env) => {
       const path = (env['DOCKER_HOST'] ?? '').replace(/^unix:\/\//, '');

@@ -77,7 +77,7 @@ describe('deployedIds', () => {
   });
 });
 
-describe('half a state that a killed Terraform left', () => {
+describe('a state that a killed Terraform left truncated', () => {
   const whole = JSON.stringify({ resources: [{ type: 'docker_network', instances: [{ attributes: { id: 'n1' } }] }] });
   const half = whole.slice(0, 20);
   const nobody = () => false;
@@ -94,7 +94,7 @@ describe('half a state that a killed Terraform left', () => {
     rmSync(root, { recursive: true });
   });
 
-  it.each([half, ''])('gives way to the backup that the last hook has made: %j', async (left) => {
+  it.each([half, ''])('is replaced by the last hook’s backup: %j', async (left) => {
     await backUpState('pgx', root);
     writeFileSync(path, left);
     expect(await deployedIds(path, fakeClock(), nobody)).toEqual(new Set(['n1']));
@@ -108,7 +108,7 @@ describe('half a state that a killed Terraform left', () => {
     expect(readFileSync(path, 'utf8')).toBe(encrypted);
   });
 
-  it('goes when there is no backup: nothing had been made', async () => {
+  it('is removed when there is no backup: nothing had been created', async () => {
     writeFileSync(path, half);
     expect(await deployedIds(path, fakeClock(), nobody)).toEqual(new Set());
     expect(existsSync(path)).toBe(false);
@@ -159,7 +159,7 @@ describe('otherClusters', () => {
     writeFileSync(join(root, '.pgraft', prefix, 'terraform.cluster.tfstate'), text);
   };
 
-  it('are those that Terraform still has something of', async () => {
+  it('are those whose state still has containers or volumes', async () => {
     const resources = [one('docker_container', 'shop-primary'), one('docker_volume', 'shop-primary-data')];
     state('shop', JSON.stringify({ version: 4, resources }));
     state('pgraft', JSON.stringify({ version: 4, resources: [one('docker_container', 'pgraft-primary')] }));

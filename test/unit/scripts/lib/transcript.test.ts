@@ -31,11 +31,11 @@ describe('a transcript', () => {
     ['  │ Error: no such image', 'a step of Terraform'],
     ['Error: Cannot build image', 'a step of Terraform without its border'],
     ['terraform_data.join (local-exec): ✗ the Raft group has a leader (60s)', 'a step of a command of ours'],
-  ])('tells from the first error on: %s', (line) => {
+  ])('quotes from the first error on: %s', (line) => {
     expect(transcriptOf('Initializing', `\x1b[31m${line}\x1b[0m`, 'why').excerpt()).toBe(`${line.trim()}\nwhy`);
   });
 
-  it('tells only what hooks said where one of them failed, each sentence once', () => {
+  it('quotes only the errors of hooks when one failed, each once', () => {
     const of = (hook: string, text: string) => `cluster  terraform_data.${hook} (local-exec): ${text}`;
     const transcript = transcriptOf(
       of('guard', '✗ ports are free (1s)'),
@@ -53,7 +53,7 @@ describe('a transcript', () => {
     );
   });
 
-  it('tells what was refused before Terraform began', () => {
+  it('quotes an error from before Terraform began', () => {
     const refused = ['nodes = "2.5": not whole', 'prefix = "A": has capital letters'];
     expect(transcriptOf(...refused).excerpt()).toBe(refused.join('\n'));
   });
@@ -66,7 +66,7 @@ describe('a transcript', () => {
     expect(transcript.excerpt()).toMatch(/\nDocker 24 to 27\.4 refuses this build .* update Docker to 27\.5 or newer/);
   });
 
-  it('tells its last lines where no error is found', () => {
+  it('quotes its last lines when no error is found', () => {
     const excerpt = transcriptOf(...Array.from({ length: 100 }, (_, index) => `line ${index}`)).excerpt();
     expect(excerpt.split('\n')).toHaveLength(40);
     expect(excerpt).toMatch(/line 99$/);

@@ -7,7 +7,7 @@ import { fakeClock } from '../fakes.js';
 const fix = 'look at the server';
 
 describe('waitUntil', () => {
-  it('gives the value as soon as a look finds it', async () => {
+  it('returns the value as soon as a probe finds it', async () => {
     const clock = fakeClock();
     let looks = 0;
     const probe = () => Promise.resolve(++looks < 3 ? notYet('starting') : found('leader'));
@@ -16,7 +16,7 @@ describe('waitUntil', () => {
     expect(clock.slept).toEqual([50, 50]);
   });
 
-  it('looks less often the longer it takes: a tenth of the time later, up to half a second', async () => {
+  it('backs off to a tenth of the time waited, up to half a second', async () => {
     const clock = fakeClock();
     const probe = () => Promise.resolve(clock.now() < 7_000 ? notYet('starting') : found('leader'));
     const begun = clock.now();
@@ -37,7 +37,7 @@ describe('waitUntil', () => {
     await expect(wait).rejects.toThrow(new UserError('waited 1s for a leader; last seen: look 5; look at the server'));
   });
 
-  it('takes an error of a look for what was seen, and goes on', async () => {
+  it('treats an error of a probe as the current state, and keeps waiting', async () => {
     const clock = fakeClock();
     let looks = 0;
     const probe = () =>
@@ -50,14 +50,14 @@ describe('waitUntil', () => {
     );
   });
 
-  it('stops at once at an error that waiting cannot mend', async () => {
+  it('stops immediately at an error that waiting cannot fix', async () => {
     const clock = fakeClock();
     const probe = () => Promise.reject(new UserError('the volume is lost'));
     await expect(waitUntil('it', probe, { deadline: 60_000, fix, clock })).rejects.toThrow('the volume is lost');
     expect(clock.slept).toEqual([]);
   });
 
-  it('tells what is seen when it changes and every five seconds while it does not', async () => {
+  it('reports the state when it changes, and otherwise every five seconds', async () => {
     const clock = fakeClock();
     const told: string[] = [];
     const probe = () => {

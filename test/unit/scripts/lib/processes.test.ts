@@ -10,10 +10,6 @@ import {
   terraformBelow,
   type ProcessFacts,
 } from '../../../../scripts/lib/processes.mjs';
-import type { NodeState } from '../../../../scripts/status/node-state.js';
-import type { NodeView } from '../../../../scripts/status/view.js';
-import { isMember, whyLeavingIsDone, whyRollingIsDone } from '../../../../scripts/operations/departure.js';
-import { healthyView, state, withNode } from '../fakes.js';
 
 const terraform = (command: string[]): ProcessFacts => ({ pid: 50, parent: 40, command });
 const destroy = terraform(['/usr/bin/terraform', 'destroy', '-auto-approve']);
@@ -95,7 +91,7 @@ describe('terraformBelow', () => {
     { pid: 80, parent: 1, command: ['terraform', 'apply'] },
   ];
 
-  it('finds those that a process started, also through others, and nobody else', () => {
+  it('finds only the descendants of a process', () => {
     const pids = (binary: string) => terraformBelow(40, binary, [...processes]).map(({ pid }) => pid);
     expect(pids('/opt/tf-1.11')).toEqual([50, 70]);
     expect(pids('terraform')).toEqual([70]);
@@ -121,81 +117,5 @@ describe('a hook tears the cluster down', () => {
   it('not when that applies, or there is none', () => {
     expect(isTearingDown(terraform(['terraform', 'apply', '-auto-approve']))).toBe(false);
     expect(isTearingDown(undefined)).toBe(false);
-  });
-});
-
-const slot = { prefix: 'pgraft', node: 3, container: 'pgraft-replica2' } as const;
-const serving = { member: true, containerExists: true };
-
-describe('a server that leaves', () => {
-  const leave = { hook: 'leave', ...slot, present: 'yes' } as const;
-
-  it('has something to do while it is a member', () => {
-    expect(whyLeavingIsDone(leave, serving)).toBeUndefined();
-  });
-
-  it('just goes when it never was there, or is no member', () => {
-    expect(whyLeavingIsDone({ ...leave, present: 'no' }, serving)).toBe('slot 3 was empty');
-    expect(whyLeavingIsDone(leave, { ...serving, member: false })).toBe(
-      'pgraft-replica2 is no member of the Raft group',
-    );
-  });
-});
-
-describe('a server that is replaced', () => {
-  const roll = { hook: 'roll', ...slot, present: 'yes', containerId: 'abc', raftAddress: '' } as const;
-
-  it('has something to do while its container is there', () => {
-    expect(whyRollingIsDone(roll, serving)).toBeUndefined();
-  });
-
-  it('just goes when its container is gone, there was none, or it is no member', () => {
-    expect(whyRollingIsDone(roll, { ...serving, containerExists: false })).toBe(
-      'pgraft-replica2 is gone already and is recreated',
-    );
-    expect(whyRollingIsDone({ ...roll, present: 'no', containerId: '' }, serving)).toBe('slot 3 was empty');
-    expect(whyRollingIsDone(roll, { ...serving, member: false })).toContain('is no member');
-  });
-});
-
-describe('isMember', () => {
-  const silent = { ...healthyView(2), members: [] };
-  const asked = (formation: NodeState['formation']): Partial<NodeView> => ({
-    entryPoint: { asked: true, state: state({ data: 'present', formation }) },
-  });
-  const status = (word: string): Partial<NodeView> => ({
-    docker: { status: word, health: undefined, since: undefined, onNetwork: true },
-  });
-
-  it('goes by what the group tells, and in doubt a server is one', () => {
-    expect(isMember(healthyView(3), 3, true)).toBe(true);
-    expect(isMember(healthyView(3), 4, true)).toBe(false);
-    expect(isMember({ ...healthyView(3), members: [] }, 4, true)).toBe(true);
-  });
-
-  it('is nobody where nothing of the cluster is left', () => {
-    expect(isMember(undefined, 4, true)).toBe(false);
-  });
-
-  it('is nobody before the group has formed, once every server that runs has said so', () => {
-    const one = withNode(silent, 1, asked('token'));
-    expect(isMember(one, 1, false)).toBe(true);
-    expect(isMember(withNode(one, 2, asked('none')), 1, undefined)).toBe(false);
-    expect(isMember(withNode(one, 2, asked('consumed')), 1, false)).toBe(true);
-    expect(isMember(withNode(one, 2, { entryPoint: { asked: false, problem: 'no answer' } }), 1, false)).toBe(true);
-  });
-
-  it('is nobody when a server does not run and this machine knows that nothing was formed', () => {
-    const one = withNode(silent, 1, asked('token'));
-    expect(isMember(withNode(one, 2, status('exited')), 1, false)).toBe(false);
-    expect(isMember(withNode(one, 2, status('exited')), 1, true)).toBe(true);
-    expect(isMember(withNode(one, 2, status('exited')), 1, undefined)).toBe(true);
-    expect(isMember(withNode(one, 2, status('paused')), 1, false)).toBe(true);
-  });
-
-  it('is nobody when a server was never started and nothing is remembered', () => {
-    const one = withNode(silent, 1, asked('none'));
-    expect(isMember(withNode(one, 2, status('created')), 1, undefined)).toBe(false);
-    expect(isMember(withNode(one, 2, status('created')), 1, true)).toBe(true);
   });
 });

@@ -30,28 +30,28 @@ async function join(group: FakeGroup, nodes: number): Promise<void> {
 const changes = (group: FakeGroup) => group.done.filter((line) => !line.endsWith('settings'));
 
 describe('growing a running cluster', () => {
-  it('tells the newcomers the secrets, then adds them one by one, and remembers who the members are', async () => {
+  it('sends the secrets to new servers, adds them one by one, and records the members', async () => {
     const group = new FakeGroup(3, 2);
     await join(group, 5);
     expect(changes(group)).toEqual(['replica3 configure', 'replica4 configure', 'add 4', 'add 5']);
     expect(kept?.members).toEqual([1, 2, 3, 4, 5]);
   });
 
-  it('goes on where it was broken off: one is a member, one has only its data', async () => {
+  it('resumes after an interruption: one is a member, one has only its data', async () => {
     const group = new FakeGroup(4, 1);
     Object.assign(group.server(5), { hasData: true, configured: true });
     await join(group, 5);
     expect(changes(group)).toEqual(['add 5']);
   });
 
-  it('adds one that has left again, when its leave was broken off and set back', async () => {
+  it('adds a removed member again when an interrupted shrink is reverted', async () => {
     const group = new FakeGroup(3);
     group.server(3).member = 'none';
     await join(group, 3);
     expect(changes(group)).toEqual(['add 3']);
   });
 
-  it('does not ask twice for a spare, which becomes a voter by itself', async () => {
+  it('does not add a learner twice: it becomes a voter by itself', async () => {
     const group = new FakeGroup(3, 1);
     group.addedAs = 'spare';
     const clock = { ...group.clock };
