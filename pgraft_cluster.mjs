@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 /**
- * The command line: `npx pgraft-cluster <command>`, which `npm run <command>` of a checkout calls, too, and `npx pgraft_cluster` with the
- * flags of the documented cluster script.
+ * The command line: `npx pgraft-cluster <command>` (`npm run <command>` in a checkout), and `npx pgraft_cluster` with
+ * the flags of the documented cluster script.
  *
- * Plain Node without dependencies, since it works before `npm ci` ever has: it checks what was typed, sets up what is missing and
- * then goes on in scripts/. What the setup says goes to standard error, as standard output is the page's.
+ * It has no dependencies, because it runs before `npm ci`. It checks the arguments, sets up what is missing, and then
+ * runs a file in scripts/. Setup prints to standard error, so that standard output matches the documented page.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -37,7 +37,7 @@ async function command(name) {
     throw new SetupError(`there is no command ${given}`, `choose one of ${Object.keys(commands).join(', ')}`);
   }
   process.argv.splice(2, 1);
-  // it looks at its arguments before it sets anything up
+  // start.mjs checks its arguments before it sets anything up.
   if (name === 'start') return import('./start.mjs');
   // npm writes that file last
   const packages = join(programDirectory, 'node_modules', '.package-lock.json');
@@ -65,7 +65,7 @@ async function installPackages() {
   await withLock(join(projectDirectory, '.pgraft', 'setup.lock'), () => ensurePackages(programDirectory, tell), tell);
 }
 
-/** Only once the packages are sure to be there. @param {string} file */
+/** Call only after the packages are installed. @param {string} file */
 async function run(file) {
   const { load } = await import('./scripts/lib/load.mjs');
   return load(file);

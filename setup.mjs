@@ -1,8 +1,8 @@
 /**
- * Brings a machine to the point where `npm start` and `npm test` can work: npm packages, Terraform, a Docker engine with
- * the base image, and a Docker provider. Plain Node without dependencies, since it runs before `npm ci` ever has.
+ * Prepares a machine for `npm start` and `npm test`: npm packages, Terraform, a Docker engine with the base image, and
+ * a Docker provider. It has no dependencies, because it runs before `npm ci`.
  *
- * Every step says in one line what it found or did and how long that took. With nothing to do it takes well under a second.
+ * Each step prints one line with its result and duration. With nothing to do, setup takes well under a second.
  */
 import { join } from 'node:path';
 import { printAsInstalled } from './setup/commands.mjs';
@@ -20,7 +20,7 @@ const root = projectDirectory;
 if (isInstalled) printAsInstalled();
 const report = new Report();
 endCommandsOnSignals();
-// the servers are of this machine's kind
+// The servers use this machine's native platform.
 delete process.env['DOCKER_DEFAULT_PLATFORM'];
 
 try {
@@ -33,7 +33,7 @@ try {
 }
 process.exitCode = report.failed ? 1 : 0;
 
-/** The three chains need nothing from each other, and each waits mostly for something else. */
+/** The three chains are independent and mostly wait for different things, so they run in parallel. */
 async function setUp() {
   const chains = await Promise.allSettled([
     report.step('npm packages', (note) => ensurePackages(programDirectory, note)),

@@ -1,11 +1,11 @@
 /**
- * `npm start`: sets up what is missing, then goes on in scripts/start.ts. Plain Node without dependencies, since it works before
- * `npm ci` ever has; a wrong argument is refused before anything is set up.
+ * `npm start`: sets up what is missing, then runs scripts/start.ts. It has no dependencies, because it runs before `npm
+ * ci`. A wrong argument is refused before anything is set up.
  */
 import { isRunByNpm } from './setup/commands.mjs';
 import { runSetup } from './setup/subprocess.mjs';
 
-/** npm keeps for itself what stands before `--`: these would have another deploy than the one that was asked for. */
+/** npm swallows options before `--`. Ignoring these would deploy something that the user did not ask for. */
 const kept = ['dry_run', 'nodes'].filter((name) => {
   const value = process.env[`npm_config_${name}`] ?? '';
   return isRunByNpm('start') && value !== '' && value !== 'false';
@@ -26,7 +26,7 @@ if (help) {
 } else {
   process.exitCode = runSetup(1);
   if (process.exitCode === 0) {
-    // only now are the packages sure to be there
+    // Imported late, because it needs the packages.
     const { load } = await import('./scripts/lib/load.mjs');
     await load('scripts/start.ts');
   }

@@ -1,5 +1,5 @@
-# Debian's exporters for Prometheus, and HAProxy before them, which lets them ask the servers of this cluster and nobody else. An image of its own, so that
-# turning monitoring on or off changes no server.
+# Debian's Prometheus exporters behind HAProxy, which restricts them to this cluster's servers. The image is separate so
+# that turning monitoring on or off changes no server.
 ARG BASE=debian:trixie-slim
 
 FROM ${BASE}

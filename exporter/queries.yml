@@ -1,6 +1,6 @@
-# What Debian's exporter does not ask: of the primary only, which archives WAL and makes the backups.
+# Metrics that Debian's exporter lacks. Only the primary reports them, because it archives WAL and takes the backups.
 
-# a role with pg_monitor may look at that directory
+# pg_monitor is enough to list that directory.
 pgraft_archive:
   query: >-
     select coalesce(extract(epoch from now() - min(modification)), 0) as waiting_seconds,

@@ -1,8 +1,8 @@
-# The image of a node: PostgreSQL 17 with the pgraft extension and the entry point `pgraft-node`.
-# Built with the legacy builder too, so nothing here needs BuildKit. Layers stand in the order of how seldom they change: a change
-# of the extension compiles and copies it, a change of the entry point only copies.
-# Debian's packages are not pinned to a version: a stable release changes them for security and serious bugs only, and drops the
-# version before. POSTGRES_RELEASE says which one PostgreSQL has at least: another one has both layers made anew, not taken from a cache.
+# The node image: PostgreSQL 17 with the pgraft extension and the entry point `pgraft-node`. It must also build without
+# BuildKit. Layers that change least come first, so a change to the entry point compiles nothing.
+#
+# Debian's packages are not pinned: a stable release updates them only for security and serious bugs, and drops the
+# previous version. POSTGRES_RELEASE is the minimum PostgreSQL release. Changing it rebuilds both package layers.
 ARG BASE=debian:trixie-slim
 
 FROM ${BASE} AS compilers
@@ -20,9 +20,10 @@ RUN make -C /src/pgraft with_llvm=no \
  && make -C /src/pgraft with_llvm=no DESTDIR=/out install
 
 FROM ${BASE}
-# What the server never uses is not unpacked: LLVM (jit is off), Perl beyond perl-base (only Debian's cluster wrappers need it),
-# translations, manuals. Clients send their machine's time zone, which may have one of the old names (US/Eastern): hence tzdata-legacy.
-# Debian shall not make a cluster of its own either. The user's number is fixed: it owns the files in volumes that outlive the image.
+# Files that the server never uses are left out: LLVM (jit is off), Perl beyond perl-base (only Debian's cluster
+# wrappers need it), translations and manuals. tzdata-legacy is for clients that send an old time zone name
+# (US/Eastern). Debian must not create its default cluster. The uid is fixed because it owns files in volumes that
+# outlive the image.
 ARG POSTGRES_RELEASE=
 RUN printf 'path-exclude=%s\n' \
       '/usr/lib/*/libLLVM*' '/usr/lib/llvm-*' '/usr/lib/*/libz3.so*' \
@@ -51,7 +52,7 @@ RUN printf 'path-exclude=%s\n' \
  && install -d -o postgres -g postgres -m 0750 /var/lib/pgbackrest /var/spool/pgbackrest \
  && rm -rf /etc/pgbackrest.conf /var/log/pgbackrest
 
-# What the cluster setting "packages" names. Debian's install scripts are in Perl, so that what was removed of it comes back with them.
+# The packages of the cluster setting "packages". Debian's install scripts need Perl, so it is reinstalled first.
 ARG PACKAGES=
 RUN if [ -n "$PACKAGES" ]; then \
       apt-get update \

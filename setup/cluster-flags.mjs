@@ -1,12 +1,12 @@
 /**
- * The flags of `npx pgraft_cluster`, as the cluster page documents them. Plain Node, since a wrong flag should be refused
- * before anything is installed. Pure.
+ * Parses the flags of `npx pgraft_cluster`, as the cluster page documents them. It has no dependencies, so that a wrong
+ * flag is refused before anything is installed.
  */
 import { parseArgs } from 'node:util';
 import { commandList } from './commands.mjs';
 import { SetupError } from './report.mjs';
 
-/** As cluster/topology.ts has it, which plain Node cannot read; a test compares the two. */
+/** Copied from cluster/topology.ts, which plain Node cannot import. A test compares the two. */
 export const mostNodes = 9;
 
 /**

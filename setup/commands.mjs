@@ -1,6 +1,6 @@
-/** The commands of `npx pgraft-cluster <command>`, to which `npm run <command>` of a checkout leads, too. */
+/** The commands of `npx pgraft-cluster <command>`. In a checkout, `npm run <command>` runs the same ones. */
 
-/** What each does, by name: `scripts/<name>.ts` does it. */
+/** Descriptions by name. `scripts/<name>.ts` implements each command. */
 export const commands = {
   start: 'bring the cluster up: create what is missing, start what was stopped',
   status: 'containers, roles, Raft, lag, and what is wrong',
@@ -23,13 +23,13 @@ export const commands = {
 
 const width = Math.max(...Object.keys(commands).map((name) => name.length));
 
-/** A line for each. */
+/** One line of help per command. */
 export const commandList = Object.entries(commands)
   .map(([name, does]) => `  ${name.padEnd(width)}  ${does}`)
   .join('\n');
 
 /**
- * A text of a checkout's commands, with the commands that are there where the program is installed.
+ * Rewrite a checkout's commands in `text` to those of the installed package.
  *
  * @param {string} text
  * @returns {string}
@@ -44,7 +44,7 @@ export function asInstalled(text) {
     .replaceAll(/\b(this|that|another) checkout\b/g, '$1 directory');
 }
 
-/** Have everything that this process prints from now on name the commands of an installed program. */
+/** Apply `asInstalled` to everything that this process prints from now on. */
 export function printAsInstalled() {
   for (const stream of [process.stdout, process.stderr]) {
     const write = stream.write.bind(stream);
@@ -56,7 +56,8 @@ export function printAsInstalled() {
 }
 
 /**
- * Whether npm runs this command of ours, in a script of whatever name: then it has kept the options that were typed before `--`, in variables.
+ * Whether an npm script of any name runs this command. If so, npm has moved the options typed before `--` into
+ * environment variables.
  *
  * @param {string} command such as status
  * @param {Readonly<Record<string, string | undefined>>} [environment]

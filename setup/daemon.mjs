@@ -1,4 +1,4 @@
-/** A dockerd of our own: started in the background, its owner noted down so that setup/stop-engine.mjs stops it and no other. */
+/** Starts dockerd in the background and records its process, so that setup/stop-engine.mjs stops only that one. */
 import { spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ const pollMilliseconds = 200;
 const stopSeconds = 60;
 
 /**
- * Says the engine's version once it answers, else what is in the way.
+ * Returns the engine's version, or the reason why it does not answer.
  *
  * @callback AskVersion
  * @returns {Promise<{ version: string, problem?: undefined } | { version?: undefined, problem: string }>}
@@ -23,10 +23,10 @@ function ownerFile(directory) {
 }
 
 /**
- * Start the daemon and wait until it answers; what does not, or is given up with Ctrl-C, is stopped again.
+ * Start the daemon and wait until it answers. Stop it again on a timeout or Ctrl-C.
  *
  * @param {object} options
- * @param {string} options.directory where its log and the note of its owner go
+ * @param {string} options.directory for its log and pid file
  * @param {AskVersion} options.ask
  * @param {number} options.seconds until it has to answer
  * @param {readonly [string, ...string[]]} [options.command]
@@ -46,7 +46,7 @@ export async function startDaemon({ directory, ask, seconds, command = ['dockerd
   daemon.on('error', (error) => (ended = error.message));
   daemon.on('exit', (code, signal) => (ended = `it ended with ${signal ?? `status ${code}`}`));
   daemon.unref();
-  // at once: whoever ends us now must still find out whose it is
+  // Record it immediately: the daemon must be known as ours even if this process is killed now.
   if (daemon.pid !== undefined) writeFileSync(ownerFile(directory), JSON.stringify(ownerOf(daemon.pid)));
   const giveUp = () => {
     daemon.kill('SIGTERM');
@@ -66,7 +66,7 @@ export async function startDaemon({ directory, ask, seconds, command = ['dockerd
  * Stop the daemon that was started here, if it still runs.
  *
  * @param {string} directory
- * @returns {Promise<boolean>} whether there was a note of one
+ * @returns {Promise<boolean>} whether one was recorded
  * @throws {SetupError} when it does not stop
  */
 export async function stopDaemon(directory) {
@@ -85,7 +85,7 @@ export async function stopDaemon(directory) {
 }
 
 /**
- * One that an earlier setup started and did not see answer: it may just be starting, or stopping.
+ * Wait for a daemon that an interrupted setup started. It may still be starting, or be stopping.
  *
  * @param {string} directory @param {AskVersion} ask @param {number} seconds
  */
@@ -103,7 +103,7 @@ async function awaitEarlier(directory, ask, seconds) {
 
 /**
  * @param {AskVersion} ask @param {number} seconds @param {string} log
- * @param {() => string | undefined} failure what has ended the hope for an answer
+ * @param {() => string | undefined} failure returns a reason to stop waiting
  */
 export async function untilReady(ask, seconds, log, failure) {
   const deadline = Date.now() + seconds * 1000;
@@ -124,6 +124,6 @@ function readOwner(directory) {
   try {
     return JSON.parse(readFileSync(ownerFile(directory), 'utf8'));
   } catch {
-    return undefined; // none, or written by half: then nobody knows
+    return undefined; // missing or half written, so the owner is unknown
   }
 }

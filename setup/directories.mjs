@@ -1,11 +1,11 @@
-/** The two directories of every command. In a checkout they are one. Plain Node, since it is asked before anything is installed. */
+/** The program and project directories, which are the same in a checkout. Loaded before any package is installed. */
 import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** Where the program is: its sources, image/ and provider/. Nothing is ever written there. */
 export const programDirectory = fileURLToPath(new URL('..', import.meta.url));
 
-/** Whether npm has installed the program, in place of a checkout. */
+/** Whether this is an installed npm package rather than a checkout. */
 export const isInstalled = programDirectory.split(sep).includes('node_modules');
 
 /** Where the user's files are: cdktf.json, .env, and .pgraft with the state and the secrets of each cluster. */

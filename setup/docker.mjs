@@ -1,4 +1,7 @@
-/** The Docker engine: used as it is when it runs, installed and started only by root on Debian or Ubuntu. */
+/**
+ * The Docker engine and the base image. A running engine is used as it is. Only root on Debian or Ubuntu installs or
+ * starts one.
+ */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { startDaemon, untilReady } from './daemon.mjs';
@@ -59,7 +62,7 @@ export function versionIn(answer) {
 }
 
 /**
- * Every case in which an engine of ours would not help, or is not ours to start.
+ * Throw if starting a local engine would not help, or if setup may not start one.
  *
  * @param {string} problem
  */
@@ -69,12 +72,12 @@ async function refuseUnlessOurs(problem) {
   if (fix !== undefined) throw new SetupError(problem, fix);
 }
 
-/** The name of the docker context in use (DOCKER_CONTEXT, or `docker context use`); the one named default is this machine's. */
+/** The current docker context (DOCKER_CONTEXT or `docker context use`). `default` is the local engine. */
 async function currentContext() {
   if (which('docker') === undefined) return 'default';
   // without a name it is the current one
   const answer = await attempt('docker', ['context', 'inspect', '--format', '{{.Name}}'], { seconds: 15 });
-  // one that does not exist is not this machine's, either
+  // A context that does not exist is not the local engine either.
   return answer.code === 0 ? answer.stdout.trim() : (process.env['DOCKER_CONTEXT'] ?? 'default');
 }
 
@@ -112,12 +115,12 @@ async function startEngine(root, note) {
 }
 
 /**
- * What a user does who has no right to use Docker; undefined when `problem`, what docker said, is another one.
+ * The fix for a user who may not use Docker. Undefined if docker's error is about something else.
  *
  * @param {string} problem
  */
 export function permissionFix(problem) {
-  // not ssh's "Permission denied (publickey)", with which no group helps
+  // Must not match ssh's "Permission denied (publickey)", which no group membership fixes.
   if (!/permission denied while trying to connect to the docker|connect: permission denied/i.test(problem)) {
     return undefined;
   }

@@ -1,4 +1,4 @@
-/** The git-ignored .env: what setup found out about this machine, read by the constructs and the scripts. */
+/** The git-ignored .env, where setup records facts about this machine for the constructs and the scripts. */
 import { existsSync, realpathSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEnvText } from './env-syntax.mjs';
@@ -23,7 +23,7 @@ export function updateEnvFile(root, values) {
   const merged = mergeEnv(text, values);
   if (merged === text) return;
   const path = join(root, '.env');
-  // it may be a link, and have other programs' passwords
+  // Keep a symlink and the mode: the file may hold other programs' passwords.
   const file = existsSync(path) ? realpathSync(path) : path;
   writeFileSync(`${file}.new`, merged, { mode: existsSync(file) ? statSync(file).mode & 0o777 : 0o666 });
   renameSync(`${file}.new`, file);
@@ -35,7 +35,7 @@ function readText(root) {
 }
 
 /**
- * The text of an .env file with these variables set: in place where they stand, else at the end.
+ * The text of an .env file with these variables set. Existing ones are changed in place, and new ones appended.
  *
  * @param {string} text
  * @param {Record<string, string>} values

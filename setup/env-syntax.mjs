@@ -1,12 +1,12 @@
 /**
- * The lines of an .env file, as a shell would take them and as people write them. Node's own parser loses lines without a word, and one
- * that is lost may be the name of the cluster.
+ * Parses .env files, in shell syntax and its common variations. Node's own parser drops lines silently, and a dropped
+ * line may be the name of the cluster.
  */
 
 /**
  * @typedef {object} EnvText
- * @property {Record<string, string>} values by name, ours in capital letters
- * @property {string[]} mistakes a sentence for each line that is none
+ * @property {Record<string, string>} values by name, PGRAFT_* names in upper case
+ * @property {string[]} mistakes one message per invalid line
  */
 
 /** A colon counts where a blank follows it, as in YAML. */
@@ -26,7 +26,7 @@ export function parseEnvText(text) {
       if (!nothing.test(line)) found.mistakes.push(`line ${at + 1}, ${cut(line)}: no NAME=value; correct or remove it`);
       continue;
     }
-    // no other program's variables begin so, in small letters or capital ones
+    // No other program uses this prefix, so the case can be ignored.
     const name = /^pgraft_/i.test(written) ? written.toUpperCase() : written;
     const rest = line.slice(start.length);
     const quote = /^["'`]/.exec(rest)?.[0];
@@ -53,9 +53,10 @@ export function parseEnvText(text) {
 }
 
 /**
- * Up to the closing quote. In double quotes a backslash keeps the next quote, backslash or dollar, as in a shell, and \n is a line end.
+ * Read up to the closing quote. In double quotes, a backslash escapes a quote, backslash or dollar as in a shell, and
+ * \n is a newline.
  *
- * @param {string} text behind the opening one
+ * @param {string} text after the opening quote
  * @param {string} quote
  */
 function readQuoted(text, quote) {

@@ -1,9 +1,9 @@
-/** What a user does about a file that is another user's, or for which there is no room: a state of the machine, no defect of ours. */
+/** Explains file errors that come from the machine rather than from a bug: permissions, a read-only or full disk. */
 import { statSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 /**
- * The cause and the fix in one sentence; undefined when `error` is another one.
+ * The cause and the fix in one sentence. Undefined for any other error.
  *
  * @param {unknown} error
  * @returns {string | undefined}
@@ -27,7 +27,7 @@ export function fileProblem(error) {
 }
 
 /**
- * As far as it can be known: a file that cannot be looked at is probably its directory's owner's.
+ * The file's owner. If stat fails, the owner of its directory is the best guess.
  *
  * @param {string} path @returns {string}
  */

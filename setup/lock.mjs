@@ -1,4 +1,4 @@
-/** One at a time in a checkout: a lock file that names its owner, taken over when the owner is gone. */
+/** Lock files. Each names the process that owns it, and is taken over when that process is dead. */
 import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -9,8 +9,8 @@ const pollMilliseconds = 200;
 /**
  * @typedef {object} Owner
  * @property {number} pid
- * @property {string} started what tells this process from a later one of the same pid; empty where that cannot be known
- * @property {string} [what] what it does
+ * @property {string} started distinguishes this process from a later one with the same pid; empty if unknown
+ * @property {string} [what] the operation that it runs
  * @property {string} [outdir] where it synthesizes stacks to
  */
 
@@ -20,7 +20,7 @@ const pollMilliseconds = 200;
  * @template Result
  * @param {string} file
  * @param {() => Promise<Result>} work
- * @param {(line: string) => void} note told when there is a wait or a takeover
+ * @param {(line: string) => void} note reports a wait or a takeover
  * @param {number} seconds how long to wait for another owner
  * @returns {Promise<Result>}
  */
@@ -31,19 +31,19 @@ export async function withLock(file, work, note, seconds = 1200) {
   try {
     return await work();
   } finally {
-    // somebody who thought us dead may have taken it over
+    // A process that considered us dead may have taken the lock over.
     if (read(file) === mine) rmSync(file, { force: true });
   }
 }
 
 /**
- * Do the work while holding the lock, or not at all.
+ * Do the work while holding the lock. Throw instead of waiting if it is held.
  *
  * @template Result
  * @param {string} file
- * @param {string} what told to whoever comes meanwhile
+ * @param {string} what the operation, shown to processes that find the lock held
  * @param {() => Promise<Result>} work
- * @param {(owner: Owner) => Error} refusal what is thrown when somebody else has it
+ * @param {(owner: Owner) => Error} refusal makes the error for a lock that is held
  * @returns {Promise<Result>}
  */
 export async function withLockOrFail(file, what, work, refusal) {
@@ -58,19 +58,19 @@ export async function withLockOrFail(file, what, work, refusal) {
 }
 
 /**
- * Take the lock for somebody who outlives this process, or who is another one.
+ * Take the lock on behalf of another process, which may outlive this one.
  *
  * @template {Owner} Holder
  * @param {string} file in a directory that exists
- * @param {Holder} holder what the lock says
- * @returns {Holder | undefined} who has it and lives; undefined once it is the holder's
+ * @param {Holder} holder the content of the lock file
+ * @returns {Holder | undefined} the live owner if the lock is held; undefined on success
  */
 export function claimLock(file, holder) {
   return /** @type {Holder | undefined} */ (tryAcquire(file, JSON.stringify(holder), () => undefined));
 }
 
 /**
- * What the lock says, whether or not its owner lives; undefined when nobody has it.
+ * The recorded owner, dead or alive. Undefined if there is no lock.
  *
  * @param {string} file
  * @returns {Owner | undefined}
@@ -81,7 +81,7 @@ export function readLock(file) {
 }
 
 /**
- * Whoever has the lock and lives.
+ * The lock's owner, if it is alive.
  *
  * @param {string} file
  * @returns {Owner | undefined}
@@ -109,7 +109,7 @@ async function acquire(file, mine, note, seconds) {
 }
 
 /**
- * Whoever has the lock and lives; undefined once it is ours.
+ * Take the lock and return undefined, or return its live owner.
  *
  * @param {string} file @param {string} mine @param {(line: string) => void} note @returns {Owner | undefined}
  */
@@ -125,7 +125,7 @@ function tryAcquire(file, mine, note) {
 }
 
 /**
- * Create the lock with its content at once: a link to a finished file either appears whole or not at all.
+ * Create the lock atomically with its content, by hard-linking a finished file.
  *
  * @param {string} file @param {string} content
  */
@@ -144,7 +144,7 @@ function create(file, content) {
 }
 
 /**
- * Remove the dead owner's lock, unless somebody else was faster and it is a new one already.
+ * Remove a dead owner's lock, unless another process has already replaced it.
  *
  * @param {string} file @param {string} held
  */
@@ -153,7 +153,7 @@ function takeAway(file, held) {
   try {
     renameSync(file, aside);
   } catch {
-    return false; // somebody else was faster
+    return false; // another process was faster
   }
   const wasStale = read(aside) === held;
   if (!wasStale && !existsSync(file)) linkSync(aside, file);
@@ -162,7 +162,7 @@ function takeAway(file, held) {
 }
 
 /**
- * Undefined where there is none. One that only another user may read is there, and is not ours to take.
+ * Undefined if there is no lock. Throws for another user's unreadable lock, which must not be taken over.
  *
  * @param {string} file
  */
@@ -202,8 +202,8 @@ export function isAlive(owner) {
 }
 
 /**
- * Start time in clock ticks since boot (field 22 of /proc/<pid>/stat; the name before it may contain anything). A zombie
- * has none: it is dead, but in containers often nobody reaps it.
+ * Start time in clock ticks since boot (field 22 of /proc/<pid>/stat; the name before it may contain anything). Empty
+ * for a zombie, which is dead but often never reaped in a container.
  *
  * @param {number} pid
  */
@@ -218,6 +218,6 @@ function readStat(pid) {
   try {
     return readFileSync(`/proc/${pid}/stat`, 'utf8');
   } catch {
-    return undefined; // it has ended, or processes of others are hidden here
+    return undefined; // it has exited, or /proc hides other users' processes
   }
 }

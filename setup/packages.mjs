@@ -1,4 +1,4 @@
-/** Node.js itself and the npm packages of the lock file. */
+/** Installs the npm packages of the lock file. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isInstalled } from './directories.mjs';
@@ -24,7 +24,7 @@ export async function ensurePackages(root, note) {
   return 'installed with npm ci';
 }
 
-/** npm says what is wrong first, and then how it is used. @param {string} output */
+/** npm prints the error first and its usage afterwards. @param {string} output */
 function npmErrors(output) {
   const errors = output
     .split('\n')
@@ -41,7 +41,7 @@ function readLock(file) {
   try {
     return JSON.parse(readFileSync(file, 'utf8')).packages;
   } catch {
-    return undefined; // half written by an npm that was ended
+    return undefined; // missing, or half written by an interrupted npm
   }
 }
 

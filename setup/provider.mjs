@@ -1,6 +1,6 @@
 /**
- * The Docker provider: the registry's where Terraform can download it, else the embedded one, built from provider/ and
- * installed where Terraform looks for providers of its own accord.
+ * Chooses the Docker provider: the registry's if Terraform can download it, otherwise the embedded one. That is built
+ * from provider/ and installed in Terraform's default plugin directory.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -25,8 +25,8 @@ export async function ensureProvider(root, note) {
 }
 
 /**
- * The user's choice, else the remembered one, else what the network allows; only that answer is remembered in .env, which
- * would win over a choice in cdktf.json.
+ * Use the configured or remembered choice, or else probe the registry. Only a probe's result is saved to .env, because
+ * .env overrides cdktf.json.
  *
  * @param {string} root
  * @param {{ environment?: Record<string, string | undefined>, reachable?: () => ReturnType<typeof registryReachable> }} machine
@@ -48,7 +48,7 @@ export async function chooseProvider(root, { environment = process.env, reachabl
     updateEnvFile(root, { PGRAFT_DOCKER_PROVIDER: 'registry', ...cdktfSettings });
     return { choice: 'registry', because: 'it can be reached, remembered in .env' };
   }
-  // an answer that is of no use here would be remembered for good
+  // Check first, so that an unusable choice is not saved.
   const { code, place } = embedded();
   if (!isBuilt(place, sourceHash(code))) requireGo();
   updateEnvFile(root, { PGRAFT_DOCKER_PROVIDER: 'embedded', ...cdktfSettings });
@@ -56,7 +56,7 @@ export async function chooseProvider(root, { environment = process.env, reachabl
 }
 
 /**
- * What was chosen before, by the order of cluster/settings.ts: the environment, .env, the context of cdktf.json.
+ * The existing choice, with the precedence of cluster/settings.ts: the environment, .env, the context of cdktf.json.
  *
  * @param {string} root @param {Record<string, string | undefined>} environment
  * @returns {{ choice: string, because: string } | undefined}
@@ -76,11 +76,11 @@ function contextChoice(root) {
   try {
     return JSON.parse(readFileSync(join(root, 'cdktf.json'), 'utf8')).context?.dockerProvider;
   } catch {
-    return undefined; // missing or damaged: the settings say so, with the reason
+    return undefined; // missing or damaged, which loading the settings reports
   }
 }
 
-/** `terraform providers lock` asks the registry, also where there is a mirror, and so does Terraform's check for news. */
+/** `terraform providers lock` needs the network even with a mirror, and so does Terraform's update check. */
 const cdktfSettings = { CDKTF_SKIP_PROVIDER_LOCK: 'true', CHECKPOINT_DISABLE: '1' };
 
 /** @param {string} root @param {(line: string) => void} note */
@@ -119,8 +119,8 @@ export function sourceAddress(code) {
 }
 
 /**
- * Where Terraform finds the provider without any configuration, and where the hash of its source is noted: beside the
- * directory that Terraform takes checksums of.
+ * The path where Terraform finds the provider without configuration, and the path of its source hash. The hash is kept
+ * outside the directory that Terraform checksums.
  *
  * @param {string} home @param {string} source @param {string} version
  * @param {string} platform as Node names it @param {string} architecture
@@ -170,7 +170,7 @@ function requireGo() {
 async function build(code, program) {
   requireGo();
   mkdirSync(dirname(program), { recursive: true });
-  // outside the directory that Terraform takes checksums of, and put in place at once: a plan may be running
+  // A plan may be running, so build outside the directory that Terraform checksums, then rename.
   const draft = join(dirname(dirname(program)), `build.${process.pid}`);
   try {
     await run('go', ['build', '-trimpath', '-buildvcs=false', '-ldflags=-s -w', '-o', draft, '.'], {
@@ -186,11 +186,10 @@ async function build(code, program) {
 }
 
 /**
- * Forget what Terraform knows of another build: for the default cluster, and for every other one (docs/commands.md has their
- * directories).
+ * If the build has changed, remove Terraform's checksums for every cluster (docs/commands.md has their directories).
  *
  * @param {string} root
- * @param {string} build what tells this build from others, one of another checkout of the same sources included
+ * @param {string} build identifies this build, even among builds of the same sources
  */
 export function forgetOtherBuilds(root, build) {
   const state = join(root, '.pgraft');
@@ -203,17 +202,17 @@ export function forgetOtherBuilds(root, build) {
 }
 
 /**
- * What to add to which file, where Terraform would not look in its own directory of plugins.
+ * Advice for a user whose Terraform CLI configuration hides the plugin directory, and so the embedded provider.
  *
  * @param {string} address of the provider, such as pgraft.local/embedded/docker
  * @param {{ environment?: Record<string, string | undefined>, home?: string }} machine
- * @returns {string | undefined} undefined where it does look there
+ * @returns {string | undefined} undefined if the directory is not hidden
  */
 export function missingMirror(address, { environment = process.env, home = homedir() } = {}) {
   const path = environment['TF_CLI_CONFIG_FILE'] || join(home, '.terraformrc');
   const text = readTextFile(path)?.replace(/^\s*(#|\/\/).*$/gm, '') ?? '';
   const plugins = join(home, '.terraform.d', 'plugins');
-  // a block of that name takes the place of all usual directories
+  // A provider_installation block replaces all default directories.
   if (!/^\s*provider_installation\s*\{/m.test(text) || /\.terraform\.d\/plugins|pgraft\.local/.test(text)) {
     return undefined;
   }

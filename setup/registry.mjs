@@ -1,6 +1,6 @@
 /**
- * Whether Terraform can get the Docker provider here: Terraform itself is asked, which knows the registry's address, the user's mirrors
- * and proxies.
+ * Probes whether the Docker provider can be downloaded. It runs Terraform itself, which knows the registry's address
+ * and the user's mirrors and proxies.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,15 +8,15 @@ import { join } from 'node:path';
 import { attempt } from './subprocess.mjs';
 import { withoutForeign } from './terraform.mjs';
 
-/** What the stacks ask for. 3.9.0: the bindings ask for 3.6.2, which panics on `cpus`. */
+/** The version that the stacks require. The bindings ask for 3.6.2, which panics on `cpus`. */
 export const registryVersion = '3.9.0';
 
 const seconds = 120;
-// a mirror may have other versions only
+// Probe for this exact version, which a mirror may lack.
 const docker = { source: 'kreuzwerker/docker', version: registryVersion };
 const requirement = { terraform: { required_providers: { docker } } };
 
-/** Ask once, and not for long: an unreachable registry is an answer here. */
+/** No retries and a short timeout, because an unreachable registry is a normal result. */
 const impatient = { TF_REGISTRY_DISCOVERY_RETRY: '0', TF_REGISTRY_CLIENT_TIMEOUT: '5', CHECKPOINT_DISABLE: '1' };
 
 /**
@@ -41,7 +41,7 @@ export async function registryReachable(program) {
 }
 
 /**
- * The cause in what `terraform init` said of a provider that it could not get: the end of what it says of the connection, else the error's title.
+ * The cause of a failed `terraform init`: the end of its connection error, or else the error's title.
  *
  * @param {string} output
  */

@@ -1,4 +1,4 @@
-/** What setup.mjs prints: a line a step, its time at the end, errors with their cause and fix on standard error. */
+/** The output of setup.mjs: one line per step with its duration. Errors go to standard error with cause and fix. */
 
 import { performance } from 'node:perf_hooks';
 import { fileProblem } from './file-problem.mjs';
@@ -55,7 +55,7 @@ export class Report {
     this.failed = true;
     if (this.#reported.has(error)) return;
     this.#reported.add(error);
-    // a defect of ours needs its stack, a state of the machine does not
+    // Only a bug needs a stack trace.
     const told = error instanceof SetupError ? error.message : fileProblem(error);
     const text = told ?? (error instanceof Error ? error.stack : undefined) ?? String(error);
     console.error(line('✗', name, text, milliseconds));

@@ -1,4 +1,4 @@
-/** The oldest versions that this project works with: `engines` of package.json, where npm reads that of Node.js as well. */
+/** The oldest supported versions. They are in `engines` of package.json, where npm also checks that of Node.js. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { programDirectory } from './directories.mjs';

@@ -1,4 +1,4 @@
-/** Commands of the machine: each with a deadline, none with its output lost when it fails. */
+/** Finds and runs external programs. `attempt` and `run` have a deadline, and keep the output of a failure. */
 import { spawn, spawnSync } from 'node:child_process';
 import { accessSync, constants, readFileSync, statSync } from 'node:fs';
 import os from 'node:os';
@@ -20,7 +20,7 @@ const running = new Set();
  */
 
 /**
- * Run a command to its end, or to the deadline, when it and its children are ended.
+ * Run a command. At the deadline, kill it and its children.
  *
  * @param {string} command
  * @param {readonly string[]} args
@@ -29,7 +29,7 @@ const running = new Set();
  */
 export function attempt(command, args, { seconds, cwd, env }) {
   return new Promise((resolve, reject) => {
-    // a group of its own, so that the deadline ends its children, too
+    // A separate process group lets the deadline kill the children too.
     const child = spawn(command, args, {
       cwd,
       env: { ...process.env, ...env },
@@ -67,7 +67,7 @@ function endGroup(child, signal) {
   }
 }
 
-/** Hand an interruption on to what is running: it is in groups of its own. */
+/** Forward interruptions to the running commands, whose process groups do not get them from the terminal. */
 export function endCommandsOnSignals() {
   for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM'])) {
     process.once(signal, () => {
@@ -171,11 +171,11 @@ export async function aptInstall(packages) {
 /**
  * Run setup.mjs as a child process and wait for it.
  *
- * @param {1 | 2} output where what the setup says goes: standard output or standard error
+ * @param {1 | 2} output where setup prints: standard output or standard error
  * @returns {number} its exit status
  */
 export function runSetup(output) {
-  // Ctrl-C is the setup's, which ends in order; whoever waits for it must still be there then
+  // The child handles Ctrl-C and cleans up. This process must survive to wait for it.
   const stay = () => undefined;
   process.on('SIGINT', stay);
   try {

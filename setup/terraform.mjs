@@ -1,4 +1,4 @@
-/** Terraform, else OpenTofu: what plans and applies the stacks. */
+/** Finds Terraform or OpenTofu, and shields its runs from foreign variables and stale lock files. */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { readEnvFile, updateEnvFile } from './env-file.mjs';
@@ -61,7 +61,7 @@ function choose(root, find) {
 
 /** @param {string} path @returns {Promise<string>} such as 1.11.4 */
 async function versionOf(path) {
-  // without news from the vendor, which would be waited for
+  // Skip the update check, which waits for the network.
   const env = { ...withoutForeign(), CHECKPOINT_DISABLE: '1' };
   const { code, timedOut, stdout, stderr } = await attempt(path, ['version', '-json'], { seconds: answerSeconds, env });
   const version = /"terraform_version":\s*"([^"]+)"/.exec(stdout)?.[1];
@@ -70,11 +70,11 @@ async function versionOf(path) {
   throw new SetupError(`\`${path} version\` does not say its version: ${why}`, `see that it runs, or ${whereToGet()}`);
 }
 
-/** What a shell may have for other projects, and would have Terraform do something else here. */
+/** Variables that a shell may have set for other projects, and that would change what Terraform does here. */
 const foreign = /^TF_(CLI_ARGS(_.*)?|DATA_DIR|ENCRYPTION|WORKSPACE)$/;
 
 /**
- * Those of `environment`, emptied: to be added to that of a Terraform of ours.
+ * Overrides that blank those variables. Add them to the environment of every Terraform run.
  *
  * @param {Readonly<Record<string, string | undefined>>} [environment]
  * @returns {Record<string, string>}
@@ -84,7 +84,8 @@ export function withoutForeign(environment = process.env) {
 }
 
 /**
- * Forget the checksums of the stacks that were synthesized to `output`.
+ * Remove the Terraform lock files of the stacks in `output`. They pin each provider's checksum, so Terraform would
+ * refuse a rebuilt embedded provider of the same version.
  *
  * @param {string} output a directory such as cdktf.out; it may be missing
  */

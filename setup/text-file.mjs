@@ -1,11 +1,11 @@
-/** Text files as people save them: with a byte order mark, in UTF-16, with the line ends of Windows. */
+/** Reads text files that may have a byte order mark, UTF-16 encoding or Windows line endings. */
 import { readFileSync } from 'node:fs';
 import { TextDecoder } from 'node:util';
 
 /**
  * @param {string} path
  * @returns {string | undefined} undefined where there is no file
- * @throws when it cannot be read: that does not mean that it is not there
+ * @throws if the file is unreadable, which must not be mistaken for missing
  */
 export function readTextFile(path) {
   try {
@@ -17,14 +17,14 @@ export function readTextFile(path) {
   }
 }
 
-/** Without a byte order mark, lines ending as here. @param {Buffer} bytes */
+/** Drops the byte order mark and converts CRLF to LF. @param {Buffer} bytes */
 export function decodeText(bytes) {
   const encoding = encodingOf(bytes);
   return new TextDecoder(encoding).decode(bytes).replaceAll('\r\n', '\n');
 }
 
 /**
- * By its byte order mark; without one UTF-16 shows by the zero bytes beside the letters.
+ * Detect the encoding by the byte order mark. Without one, a zero byte beside the first letter means UTF-16.
  *
  * @param {Buffer} bytes
  */

@@ -1,10 +1,11 @@
 # shellcheck shell=bash
 #
-# Backups by pgBackRest: where they go, those that are due, and those that somebody asks for. Every server is told where, and the primary makes them.
-# WAL is archived by pgraft-archive.
+# Scheduled and manual backups with pgBackRest. Every server has the settings of the backup store, but only the primary
+# takes backups. pgraft-archive archives the WAL.
 
-# command_backup_settings: lines from standard input; none: no backups. Besides those of read_store, `schedule` has times of the day in UTC with commas
-# between them, or never, and `waiting` the MiB of WAL that may wait for the store.
+# command_backup_settings: reads settings from standard input; empty input turns backups off. Besides those of
+# read_store there are `schedule` (comma-separated UTC times of day, or never) and `waiting` (the most unarchived WAL to
+# keep, in MiB).
 command_backup_settings() {
   local store certificate before
   local -a others
@@ -23,8 +24,8 @@ command_backup_settings() {
   fi
 }
 
-# read_store: lines from standard input into the caller's variables: pgBackRest's own options, `repo1-…`, into `store`; that of the store's authority, in
-# base64, into `certificate`; and `others`.
+# read_store: sorts the lines of standard input into the caller's variables `store` (pgBackRest's `repo1-…` options),
+# `certificate` (the store's CA certificate in base64) and `others`.
 read_store() {
   local line
   store='' certificate='' others=()
@@ -39,7 +40,7 @@ read_store() {
   done
 }
 
-# expect_known <names...>: of the caller's `others`.
+# expect_known <names...>: fails if the caller's `others` has a setting of another name.
 expect_known() {
   local line
   for line in "${others[@]}"; do
@@ -47,7 +48,7 @@ expect_known() {
   done
 }
 
-# write_store <file> <certificate file>: what read_store has read, for pgBackRest.
+# write_store <file> <certificate file>: writes the result of read_store as a pgBackRest configuration.
 write_store() {
   if [[ -n "$certificate" ]]; then
     durable_write "$2" "$(base64 -d <<<"$certificate")"$'\n'
@@ -56,7 +57,8 @@ write_store() {
   durable_write "$1" "[global]"$'\n'"$store"
 }
 
-# command_try_backups: whether the store takes a file, and gives it back: in a container of its own, before a deploy changes any server.
+# command_try_backups: writes, lists and removes a file in the store. A deploy runs this in a temporary container before
+# it changes any server.
 command_try_backups() {
   local store certificate output probe
   local -a others
@@ -83,7 +85,8 @@ is_primary() {
   [[ "$(ask_own "SELECT role = 'primary' AND writable FROM pgraft_get_cluster_status()")" == t ]]
 }
 
-# open_archive: does nothing where it is open. To open it needs the lock that pgBackRest has while it stores WAL.
+# open_archive: creates the stanza if it is missing. That needs the lock that pgBackRest holds while it archives WAL,
+# hence the retries.
 open_archive() {
   local output tries
   local_query "$create_gaps" >/dev/null || fail "the primary does not take the table of gaps in the archive; see the log"
@@ -101,7 +104,7 @@ open_archive() {
   fail "the backup store cannot be used: $(store_problem "$output")"
 }
 
-# Times between which the archive lacks WAL. In the database, where every primary finds it.
+# The periods for which the archive lacks WAL. They are kept in the database so that every later primary has them.
 readonly create_gaps='CREATE TABLE IF NOT EXISTS pgraft_archive_gaps (since timestamptz NOT NULL, until timestamptz NOT NULL)'
 
 store_command() {
@@ -124,13 +127,13 @@ store_problem() {
   one_line "${problem#*ERROR: }" | sed -E 's/^\[[0-9]+\]: //; s/ +/ /g'
 }
 
-# command_backups: what pgBackRest knows, as JSON.
+# command_backups: prints pgBackRest's `info` as JSON.
 command_backups() {
   has_store || fail "this server has no backup settings; set backup, then deploy"
   store_command --output=json info
 }
 
-# command_backup [full [spread]]: now, here, which must be the primary.
+# command_backup [full [spread]]: takes a backup now. This server must be the primary.
 command_backup() {
   local kind="${1:-incr}" pace="${2:-fast}"
   [[ "$kind" == incr || "$kind" == full ]] || fail "'$kind' is no kind of backup; say full, or nothing"
@@ -140,8 +143,8 @@ command_backup() {
   take_backup "$kind" "$pace"
 }
 
-# take_backup <kind> <fast|spread>: with what the server's sessions leave of the processors. It begins with a checkpoint, as fast as the disk can,
-# or spread over minutes, which sessions do not notice.
+# take_backup <kind> <fast|spread>: runs at the lowest CPU priority. The initial checkpoint is either immediate or
+# spread over minutes, which sessions do not notice.
 take_backup() {
   local output start=--start-fast
   [[ "$2" == fast ]] || start=--no-start-fast
@@ -150,13 +153,13 @@ take_backup() {
   note_backups
 }
 
-# note_backups: for the status, which must not wait for a store far away.
+# note_backups: caches the list of backups, because the status must not wait for a remote store.
 note_backups() {
   store_command --output=json info >"$backups_file.new" 2>/dev/null && mv -fT "$backups_file.new" "$backups_file"
 }
 
-# keep_backups: a child of the entry point. Makes the backups that are due, on whichever server is the primary. The others look at the store now and then,
-# so that each can tell of backups as soon as it is the primary.
+# keep_backups: a child of the entry point that takes due backups while this server is the primary. Standbys refresh the
+# list of backups too, less often, so that they can report it right after a promotion.
 keep_backups() {
   local due looked=0 every
   trap - ERR EXIT
@@ -172,7 +175,7 @@ keep_backups() {
       continue
     fi
     looked="$now"
-    # one that somebody has asked for is as good
+    # A manual backup in progress counts as the scheduled one.
     if ((every != 60000)) || grep -q '"backup":{"held":true' "$backups_file"; then
       continue
     fi
@@ -183,7 +186,8 @@ keep_backups() {
   done
 }
 
-# make_due <kind> <fast|spread>: in the background, so that a signal is heard. After a failure it rests: the store may be away.
+# make_due <kind> <fast|spread>: runs the backup in the background, so that traps still run. Backs off after a failure,
+# because the store may be down.
 make_due() {
   note "makes a backup ($1)"
   (step_failure_file="$backup_failure_file" take_backup "$@") &
@@ -196,8 +200,9 @@ make_due() {
   fi
 }
 
-# due_backup: the arguments of take_backup, or nothing. A full one each week; one at the times of the schedule, or as soon as a primary is there after
-# them; and, fast, the first one and one behind each gap in the archive: until it is made, no new moment can be restored.
+# due_backup: prints the arguments for take_backup, or nothing. A backup is due at each scheduled time, or as soon
+# afterwards as there is a primary. One a week is full. The first backup and the one after a gap in the archive are
+# fast, because no later point in time can be restored without them.
 due_backup() {
   local schedule
   schedule="$(sed -n 's/^schedule=//p' "$backup_plan_file")"

@@ -1,10 +1,11 @@
 # shellcheck shell=bash
 #
-# What was handed over cannot be made anew here, and a changed bit of it would only show as a server that nobody answers. So cluster/checks
-# has a checksum of each such file: `<checksum> <bytes> <name>` a line, two while a file is changed. One that is not as it was written is set
-# aside as `<name>.damaged`, and handed over again by npm start.
+# Checksums of the provisioned files. A server cannot recreate those, and a flipped bit would only show as peers that do
+# not answer. cluster/checks has one line `<checksum> <bytes> <name>` per file, or two while the file is being changed.
+# A damaged file is renamed to `<name>.damaged`, and npm start sends it again.
 
-# write_checked <path> <content> [...]: durable, with their checksums; after a crash in between either content is right.
+# write_checked <path> <content> [...]: durably writes files and their checksums. After a crash in between, both the old
+# and the new content are valid.
 write_checked() {
   local -a notes=() new=()
   local i
@@ -19,12 +20,12 @@ write_checked() {
   replace_checks "${new[@]}"
 }
 
-# miss_checked <path>: it counts as damaged until it is handed over again: no file has this checksum.
+# miss_checked <path>: records an impossible checksum, so that the file counts as damaged until it is sent again.
 miss_checked() {
   replace_checks "0 0 ${1##*/}"
 }
 
-# replace_checks <lines...>: in place of those of the same files.
+# replace_checks <lines...>: replaces the existing lines for the same files.
 replace_checks() {
   local -a notes=() kept=()
   local note
@@ -35,7 +36,7 @@ replace_checks() {
   write_checks "${kept[@]}" "$@"
 }
 
-# write_checks <lines...>: each once.
+# write_checks <lines...>: drops duplicates.
 write_checks() {
   local line text=''
   for line in "$@"; do
@@ -44,7 +45,7 @@ write_checks() {
   durable_write "$checks_file" "$text"
 }
 
-# read_checks: fills the caller's `notes`; nothing of a file that is damaged itself.
+# read_checks: fills the caller's `sums`. Leaves it empty if cluster/checks itself is damaged.
 read_checks() {
   local -a files=()
   local note
@@ -57,20 +58,20 @@ read_checks() {
   done
 }
 
-# name_checked_files: fills the caller's `files` with the names of all that have a checksum when they are there.
+# name_checked_files: fills the caller's `files` with the names of all files that get a checksum.
 name_checked_files() {
   files=("${secret_files[@]}" "$initial_cluster_file" "$settings_file")
   files=("${files[@]##*/}")
 }
 
-# damaged_secrets: names of the files that are not as they were written, each with a space behind it; nothing when all are.
+# damaged_secrets: prints the names of the damaged or missing files, each followed by a space.
 damaged_secrets() {
   local -a notes=()
   local -A right=()
   local note found name
   read_checks
   ((${#notes[@]} > 0)) || return 0
-  found="$(cd "$cluster_dir" && cksum "${notes[@]##* }" 2>/dev/null)" || true # one may be gone
+  found="$(cd "$cluster_dir" && cksum "${notes[@]##* }" 2>/dev/null)" || true # a file may be missing
   for note in "${notes[@]}"; do
     [[ $'\n'"$found"$'\n' != *$'\n'"$note"$'\n'* ]] || right["${note##* }"]=yes
   done
@@ -82,7 +83,7 @@ damaged_secrets() {
   done
 }
 
-# handing_over: what to do about them; nothing when there are none.
+# handing_over: prints what to do about damaged files, if there are any.
 handing_over() {
   local names
   names="$(damaged_secrets)"
@@ -91,8 +92,8 @@ handing_over() {
   fi
 }
 
-# set_damaged_aside: and make what can be made again. A disk that does not take it is no reason to end: with data on a full disk of its own
-# a server still answers reads, and votes.
+# set_damaged_aside: also recreates the derived files. A failed write is not fatal: a server whose separate data disk is
+# full still serves reads and votes.
 set_damaged_aside() {
   if [[ ! -d "$cluster_dir" ]] || is_as_written; then
     return 0
@@ -108,7 +109,7 @@ is_as_written() {
     says "$replication_pgpass_file" "$(replication_pgpass)"$'\n'
 }
 
-# find_unchecked: fills the caller's `unchecked` with the names of the files that are there without a checksum.
+# find_unchecked: fills the caller's `unchecked` with the names of the existing files that have no checksum.
 find_unchecked() {
   local -a notes=() files=()
   local name
@@ -120,7 +121,7 @@ find_unchecked() {
   done
 }
 
-# mend_handed_over: not while somebody hands it over.
+# mend_handed_over: leaves the files alone while another command is writing them.
 mend_handed_over() {
   local lock damaged
   drop_damaged_identifier
@@ -145,7 +146,8 @@ move_damaged_aside() {
   done
 }
 
-# begin_checks: a volume of an older version has none yet, and one whose checks are damaged has lost them: they begin with what is there.
+# begin_checks: trusts the current content of files without a checksum. Volumes of older versions have none, and a
+# damaged cluster/checks loses them all.
 begin_checks() {
   local -a unchecked=() new=()
   find_unchecked
@@ -154,7 +156,8 @@ begin_checks() {
   replace_checks "${new[@]}"
 }
 
-# drop_damaged_identifier: it is taken from the data again, which its incarnation and that of the Raft state show to be this server's.
+# drop_damaged_identifier: the next start reads the identifier from the data again. That is safe because the matching
+# incarnations prove that the data is this server's.
 drop_damaged_identifier() {
   if has_damaged_identifier && is_own_data; then
     note "$system_identifier_file is not as it was written, and is made anew"
@@ -162,7 +165,7 @@ drop_damaged_identifier() {
   fi
 }
 
-# has_damaged_identifier: the system identifier has its checksum in the next line, but for that of an older version.
+# has_damaged_identifier: the second line of the file is the checksum of the first. Older versions wrote none.
 has_damaged_identifier() {
   local text='' identifier check
   [[ -f "$system_identifier_file" ]] || return 1

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 #
-# The data of another server: pg_basebackup, which works from a server in recovery, too.
+# Copies the data of another server with pg_basebackup, which also works from a standby. The bootstrap asks for it with
+# `clone`; rejoin.sh and reinit.sh use copy_data too.
 
 command_clone() {
   local host="$1" port="$2"
@@ -11,7 +12,7 @@ command_clone() {
   request "clone $host $port"
 }
 
-# clone_data <host> <port>: a step of the loop.
+# clone_data <host> <port>: a step of the main loop.
 clone_data() {
   local host="$1" port="$2" new_id kept copied
   begin_new_data
@@ -23,9 +24,9 @@ clone_data() {
   adopt_new_data "$new_id"
 }
 
-# copy_data <host> <port> [slot]: into main.new. Never -R: its postgresql.auto.conf would win over role.conf (R5). The primary waits longer than for a
-# standby: writes of a copy may stall, and hours of copying would begin again. So they would without the WAL that is written while the copy reaches
-# the disk: a member has a slot there that keeps it.
+# copy_data <host> <port> [slot]: copies into main.new. Never pass -R: its postgresql.auto.conf would override role.conf
+# (R5). Two things keep hours of copying from starting over. wal_sender_timeout is longer than a standby's, because
+# writes may stall. A member's slot retains the WAL that is written while the copy is synced to disk.
 copy_data() {
   local problem status=0 slot=()
   [[ -z "${3:-}" ]] || slot=(--slot "$3")
@@ -39,14 +40,14 @@ copy_data() {
   rm -f "$copy_output_file" "$new_data_dir/pgraft.incarnation"
 }
 
-# copying <host> <port>: for `state`. One attempt follows the other, so it also says why the last one failed.
+# copying <host> <port>: the message for `state`. Retries follow each other closely, so it includes the last error.
 copying() {
   local problem
   problem="$(copy_problem)"
   printf 'copies the data of %s:%s%s' "$1" "$2" "${problem:+, again ($problem)}"
 }
 
-# copy_problem: what ended the last attempt, and what to do where that is known; nothing when there was none, or it came to its end.
+# copy_problem: prints the error of the last attempt, if it failed, and the remedy if one is known.
 copy_problem() {
   local problem
   [[ -s "$copy_output_file" ]] || return 0

@@ -1,9 +1,9 @@
 # shellcheck shell=bash
 #
-# postgresql.conf and pg_hba.conf, made anew at every start. What belongs to the cluster goes on the postmaster's command line as well
-# (owned-settings.sh).
+# Generates postgresql.conf and pg_hba.conf at every start. The settings that the cluster owns also go on the
+# postmaster's command line (owned-settings.sh).
 
-# require_environment: what the container's definition must say (docs/interfaces.md).
+# require_environment: checks the variables that the container must define (docs/interfaces.md).
 require_environment() {
   local name
   for name in PGRAFT_NODE_ID PGRAFT_NAME PGRAFT_LISTEN_ADDRESS PGRAFT_ADVERTISE_ADDRESS; do
@@ -13,7 +13,7 @@ require_environment() {
   [[ "$PGRAFT_NODE_ID" =~ ^[1-9][0-9]*$ ]] || fail "PGRAFT_NODE_ID is '$PGRAFT_NODE_ID'; set it to the node's number, 1 or more"
 }
 
-readonly wal_senders=20 # one a member, and room for clones
+readonly wal_senders=20 # one per member, plus some for clones
 
 write_configuration() {
   make_private_directory "$configuration_dir"
@@ -24,13 +24,14 @@ write_configuration() {
   fi
 }
 
-# write_aside <path> <content>: whole or not at all; it need not survive a power failure.
+# write_aside <path> <content>: atomic, but not durable.
 write_aside() {
   printf '%s\n' "$2" >"$1.new"
   mv -fT "$1.new" "$1"
 }
 
-# setting <name> <value>: a line of postgresql.conf, whose strings know '' and backslash escapes, and have no line ends.
+# setting <name> <value>: prints a line of postgresql.conf, with quotes and backslashes escaped. The value must have no
+# newline.
 setting() {
   local text="$2" apostrophe="'"
   text="${text//\\/\\\\}"
@@ -50,7 +51,8 @@ postgresql_conf() {
   setting include_if_exists "$role_conf_file"
 }
 
-# copy_conf: what a base backup is started with elsewhere. Recovery refuses less than the primary had.
+# copy_conf: the configuration for a base backup that is started outside the cluster. Recovery refuses limits lower than
+# the primary's.
 copy_conf() {
   local name value
   printf '# For a server that is started with a copy of this data: those of the cluster do not read it.\n'
@@ -73,7 +75,7 @@ place_settings() {
   setting timezone Etc/UTC
   setting default_text_search_config pg_catalog.english
   setting jit off # the image has no LLVM
-  setting compute_query_id regress # as by default, but EXPLAIN is that of a server without pg_stat_statements
+  setting compute_query_id regress # like the default, but pg_stat_statements does not change EXPLAIN's output
 }
 
 replication_settings() {
@@ -92,11 +94,11 @@ replication_settings() {
   setting restart_after_crash off # R8: every start goes through the entry point, in recovery
   setting max_wal_senders "$wal_senders"
   setting max_replication_slots 20
-  setting wal_keep_size 640MB # back to where the checkpoint before the newest began, which a rewind may need
-  setting max_wal_size 512MB # a server that was killed replays as much (decision 0026)
+  setting wal_keep_size 640MB # back to the start of the previous checkpoint, which a rewind may need
+  setting max_wal_size 512MB # bounds the replay after a crash (decision 0026)
   setting min_wal_size 512MB
   setting max_slot_wal_keep_size 4GB
-  setting recovery_init_sync_method syncfs # after a kill: all at once, instead of a thousand files and more one after the other
+  setting recovery_init_sync_method syncfs # after a crash: one call instead of thousands of fsyncs
   setting wal_sender_timeout 3s # R10
   setting wal_receiver_timeout 5s
   setting wal_receiver_status_interval 1s
@@ -105,7 +107,7 @@ replication_settings() {
   setting reserved_connections "$(reserved_connections)"
 }
 
-# reserved_connections: for a server that rewinds its data, where sessions have used up the others; a tenth at most.
+# reserved_connections: lets pg_rewind connect when clients have used up the other connections. At most a tenth.
 reserved_connections() {
   local all superusers reserved
   set_configured_limit all max_connections
@@ -137,8 +139,8 @@ pgraft_settings() {
   fi
 }
 
-# Over the socket the operating system's user is enough for postgres; every other way needs a password. Nobody is trusted. A role with REPLICATION
-# may take a backup from every server: only the members' own streams confirm commits.
+# postgres logs in over the socket by peer authentication; every other login needs a password. A role with REPLICATION
+# may take a backup from any server. That is safe because only the members' own streams confirm commits.
 pg_hba_conf() {
   printf '%s\n' \
     '# Made by pgraft-node at every start: edits are lost.' \

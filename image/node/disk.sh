@@ -1,9 +1,9 @@
 # shellcheck shell=bash
 #
-# Nothing is done here before the disk takes what is written: a server that was stopped because its disk is full, or cannot be written any
-# more, must not end in a loop of restarts of PostgreSQL, or of its container.
+# The main loop waits until the disk is writable. Otherwise a full or read-only disk would put PostgreSQL, or its
+# container, into a restart loop.
 
-# await_room: false, with the reason in `state`, while the disk does not take it; the loop comes again.
+# await_room: if the disk is not writable, shows the reason in `state`, pauses and returns false.
 await_room() {
   local reason
   reason="$(unwritable)"
@@ -18,13 +18,13 @@ await_room() {
 }
 last_unwritable=''
 
-# unwritable: why what is needed for a start cannot be written, and what to do; nothing when it can. With data on a full disk of its own
-# PostgreSQL still answers reads, and this server votes.
+# unwritable: prints why the files needed for a start cannot be written, and the remedy. The data needs no free space:
+# with a separate data disk that is full, the server still serves reads and votes.
 unwritable() {
   unwritable_in "$raft_dir" 65536 || unwritable_in "$version_dir" 0 || true
 }
 
-# unwritable_in <directory> <bytes>: true, and says why, when a file of that size cannot be there.
+# unwritable_in <directory> <bytes>: true if a file of that size cannot be written there. Prints the reason.
 unwritable_in() {
   local directory="$1" problem
   [[ -d "$directory" ]] || directory="$volume_dir"
@@ -33,7 +33,7 @@ unwritable_in() {
   printf '%s cannot be written (%s): %s' "$directory" "$problem" "$(remedy_for "$problem")"
 }
 
-# write_problem <path> <bytes>: the system's word for it.
+# write_problem <path> <bytes>: prints the system's error text if the write fails.
 write_problem() {
   local output status=0
   output="$(LC_ALL=C write_probe "$1" "$2" 2>&1)" || status=$?
@@ -43,7 +43,7 @@ write_problem() {
 
 write_probe() {
   if (($2 > 0)); then
-    printf "%$2s" '' >"$1" && sync "$1" # the room is given out no sooner than that
+    printf "%$2s" '' >"$1" && sync "$1" # the space may not be allocated before the fsync
   else
     : >"$1"
   fi

@@ -1,8 +1,8 @@
 # shellcheck shell=bash
 #
-# Files that a power failure must not tear: written aside, fsynced, renamed, the directory fsynced.
+# File operations that survive a power failure: write a temporary file, fsync it, rename it, fsync the directory.
 
-# durable_write <path> <content>: leaves a file alone that says the same already.
+# durable_write <path> <content>: does nothing if the file already has that content.
 durable_write() {
   local path="$1" content="$2" aside="$1.new"
   if says "$path" "$content"; then
@@ -13,26 +13,26 @@ durable_write() {
   durable_rename "$aside" "$path"
 }
 
-# says <path> <content>: whether the file is there, with just that. (A zero byte ends what is read, and is in no text.)
+# says <path> <content>: `read` succeeds only if it meets a zero byte, which no expected content has.
 says() {
   local text
   [[ -f "$1" ]] || return 1
   ! IFS= read -r -d '' text <"$1" && [[ "$text" == "$2" ]]
 }
 
-# durable_rename <from> <to>, both in one directory; a directory is renamed only over nothing or an empty one.
+# durable_rename <from> <to>: both must be in one directory. A directory can only replace an empty one.
 durable_rename() {
   mv -fT "$1" "$2"
   sync "${2%/*}"
 }
 
-# durable_remove <path...>, all in one directory; what is not there is no error.
+# durable_remove <path...>: all must be in one directory. Missing files are ignored.
 durable_remove() {
   rm -f "$@"
   sync "${1%/*}"
 }
 
-# remove_directory <path>: with all that is in it; nothing there is no error.
+# remove_directory <path>: recursive. A missing directory is ignored.
 remove_directory() {
   if [[ -e "$1" ]]; then
     rm -rf "$1"
@@ -51,11 +51,11 @@ make_private_directory() {
   done
 }
 
-# read_line <path>: its first line; nothing when there is no file.
+# read_line <path>: prints the first line, or nothing if the file is missing.
 read_line() {
   local line=''
   if [[ -f "$1" ]]; then
-    IFS= read -r line <"$1" || true # a last line without an end is a line too
+    IFS= read -r line <"$1" || true # the newline may be missing
   fi
   printf '%s' "$line"
 }

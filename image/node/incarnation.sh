@@ -1,8 +1,8 @@
 # shellcheck shell=bash
 #
-# Incarnations (safety.md R4): data and Raft state live and die together. A random id, made when a server gets its data, stands
-# both beside the data and in the Raft directory. A clone writes its next id into the Raft directory first, and either is
-# accepted, so that a crash at any point of it leaves a state that is told from a lost one.
+# Incarnations (safety.md R4) tie the data to the Raft state. An incarnation is a random id, created when a server gets
+# its data and stored in both directories. A clone first writes the next id to the Raft directory, and either id is
+# accepted. So a crash during a clone is never mistaken for lost state.
 
 incarnation_file="$raft_dir/incarnation"
 next_incarnation_file="$raft_dir/incarnation.next"
@@ -20,7 +20,8 @@ has_files() {
   compgen -G "$1/*" >/dev/null || compgen -G "$1/.[!.]*" >/dev/null
 }
 
-# incarnation_state: none (on neither side), match, mismatch. Data in the midst of a rejoin is this server's, though it bears none.
+# incarnation_state: prints none (neither side has one), match or mismatch. Data in the middle of a rejoin has no
+# incarnation, but counts as a match.
 incarnation_state() {
   local beside_data beside_raft next
   beside_data="$(read_line "$data_incarnation_file")"
@@ -37,14 +38,15 @@ incarnation_state() {
   fi
 }
 
-# is_own_data: nobody else has such an id beside his data.
+# is_own_data: ids are random, so a match proves that the data is this server's.
 is_own_data() {
   local id
   id="$(read_line "$data_incarnation_file")"
   [[ -n "$id" && "$id" == "$(read_line "$incarnation_file")" ]]
 }
 
-# refusal: why what is here is neither started nor overwritten: it is not this cluster's. Nothing when it is, or was.
+# refusal: prints why the data must be neither started nor overwritten: it is foreign or damaged. Prints nothing
+# otherwise.
 refusal() {
   local version foreign
   if ! has_data || ! read_rejoin || [[ "${rejoin[state]}" == working ]]; then
@@ -71,7 +73,7 @@ foreign_version() {
     "$data_dir" "$(read_line "$data_dir/PG_VERSION")"
 }
 
-# refusal_of_damaged: of this server's own data.
+# refusal_of_damaged: the refusal for this server's own data.
 refusal_of_damaged() {
   local damage
   damage="$(data_damage)"
@@ -82,7 +84,7 @@ refusal_of_damaged() {
   fi
 }
 
-# foreign_data: the data is of another cluster than what was first started here; prints its system identifier.
+# foreign_data: prints the data's system identifier if it differs from the one recorded at the first start.
 foreign_data() {
   local kept present
   kept="$(read_line "$system_identifier_file")"
@@ -97,7 +99,7 @@ new_incarnation() {
   od -An -N16 -tx1 /dev/urandom | tr -d ' \n'
 }
 
-# adopt_new_data <incarnation>: the whole, fsynced data in main.new becomes the data.
+# adopt_new_data <incarnation>: moves main.new into place. It must be finished and fsynced.
 adopt_new_data() {
   durable_write "$new_data_dir/pgraft.incarnation" "$1"$'\n'
   sync "$new_data_dir"
@@ -105,13 +107,13 @@ adopt_new_data() {
   finish_adoption
 }
 
-# finish_adoption: after a crash between the renames, too.
+# finish_adoption: also completes an adoption that crashed between the renames.
 finish_adoption() {
   if [[ -s "$next_incarnation_file" ]]; then
     if [[ "$(read_line "$next_incarnation_file")" == "$(read_line "$data_incarnation_file")" ]]; then
       durable_rename "$next_incarnation_file" "$incarnation_file"
     else
-      durable_remove "$next_incarnation_file" # of an attempt whose data never became whole
+      durable_remove "$next_incarnation_file" # left by an unfinished attempt
     fi
   fi
   if [[ -e "$request_file" ]]; then
@@ -119,7 +121,7 @@ finish_adoption() {
   fi
 }
 
-# begin_new_data: a clean place for new data, its next id in the Raft directory first; sets new_id.
+# begin_new_data: records the next incarnation in the Raft directory, then clears main.new. Sets new_id.
 begin_new_data() {
   make_private_directory "$version_dir" "$raft_dir"
   new_id="$(new_incarnation)"
@@ -129,7 +131,7 @@ begin_new_data() {
 
 readonly wrong_version='PG_VERSION does not say 17'
 
-# data_damage: what of this server's own data can be seen to be damaged before a start; nothing when all looks well.
+# data_damage: prints the damage that can be detected without starting PostgreSQL, if any.
 data_damage() {
   local control
   [[ "$(read_line "$data_dir/PG_VERSION")" == 17 ]] || {
@@ -147,14 +149,14 @@ data_damage() {
   fi
 }
 
-# newest_commits_damage <what pg_controldata says>: recovery would take a missing file of pg_xact for one without a commit. Only the newest:
-# older ones may be gone by what is replayed.
+# newest_commits_damage <output of pg_controldata>: recovery would treat a missing pg_xact file as one without commits.
+# Only the newest file is checked, because replay may have removed older ones.
 newest_commits_damage() {
   local newest segment path later size=0
   [[ "$1" =~ NextXID:\ *[0-9]+:([0-9]+) ]] || return 0
   newest=$((BASH_REMATCH[1] - 1))
   ((newest >= 3)) || return 0
-  printf -v segment '%04X' $((newest >> 20)) # 2 bits each, 8 kB a page, 32 pages a file
+  printf -v segment '%04X' $((newest >> 20)) # 2 bits per transaction, 8 kB per page, 32 pages per file
   path="$data_dir/pg_xact/$segment"
   for later in "$data_dir/pg_xact/"[0-9A-F]*; do
     [[ ! -f "$later" || ! "${later##*/}" > "$segment" ]] || return 0

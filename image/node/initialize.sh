@@ -1,12 +1,12 @@
 # shellcheck shell=bash
 #
-# The cluster's first data: asked for once, on one server of a cluster that has no data anywhere.
+# Creates the cluster's first data. The bootstrap requests this once, on one server, when no server has data.
 
 command_initialize() {
   request initialize
 }
 
-# request <what>: what the loop shall do when it has no data; the same again is no error.
+# request <what>: records how the main loop is to get data. Repeating a request is not an error.
 request() {
   local wanted="$1" present reason
   is_configured || fail "this node has no secrets yet; run pgraft-node configure first"
@@ -26,12 +26,12 @@ request() {
   durable_write "$request_file" "$wanted"$'\n'
 }
 
-# initialize_data: a step of the loop. Fsyncs once, at the end: until the rename the data is nothing.
+# initialize_data: a step of the main loop. One fsync at the end is enough: the data is not used before the rename.
 initialize_data() {
   local new_id
   begin_new_data
   if [[ -d "$restored_dir" ]]; then
-    new_data_dir="$restored_dir" # until the last rename: whoever begins again finds it
+    new_data_dir="$restored_dir" # stays there until the last rename, so that a retry finds it
     set_new_passwords
   else
     make_first_data
@@ -51,20 +51,21 @@ make_first_data() {
     fail "making the extension pgraft and the rights of pgraft_replication failed in database postgres; see the log"
 }
 
-# single_user <database>: run statements from standard input, one a line, without a server; the first error ends it.
-# A failed statement is never logged: it may hold a password.
+# single_user <database>: runs statements from standard input, one per line, in single-user mode. Stops at the first
+# error. A failed statement is never logged, because it may contain a password.
 single_user() {
   postgres --single -F -D "$new_data_dir" -c exit_on_error=on -c log_min_error_statement=panic -c log_checkpoints=off \
     -c jit=off "$1" >/dev/null
 }
 
-# The database app is a copy of template1 with the extension, what users create is one without. In pg_catalog it is found whatever search_path is,
-# and stays when somebody drops schema public.
+# The database app is copied from template1 while that has the extension; databases that users create do not get it. In
+# pg_catalog, the extension is found with any search_path and survives DROP SCHEMA public.
 #
-# Whoever asks for another locale takes template0, and means one of the operating system unless he says otherwise, as dumps of older versions do.
+# template0 gets the libc provider: a CREATE DATABASE that names a locale but no provider, as dumps of older versions
+# do, means a locale of the operating system.
 #
-# The servers' own secret is random, so that more rounds protect nothing: they would only cost each stream a hundredth of a second before it
-# begins, on the way of every failover.
+# The replication password is random, so more SCRAM iterations add no protection. They would delay each new stream, and
+# so every failover, by 10 ms.
 first_statements() {
   local replication_password application_password
   replication_password="$(read_line "${secret_files[replication_password]}")"
@@ -81,7 +82,7 @@ first_statements() {
     'DROP EXTENSION pgraft'
 }
 
-# postgres_statements: what the servers need of each other there, without its comments, and in one line.
+# postgres_statements: sets up the servers' access to each other. single_user needs it as one line without comments.
 postgres_statements() {
   if [[ ",${PGRAFT_PRELOAD_LIBRARIES:-}," == *,pg_stat_statements,* ]]; then
     printf '%s;\n' 'CREATE EXTENSION pg_stat_statements' # dashboards look for it there
@@ -95,10 +96,9 @@ sql_literal() {
   printf "'%s'" "${1//$apostrophe/$apostrophe$apostrophe}"
 }
 
-# Segments of WAL: files of one size, which the data directory has from initdb. Small ones make a failover short: each promotion copies
-# the segment of its fork, and each standby makes a new one, before the first commit (docs/performance.md).
-
-# new_segment_size: in megabytes, of new data. Who archives WAL pays for each file of it, and gets PostgreSQL's own size (decision 0020).
+# new_segment_size: prints the WAL segment size for new data, in MB. Small segments shorten a failover: before the first
+# commit, the promotion copies a segment and each standby creates one (docs/performance.md). A user's own archiving has
+# a cost per file, so it gets PostgreSQL's default (decision 0020).
 new_segment_size() {
   if [[ "${PGRAFT_POSTGRES_SETTINGS:-}" =~ (^|$'\n')archive_mode\ =\ \'(on|always)\' ]]; then
     printf '16'

@@ -1,11 +1,12 @@
 # shellcheck shell=bash
 #
-# Where no majority is left to remove a lost server (safety.md R4), somebody has to say which data is to go on: `recover` on that
-# server, `forget` on all others, which then wait to be added to the new group. `npm run recover` asks for both.
+# When no majority is left to remove a lost server (safety.md R4), an operator must choose the data that survives. `npm
+# run recover` runs `recover` on that server and `forget` on all others, which then wait to be added to the new group.
 
 readonly told_to_forget='it was told to leave its Raft group, for one that was formed anew'
 
-# command_recover [term] [incomplete]: the new group begins above that term. The word says that nobody has whole data.
+# command_recover [term] [incomplete]: the new group starts above that term. `incomplete` confirms that no server has
+# complete data.
 command_recover() {
   local term="${1:-0}" word="${2:-}"
   [[ "$term" =~ ^[0-9]{1,18}$ ]] || fail "'$term' is no term; give a number, or nothing"
@@ -33,7 +34,8 @@ expect_usable_data() {
   ! rejoin_working || fail "the data here is half rewound or cloned; recover from another server"
 }
 
-# expect_no_majority: the only voter is one all by itself, also when it never becomes the primary; then nothing else helps.
+# expect_no_majority: a sole voter is always a majority. It is exempt if it cannot become the primary, because nothing
+# else helps then.
 expect_no_majority() {
   local stuck="state = 'leader' AND NOT writable AND (SELECT count(*) FROM pgraft_get_nodes() WHERE voter) = 1"
   postgresql_runs || return 0
@@ -45,7 +47,7 @@ ask_last_resort() {
   ask_loop "$last_resort_file" "$1"
 }
 
-# ask_loop <file> <what>: the loop does it, when PostgreSQL is down.
+# ask_loop <file> <what>: records a request and stops PostgreSQL, so that the main loop handles it.
 ask_loop() {
   local pid
   make_private_directory "$cluster_dir"
@@ -56,7 +58,7 @@ ask_loop() {
   fi
 }
 
-# answer_last_resort: the loop's turn. Again from its beginning after a crash.
+# answer_last_resort: called by the main loop. Starts over after a crash.
 answer_last_resort() {
   local what term
   read -r what term <"$last_resort_file" || true
@@ -64,7 +66,7 @@ answer_last_resort() {
     recover)
       expect_highest "$term"
       renew_state "it goes on alone, as a new group, because it was told to"
-      durable_remove "$rejoin_file" # nobody else is left to complete it from, and a witness is never promoted
+      durable_remove "$rejoin_file" # no server is left to complete the data, and an incomplete standby is never promoted
       ;;
     forget) forget_all ;;
     *) note "$last_resort_file says '$what', which is neither recover nor forget: it is removed" ;;
@@ -72,7 +74,8 @@ answer_last_resort() {
   durable_remove "$last_resort_file"
 }
 
-# expect_highest <term>: above every term that was, also of an attempt that ended half way, the new group's begin.
+# expect_highest <term>: records the highest known term, counting that of an interrupted recover. The new group starts
+# above it.
 expect_highest() {
   local term="$1" own earlier
   own="$(highest_term)"
@@ -83,7 +86,7 @@ expect_highest() {
   durable_write "$recover_file" "term=$((${earlier:-0} > term ? ${earlier:-0} : term))"$'\n'
 }
 
-# forget_all: what is no usable data is cloned anew by itself.
+# forget_all: unusable data gets no new incarnation, so the main loop reinitializes it.
 forget_all() {
   if [[ -e "$recover_file" ]]; then
     durable_remove "$recover_file"
@@ -96,8 +99,8 @@ forget_all() {
   fi
 }
 
-# How far the data goes (safety.md R1, R2), read from the disk: for the last resort, where no majority is left that could compare, and
-# nothing streams any more.
+# command_position: reads the data's position from disk (safety.md R1, R2). Without a majority, nothing streams and the
+# servers cannot compare their positions themselves.
 command_position() {
   local kind=whole
   find_loss
@@ -111,7 +114,7 @@ command_position() {
   pgraft-data position "$data_dir" "$raft_dir" "$kind"
 }
 
-# highest_term: of the promotion history and of the Raft state, so far as they are here.
+# highest_term: the highest term in the promotion history and the Raft state, either of which may be missing.
 highest_term() {
   pgraft-data term "$data_dir" "$raft_dir"
 }

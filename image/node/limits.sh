@@ -1,10 +1,11 @@
 # shellcheck shell=bash
 #
-# Settings of which a server in recovery must have at least the primary's value (R20). Every start is one in recovery, so a lowered value
-# would end them all. It takes effect where the primary says so in its WAL: a server starts with what its data asks for, until that is
-# less. The primary itself takes the lowered value at a start that it was told of: without queries in recovery, nothing asks for more.
+# Limits that a server in recovery must set at least as high as the primary (R20). Every start is in recovery, so a
+# lowered value would keep all servers from starting. A server therefore starts with the value that its data requires,
+# until the primary's WAL lowers that. The primary itself takes the lower value at the start after `pgraft-node lower`:
+# with hot_standby off, PostgreSQL skips the check.
 
-# The names in postgresql.conf, PostgreSQL's defaults, and how pg_controldata calls them.
+# The names in postgresql.conf, PostgreSQL's defaults, and the labels in pg_controldata.
 readonly limit_names=(max_connections max_worker_processes max_prepared_transactions max_locks_per_transaction)
 declare -rA limit_defaults=(
   [max_connections]=100 [max_worker_processes]=8 [max_prepared_transactions]=0 [max_locks_per_transaction]=64
@@ -17,12 +18,13 @@ declare -rA limit_labels=(
 
 lowering=0 # whether this start is the one that takes lowered values
 
-# command_lower: the next start takes lowered values, whatever the data asks for. For the server that is promoted again.
+# command_lower: the next start uses lowered values, whatever the data requires. Meant for the server that will be
+# promoted again.
 command_lower() {
   durable_write "$lower_file" "asked for $(date -u +%FT%TZ)"$'\n'
 }
 
-# take_lower_request: once, whatever comes of it: the start after it is as every other.
+# take_lower_request: the request applies to one start only, even if that start fails.
 take_lower_request() {
   lowering=0
   if [[ -e "$lower_file" ]]; then
@@ -32,7 +34,7 @@ take_lower_request() {
   fi
 }
 
-# limit_settings: lines for those of which the data asks for more than is configured.
+# limit_settings: prints a setting for each limit where the data requires more than is configured.
 limit_settings() {
   ((!lowering)) || return 0
   local control name asked configured
@@ -47,8 +49,8 @@ limit_settings() {
   done
 }
 
-# set_configured_limit <variable> <name>: as the cluster settings have it, the last line of a name counts; else PostgreSQL's default. What is no
-# number is PostgreSQL's to refuse.
+# set_configured_limit <variable> <name>: takes the last value in the cluster settings, or else PostgreSQL's default. A
+# value that is not a number gives unparsed_limit, and is left for PostgreSQL to reject.
 set_configured_limit() {
   local line found='' other=''
   while IFS= read -r line; do

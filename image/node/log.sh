@@ -1,9 +1,9 @@
 # shellcheck shell=bash
 #
-# What is said, and where: errors and progress to standard error, which the entry point sends on to the log.
+# Errors, progress and the log file. Messages go to standard error, which the entry point copies to the log.
 
-# fail '<cause>; <fix>': say why, and end this process with status 1.
-# A step of the entry point also leaves the sentence where the loop finds it, for `state`.
+# fail '<cause>; <fix>': prints the error and exits with status 1. In a step, it also saves the message so that the main
+# loop can show it in `state`.
 fail() {
   printf 'pgraft-node: %s\n' "$1" >&2
   if [[ -n "${step_failure_file:-}" ]]; then
@@ -12,12 +12,13 @@ fail() {
   exit 1
 }
 
-# note '<sentence>': progress, in the entry point's log.
+# note '<sentence>': logs progress.
 note() {
   printf '%(%F %T %Z)T pgraft-node: %s\n' -1 "$1" >&2
 }
 
-# set_phase <phase> [message] [reason]: what `state` shows. Programs go by the reason, one word (docs/interfaces.md), and people by the message.
+# set_phase <phase> [message] [reason]: records what `state` shows. The reason is one word for programs
+# (docs/interfaces.md); the message is for people.
 set_phase() {
   local phase="$1" message="${2:-}" reason="${3:-}"
   printf '%s\n%s\n%s\n' "$phase" "${message//$'\n'/ }" "$reason" >"$phase_file.new"
@@ -29,10 +30,11 @@ one_line() {
   printf '%s' "${1//$'\n'/ }"
 }
 
-# The log goes to the container's output and to a file. The file is kept below a bound by starting it again.
+# The log file is rotated at this size.
 readonly log_limit_bytes=$((64 * 1024 * 1024))
 
-# log_pump: copies standard input to both, until its last writer has gone; signals for the entry point do not end it.
+# log_pump: copies standard input to the container's output and the log file until the last writer exits. It ignores the
+# signals meant for the entry point.
 log_pump() {
   trap '' TERM INT HUP
   bound_log
@@ -50,7 +52,7 @@ keep_log_bounded() {
   done
 }
 
-# bound_log: tee appends, so the file can be cut under it; one older file is kept.
+# bound_log: keeps one older file. Truncating is safe because tee appends.
 bound_log() {
   local size=0
   if [[ -f "$log_file" ]]; then

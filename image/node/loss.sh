@@ -1,10 +1,10 @@
 # shellcheck shell=bash
 #
-# What is lost, and what becomes of it (safety.md R4). Nothing is guessed: in each case this server is no member any more under the
-# incarnation that it had. It gets a new one and waits; a leader with a majority removes the old one and adds it anew.
+# Detects lost data or Raft state (safety.md R4). Either loss ends the membership of the old incarnation. The server
+# gets a new one and waits for a leader with a majority to remove it and add it again. There are two remedies:
 #
-#   renew  the data is whole, its Raft state is lost or belongs to other data
-#   clone  there is no data here that may be started
+#   renew  the data is intact, but its Raft state is lost or belongs to other data
+#   clone  there is no data that may be started (reinit.sh)
 
 # find_loss: sets `loss` (renew, clone, or nothing) and `loss_reason`.
 find_loss() {
@@ -53,7 +53,8 @@ find_loss_beside_data() {
   fi
 }
 
-# lost_raft_state: why what is beside whole data is not its Raft state; nothing when it is, or none was made yet.
+# lost_raft_state: prints why intact data has no matching Raft state. Prints nothing if it has, or if none was created
+# yet.
 lost_raft_state() {
   if [[ ! -s "$incarnation_file" && ! -s "$next_incarnation_file" ]]; then
     printf 'its Raft state is lost (no %s)' "$incarnation_file"
@@ -65,7 +66,8 @@ lost_raft_state() {
   fi
 }
 
-# lost_log: by the files, or by the consensus worker's word. `formed` says that there was one; without it this server waits to be added.
+# lost_log: prints why the Raft log is lost, going by the files or the consensus worker's report. `formed` proves that a
+# log existed; without it, the server is waiting to be added.
 lost_log() {
   if [[ -e "$lost_file" ]]; then
     printf 'its Raft state is lost: %s' "$(read_line "$lost_file")"
@@ -77,8 +79,8 @@ lost_log() {
   fi
 }
 
-# Data whose Raft state is lost: a new incarnation on both sides, and PostgreSQL is started to wait for being added. Where it is not
-# complete yet, that stays known: the last resort prefers whole data, and nobody is promoted with it (R3).
+# renew_state <why>: gives data whose Raft state is lost a new incarnation. PostgreSQL then starts and waits to be
+# added. Incomplete data stays marked as such: it is never promoted, and the last resort prefers complete data (R3).
 renew_state() {
   local why="$1"
   note "begins anew as a server that waits to be added: $why"
@@ -90,7 +92,8 @@ renew_state() {
   finish_adoption
 }
 
-# forget_raft_state <why>: the incarnation first: a crash from there on finds Raft state that is lost. It never forms a group again.
+# forget_raft_state <why>: removes the incarnation first, so that the Raft state counts as lost after a crash. The
+# server never forms a group again.
 forget_raft_state() {
   stop_voter
   durable_remove "$incarnation_file"
@@ -108,7 +111,7 @@ use_token_up() {
   fi
 }
 
-# forget_renewal: once it has been added, nobody asks why it once had to be.
+# forget_renewal: the reason for a renewal is obsolete once the server has been added.
 forget_renewal() {
   if [[ -e "$renewed_file" && -e "$formed_file" ]]; then
     durable_remove "$renewed_file"

@@ -1,10 +1,10 @@
 # shellcheck shell=bash
 #
-# Settings that belong to the cluster, by the list that the extension installs. What somebody has set all the same does no harm.
+# Protects the settings that the cluster owns from being overridden. The extension installs their list.
 
 declare -A owned_settings=()
 
-# load_owned_settings: once; the first word of each line is a name.
+# load_owned_settings: reads the list once. The first word of each line is a name.
 load_owned_settings() {
   local name
   ((${#owned_settings[@]} == 0)) || return 0
@@ -13,13 +13,13 @@ load_owned_settings() {
   done <"$owned_settings_file"
 }
 
-# is_owned <name>: in small letters.
+# is_owned <name>: the name must be in lower case.
 is_owned() {
   [[ "$1" == recovery_target* || "$1" == pgraft.* || -n "$1" && -n "${owned_settings[$1]:-}" ]]
 }
 
-# discard_overrides: postgresql.auto.conf would win over what the cluster sets. ALTER SYSTEM refuses such settings; an older version, pg_basebackup -R
-# or somebody's editor has left them.
+# discard_overrides: removes owned settings from postgresql.auto.conf, where they would override the cluster's. ALTER
+# SYSTEM refuses them, but an older version, pg_basebackup -R or a manual edit may have left some.
 discard_overrides() {
   local file="$data_dir/postgresql.auto.conf" line name kept='' removed=()
   [[ -f "$file" ]] || return 0
@@ -40,8 +40,8 @@ discard_overrides() {
   durable_write "$file" "$kept"
 }
 
-# set_owned_options: owned_options becomes what postgresql.conf says of them, as arguments of postgres: no file that is edited while the server runs
-# wins over these.
+# set_owned_options: fills owned_options with the owned settings of postgresql.conf, as arguments for postgres. Editing
+# a file while the server runs cannot override those.
 set_owned_options() {
   local line name value
   load_owned_settings

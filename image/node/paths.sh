@@ -1,18 +1,18 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034  # used by the other parts
 #
-# Where everything is. The volume holds what must survive the container; the configuration is made anew at every start, outside
-# of the volume, so that a clone never copies it.
+# Paths. The volume holds everything that must survive the container. The configuration is generated at every start
+# outside the volume, so that a clone never copies it.
 
 node_root="${PGRAFT_ROOT:-}"
 
 volume_dir="$node_root/var/lib/postgresql"
 version_dir="$volume_dir/17"
 data_dir="$version_dir/main"
-new_data_dir="$version_dir/main.new" # being made; never started
+new_data_dir="$version_dir/main.new" # under construction; never started
 restored_dir="$version_dir/main.restored" # from a backup, for initialize
-old_data_dir="$version_dir/main.old" # what a clone replaces; there only while it does
-kept_wal_dir="$version_dir/main.wal" # this server's own, while it is rewound
+old_data_dir="$version_dir/main.old" # exists only while a clone replaces it
+kept_wal_dir="$version_dir/main.wal" # this server's own WAL during a rewind
 raft_dir="$volume_dir/pgraft"
 cluster_dir="$volume_dir/cluster"
 
@@ -46,9 +46,9 @@ configuration_dir="$node_root/etc/postgresql/17/main"
 socket_dir="$node_root/var/run/postgresql"
 phase_file="$socket_dir/pgraft-node.phase"
 failure_file="$socket_dir/pgraft-node.failure"
-copy_output_file="$socket_dir/pgraft-node.copy" # of a pg_basebackup that runs, or failed
-backups_file="$socket_dir/pgraft-node.backups"       # what pgBackRest said last
-backup_failure_file="$socket_dir/pgraft-node.backup" # why the last backup failed; gone with the next one that did not
+copy_output_file="$socket_dir/pgraft-node.copy" # output of a running or failed pg_basebackup
+backups_file="$socket_dir/pgraft-node.backups"       # cached output of pgbackrest info
+backup_failure_file="$socket_dir/pgraft-node.backup" # why the last backup failed; removed after a success
 restore_dir="$socket_dir/restore"
 search_file="$socket_dir/pgraft-node.search"    # why the last search found no primary (primary.sh)
 extension_dir="$node_root/usr/share/postgresql/17/extension"

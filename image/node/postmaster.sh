@@ -1,12 +1,12 @@
 # shellcheck shell=bash
 #
-# PostgreSQL as a child in the background, so that the entry point hears signals meanwhile.
+# Starts, stops and queries the local PostgreSQL. It runs in the background, so that the entry point's traps still run.
 
 postmaster_pid=''
-stop_checkpoint_ms=5000 # then it is stopped without
-hand_over_ms=2000       # likewise
-fast_stop_ms=20000      # then it is stopped at once
-stop_signal=INT         # fast
+stop_checkpoint_ms=5000 # timeout of the checkpoint before a stop
+hand_over_ms=2000       # timeout of the leadership transfer before a stop
+fast_stop_ms=20000      # after this, a fast shutdown becomes an immediate one
+stop_signal=INT         # fast shutdown
 
 start_postmaster() {
   local hot_standby=on owned_options
@@ -21,7 +21,7 @@ start_postmaster() {
   unlock_data
 }
 
-# request_stop: the trap of SIGTERM. It signals PostgreSQL itself: the loop may be just about to wait for it.
+# request_stop: the SIGTERM trap. It signals PostgreSQL itself, because the main loop may be just about to wait for it.
 request_stop() {
   stopping=1
   if [[ -n "$postmaster_pid" ]]; then
@@ -32,10 +32,11 @@ request_stop() {
   fi
 }
 
-# leave: a primary hands over, so that nobody waits for the others to find out, and it has nothing to rewind when it comes back: what
-# it would write while it shuts down is nobody else's. Deposed, it stops by itself, once its sessions know.
+# step_down: a primary transfers leadership before it stops. Clients then need not wait for failure detection. It also
+# avoids a rewind, because no other server would have the WAL of a primary's shutdown. A deposed primary stops by itself
+# once its sessions are notified.
 leave() {
-  say_before_stop "$stop_checkpoint_ms" CHECKPOINT || # where it begins to recover when it comes back
+  say_before_stop "$stop_checkpoint_ms" CHECKPOINT || # recovery begins here at the next start
     note "no checkpoint before the stop: the way back may take longer"
   if say_before_stop "$hand_over_ms" "$hand_over_query"; then
     stop_signal=QUIT
@@ -43,35 +44,35 @@ leave() {
   fi
 }
 
-# A standby has nothing to hand over; while failover is paused, this server stays the only one that may be promoted (R18).
+# Only a primary transfers leadership. While failover is paused, no other server may be promoted (R18).
 readonly hand_over_query="SELECT pgraft_transfer_leadership() FROM pgraft_get_cluster_status() \
 WHERE role = 'primary' AND failover_enabled AND num_nodes > 1"
 
-# say_before_stop <milliseconds> <statement>: false when it fails, takes longer, or has no row.
+# say_before_stop <milliseconds> <statement>: false if the statement fails, times out or returns no row.
 say_before_stop() {
   local output
   output="$(PGOPTIONS="$superuser_options -c statement_timeout=$1" timeout $(($1 / 1000 + 1)) psql -X -A -t --no-password --host "$socket_dir" \
     --dbname postgres --command "$2" </dev/null {volume_lock}<&-)" && [[ -n "$output" ]]
 }
 
-# await_postmaster: until it has ended, or the entry point was told to stop; its status goes to child_status.
+# await_postmaster: waits until it exits or a stop is requested. Sets child_status.
 await_postmaster() {
   while ((!stopping)) && is_alive "$postmaster_pid"; do
     wait "$postmaster_pid" 2>/dev/null || true # without bash's own line about a killed child
   done
   if ((!stopping)); then
     child_status=0
-    wait "$postmaster_pid" 2>/dev/null || child_status=$? # also of one that had ended before this was called
+    wait "$postmaster_pid" 2>/dev/null || child_status=$? # also works if it exited before this call
     postmaster_pid=''
   fi
 }
 
-# stop_postmaster: fast; immediate when that takes too long.
+# stop_postmaster: a fast shutdown, then an immediate one if that takes too long.
 stop_postmaster() {
   clock
   local until=$((now + fast_stop_ms))
   while ((now < until)); do
-    kill "-$stop_signal" "$postmaster_pid" 2>/dev/null || true # again and again: it is deaf at the very start
+    kill "-$stop_signal" "$postmaster_pid" 2>/dev/null || true # repeated, because it misses signals early in its start
     wait_gone "$postmaster_pid" 500 && break
     clock
   done
@@ -83,7 +84,8 @@ stop_postmaster() {
   wait "$postmaster_pid" 2>/dev/null || true
 }
 
-# last_complaint: the last fatal message of the last run that was not of a session alone; a bad setting is named in the line before it.
+# last_complaint: prints the last fatal message of the last run, ignoring those that only ended a session. For a bad
+# setting, it includes the line before, which names it.
 last_complaint() {
   local line before='' complaint=''
   while read -r line; do
@@ -97,13 +99,13 @@ last_complaint() {
   printf '%s' "$complaint"
 }
 
-# PGOPTIONS of our own sessions: what they need of PostgreSQL, whatever is set for everybody, for the role or for the database, all of which these
-# win over. Schema public is where clusters of older versions have the extension; others have it in pg_catalog.
+# PGOPTIONS for our own sessions. They override anything set for the server, the role or the database. Clusters of older
+# versions have the extension in schema public; newer ones have it in pg_catalog.
 readonly session_options='-c search_path=public -c role=none -c default_transaction_read_only=off
   -c default_transaction_isolation=read\ committed -c default_transaction_deferrable=off -c transaction_timeout=0 -c lock_timeout=0
   -c idle_session_timeout=0 -c idle_in_transaction_session_timeout=0 -c client_min_messages=warning'
 
-# What only a superuser may say: a library that cannot be loaded, or a trigger on logins, would keep the session out.
+# Superuser-only options. A library that fails to load, or a login trigger, would lock the session out.
 readonly superuser_options="$session_options -c session_preload_libraries= -c local_preload_libraries= -c event_triggers=off"
 
 # local_query <statement> [options of psql]
@@ -114,7 +116,7 @@ local_query() {
     --host "$socket_dir" --username postgres --dbname postgres "$@" <<<"$statement;"
 }
 
-# ask_own <statement>: of PostgreSQL here; nothing when it does not answer.
+# ask_own <statement>: queries the local PostgreSQL. Prints nothing on an error or a timeout.
 ask_own() {
   PGCONNECT_TIMEOUT=2 PGOPTIONS="$superuser_options -c statement_timeout=2000" timeout 5 \
     psql -X -A -t -q --host "$socket_dir" --username postgres --dbname postgres --command "$1" 2>/dev/null </dev/null || true

@@ -1,13 +1,13 @@
 # shellcheck shell=bash
 #
-# Before every start of PostgreSQL: it starts in recovery (S1), streams from nobody (R5), and nobody confirms its commits (R11)
-# until the role worker says otherwise.
+# Runs before every start of PostgreSQL. The server starts in recovery (S1), has no primary to stream from (R5), and has
+# no standby that could confirm a commit (R11), until the role worker changes that.
 
 prepare() {
   finish_adoption
   forget_renewal
   keep_system_identifier
-  remove_directory "$new_data_dir" # of a clone that came to nothing
+  remove_directory "$new_data_dir" # left by an abandoned clone
   remove_directory "$old_data_dir"
   remove_directory "$kept_wal_dir"
   make_private_directory "$raft_dir"
@@ -22,7 +22,7 @@ prepare() {
   write_configuration
 }
 
-# keep_system_identifier: from the first start on, other data is refused (refusal).
+# keep_system_identifier: records it at the first start, so that `refusal` can recognize foreign data.
 keep_system_identifier() {
   local identifier
   if [[ ! -s "$system_identifier_file" ]]; then
@@ -34,8 +34,8 @@ keep_system_identifier() {
   fi
 }
 
-# lock_data: every process of a postmaster that we start inherits this lock, so whoever gets it knows that none is left: in this
-# container or another, whatever their process ids. It is ours until the postmaster has it.
+# lock_data: every PostgreSQL process inherits this lock. Getting it proves that none is left in any container, whatever
+# its process id. The entry point holds it until the postmaster has inherited it.
 lock_data() {
   clock
   local until=$((now + 30000))
@@ -50,8 +50,8 @@ lock_data() {
   done
 }
 
-# end_orphans: the processes of a postmaster that was killed. They notice it when they wait for something, and one that computes does not for long;
-# whatever they do counts no more.
+# end_orphans: kills the children of a killed postmaster. They notice its death only when they wait, so a busy one may
+# run for long. Their work no longer counts.
 end_orphans() {
   local process name file
   for process in /proc/[0-9]*; do
@@ -88,7 +88,8 @@ start_in_recovery() {
   fi
 }
 
-# Without a primary, PostgreSQL writes a line to the log at every retry; a reload wakes it at once whatever the interval is.
+# Without a primary, PostgreSQL logs a line at every retry, hence the long interval. A reload still wakes it
+# immediately.
 initial_role_conf() {
   printf '%s\n' \
     '# Written by the role worker; reset by pgraft-node before every start.' \

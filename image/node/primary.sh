@@ -1,11 +1,11 @@
 # shellcheck shell=bash
 #
-# The confirmed primary (R7): a member that holds the lease of the newest term, under a committed promotion of its own in that very
-# term. Accepting connections outside of recovery is no proof: a paused or cut-off primary does so, too.
+# Finds the confirmed primary (R7): the member that holds the lease of the newest term and whose promotion in that term
+# is committed. Accepting connections outside recovery proves nothing, because a paused or partitioned primary does too.
 
 readonly is_confirmed="s.role = 'primary' AND s.writable AND s.promotion_node_id = s.node_id AND s.promotion_term = s.current_term"
 
-# One word for every other server: its role.
+# Any other server returns only its role.
 readonly confirmed_primary="
   SELECT CASE WHEN $is_confirmed
     THEN concat_ws(' ', s.promotion_term, s.node_id, c.system_identifier, pg_current_wal_flush_lsn())
@@ -14,8 +14,9 @@ readonly confirmed_primary="
 
 readonly answer_pattern="^([0-9]+) ([0-9]+) ([0-9]+) ($lsn_pattern) ([^ ]+) ([0-9]+)$"
 
-# find_primary: asks all members at once, 3 s at most; sets primary_term, primary_node, primary_system, primary_flush, primary_host,
-# primary_port. False when none of the wanted term, or of a newer one, answers: why is in $search_file.
+# find_primary: asks all members in parallel, for at most 3 s. Sets primary_term, primary_node, primary_system,
+# primary_flush, primary_host and primary_port. False if no primary of term rejoin[term] or newer answers; $search_file
+# then has the reasons.
 find_primary() {
   local line newest='' obstacles=''
   while IFS= read -r line; do
@@ -42,7 +43,7 @@ find_primary() {
   return 1
 }
 
-# ask_members: a line for each: the answer of a confirmed primary, or `<obstacle> <sentence>`.
+# ask_members: prints a line per member: the answer of a confirmed primary, or `<obstacle> <sentence>`.
 ask_members() {
   local member members=() asking=()
   mapfile -t members < <(other_members | sort -u)
@@ -53,7 +54,8 @@ ask_members() {
   wait "${asking[@]}"
 }
 
-# ask_for_primary <host> <port>: as a client of replication, for which there is room where sessions have used up the connections.
+# ask_for_primary <host> <port>: uses a replication connection, which works even if clients have used up
+# max_connections.
 ask_for_primary() {
   local answer errors="$search_file.$1"
   if ! answer="$(query_member "$1" "$2" "$confirmed_primary" ' replication=database' 2>"$errors")"; then
@@ -70,7 +72,7 @@ ask_for_primary() {
   fi
 }
 
-# obstacle_in <host> <what psql says>: `<obstacle> <sentence>`.
+# obstacle_in <host> <errors of psql>: prints `<obstacle> <sentence>`.
 obstacle_in() {
   local line said='' obstacle
   while IFS= read -r line; do
@@ -97,7 +99,7 @@ obstacle_in() {
   fi
 }
 
-# search_obstacle: why the last search found no primary, where that does not pass by itself: password, permission, refusal or connections.
+# search_obstacle: prints the persistent cause of the last failed search, if it had one.
 search_obstacle() {
   local obstacle
   for obstacle in password permission refusal connections; do
@@ -108,7 +110,7 @@ search_obstacle() {
   done
 }
 
-# search_sentence: what each member said when the last search found no primary, and what to do about it.
+# search_sentence: prints each member's answer in the last failed search, and the remedy.
 search_sentence() {
   local sentences
   [[ -s "$search_file" ]] || return 0
@@ -120,8 +122,8 @@ search_sentence() {
   esac
 }
 
-# other_members: host and port of PostgreSQL of every member but this one, and of the server that the role worker named. Without a list
-# of members, those that the bootstrap named.
+# other_members: prints the PostgreSQL host and port of every other member, and of the server that the role worker
+# named. Falls back to the initial cluster if there is no member list.
 other_members() {
   if [[ "${rejoin[host]}" != - ]]; then
     printf '%s %s\n' "${rejoin[host]}" "${rejoin[port]}"
@@ -133,7 +135,7 @@ other_members() {
   fi
 }
 
-# initial_members: of `<name>=<host>:<Raft port>,...`; PostgreSQL listens on the same port everywhere.
+# initial_members: parses `<name>=<host>:<Raft port>,...`. PostgreSQL has the same port on all servers.
 initial_members() {
   local member
   while IFS= read -r -d, member; do
@@ -167,7 +169,7 @@ query_member() {
     psql -X -A -t -q -F ' ' --no-password --dbname "$(member_connection "$1" "$2") dbname=postgres${4:-}" --command "$3" </dev/null
 }
 
-# member_connection <host> <port>: one that notices within 10 s that the other server is gone.
+# member_connection <host> <port>: prints a connection string that detects a dead server within 10 s.
 member_connection() {
   printf "host='%s' port=%s user=pgraft_replication application_name='%s_clone' connect_timeout=5 " "$1" "$2" "$PGRAFT_NAME"
   printf 'gssencmode=disable keepalives_idle=3 keepalives_interval=2 keepalives_count=3 tcp_user_timeout=10000'

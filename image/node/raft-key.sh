@@ -1,9 +1,9 @@
 # shellcheck shell=bash
 #
-# The keys that the members of the cluster prove to each other: one, or two while the key is changed. The first is the one that this server's
-# challenges are made with; both are accepted (image/pgraft/core/keys.h).
+# The keys with which members authenticate each other: one, or two during a rotation. This server's challenges use the
+# first, and it accepts both (image/pgraft/core/keys.h).
 
-# command_raft_key: a key a line from standard input, in place of those that are here. Told the same again it changes nothing.
+# command_raft_key: replaces the keys with those on standard input, one per line. Idempotent.
 command_raft_key() {
   local -a new_keys=()
   has_whole_secrets || fail "this node has no secrets yet, or damaged ones; run npm start, which hands them over again"
@@ -29,7 +29,7 @@ read_raft_keys() {
   [[ "${keys[0]}" != "${keys[1]:-}" ]] || fail "the same key is given twice; give it once"
 }
 
-# check_step <key> [key]: servers that are told one after the other must understand each other meanwhile.
+# check_step <key> [key]: servers get their keys one at a time, and must still accept each other in between.
 check_step() {
   local present
   present="$(read_line "${secret_files[raft_key]}")"
@@ -38,7 +38,7 @@ check_step() {
   fi
 }
 
-# reload_keys: by whoever is the member now; otherwise the file is read at the next start.
+# reload_keys: signals PostgreSQL or pgraft-voter, whichever runs. Otherwise the next start reads the file.
 reload_keys() {
   local pid
   pid="$(read_line "$data_dir/postmaster.pid")"

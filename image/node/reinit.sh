@@ -1,9 +1,10 @@
 # shellcheck shell=bash
 #
-# A server without data that it may start takes that of the confirmed primary, under a new incarnation, and waits to be added. What is
-# here stays until the copy is whole; without its incarnation it is not started meanwhile, whatever ends this.
+# Reinit: a server whose data is lost or damaged copies that of the confirmed primary, under a new incarnation. It does
+# not vote until it is added again (R4). The old data is kept until the copy is finished. Its incarnation is removed
+# first, so that it is never started after an interruption.
 
-# clone_anew: the loop's turn. A bootstrap that comes along goes first.
+# clone_anew: called by the main loop. A bootstrap request takes precedence.
 clone_anew() {
   note "takes the primary's data, once there is one: $loss_reason"
   while ((!stopping)) && [[ "$loss" == clone && ! -s "$last_resort_file" ]]; do
@@ -23,7 +24,7 @@ waiting_for_primary() {
   printf '%s: waits for a confirmed primary, to copy its data' "$loss_reason"
 }
 
-# clone_anew_step: ends without having done anything when something else is to be done here.
+# clone_anew_step: returns without a change if another request arrives while it waits for a primary.
 clone_anew_step() {
   local term node
   lock_data
@@ -43,12 +44,12 @@ clone_anew_step() {
   exchange_anew
 }
 
-# is_copied_anew: its incarnation is the last that the copy gets.
+# is_copied_anew: the incarnation is the last file written to the copy.
 is_copied_anew() {
   [[ -s "$next_incarnation_file" && "$(read_line "$next_incarnation_file")" == "$(read_line "$new_data_dir/pgraft.incarnation")" ]]
 }
 
-# await_any_primary: false when asked for something else meanwhile.
+# await_any_primary: false if another request arrives first.
 await_any_primary() {
   rejoin=([host]=- [port]=0 [term]=0)
   until find_primary; do
@@ -65,7 +66,7 @@ expect_own_cluster() {
 they are of different clusters; nothing was changed: give this server the volume of its own cluster"
 }
 
-# begin_anew: from here on nothing of what is here is ever started or votes.
+# begin_anew: from here on the old data is never started, and the old Raft state never votes.
 begin_anew() {
   local new_id
   keep_system_identifier
@@ -89,10 +90,7 @@ exchange_anew() {
   note "the data is a new copy, and waits to be added to the cluster"
 }
 
-# Data that is damaged: `copy-anew` asks for that of the primary in its place. The server then begins anew, as one whose data is lost
-# (clone-anew.sh): what is here stays until the copy is whole, and it votes for nobody until it was added again (R4).
-
-# command_copy_anew: refused where that would cost more than the damage.
+# command_copy_anew: asks the main loop for a reinit, unless that would do more harm than the damaged data.
 command_reinit() {
   local foreign
   has_whole_secrets || fail "this node has no secrets, or damaged ones; run npm start, which hands them over again"
@@ -114,7 +112,8 @@ readonly voters_without_this="
   SELECT count(*) FILTER (WHERE node_id <> ${PGRAFT_NODE_ID:-0} AND state IN ('leader', 'follower')), count(*)
   FROM pgraft_get_nodes() WHERE voter"
 
-# expect_others_suffice: by the word of a confirmed primary, who also is the one to copy from. While this server is added anew only they vote.
+# expect_others_suffice: asks the confirmed primary whether the other voters form a majority. Only they can add this
+# server again.
 expect_others_suffice() {
   local -A rejoin=([host]=- [port]=0 [term]=0)
   local answer others voters
@@ -128,7 +127,7 @@ expect_others_suffice() {
 bring the others back first, or see npm run recover"
 }
 
-# wanted_anew: somebody asked for it, and it was not begun.
+# wanted_anew: true from the request until the reinit begins.
 wanted_anew() {
   [[ -e "$copy_anew_file" ]]
 }

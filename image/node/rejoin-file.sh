@@ -1,8 +1,8 @@
 # shellcheck shell=bash
 #
-# pgraft/rejoin: the role worker asks for data that fits the primary's, and is told there how far that went (docs/interfaces.md). pgraft-data
-# reads and writes it. `end` and the `link` lines are the position that this server had before its data was touched (R3): they are carried
-# through as they came.
+# The file pgraft/rejoin holds the role worker's request for a rewind or clone, and its progress (docs/interfaces.md).
+# pgraft-data reads and writes it. `end` and the `link` lines are the last known position, from before the data was
+# touched (R3). They are never changed here.
 
 declare -A rejoin=()
 rejoin_links=()
@@ -10,8 +10,8 @@ rejoin_links=()
 # a regular expression, without spaces
 readonly lsn_pattern='[0-9A-Fa-f]{1,8}/[0-9A-Fa-f]{1,8}'
 
-# read_rejoin: fills rejoin, by key, and rejoin_links. `state` is none without the file. False when it cannot be understood: `state` is damaged
-# then, and `problem` says why.
+# read_rejoin: fills rejoin and rejoin_history. `state` is none if the file is missing. False if it cannot be parsed:
+# `state` is then damaged, and `problem` says why.
 read_rejoin() {
   local key value text='state none'
   rejoin=()
@@ -48,12 +48,13 @@ rejoin_working() {
   read_rejoin && [[ "${rejoin[state]}" == working ]]
 }
 
-# rejoin_incomplete: the data may be started, and is not yet as far as the primary's was when it was taken (R3).
+# rejoin_incomplete: the data may be started, but has not reached the position that the primary had at the rejoin (R3).
 rejoin_incomplete() {
   read_rejoin && [[ "${rejoin[state]}" == 'done' || "${rejoin[data]:-}" == incomplete ]]
 }
 
-# drop_rejoin_request: the data was not touched. What an earlier rejoin has left incomplete keeps its last known position (R3).
+# drop_rejoin_request: only for untouched data. Data that an earlier rejoin left incomplete keeps its last known
+# position (R3).
 drop_rejoin_request() {
   if rejoin_incomplete; then
     set_rejoin state 'done'
@@ -62,7 +63,7 @@ drop_rejoin_request() {
   fi
 }
 
-# lsn_number <X/X>: to compare with.
+# lsn_number <X/X>: prints the LSN as an integer.
 lsn_number() {
   printf '%s' $(((16#${1%/*} << 32) + 16#${1#*/}))
 }

@@ -1,17 +1,18 @@
 # shellcheck shell=bash
 #
-# Rejoin (S7, safety.md R3, R7, R19): this server's history has forked from the primary's, or is too far behind. Its data is
-# rewound or cloned from the confirmed primary, and never started in between: `state` in pgraft/rejoin says how far it is.
+# Rejoin (S7, safety.md R3, R7, R19): this server has diverged from the primary, or is too far behind. Its data is
+# rewound or cloned from the confirmed primary, and never started in between. Unlike a reinit, a rejoin keeps the Raft
+# membership. `state` in pgraft/rejoin tracks the progress:
 #
-#   requested  the data is whole; when no primary answers, the request goes and the server runs on with what it has
-#   working    the data may be half rewound, or is being exchanged; nothing else than finishing it is possible
-#   done       whole again; the role worker removes the file once the data is complete
+#   requested  the data is intact; if no primary answers, the request is dropped and the server starts with it
+#   working    the data may be half rewound, or is being exchanged; the rejoin must be finished
+#   done       the data is intact again; the role worker removes the file once the data is complete
 
-primary_search_ms=10000  # then a server whose data is whole runs on with it
-successor_search_ms=2000 # likewise, once the wanted primary has lost its term: nobody may be there to follow it but this server
+primary_search_ms=10000  # after this, a server with intact data starts with it
+successor_search_ms=2000 # the same once the wanted primary has lost its term: this server may be the only candidate
 readonly status_foreign=3
 
-# rejoin_cluster: the loop's turn.
+# rejoin_cluster: called by the main loop.
 rejoin_cluster() {
   while ((!stopping)) && rejoin_pending && [[ ! -s "$last_resort_file" ]]; do
     set_phase rejoining "begins to $(rejoin_intent)"
@@ -32,7 +33,7 @@ rejoin_cluster() {
   fi
 }
 
-# rejoin_intent: what the role worker wants, for the message.
+# rejoin_intent: describes the role worker's request.
 rejoin_intent() {
   read_rejoin
   if [[ "${rejoin[how]}" == rewind ]]; then
@@ -42,7 +43,7 @@ rejoin_intent() {
   fi
 }
 
-# rejoin_step: in a child of the loop, so that SIGTERM ends it at any point.
+# rejoin_step: runs in a child of the main loop, so that SIGTERM can end it at any point.
 rejoin_step() {
   read_rejoin
   lock_data
@@ -65,9 +66,9 @@ rejoin_step() {
   esac
 }
 
-# aim_at_primary: the confirmed primary goes into the file, with its flush position, which the new data has to reach (R3). Sets
-# `aimed`; nothing when there is none and the data is whole: the request is gone then. (No status: in a condition, bash would go on
-# after a write that failed.)
+# aim_at_primary: records the confirmed primary and its flush position, which the new data must reach (R3). Sets
+# `aimed`, or leaves it empty if the request was dropped, as it is when no primary answers and the data is intact. The
+# result is not an exit status, because in a condition bash would ignore a failed write.
 aim_at_primary() {
   local own until
   aimed=''
@@ -92,18 +93,18 @@ they are of different clusters; nothing was changed: give this server the volume
   aimed=yes
 }
 
-# leave_rewind: that it needs one was found for the history of one primary. It may fit that of a newer one as it is.
+# leave_rewind: the data diverged from one particular primary. It may fit the history of a newer one as it is.
 leave_rewind() {
   note "the primary of term ${rejoin[term]} was followed by one of term $primary_term: PostgreSQL is started to compare with that one"
   drop_rejoin_request
 }
 
-# await_primary: as long as it takes when the data is not whole.
+# await_primary: has no deadline unless the data is intact.
 await_primary() {
   clock
   local until=$((now + primary_search_ms))
   until find_primary; do
-    [[ ! -s "$last_resort_file" ]] || exit 0 # that goes first
+    [[ ! -s "$last_resort_file" ]] || exit 0 # the last resort takes precedence
     if [[ "${rejoin[state]}" == requested ]]; then
       set_phase rejoining "looks for the confirmed primary of term ${rejoin[term]} or newer" searching
       clock
@@ -118,12 +119,13 @@ await_primary() {
   done
 }
 
-# is_followed_by_another_term: than that of the wanted primary; libraft counts one more (decision 0004).
+# is_followed_by_another_term: a term after the wanted primary's has begun. libraft's terms are one higher (decision
+# 0004).
 is_followed_by_another_term() {
   (($(highest_term) > rejoin[term] + 1))
 }
 
-# refuse '<cause>; <fix>': ends the step; the loop tries it no more.
+# refuse '<cause>; <fix>': ends the step, and the main loop does not retry it.
 refuse() {
   (fail "$1") || exit "$status_foreign"
 }
@@ -139,8 +141,8 @@ finish_rejoin() {
   note "the data is whole again, taken from ${rejoin[host]}:${rejoin[port]}, primary of term ${rejoin[term]}"
 }
 
-# The data copied anew from the confirmed primary. What is here stays whole until the copy is: then the two are exchanged by
-# renaming. `main.old` is there from the first of the two renames until the new data is in place.
+# clone_data_again: the old data stays intact until the copy is finished. Two renames then exchange them; `main.old`
+# exists from the first rename until the new data is in place.
 clone_data_again() {
   local term="${rejoin[term]}" node="${rejoin[node]}"
   set_phase rejoining "$(copying "${rejoin[host]}" "${rejoin[port]}"), primary of term $term" copying
@@ -148,10 +150,10 @@ clone_data_again() {
   if [[ "${rejoin[state]}" == working && "$(copy_problem)" == *'No space left on device'* ]]; then
     note "there is no room for a copy beside data that an interrupted rewind has left, which is of no use: that is removed first"
     remove_directory "$data_dir"
-    make_private_directory "$data_dir" # to be put aside
+    make_private_directory "$data_dir" # exchange_data renames it
   fi
   copy_data "${rejoin[host]}" "${rejoin[port]}" "pgraft_node_$PGRAFT_NODE_ID"
-  aim_at_primary # again, just before (R7)
+  aim_at_primary # confirm it again just before the exchange (R7)
   [[ -n "$aimed" ]] || return 0
   if [[ "${rejoin[term]}" != "$term" || "${rejoin[node]}" != "$node" ]]; then
     fail "the primary changed while its data was copied (now node ${rejoin[node]}, term ${rejoin[term]}); it is copied anew"
@@ -160,7 +162,7 @@ clone_data_again() {
   exchange_data
 }
 
-# exchange_data: goes on where a crash has ended it.
+# exchange_data: resumes after a crash.
 exchange_data() {
   if [[ ! -d "$old_data_dir" ]]; then
     durable_rename "$data_dir" "$old_data_dir"

@@ -1,14 +1,15 @@
 # shellcheck shell=bash
 #
-# Settings that a server takes while it runs: kept in the volume, included by postgresql.conf, looked over before the reload.
+# Reloadable settings. They are kept in the volume, included by postgresql.conf, and validated before the reload.
 
-# What a preloaded library takes only at a start waits for the next one, and is no error.
+# A preloaded library's setting that needs a restart is not an error: it waits for the next start.
 readonly settings_errors="
   SELECT string_agg(format('%s = ''%s'': %s', name, setting, error), '; ')
   FROM pg_file_settings f WHERE error IS NOT NULL AND sourcefile = :'file'
     AND NOT EXISTS (SELECT FROM pg_settings s WHERE s.name = f.name AND s.name LIKE '%.%' AND s.context = 'postmaster')"
 
-# command_settings: lines of postgresql.conf from standard input; none: no settings. The same again changes nothing.
+# command_settings: replaces the settings with the postgresql.conf lines on standard input, which may be empty.
+# Idempotent.
 command_settings() {
   local text lock previous damaged=no problem
   text="$(settings_text)"
@@ -20,7 +21,7 @@ command_settings() {
   [[ "$damaged" == yes || "$text" != "$previous" ]] || return 0
   keep_settings "$text"
   postgresql_runs || return 0 # it takes them when it starts
-  problem="$(settings_problem)" || problem="$(file_problem)" # nobody gets in, maybe for the settings that it has
+  problem="$(settings_problem)" || problem="$(file_problem)" # the current settings may be blocking logins
   if [[ -n "$problem" ]]; then
     put_back "$previous" "$damaged"
     fail "$problem; nothing was changed: correct postgresSettings"
@@ -31,7 +32,8 @@ command_settings() {
   }
 }
 
-# put_back <settings> <yes if they were damaged>: the server goes on without those, and asks for them again.
+# put_back <settings> <yes if they were damaged>: damaged settings are not restored. The server runs without them, and
+# keeps reporting them as damaged.
 put_back() {
   if [[ "$2" == yes ]]; then
     miss_checked "$settings_file"
@@ -41,7 +43,7 @@ put_back() {
   fi
 }
 
-# settings_text: what standard input has, each line a setting.
+# settings_text: validates and prints standard input.
 settings_text() {
   local line
   while IFS= read -r line || [[ -n "$line" ]]; do
@@ -51,13 +53,14 @@ settings_text() {
   done
 }
 
-# keep_settings [lines]: an empty file for none: every process would note the lack of one in the log, at every reload.
+# keep_settings [lines]: writes the file even if it is empty. Otherwise every process would log its absence at every
+# reload.
 keep_settings() {
   write_checked "$settings_file" "${1:+$1$'\n'}"
 }
 
-# have_settings: those that were kept; none where there never were any. Of those that were damaged the checksum stays, of what is to be handed
-# over again.
+# have_settings: creates an empty settings file if there is none. If it replaces a damaged file, the old checksum stays,
+# so that the settings are sent again.
 have_settings() {
   [[ ! -e "$settings_file" ]] || return 0
   make_private_directory "$cluster_dir"
@@ -68,12 +71,12 @@ have_settings() {
   fi
 }
 
-# settings_problem: what PostgreSQL says of the file as it is now; nothing when it takes all of it.
+# settings_problem: prints PostgreSQL's errors for the current file, if any.
 settings_problem() {
   local_query "$settings_errors" --set "file=$settings_file" 2>&1
 }
 
-# file_problem: the same of a server that lets nobody in: what it would say of its files at its next start.
+# file_problem: like settings_problem, but needs no login. Prints the error that the next start would have.
 file_problem() {
   local output
   output="$(postgres -D "$data_dir" -c config_file="$configuration_dir/postgresql.conf" -C work_mem 2>&1)" ||

@@ -1,10 +1,10 @@
 # shellcheck shell=bash
 #
-# A backup becomes data again, in a container of its own: as the first data of a new cluster, which initialize.sh takes, or only to see that it does.
+# Restores a backup in a temporary container, either as a new cluster's first data (initialize.sh) or as a rehearsal.
 
-# command_restore: lines from standard input: those of read_store, `to` and `check`. `to` is latest, or one of
-# `time <time>`, `name <restore point>` and `backup <name>`; with `check=yes` the data is looked through, and thrown away.
-# Prints key=value lines: `copied` (percent), `replaying`, `last_commit`, `size` and `checked`.
+# command_restore: reads the settings of read_store, `to` and `check` from standard input. `to` is latest, `time
+# <time>`, `name <restore point>` or `backup <name>`. With `check=yes` the data is verified and discarded. Prints
+# key=value lines: `copied` (percent), `replaying`, `last_commit`, `size` and `checked`.
 command_restore() {
   local store certificate line to='' check=no
   local -a others
@@ -41,7 +41,7 @@ command_restore() {
   durable_rename "$new_data_dir" "$restored_dir"
 }
 
-# find_restore_point <to>: nothing tells behind which backup it is, so the newest is tried first, and then those before it.
+# find_restore_point <to>: nothing records which backup precedes a restore point, so this tries them all, newest first.
 find_restore_point() {
   local name
   for name in $(pgbackrest --stanza=pgraft --config-include-path="$restore_dir/store" --output=json info </dev/null | grep -o '"label":"[^"]*"' | cut -d '"' -f 4 | tac); do
@@ -54,12 +54,12 @@ find_restore_point() {
   fail "no backup leads to a restore point '${1#* }'; npm run backups tells how far back they go"
 }
 
-# is_target_missed: the archive ended first.
+# is_target_missed: the archive ended before the recovery target.
 is_target_missed() {
   grep -q 'recovery ended before configured recovery target was reached' "$restore_dir/log"
 }
 
-# fetch_backup <to> [options]: the newest one before that moment.
+# fetch_backup <to> [options]: fetches the newest backup before the target.
 fetch_backup() {
   local -a target=()
   case "$1" in
@@ -69,7 +69,7 @@ fetch_backup() {
     'backup '?*) target=(--type=immediate --set="${1#* }" --target-action=promote) ;;
     *) fail "'$1' is no moment to restore to" ;;
   esac
-  # at this level it says after each file how much is there
+  # At log level detail, pgBackRest prints its progress after each file.
   pgbackrest --stanza=pgraft --config-include-path="$restore_dir/store" --pg1-path="$new_data_dir" --process-max=2 --log-level-console=detail "${target[@]}" "${@:2}" restore \
     2>&1 </dev/null | tee "$restore_dir/output" | print_percents || fail "the backup was not restored: $(store_problem "$(cat "$restore_dir/output")")"
 }
@@ -84,10 +84,10 @@ print_percents() {
   done
 }
 
-# recover_backup <to>: replays the archived WAL up to there, and begins a timeline of its own.
+# recover_backup <to>: replays the archived WAL up to the target, and starts a new timeline.
 recover_backup() {
   if ! start_restored; then
-    # nothing was committed between the moment and the end of the archive
+    # A missed time only means that nothing was committed between it and the end of the archive.
     if [[ "$1" != 'time '* ]] || ! is_target_missed; then
       fail "the archived WAL could not be replayed: $(restored_complaint)"
     fi
@@ -95,7 +95,7 @@ recover_backup() {
   fi
 }
 
-# start_restored [options]: until it accepts writes; false when it ends before.
+# start_restored [options]: waits until PostgreSQL accepts writes. False if it exits first.
 start_restored() {
   local segment shown='' options=(-c hba_file="$restore_dir/pg_hba.conf" -c unix_socket_directories="$restore_dir" -c listen_addresses= -c hot_standby=off
     -c archive_mode=off -c fsync=off -c autovacuum=off -c jit=off -c max_logical_replication_workers=0 -c synchronous_standby_names= -c ssl=off
@@ -123,7 +123,7 @@ restored_query() {
   PGOPTIONS="$superuser_options" psql -XAtq --set ON_ERROR_STOP=1 --host "$restore_dir" --username postgres --dbname postgres --command "$1" </dev/null
 }
 
-# make_neutral: the cluster that the backup is of may still be there, and goes on with what it does elsewhere.
+# make_neutral: the original cluster may still run, and keeps its subscriptions and its archive.
 make_neutral() {
   restored_query "UPDATE pg_subscription SET subenabled = false; DROP TABLE IF EXISTS pgraft_archive_gaps" ||
     fail "the restored data does not take changes; see the lines before"
@@ -139,12 +139,12 @@ stop_restored() {
   kill -INT "$postmaster_pid"
   wait "$postmaster_pid" || fail "PostgreSQL did not stop well: $(restored_complaint)"
   rm -f "$new_data_dir"/pgraft.* "$new_data_dir"/*.signal "$new_data_dir/postmaster.opts" "$new_data_dir"/pg_wal/*.history
-  # as initdb leaves data: the new cluster knows no promotion that led to another timeline
+  # Go back to timeline 1, as after initdb: the new cluster's promotion history is empty.
   pgraft-data first-timeline "$new_data_dir"
   pg_resetwal --wal-segsize "$(new_segment_size)" --pgdata "$new_data_dir" >/dev/null || fail "the restored data gets no WAL of its own; see the line before"
 }
 
-# set_new_passwords: in restored data, those of the new cluster.
+# set_new_passwords: gives the restored data the passwords of the new cluster.
 set_new_passwords() {
   single_user postgres < <(new_passwords) || fail "the restored data does not take the new passwords; see the log"
 }

@@ -1,8 +1,9 @@
 # shellcheck shell=bash
 #
-# pg_rewind: steps back to the fork and takes from the primary what has changed since. When it cannot, the server is cloned.
+# Rewinds diverged data to the fork with pg_rewind, which copies the changed pages from the primary. If that fails, the
+# rejoin falls back to a clone.
 
-primary_checkpoint_ms=10000 # then pg_rewind goes on without it
+primary_checkpoint_ms=10000 # how long to wait for the primary's first checkpoint
 
 # The first part of the name of a segment is its timeline.
 readonly await_checkpoint_sql="DO \$\$ BEGIN
@@ -11,11 +12,11 @@ readonly await_checkpoint_sql="DO \$\$ BEGIN
   END LOOP;
 END \$\$"
 
-recovered='' # by recover_to_end: a record of its own was written, so that it fits nobody's history any more
+recovered='' # set by recover_to_end, which writes a WAL record that fits no other server's history
 
 rewind_data() {
   local awaited history
-  pgraft-data prepare "$data_dir" "$rejoin_file" # a power cut may have cost a history file
+  pgraft-data prepare "$data_dir" "$rejoin_file" # a power cut may have lost a history file
   read_rejoin && [[ "${rejoin[how]}" == rewind ]] || return 0
   await_checkpoint &
   awaited=$!
@@ -31,9 +32,9 @@ rewind_data() {
     note "the primary has made no checkpoint since it was promoted, see the line above: more WAL than necessary is replayed"
   history=''
   while [[ -z "$history" ]]; do
-    aim_at_primary # again, just before (R7)
+    aim_at_primary # confirm it again just before the exchange (R7)
     [[ -n "$aimed" ]] || return 0
-    history="$(promotion_history)" || true # it is asked again
+    history="$(promotion_history)" || true # the loop retries
     [[ -n "$history" ]] || tick
   done
   begin_rewind
@@ -50,29 +51,31 @@ rewind_data() {
   fi
 }
 
-# begin_rewind: from here on the data is not whole; without its incarnation it would not be started even if pgraft/rejoin were lost.
+# begin_rewind: from here on the data is not intact. Without its incarnation, it is not started even if pgraft/rejoin is
+# lost.
 begin_rewind() {
   set_rejoin state working
   durable_remove "$data_incarnation_file"
 }
 
-# end_rewind: of data in which nothing was changed.
+# end_rewind: undoes begin_rewind. Only for data that was not changed.
 end_rewind() {
   durable_write "$data_incarnation_file" "$(read_line "$incarnation_file")"$'\n'
   set_rejoin state requested
 }
 
-# await_checkpoint: of the primary, while this server recovers. One that was promoted a moment ago is making its first; until then pg_control says
-# where it would begin as the standby that it was, and what is rewound would have to replay from there: more than necessary, and perhaps more than
-# this server has. Only time depends on it, so that any server may be asked, and may fail.
+# await_checkpoint: waits for the primary's first checkpoint since its promotion. Until then its pg_control has the last
+# restartpoint, and the rewound data would replay from there: more WAL than necessary, and perhaps more than this server
+# has. Only speed depends on this, so the primary need not be confirmed and a failure is harmless.
 await_checkpoint() {
   PGPASSFILE="$replication_pgpass_file" PGCONNECT_TIMEOUT=2 PGOPTIONS="$session_options -c statement_timeout=$primary_checkpoint_ms" \
     timeout $((primary_checkpoint_ms / 1000 + 1)) psql -X -q --no-password --command "$await_checkpoint_sql" \
     --dbname "$(member_connection "${rejoin[host]}" "${rejoin[port]}") dbname=postgres" </dev/null {data_lock}<&-
 }
 
-# mark_wal_end: pg_rewind wants data of a clean shutdown, of which it takes the end of WAL only. The role worker has read that from the disk;
-# to replay up to there would take as long as the server wrote since its last checkpoint. It may still be started: as a standby, which replays up to the mark.
+# mark_wal_end: pg_rewind requires a clean shutdown, but only to find the end of WAL. The role worker has already read
+# that from disk, so marking it saves replaying everything since the last checkpoint. The data can still start as a
+# standby, which replays up to the mark.
 mark_wal_end() {
   local timeline=1
   if ((${#rejoin_links[@]} > 0)); then
@@ -84,10 +87,10 @@ mark_wal_end() {
   fi
 }
 
-# recover_to_end: nobody has noted where the WAL of data ends that an earlier rejoin has left incomplete. Replay all that is here, in
-# single-user mode, which must not see standby.signal (R19). Also after a clean stop in recovery: pg_rewind would take that for complete, though
-# pages may be newer than what was replayed, and miss them.
-# Its checkpoint leaves all WAL where it is: pg_rewind goes back from the fork to the checkpoint before.
+# recover_to_end: the end of WAL is unknown for data that an earlier rejoin left incomplete. So this replays all local
+# WAL in single-user mode, which must not see standby.signal (R19). That is needed even after a clean shutdown in
+# recovery: pages may be newer than the replay position, and pg_rewind would miss them. The final checkpoint must keep
+# all WAL, because pg_rewind reads back from the fork to the checkpoint before it.
 recover_to_end() {
   recovered=yes
   begin_rewind
@@ -101,7 +104,7 @@ recover_to_end() {
   fi
 }
 
-# promotion_history: of the primary, if that is still the confirmed one; it may have died since it was asked last.
+# promotion_history: prints the primary's history if it is still confirmed. It may have died since the last query.
 promotion_history() {
   query_member "${rejoin[host]}" "${rejoin[port]}" "SELECT convert_from(pg_read_binary_file('pgraft.chain'), 'UTF8')
     FROM pgraft_get_cluster_status() AS s WHERE $is_confirmed AND s.promotion_term = ${rejoin[term]}" ' replication=database'
@@ -109,8 +112,8 @@ promotion_history() {
 
 renumbered=() # timelines of this data, as <number>=<new number>
 
-# renumber_timelines <history of the primary>: two promotions may have taken the same number, and pg_rewind tells them apart by nothing else (R1).
-# Those of this data get numbers that nobody uses.
+# renumber_timelines <history of the primary>: two promotions may have chosen the same timeline number, and pg_rewind
+# compares nothing else (R1). So the timelines of this data get unused numbers.
 renumber_timelines() {
   local numbers
   numbers="$(pgraft-data new-numbers "$data_dir" <(printf '%s\n' "$1"))" || return 1
@@ -119,7 +122,7 @@ renumber_timelines() {
   pgraft-renumber-timelines "$data_dir" "${renumbered[@]}"
 }
 
-# restore_numbers: as they were before.
+# restore_numbers: undoes renumber_timelines.
 restore_numbers() {
   local pair back=()
   for pair in "${renumbered[@]}"; do
@@ -128,14 +131,14 @@ restore_numbers() {
   ((${#back[@]} == 0)) || pgraft-renumber-timelines "$data_dir" "${back[@]}"
 }
 
-readonly rewind_library=/usr/lib/postgresql/17/lib/pgraft_rewind_without_wal.so # what comes after the fork is streamed
+readonly rewind_library=/usr/lib/postgresql/17/lib/pgraft_rewind_without_wal.so # WAL after the fork is streamed
 
-cut_off=''     # whether its connection failed
-untouched=yes # pg_rewind says how much it will copy just before it begins to
-fork=''       # where the histories part, as it says
+cut_off=''     # whether pg_rewind's connection failed
+untouched=yes # until pg_rewind prints how much it will copy, which it does just before its first write
+fork=''       # the LSN at which pg_rewind says the histories diverge
 fork_timeline=''
 
-# run_pg_rewind: false also when it finds nothing to do: the role worker has seen that the histories differ.
+# run_pg_rewind: finding nothing to do counts as a failure, because the role worker saw the histories differ.
 run_pg_rewind() {
   local output status=0
   output="$(
@@ -152,7 +155,7 @@ run_pg_rewind() {
   ((status == 0)) && [[ "$output" != *'no rewind required'* ]]
 }
 
-# is_worth_another_try: the data was not touched, and the connection failed, or the primary that was to be copied from is none any more.
+# is_worth_another_try: the data is untouched, and either the connection failed or the source is no longer the primary.
 is_worth_another_try() {
   local term="${rejoin[term]}" node="${rejoin[node]}"
   [[ -n "$untouched" && -z "$recovered" ]] || return 1
@@ -165,10 +168,11 @@ cluster_state() {
   LC_ALL=C pg_controldata "$data_dir" | sed -n 's/^Database cluster state: *//p'
 }
 
-room_search_ms=30000 # then the data is cloned, over connections of replication
+room_search_ms=30000 # after this the data is cloned, which needs only replication connections
 
-# pg_rewind <arguments>: the program, until it gets one of the primary's ordinary connections: it cannot use one of replication. Sessions that come
-# again and again take also reserved ones, for as long as they log in. Nothing was changed before it is connected.
+# pg_rewind <arguments>: wraps the program, and retries while the primary has no free connection. pg_rewind cannot use a
+# replication connection, and reconnecting clients occupy even the reserved ones while they log in. Retrying is safe,
+# because it changes nothing before it connects.
 pg_rewind() {
   local output status
   clock
@@ -185,18 +189,18 @@ pg_rewind() {
   done
 }
 
-# What is rewound replays from where the last common checkpoint began up to the fork from its own WAL, and streams what comes after it. pg_rewind
-# 17 removes segments that the primary has not: so they are linked beside the data before, and put back. From the fork on they have WAL that the
-# primary never had: that is cut off.
+# Rewound data replays its own WAL from the start of the last common checkpoint up to the fork, and streams the rest.
+# pg_rewind 17 removes segments that the primary lacks, so they are saved first and restored afterwards. Their WAL
+# beyond the fork, which the primary never had, is cut off.
 
-# keep_wal: hard links, which need no room.
+# keep_wal: uses hard links, which need no disk space.
 keep_wal() {
   remove_directory "$kept_wal_dir"
   make_private_directory "$kept_wal_dir"
   find "$data_dir/pg_wal" -maxdepth 1 -type f -regex '.*/[0-9A-F]*' -exec ln -t "$kept_wal_dir" {} +
 }
 
-# restore_wal <LSN of the fork> <its timeline>: false when a segment is neither here nor kept: the data cannot be used then.
+# restore_wal <LSN of the fork> <its timeline>: false if a needed segment is missing, which makes the data unusable.
 restore_wal() {
   local label
   [[ -n "$1" ]] && read_segment_size "$data_dir" && label="$(cat "$data_dir/backup_label")" || return 1
@@ -204,7 +208,7 @@ restore_wal() {
   pgraft-own-wal "$kept_wal_dir" "$data_dir/pg_wal" "$segment_size" "${BASH_REMATCH[1]}" "$1" "$2" "$(pgraft-data timeline "$data_dir")"
 }
 
-# read_segment_size <data directory>: into segment_size, in bytes; 1 when the control file does not tell.
+# read_segment_size <data directory>: sets segment_size, in bytes. False if pg_control cannot be read.
 read_segment_size() {
   segment_size=0
   if [[ "$(LC_ALL=C pg_controldata "$1" 2>/dev/null)" =~ 'Bytes per WAL segment:'\ *([0-9]{1,10}) ]]; then

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 #
-# The entry point: get data or rejoin, prepare, run PostgreSQL, again, until SIGTERM.
+# The entry point's main loop: get data or rejoin, prepare, run PostgreSQL, and repeat until SIGTERM.
 
 command_run() {
   make_private_directory "$volume_dir"
@@ -22,7 +22,7 @@ command_run() {
   note "node $PGRAFT_NAME has stopped"
 }
 
-# drain_log: the last lines are out before the container ends.
+# drain_log: the EXIT trap. Flushes the last log lines before the container ends.
 drain_log() {
   stop_voter
   kill "${backups_pid:-}" 2>/dev/null || true
@@ -44,7 +44,7 @@ lock_volume() {
   done
 }
 
-looked_over='' # not empty: what the volume holds was looked at a moment ago, and only we have changed it since
+looked_over='' # if set, the next iteration skips its checks: they just ran, and only we have changed the volume
 
 take_turn() {
   local reason=''
@@ -87,17 +87,17 @@ get_data() {
   note "waits for initialize or clone: there is no data yet"
   while ((!stopping)) && [[ ! -s "$request_file" && ! -s "$last_resort_file" ]]; do
     if [[ ! -f "$token_file" ]] && is_configured; then
-      return # no bootstrap's: it clones by itself
+      return # not part of a bootstrap, so the next iteration clones without a request
     fi
     tick
   done
   while ((!stopping)) && [[ -s "$request_file" ]] && ! has_data; do
-    wanted="$(read_line "$request_file")" # a clone may be sent to another server meanwhile
+    wanted="$(read_line "$request_file")" # the source of a clone may change between attempts
     answer_request "$wanted"
   done
 }
 
-# answer_request <request>: one attempt; a failed one is shown, and tried again by the caller after a pause.
+# answer_request <request>: makes one attempt. After a failure it shows the error and pauses; the caller retries.
 answer_request() {
   local what host port
   read -r what host port <<<"$1"
@@ -118,12 +118,12 @@ answer_request() {
   fi
 }
 
-short_life_ms=2000 # what cannot start ends sooner; who was deposed or killed in between two failovers has been up for longer
-failures=0         # postmasters in a row that ended as soon as that
+short_life_ms=2000 # a failed start ends sooner; a server deposed or killed between two failovers lives longer
+failures=0         # consecutive postmasters that lived shorter than that
 hopeless_failures=3
-absence_ms=800       # PostgreSQL is away for longer than a moment
-last_end=''        # how the last one ended,
-last_reason=''     # and the reason that goes with it
+absence_ms=800       # pgraft-voter takes over during pauses at least this long
+last_end=''        # the message for the last postmaster's exit
+last_reason=''     # the matching reason, for `state`
 
 run_postgresql() {
   local started lived
@@ -166,7 +166,8 @@ run_postgresql() {
   pause_before_start "$(restart_delay "$failures")"
 }
 
-# pause_before_start <ms>: what was stopped or killed is back at once; for a server that does not start somebody else has to vote.
+# pause_before_start <ms>: a stopped or killed server is back quickly. One that keeps failing needs pgraft-voter to vote
+# for it.
 pause_before_start() {
   if (($1 >= absence_ms)); then
     start_voter
@@ -180,7 +181,7 @@ describe_end() {
   complaint="$(last_complaint)"
   clock
   until=$((now + 1000))
-  while [[ -z "$complaint" ]] && ((child_status == 1 && now < until)); do # it says why, and log_pump may not have copied that yet
+  while [[ -z "$complaint" ]] && ((child_status == 1 && now < until)); do # log_pump may not have copied the error yet
     tick
     complaint="$(last_complaint)"
     clock
@@ -192,7 +193,7 @@ describe_end() {
   fi
 }
 
-# restart_delay <failures in a row>: milliseconds: a quarter of a second for a server that was up, then 100, doubled up to 5000.
+# restart_delay <failures in a row>: prints milliseconds. Failed starts back off from 100, doubling up to 5000.
 restart_delay() {
   local ms
   if (($1 == 0)); then
@@ -203,7 +204,8 @@ restart_delay() {
   printf '%s' $((ms < 5000 ? ms : 5000))
 }
 
-# rest_after_life: a primary that has just ended leaves the processors to its successor, unless the others may be no majority without it.
+# rest_after_life: a primary that just exited leaves the CPUs to the failover, unless the others may need it for a
+# majority.
 rest_after_life() {
   local members=()
   if [[ -s "$members_file" ]]; then

@@ -1,7 +1,8 @@
 # shellcheck shell=bash
 #
-# What the bootstrap hands over once: the cluster's servers, its secrets, and the one-time token that lets this server form it.
-# Values come over standard input and stay in files of mode 0600: never in an argument, the environment or the log.
+# The bootstrap provisions a server once with the initial members, the secrets, and the one-time token that lets it form
+# the cluster. Values arrive on standard input and are kept in files of mode 0600. They never appear in an argument, the
+# environment or the log.
 
 declare -A secret_files=(
   [raft_key]="$cluster_dir/raft.key"
@@ -20,7 +21,7 @@ command_configure() {
   check_secrets given
   check_token "${given[formation_token]:-}"
   write_settings given
-  reload_keys # one that was damaged may be in use
+  reload_keys # a damaged key may be in use
 }
 
 # read_settings <associative array>: key=value lines from standard input; empty lines are skipped.
@@ -42,7 +43,8 @@ read_settings() {
   done
 }
 
-# check_secrets <associative array>: each secret is given or here already, and no other than the one that is here, whole.
+# check_secrets <associative array>: each secret must be given or already stored. A given one must match an undamaged
+# stored one.
 check_secrets() {
   local -n wanted="$1"
   local key present damaged
@@ -61,7 +63,7 @@ check_secrets() {
   done
 }
 
-# holds_secret <key> <value>: raft_key may have two values, while it is changed (raft-key.sh).
+# holds_secret <key> <value>: raft_key has two values during a rotation (raft-key.sh).
 holds_secret() {
   local line
   while IFS= read -r line || [[ -n "$line" ]]; do
@@ -79,7 +81,8 @@ check_token() {
     fail "this server has formed its cluster already and must not form another; remove it from the cluster and add it anew"
 }
 
-# write_settings <associative array>: the secrets last: a configured server without a token clones by itself.
+# write_settings <associative array>: writes the secrets last, because a configured server without a token starts to
+# clone.
 write_settings() {
   local -n values="$1"
   local -a wanted_files=()
@@ -109,12 +112,12 @@ write_pgpass() {
   durable_write "$replication_pgpass_file" "$(replication_pgpass)"$'\n'
 }
 
-# replication_pgpass: the replication password as libpq takes it.
+# replication_pgpass: prints the replication password as a line of libpq's password file, with ':' and '\' escaped.
 replication_pgpass() {
   pgpass_line "$(read_line "${secret_files[replication_password]}")"
 }
 
-# secret_lines <associative array> <key>: a cluster whose key is being changed has two.
+# secret_lines <associative array> <key>: prints two lines for raft_key during a rotation.
 secret_lines() {
   local -n all="$1"
   printf '%s\n' "${all[$2]}"
@@ -144,7 +147,7 @@ has_secrets() {
   done
 }
 
-# has_whole_secrets: whatever became of the other files that are handed over.
+# has_whole_secrets: ignores damage to the other provisioned files.
 has_whole_secrets() {
   local path damaged
   damaged="$(damaged_secrets)"

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 #
-# `state`: what is here and what the entry point does, for the bootstrap and for people.
+# `state` and `health`: report the volume's contents and the entry point's phase, to scripts and to people.
 
 command_state() {
   local data=none raft=none configured=no phase message='' reason='' lost searching='' replaying
@@ -64,7 +64,7 @@ formation_state() {
   fi
 }
 
-# current_phase: as the loop noted it; `running` only while PostgreSQL accepts connections.
+# current_phase: prints the recorded phase, but `running` only while PostgreSQL accepts connections.
 current_phase() {
   local phase
   phase="$(read_line "$phase_file")"
@@ -83,14 +83,14 @@ postgresql_runs() {
   [[ "$(read_line "$phase_file")" == running ]]
 }
 
-# replaying: how far a server is that recovers, which may take long; nothing when it does not. PostgreSQL has it in the process's title.
+# replaying: prints the progress of a recovery, which may take long. Prints nothing outside recovery.
 replaying() {
   local segment
   segment="$(replaying_in "$data_dir")"
   [[ -z "$segment" ]] || printf 'replays its WAL, now at segment %s' "$segment"
 }
 
-# replaying_in <data directory>: the segment.
+# replaying_in <data directory>: prints the segment being replayed, from the title of the startup process.
 replaying_in() {
   local postmaster child title children=()
   postmaster="$(read_line "$1/postmaster.pid")"
@@ -113,7 +113,7 @@ recorded_reason() {
   phase_line 2
 }
 
-# phase_line <number, from 0>: of what set_phase has noted.
+# phase_line <number, from 0>: prints a line that set_phase wrote.
 phase_line() {
   local noted=()
   [[ ! -f "$phase_file" ]] || mapfile -t noted <"$phase_file"
@@ -123,11 +123,11 @@ phase_line() {
 # postmaster_status: as postmaster.pid says: starting, stopping, standby, ready; nothing without the file.
 postmaster_status() {
   if [[ -f "$data_dir/postmaster.pid" ]]; then
-    sed -n '8s/ *$//p' "$data_dir/postmaster.pid" 2>/dev/null || true # it may go in between
+    sed -n '8s/ *$//p' "$data_dir/postmaster.pid" 2>/dev/null || true # the file may have just been removed
   fi
 }
 
-# system_identifier <data directory>: nothing where there is none that can be believed.
+# system_identifier <data directory>: prints nothing if pg_control is missing or damaged.
 system_identifier() {
   local control
   if [[ -f "$1/global/pg_control" ]]; then
@@ -138,7 +138,7 @@ system_identifier() {
   fi
 }
 
-# own_system_identifier: what this server had at its first start, whatever the data directory is now.
+# own_system_identifier: the identifier recorded at the first start, whatever the data directory holds now.
 own_system_identifier() {
   if [[ -s "$system_identifier_file" ]]; then
     read_line "$system_identifier_file"

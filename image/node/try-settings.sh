@@ -1,19 +1,21 @@
 # shellcheck shell=bash
 #
-# Whether PostgreSQL starts with these settings, and lets somebody in. A deploy asks before it changes any server, in a container of its own
-# without a network: what PostgreSQL takes at a reload it may refuse at its next start, or at the next login.
+# Tests whether PostgreSQL starts with the given settings and accepts a login. A setting that passes a reload may still
+# break the next start or login. A deploy runs this before it changes any server, in a temporary container without a
+# network.
 #
-# The data is new, small and in recovery, as every server begins. A server's volume may be mounted where it always is, read-only: there are the
-# certificates that settings name, and what ALTER SYSTEM has set.
+# The trial data is new and small, and starts in recovery like every server. A server's volume may be mounted read-only
+# at the usual path. It supplies the certificates that settings refer to, and the values set by ALTER SYSTEM.
 
 readonly try_start_ms=60000
 
-# command_try_settings: those of the environment, and lines from standard input, which a reload can take.
+# command_try_settings: takes the settings that need a restart from the environment, and the reloadable ones from
+# standard input.
 command_try_settings() {
   if [[ -z "$node_root" ]]; then
     PGRAFT_SERVER_DATA="$data_dir" PGRAFT_ROOT="$(mktemp -d)" exec "$node_library/pgraft-node" try-settings
   fi
-  owned_settings_file="${owned_settings_file#"$node_root"}" # that of the image
+  owned_settings_file="${owned_settings_file#"$node_root"}" # use the image's list
   local reloadable libraries="${PGRAFT_PRELOAD_LIBRARIES:-}" at_start="${PGRAFT_POSTGRES_SETTINGS:-}" complaint='' verdict=''
   reloadable="$(settings_text)"
   require_environment
@@ -29,7 +31,8 @@ command_try_settings() {
   fail "$first_verdict ${culprit:-these settings}: $first; $(trial_remedy "$first")"
 }
 
-# make_trial_data: with the limits of the settings, which a standby must not lower. What a user has put beside a server's data is there as well.
+# make_trial_data: runs initdb with the configured limits, because a standby cannot lower them. Links in the files that
+# a user has added to the server's data directory.
 make_trial_data() {
   local name value path
   local -a limits=()
@@ -51,8 +54,8 @@ make_trial_data() {
   : >"$data_dir/standby.signal"
 }
 
-# try_with <libraries> <settings for a start> <settings for a reload>: what PostgreSQL says against them goes to `complaint`, nothing when it
-# starts and lets its superuser in; what it does not do goes to `verdict`.
+# try_with <libraries> <settings for a start> <settings for a reload>: sets `complaint` to the error and `verdict` to
+# the stage that failed. `complaint` is empty if PostgreSQL starts and the superuser can log in.
 try_with() {
   complaint=''
   export PGRAFT_PRELOAD_LIBRARIES="$1" PGRAFT_POSTGRES_SETTINGS="$2"
@@ -73,11 +76,12 @@ try_with() {
   stop_trial
 }
 
-# trial_options: it fetches no WAL, and its log can be read whatever the settings say of it. What it takes of memory has to be free beside the
-# servers that run, so that is little, and find_shortage looks at what the settings ask for.
+# The trial fetches no WAL, and its log stays parsable whatever the settings are. It runs beside the live servers, so it
+# gets little memory; find_shortage checks the configured amount instead.
 trial_options=(-c restore_command= -c log_min_messages=warning -c log_line_prefix='%m [%p] ' -c huge_pages=try)
 
-# find_shortage: of memory for what all processes share; PostgreSQL computes it without taking any. Where it cannot, its start will say why.
+# find_shortage: PostgreSQL computes the size of its shared memory without allocating it. If that fails, the start will
+# report why.
 find_shortage() {
   local needed pages limit
   needed="$(computed_setting shared_memory_size)"
@@ -108,7 +112,7 @@ start_trial() {
   postmaster_pid=$!
 }
 
-# await_trial: until it accepts connections, or has ended.
+# await_trial: waits until PostgreSQL accepts connections or exits.
 await_trial() {
   clock
   local until=$((now + try_start_ms))
@@ -117,7 +121,7 @@ await_trial() {
     if ! is_alive "$postmaster_pid"; then
       complaint="$(last_complaint)"
       complaint="${complaint%; configuration file *}"
-      complaint="${complaint:-$(tail -n 1 "$log_file")}" # some it says before it has a log
+      complaint="${complaint:-$(tail -n 1 "$log_file")}" # early errors have no log prefix
       return
     elif ((now >= until)); then
       complaint="it did not accept connections in $((try_start_ms / 1000)) s"
@@ -127,7 +131,7 @@ await_trial() {
   done
 }
 
-# find_closed_door: as any client comes in, without options that would keep a library out.
+# find_closed_door: logs in like any client, without the options that skip preloaded libraries.
 find_closed_door() {
   local answer
   answer="$(PGCONNECT_TIMEOUT=30 psql -X -A -t --no-password --host "$socket_dir" --username postgres --dbname postgres \
@@ -142,7 +146,7 @@ stop_trial() {
   postmaster_pid=''
 }
 
-# memory_of_container: in MiB: its limit, else what the machine has.
+# memory_of_container: prints the container's limit, or else the machine's memory, in MiB.
 memory_of_container() {
   local limit='' kilobytes name
   while read -r name kilobytes _; do
@@ -155,8 +159,8 @@ memory_of_container() {
   printf '%s' $((kilobytes / 1024))
 }
 
-# find_culprit: the library or the setting without which it works goes to `culprit`; nothing where no single one is to blame, or it is not
-# found in a minute.
+# find_culprit: sets `culprit` to the library or setting without which the trial passes. Leaves it empty if no single
+# one is to blame, or after a minute.
 find_culprit() {
   local name until
   clock

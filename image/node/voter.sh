@@ -1,14 +1,14 @@
 # shellcheck shell=bash
 #
-# While PostgreSQL is stopped, rewound, copied, or does not start, pgraft-voter is this server's member of the Raft group in place of
-# PostgreSQL's consensus worker (decision 0023). Both lock the Raft directory; it is ended before PostgreSQL starts, and before anything
-# of the Raft state is changed here.
+# While PostgreSQL is down (stopped, being rewound or cloned, or failing to start), pgraft-voter replaces the consensus
+# worker as this server's Raft member (decision 0023). Both lock the Raft directory. The voter is stopped before
+# PostgreSQL starts, and before the entry point changes any Raft state.
 
 voter_pid=''
 voter_pid_file="$socket_dir/pgraft-voter.pid"
 voter_position_file="$socket_dir/pgraft-voter.position"
 
-# start_voter: in the background; it stays until stop_voter, or until there is nothing to vote with.
+# start_voter: the voter runs in the background until stop_voter, or until it has no Raft state to vote with.
 start_voter() {
   if [[ ! -e "$formed_file" ]] || { [[ -n "$voter_pid" ]] && is_alive "$voter_pid"; }; then
     return
@@ -18,7 +18,7 @@ start_voter() {
   printf '%s\n' "$voter_pid" >"$voter_pid_file"
 }
 
-# run_voter: becomes the program.
+# run_voter: replaces this process with pgraft-voter.
 run_voter() {
   local position="$rejoin_file"
   trap - ERR
@@ -29,7 +29,7 @@ run_voter() {
   exec pgraft-voter "$raft_dir" "${secret_files[raft_key]}" "$(own_system_identifier)" "$position"
 }
 
-# stop_voter: milliseconds; up to half a second where it leads, and has to find somebody who takes over.
+# stop_voter: takes milliseconds, or up to half a second if the voter has to transfer leadership.
 stop_voter() {
   [[ -n "$voter_pid" ]] || return 0
   kill -TERM "$voter_pid" 2>/dev/null || true
@@ -42,10 +42,10 @@ stop_voter() {
   done
   wait "$voter_pid" 2>/dev/null || true
   voter_pid=''
-  : >"$voter_pid_file" # no program is started on the way to PostgreSQL
+  : >"$voter_pid_file" # not rm: a fork would delay PostgreSQL's start
 }
 
-# reload_voter: it reads the keys again.
+# reload_voter: makes the voter reread the keys.
 reload_voter() {
   local pid
   pid="$(read_line "$voter_pid_file")"
@@ -54,13 +54,13 @@ reload_voter() {
   fi
 }
 
-# write_voter_position: of whole data, as pgraft/rejoin would have it. False where it cannot be told. The last postmaster's processes
-# have to be gone: they may still write.
+# write_voter_position: writes the position of intact data in the format of pgraft/rejoin. False if it is unknown. Takes
+# the data lock, because processes of the last postmaster may still be writing.
 write_voter_position() {
   local status=0
   [[ -z "$(refusal)" ]] || return 1
   lock_data
   pgraft-data report "$data_dir" >"$voter_position_file" || status=$?
-  unlock_data # pgraft-voter would keep it, and PostgreSQL could not be started
+  unlock_data # pgraft-voter would inherit the lock and block PostgreSQL's start
   return "$status"
 }

@@ -1,26 +1,25 @@
 # shellcheck shell=bash
 #
-# Waiting that a signal ends at once: no child process sleeps for us, so bash runs its trap within a twentieth of a second.
-# Times are milliseconds.
+# Interruptible waiting. No child process sleeps, so bash runs a trap within 50 ms. Times are in milliseconds.
 
-stopping=0     # told to end
+stopping=0     # set by SIGTERM and SIGINT
 child_status=0 # of the last child waited for
 
-# clock: sets `now`, milliseconds since the machine's start, which no change of the date moves.
+# clock: sets `now` to the milliseconds since boot, which is monotonic.
 clock() {
   local uptime rest
   read -r uptime rest </proc/uptime
   now=$((10#${uptime/./} * 10))
 }
 
-# tick [seconds]: a moment in which traps run, a twentieth of a second unless told otherwise.
+# tick [seconds]: sleeps briefly and lets traps run.
 tick() {
   [[ -n "${silence:-}" ]] || open_silence
   read -r -t "${1:-0.05}" -u "$silence" || true
 }
 
-# open_silence: `silence` becomes a pipe that never has anything to read. A named one, gone at once: waiting for the process behind
-# a substitution once waited for ever.
+# open_silence: opens a pipe that never has data. It is an unlinked FIFO, because waiting for a process substitution can
+# hang forever.
 open_silence() {
   local pipe
   pipe="$(mktemp -u "${TMPDIR:-/tmp}/pgraft-silence.XXXXXX")"
@@ -29,7 +28,7 @@ open_silence() {
   rm -f "$pipe"
 }
 
-# pause_for <ms>: less when told to end.
+# pause_for <ms>: returns early if a stop is requested.
 pause_for() {
   clock
   local until=$((now + $1))
@@ -39,7 +38,7 @@ pause_for() {
   done
 }
 
-# is_alive <pid>: a child that has ended and was not waited for yet is not.
+# is_alive <pid>: false for a zombie.
 is_alive() {
   local stat=''
   { IFS= read -r stat <"/proc/$1/stat"; } 2>/dev/null || return 1
@@ -58,8 +57,8 @@ wait_gone() {
   done
 }
 
-# run_step <function> [arguments]: in a child, so that SIGTERM is heard meanwhile; its status goes to child_status.
-# Never called in a condition: bash would ignore `set -e` in the child, too.
+# run_step <function> [arguments]: runs the function in a child, so that SIGTERM is still handled. Sets child_status.
+# Never call it in a condition: bash would ignore `set -e` in the child too.
 run_step() {
   rm -f "$failure_file"
   step_failure_file="$failure_file" "$@" &
@@ -68,7 +67,7 @@ run_step() {
     if ((stopping)); then
       kill -TERM "$pid" 2>/dev/null || true
     fi
-    tick 0.01 # the way back of a server is made of steps
+    tick 0.01 # short, because every step adds to the time of a rejoin
   done
   child_status=0
   wait "$pid" || child_status=$?
