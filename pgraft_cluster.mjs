@@ -18,15 +18,15 @@ import { SetupError } from './setup/report.mjs';
 import { runSetup } from './setup/subprocess.mjs';
 
 const [first = ''] = process.argv.slice(2);
-const tell = (/** @type {string} */ line) => console.error(line);
+const note = (/** @type {string} */ line) => console.error(line);
 
 try {
   if (first === '' || first.startsWith('-')) await documented();
   else await command(first);
 } catch (error) {
-  const told = error instanceof SetupError ? error.message : fileProblem(error);
-  if (told === undefined) throw error;
-  console.error(`error: ${told}`);
+  const message = error instanceof SetupError ? error.message : fileProblem(error);
+  if (message === undefined) throw error;
+  console.error(`error: ${message}`);
   process.exitCode = 1;
 }
 
@@ -62,7 +62,7 @@ async function documented() {
 }
 
 async function installPackages() {
-  await withLock(join(projectDirectory, '.pgraft', 'setup.lock'), () => ensurePackages(programDirectory, tell), tell);
+  await withLock(join(projectDirectory, '.pgraft', 'setup.lock'), () => ensurePackages(programDirectory, note), note);
 }
 
 /** Call only after the packages are installed. @param {string} file */

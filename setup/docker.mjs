@@ -88,8 +88,8 @@ async function currentContext() {
  * @param {{ host: string | undefined, context: string, mayInstall: boolean }} machine
  */
 export function describeFix(problem, { host, context, mayInstall }) {
-  const right = permissionFix(problem);
-  if (right !== undefined) return right;
+  const fix = permissionFix(problem);
+  if (fix !== undefined) return fix;
   if (host) return `start the engine that DOCKER_HOST (${host}) names, or unset DOCKER_HOST`;
   if (context !== 'default') {
     return `start the engine of the docker context ${context}, or unset DOCKER_CONTEXT and run \`docker context use default\``;

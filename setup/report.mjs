@@ -56,8 +56,8 @@ export class Report {
     if (this.#reported.has(error)) return;
     this.#reported.add(error);
     // Only a bug needs a stack trace.
-    const told = error instanceof SetupError ? error.message : fileProblem(error);
-    const text = told ?? (error instanceof Error ? error.stack : undefined) ?? String(error);
+    const message = error instanceof SetupError ? error.message : fileProblem(error);
+    const text = message ?? (error instanceof Error ? error.stack : undefined) ?? String(error);
     console.error(line('✗', name, text, milliseconds));
   }
 }

@@ -82,7 +82,7 @@ has_store() {
 }
 
 is_primary() {
-  [[ "$(ask_own "SELECT role = 'primary' AND writable FROM pgraft_get_cluster_status()")" == t ]]
+  [[ "$(try_local_query "SELECT role = 'primary' AND writable FROM pgraft_get_cluster_status()")" == t ]]
 }
 
 # open_archive: creates the stanza if it is missing. That needs the lock that pgBackRest holds while it archives WAL,
@@ -150,45 +150,45 @@ take_backup() {
   [[ "$2" == fast ]] || start=--no-start-fast
   open_archive
   output="$(nice -n 19 pgbackrest --stanza=pgraft --type="$1" "$start" backup 2>&1 </dev/null)" || fail "the backup failed: $(store_problem "$output")"
-  note_backups
+  cache_backups
 }
 
-# note_backups: caches the list of backups, because the status must not wait for a remote store.
-note_backups() {
+# cache_backups: caches the list of backups, because the status must not wait for a remote store.
+cache_backups() {
   store_command --output=json info >"$backups_file.new" 2>/dev/null && mv -fT "$backups_file.new" "$backups_file"
 }
 
-# keep_backups: a child of the entry point that takes due backups while this server is the primary. Standbys refresh the
-# list of backups too, less often, so that they can report it right after a promotion.
-keep_backups() {
-  local due looked=0 every
+# schedule_backups: a child of the entry point that takes due backups while this server is the primary. Standbys refresh
+# the list of backups too, less often, so that they can report it right after a promotion.
+schedule_backups() {
+  local due polled=0 every
   trap - ERR EXIT
   trap 'kill "${work:-}" 2>/dev/null; exit' TERM
-  open_silence
+  open_idle_pipe
   while true; do
     tick 15
     has_store || continue
     every=600000
     ! is_primary || every=60000
     clock
-    if ((looked != 0 && now - looked < every)) || ! note_backups; then
+    if ((polled != 0 && now - polled < every)) || ! cache_backups; then
       continue
     fi
-    looked="$now"
+    polled="$now"
     # A manual backup in progress counts as the scheduled one.
     if ((every != 60000)) || grep -q '"backup":{"held":true' "$backups_file"; then
       continue
     fi
     due="$(due_backup 2>/dev/null)" || continue
     if [[ -n "$due" ]]; then
-      make_due "${due% *}" "${due#* }"
+      take_due_backup "${due% *}" "${due#* }"
     fi
   done
 }
 
-# make_due <kind> <fast|spread>: runs the backup in the background, so that traps still run. Backs off after a failure,
-# because the store may be down.
-make_due() {
+# take_due_backup <kind> <fast|spread>: runs the backup in the background, so that traps still run. Backs off after a
+# failure, because the store may be down.
+take_due_backup() {
   note "makes a backup ($1)"
   (step_failure_file="$backup_failure_file" take_backup "$@") &
   work=$!

@@ -7,54 +7,54 @@
 # write_checked <path> <content> [...]: durably writes files and their checksums. After a crash in between, both the old
 # and the new content are valid.
 write_checked() {
-  local -a notes=() new=()
+  local -a sums=() new=()
   local i
   for ((i = 1; i < $#; i += 2)); do
     new+=("$(printf '%s' "${@:i+1:1}" | cksum) $(basename "${@:i:1}")")
   done
-  read_checks
-  write_checks "${notes[@]}" "${new[@]}"
+  read_checksums
+  write_checksums "${sums[@]}" "${new[@]}"
   for ((i = 1; i < $#; i += 2)); do
     durable_write "${@:i:2}"
   done
-  replace_checks "${new[@]}"
+  replace_checksums "${new[@]}"
 }
 
-# miss_checked <path>: records an impossible checksum, so that the file counts as damaged until it is sent again.
-miss_checked() {
-  replace_checks "0 0 ${1##*/}"
+# mark_damaged <path>: records an impossible checksum, so that the file counts as damaged until it is sent again.
+mark_damaged() {
+  replace_checksums "0 0 ${1##*/}"
 }
 
-# replace_checks <lines...>: replaces the existing lines for the same files.
-replace_checks() {
-  local -a notes=() kept=()
-  local note
-  read_checks
-  for note in "${notes[@]}"; do
-    [[ " $* " == *" ${note##* } "* ]] || kept+=("$note")
+# replace_checksums <lines...>: replaces the existing lines for the same files.
+replace_checksums() {
+  local -a sums=() kept=()
+  local sum
+  read_checksums
+  for sum in "${sums[@]}"; do
+    [[ " $* " == *" ${sum##* } "* ]] || kept+=("$sum")
   done
-  write_checks "${kept[@]}" "$@"
+  write_checksums "${kept[@]}" "$@"
 }
 
-# write_checks <lines...>: drops duplicates.
-write_checks() {
+# write_checksums <lines...>: drops duplicates.
+write_checksums() {
   local line text=''
   for line in "$@"; do
     [[ $'\n'"$text" == *$'\n'"$line"$'\n'* ]] || text+="$line"$'\n'
   done
-  durable_write "$checks_file" "$text"
+  durable_write "$checksums_file" "$text"
 }
 
-# read_checks: fills the caller's `sums`. Leaves it empty if cluster/checks itself is damaged.
-read_checks() {
+# read_checksums: fills the caller's `sums`. Leaves it empty if cluster/checks itself is damaged.
+read_checksums() {
   local -a files=()
-  local note
-  notes=()
-  [[ -f "$checks_file" ]] || return 0
+  local sum
+  sums=()
+  [[ -f "$checksums_file" ]] || return 0
   name_checked_files
-  mapfile -t notes <"$checks_file"
-  for note in "${notes[@]}"; do
-    [[ "$note" =~ ^[0-9]+\ [0-9]+\ [a-z._]+$ && " ${files[*]} " == *" ${note##* } "* ]] || notes=()
+  mapfile -t sums <"$checksums_file"
+  for sum in "${sums[@]}"; do
+    [[ "$sum" =~ ^[0-9]+\ [0-9]+\ [a-z._]+$ && " ${files[*]} " == *" ${sum##* } "* ]] || sums=()
   done
 }
 
@@ -64,29 +64,29 @@ name_checked_files() {
   files=("${files[@]##*/}")
 }
 
-# damaged_secrets: prints the names of the damaged or missing files, each followed by a space.
-damaged_secrets() {
-  local -a notes=()
+# damaged_files: prints the names of the damaged or missing files, each followed by a space.
+damaged_files() {
+  local -a sums=()
   local -A right=()
-  local note found name
-  read_checks
-  ((${#notes[@]} > 0)) || return 0
-  found="$(cd "$cluster_dir" && cksum "${notes[@]##* }" 2>/dev/null)" || true # a file may be missing
-  for note in "${notes[@]}"; do
-    [[ $'\n'"$found"$'\n' != *$'\n'"$note"$'\n'* ]] || right["${note##* }"]=yes
+  local sum found name
+  read_checksums
+  ((${#sums[@]} > 0)) || return 0
+  found="$(cd "$cluster_dir" && cksum "${sums[@]##* }" 2>/dev/null)" || true # a file may be missing
+  for sum in "${sums[@]}"; do
+    [[ $'\n'"$found"$'\n' != *$'\n'"$sum"$'\n'* ]] || right["${sum##* }"]=yes
   done
-  for name in "${notes[@]##* }"; do
+  for name in "${sums[@]##* }"; do
     if [[ -z "${right["$name"]:-}" ]]; then
       printf '%s ' "$name"
-      right["$name"]=told
+      right["$name"]=reported
     fi
   done
 }
 
-# handing_over: prints what to do about damaged files, if there are any.
-handing_over() {
+# damaged_files_remedy: prints what to do about damaged files, if there are any.
+damaged_files_remedy() {
   local names
-  names="$(damaged_secrets)"
+  names="$(damaged_files)"
   if [[ -n "$names" ]]; then
     printf '%s in %s is damaged or gone: npm start hands it over again' "${names% }" "$cluster_dir"
   fi
@@ -95,42 +95,42 @@ handing_over() {
 # set_damaged_aside: also recreates the derived files. A failed write is not fatal: a server whose separate data disk is
 # full still serves reads and votes.
 set_damaged_aside() {
-  if [[ ! -d "$cluster_dir" ]] || is_as_written; then
+  if [[ ! -d "$cluster_dir" ]] || is_provisioning_intact; then
     return 0
   fi
-  run_step mend_handed_over
+  run_step repair_provisioned
   ((child_status == 0)) || note "what was handed over cannot be mended now ($(step_failure)); goes on with what is there"
 }
 
-is_as_written() {
+is_provisioning_intact() {
   local -a unchecked=()
   find_unchecked
-  ((${#unchecked[@]} == 0)) && [[ -z "$(damaged_secrets)" ]] && ! has_damaged_identifier &&
-    says "$replication_pgpass_file" "$(replication_pgpass)"$'\n'
+  ((${#unchecked[@]} == 0)) && [[ -z "$(damaged_files)" ]] && ! has_damaged_identifier &&
+    has_content "$replication_pgpass_file" "$(replication_pgpass)"$'\n'
 }
 
 # find_unchecked: fills the caller's `unchecked` with the names of the existing files that have no checksum.
 find_unchecked() {
-  local -a notes=() files=()
+  local -a sums=() files=()
   local name
   unchecked=()
-  read_checks
+  read_checksums
   name_checked_files
   for name in "${files[@]}"; do
-    [[ ! -f "$cluster_dir/$name" || " ${notes[*]##* } " == *" $name "* ]] || unchecked+=("$name")
+    [[ ! -f "$cluster_dir/$name" || " ${sums[*]##* } " == *" $name "* ]] || unchecked+=("$name")
   done
 }
 
-# mend_handed_over: leaves the files alone while another command is writing them.
-mend_handed_over() {
+# repair_provisioned: leaves the files alone while another command is writing them.
+repair_provisioned() {
   local lock damaged
   drop_damaged_identifier
   exec {lock}<"$cluster_dir"
   flock -n "$lock" || return 0
-  damaged="$(damaged_secrets)"
+  damaged="$(damaged_files)"
   move_damaged_aside "$damaged"
   if has_secrets && [[ -z "$damaged" ]]; then
-    begin_checks
+    add_missing_checksums
     write_pgpass
   fi
 }
@@ -146,14 +146,14 @@ move_damaged_aside() {
   done
 }
 
-# begin_checks: trusts the current content of files without a checksum. Volumes of older versions have none, and a
-# damaged cluster/checks loses them all.
-begin_checks() {
+# add_missing_checksums: trusts the current content of files without a checksum. Volumes of older versions have none,
+# and a damaged cluster/checks loses them all.
+add_missing_checksums() {
   local -a unchecked=() new=()
   find_unchecked
   ((${#unchecked[@]} > 0)) || return 0
   mapfile -t new < <(cd "$cluster_dir" && cksum "${unchecked[@]}")
-  replace_checks "${new[@]}"
+  replace_checksums "${new[@]}"
 }
 
 # drop_damaged_identifier: the next start reads the identifier from the data again. That is safe because the matching

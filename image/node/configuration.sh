@@ -17,15 +17,15 @@ readonly wal_senders=20 # one per member, plus some for clones
 
 write_configuration() {
   make_private_directory "$configuration_dir"
-  write_aside "$configuration_dir/postgresql.conf" "$(postgresql_conf)"
-  write_aside "$configuration_dir/pg_hba.conf" "$(pg_hba_conf)"
+  atomic_write "$configuration_dir/postgresql.conf" "$(postgresql_conf)"
+  atomic_write "$configuration_dir/pg_hba.conf" "$(pg_hba_conf)"
   if [[ -e "$data_dir/PG_VERSION" ]]; then
-    write_aside "$data_dir/postgresql.conf" "$(copy_conf)"
+    atomic_write "$data_dir/postgresql.conf" "$(copy_conf)"
   fi
 }
 
-# write_aside <path> <content>: atomic, but not durable.
-write_aside() {
+# atomic_write <path> <content>: atomic, but not durable.
+atomic_write() {
   printf '%s\n' "$2" >"$1.new"
   mv -fT "$1.new" "$1"
 }
@@ -59,7 +59,7 @@ copy_conf() {
   setting max_wal_senders "$wal_senders"
   for name in "${limit_names[@]}"; do
     set_configured_limit value "$name"
-    ((value == 999999999)) || setting "$name" "$value"
+    ((value == unparsed_limit)) || setting "$name" "$value"
   done
   limit_settings
 }

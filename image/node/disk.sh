@@ -3,8 +3,8 @@
 # The main loop waits until the disk is writable. Otherwise a full or read-only disk would put PostgreSQL, or its
 # container, into a restart loop.
 
-# await_room: if the disk is not writable, shows the reason in `state`, pauses and returns false.
-await_room() {
+# await_writable: if the disk is not writable, shows the reason in `state`, pauses and returns false.
+await_writable() {
   local reason
   reason="$(unwritable)"
   [[ -n "$reason" ]] || return 0

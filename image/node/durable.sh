@@ -5,7 +5,7 @@
 # durable_write <path> <content>: does nothing if the file already has that content.
 durable_write() {
   local path="$1" content="$2" aside="$1.new"
-  if says "$path" "$content"; then
+  if has_content "$path" "$content"; then
     return 0
   fi
   printf '%s' "$content" >"$aside"
@@ -13,8 +13,8 @@ durable_write() {
   durable_rename "$aside" "$path"
 }
 
-# says <path> <content>: `read` succeeds only if it meets a zero byte, which no expected content has.
-says() {
+# has_content <path> <content>: `read` succeeds only if it meets a zero byte, which no expected content has.
+has_content() {
   local text
   [[ -f "$1" ]] || return 1
   ! IFS= read -r -d '' text <"$1" && [[ "$text" == "$2" ]]

@@ -58,11 +58,11 @@ refusal() {
     printf 'the data in %s is of another cluster (system identifier %s, not %s); it was not touched: put the own data back, or move it away' \
       "$data_dir" "$foreign" "$(read_line "$system_identifier_file")"
   elif is_own_data; then
-    wanted_anew || refusal_of_damaged
+    reinit_requested || refusal_of_damaged
   elif [[ -z "$version" ]]; then
     printf '%s holds files that are no PostgreSQL data directory; they were not touched: move them away' "$data_dir"
   elif [[ "$version" != 17 ]]; then
-    printf '%s' "$(foreign_version)"
+    foreign_version
   elif [[ ! -s "$data_incarnation_file" && ! -s "$system_identifier_file" ]]; then
     printf 'the data in %s was not made by this cluster (no pgraft.incarnation); it was not touched: move it away' "$data_dir"
   fi
@@ -78,9 +78,9 @@ refusal_of_damaged() {
   local damage
   damage="$(data_damage)"
   if [[ "$damage" == "$wrong_version"* && -s "$data_dir/PG_VERSION" ]]; then
-    printf '%s; if it is PG_VERSION that is damaged, %s' "$(foreign_version)" "$(anew_remedy)"
+    printf '%s; if it is PG_VERSION that is damaged, %s' "$(foreign_version)" "$(reinit_remedy)"
   elif [[ -n "$damage" ]]; then
-    printf 'the data is damaged (%s), and was not touched: %s' "$damage" "$(anew_remedy)"
+    printf 'the data is damaged (%s), and was not touched: %s' "$damage" "$(reinit_remedy)"
   fi
 }
 

@@ -3,7 +3,7 @@
 # When no majority is left to remove a lost server (safety.md R4), an operator must choose the data that survives. `npm
 # run recover` runs `recover` on that server and `forget` on all others, which then wait to be added to the new group.
 
-readonly told_to_forget='it was told to leave its Raft group, for one that was formed anew'
+readonly forget_reason='it was told to leave its Raft group, for one that was formed anew'
 
 # command_recover [term] [incomplete]: the new group starts above that term. `incomplete` confirms that no server has
 # complete data.
@@ -16,13 +16,13 @@ command_recover() {
     fail "the data here was rewound or cloned, and is not complete yet; recover from another server, or, if none has whole data, \
 say pgraft-node recover $term incomplete"
   expect_no_majority
-  ask_last_resort "recover $term"
+  ask_loop "$last_resort_file" "recover $term"
 }
 
 command_forget() {
-  has_whole_secrets || fail "this node has no secrets yet, or damaged ones; run npm start, which hands them over again"
+  has_intact_secrets || fail "this node has no secrets yet, or damaged ones; run npm start, which hands them over again"
   expect_no_majority
-  ask_last_resort forget
+  ask_loop "$last_resort_file" forget
 }
 
 expect_usable_data() {
@@ -39,34 +39,27 @@ expect_usable_data() {
 expect_no_majority() {
   local stuck="state = 'leader' AND NOT writable AND (SELECT count(*) FROM pgraft_get_nodes() WHERE voter) = 1"
   postgresql_runs || return 0
-  [[ "$(ask_own "SELECT quorum_met AND NOT ($stuck) FROM pgraft_get_cluster_status()")" != t ]] ||
+  [[ "$(try_local_query "SELECT quorum_met AND NOT ($stuck) FROM pgraft_get_cluster_status()")" != t ]] ||
     fail "a majority of the Raft group answers; use pgraft_remove_node() and pgraft_add_node() instead"
-}
-
-ask_last_resort() {
-  ask_loop "$last_resort_file" "$1"
 }
 
 # ask_loop <file> <what>: records a request and stops PostgreSQL, so that the main loop handles it.
 ask_loop() {
-  local pid
   make_private_directory "$cluster_dir"
   durable_write "$1" "$2"$'\n'
-  pid="$(read_line "$data_dir/postmaster.pid")"
-  if postgresql_runs && [[ "$pid" =~ ^[0-9]+$ ]]; then
-    kill -INT "$pid" 2>/dev/null || true # it may just have ended
-  fi
+  signal_postmaster INT
 }
 
-# answer_last_resort: called by the main loop. Starts over after a crash.
-answer_last_resort() {
+# handle_last_resort: called by the main loop. Starts over after a crash.
+handle_last_resort() {
   local what term
   read -r what term <"$last_resort_file" || true
   case "$what" in
     recover)
-      expect_highest "$term"
+      record_highest_term "$term"
       renew_state "it goes on alone, as a new group, because it was told to"
-      durable_remove "$rejoin_file" # no server is left to complete the data, and an incomplete standby is never promoted
+      # no server is left to complete the data, and an incomplete standby is never promoted
+      durable_remove "$rejoin_file"
       ;;
     forget) forget_all ;;
     *) note "$last_resort_file says '$what', which is neither recover nor forget: it is removed" ;;
@@ -74,9 +67,9 @@ answer_last_resort() {
   durable_remove "$last_resort_file"
 }
 
-# expect_highest <term>: records the highest known term, counting that of an interrupted recover. The new group starts
-# above it.
-expect_highest() {
+# record_highest_term <term>: records the highest known term, counting that of an interrupted recover. The new group
+# starts above it.
+record_highest_term() {
   local term="$1" own earlier
   own="$(highest_term)"
   earlier="$(read_line "$recover_file")"
@@ -93,9 +86,9 @@ forget_all() {
   fi
   find_loss
   if [[ "$loss" != clone ]] && has_data && ! rejoin_working; then
-    renew_state "$told_to_forget"
+    renew_state "$forget_reason"
   else
-    forget_raft_state "$told_to_forget"
+    forget_raft_state "$forget_reason"
   fi
 }
 

@@ -15,6 +15,7 @@ declare -rA limit_labels=(
   [max_connections]='max_connections setting' [max_worker_processes]='max_worker_processes setting'
   [max_prepared_transactions]='max_prepared_xacts setting' [max_locks_per_transaction]='max_locks_per_xact setting'
 )
+readonly unparsed_limit=999999999 # higher than any data requires
 
 lowering=0 # whether this start is the one that takes lowered values
 
@@ -57,7 +58,7 @@ set_configured_limit() {
     if [[ "$line" =~ ^"$2 = '"([0-9]{1,9})"'"$ ]]; then
       found="${BASH_REMATCH[1]}"
     elif [[ "$line" == "$2 = "* ]]; then
-      other=999999999
+      other="$unparsed_limit"
     fi
   done <<<"${PGRAFT_POSTGRES_SETTINGS:-}"
   found="${found:-${other:-${limit_defaults[$2]}}}"

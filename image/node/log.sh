@@ -37,7 +37,7 @@ readonly log_limit_bytes=$((64 * 1024 * 1024))
 # signals meant for the entry point.
 log_pump() {
   trap '' TERM INT HUP
-  bound_log
+  rotate_log
   keep_log_bounded </dev/null >/dev/null 2>&1 &
   local keeper=$!
   tee -a "$log_file"
@@ -45,15 +45,14 @@ log_pump() {
 }
 
 keep_log_bounded() {
-  open_silence
   while true; do
-    read -r -t 10 -u "$silence" || true
-    bound_log
+    tick 10
+    rotate_log
   done
 }
 
-# bound_log: keeps one older file. Truncating is safe because tee appends.
-bound_log() {
+# rotate_log: keeps one older file. Truncating is safe because tee appends.
+rotate_log() {
   local size=0
   if [[ -f "$log_file" ]]; then
     size="$(stat -c %s "$log_file")"

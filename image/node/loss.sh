@@ -10,7 +10,7 @@
 find_loss() {
   loss=''
   loss_reason=''
-  if wanted_anew; then
+  if reinit_requested; then
     lose clone 'a new copy of its data was asked for'
   elif ! read_rejoin; then
     lose clone "what the data has come to is unknown: $rejoin_file is damaged (${rejoin[problem]})"
@@ -99,11 +99,11 @@ forget_raft_state() {
   durable_remove "$incarnation_file"
   remove_directory "$raft_dir/raft"
   durable_remove "$formed_file" "$established_file" "$promised_file" "$lost_file"
-  use_token_up
+  consume_token
   durable_write "$renewed_file" "$1"$'\n'
 }
 
-use_token_up() {
+consume_token() {
   if [[ -f "$token_file" ]]; then
     durable_rename "$token_file" "$consumed_token_file"
   elif [[ ! -f "$consumed_token_file" ]]; then

@@ -4,7 +4,7 @@
 
 postmaster_pid=''
 stop_checkpoint_ms=5000 # timeout of the checkpoint before a stop
-hand_over_ms=2000       # timeout of the leadership transfer before a stop
+transfer_ms=2000        # timeout of the leadership transfer before a stop
 fast_stop_ms=20000      # after this, a fast shutdown becomes an immediate one
 stop_signal=INT         # fast shutdown
 
@@ -26,7 +26,7 @@ request_stop() {
   stopping=1
   if [[ -n "$postmaster_pid" ]]; then
     if [[ "$(postmaster_status)" == ready ]]; then
-      leave
+      step_down
     fi
     kill "-$stop_signal" "$postmaster_pid" 2>/dev/null || true
   fi
@@ -35,21 +35,21 @@ request_stop() {
 # step_down: a primary transfers leadership before it stops. Clients then need not wait for failure detection. It also
 # avoids a rewind, because no other server would have the WAL of a primary's shutdown. A deposed primary stops by itself
 # once its sessions are notified.
-leave() {
-  say_before_stop "$stop_checkpoint_ms" CHECKPOINT || # recovery begins here at the next start
+step_down() {
+  query_before_stop "$stop_checkpoint_ms" CHECKPOINT || # recovery begins here at the next start
     note "no checkpoint before the stop: the way back may take longer"
-  if say_before_stop "$hand_over_ms" "$hand_over_query"; then
+  if query_before_stop "$transfer_ms" "$transfer_query"; then
     stop_signal=QUIT
     wait_gone "$postmaster_pid" 1000 || true
   fi
 }
 
 # Only a primary transfers leadership. While failover is paused, no other server may be promoted (R18).
-readonly hand_over_query="SELECT pgraft_transfer_leadership() FROM pgraft_get_cluster_status() \
+readonly transfer_query="SELECT pgraft_transfer_leadership() FROM pgraft_get_cluster_status() \
 WHERE role = 'primary' AND failover_enabled AND num_nodes > 1"
 
-# say_before_stop <milliseconds> <statement>: false if the statement fails, times out or returns no row.
-say_before_stop() {
+# query_before_stop <milliseconds> <statement>: false if the statement fails, times out or returns no row.
+query_before_stop() {
   local output
   output="$(PGOPTIONS="$superuser_options -c statement_timeout=$1" timeout $(($1 / 1000 + 1)) psql -X -A -t --no-password --host "$socket_dir" \
     --dbname postgres --command "$2" </dev/null {volume_lock}<&-)" && [[ -n "$output" ]]
@@ -64,6 +64,15 @@ await_postmaster() {
     child_status=0
     wait "$postmaster_pid" 2>/dev/null || child_status=$? # also works if it exited before this call
     postmaster_pid=''
+  fi
+}
+
+# signal_postmaster <signal>: for commands other than `run`. Does nothing unless PostgreSQL runs.
+signal_postmaster() {
+  local pid
+  pid="$(read_line "$data_dir/postmaster.pid")"
+  if postgresql_runs && [[ "$pid" =~ ^[0-9]+$ ]]; then
+    kill "-$1" "$pid" 2>/dev/null || true # it may have just exited
   fi
 }
 
@@ -84,9 +93,9 @@ stop_postmaster() {
   wait "$postmaster_pid" 2>/dev/null || true
 }
 
-# last_complaint: prints the last fatal message of the last run, ignoring those that only ended a session. For a bad
+# last_fatal_error: prints the last fatal message of the last run, ignoring those that only ended a session. For a bad
 # setting, it includes the line before, which names it.
-last_complaint() {
+last_fatal_error() {
   local line before='' complaint=''
   while read -r line; do
     case "$line" in
@@ -116,8 +125,8 @@ local_query() {
     --host "$socket_dir" --username postgres --dbname postgres "$@" <<<"$statement;"
 }
 
-# ask_own <statement>: queries the local PostgreSQL. Prints nothing on an error or a timeout.
-ask_own() {
+# try_local_query <statement>: queries the local PostgreSQL. Prints nothing on an error or a timeout.
+try_local_query() {
   PGCONNECT_TIMEOUT=2 PGOPTIONS="$superuser_options -c statement_timeout=2000" timeout 5 \
     psql -X -A -t -q --host "$socket_dir" --username postgres --dbname postgres --command "$1" 2>/dev/null </dev/null || true
 }

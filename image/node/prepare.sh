@@ -18,7 +18,7 @@ prepare() {
   discard_overrides
   durable_write "$role_conf_file" "$(initial_role_conf)"$'\n'
   take_lower_request
-  have_settings
+  ensure_settings_file
   write_configuration
 }
 
@@ -42,7 +42,7 @@ lock_data() {
   make_private_directory "$version_dir" # a volume that was lost has none
   exec {data_lock}<"$version_dir"
   until flock -n "$data_lock"; do
-    end_orphans
+    kill_orphans
     clock
     ((now < until)) ||
       fail "processes of the last postmaster still use $data_dir after 30 s; find out what holds them, then start the container again"
@@ -50,9 +50,9 @@ lock_data() {
   done
 }
 
-# end_orphans: kills the children of a killed postmaster. They notice its death only when they wait, so a busy one may
+# kill_orphans: kills the children of a killed postmaster. They notice its death only when they wait, so a busy one may
 # run for long. Their work no longer counts.
-end_orphans() {
+kill_orphans() {
   local process name file
   for process in /proc/[0-9]*; do
     { read -r name <"$process/comm"; } 2>/dev/null || continue
@@ -70,8 +70,8 @@ unlock_data() {
   exec {data_lock}<&-
 }
 
-# remove_stale_locks: with the lock held no postmaster is alive. The process id in these files may name one of our own processes
-# after a restart of the container, and PostgreSQL would then refuse to start.
+# remove_stale_locks: with the lock held no postmaster is alive. The process id in these files may name one of our own
+# processes after a restart of the container, and PostgreSQL would then refuse to start.
 remove_stale_locks() {
   if [[ -e "$data_dir/postmaster.pid" ]]; then
     note "removing postmaster.pid of a postmaster that ended without cleaning up"

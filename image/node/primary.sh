@@ -74,17 +74,17 @@ ask_for_primary() {
 
 # obstacle_in <host> <errors of psql>: prints `<obstacle> <sentence>`.
 obstacle_in() {
-  local line said='' obstacle
+  local line error='' obstacle
   while IFS= read -r line; do
     case "$line" in
-      *'FATAL: '*) said="FATAL: ${line##*FATAL: }" ;;
-      *'ERROR: '*) said="ERROR: ${line##*ERROR: }" ;;
-      'psql: error: '*) said="${line#psql: error: }" ;;
+      *'FATAL: '*) error="FATAL: ${line##*FATAL: }" ;;
+      *'ERROR: '*) error="ERROR: ${line##*ERROR: }" ;;
+      'psql: error: '*) error="${line#psql: error: }" ;;
     esac
   done <<<"$2"
-  said="${said##*failed: }"
-  said="${said//:  /: }"
-  case "$said" in
+  error="${error##*failed: }"
+  error="${error//:  /: }"
+  case "$error" in
     *'the database system is'* | *'terminating connection'* | *'canceling statement'* | *'recovery is in progress'*) obstacle=silent ;;
     *'too many '* | *'connection slots are reserved'* | *'exceeds "max_wal_senders"'*) obstacle=connections ;;
     *'authentication failed'* | *'no password supplied'*) obstacle=password ;;
@@ -93,9 +93,9 @@ obstacle_in() {
     *) obstacle=silent ;;
   esac
   if [[ "$obstacle" == silent ]]; then
-    printf 'silent %s does not answer%s\n' "$1" "${said:+ ($said)}"
+    printf 'silent %s does not answer%s\n' "$1" "${error:+ ($error)}"
   else
-    printf '%s cannot log in to %s: %s\n' "$obstacle" "$1" "$said"
+    printf '%s cannot log in to %s: %s\n' "$obstacle" "$1" "$error"
   fi
 }
 
@@ -152,15 +152,6 @@ listed_members() {
       printf '%s %s\n' "$host" "$port"
     fi
   done < <(cat "$members_file" && echo)
-}
-
-# ask_member <host> <port> <query>: prints its answer, host and port behind it; nothing when there is no row, or none in time.
-ask_member() {
-  local answer
-  answer="$(query_member "$1" "$2" "$3" 2>/dev/null)" || return 0 # of no use now: it is asked again
-  if [[ -n "$answer" ]]; then
-    printf '%s %s %s\n' "$(one_line "$answer")" "$1" "$2"
-  fi
 }
 
 # query_member <host> <port> <query> [more of the connection string]

@@ -6,12 +6,12 @@
 # command_raft_key: replaces the keys with those on standard input, one per line. Idempotent.
 command_raft_key() {
   local -a new_keys=()
-  has_whole_secrets || fail "this node has no secrets yet, or damaged ones; run npm start, which hands them over again"
+  has_intact_secrets || fail "this node has no secrets yet, or damaged ones; run npm start, which hands them over again"
   read_raft_keys new_keys
   local lock
   exec {lock}<"$cluster_dir"
   flock -w 10 "$lock" || fail "another pgraft-node configure or raft-key has not finished in 10 s; try again when it has"
-  check_step "${new_keys[@]}"
+  check_rotation_step "${new_keys[@]}"
   write_checked "${secret_files[raft_key]}" "$(printf '%s\n' "${new_keys[@]}")"$'\n'
   reload_keys
 }
@@ -29,8 +29,8 @@ read_raft_keys() {
   [[ "${keys[0]}" != "${keys[1]:-}" ]] || fail "the same key is given twice; give it once"
 }
 
-# check_step <key> [key]: servers get their keys one at a time, and must still accept each other in between.
-check_step() {
+# check_rotation_step <key> [key]: servers get their keys one at a time, and must still accept each other in between.
+check_rotation_step() {
   local present
   present="$(read_line "${secret_files[raft_key]}")"
   if [[ " $* " != *" $present "* ]] || ! holds_secret raft_key "$1"; then
@@ -40,10 +40,6 @@ check_step() {
 
 # reload_keys: signals PostgreSQL or pgraft-voter, whichever runs. Otherwise the next start reads the file.
 reload_keys() {
-  local pid
-  pid="$(read_line "$data_dir/postmaster.pid")"
-  if postgresql_runs && [[ "$pid" =~ ^[0-9]+$ ]]; then
-    kill -HUP "$pid" 2>/dev/null || true # it may just have ended
-  fi
+  signal_postmaster HUP
   reload_voter
 }

@@ -4,12 +4,12 @@
 # not vote until it is added again (R4). The old data is kept until the copy is finished. Its incarnation is removed
 # first, so that it is never started after an interruption.
 
-# clone_anew: called by the main loop. A bootstrap request takes precedence.
-clone_anew() {
+# reinit_data: called by the main loop. A bootstrap request takes precedence.
+reinit_data() {
   note "takes the primary's data, once there is one: $loss_reason"
   while ((!stopping)) && [[ "$loss" == clone && ! -s "$last_resort_file" ]]; do
-    set_phase waiting "$(waiting_for_primary)" searching
-    run_step clone_anew_step
+    set_phase waiting "$loss_reason: waits for a confirmed primary, to copy its data" searching
+    run_step reinit_step
     if ((!stopping && child_status == status_foreign)); then
       wait_refused "$(step_failure)"
     elif ((!stopping && child_status != 0)); then
@@ -20,20 +20,16 @@ clone_anew() {
   done
 }
 
-waiting_for_primary() {
-  printf '%s: waits for a confirmed primary, to copy its data' "$loss_reason"
-}
-
-# clone_anew_step: returns without a change if another request arrives while it waits for a primary.
-clone_anew_step() {
+# reinit_step: returns without a change if another request arrives while it waits for a primary.
+reinit_step() {
   local term node
   lock_data
-  if ! is_copied_anew; then
+  if ! is_copy_finished; then
     await_any_primary || return 0
     expect_own_cluster
     term="$primary_term" node="$primary_node"
     set_phase cloning "$(copying "$primary_host" "$primary_port"), primary of term $term ($loss_reason)" copying
-    begin_anew
+    begin_reinit
     copy_data "$primary_host" "$primary_port"
     find_primary || fail "no confirmed primary answers any more; its data is copied anew once one does"
     if [[ "$primary_term" != "$term" || "$primary_node" != "$node" ]]; then
@@ -41,11 +37,11 @@ clone_anew_step() {
     fi
     durable_write "$new_data_dir/pgraft.incarnation" "$(read_line "$next_incarnation_file")"$'\n'
   fi
-  exchange_anew
+  finish_reinit
 }
 
-# is_copied_anew: the incarnation is the last file written to the copy.
-is_copied_anew() {
+# is_copy_finished: the incarnation is the last file written to the copy.
+is_copy_finished() {
   [[ -s "$next_incarnation_file" && "$(read_line "$next_incarnation_file")" == "$(read_line "$new_data_dir/pgraft.incarnation")" ]]
 }
 
@@ -66,8 +62,8 @@ expect_own_cluster() {
 they are of different clusters; nothing was changed: give this server the volume of its own cluster"
 }
 
-# begin_anew: from here on the old data is never started, and the old Raft state never votes.
-begin_anew() {
+# begin_reinit: from here on the old data is never started, and the old Raft state never votes.
+begin_reinit() {
   local new_id
   keep_system_identifier
   begin_new_data
@@ -76,10 +72,10 @@ begin_anew() {
   fi
   forget_raft_state "$loss_reason"
   durable_remove "$rejoin_file"
-  durable_remove "$copy_anew_file"
+  durable_remove "$reinit_file"
 }
 
-exchange_anew() {
+finish_reinit() {
   if [[ -d "$data_dir" ]]; then
     remove_directory "$old_data_dir"
     durable_rename "$data_dir" "$old_data_dir"
@@ -93,18 +89,18 @@ exchange_anew() {
 # command_copy_anew: asks the main loop for a reinit, unless that would do more harm than the damaged data.
 command_reinit() {
   local foreign
-  has_whole_secrets || fail "this node has no secrets, or damaged ones; run npm start, which hands them over again"
+  has_intact_secrets || fail "this node has no secrets, or damaged ones; run npm start, which hands them over again"
   has_data || fail "there is no data in $data_dir: it is copied by itself, once a primary answers"
   foreign="$(foreign_data)"
   [[ -z "$foreign" ]] || fail "the data in $data_dir is of another cluster (system identifier $foreign); put the own data back, or move it away"
   expect_no_primary_here
-  expect_others_suffice
-  ask_loop "$copy_anew_file" 'asked for'
+  expect_majority_of_others
+  ask_loop "$reinit_file" 'asked for'
 }
 
 expect_no_primary_here() {
   postgresql_runs || return 0
-  [[ "$(ask_own "SELECT role FROM pgraft_get_cluster_status()")" != primary ]] ||
+  [[ "$(try_local_query "SELECT role FROM pgraft_get_cluster_status()")" != primary ]] ||
     fail "this server is the primary; let another one take over first (npm run switchover), nothing was changed"
 }
 
@@ -112,14 +108,14 @@ readonly voters_without_this="
   SELECT count(*) FILTER (WHERE node_id <> ${PGRAFT_NODE_ID:-0} AND state IN ('leader', 'follower')), count(*)
   FROM pgraft_get_nodes() WHERE voter"
 
-# expect_others_suffice: asks the confirmed primary whether the other voters form a majority. Only they can add this
+# expect_majority_of_others: asks the confirmed primary whether the other voters form a majority. Only they can add this
 # server again.
-expect_others_suffice() {
+expect_majority_of_others() {
   local -A rejoin=([host]=- [port]=0 [term]=0)
   local answer others voters
   find_primary || fail "no confirmed primary answers, so there is nothing to copy; nothing was changed: look at the other servers"
-  answer="$(ask_member "$primary_host" "$primary_port" "$voters_without_this")"
-  [[ "$answer" =~ ^([0-9]+)\ ([0-9]+)\  ]] ||
+  answer="$(query_member "$primary_host" "$primary_port" "$voters_without_this" 2>/dev/null)" || answer=''
+  [[ "$answer" =~ ^([0-9]+)\ ([0-9]+)$ ]] ||
     fail "$primary_host:$primary_port does not say who votes; nothing was changed: try again"
   others="${BASH_REMATCH[1]}" voters="${BASH_REMATCH[2]}"
   ((others > voters / 2)) ||
@@ -127,13 +123,13 @@ expect_others_suffice() {
 bring the others back first, or see npm run recover"
 }
 
-# wanted_anew: true from the request until the reinit begins.
-wanted_anew() {
-  [[ -e "$copy_anew_file" ]]
+# reinit_requested: true from the request until the reinit begins.
+reinit_requested() {
+  [[ -e "$reinit_file" ]]
 }
 
-# anew_remedy: what to do about damaged data.
-anew_remedy() {
+# reinit_remedy: what to do about damaged data.
+reinit_remedy() {
   local name="${PGRAFT_ADVERTISE_ADDRESS:-$HOSTNAME}"
   printf 'docker exec %s pgraft-node reinit gets a new copy from the primary' "${name%:*}"
 }

@@ -5,7 +5,7 @@
 # touched (R3). They are never changed here.
 
 declare -A rejoin=()
-rejoin_links=()
+rejoin_history=()
 
 # a regular expression, without spaces
 readonly lsn_pattern='[0-9A-Fa-f]{1,8}/[0-9A-Fa-f]{1,8}'
@@ -15,13 +15,13 @@ readonly lsn_pattern='[0-9A-Fa-f]{1,8}/[0-9A-Fa-f]{1,8}'
 read_rejoin() {
   local key value text='state none'
   rejoin=()
-  rejoin_links=()
+  rejoin_history=()
   if [[ -e "$rejoin_file" ]]; then
     text="$(pgraft-data rejoin "$rejoin_file")" || fail "$rejoin_file cannot be read, see the log; look at the volume's disk"
   fi
   while read -r key value; do
     if [[ "$key" == link ]]; then
-      rejoin_links+=("$value")
+      rejoin_history+=("$value")
     else
       rejoin[$key]="$value"
     fi

@@ -8,8 +8,8 @@
 #   working    the data may be half rewound, or is being exchanged; the rejoin must be finished
 #   done       the data is intact again; the role worker removes the file once the data is complete
 
-primary_search_ms=10000  # after this, a server with intact data starts with it
-successor_search_ms=2000 # the same once the wanted primary has lost its term: this server may be the only candidate
+primary_search_ms=10000 # after this, a server with intact data starts with it
+new_term_search_ms=2000 # the same once the wanted primary has lost its term: this server may be the only candidate
 readonly status_foreign=3
 
 # rejoin_cluster: called by the main loop.
@@ -26,7 +26,7 @@ rejoin_cluster() {
     fi
   done
   last_end=''
-  [[ -e "$lost_file" ]] || looked_over=yes
+  [[ -e "$lost_file" ]] || volume_checked=yes
   if [[ ! -e "$rejoin_file" ]]; then
     last_end="no confirmed primary answered for $((primary_search_ms / 1000)) s, so the data was left as it is"
     last_reason=no-primary
@@ -62,7 +62,7 @@ rejoin_step() {
   [[ -n "$aimed" ]] || return 0
   case "${rejoin[how]}" in
     rewind) rewind_data ;;
-    clone) clone_data_again ;;
+    clone) rejoin_by_clone ;;
   esac
 }
 
@@ -78,7 +78,7 @@ aim_at_primary() {
     return
   fi
   if [[ "${rejoin[how]}" == rewind ]] && ((primary_term > rejoin[term])) && [[ -z "$recovered" ]]; then
-    leave_rewind
+    cancel_rewind
     return
   fi
   own="$(own_system_identifier)"
@@ -93,8 +93,8 @@ they are of different clusters; nothing was changed: give this server the volume
   aimed=yes
 }
 
-# leave_rewind: the data diverged from one particular primary. It may fit the history of a newer one as it is.
-leave_rewind() {
+# cancel_rewind: the data diverged from one particular primary. It may fit the history of a newer one as it is.
+cancel_rewind() {
   note "the primary of term ${rejoin[term]} was followed by one of term $primary_term: PostgreSQL is started to compare with that one"
   drop_rejoin_request
 }
@@ -108,8 +108,8 @@ await_primary() {
     if [[ "${rejoin[state]}" == requested ]]; then
       set_phase rejoining "looks for the confirmed primary of term ${rejoin[term]} or newer" searching
       clock
-      if ((now + successor_search_ms < until)) && is_followed_by_another_term; then
-        until=$((now + successor_search_ms))
+      if ((now + new_term_search_ms < until)) && is_followed_by_another_term; then
+        until=$((now + new_term_search_ms))
       fi
       ((now < until)) || return 1
     else
@@ -130,7 +130,8 @@ refuse() {
   (fail "$1") || exit "$status_foreign"
 }
 
-# finish_rejoin: the new data is in place. Its incarnation stays that of the Raft state, which has not changed (decision 0007).
+# finish_rejoin: the new data is in place. Its incarnation stays that of the Raft state, which has not changed (decision
+# 0007).
 finish_rejoin() {
   durable_write "$data_incarnation_file" "$(read_line "$incarnation_file")"$'\n'
   start_in_recovery
@@ -141,9 +142,9 @@ finish_rejoin() {
   note "the data is whole again, taken from ${rejoin[host]}:${rejoin[port]}, primary of term ${rejoin[term]}"
 }
 
-# clone_data_again: the old data stays intact until the copy is finished. Two renames then exchange them; `main.old`
+# rejoin_by_clone: the old data stays intact until the copy is finished. Two renames then exchange them; `main.old`
 # exists from the first rename until the new data is in place.
-clone_data_again() {
+rejoin_by_clone() {
   local term="${rejoin[term]}" node="${rejoin[node]}"
   set_phase rejoining "$(copying "${rejoin[host]}" "${rejoin[port]}"), primary of term $term" copying
   remove_directory "$new_data_dir"

@@ -17,9 +17,9 @@ command_settings() {
   exec {lock}<"$cluster_dir"
   flock -w 10 "$lock" || fail "another pgraft-node has not finished in 10 s; try again when it has"
   previous="$(cat "$settings_file" 2>/dev/null || true)"
-  ! is_named "$(damaged_secrets)" "$settings_file" || damaged=yes
+  ! is_named "$(damaged_files)" "$settings_file" || damaged=yes
   [[ "$damaged" == yes || "$text" != "$previous" ]] || return 0
-  keep_settings "$text"
+  save_settings "$text"
   postgresql_runs || return 0 # it takes them when it starts
   problem="$(settings_problem)" || problem="$(file_problem)" # the current settings may be blocking logins
   if [[ -n "$problem" ]]; then
@@ -36,10 +36,10 @@ command_settings() {
 # keeps reporting them as damaged.
 put_back() {
   if [[ "$2" == yes ]]; then
-    miss_checked "$settings_file"
+    mark_damaged "$settings_file"
     durable_write "$settings_file" ''
   else
-    keep_settings "$1"
+    save_settings "$1"
   fi
 }
 
@@ -53,21 +53,21 @@ settings_text() {
   done
 }
 
-# keep_settings [lines]: writes the file even if it is empty. Otherwise every process would log its absence at every
+# save_settings [lines]: writes the file even if it is empty. Otherwise every process would log its absence at every
 # reload.
-keep_settings() {
+save_settings() {
   write_checked "$settings_file" "${1:+$1$'\n'}"
 }
 
-# have_settings: creates an empty settings file if there is none. If it replaces a damaged file, the old checksum stays,
-# so that the settings are sent again.
-have_settings() {
+# ensure_settings_file: creates an empty settings file if there is none. If it replaces a damaged file, the old checksum
+# stays, so that the settings are sent again.
+ensure_settings_file() {
   [[ ! -e "$settings_file" ]] || return 0
   make_private_directory "$cluster_dir"
-  if is_named "$(damaged_secrets)" "$settings_file"; then
+  if is_named "$(damaged_files)" "$settings_file"; then
     durable_write "$settings_file" ''
   else
-    keep_settings ''
+    save_settings ''
   fi
 }
 

@@ -29,7 +29,7 @@ command_restore() {
   fi
   printf 'last_commit=%s\n' "$(sed -nE 's/.*last completed transaction was at log time (.*)/\1/p' "$restore_dir/log" | tail -n 1)"
   [[ "$check" == no ]] || check_restored
-  make_neutral
+  detach_from_origin
   stop_restored
   printf 'size=%s\n' "$(du -sb "$new_data_dir" | cut -f 1)"
   if [[ "$check" == yes ]]; then
@@ -49,7 +49,7 @@ find_restore_point() {
     : >"$restore_dir/log"
     fetch_backup "$1" --set="$name"
     ! start_restored || return 0
-    is_target_missed || fail "the archived WAL could not be replayed: $(restored_complaint)"
+    is_target_missed || fail "the archived WAL could not be replayed: $(restore_error)"
   done
   fail "no backup leads to a restore point '${1#* }'; npm run backups tells how far back they go"
 }
@@ -89,9 +89,9 @@ recover_backup() {
   if ! start_restored; then
     # A missed time only means that nothing was committed between it and the end of the archive.
     if [[ "$1" != 'time '* ]] || ! is_target_missed; then
-      fail "the archived WAL could not be replayed: $(restored_complaint)"
+      fail "the archived WAL could not be replayed: $(restore_error)"
     fi
-    start_restored -c recovery_target_time= || fail "the archived WAL could not be replayed: $(restored_complaint)"
+    start_restored -c recovery_target_time= || fail "the archived WAL could not be replayed: $(restore_error)"
   fi
 }
 
@@ -114,7 +114,7 @@ start_restored() {
   done
 }
 
-restored_complaint() {
+restore_error() {
   tail -n 20 "$restore_dir/log" >&2
   sed -nE 's/.*(FATAL|PANIC): +//p' "$restore_dir/log" | tail -n 1
 }
@@ -123,8 +123,8 @@ restored_query() {
   PGOPTIONS="$superuser_options" psql -XAtq --set ON_ERROR_STOP=1 --host "$restore_dir" --username postgres --dbname postgres --command "$1" </dev/null
 }
 
-# make_neutral: the original cluster may still run, and keeps its subscriptions and its archive.
-make_neutral() {
+# detach_from_origin: the original cluster may still run, and keeps its subscriptions and its archive.
+detach_from_origin() {
   restored_query "UPDATE pg_subscription SET subenabled = false; DROP TABLE IF EXISTS pgraft_archive_gaps" ||
     fail "the restored data does not take changes; see the lines before"
 }
@@ -137,7 +137,7 @@ check_restored() {
 
 stop_restored() {
   kill -INT "$postmaster_pid"
-  wait "$postmaster_pid" || fail "PostgreSQL did not stop well: $(restored_complaint)"
+  wait "$postmaster_pid" || fail "PostgreSQL did not stop well: $(restore_error)"
   rm -f "$new_data_dir"/pgraft.* "$new_data_dir"/*.signal "$new_data_dir/postmaster.opts" "$new_data_dir"/pg_wal/*.history
   # Go back to timeline 1, as after initdb: the new cluster's promotion history is empty.
   pgraft-data first-timeline "$new_data_dir"

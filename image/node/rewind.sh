@@ -20,7 +20,7 @@ rewind_data() {
   read_rejoin && [[ "${rejoin[how]}" == rewind ]] || return 0
   await_checkpoint &
   awaited=$!
-  if [[ "$(cluster_state)" != 'shut down' ]]; then
+  if [[ "$(control_value 'Database cluster state')" != 'shut down' ]]; then
     if [[ "${rejoin[data]}" == whole ]]; then
       mark_wal_end
     else
@@ -32,7 +32,7 @@ rewind_data() {
     note "the primary has made no checkpoint since it was promoted, see the line above: more WAL than necessary is replayed"
   history=''
   while [[ -z "$history" ]]; do
-    aim_at_primary # confirm it again just before the exchange (R7)
+    aim_at_primary # confirm it again just before the rewind (R7)
     [[ -n "$aimed" ]] || return 0
     history="$(promotion_history)" || true # the loop retries
     [[ -n "$history" ]] || tick
@@ -44,7 +44,7 @@ rewind_data() {
     finish_rejoin
   elif is_worth_another_try && restore_numbers; then
     note "the primary, or the way to it, went away before anything was changed here: the data is left as it was"
-    end_rewind
+    undo_begin_rewind
   else
     note "pg_rewind has not done it, or WAL that it needs is gone, see the lines above: clones instead"
     set_rejoin how clone
@@ -58,8 +58,8 @@ begin_rewind() {
   durable_remove "$data_incarnation_file"
 }
 
-# end_rewind: undoes begin_rewind. Only for data that was not changed.
-end_rewind() {
+# undo_begin_rewind: undoes begin_rewind. Only for data that was not changed.
+undo_begin_rewind() {
   durable_write "$data_incarnation_file" "$(read_line "$incarnation_file")"$'\n'
   set_rejoin state requested
 }
@@ -78,8 +78,8 @@ await_checkpoint() {
 # standby, which replays up to the mark.
 mark_wal_end() {
   local timeline=1
-  if ((${#rejoin_links[@]} > 0)); then
-    read -r timeline _ <<<"${rejoin_links[-1]}"
+  if ((${#rejoin_history[@]} > 0)); then
+    read -r timeline _ <<<"${rejoin_history[-1]}"
   fi
   if ! pgraft-mark-wal-end "$data_dir" "$timeline" "${rejoin[end]}"; then
     note "the end of WAL cannot be marked, see the line above: recovers up to there"
@@ -133,7 +133,7 @@ restore_numbers() {
 
 readonly rewind_library=/usr/lib/postgresql/17/lib/pgraft_rewind_without_wal.so # WAL after the fork is streamed
 
-cut_off=''     # whether pg_rewind's connection failed
+cut_off=''    # whether pg_rewind's connection failed
 untouched=yes # until pg_rewind prints how much it will copy, which it does just before its first write
 fork=''       # the LSN at which pg_rewind says the histories diverge
 fork_timeline=''
@@ -163,12 +163,12 @@ is_worth_another_try() {
   ! find_primary || [[ "$primary_term" != "$term" || "$primary_node" != "$node" ]]
 }
 
-# cluster_state: as pg_control says, such as "shut down", "shut down in recovery", "in production".
-cluster_state() {
-  LC_ALL=C pg_controldata "$data_dir" | sed -n 's/^Database cluster state: *//p'
+# control_value <label>: prints a value of pg_controldata.
+control_value() {
+  LC_ALL=C pg_controldata "$data_dir" | sed -n "s/^$1: *//p"
 }
 
-room_search_ms=30000 # after this the data is cloned, which needs only replication connections
+connect_retry_ms=30000 # after this the data is cloned, which needs only replication connections
 
 # pg_rewind <arguments>: wraps the program, and retries while the primary has no free connection. pg_rewind cannot use a
 # replication connection, and reconnecting clients occupy even the reserved ones while they log in. Retrying is safe,
@@ -176,7 +176,7 @@ room_search_ms=30000 # after this the data is cloned, which needs only replicati
 pg_rewind() {
   local output status
   clock
-  local until=$((now + room_search_ms))
+  local until=$((now + connect_retry_ms))
   while true; do
     status=0
     output="$(command pg_rewind "$@" 2>&1)" || status=$?
@@ -202,17 +202,9 @@ keep_wal() {
 
 # restore_wal <LSN of the fork> <its timeline>: false if a needed segment is missing, which makes the data unusable.
 restore_wal() {
-  local label
-  [[ -n "$1" ]] && read_segment_size "$data_dir" && label="$(cat "$data_dir/backup_label")" || return 1
+  local label segment_size
+  segment_size="$(control_value 'Bytes per WAL segment' 2>/dev/null)" || return 1
+  [[ -n "$1" && "$segment_size" == [1-9]* ]] && label="$(cat "$data_dir/backup_label")" || return 1
   [[ "$label" =~ 'START WAL LOCATION: '($lsn_pattern) ]] || return 1
   pgraft-own-wal "$kept_wal_dir" "$data_dir/pg_wal" "$segment_size" "${BASH_REMATCH[1]}" "$1" "$2" "$(pgraft-data timeline "$data_dir")"
-}
-
-# read_segment_size <data directory>: sets segment_size, in bytes. False if pg_control cannot be read.
-read_segment_size() {
-  segment_size=0
-  if [[ "$(LC_ALL=C pg_controldata "$1" 2>/dev/null)" =~ 'Bytes per WAL segment:'\ *([0-9]{1,10}) ]]; then
-    segment_size="${BASH_REMATCH[1]}"
-  fi
-  ((segment_size > 0))
 }

@@ -14,10 +14,10 @@ command_run() {
   set_phase starting
   note "node $PGRAFT_NAME ($PGRAFT_NODE_ID) starts"
   lock_volume
-  keep_backups {volume_lock}<&- &
+  schedule_backups {volume_lock}<&- &
   backups_pid=$!
   while ((!stopping)); do
-    take_turn
+    run_iteration
   done
   note "node $PGRAFT_NAME has stopped"
 }
@@ -44,25 +44,25 @@ lock_volume() {
   done
 }
 
-looked_over='' # if set, the next iteration skips its checks: they just ran, and only we have changed the volume
+volume_checked='' # if set, the next iteration skips its checks: they just ran, and only we have changed the volume
 
-take_turn() {
+run_iteration() {
   local reason=''
-  if [[ -z "$looked_over" ]] || wanted_anew; then
-    await_room || return 0
+  if [[ -z "$volume_checked" ]] || reinit_requested; then
+    await_writable || return 0
     set_damaged_aside
     reason="$(refusal)"
     find_loss
   fi
-  looked_over=''
+  volume_checked=''
   if [[ -n "$reason" ]]; then
     wait_refused "$reason"
   elif [[ -s "$last_resort_file" ]]; then
-    answer_last_resort
+    handle_last_resort
   elif [[ "$loss" == renew ]]; then
     renew_state "$loss_reason"
   elif [[ "$loss" == clone ]]; then
-    clone_anew
+    reinit_data
   elif rejoin_pending; then
     rejoin_cluster
   elif has_data; then
@@ -76,7 +76,7 @@ wait_refused() {
   note "refused: $1"
   set_phase refused "$1"
   [[ -n "$loss" || -n "$(foreign_data)" ]] || start_voter
-  while ((!stopping)) && ! wanted_anew; do
+  while ((!stopping)) && ! reinit_requested; do
     tick
   done
 }
@@ -93,12 +93,12 @@ get_data() {
   done
   while ((!stopping)) && [[ -s "$request_file" ]] && ! has_data; do
     wanted="$(read_line "$request_file")" # the source of a clone may change between attempts
-    answer_request "$wanted"
+    handle_request "$wanted"
   done
 }
 
-# answer_request <request>: makes one attempt. After a failure it shows the error and pauses; the caller retries.
-answer_request() {
+# handle_request <request>: makes one attempt. After a failure it shows the error and pauses; the caller retries.
+handle_request() {
   local what host port
   read -r what host port <<<"$1"
   case "$what" in
@@ -121,9 +121,9 @@ answer_request() {
 short_life_ms=2000 # a failed start ends sooner; a server deposed or killed between two failovers lives longer
 failures=0         # consecutive postmasters that lived shorter than that
 hopeless_failures=3
-absence_ms=800       # pgraft-voter takes over during pauses at least this long
-last_end=''        # the message for the last postmaster's exit
-last_reason=''     # the matching reason, for `state`
+absence_ms=800 # pgraft-voter takes over during pauses at least this long
+last_end=''    # the message for the last postmaster's exit
+last_reason='' # the matching reason, for `state`
 
 run_postgresql() {
   local started lived
@@ -151,7 +151,7 @@ run_postgresql() {
     set_phase rejoining "$last_end"
     note "$last_end"
     failures=0
-    ((lived >= short_life_ms)) || looked_over=yes
+    ((lived >= short_life_ms)) || volume_checked=yes
     return
   fi
   if ((lived < short_life_ms)); then
@@ -178,18 +178,18 @@ pause_before_start() {
 # describe_end <ms that it lived>
 describe_end() {
   local complaint until
-  complaint="$(last_complaint)"
+  complaint="$(last_fatal_error)"
   clock
   until=$((now + 1000))
   while [[ -z "$complaint" ]] && ((child_status == 1 && now < until)); do # log_pump may not have copied the error yet
     tick
-    complaint="$(last_complaint)"
+    complaint="$(last_fatal_error)"
     clock
   done
   printf 'PostgreSQL ended with status %s after %s ms%s; it is started again as a standby' \
     "$child_status" "$1" "${complaint:+ ($complaint)}"
   if ((failures >= hopeless_failures)); then
-    printf '; if that does not end, %s' "$(anew_remedy)"
+    printf '; if that does not end, %s' "$(reinit_remedy)"
   fi
 }
 
@@ -197,16 +197,16 @@ describe_end() {
 restart_delay() {
   local ms
   if (($1 == 0)); then
-    ms="$(rest_after_life)"
+    ms="$(failover_delay)"
   else
     ms=$((100 << ($1 < 7 ? $1 - 1 : 6)))
   fi
   printf '%s' $((ms < 5000 ? ms : 5000))
 }
 
-# rest_after_life: a primary that just exited leaves the CPUs to the failover, unless the others may need it for a
+# failover_delay: a primary that just exited leaves the CPUs to the failover, unless the others may need it for a
 # majority.
-rest_after_life() {
+failover_delay() {
   local members=()
   if [[ -s "$members_file" ]]; then
     mapfile -t members <"$members_file"

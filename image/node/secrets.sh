@@ -48,7 +48,7 @@ read_settings() {
 check_secrets() {
   local -n wanted="$1"
   local key present damaged
-  damaged="$(damaged_secrets)"
+  damaged="$(damaged_files)"
   for key in "${!secret_files[@]}"; do
     present="$(read_line "${secret_files[$key]}")"
     if is_named "$damaged" "${secret_files[$key]}"; then
@@ -87,7 +87,7 @@ write_settings() {
   local -n values="$1"
   local -a wanted_files=()
   local key damaged
-  damaged="$(damaged_secrets)"
+  damaged="$(damaged_files)"
   if [[ -n "${values[initial_cluster]:-}" ]]; then
     wanted_files+=("$initial_cluster_file" "${values[initial_cluster]}"$'\n')
   fi
@@ -114,7 +114,10 @@ write_pgpass() {
 
 # replication_pgpass: prints the replication password as a line of libpq's password file, with ':' and '\' escaped.
 replication_pgpass() {
-  pgpass_line "$(read_line "${secret_files[replication_password]}")"
+  local password
+  password="$(read_line "${secret_files[replication_password]}")"
+  password="${password//\\/\\\\}"
+  printf '*:*:*:pgraft_replication:%s' "${password//:/\\:}"
 }
 
 # secret_lines <associative array> <key>: prints two lines for raft_key during a rotation.
@@ -126,18 +129,8 @@ secret_lines() {
   fi
 }
 
-# pgpass_line <password>: for libpq, where ':' and '\' in a password are escaped.
-pgpass_line() {
-  local password="${1//\\/\\\\}"
-  printf '*:*:*:pgraft_replication:%s' "${password//:/\\:}"
-}
-
 is_configured() {
-  local path
-  for path in "${secret_files[@]}" "$replication_pgpass_file"; do
-    [[ -s "$path" ]] || return 1
-  done
-  [[ -z "$(damaged_secrets)" ]]
+  has_secrets && [[ -s "$replication_pgpass_file" && -z "$(damaged_files)" ]]
 }
 
 has_secrets() {
@@ -147,10 +140,10 @@ has_secrets() {
   done
 }
 
-# has_whole_secrets: ignores damage to the other provisioned files.
-has_whole_secrets() {
+# has_intact_secrets: ignores damage to the other provisioned files.
+has_intact_secrets() {
   local path damaged
-  damaged="$(damaged_secrets)"
+  damaged="$(damaged_files)"
   for path in "${secret_files[@]}"; do
     [[ -s "$path" ]] && ! is_named "$damaged" "$path" || return 1
   done

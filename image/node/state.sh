@@ -26,7 +26,7 @@ command_state() {
     message="waits to be added anew: $(read_line "$renewed_file")"
   else
     message="$(unwritable)" # PostgreSQL runs on without Raft
-    message="${message:-$(handing_over)}"
+    message="${message:-$(damaged_files_remedy)}"
   fi
   printf '%s=%s\n' \
     data "$data" \

@@ -38,7 +38,7 @@ make_trial_data() {
   local -a limits=()
   for name in "${limit_names[@]}"; do
     set_configured_limit value "$name"
-    ((value == 999999999)) || limits+=(--set "$name=$value")
+    ((value == unparsed_limit)) || limits+=(--set "$name=$value")
   done
   initdb --pgdata "$data_dir" --no-sync --no-instructions --wal-segsize 1 --encoding UTF8 --locale-provider builtin --locale C.UTF-8 \
     --username postgres --auth trust "${limits[@]}" >"$log_file" 2>&1 ||
@@ -63,7 +63,7 @@ try_with() {
   write_configuration
   log_mark="$(stat -c %s "$log_file")"
   verdict='PostgreSQL does not fit into the memory of a server with'
-  find_shortage
+  check_memory
   if [[ -z "$complaint" ]]; then
     verdict='PostgreSQL does not start with'
     start_trial
@@ -71,18 +71,18 @@ try_with() {
   fi
   if [[ -z "$complaint" ]]; then
     verdict='PostgreSQL lets nobody in with'
-    find_closed_door
+    try_login
   fi
   stop_trial
 }
 
 # The trial fetches no WAL, and its log stays parsable whatever the settings are. It runs beside the live servers, so it
-# gets little memory; find_shortage checks the configured amount instead.
+# gets little memory; check_memory checks the configured amount instead.
 trial_options=(-c restore_command= -c log_min_messages=warning -c log_line_prefix='%m [%p] ' -c huge_pages=try)
 
-# find_shortage: PostgreSQL computes the size of its shared memory without allocating it. If that fails, the start will
+# check_memory: PostgreSQL computes the size of its shared memory without allocating it. If that fails, the start will
 # report why.
-find_shortage() {
+check_memory() {
   local needed pages limit
   needed="$(computed_setting shared_memory_size)"
   limit="$(memory_of_container)"
@@ -119,7 +119,7 @@ await_trial() {
   while [[ "$(postmaster_status)" != ready ]]; do
     clock
     if ! is_alive "$postmaster_pid"; then
-      complaint="$(last_complaint)"
+      complaint="$(last_fatal_error)"
       complaint="${complaint%; configuration file *}"
       complaint="${complaint:-$(tail -n 1 "$log_file")}" # early errors have no log prefix
       return
@@ -131,8 +131,8 @@ await_trial() {
   done
 }
 
-# find_closed_door: logs in like any client, without the options that skip preloaded libraries.
-find_closed_door() {
+# try_login: logs in like any client, without the options that skip preloaded libraries.
+try_login() {
   local answer
   answer="$(PGCONNECT_TIMEOUT=30 psql -X -A -t --no-password --host "$socket_dir" --username postgres --dbname postgres \
     --command 'SELECT 1' 2>&1)" || complaint="$(one_line "${answer##*FATAL:  }")"

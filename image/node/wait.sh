@@ -14,17 +14,17 @@ clock() {
 
 # tick [seconds]: sleeps briefly and lets traps run.
 tick() {
-  [[ -n "${silence:-}" ]] || open_silence
-  read -r -t "${1:-0.05}" -u "$silence" || true
+  [[ -n "${idle_pipe:-}" ]] || open_idle_pipe
+  read -r -t "${1:-0.05}" -u "$idle_pipe" || true
 }
 
-# open_silence: opens a pipe that never has data. It is an unlinked FIFO, because waiting for a process substitution can
-# hang forever.
-open_silence() {
+# open_idle_pipe: opens a pipe that never has data. It is an unlinked FIFO, because waiting for a process substitution
+# can hang forever.
+open_idle_pipe() {
   local pipe
   pipe="$(mktemp -u "${TMPDIR:-/tmp}/pgraft-silence.XXXXXX")"
   mkfifo -m 0600 "$pipe"
-  exec {silence}<>"$pipe"
+  exec {idle_pipe}<>"$pipe"
   rm -f "$pipe"
 }
 

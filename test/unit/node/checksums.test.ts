@@ -53,21 +53,21 @@ describe('what was handed over', () => {
   });
 
   it('is asked for again when it is settings, which the server goes on without', () => {
-    node.call('keep_settings "work_mem = 8MB"');
+    node.call('save_settings "work_mem = 8MB"');
     node.write(`${cluster}/settings.conf`, 'nonsense\n');
     turn();
-    node.call('have_settings');
+    node.call('ensure_settings_file');
     expect(node.read(`${cluster}/settings.conf`)).toBe('');
     expect(node.state()).toMatchObject({ configured: 'no' });
-    node.call('keep_settings "work_mem = 8MB"');
+    node.call('save_settings "work_mem = 8MB"');
     expect(node.state()).toMatchObject({ configured: 'yes' });
   });
 
   it('is not what somebody put where no settings were handed over', () => {
-    node.call('have_settings');
+    node.call('ensure_settings_file');
     node.write(`${cluster}/settings.conf`, 'nonsense\n');
     turn();
-    node.call('have_settings');
+    node.call('ensure_settings_file');
     expect(node.read(`${cluster}/settings.conf`)).toBe('');
     expect(node.state()).toMatchObject({ configured: 'yes' });
   });

@@ -53,9 +53,9 @@ describe('whether the disk takes what a start needs', () => {
     const turns = `pause_for() { :; }
       full=1
       write_probe() { ((!full)) || { echo 'printf: write error: No space left on device' >&2; return 1; }; }
-      for turn in 1 2 3; do await_room && echo "went on in turn $turn"; done
+      for turn in 1 2 3; do await_writable && echo "went on in turn $turn"; done
       full=0
-      await_room && echo 'went on with room'`;
+      await_writable && echo 'went on with room'`;
     const { status, stdout, stderr } = node.call(turns);
     expect(status, stderr).toBe(0);
     expect(stdout).toBe('went on with room\n');
@@ -70,7 +70,7 @@ describe('whether the disk takes what a start needs', () => {
     node.remove(`${volume}/cluster/checks`);
     node.write(`${volume}/cluster/replication.pgpass`, 'x');
     const turn =
-      'pause_for() { :; }\nwrite_probe() { echo "printf: write error: No space left on device" >&2; return 1; }\ntake_turn';
+      'pause_for() { :; }\nwrite_probe() { echo "printf: write error: No space left on device" >&2; return 1; }\nrun_iteration';
     const { status, stderr } = node.call(turn);
     expect(status, stderr).toBe(0);
     expect(node.has(`${volume}/cluster/checks`)).toBe(false);
@@ -94,7 +94,7 @@ describe('what is told of a PostgreSQL that ended', () => {
   const line = (rest: string) => `2026-01-02 03:04:05.678 UTC [42] ${rest}\n`;
   const complaint = (...lines: string[]) => {
     node.write('var/log/postgresql/postgresql-17-main.log', lines.map(line).join(''));
-    return node.call('log_mark=0\nlast_complaint').stdout;
+    return node.call('log_mark=0\nlast_fatal_error').stdout;
   };
 
   it('is the last fatal message of the server', () => {

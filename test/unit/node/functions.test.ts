@@ -168,9 +168,9 @@ describe('the log file', () => {
   it('is started again when it has grown too large, and the older one is kept', () => {
     const log = 'var/log/postgresql/postgresql-17-main.log';
     node.write(log, 'x'.repeat(100));
-    node.call('bound_log');
+    node.call('rotate_log');
     expect(node.read(log)).toHaveLength(100);
-    node.call('truncate -s 65M "$log_file"; bound_log');
+    node.call('truncate -s 65M "$log_file"; rotate_log');
     expect(node.read(log)).toBe('');
     expect(node.call('stat -c %s "$log_file.1"').stdout.trim()).toBe(`${65 * 1024 * 1024}`);
   });

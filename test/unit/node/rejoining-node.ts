@@ -32,12 +32,12 @@ step() {
 
 /** Turns of the loop, a process group of its own, until PostgreSQL was started or the message matches `$1`; prints the message. */
 const loop = `
-CRASH_AT= open_silence # removes a file, which is no step of the loop
+CRASH_AT= open_idle_pipe # removes a file, which is no step of the loop
 echo 0 >"$PGRAFT_ROOT/steps"
 exec {volume_lock}<"$volume_dir"
 : >>"$log_file"
 set -m
-while [[ ! -s "$PGRAFT_ROOT/started" ]]; do take_turn; done >"$PGRAFT_ROOT/turns" 2>&1 &
+while [[ ! -s "$PGRAFT_ROOT/started" ]]; do run_iteration; done >"$PGRAFT_ROOT/turns" 2>&1 &
 turning=$!
 trap 'kill -KILL -- "-$turning" 2>/dev/null || true' EXIT
 until [[ -n "$1" && "$(recorded_message)" =~ $1 ]] || ! is_alive "$turning"; do tick; done

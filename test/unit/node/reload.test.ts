@@ -119,7 +119,7 @@ describe('pgraft-node settings', () => {
       apply(settings);
       node.write(kept, 'nonsense\n');
       node.call('set_damaged_aside');
-      node.call('have_settings');
+      node.call('ensure_settings_file');
       expect(node.state()).toMatchObject({ configured: 'no' });
     });
 
