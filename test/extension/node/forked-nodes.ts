@@ -44,7 +44,7 @@ export async function setUpSource(): Promise<void> {
   answerAs({});
 }
 
-/** Another promotion of the source, which knows nothing of the target's: both are of the same timeline then. @returns a row of the source's */
+/** Promotes the source again, onto the same timeline number as the target. @returns a row of the source */
 export async function repeatNumber(): Promise<string> {
   const logged = source.log().length;
   const postmaster = source.exec(['head', '-n1', `${dataDir}/postmaster.pid`]).trim();
@@ -62,11 +62,11 @@ export function answerAs({ term = 1, writable = true }): void {
     LANGUAGE sql AS $$ SELECT 2, 'primary', ${writable}, ${term}, 2, ${term} $$`);
 }
 
-/** What a target is begun with: its volume as it was behind the first clone, while the source has the WAL since then. */
+/** The template for targets: the volume after the first clone, usable while the source keeps the WAL since. */
 const cloned = `${target.volume}-cloned`;
 let isCloned = false;
 
-/** Copy what is in one volume into another one, which is made. */
+/** Copies a volume into a new one. */
 function copyVolume(from: string, to: string): void {
   const volumes = ['--volume', `${from}:/from:ro`, '--volume', `${to}:/to`];
   docker(['run', '--rm', '--user', 'root', ...volumes, '--entrypoint', 'cp', image, '-a', '/from/.', '/to']);
@@ -83,7 +83,7 @@ async function clone(): Promise<void> {
   await target.reaches({ phase: 'running' }, 60_000);
 }
 
-/** The next target is cloned, and those behind it are copies of that. */
+/** The next target is cloned, and later ones are copies of it. */
 export function forgetClone(): void {
   isCloned = false;
   docker(['volume', 'rm', '--force', cloned]);
@@ -123,7 +123,7 @@ async function stream(meanwhile: () => Promise<void>): Promise<void> {
   follow('');
 }
 
-/** A checkpoint of the source that takes its time: its record is segments of WAL behind where replay would begin. */
+/** A slow checkpoint on the source: its record lies several segments after its redo point. */
 export async function longCheckpoint(): Promise<void> {
   source.sql('SET synchronous_commit = local; CREATE TABLE pages AS SELECT generate_series(1, 5000)');
   const ended = mustRun('docker', [
@@ -153,7 +153,7 @@ export function keepWal(size: string): void {
 
 const rights = ['CONNECT ON DATABASE postgres', 'USAGE ON SCHEMA public'];
 
-/** @returns what gives them back */
+/** @returns a function that restores them */
 export function withoutPublicRights(): () => void {
   const local = 'SET synchronous_commit = local';
   source.sql([local, ...rights.map((right) => `REVOKE ${right} FROM PUBLIC`)].join('; '));
@@ -162,7 +162,7 @@ export function withoutPublicRights(): () => void {
   };
 }
 
-/** More sessions of the application than there is room for. @returns what ends them */
+/** Opens more application sessions than the server allows. @returns a function that ends them */
 export async function withoutConnections(): Promise<() => Promise<void>> {
   const session = 'while [ ! -e /tmp/enough ]; do psql -X -d app -U app -c "SELECT pg_sleep(600)"; sleep 1; done';
   const all = `for i in $(seq 110); do (${session}) >/dev/null 2>&1 & done; wait`;
@@ -242,7 +242,7 @@ export const rowsOf = (node: NodeContainer): string => node.sql("SELECT string_a
 export const sums = () =>
   target.exec(['sh', '-c', `find ${dataDir} -type f ! -name postmaster.pid -exec sha256sum {} + | sort`]);
 
-/** As the role worker does: what the source has written since the copy is missing, and without it the target is not consistent. */
+/** Streams from the source, as the role worker would. The target needs the WAL since the copy to be consistent. */
 async function followWhenStarted(): Promise<void> {
   const conninfo = `host=${source.hostname} user=pgraft_replication passfile=${passfile}`;
   await eventually(

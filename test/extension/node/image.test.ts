@@ -1,4 +1,4 @@
-/** What was left out of the image is missed by nobody: it is a whole PostgreSQL for its users. Seen in a plain server, without pgraft. */
+/** The slimmed-down image is still a complete PostgreSQL. Tested on a plain server, without pgraft. */
 import { spawnSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';

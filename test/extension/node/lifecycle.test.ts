@@ -9,7 +9,7 @@ const running = { phase: 'running', data: 'present', incarnation: 'match' };
 const primary = new NodeContainer('primary', 1, { healthcheck: true });
 const replica = new NodeContainer('replica1', 2);
 
-/** What must be the same as long as the volume is. */
+/** The values that must not change while the volume exists. */
 const identity = () => ({
   system: primary.state()['system_identifier'],
   incarnation: primary.exec(['cat', `${data}/pgraft.incarnation`]),

@@ -7,7 +7,7 @@ beforeAll(() => {
   image = ensureImage();
 });
 
-/** Of a megabyte each, full of the letter that `name` says, with the number of the segment that its page was written for. */
+/** Segments of 1 MB, filled with the letter in `name`. The page header has the number of the segment. */
 const prepare = `
   cd /tmp && mkdir kept wal
   segment() { # <directory> <timeline> <number> <letter> <number that its page is of>
@@ -18,7 +18,7 @@ const prepare = `
   }
   both() { segment kept "$@"; ln "kept/$(printf '%08X%08X%08X' "$2" 0 "$3")" wal; }`;
 
-/** What is in pg_wal afterwards: names without the zeros between timeline and number, each with the letters in it. */
+/** The files in pg_wal: their names, without the zeros before the segment number, and the letters in them. */
 const show = `
   for path in wal/*; do
     name="\${path##*/}"

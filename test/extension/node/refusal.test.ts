@@ -83,7 +83,7 @@ describe('R4: a node that has lost what made it a member', () => {
 });
 
 describe('unfinished work', () => {
-  it('is done anew: a half-made data directory is never started', async () => {
+  it('starts over: a half-made data directory is never started', async () => {
     node.exec(['sh', '-c', 'mkdir -p 17/main.new && echo 17 > 17/main.new/PG_VERSION']);
     docker(['restart', node.hostname]);
     await node.reaches({ phase: 'waiting', data: 'none' });

@@ -25,7 +25,7 @@ afterEach(() => {
   target.dispose();
 });
 
-/** What it has said since it was made. */
+/** Its log since it was created. */
 const has = (text: string): boolean => target.log().includes(text);
 
 describe('R19: data that has forked is rewound', () => {

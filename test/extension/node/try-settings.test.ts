@@ -110,7 +110,7 @@ describe('the volume of a server, which is only read,', () => {
   const mounted = ['--volume', `${volume}:/var/lib/postgresql:ro`];
 
   beforeAll(() => {
-    // the snake oil of a certificate: openssl is what PostgreSQL itself uses
+    // a self-signed certificate: openssl is what PostgreSQL itself uses
     const script = [
       'mkdir -p 17/main/global && cd 17/main && touch postmaster.pid standby.signal',
       'openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test -keyout server.key -out server.crt 2>/dev/null && chmod 600 server.key',

@@ -61,18 +61,20 @@ describe('pgraft-node backup', () => {
 });
 
 describe('what pgBackRest complains of', () => {
-  const told = (...lines: string[]) => node.call('store_problem "$1"', [lines.join('\n')]).stdout;
+  const problem = (...lines: string[]) => node.call('store_problem "$1"', [lines.join('\n')]).stdout;
 
-  it('is told in one line, without what it says of itself', () => {
+  it('is reported in one line, without what it says of itself', () => {
     const error = 'P00  ERROR: [028]: backup and archive info files exist but do not match the database';
     const hint = '                    HINT: is this the correct stanza?';
-    expect(told('P00   INFO: restore command begin 2.55.1', error, hint, 'P00   INFO: aborted')).toBe(
+    expect(problem('P00   INFO: restore command begin 2.55.1', error, hint, 'P00   INFO: aborted')).toBe(
       'backup and archive info files exist but do not match the database HINT: is this the correct stanza?',
     );
   });
 
   it('names what can be restored when there is no backup that is old enough', () => {
     const error = "P00  ERROR: [075]: unable to find backup set with stop time less than '2026-12-21 22:28:28.000+00'";
-    expect(told(error)).toBe('there is no backup from before that moment; npm run backups tells how far back they go');
+    expect(problem(error)).toBe(
+      'there is no backup from before that moment; npm run backups tells how far back they go',
+    );
   });
 });

@@ -12,10 +12,10 @@ afterEach(() => {
 
 const cluster = `${volume}/cluster`;
 const files = ['raft.key', 'superuser.password', 'replication.password', 'application.password', 'initial_cluster'];
-/** What the loop does first in each of its turns. */
+/** The first thing that each iteration of the main loop does. */
 const turn = () => node.call('set_damaged_aside').stderr;
 
-describe('what was handed over', () => {
+describe('a provisioned file', () => {
   it.each(files)('is not used when it was changed: %s', (file) => {
     const before = node.read(`${cluster}/${file}`);
     node.write(`${cluster}/${file}`, before.replace(/.\n$/, 'z\n'));
@@ -63,7 +63,7 @@ describe('what was handed over', () => {
     expect(node.state()).toMatchObject({ configured: 'yes' });
   });
 
-  it('is not what somebody put where no settings were handed over', () => {
+  it('is not what somebody put where no settings were provisioned', () => {
     node.call('ensure_settings_file');
     node.write(`${cluster}/settings.conf`, 'nonsense\n');
     turn();
@@ -90,13 +90,13 @@ describe('what was handed over', () => {
     expect(node.state()).toMatchObject({ configured: 'no' });
   });
 
-  /** Whether a change of `file` is told. */
+  /** Whether a change to `file` is detected. */
   const isWatched = (file: string) => {
     const before = node.read(`${cluster}/${file}`);
     node.write(`${cluster}/${file}`, `z${before.slice(1)}`);
-    const told = node.state()['configured'] === 'no';
+    const detected = node.state()['configured'] === 'no';
     node.write(`${cluster}/${file}`, before);
-    return told;
+    return detected;
   };
 
   it.each([
@@ -146,7 +146,7 @@ describe('the system identifier', () => {
     node.call('keep_system_identifier');
   });
 
-  it.each(['7710813957713891435', '77108139577138'])('is made anew when it was changed, to %s', (value) => {
+  it.each(['7710813957713891435', '77108139577138'])('is recreated when it was changed, to %s', (value) => {
     const before = node.read(path);
     node.write(path, before.replace(/^\d+/, value));
     turn();

@@ -92,7 +92,7 @@ describe('the formation token', () => {
     expect(node.state()).toMatchObject({ formation: 'token' });
   });
 
-  it('is not handed over again once it is consumed', () => {
+  it('is not stored again once it is consumed', () => {
     node.write(consumed, 'once\n');
     expect(node.configure({ formation_token: 'once' }).status).toBe(0);
     expect(node.has(token)).toBe(false);

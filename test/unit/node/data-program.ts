@@ -1,4 +1,4 @@
-/** The program pgraft-data, compiled once for each state of its sources: the entry point calls it, and the tests run both without a container. */
+/** Compiles pgraft-data once per version of its sources, so that the entry point can be tested without a container. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs';

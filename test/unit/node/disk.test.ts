@@ -14,7 +14,7 @@ afterEach(() => {
 
 const raft = `${volume}/pgraft`;
 const data = `${volume}/17`;
-/** A statement: what is written there to try it meets a full disk. */
+/** A bash statement that makes the write probe there fail with a full disk. */
 const fullDisk = (directory: string) => `ln -s /dev/full "$PGRAFT_ROOT/${directory}/pgraft.probe.$$"`;
 const unwritable = (before = '') => node.call(`${before}\nunwritable`).stdout;
 
@@ -65,7 +65,7 @@ describe('whether the disk takes what a start needs', () => {
     );
   });
 
-  it('lets nothing be written before: what was handed over is as it was', () => {
+  it('lets nothing be written before: the provisioned files are unchanged', () => {
     node.configure({ initial_cluster: 'primary=a:7001' });
     node.remove(`${volume}/cluster/checks`);
     node.write(`${volume}/cluster/replication.pgpass`, 'x');
@@ -90,7 +90,7 @@ describe('the state of a server whose PostgreSQL runs on without Raft', () => {
   });
 });
 
-describe('what is told of a PostgreSQL that ended', () => {
+describe('the message about a PostgreSQL that ended', () => {
   const line = (rest: string) => `2026-01-02 03:04:05.678 UTC [42] ${rest}\n`;
   const complaint = (...lines: string[]) => {
     node.write('var/log/postgresql/postgresql-17-main.log', lines.map(line).join(''));

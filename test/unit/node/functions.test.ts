@@ -111,7 +111,7 @@ describe('restarts', () => {
 });
 
 describe('steps', () => {
-  it('run as children whose failure is told in one line', () => {
+  it('run as children whose failure is reported in one line', () => {
     const { stdout } = node.call(`
       step() { false; echo 'went on after a failure'; }
       run_step step; echo "$child_status: $(step_failure)"

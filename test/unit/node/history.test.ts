@@ -11,7 +11,7 @@ afterEach(() => {
 
 const data = `${volume}/17/main`;
 
-/** Which of these history files (timeline number: lines) are there afterwards as they were. */
+/** Writes these history files (lines by timeline), and returns those that survive unchanged. */
 function kept(chain: readonly string[] | undefined, histories: Readonly<Record<string, readonly string[]>>): string[] {
   if (chain !== undefined) node.write(`${data}/pgraft.chain`, chain.map((line) => `${line}\n`).join(''));
   node.write(`${data}/pg_wal/000000010000000000000001`, 'wal');

@@ -47,7 +47,7 @@ describe('the last resort', () => {
     expect(node.has(request)).toBe(false);
   });
 
-  it('recover goes on with data that is not complete only when it is told that nobody has whole data', () => {
+  it('recover accepts data that is not complete only on confirmation that no server has complete data', () => {
     node.request('clone', { state: 'done' });
     expect(node.command(['recover', '4']).stderr).toMatch(
       /not complete yet; .* say pgraft-node recover 4 incomplete$/m,
@@ -59,7 +59,7 @@ describe('the last resort', () => {
     node.expectAnew('old');
   });
 
-  it('forget keeps the witness of data that is not complete (R3)', () => {
+  it('forget keeps the last known position of data that is not complete (R3)', () => {
     node.request('clone', { state: 'done' });
     node.command(['forget']);
     node.turn();

@@ -10,7 +10,7 @@ afterEach(() => {
   node.dispose();
 });
 
-/** What pg_controldata says that the data asks for. */
+/** Sets the limits that pg_controldata reports. */
 function data({ connections = 100, workers = 8, prepared = 0, locks = 64 } = {}): void {
   const lines = [
     'Database system identifier:           7710813957713891434',

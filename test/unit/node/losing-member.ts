@@ -1,11 +1,11 @@
-/** A member that loses something, or is told to leave its group, in the shell tests of the loop. */
+/** Fixture for tests of the main loop: a member that loses data or Raft state, or has to forget its group. */
 import { expect } from 'vitest';
 import { data, incarnation, RejoiningNode } from './rejoining-node.js';
 import { volume } from './node-shell.js';
 
 export const raft = `${volume}/pgraft`;
 
-/** Whole in its data and its Raft state, before anything is lost. */
+/** A member with intact data and Raft state. */
 export class LosingMember extends RejoiningNode {
   constructor() {
     super();
@@ -15,7 +15,7 @@ export class LosingMember extends RejoiningNode {
     this.write(`${raft}/raft/metadata1`, 'x');
   }
 
-  /** Turns of the loop that must work. */
+  /** Runs the main loop and expects success. */
   turn(options: Parameters<RejoiningNode['run']>[0] = {}): string {
     const { status, stdout, stderr } = this.run(options);
     expect(status, stderr).toBe(0);

@@ -14,7 +14,7 @@ afterEach(() => {
   node.dispose();
 });
 
-/** What was done to a member, and whether its data can be used on. */
+/** Kinds of loss, and whether the data stays usable. */
 const losses: Record<string, { lose: (of: RejoiningNode) => void; rows: 'old' | 'new' }> = {
   'the Raft directory': {
     lose: (of) => {
@@ -89,11 +89,11 @@ const losses: Record<string, { lose: (of: RejoiningNode) => void; rows: 'old' | 
   },
 };
 
-/** Where a server without members knows whom to ask from. */
+/** A server without a member list looks for the primary among these. */
 const initialCluster = 'primary=host1:7001,replica1=host2:7002,replica2=host3:7003';
 
 describe('R4: a member that has lost', () => {
-  it.each(Object.keys(losses))('%s begins anew, and waits to be added', (what) => {
+  it.each(Object.keys(losses))('%s takes a new incarnation, and waits to be added', (what) => {
     node.configure({ ...secrets, initial_cluster: initialCluster });
     losses[what]?.lose(node);
     node.primary('host2');
@@ -121,7 +121,7 @@ describe('R4: a member that has lost', () => {
   });
 
   it.each(['done', 'requested'])(
-    'its Raft state stays a witness of what its data was before a rejoin that is not complete (R3, %s)',
+    'its Raft state keeps the last known position from before a rejoin that is not complete (R3, %s)',
     (state) => {
       node.request('rewind', { state, data: 'incomplete' });
       node.remove(`${raft}/raft`);
@@ -162,7 +162,7 @@ describe('R4: a member that has lost', () => {
 
 describe('S7: whatever it dies of, and whenever, a member that has lost', () => {
   it.each(['the agreement of data and Raft state', 'the data', "the rejoin file's form"])(
-    '%s is started only anew',
+    '%s is started only under a new incarnation',
     (what) => {
       const rows = losses[what]?.rows ?? 'old';
       let crashes = 0;

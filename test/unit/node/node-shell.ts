@@ -16,7 +16,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { dataProgram } from './data-program.js';
 
-/** A command of bash; the machine may have much else to do. */
+/** For one bash command, on a busy machine. */
 const deadline = 60_000;
 
 const script = fileURLToPath(new URL('../../../image/node/pgraft-node', import.meta.url));
@@ -109,19 +109,19 @@ export class NodeShell {
     return statSync(join(this.root, path)).mode & 0o777;
   }
 
-  /** Changes whenever the file is written anew. */
+  /** Changes whenever the file is replaced. */
   inode(path: string): number {
     return statSync(join(this.root, path)).ino;
   }
 
-  /** A program that stands on the PATH before the machine's own. */
+  /** Installs a fake program, ahead of the real one on the PATH. */
   program(name: string, body: string): void {
     const path = join(this.root, 'bin', name);
     rmSync(path, { force: true }); // not through a link
     writeFileSync(path, `#!/bin/bash\n${body}\n`, { mode: 0o755 });
   }
 
-  /** Data and Raft state as a whole node has them. */
+  /** Creates intact data and Raft state. */
   wholeNode(incarnation = 'f'.repeat(32)): void {
     this.write(`${volume}/17/main/PG_VERSION`, '17\n');
     this.write(`${volume}/17/main/global/pg_control`, 'x');

@@ -1,4 +1,4 @@
-/** The program that reads and writes the server's files for the entry point. What it does before a start is in history.test.ts and timeline.test.ts. */
+/** pgraft-data reads and writes a server's files. history.test.ts and timeline.test.ts cover its `prepare`. */
 import { spawnSync } from 'node:child_process';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { dataProgram } from './data-program.js';

@@ -119,7 +119,7 @@ describe('R1, R2: the position of data', () => {
     expect(position()).toMatchObject({ term: '0', lsn: end });
   });
 
-  it('is not told when the control file cannot be read', () => {
+  it('is not reported when the control file cannot be read', () => {
     wal('0/1000028', [54]);
     node.write(`${data}/global/pg_control`, controlFile().fill(1, 100, 101));
     expect(position()).toMatchObject({ data: 'doubtful', lsn: '' });
@@ -130,7 +130,7 @@ describe('R1, R2: the position of data', () => {
     expect(position()).toMatchObject({ term: '0', lsn: '0/1000060' });
   });
 
-  it('is not told of data that may not be started', () => {
+  it('is not reported of data that may not be started', () => {
     node.write(`${volume}/pgraft/rejoin`, 'how often\n');
     expect(position()).toMatchObject({ data: 'doubtful', lsn: '' });
     node.remove(data);

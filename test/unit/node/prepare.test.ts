@@ -79,7 +79,7 @@ describe('before every start', () => {
     expect(options.join(' ')).not.toContain('work_mem');
   });
 
-  it('makes an empty file of settings where none were handed over, and keeps those that were', () => {
+  it('makes an empty file of settings where none were provisioned, and keeps those that were', () => {
     const settings = `${volume}/cluster/settings.conf`;
     prepare();
     expect(node.read(settings)).toBe('');
@@ -88,7 +88,7 @@ describe('before every start', () => {
     expect(node.read(settings)).toBe("work_mem = '8MB'\n");
   });
 
-  it('removes the files of a postmaster that is dead, whoever has its process id now', () => {
+  it('removes the files of a postmaster that is dead, whichever process has its id now', () => {
     node.write(`${data}/postmaster.pid`, `${process.pid}\n`);
     node.write('var/run/postgresql/.s.PGSQL.5432.lock', `${process.pid}\n`);
     prepare();
@@ -147,7 +147,7 @@ describe('postgresql.conf', () => {
     expect(node.call('setting x "$1"', ["a'b\\c"]).stdout).toBe("x = 'a''b\\\\c'\n");
   });
 
-  it('is made anew at every start', () => {
+  it('is recreated at every start', () => {
     prepare();
     prepare({ PGRAFT_POSTGRES_SETTINGS: '' });
     expect(node.read(`${configuration}/postgresql.conf`)).not.toContain('shared_buffers');

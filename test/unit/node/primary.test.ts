@@ -70,11 +70,11 @@ describe('a search that finds no primary', () => {
   ])('tells that a member %s', (_, error, sentence, obstacle) => {
     refuses('host2', error);
     expect(search()).toBe('');
-    const { message, obstacle: told } = node.state();
+    const { message, obstacle: reported } = node.state();
     const [reason, remedy] = sentence.split('; ');
     const all = `${reason ?? ''}, host3 is not the primary${remedy === undefined ? '' : `; ${remedy}`}`;
     expect(message).toBe(`looks for the confirmed primary: ${all}`);
-    expect(told).toBe(obstacle);
+    expect(reported).toBe(obstacle);
   });
 
   it.each([

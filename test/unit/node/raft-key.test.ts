@@ -27,7 +27,7 @@ describe('a server that runs', () => {
 
   it.each([
     ['raft-key', 'command_raft_key', old],
-    ['configure, which may hand over a key that was damaged', 'command_configure', ''],
+    ['configure, which may replace a key that was damaged', 'command_configure', ''],
   ])('reads its key again after %s', (_, command, input) => {
     expect(node.call(`${kill}\n${command} <<<"$1"`, [input])).toMatchObject({ status: 0, stderr: '' });
     expect(node.read('kills')).toBe('-HUP 42\n');
@@ -44,7 +44,7 @@ describe('pgraft-node raft-key', () => {
     }
   });
 
-  it('may be told each step again, and to go back, and then changes no file that says the same', () => {
+  it('may repeat each step, or go back, and then changes no file that says the same', () => {
     node.configure();
     give(old, next);
     const before = node.inode(file);
@@ -99,14 +99,14 @@ describe('pgraft-node raft-key', () => {
 });
 
 describe('while the key is changed,', () => {
-  it('a server that is configured anew gets both keys', () => {
+  it('a server that is configured again gets both keys', () => {
     expect(node.configure({ second_raft_key: next }).status).toBe(0);
     expect(node.read(file)).toBe(text(old, next));
     expect(node.mode(file)).toBe(0o600);
     expect(node.state()).toMatchObject({ configured: 'yes' });
   });
 
-  it.each([[[old, next]], [[next, old]]])('a server that has both is told either again, and keeps them', (keys) => {
+  it.each([[[old, next]], [[next, old]]])('a server that has both is sent either again, and keeps them', (keys) => {
     node.configure({ second_raft_key: next });
     give(...keys);
     expect(node.configure().status).toBe(0);

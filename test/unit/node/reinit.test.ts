@@ -18,7 +18,7 @@ afterEach(() => {
   node.dispose();
 });
 
-/** What the primary says: how many of so many voters answer, without this server. */
+/** Sets the primary's answer: the number of other voters that are up, and of all voters. */
 function voters(others: number, all: number): void {
   node.write('voters', `${others} ${all}\n`);
   node.program(

@@ -55,7 +55,7 @@ describe('a rewind', () => {
   });
 
   describe('of whole data', () => {
-    /** Where the program was told that WAL ends. */
+    /** The end of WAL that was passed to the program. */
     const marked = () => (node.has('marked') ? node.read('marked') : undefined);
 
     beforeEach(() => {
@@ -116,7 +116,7 @@ describe('a rewind', () => {
       expect(node.ran).toEqual(['recovery', 'pg_rewind']);
     });
 
-    it('is another matter than of incomplete data, of whose WAL nobody knows the end', () => {
+    it('differs for incomplete data, whose end of WAL is unknown', () => {
       node.write(rejoinFile, node.read(rejoinFile).replace('data whole', 'data incomplete'));
       run();
       expect(node.ran).toEqual(['recovery', 'pg_rewind']);
@@ -180,7 +180,7 @@ describe('a rewind', () => {
       node.primary('host2');
     });
 
-    it('gives it a number that nobody uses before', () => {
+    it('gives it an unused number first', () => {
       run();
       expectDone();
       expect(node.renumbered).toEqual(['3=4']);
@@ -215,7 +215,7 @@ describe('a rewind', () => {
     });
   });
 
-  /** What pgraft-own-wal is told: bytes of a segment, where replay begins, the fork and its timeline, the new one. */
+  /** The arguments of pgraft-own-wal: segment size, start of replay, the fork, its timeline, the new timeline. */
   const ownWal = () => node.read('own.wal').trim();
 
   it.each([
@@ -319,7 +319,7 @@ describe('R7: the primary', () => {
     },
   );
 
-  it('that does not answer leaves the witness of data that an earlier rejoin has not completed (R3)', () => {
+  it('that does not answer leaves the last known position of data that an earlier rejoin has not completed (R3)', () => {
     node.request('clone', { data: 'incomplete' });
     run({ searchMs: 0 });
     expect(node.started()).toBe('old');
@@ -523,7 +523,7 @@ describe('data of another cluster', () => {
     expect(node.started()).toBeUndefined();
   });
 
-  it('is told by what the first start has kept', () => {
+  it('is recognized by what the first start has kept', () => {
     node.remove(`${volume}/cluster/system_identifier`);
     run();
     expect(node.started()).toBe('old');

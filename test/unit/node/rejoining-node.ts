@@ -1,5 +1,5 @@
 /**
- * A node whose role worker has asked for a rejoin. What stands for PostgreSQL's programs keeps one file `rows` in the data directory:
+ * A node whose role worker has asked for a rejoin. Fake PostgreSQL programs keep one file `rows` in the data directory:
  * `old` is this server's forked data, `new` the primary's; a directory with a file `half` is not whole.
  */
 import { dataProgram } from './data-program.js';
@@ -17,10 +17,10 @@ const environment = {
   PGRAFT_ADVERTISE_ADDRESS: 'pgraft-primary:7001',
 };
 
-/** Steps from one death to the next (vitest.config.ts). */
+/** The number of steps between two tested crash points (vitest.config.ts). */
 export const crashStride = Number(process.env['PGRAFT_TEST_CRASH_STRIDE']);
 
-/** Each of them counts; before the one that `CRASH_AT` names everything dies. */
+/** Each call counts as a step. Everything is killed before step `CRASH_AT`. */
 const step = `
 step() {
   local count
@@ -30,7 +30,7 @@ step() {
   [[ "$count" != "$CRASH_AT" ]] || kill -KILL 0
 }`;
 
-/** Turns of the loop, a process group of its own, until PostgreSQL was started or the message matches `$1`; prints the message. */
+/** Runs the main loop in its own process group until PostgreSQL starts or the message matches `$1`; prints that. */
 const loop = `
 CRASH_AT= open_idle_pipe # removes a file, which is no step of the loop
 echo 0 >"$PGRAFT_ROOT/steps"
@@ -100,7 +100,7 @@ export class RejoiningNode extends NodeShell {
     this.write(`primaries/${host}`, `${term} ${node} ${system} ${flush}\n`);
   }
 
-  /** Timelines that have got other numbers for pg_rewind, a line for each time. */
+  /** The timelines renumbered for pg_rewind, one line per call. */
   get renumbered(): string[] {
     return this.has('renumbered') ? this.read('renumbered').trim().split('\n') : [];
   }
@@ -117,17 +117,17 @@ export class RejoiningNode extends NodeShell {
     this.#forget('primaries');
   }
 
-  /** Run the loop until PostgreSQL is started, or the message matches. `crashAt`: everything dies before that step. */
+  /** Runs the loop until PostgreSQL starts or the message matches. `crashAt` kills everything before that step. */
   run({ until = '', crashAt = 0, searchMs = 10_000 } = {}): Result {
     for (const path of ['started', 'var/run/postgresql/pgraft-node.phase']) this.#forget(path);
     const statements = `primary_search_ms=${searchMs}\n${loop}`;
     return this.call(statements, [until], { ...environment, CRASH_AT: String(crashAt) });
   }
 
-  /** What PostgreSQL was started with: its rows, and `half` when the directory was not whole; undefined when it was not. */
+  /** The rows that PostgreSQL started with, and `half` for unfinished data. Undefined if it did not start. */
   started(): string | undefined {
     const rows = this.has('started') ? this.read('started').trim() : '';
-    // it may have been killed before it had told
+    // it may have been killed before it wrote this
     return rows === '' ? undefined : rows;
   }
 

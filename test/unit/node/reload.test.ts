@@ -13,7 +13,7 @@ const kept = `${volume}/cluster/settings.conf`;
 const settings = "log_line_prefix = '%m é'\nwork_mem = '8MB'\n";
 const apply = (input: string) => node.command(['settings'], input);
 
-/** A server that runs; psql says `problem` of the settings, notes every statement, and ends the one to reload with `reloaded`. */
+/** Fakes a running server. psql reports `problem`, records every statement, and exits a reload with `reloaded`. */
 function running(problem = '', status = 0, reloaded = 0): void {
   node.write('var/run/postgresql/pgraft-node.phase', 'running\n');
   const body = [
@@ -68,7 +68,7 @@ describe('pgraft-node settings', () => {
     expect(reloads()).toBe(0);
   });
 
-  describe('where nobody gets in, maybe for the settings that the server has,', () => {
+  describe('where logins fail, perhaps because of the current settings,', () => {
     const closed = () => {
       running('could not access file', 2, 2);
     };
@@ -113,7 +113,7 @@ describe('pgraft-node settings', () => {
     expect(node.read(kept)).toBe(settings);
   });
 
-  describe('where those that were handed over are damaged', () => {
+  describe('where those that were provisioned are damaged', () => {
     beforeEach(() => {
       node.configure();
       apply(settings);

@@ -75,7 +75,7 @@ describe('pgraft-node state', () => {
 
 /** Why the entry point would not start, or an empty text. */
 const refusal = () => node.call('refusal').stdout;
-/** How what is lost is mended, and why; an empty text when nothing is. */
+/** The remedy and the reason for a loss; empty if nothing is lost. */
 const loss = () => node.call('find_loss; printf "%s: %s" "$loss" "$loss_reason"').stdout.replace(/^: $/, '');
 
 describe('R4: data and Raft state live and die together', () => {

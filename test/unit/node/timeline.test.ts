@@ -30,7 +30,7 @@ describe('a timeline that was promoted by hand (R17)', () => {
     node.write(`${wal}/${timeline}0000000000000005`, '');
   };
 
-  it('has the data cloned anew, with what it was worth up to there as a witness (R3)', () => {
+  it('has the data cloned again, and keeps its last known position (R3)', () => {
     promote('00000004', '1\t0/3000148\tno reason\n2\t0/4800000\tno reason\n3\t0/5000160\tno recovery target\n');
     prepare();
     const text = node.read(rejoin);
@@ -143,15 +143,15 @@ describe('the segment of a fork that is there twice (R2)', () => {
 });
 
 describe('R3: data whose pages go further than its history', () => {
-  const witness = 'node 2\nhost host2\nport 5432\nterm 7\nuntil 0/5000000\nend 0/4000100\nlink 2 1 0/3000148 1 1\n';
+  const lastKnown = 'node 2\nhost host2\nport 5432\nterm 7\nuntil 0/5000000\nend 0/4000100\nlink 2 1 0/3000148 1 1\n';
   const takenFrom = (timeline: number, position: string) => {
     node.write(`${data}/global/pg_control`, controlFile(undefined, [2, timeline], position));
-    node.write(rejoin, `how rewind\nstate done\ndata whole\n${witness}`);
+    node.write(rejoin, `how rewind\nstate done\ndata whole\n${lastKnown}`);
     prepare();
     return node.read(rejoin);
   };
 
-  it('was taken from a primary whose last writes are gone: it is copied again, and the witness stays', () => {
+  it('was taken from a primary whose last writes are gone: it is copied again, and the last known position stays', () => {
     const text = takenFrom(2, '0/4800028');
     expect(text).toContain('how clone\nstate working\ndata incomplete\n');
     expect(text).toContain('end 0/4000100\nlink 2 1 0/3000148 1 1\n');

@@ -58,7 +58,7 @@ describe('while PostgreSQL is away', () => {
     expect(voter()).toEqual([votes('var/run/postgresql/pgraft-voter.position'), 'ends']);
   });
 
-  it('it is told when the keys change, and only while it runs', () => {
+  it('it is signalled when the keys change, and only while it runs', () => {
     beside('reload_voter; until [[ "$(cat "$PGRAFT_ROOT/voter")" == *keys* ]]; do tick; done');
     node.call('echo "$$" >"$voter_pid_file"; reload_voter');
     expect(voter().slice(1)).toEqual(['reads the keys', 'ends']);
@@ -90,7 +90,7 @@ describe('R3: the last known position of whole data', () => {
     );
   });
 
-  it('is not told where a promotion was broken off, or the data is refused', () => {
+  it('is not reported where a promotion was broken off, or the data is refused', () => {
     node.write(`${data}/pgraft.chain`, '2 1 0/1000148 1 1\n3 6 0/0 2 1\n');
     expect(position()).toBeUndefined();
     node.write(`${data}/pgraft.chain`, '2 1 0/1000148 1 1\n');

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 
 const read = (file: string) => JSON.parse(readFileSync(join(import.meta.dirname, '../../..', file), 'utf8')) as unknown;
 
-/** An install script compiles something where there is no binary for this Node.js, and npm 12 does not run it at all. */
+/** Install scripts compile code when no binary fits this Node.js, and npm 12 does not run them at all. */
 it('no package needs its install script', () => {
   const { packages } = read('package-lock.json') as { packages: Record<string, { hasInstallScript?: boolean }> };
   const scripted = Object.keys(packages).filter((path) => packages[path]?.hasInstallScript === true);

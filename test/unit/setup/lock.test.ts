@@ -94,7 +94,7 @@ describe('the lock of setup.mjs', () => {
     }
   });
 
-  test('is left to whoever has taken it over', async () => {
+  test('is left to the process that has taken it over', async () => {
     await withLock(
       file,
       () => {

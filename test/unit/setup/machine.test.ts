@@ -64,7 +64,7 @@ describe('the Docker engine', () => {
   const debian13 = { 'docker.io': ['dockerd'], 'docker-cli': ['docker'] };
   const engine = ['docker.io', 'iptables', 'ca-certificates'];
 
-  test('is told by its version', () => {
+  test('is recognized by its version', () => {
     expect(versionIn('20.10.24+dfsg1 [{"Name":"Engine","Version":"20.10.24+dfsg1"}]\n')).toBe('20.10.24+dfsg1');
   });
 
@@ -117,7 +117,7 @@ describe('the .env file', () => {
     expect(readEnvFile(directory)).toEqual({ PGRAFT_DOCKER_PROVIDER: 'embedded', CHECKPOINT_DISABLE: '1' });
   });
 
-  test('keeps what others wrote, and changes a value where it stands', () => {
+  test('keeps what others wrote, and changes a value in place', () => {
     const text = '# mine\nPGRAFT_NODES=5\nexport PGRAFT_DOCKER_PROVIDER=registry\nX=1';
     expect(mergeEnv(text, { PGRAFT_DOCKER_PROVIDER: 'embedded', NEW: 'a' })).toBe(
       '# mine\nPGRAFT_NODES=5\nPGRAFT_DOCKER_PROVIDER=embedded\nX=1\nNEW=a\n',
@@ -225,7 +225,7 @@ describe('a Docker engine that cannot be used', () => {
 });
 
 describe('the registry', () => {
-  /** A Terraform that answers so. */
+  /** A fake Terraform with this answer. */
   function terraform(status: number, says: string): string {
     const program = join(directory, 'terraform');
     writeFileSync(
@@ -285,8 +285,8 @@ describe('commands', () => {
   });
 
   test('that fail say how, show their last words and the fix', async () => {
-    const failing = run('sh', ['-c', 'echo it broke >&2; exit 3'], { seconds: 5, fix: 'mend it' });
-    await expect(failing).rejects.toThrow(/ended with status 3:\n {4}it broke\n.*mend it/);
+    const failing = run('sh', ['-c', 'echo it broke >&2; exit 3'], { seconds: 5, fix: 'fix it' });
+    await expect(failing).rejects.toThrow(/ended with status 3:\n {4}it broke\n.*fix it/);
     const slow = run('sleep', ['60'], { seconds: 0.2, fix: 'hurry' });
     await expect(slow).rejects.toThrow('`sleep 60` did not end within 0.2 s; hurry');
   });
