@@ -43,7 +43,7 @@ export function parseEnvText(text) {
     const [behind = ''] = quoted.rest.split('\n');
     if (!comment.test(behind)) {
       found.mistakes.push(
-        `line ${at + 1}, ${name}: ${cut(behind)} stands behind the closing ${quote}; put the whole value in '…'`,
+        `line ${at + 1}, ${name}: ${cut(behind)} follows the closing ${quote}; put the whole value in '…'`,
       );
     }
     found.values[name] = quoted.value;

@@ -15,7 +15,7 @@ export function fileProblem(error) {
   switch (code) {
     case 'EACCES':
     case 'EPERM':
-      return `${path}: permission denied; run this as the user whose it is${ownerOf(path)}, or make it yours with chown -R`;
+      return `${path}: permission denied; run this as the user who owns it${ownerOf(path)}, or make it yours with chown -R`;
     case 'EROFS':
       return `${path}: the file system is read-only; make it writable, or work in a copy elsewhere`;
     case 'ENOSPC':

@@ -88,7 +88,7 @@ damaged_files_remedy() {
   local names
   names="$(damaged_files)"
   if [[ -n "$names" ]]; then
-    printf '%s in %s is damaged or gone: npm start hands it over again' "${names% }" "$cluster_dir"
+    printf '%s in %s is damaged or gone: npm start sends it again' "${names% }" "$cluster_dir"
   fi
 }
 
@@ -99,7 +99,7 @@ set_damaged_aside() {
     return 0
   fi
   run_step repair_provisioned
-  ((child_status == 0)) || note "what was handed over cannot be mended now ($(step_failure)); goes on with what is there"
+  ((child_status == 0)) || note "the provisioned files cannot be repaired now ($(step_failure)); continuing with them as they are"
 }
 
 is_provisioning_intact() {
@@ -140,7 +140,7 @@ move_damaged_aside() {
   local name
   for name in $1; do
     if [[ -f "$cluster_dir/$name" ]]; then
-      note "$name in $cluster_dir is not as it was written, and is not used: npm start hands it over again"
+      note "$name in $cluster_dir has a wrong checksum and is ignored: npm start sends it again"
       durable_rename "$cluster_dir/$name" "$cluster_dir/$name.damaged"
     fi
   done
@@ -160,7 +160,7 @@ add_missing_checksums() {
 # incarnations prove that the data is this server's.
 drop_damaged_identifier() {
   if has_damaged_identifier && is_own_data; then
-    note "$system_identifier_file is not as it was written, and is made anew"
+    note "$system_identifier_file is damaged and will be recreated"
     durable_remove "$system_identifier_file"
   fi
 }

@@ -52,7 +52,7 @@ write_probe() {
 remedy_for() {
   case "$1" in
     'No space left on device' | 'Disk quota exceeded') printf 'make room on its disk' ;;
-    'Read-only file system') printf "see the kernel's log for the reason; what was repaired and mounted anew is seen after docker restart" ;;
-    *) printf 'mend its disk, or the rights of the directory' ;;
+    'Read-only file system') printf "see the kernel's log for the reason; after a repair and remount, run docker restart" ;;
+    *) printf 'repair its disk, or the permissions of the directory' ;;
   esac
 }

@@ -14,11 +14,11 @@ request() {
   reason="$(refusal)"
   [[ -z "$reason" ]] || fail "$reason"
   if [[ -s "$incarnation_file" ]] || has_raft_state; then
-    fail "this server had data, and its Raft state is here: it copies its data anew by itself once a primary answers"
+    fail "this server had data, and its Raft state is here: it copies its data again by itself once a primary answers"
   fi
   present="$(read_line "$request_file")"
   if [[ -n "$present" && "${present%% *}" != "${wanted%% *}" ]]; then
-    fail "this node was asked to '$present' already; let it finish, or remove its volume to begin anew"
+    fail "this node was asked to '$present' already; let it finish, or remove its volume to start over"
   fi
   if [[ "$wanted" == initialize && -s "$system_identifier_file" ]]; then
     fail "this volume had data of the cluster with system identifier $(read_line "$system_identifier_file"), and it is lost; clone it from another server, or remove the volume to begin a new cluster"

@@ -3,7 +3,7 @@
 # When no majority is left to remove a lost server (safety.md R4), an operator must choose the data that survives. `npm
 # run recover` runs `recover` on that server and `forget` on all others, which then wait to be added to the new group.
 
-readonly forget_reason='it was told to leave its Raft group, for one that was formed anew'
+readonly forget_reason='pgraft-node forget dropped its Raft group in favour of a new one'
 
 # command_recover [term] [incomplete]: the new group starts above that term. `incomplete` confirms that no server has
 # complete data.
@@ -20,7 +20,7 @@ say pgraft-node recover $term incomplete"
 }
 
 command_forget() {
-  has_intact_secrets || fail "this node has no secrets yet, or damaged ones; run npm start, which hands them over again"
+  has_intact_secrets || fail "this node has no secrets yet, or damaged ones; run npm start, which sends them again"
   expect_no_majority
   ask_loop "$last_resort_file" forget
 }
@@ -57,7 +57,7 @@ handle_last_resort() {
   case "$what" in
     recover)
       record_highest_term "$term"
-      renew_state "it goes on alone, as a new group, because it was told to"
+      renew_state "pgraft-node recover makes it the only member of a new group"
       # no server is left to complete the data, and an incomplete standby is never promoted
       durable_remove "$rejoin_file"
       ;;

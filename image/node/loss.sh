@@ -13,7 +13,7 @@ find_loss() {
   if reinit_requested; then
     lose clone 'a new copy of its data was asked for'
   elif ! read_rejoin; then
-    lose clone "what the data has come to is unknown: $rejoin_file is damaged (${rejoin[problem]})"
+    lose clone "the state of the data is unknown: $rejoin_file is damaged (${rejoin[problem]})"
   elif [[ "${rejoin[state]}" == working ]]; then
     find_loss_of_rejoin
   elif has_data; then
@@ -75,7 +75,7 @@ lost_log() {
     printf 'the Raft log is lost (nothing of it in %s, though this server is a member)' "$raft_dir/raft"
   elif [[ ! -e "$formed_file" && ! -e "$removed_file" && -f "$consumed_token_file" ]] &&
     [[ -e "$raft_dir/raft/metadata1" || -e "$raft_dir/raft/metadata2" ]]; then
-    printf 'its Raft state is lost: whose it is is not known (no %s)' "$formed_file"
+    printf 'its Raft state is lost: its owner is unknown (no %s)' "$formed_file"
   fi
 }
 
@@ -83,7 +83,7 @@ lost_log() {
 # added. Incomplete data stays marked as such: it is never promoted, and the last resort prefers complete data (R3).
 renew_state() {
   local why="$1"
-  note "begins anew as a server that waits to be added: $why"
+  note "takes a new incarnation and waits to be added: $why"
   make_private_directory "$raft_dir"
   durable_write "$next_incarnation_file" "$(new_incarnation)"$'\n'
   forget_raft_state "$why"

@@ -6,7 +6,7 @@
 # command_raft_key: replaces the keys with those on standard input, one per line. Idempotent.
 command_raft_key() {
   local -a new_keys=()
-  has_intact_secrets || fail "this node has no secrets yet, or damaged ones; run npm start, which hands them over again"
+  has_intact_secrets || fail "this node has no secrets yet, or damaged ones; run npm start, which sends them again"
   read_raft_keys new_keys
   local lock
   exec {lock}<"$cluster_dir"
@@ -34,7 +34,7 @@ check_rotation_step() {
   local present
   present="$(read_line "${secret_files[raft_key]}")"
   if [[ " $* " != *" $present "* ]] || ! holds_secret raft_key "$1"; then
-    fail "the key in use may not go, and a new one not be in use at once, or other members would take this one for a stranger; give the key in use and the new one, then the new one and the former, then the new one, each step to all members before the next"
+    fail "the key in use cannot be dropped, nor a new key used, in a single step, or the other members could not authenticate this one; give the key in use and the new one, then the new one and the former, then the new one, each step to all members before the next"
   fi
 }
 

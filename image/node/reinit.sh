@@ -31,9 +31,9 @@ reinit_step() {
     set_phase cloning "$(copying "$primary_host" "$primary_port"), primary of term $term ($loss_reason)" copying
     begin_reinit
     copy_data "$primary_host" "$primary_port"
-    find_primary || fail "no confirmed primary answers any more; its data is copied anew once one does"
+    find_primary || fail "no confirmed primary answers any more; the copy starts over once one does"
     if [[ "$primary_term" != "$term" || "$primary_node" != "$node" ]]; then
-      fail "the primary changed while its data was copied (now node $primary_node, term $primary_term); it is copied anew"
+      fail "the primary changed while its data was copied (now node $primary_node, term $primary_term); the copy starts over"
     fi
     durable_write "$new_data_dir/pgraft.incarnation" "$(read_line "$next_incarnation_file")"$'\n'
   fi
@@ -89,7 +89,7 @@ finish_reinit() {
 # command_copy_anew: asks the main loop for a reinit, unless that would do more harm than the damaged data.
 command_reinit() {
   local foreign
-  has_intact_secrets || fail "this node has no secrets, or damaged ones; run npm start, which hands them over again"
+  has_intact_secrets || fail "this node has no secrets, or damaged ones; run npm start, which sends them again"
   has_data || fail "there is no data in $data_dir: it is copied by itself, once a primary answers"
   foreign="$(foreign_data)"
   [[ -z "$foreign" ]] || fail "the data in $data_dir is of another cluster (system identifier $foreign); put the own data back, or move it away"
@@ -119,7 +119,7 @@ expect_majority_of_others() {
     fail "$primary_host:$primary_port does not say who votes; nothing was changed: try again"
   others="${BASH_REMATCH[1]}" voters="${BASH_REMATCH[2]}"
   ((others > voters / 2)) ||
-    fail "without this server $others of $voters voters answer, which is no majority: nobody could add it again; nothing was changed: \
+    fail "without this server $others of $voters voters answer, which is no majority: it could not be added again; nothing was changed: \
 bring the others back first, or see npm run recover"
 }
 

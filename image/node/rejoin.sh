@@ -39,7 +39,7 @@ rejoin_intent() {
   if [[ "${rejoin[how]}" == rewind ]]; then
     printf 'rewind: the history of this data has forked from that of the primary of term %s' "${rejoin[term]}"
   else
-    printf 'clone: the data cannot follow the primary of term %s, and is copied anew' "${rejoin[term]}"
+    printf 'clone: the data cannot follow the primary of term %s, and is copied again' "${rejoin[term]}"
   fi
 }
 
@@ -149,7 +149,7 @@ rejoin_by_clone() {
   set_phase rejoining "$(copying "${rejoin[host]}" "${rejoin[port]}"), primary of term $term" copying
   remove_directory "$new_data_dir"
   if [[ "${rejoin[state]}" == working && "$(copy_problem)" == *'No space left on device'* ]]; then
-    note "there is no room for a copy beside data that an interrupted rewind has left, which is of no use: that is removed first"
+    note "there is no space for a copy: removing the unusable data of an interrupted rewind first"
     remove_directory "$data_dir"
     make_private_directory "$data_dir" # exchange_data renames it
   fi
@@ -157,7 +157,7 @@ rejoin_by_clone() {
   aim_at_primary # confirm it again just before the exchange (R7)
   [[ -n "$aimed" ]] || return 0
   if [[ "${rejoin[term]}" != "$term" || "${rejoin[node]}" != "$node" ]]; then
-    fail "the primary changed while its data was copied (now node ${rejoin[node]}, term ${rejoin[term]}); it is copied anew"
+    fail "the primary changed while its data was copied (now node ${rejoin[node]}, term ${rejoin[term]}); the copy starts over"
   fi
   set_rejoin state working
   exchange_data

@@ -28,7 +28,7 @@ command_settings() {
   fi
   reload_settings || {
     put_back "$previous" "$damaged"
-    fail "PostgreSQL could not be told to reload; nothing was changed: deploy again"
+    fail "PostgreSQL could not be reloaded; nothing was changed: deploy again"
   }
 }
 

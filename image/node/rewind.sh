@@ -46,7 +46,7 @@ rewind_data() {
     note "the primary, or the way to it, went away before anything was changed here: the data is left as it was"
     undo_begin_rewind
   else
-    note "pg_rewind has not done it, or WAL that it needs is gone, see the lines above: clones instead"
+    note "pg_rewind failed, or WAL that it needs is gone, see the lines above: clones instead"
     set_rejoin how clone
   fi
 }

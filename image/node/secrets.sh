@@ -78,7 +78,7 @@ check_token() {
   [[ -n "$1" && -f "$consumed_token_file" ]] || return 0
   consumed="$(read_line "$consumed_token_file")"
   [[ "$consumed" == "$1" ]] ||
-    fail "this server has formed its cluster already and must not form another; remove it from the cluster and add it anew"
+    fail "this server has formed its cluster already and must not form another; remove it from the cluster and add it again"
 }
 
 # write_settings <associative array>: writes the secrets last, because a configured server without a token starts to

@@ -23,7 +23,7 @@ command_state() {
       [[ -z "$replaying" ]] || reason=replaying
     fi
   elif [[ "$lost" == yes ]]; then
-    message="waits to be added anew: $(read_line "$renewed_file")"
+    message="waits to be added again: $(read_line "$renewed_file")"
   else
     message="$(unwritable)" # PostgreSQL runs on without Raft
     message="${message:-$(damaged_files_remedy)}"

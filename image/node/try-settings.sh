@@ -70,7 +70,7 @@ try_with() {
     await_trial
   fi
   if [[ -z "$complaint" ]]; then
-    verdict='PostgreSQL lets nobody in with'
+    verdict='PostgreSQL refuses all logins with'
     try_login
   fi
   stop_trial

@@ -27,7 +27,7 @@ describe("another user's files:", () => {
     expect(ended.status, ended.output).toBe(1);
     expect(ended.output).toMatch(/^(error: |✗ )/m);
     expect(ended.output).toContain(
-      `${path}: permission denied; run this as the user whose it is (uid 0), or make it yours`,
+      `${path}: permission denied; run this as the user who owns it (uid 0), or make it yours`,
     );
     expect(ended.output).not.toMatch(stackTrace);
   };
@@ -64,7 +64,7 @@ describe("another user's files:", () => {
     expect(ended.status, ended.output).toBe(1);
     const path = join('.pgraft', project.prefix);
     expect(ended.output).toContain(
-      `${path}: permission denied; run this as the user whose it is (uid 0), or make it yours`,
+      `${path}: permission denied; run this as the user who owns it (uid 0), or make it yours`,
     );
     expect(existsSync(join(project.directory, '.pgraft'))).toBe(false);
   });

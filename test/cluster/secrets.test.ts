@@ -145,7 +145,7 @@ describe('the secrets of a cluster', () => {
     await docker('exec', '--workdir', '/var/lib/postgresql', replica, 'sh', '-ec', flip);
     await docker('restart', replica);
     const told = async () => (await project.npm('status')).stdout;
-    const advice = /raft\.key in \S+ is damaged or gone: npm start hands it over again/;
+    const advice = /raft\.key in \S+ is damaged or gone: npm start sends it again/;
     await eventually('the status to name what mends it', told, (text) => advice.test(text), 30_000);
     // it is in no group, and answers reads
     const read = async () => project.sql('replica1', 'select 1').catch(String);

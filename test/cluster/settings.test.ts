@@ -40,7 +40,7 @@ describe('a running cluster', () => {
     [
       'a library that is not there',
       { session_preload_libraries: 'pg_hint_plan' },
-      "lets nobody in with session_preload_libraries = 'pg_hint_plan': could not access file",
+      "refuses all logins with session_preload_libraries = 'pg_hint_plan': could not access file",
     ],
   ])('is not touched by %s, which a reload would take', async (_, postgresSettings, sentence) => {
     const before = await identities();

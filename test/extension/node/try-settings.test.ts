@@ -72,7 +72,7 @@ describe('pgraft-node try-settings refuses, with the setting, the cause and the 
     [
       'a library that is not there for sessions',
       { reload: "session_preload_libraries = 'pg_hint_plan'" },
-      `PostgreSQL lets nobody in with session_preload_libraries = 'pg_hint_plan': could not access file "pg_hint_plan": No such file or directory; ${install}`,
+      `PostgreSQL refuses all logins with session_preload_libraries = 'pg_hint_plan': could not access file "pg_hint_plan": No such file or directory; ${install}`,
     ],
     [
       'a library that is not there at the start',

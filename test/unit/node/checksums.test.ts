@@ -42,7 +42,7 @@ describe('a provisioned file', () => {
     node.write(`${volume}/17/main/postmaster.pid`, '42\n/data\n1\n5432\n/run\n*\n 1 2\nstandby \n');
     expect(node.state()).toMatchObject({ message: '' });
     node.remove(`${cluster}/raft.key`);
-    expect(node.state()['message']).toMatch(/^raft\.key in .* is damaged or gone: npm start hands it over again$/);
+    expect(node.state()['message']).toMatch(/^raft\.key in .* is damaged or gone: npm start sends it again$/);
   });
 
   it('is not taken from another cluster because one file of it is damaged', () => {
@@ -123,7 +123,7 @@ describe('a provisioned file', () => {
     const { status, stdout, stderr } = node.call(`${full}\nset_damaged_aside\necho 'went on'`);
     expect(status, stderr).toBe(0);
     expect(stdout).toBe('went on\n');
-    expect(stderr).toContain('what was handed over cannot be mended now');
+    expect(stderr).toContain('the provisioned files cannot be repaired now');
     expect(node.read(`${cluster}/replication.pgpass`)).toBe('x');
   });
 

@@ -106,7 +106,7 @@ describe('pgraft-node settings', () => {
 
   it('puts back what was there when PostgreSQL does not reload, and is not taken for done', () => {
     running('', 0, 2);
-    expect(apply(settings).stderr).toContain('could not be told to reload; nothing was changed: deploy again');
+    expect(apply(settings).stderr).toContain('could not be reloaded; nothing was changed: deploy again');
     expect(node.read(kept)).toBe('');
     running();
     expect(apply(settings)).toMatchObject({ status: 0, stderr: '' });

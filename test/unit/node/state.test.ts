@@ -147,7 +147,7 @@ describe('R4: data and Raft state live and die together', () => {
     expect(loss()).toBe('clone: the data is lost but its Raft state is here');
     node.configure();
     expect(node.command(['initialize'])).toMatchObject({ status: 1 });
-    expect(node.command(['clone', 'host2', '5432']).stderr).toContain('it copies its data anew by itself');
+    expect(node.command(['clone', 'host2', '5432']).stderr).toContain('it copies its data again by itself');
     expect(node.has(`${volume}/cluster/request`)).toBe(false);
   });
 

@@ -15,7 +15,7 @@ describe('a file that cannot be used', () => {
       const owner = process.getuid?.() ?? 0;
       for (const code of ['EACCES', 'EPERM']) {
         expect(problem(code, path)).toBe(
-          `${path}: permission denied; run this as the user whose it is (uid ${owner}), or make it yours with chown -R`,
+          `${path}: permission denied; run this as the user who owns it (uid ${owner}), or make it yours with chown -R`,
         );
       }
     } finally {
