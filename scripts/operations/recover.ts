@@ -188,5 +188,6 @@ const retryableStates = /^(?:55000|55006|57P0[1-3]|40003|08...)$/;
 /** Whether a retry of pgraft_add_node() may succeed. An error without an SQLSTATE is a connection error. */
 export function isRetryable(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : '';
-  return !/^[0-9A-Z]{5}$/.test(code) || retryableStates.test(code);
+  // Node's EPIPE also has five characters, but no SQLSTATE of PostgreSQL begins with E
+  return !/^(?!E)[0-9A-Z]{5}$/.test(code) || retryableStates.test(code);
 }

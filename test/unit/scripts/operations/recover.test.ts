@@ -218,7 +218,7 @@ describe('npm run recover', () => {
 });
 
 describe('isRetryable', () => {
-  it.each(['55000', '55006', '57P03', '57P01', '40003', '08006', 'ECONNREFUSED'])('%s', (code) => {
+  it.each(['55000', '55006', '57P03', '57P01', '40003', '08006', 'ECONNREFUSED', 'EPIPE'])('%s', (code) => {
     expect(isRetryable(coded(code, ''))).toBe(true);
   });
 
