@@ -7,8 +7,8 @@ import { compileTargets, fuzzStage } from '../fuzz/stage.js';
 import { extensionSource, fuzzTargets } from '../fuzz/targets.js';
 
 /**
- * A little of what `npm run fuzz` does at length: each reader of bytes from outside is given its corpus, which has the inputs of everything
- * that was found and mended, and then the same five thousand random ones each time.
+ * A short version of `npm run fuzz`. Each parser gets its corpus, which includes the inputs of all fixed bugs,
+ * and then five thousand random inputs from a fixed seed.
  */
 const iterations = 5_000;
 const seconds = 150;
@@ -24,7 +24,7 @@ beforeAll(async () => {
 }, buildDeadline);
 afterAll(() => rm(work, { recursive: true, force: true }));
 
-describe.concurrent('a reader of bytes from outside stands its corpus and five thousand random inputs', () => {
+describe.concurrent('a parser of external input survives its corpus and five thousand random inputs', () => {
   for (const target of fuzzTargets()) {
     test(target.name, { timeout: (seconds + 150) * 1_000 }, async () => {
       const findings = join(work, 'findings');

@@ -9,15 +9,15 @@ import { buildStage } from '../support/image.js';
 import { mutants, type Mutant } from './schedules/mutants.js';
 
 /**
- * Failover's decisions on random schedules (test/extension/schedules). libraft and its fixture are in the image's first stage, so the
- * program is compiled and run there. A failure names the seed that plays it again.
+ * Tests the failover policy on random schedules (test/extension/schedules). The model is compiled and run in the
+ * image's first stage, which has libraft and its fixture. A failure names the seed that reproduces it.
  */
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const source = join(root, 'image', 'pgraft');
 const tests = fileURLToPath(new URL('.', import.meta.url));
 const deadline = 300_000;
-/** How many are played (vitest.config.ts). */
+/** The number of schedules (vitest.config.ts). */
 const count = Number(process.env['PGRAFT_TEST_SCHEDULES']);
 const state = ['state_machine', 'promotions', 'events', 'codec', 'snapshot', 'cluster_spec'];
 const core = ['policy', 'position', 'sync_names', 'text_writer', ...state].map((name) => `core/${name}`);
@@ -28,7 +28,7 @@ const mutantFlags = ['-O1', '-Wno-error'];
 
 interface Outcome {
   readonly status: number;
-  readonly said: string;
+  readonly output: string;
 }
 
 let stage = '';
@@ -42,11 +42,11 @@ beforeAll(async () => {
 }, 600_000);
 afterAll(() => rm(work, { recursive: true, force: true }));
 
-/** Run the model, compiled once for all who ask. */
+/** Run the model, compiling it on first use. */
 async function schedules(args: string): Promise<Outcome> {
   compiled ??= inStage(`${gcc(['-O2'])} ${model} -lraft -o /objects/schedules`);
-  const { status, said } = await compiled;
-  if (status !== 0) throw new Error(`the model does not compile:\n${said}`);
+  const { status, output } = await compiled;
+  if (status !== 0) throw new Error(`the model does not compile:\n${output}`);
   return inStage(`exec /objects/schedules ${args}`);
 }
 
@@ -63,37 +63,37 @@ function gcc(flags: readonly string[]): string {
   return `gcc -std=gnu11 ${[...warnings, ...flags].join(' ')} -I/source -I/tests/core -I/tests/schedules`;
 }
 
-/** Run a shell command in the image's build stage; its status and everything it said. */
+/** Run a shell command in the image's build stage; returns its status and output. */
 async function inStage(command: string): Promise<Outcome> {
   const mounts = [`${source}:/source:ro`, `${tests}:/tests:ro`, `${work}:/objects`];
   const volumes = mounts.flatMap((mount) => ['--volume', mount]);
   const container = ['run', '--rm', '--network=none', ...volumes, stage, 'sh', '-c', command];
   try {
-    return { status: 0, said: (await run('docker', container, { timeout: deadline })).stdout };
+    return { status: 0, output: (await run('docker', container, { timeout: deadline })).stdout };
   } catch (error) {
     const { code, stdout, stderr } = error as { code?: number; stdout?: string; stderr?: string };
-    return { status: code ?? -1, said: `${stdout ?? ''}${stderr ?? ''}` };
+    return { status: code ?? -1, output: `${stdout ?? ''}${stderr ?? ''}` };
   }
 }
 
 /** Write the changed file beside the objects. @returns its path in the build stage */
 async function mutated(file: string, { from = '', to = '' }: Mutant): Promise<string> {
   const parts = (await readFile(join(source, file), 'utf8')).split(from);
-  expect(parts, `${file} must have "${from}" once: mend the mutant`).toHaveLength(2);
+  expect(parts, `${file} must have "${from}" once: update the mutant`).toHaveLength(2);
   await writeFile(join(work, basename(file)), parts.join(to));
   return `/objects/${basename(file)}`;
 }
 
 function played(): Promise<string> {
-  firstSchedules ??= schedules(`--seed 1 --count ${count}`).then(({ status, said }) => {
-    expect(status, said).toBe(0);
-    return said;
+  firstSchedules ??= schedules(`--seed 1 --count ${count}`).then(({ status, output }) => {
+    expect(status, output).toBe(0);
+    return output;
   });
   return firstSchedules;
 }
 
 describe('random schedules', () => {
-  test('lose no acknowledged record, and whoever is healed serves', { timeout: deadline }, async () => {
+  test('lose no acknowledged record, and a healed cluster serves', { timeout: deadline }, async () => {
     expect(await played()).toContain(`${count} schedules: `);
   });
 
@@ -119,37 +119,37 @@ describe('random schedules', () => {
   });
 
   test('R25: end with a server that serves though promotions hang', { timeout: deadline }, async () => {
-    const { status, said } = await schedules('--seed 1 --count 300 --hanging');
-    expect(status, said).toBe(0);
+    const { status, output } = await schedules('--seed 1 --count 300 --hanging');
+    expect(status, output).toBe(0);
   });
 
   test('are clean under the sanitizers, some of them', { timeout: deadline }, async () => {
     const sanitized = ['-O1', '-g', '-fsanitize=address,undefined', '-fno-sanitize-recover=all'];
     const compile = `${gcc(sanitized)} ${model} -lraft -o /tmp/schedules`;
     const known = 'LSAN_OPTIONS=suppressions=/tests/schedules/libraft-leaks.txt';
-    const { status, said } = await inStage(`${compile} && ${known} /tmp/schedules --seed 20001 --count 300`);
-    expect(status, said).toBe(0);
+    const { status, output } = await inStage(`${compile} && ${known} /tmp/schedules --seed 20001 --count 300`);
+    expect(status, output).toBe(0);
   });
 
   test('refuse a seed that is no number', { timeout: deadline }, async () => {
-    const { status, said } = await schedules('--seed one');
+    const { status, output } = await schedules('--seed one');
     expect(status).toBe(2);
-    expect(said).toContain('--seed must be a whole number, not "one"');
+    expect(output).toContain('--seed must be a whole number, not "one"');
   });
 });
 
 describe('the schedules find out when a rule is taken out', () => {
   beforeAll(async () => {
-    const { status, said } = await inStage(`cd /objects && ${gcc(mutantFlags)} -c ${model}`);
-    if (status !== 0) throw new Error(`the model does not compile:\n${said}`);
+    const { status, output } = await inStage(`cd /objects && ${gcc(mutantFlags)} -c ${model}`);
+    if (status !== 0) throw new Error(`the model does not compile:\n${output}`);
   }, deadline);
 
   for (const mutant of mutants) {
     test(mutant.name, { timeout: deadline }, async () => {
       const options = `${mutant.mustLose === true ? ' --only-losses' : ''}${mutant.hanging === true ? ' --hanging' : ''}`;
-      const { status, said } = await schedulesWithout(mutant, `--seed ${mutant.seed} --count 2000${options}`);
-      expect(status, said).toBe(1);
-      expect(said).toMatch(/^seed \d+, schedule \d+: /m);
+      const { status, output } = await schedulesWithout(mutant, `--seed ${mutant.seed} --count 2000${options}`);
+      expect(status, output).toBe(1);
+      expect(output).toMatch(/^seed \d+, schedule \d+: /m);
     });
   }
 });

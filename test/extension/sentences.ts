@@ -10,34 +10,34 @@ export interface Outcome {
 
 interface Sentence {
   text: string;
-  /** What the program said between its start and its end; undefined when it held. */
+  /** The output of a failed test; undefined if it passed. */
   failure: string | undefined;
 }
 
-/** The sentences of a program's output, in its order; one that began and has no end has crashed. */
+/** Parse a program's output. A test that starts but never ends has crashed. */
 function sentencesOf(outcome: Outcome): Sentence[] {
   const sentences: Sentence[] = [];
-  let said: string[] = [];
+  let lines: string[] = [];
   let running: string | undefined;
   for (const line of outcome.stdout.split('\n')) {
     const [, kind, text] = /^(run|ok|not ok) (.*)$/.exec(line) ?? [];
     if (kind === 'run') {
       running = text;
-      said = [];
+      lines = [];
     } else if (kind !== undefined && text !== undefined && text === running) {
-      sentences.push({ text, failure: kind === 'ok' ? undefined : said.join('\n') });
+      sentences.push({ text, failure: kind === 'ok' ? undefined : lines.join('\n') });
       running = undefined;
     } else {
-      said.push(line);
+      lines.push(line);
     }
   }
   if (running !== undefined) {
-    sentences.push({ text: running, failure: `crashed (${outcome.status})\n${said.join('\n')}\n${outcome.stderr}` });
+    sentences.push({ text: running, failure: `crashed (${outcome.status})\n${lines.join('\n')}\n${outcome.stderr}` });
   }
   return sentences;
 }
 
-/** Each sentence that the program has said is one test. */
+/** Register each of the program's tests with Vitest. */
 export function tellSentences(program: string, outcome: Outcome): void {
   const sentences = sentencesOf(outcome);
   describe(program, () => {

@@ -1,12 +1,12 @@
-/** One fuzz target, run for a while. */
+/** Runs one fuzz target. */
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inStage } from './stage.js';
 import { corpora, extensionSource, type Target } from './targets.js';
 
-/** Of one input; a slower one is a finding. */
-const secondsOfOne = 10;
+/** An input that takes longer is a finding. */
+const secondsPerInput = 10;
 const megabytes = 2_048;
 
 export interface FuzzRun {
@@ -21,9 +21,9 @@ export interface FuzzRun {
   readonly findings: string;
   /** Seconds after which it ends, done or not. */
   readonly limit: number;
-  /** Let everything else on this machine go first. @default false */
-  readonly patient?: boolean;
-  /** Put what covers more than the tree's corpus into that, and take out what covers nothing of its own. @default false */
+  /** Run at the lowest CPU priority. @default false */
+  readonly lowPriority?: boolean;
+  /** Add inputs with new coverage to the tree's corpus, and drop redundant ones. @default false */
   readonly merge?: boolean;
 }
 
@@ -35,11 +35,11 @@ export interface FuzzResult {
   /** The corpus in the tree. */
   readonly corpus: { readonly files: number; readonly bytes: number };
   readonly seconds: number;
-  /** The last of what it said; undefined when nothing was found. */
+  /** The end of the target's output; undefined when nothing was found. */
   readonly finding?: string;
 }
 
-/** Replay the target's corpus, then go on from it with random inputs. */
+/** Replay the target's corpus, then mutate it. */
 export async function runTarget(run: FuzzRun): Promise<FuzzResult> {
   const work = mkdtempSync(join(tmpdir(), 'pgraft-fuzz-'));
   try {
@@ -57,7 +57,7 @@ async function runIn(work: string, run: FuzzRun): Promise<FuzzResult> {
   mkdirSync(run.findings, { recursive: true });
   const dictionary = join('fuzz', 'dictionaries', `${name}.dict`);
   const start = performance.now();
-  const { status, said } = await inTarget(run, grown, [
+  const { status, output } = await inTarget(run, grown, [
     `-runs=${iterations}`,
     `-seed=${seed}`,
     `-max_total_time=${limit}`,
@@ -72,37 +72,37 @@ async function runIn(work: string, run: FuzzRun): Promise<FuzzResult> {
   if (status === 0 && run.merge === true) await merge(run, work, grown);
   return {
     target: name,
-    iterations: lastNumber(said, /number_of_executed_units:\s+(\d+)/g),
-    coverage: lastNumber(said, /cov: (\d+)/g),
+    iterations: lastNumber(output, /number_of_executed_units:\s+(\d+)/g),
+    coverage: lastNumber(output, /cov: (\d+)/g),
     corpus: sizeOf(join(corpora, name)),
     seconds,
-    ...(status === 0 ? {} : { finding: said.slice(-6_000) }),
+    ...(status === 0 ? {} : { finding: output.slice(-6_000) }),
   };
 }
 
-/** The smallest choice of old and new inputs that covers the same replaces the corpus in the tree. */
+/** Replace the tree's corpus with a minimal set of old and new inputs that has the same coverage. */
 async function merge(run: FuzzRun, work: string, grown: string): Promise<void> {
   const chosen = join(work, 'chosen');
   mkdirSync(chosen);
-  const { status, said } = await inTarget(
+  const { status, output } = await inTarget(
     run,
     grown,
     ['-merge=1', `-max_len=${run.target.longest}`, '/chosen', '/corpus', '/grown'],
     [[chosen, '/chosen']],
   );
-  if (status !== 0) throw new Error(`cannot merge the corpus of ${run.target.name}:\n${said.slice(-2_000)}`);
+  if (status !== 0) throw new Error(`cannot merge the corpus of ${run.target.name}:\n${output.slice(-2_000)}`);
   const corpus = join(corpora, run.target.name);
   rmSync(corpus, { recursive: true });
   cpSync(chosen, corpus, { recursive: true });
 }
 
 function inTarget(
-  { stage, programs, target, findings, limit, patient = false }: FuzzRun,
+  { stage, programs, target, findings, limit, lowPriority = false }: FuzzRun,
   grown: string,
   args: readonly string[],
   more: readonly (readonly [string, string])[] = [],
 ) {
-  const bounds = [`-timeout=${secondsOfOne}`, `-rss_limit_mb=${megabytes}`];
+  const bounds = [`-timeout=${secondsPerInput}`, `-rss_limit_mb=${megabytes}`];
   return inStage({
     stage,
     mounts: [
@@ -115,7 +115,7 @@ function inTarget(
     ],
     command: [`/programs/${target.name}`, ...bounds, `-artifact_prefix=/findings/${target.name}-`, ...args],
     deadline: (limit + 120) * 1_000,
-    patient,
+    lowPriority,
   });
 }
 

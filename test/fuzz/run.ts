@@ -39,7 +39,7 @@ await main(async () => {
       const result = await runTarget({
         ...{ stage, programs, target, iterations, seed, findings, merge },
         limit: minutes * 60,
-        patient: true,
+        lowPriority: true,
       });
       results.push(result);
       console.error(`${result.target}: ${verdict(result)} (${result.seconds.toFixed(0)} s)`);
@@ -47,7 +47,7 @@ await main(async () => {
   };
   await Promise.all(Array.from({ length: availableParallelism() }, worker));
   console.log(table(targets, results));
-  return tellFindings(results);
+  return reportFindings(results);
 });
 
 function verdict({ finding, iterations }: FuzzResult): string {
@@ -69,8 +69,8 @@ function table(targets: readonly Target[], results: readonly FuzzResult[]): stri
   );
 }
 
-/** @returns the exit status: a target that did not get through is not clean, either */
-function tellFindings(results: readonly FuzzResult[]): number {
+/** @returns the exit status: a target that ran out of time also fails */
+function reportFindings(results: readonly FuzzResult[]): number {
   for (const { target, finding } of results) {
     if (finding === undefined) continue;
     console.error(`\n== ${target}\n${finding}`);

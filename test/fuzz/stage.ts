@@ -6,19 +6,19 @@ import { projectDirectory } from '../../scripts/lib/paths.js';
 import { $, outcomeOf, required } from '../../scripts/lib/shell.js';
 
 const buildDeadline = 10 * 60_000;
-/** A target's own limit on its memory is lower: it says which input it was. */
+/** Above libFuzzer's own memory limit, because only that one reports the offending input. */
 const memory = '3g';
 
 /** A command in the stage. */
 export interface StageCommand {
   readonly stage: string;
-  /** Directories of this machine and where they stand in the container; `:ro` behind that for read-only. */
+  /** Host directories and their paths in the container. Append `:ro` for read-only. */
   readonly mounts: readonly (readonly [from: string, to: string])[];
   readonly command: readonly string[];
   /** Milliseconds. */
   readonly deadline: number;
-  /** With the lowest claim on the processors: whatever else runs here goes first. @default false */
-  readonly patient?: boolean;
+  /** Run at the lowest CPU priority. @default false */
+  readonly lowPriority?: boolean;
 }
 
 /** @returns the id of the image; made when it is not there yet */
@@ -34,7 +34,7 @@ async function build(args: readonly string[]): Promise<string> {
   return required(outcomeOf(output, 'docker build', buildDeadline), 'cannot build the fuzz stage', fix).trim();
 }
 
-/** The targets of these sources as programs in `programs`, a directory of this machine; a second time only what has changed. */
+/** Compile the targets incrementally into the host directory `programs`. */
 export async function compileTargets(stage: string, source: string, programs: string): Promise<void> {
   const outcome = await inStage({
     stage,
@@ -45,18 +45,18 @@ export async function compileTargets(stage: string, source: string, programs: st
     command: ['make', '--silent', '--jobs=2', '--directory=/source/fuzz', 'OUT=/programs'],
     deadline: buildDeadline,
   });
-  if (outcome.status !== 0) throw new UserError(`the fuzz targets do not compile:\n${outcome.said.slice(-4_000)}`);
+  if (outcome.status !== 0) throw new UserError(`the fuzz targets do not compile:\n${outcome.output.slice(-4_000)}`);
 }
 
-/** Run it to its end. What it writes belongs to whoever runs this. */
-export async function inStage({ stage, mounts, command, deadline, patient = false }: StageCommand) {
+/** Run a command as the current user, who therefore owns the files that it writes. */
+export async function inStage({ stage, mounts, command, deadline, lowPriority = false }: StageCommand) {
   const volumes = mounts.flatMap(([from, to]) => ['--volume', `${from}:${to}`]);
   const user = `${process.getuid?.() ?? 0}:${process.getgid?.() ?? 0}`;
   const limits = ['--network=none', `--memory=${memory}`, '--tmpfs=/tmp:exec', `--user=${user}`];
-  const claim = patient ? ['--cpu-shares=64'] : [];
-  const last = patient ? ['nice', '-n', '19'] : [];
+  const claim = lowPriority ? ['--cpu-shares=64'] : [];
+  const last = lowPriority ? ['nice', '-n', '19'] : [];
   const output = await $({
     timeout: deadline,
   })`docker run --rm --init ${limits} ${claim} ${volumes} ${stage} ${last} ${command}`;
-  return { status: output.exitCode ?? -1, said: output.stdout + output.stderr };
+  return { status: output.exitCode ?? -1, output: output.stdout + output.stderr };
 }

@@ -9,7 +9,7 @@ export const extensionSource = join(projectDirectory, 'image', 'pgraft');
 /** Inputs that cover everything known so far, in the tree: a directory for each target. */
 export const corpora = join(extensionSource, 'fuzz', 'corpus');
 
-/** Bytes of the longest input worth trying, where it is not the usual: as much as makes every kind of input possible. */
+/** The maximum input size in bytes, where it differs from the default: just enough for every kind of input. */
 const longest: Readonly<Record<string, number>> = {
   greeting: 600,
   peer_message: 1_600,
@@ -39,7 +39,7 @@ export function fuzzTargets(): Target[] {
     .map((name) => ({ name, longest: longest[name] ?? usual }));
 }
 
-/** Those of these names; all when none is named. @throws UserError for a name that is none */
+/** The named targets, or all if `names` is empty. @throws UserError for an unknown name */
 export function chooseTargets(names: readonly string[]): Target[] {
   const all = fuzzTargets();
   const unknown = names.filter((name) => !all.some((target) => target.name === name));

@@ -1,6 +1,6 @@
-# The fuzz stage of the image: on its stage `compilers`, which has clang for PostgreSQL's sake, the sanitizers and libFuzzer. Only
-# `npm run fuzz` and the fuzz tests build it. It stands in a file of its own because the legacy builder makes every stage above the one
-# that is asked for, wanted or not. The sources are mounted when it runs, so that it is made once.
+# Adds the sanitizers and libFuzzer to the image's `compilers` stage, which already has clang. Only `npm run fuzz` and
+# the fuzz tests build it. The file is separate because the legacy builder builds every stage before the target.
+# The sources are mounted at run time, so the image is built only once.
 ARG COMPILERS
 FROM ${COMPILERS} AS fuzz
 RUN apt-get update \

@@ -1,9 +1,9 @@
 /*
  * connection.c
- *	  What comes in at the Raft port, from the first byte on: the greeting, and behind it either kind of stream.  A stranger is read no further
- *	  than a greeting goes, is given nothing, and leaves nothing behind; how the bytes are cut into pieces makes no difference to memory.
+ *	  Fuzzes the Raft port: the greeting, and then either kind of stream.  An unauthenticated client must get no further
+ *	  than the greeting and leak nothing, however its bytes are split.
  *
- * Input: a byte of flags, a byte for the size of the pieces, and what is sent.
+ * Input: a byte of flags, a byte for the chunk size, and the bytes to send.
  */
 #include "fuzz/support/weak_mac.h"
 #include "fuzz/support/wire.h"
@@ -12,10 +12,10 @@
 #include "net/transport/raft_message.h"
 #include "net/transport/transport_private.h"
 
-#define FLAG_KEY		 1 /* the bytes of the proof are put right: the peer has the key */
+#define FLAG_KEY		 1 /* the peer has the key: a valid proof is substituted */
 #define FLAG_NO_LIBRAFT	 2 /* not started yet */
 #define FLAG_STAYS_OPEN	 4 /* closed by this end, with the transport */
-#define FLAG_COMES_TWICE 8 /* the same again on a second connection, while the first is open */
+#define FLAG_COMES_TWICE 8 /* repeat on a second connection while the first is open */
 
 PgraftPeers pgraft_peers; /* peers.c, which dials, is not linked in */
 
@@ -105,17 +105,17 @@ begin(bool libraft)
 		HOLDS(pgraft_transport_raft(transport)->listen(pgraft_transport_raft(transport), NULL) == 0);
 }
 
-/* Send on while somebody reads; the stream may pass from one reader to the next in between. */
+/* Sends while the stream has a reader, which may change in between. */
 static void
 pour(uv_stream_t *stream, FuzzInput *from, size_t piece)
 {
 	while (wire_send(stream, from, piece))
-		wire_turn();
+		wire_tick();
 }
 
-/* A peer with the key sends the proof that is right, whatever stands in its place; the proof of a stranger is never right. */
+/* Makes the proof valid if the peer has the key, and invalid otherwise. */
 static void
-put_right(const uint8_t *hello, const Wire *wire, bool has_key, uint8_t *proof)
+fix_up_proof(const uint8_t *hello, const Wire *wire, bool has_key, uint8_t *proof)
 {
 	uint8_t right[PGRAFT_PROOF_SIZE];
 
@@ -144,7 +144,7 @@ connect_and_send(FuzzInput in, size_t piece, bool has_key)
 	if (proof.size == sizeof proof_bytes)
 		memcpy(proof_bytes, proof.data, sizeof proof_bytes);
 	if (wire_of(stream) != NULL && wire_of(stream)->n_written > 0)
-		put_right(hello.data, wire_of(stream), has_key, proof_bytes);
+		fix_up_proof(hello.data, wire_of(stream), has_key, proof_bytes);
 	proof = (FuzzInput){.data = proof_bytes, .size = proof.size};
 	pour(stream, &proof, piece);
 	pour(stream, &in, piece);
@@ -158,13 +158,13 @@ end(uv_stream_t *streams[2], bool by_this_end)
 
 	for (int i = 0; i < 2 && !by_this_end; i++)
 		wire_end(streams[i]);
-	wire_turn();
+	wire_tick();
 	rt->close(rt, transport_closed);
 	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
 		if (pgraft_peers.from[id].stream != NULL)
 			pgraft_stream_close(&pgraft_peers.from[id].stream);
-	wire_turn();
-	HOLDS(closed && wire_is_still());
+	wire_tick();
+	HOLDS(closed && wire_all_closed());
 	free(transport);
 }
 

@@ -1,6 +1,6 @@
 /*
  * event_line.c
- *	  A line of the queue of events: what is taken can go to the log, and is written again as it was, but for zeros before its numbers.
+ *	  Fuzzes a line of the event queue.  An accepted line must fit a log entry and survive a round trip.
  */
 #include "fuzz/fuzz.h"
 

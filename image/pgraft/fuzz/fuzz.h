@@ -1,7 +1,7 @@
 /*
  * fuzz.h
- *	  What all fuzz targets share.  A target is one file: LLVMFuzzerTestOneInput reads its input as one reader of the extension would, and says
- *	  with HOLDS what has to be true of whatever was accepted; the sanitizers see to the rest.
+ *	  Helpers for all fuzz targets.  A target is one file, whose LLVMFuzzerTestOneInput() feeds one of the extension's
+ *	  parsers and asserts invariants with HOLDS.  The sanitizers catch memory errors.
  */
 #ifndef PGRAFT_FUZZ_H
 #define PGRAFT_FUZZ_H
@@ -17,7 +17,7 @@
 
 extern int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* Ends the run, and libFuzzer keeps the input, unless the condition is true. */
+/* Aborts if the condition is false.  libFuzzer then saves the input. */
 #define HOLDS(condition) \
 	do \
 	{ \
@@ -28,7 +28,7 @@ extern int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 		} \
 	} while (0)
 
-/* The input, taken from its beginning; what is not there is zero. */
+/* The unread input.  Reading past its end yields zeros. */
 typedef struct FuzzInput
 {
 	const uint8_t *data;
@@ -52,7 +52,7 @@ take_u16(FuzzInput *in)
 	return (uint16_t) (low | take_u8(in) << 8);
 }
 
-/* As many bytes as there are, n at most. */
+/* Takes up to n bytes. */
 static inline FuzzInput
 take_part(FuzzInput *in, size_t n)
 {
@@ -63,7 +63,7 @@ take_part(FuzzInput *in, size_t n)
 	return part;
 }
 
-/* As a string of exactly its size, so that a read behind its end is seen; to be freed. */
+/* Copies the input to a string of exact size, so that the sanitizer sees an overread.  The caller frees it. */
 static inline char *
 as_text(FuzzInput in)
 {
@@ -76,7 +76,7 @@ as_text(FuzzInput in)
 	return text;
 }
 
-/* The file's whole content. */
+/* Replaces the file's content. */
 static inline void
 put_file(const char *path, FuzzInput content)
 {
@@ -85,7 +85,7 @@ put_file(const char *path, FuzzInput content)
 	HOLDS(file != NULL && fwrite(content.data, 1, content.size, file) == content.size && fclose(file) == 0);
 }
 
-/* Not by memcmp: what lies between the fields is nobody's. */
+/* memcmp() would compare padding too. */
 static inline bool
 entries_equal(const PgraftPromotion *a, const PgraftPromotion *b, int n)
 {

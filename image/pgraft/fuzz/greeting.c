@@ -1,6 +1,6 @@
 /*
  * greeting.c
- *	  Both sides of the greeting.  What a stranger sends never gets through; what somebody with the key sends does only if it is sound.
+ *	  Fuzzes both sides of the greeting.  It may succeed only if the peer has the key and sends valid values.
  *
  * Input: a byte of flags, then what the other side sends.
  */
@@ -24,7 +24,7 @@ peer_is_sound(const PgraftIdentity *peer)
 	HOLDS(peer->incarnation[0] == '\0' || pgraft_incarnation_valid(peer->incarnation));
 }
 
-/* The weak MAC could be guessed. */
+/* The fuzzer could guess the weak MAC, so spoil a correct proof. */
 static void
 make_wrong(const PgraftGreeting *server, uint8_t *proof)
 {
@@ -35,9 +35,9 @@ make_wrong(const PgraftGreeting *server, uint8_t *proof)
 		proof[0] ^= 1;
 }
 
-/* What was accepted says the same again: no byte of it had no meaning. */
+/* An accepted HELLO must encode to the same bytes, which shows that none was ignored. */
 static void
-hello_is_whole(const PgraftGreeting *server)
+check_hello_round_trip(const PgraftGreeting *server)
 {
 	PgraftGreeting again;
 
@@ -61,7 +61,7 @@ serve(FuzzInput in, bool has_key)
 	if (pgraft_greeting_challenge(&server) != PGRAFT_GREETING_OK)
 		return;
 	peer_is_sound(&server.peer);
-	hello_is_whole(&server);
+	check_hello_round_trip(&server);
 
 	/* The client's side of the same connection, with our key or another one. */
 	pgraft_greeting_init(&client, &weak_crypto, has_key ? fuzz_key : wrong_key, sizeof fuzz_key, &server.peer);
@@ -79,7 +79,7 @@ serve(FuzzInput in, bool has_key)
 	HOLDS((pgraft_greeting_verify(&server) == PGRAFT_GREETING_OK) == has_key);
 }
 
-/* The server's MAC over what it says, as transmitted: right if it has the key, and never right if it has not. */
+/* Makes the challenge's MAC valid if the server has the key, and invalid otherwise. */
 static void
 sign(PgraftGreeting *client, bool has_key)
 {

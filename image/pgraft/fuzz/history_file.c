@@ -1,7 +1,7 @@
 /*
  * history_file.c
- *	  pgraft.chain: what was read is written, and read again as the same links.  A checksum would keep nearly every input out, so each is
- *	  also read without its first line.
+ *	  Fuzzes pgraft.chain.  An accepted history must survive a round trip.  The checksum would reject nearly every
+ *	  input, so each is also parsed without its first line.
  */
 #include "fuzz/fuzz.h"
 
@@ -21,9 +21,8 @@ ascending(int n)
 	}
 }
 
-/* Room as the server has it (server/history.c). */
 static void
-same_again(int n)
+check_round_trip(int n)
 {
 	static char text[PGRAFT_HISTORY_TEXT_SIZE];
 	char err[256];
@@ -43,7 +42,7 @@ read_history(const char *text)
 	if (n >= 0)
 	{
 		ascending(n);
-		same_again(n);
+		check_round_trip(n);
 	}
 }
 

@@ -1,6 +1,6 @@
 /*
  * http_request.c
- *	  What comes in at the port of pgraft.health_address.  A request is the same however it is cut into pieces, and whatever it asks for, its answer is whole.
+ *	  Fuzzes the HTTP port.  A request must parse the same however it is split, and must get a complete response.
  */
 #include "fuzz/fuzz.h"
 
@@ -8,7 +8,7 @@
 
 static const char *const roles[] = {"waiting", "standby", "promoting", "primary", "rejoining"};
 
-/* One that the input chooses: what an answer says must not depend on luck. */
+/* Derives the server's state from the input, so that a run is reproducible. */
 static void
 make_health(PgraftHealth *health, PgraftState *state, FuzzInput *in)
 {
@@ -38,22 +38,22 @@ is_known(int status)
 }
 
 static void
-check_answer(const PgraftHealth *health, const PgraftHttpRequest *request)
+check_response(const PgraftHealth *health, const PgraftHttpRequest *request)
 {
 	static char bytes[48 * 1024];
 	static char head_bytes[512];
 	PgraftText body;
 	PgraftText head;
-	PgraftHttpResponse answer;
+	PgraftHttpResponse response;
 
 	pgraft_text_begin(&body, bytes, sizeof bytes);
 	pgraft_text_begin(&head, head_bytes, sizeof head_bytes);
-	answer = pgraft_health_respond(health, request, &body);
-	HOLDS(is_known(answer.status) && !body.failed && strlen(bytes) == body.used);
-	HOLDS((answer.type == NULL) == (body.used == 0));
-	if (answer.status == 200 && pgraft_span_is(request->path, "/primary"))
+	response = pgraft_health_respond(health, request, &body);
+	HOLDS(is_known(response.status) && !body.failed && strlen(bytes) == body.used);
+	HOLDS((response.type == NULL) == (body.used == 0));
+	if (response.status == 200 && pgraft_span_is(request->path, "/primary"))
 		HOLDS(health->server.writable);
-	pgraft_http_write_head(&head, answer.status, answer.type, (int64_t) body.used, request->keep_alive);
+	pgraft_http_write_head(&head, response.status, response.type, (int64_t) body.used, request->keep_alive);
 	HOLDS(!head.failed);
 }
 
@@ -92,7 +92,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	{
 		check_request(bytes, in.size, &whole);
 		HOLDS(pieces.size == whole.size && pieces.method == whole.method && pieces.keep_alive == whole.keep_alive);
-		check_answer(&health, &whole);
+		check_response(&health, &whole);
 	}
 	free(bytes);
 	return 0;

@@ -1,6 +1,6 @@
 /*
  * key_text.c
- *	  The key file: every digit of what is taken for keys is in them, and what is refused is refused with a reason.
+ *	  Fuzzes the key file.  Accepted keys must account for every digit, and a rejection must have a reason.
  */
 #include "fuzz/fuzz.h"
 
@@ -8,7 +8,7 @@
 
 #define BLANKS " \t\r\n"
 
-/* The text behind this key, which has to stand at its beginning. */
+/* Checks that text starts with key, and returns the rest. */
 static const char *
 skip_key(const char *text, const PgraftKey *key)
 {

@@ -1,6 +1,6 @@
 /*
  * log_entry.c
- *	  One entry of the log, from disk or from the leader.  There is one way to write each, so what was accepted is written the same again.
+ *	  Fuzzes a Raft log entry.  The encoding is canonical, so an accepted entry must encode to the same bytes.
  */
 #include "fuzz/fuzz.h"
 

@@ -1,6 +1,6 @@
 /*
  * peer_message.c
- *	  A message of a link, behind its frame's header.  There is one way to write each message, so what was accepted is written the same again.
+ *	  Fuzzes a peer message.  The encoding is canonical, so an accepted message must encode to the same bytes.
  */
 #include "fuzz/fuzz.h"
 

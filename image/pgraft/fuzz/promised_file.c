@@ -1,10 +1,10 @@
 /*
  * promised_file.c
- *	  pgraft.data_dir's file `promised` (net/raft/promises.h), whatever lies there, and as it was written but for some bytes.  A member that believes a
- *	  promise nobody made, or forgets one, could vote twice in a term.
+ *	  Fuzzes the file `promised` (net/raft/promises.h), with arbitrary content and with corruptions of a valid file.  A
+ *	  member that invents or forgets a promise could vote twice in a term.
  *
- * Input: a byte.  Even: then the file's content.  Odd: then a byte, so many promises (0 to 3: term, vote and last of two bytes each), and pairs of bytes:
- * where the file is changed, and by what (exclusive or).
+ * Input: an even byte and the file's content.  Or an odd byte, a count (0 to 3), that many promises (term, vote and
+ * last, two bytes each), and pairs of an offset and a mask to XOR there.
  */
 #include "fuzz/fuzz.h"
 
@@ -32,9 +32,9 @@ are_equal(const PgraftPromise *a, const PgraftPromise *b)
 	return a->term == b->term && a->vote == b->vote && a->last == b->last;
 }
 
-/* true, with what it says, if the file is believed; then what is kept next is what the next run reads. */
+/* Returns whether the file is accepted.  If so, also checks that the next promise can be written and read back. */
 static bool
-is_believed(PgraftPromise *promise)
+is_accepted(PgraftPromise *promise)
 {
 	PgraftPromises read = {0};
 	PgraftPromises again = {0};
@@ -48,7 +48,7 @@ is_believed(PgraftPromise *promise)
 	}
 	*promise = read.kept;
 	next = (PgraftPromise){.term = read.kept.term + 1, .vote = 3, .last = read.kept.last};
-	/* the greatest number has no next one: no member writes so often */
+	/* The counter would overflow, which no real member reaches. */
 	if (read.number < UINT64_MAX)
 	{
 		HOLDS(pgraft_promises_keep(&read, &next) == 0);
@@ -59,7 +59,7 @@ is_believed(PgraftPromise *promise)
 	return true;
 }
 
-/* Damage of a line leaves the other one, or nothing to be believed. */
+/* A damaged file must yield one of the last two promises, or be rejected. */
 static void
 check_damaged(FuzzInput in)
 {
@@ -81,7 +81,7 @@ check_damaged(FuzzInput in)
 	size = strlen(text);
 	if (in.size == 0)
 	{
-		HOLDS(is_believed(&found) && are_equal(&found, &made[1]));
+		HOLDS(is_accepted(&found) && are_equal(&found, &made[1]));
 		return;
 	}
 	while (in.size > 0)
@@ -91,7 +91,7 @@ check_damaged(FuzzInput in)
 		text[at] = (char) (text[at] ^ take_u8(&in));
 	}
 	put_file(path, (FuzzInput){.data = (const uint8_t *) text, .size = size});
-	if (is_believed(&found))
+	if (is_accepted(&found))
 		HOLDS(are_equal(&found, &made[0]) || are_equal(&found, &made[1]));
 }
 
@@ -107,7 +107,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	else
 	{
 		put_file(path, in);
-		is_believed(&promise);
+		is_accepted(&promise);
 	}
 	return 0;
 }

@@ -1,6 +1,6 @@
 /*
  * raft_message.c
- *	  A stream of libraft's messages: what comes out of it does not depend on how it is cut into pieces, and is what libraft may be given.
+ *	  Fuzzes the reader of libraft's messages.  They must be safe for libraft, and the same however the stream is split.
  *
  * Input: the size of the pieces and the stream.
  */
@@ -89,10 +89,10 @@ receive(FuzzInput in, size_t piece)
 	Received received = {0};
 	PgraftRaftReader reader;
 	const char *why = NULL;
-	bool goes_on = true;
+	bool ok = true;
 
 	pgraft_raft_reader_init(&reader, 2, "replica1:7002", came, &received);
-	while (goes_on && in.size > 0)
+	while (ok && in.size > 0)
 	{
 		uint8_t *into;
 		size_t room = pgraft_raft_reader_buffer(&reader, &into);
@@ -100,8 +100,8 @@ receive(FuzzInput in, size_t piece)
 
 		HOLDS(room > 0 && reader.capacity <= 65536 + 2 * reader.filled);
 		memcpy(into, part.data, part.size);
-		goes_on = pgraft_raft_reader_advance(&reader, part.size, &why);
-		HOLDS(goes_on || why != NULL);
+		ok = pgraft_raft_reader_advance(&reader, part.size, &why);
+		HOLDS(ok || why != NULL);
 	}
 	pgraft_raft_reader_close(&reader);
 	return received;

@@ -1,11 +1,12 @@
 /*
  * raft_stream.c
- *	  What peers send as libraft's messages, through the reader and the io layer into libraft, which trusts everything: nothing of it may end the
- *	  process, or take back what is committed.  A group of three in libraft's fixture, with its simulated clock, network and disk; the first one
- *	  hears the input.
+ *	  Fuzzes the path from the reader through the io layer into libraft, which trusts its input.  No message may end the
+ *	  process or undo a commit.  Three servers run in libraft's fixture, with its simulated clock, network and disk, and
+ *	  the first one receives the input.
  *
- * Input: a byte of flags, then pieces, each beginning with a byte: even, so many milliseconds pass; odd, what a peer sends: 16 bits of length,
- * 16 bits for the size of the header in a preamble that fits, and the bytes behind that preamble; from 0x81 on the bytes as they are.
+ * Input: a byte of flags, then pieces that each start with a byte.  An even byte lets that many milliseconds pass.  An
+ * odd byte is a message: a 16-bit length, a 16-bit header size for a generated preamble, and the bytes after the
+ * preamble.  From 0x81 on, the bytes after the length are sent raw.
  */
 #include "fuzz/fuzz.h"
 
@@ -16,7 +17,7 @@
 #include "net/transport/raft_reader.h"
 
 #define N_SERVERS	3
-#define FLAG_LEADER 1 /* the first server leads; otherwise nobody does yet */
+#define FLAG_LEADER 1 /* the first server leads; otherwise there is no leader yet */
 
 static struct raft_fixture fixture;
 static PgraftIo layer;
@@ -79,14 +80,14 @@ restore(struct raft_fsm *fsm, struct raft_buffer *buf)
 }
 
 static void
-say_nothing(struct raft_tracer *tracer, int type, const void *info)
+discard_trace(struct raft_tracer *tracer, int type, const void *info)
 {
 }
 
-/* The fixture's own writes some kilobytes for each input. */
-static struct raft_tracer silence = {.version = 2, .emit = say_nothing};
+/* The fixture's tracer would print kilobytes for each input. */
+static struct raft_tracer silence = {.version = 2, .emit = discard_trace};
 
-/* The fixture's own takes every log to begin with entry 1, so that behind a snapshot it reads more than there is; nobody reads what it leaves. */
+/* The fixture's truncate assumes that the log starts at 1, and overreads after a snapshot.  Its result is unused. */
 static int
 truncate_log(struct raft_io *io, raft_index index)
 {
@@ -100,7 +101,7 @@ let_time_pass(struct raft_io *io)
 {
 }
 
-/* The others answer, and never stand: with forged votes there would be two leaders of one term, for which the fixture aborts. */
+/* The others never campaign: forged votes could elect two leaders in one term, which aborts the fixture. */
 static int
 start_other(struct raft_io *io, unsigned msecs, raft_io_tick_cb tick, raft_io_recv_cb recv)
 {
@@ -128,7 +129,7 @@ begin(bool leads)
 {
 	struct raft_configuration configuration;
 
-	memset(&fixture, 0, sizeof fixture); /* it would take the last input's leader for its own */
+	memset(&fixture, 0, sizeof fixture); /* or it would remember the previous input's leader */
 	HOLDS(raft_fixture_init(&fixture) == 0);
 	for (unsigned i = 0; i < N_SERVERS; i++)
 		add_server(i);
@@ -188,18 +189,18 @@ send_one(uint8_t kind, FuzzInput bytes)
 {
 	PgraftRaftReader *reader = &readers[2 + (kind >> 1) % 2];
 	uint8_t preamble[PGRAFT_RAFT_PREAMBLE_SIZE] = {0};
-	bool goes_on;
+	bool ok;
 
 	if (kind < 0x80)
 	{
 		preamble[0] = (uint8_t) (kind >> 2);
 		preamble[8] = take_u8(&bytes);
 		preamble[9] = take_u8(&bytes);
-		goes_on = feed(reader, (FuzzInput){.data = preamble, .size = sizeof preamble}) && feed(reader, bytes);
+		ok = feed(reader, (FuzzInput){.data = preamble, .size = sizeof preamble}) && feed(reader, bytes);
 	}
 	else
-		goes_on = feed(reader, bytes);
-	if (goes_on)
+		ok = feed(reader, bytes);
+	if (ok)
 		return;
 	pgraft_raft_reader_close(reader);
 	pgraft_raft_reader_init(reader, reader->from, reader->address, came, NULL);

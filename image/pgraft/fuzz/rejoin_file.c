@@ -1,7 +1,6 @@
 /*
  * rejoin_file.c
- *	  pgraft.data_dir's file rejoin: what was read is written, and read again as the same.  Its numbers are digits: what cannot be
- *	  told from a file that was damaged is refused.
+ *	  Fuzzes the rejoin file.  An accepted file must survive a round trip, and its numbers must be plain digits.
  */
 #include "fuzz/fuzz.h"
 
@@ -13,7 +12,7 @@ begins_with(const char *line, const char *key)
 	return strncmp(line, key, strlen(key)) == 0;
 }
 
-/* Numbers are digits alone: sscanf's signs, prefixes and leading blanks are in no file that a server has written. */
+/* A server never writes the signs, prefixes and leading blanks that sscanf() accepts, so they indicate damage. */
 static void
 numbers_are_digits(const char *text)
 {
@@ -28,7 +27,7 @@ numbers_are_digits(const char *text)
 	}
 }
 
-/* The newest line of a key counts; a number that does not fit was refused, not cut. */
+/* The last line of a key wins.  A number that is too large must be rejected, not truncated. */
 static void
 term_fits(const char *text, uint64_t term)
 {
@@ -47,10 +46,10 @@ term_fits(const char *text, uint64_t term)
 }
 
 static void
-same_again(const PgraftRejoin *rejoin)
+check_round_trip(const PgraftRejoin *rejoin)
 {
 	PgraftRejoin again;
-	char text[4096]; /* server/rejoin.c */
+	char text[PGRAFT_REJOIN_TEXT_SIZE];
 	char err[256];
 
 	HOLDS(pgraft_rejoin_format(rejoin, text, sizeof text) == strlen(text));
@@ -76,7 +75,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		HOLDS(strpbrk(rejoin.host, " \t\r\n") == NULL);
 		numbers_are_digits(text);
 		term_fits(text, rejoin.term);
-		same_again(&rejoin);
+		check_round_trip(&rejoin);
 	}
 	else
 		HOLDS(err[0] != '\0');

@@ -1,7 +1,7 @@
 /*
  * settings.c
- *	  The settings' texts, as somebody typed them: pgraft.initial_cluster, addresses, names.  What is taken can be used as it is, and what
- *	  is refused is refused with a reason.
+ *	  Fuzzes pgraft.initial_cluster, addresses and names.  Accepted text must be usable as it is, and a rejection must
+ *	  have a reason.
  */
 #include "fuzz/fuzz.h"
 
@@ -25,7 +25,7 @@ check_address(const char *text)
 	HOLDS(strcmp(again, text) == 0);
 }
 
-/* Quoted in synchronous_standby_names, and cut nowhere by PostgreSQL. */
+/* The name must be safe to quote in synchronous_standby_names, and too short for PostgreSQL to truncate. */
 static void
 check_application_name(const char *name)
 {

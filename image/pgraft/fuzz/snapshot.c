@@ -1,8 +1,8 @@
 /*
  * snapshot.c
- *	  A snapshot, from disk or from the leader.  What was accepted is written the same again, unless it is of an older version.
+ *	  Fuzzes a snapshot.  An accepted snapshot of the current version must encode to the same bytes.
  *
- * Input: a byte for the version of a header that fits, and the body; or 0 and a snapshot as it is, header and all.
+ * Input: a version byte and a body, for which a valid header is generated; or 0 and a complete snapshot.
  */
 #include "fuzz/fuzz.h"
 

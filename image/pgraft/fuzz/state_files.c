@@ -1,7 +1,7 @@
 /*
  * state_files.c
- *	  The files of pgraft.data_dir that say whether there is Raft state (net/raft/formation.h), whatever lies there.  What is believed is written
- *	  the same again, so that no damage is taken for another state.
+ *	  Fuzzes the files that record whether there is Raft state (net/raft/formation.h).  An accepted file must be written
+ *	  back identically, so that damage is never read as another state.
  *
  * Input: a byte (odd: the file recover, even: formed) and the file's content.
  */
@@ -28,7 +28,7 @@ begin(void)
 	HOLDS(pgraft_formation_begin(&files) == 0);
 }
 
-/* What the file says, read without the reader under test. */
+/* Checks the content independently of the parser under test. */
 static bool
 is_text(FuzzInput content)
 {
@@ -44,7 +44,7 @@ check_formed(FuzzInput content)
 	char err[1200] = "";
 	PgraftFormationState state = pgraft_formation_read(&files, &formed, err, sizeof err);
 
-	/* There is no raft/metadata: by a file that is believed the state is lost as well as by one that is not. */
+	/* Without raft/metadata the state is lost, whether or not the file is valid. */
 	HOLDS(state == PGRAFT_FORMATION_LOST && err[0] != '\0');
 	if (strstr(err, "is damaged") != NULL)
 		return;

@@ -1,9 +1,9 @@
 /*
  * state_machine.c
- *	  Any log: whatever its entries say, they are applied without harm, the state can be stored, and a server that begins with a
- *	  snapshot comes to the same state as one that has applied the whole log.
+ *	  Fuzzes the state machine.  Any log must apply safely and give a state that can be stored.  A server that starts
+ *	  from a snapshot must reach the same state as one that applies the entire log.
  *
- * Input: pieces, each a length (16 bits) and an entry; the length 0: a snapshot is taken, and the second server begins with it.
+ * Input: entries, each after a 16-bit length.  A length of 0 restores the second server from a snapshot.
  */
 #include "fuzz/fuzz.h"
 
@@ -12,7 +12,7 @@
 
 #define SNAPSHOT_MAX 131072
 
-/* The size of its snapshot. */
+/* Encodes a snapshot and returns its size. */
 static size_t
 store(const PgraftState *state, uint8_t *buf)
 {
@@ -42,7 +42,7 @@ states_are_equal(const PgraftState *a, const PgraftState *b)
 	HOLDS(memcmp(bytes_a, bytes_b, size) == 0);
 }
 
-/* What others make of the state. */
+/* Exercises the functions that read the state. */
 static void
 read_state(const PgraftState *state)
 {

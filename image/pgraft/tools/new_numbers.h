@@ -1,6 +1,6 @@
 /*
  * new_numbers.h
- *	  Timelines of this data whose numbers the primary has given to promotions of its own (safety.md R1).
+ *	  Picks new numbers for timelines that collide with the primary's (safety.md R1).
  */
 #ifndef PGRAFT_NEW_NUMBERS_H
 #define PGRAFT_NEW_NUMBERS_H
@@ -8,9 +8,8 @@
 #include "tools/data_directory.h"
 
 /*
- * Resolves collisions of timeline numbers with the primary, whose promotion history is in primary_file (safety.md R1).
- * If there is a collision, prints "old=new" for each timeline that diverged from the primary.  The new numbers are
- * higher than any in either history.
+ * primary_file has the primary's promotion history.  If a timeline number collides, prints "old=new" for each timeline
+ * that diverged from the primary.  The new numbers are higher than any in either history.
  */
 extern void pgraft_print_new_numbers(const PgraftData *data, const char *primary_file);
 

@@ -1,6 +1,6 @@
 /*
  * candidacy_test.c
- *	  How long a candidate waits before it stands again, with a clock of the test's own.
+ *	  Tests how long a candidate waits before it campaigns again.
  */
 #include "core/suspicion.h"
 
@@ -18,7 +18,7 @@ TEST(who_does_not_stand_waits_the_whole_timeout)
 	CHECK_INT(pgraft_candidacy_timeout(&c, TIMEOUT, STOOD), TIMEOUT);
 }
 
-TEST(a_candidate_stands_again_after_a_part_of_it)
+TEST(a_candidate_campaigns_again_after_a_part_of_it)
 {
 	PgraftCandidacy c = {0};
 
@@ -37,7 +37,7 @@ TEST(one_that_has_stood_for_as_long_as_the_timeout_waits_for_all_of_it)
 	CHECK_INT(pgraft_candidacy_timeout(&c, TIMEOUT, STOOD + 60 * TIMEOUT), TIMEOUT);
 }
 
-TEST(the_next_candidacy_begins_anew)
+TEST(the_next_candidacy_begins_again)
 {
 	PgraftCandidacy c = {0};
 

@@ -1,6 +1,6 @@
 /*
  * cluster_spec_test.c
- *	  What a person may write into pgraft.initial_cluster, and what is said of the rest.
+ *	  Tests the parsing of pgraft.initial_cluster, and its error messages.
  */
 #include "core/cluster_spec.h"
 
@@ -162,7 +162,7 @@ TEST(an_address_is_split_into_host_and_port)
 	CHECK_INT(port, 7001);
 }
 
-TEST(a_host_has_up_to_253_characters_and_never_more_than_the_callers_room)
+TEST(a_host_has_up_to_253_characters_and_never_more_than_the_callers_buffer)
 {
 	char address[300];
 	char host[PGRAFT_ADDRESS_SIZE];
@@ -210,7 +210,7 @@ TEST(an_address_that_cannot_be_kept_is_refused_with_its_beginning)
 	}
 }
 
-TEST(a_message_is_cut_to_the_callers_room)
+TEST(a_message_is_cut_to_the_callers_buffer)
 {
 	char small[10];
 

@@ -1,6 +1,6 @@
 /*
  * codec_test.c
- *	  Log entries as bytes: what goes in comes out, and nothing else is taken.
+ *	  Tests that log entries survive a round trip, and that malformed ones are rejected.
  */
 #include "core/codec.h"
 
@@ -197,7 +197,7 @@ TEST(an_entry_of_a_later_version_or_type_is_rejected_with_the_reason)
 	CHECK_TEXT(why, "the entry has an unknown type");
 }
 
-/* What is taken must be exactly what the encoder would have written: there is one encoding of each entry. */
+/* The encoding is canonical, so accepted bytes must be exactly what the encoder writes. */
 static bool
 taken_as_written(const uint8_t *bytes, size_t size)
 {
@@ -254,7 +254,7 @@ TEST(a_hundred_thousand_random_entries_never_crash_the_decoder)
 	}
 }
 
-TEST(an_event_of_no_type_and_a_recovery_with_too_many_links_are_rejected)
+TEST(an_event_of_no_type_and_a_recovery_with_too_many_entries_are_rejected)
 {
 	PgraftEntry event = smallest_entry(PGRAFT_ENTRY_EVENT);
 	PgraftEntry recovered = largest_entry(PGRAFT_ENTRY_RECOVERED);

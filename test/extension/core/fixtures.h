@@ -24,7 +24,7 @@ next_random(uint64_t *seed)
 	return *seed * UINT64_C(2685821657736338717);
 }
 
-/* The bytes in memory of exactly their size, so that the sanitizer sees one read too many; the caller frees it. */
+/* Copies the bytes to a buffer of exact size, so that the sanitizer sees an overread.  The caller frees it. */
 static inline uint8_t *
 exact_copy(const uint8_t *bytes, size_t size)
 {
@@ -84,7 +84,7 @@ apply_intent(PgraftState *state, uint64_t term, int32_t node_id)
 	return pgraft_state_apply(state, &entry);
 }
 
-/* The record of the last link's promotion, with the whole history. */
+/* Applies the record of the last entry's promotion, with the full history. */
 static inline bool
 apply_record(PgraftState *state, const PgraftPromotion *entries, int n_entries)
 {
@@ -95,7 +95,7 @@ apply_record(PgraftState *state, const PgraftPromotion *entries, int n_entries)
 	return pgraft_state_apply(state, &entry);
 }
 
-/* A promotion from its intent to its record, by a server whose history is this one link. */
+/* Applies the intent and the record of a promotion whose history has only this entry. */
 static inline bool
 apply_promotion(PgraftState *state, uint64_t term, int32_t node_id, uint32_t timeline)
 {

@@ -1,6 +1,6 @@
 /*
  * flow_control_test.c
- *	  What standbys say of their replay, and how much is written -> for how long clients wait.
+ *	  Tests how long clients pause, given the standbys' replay progress and the WAL written.
  */
 #include "core/flow_control.h"
 
@@ -38,7 +38,7 @@ limit(int64_t target_ms, int64_t now_ms)
 	return flow.rate * 1000 / MB;
 }
 
-TEST(nobody_waits_while_the_standbys_replay_in_time)
+TEST(no_client_waits_while_the_standbys_replay_in_time)
 {
 	replays(2, 100, 19);
 	CHECK_INT(limit(200, 11000), 0);
@@ -54,7 +54,7 @@ TEST(clients_write_less_the_further_a_standby_is_behind_and_at_least_half_of_wha
 	CHECK_INT(limit(200, 11000), 49);
 }
 
-TEST(a_few_megabytes_hold_nobody_up_however_slow_the_standby_is)
+TEST(a_few_megabytes_hold_no_client_up_however_slow_the_standby_is)
 {
 	replays(2, 10, 3);
 	CHECK_INT(limit(200, 11000), 0);
@@ -68,14 +68,14 @@ TEST(five_megabytes_a_second_anybody_may_write)
 	CHECK_INT(limit(200, 11000), 0);
 }
 
-TEST(a_standby_that_says_nothing_new_is_not_taken_for_one_that_stands_still)
+TEST(a_standby_that_says_nothing_new_is_not_taken_for_one_that_stalls)
 {
 	replays(2, 100, 80);
 	says(2, 1100, 80, 11000);
 	CHECK_INT(limit(200, 11900), 49);
 }
 
-TEST(one_whose_replay_stands_still_for_a_second_would_not_get_on_by_it)
+TEST(one_whose_replay_stalls_for_a_second_would_not_get_on_by_it)
 {
 	replays(2, 100, 80);
 	says(2, 1100, 100, 11900);
@@ -107,7 +107,7 @@ TEST(the_slowest_standby_counts)
 	CHECK_INT(limit(200, 11000), 9);
 }
 
-TEST(whoever_writes_more_than_that_waits_until_it_is_made_up_for_20_ms_at_a_time)
+TEST(a_client_that_writes_more_than_that_waits_until_it_is_made_up_for_20_ms_at_a_time)
 {
 	replays(2, 100, 80);
 	(void) limit(200, 11000);

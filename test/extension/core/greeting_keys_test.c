@@ -1,6 +1,6 @@
 /*
  * greeting_keys_test.c
- *	  Greetings while the key is changed: neighbouring steps understand each other, and nobody else.
+ *	  Tests greetings during a key rotation: adjacent steps are compatible, and other keys are rejected.
  */
 #include "core/greeting.h"
 
@@ -49,7 +49,7 @@ TEST(a_server_of_any_step_and_one_of_the_same_or_the_next_step_greet_both_ways)
 		}
 }
 
-TEST(before_the_first_step_and_after_the_last_the_other_key_is_a_strangers)
+TEST(before_the_first_step_and_after_the_last_the_other_key_is_rejected)
 {
 	CHECK_INT(greet_between(&steps[0], &steps[3]), PGRAFT_GREETING_UNAUTHENTICATED);
 	CHECK_INT(greet_between(&steps[3], &steps[0]), PGRAFT_GREETING_UNAUTHENTICATED);
@@ -61,7 +61,7 @@ TEST(a_step_that_is_left_out_breaks_greetings)
 	CHECK_INT(greet_between(&steps[3], &steps[1]), PGRAFT_GREETING_UNAUTHENTICATED);
 }
 
-TEST(a_stranger_is_one_at_every_step)
+TEST(an_unknown_key_is_rejected_at_every_step)
 {
 	static const Step stranger = {strange_key, NULL};
 

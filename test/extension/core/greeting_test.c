@@ -1,6 +1,6 @@
 /*
  * greeting_test.c
- *	  Two sides of a greeting, and what either says of one that cannot be.
+ *	  Tests both sides of a greeting, and their errors for invalid messages.
  */
 #include "core/greeting.h"
 
@@ -166,7 +166,7 @@ TEST(a_server_with_an_impossible_identity_sends_no_challenge)
 	CHECK_INT(greet(), PGRAFT_GREETING_MALFORMED);
 }
 
-/* Somebody has the key and is no server of ours: a later version's mistake, say. */
+/* The peer has the key but sends invalid values, as a buggy later version might. */
 TEST(a_challenge_with_a_good_mac_and_bad_contents_is_malformed)
 {
 	const uint8_t *parts[] = {(const uint8_t *) "server", client.hello, client.challenge};

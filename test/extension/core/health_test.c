@@ -62,12 +62,12 @@ TEST(without_postgresql_only_the_process_is_alive)
 	memset(&view.server, 0, sizeof view.server);
 	for (size_t i = 0; i < n_expected; i++)
 		check_status(expected[i].path, strcmp(expected[i].path, "/liveness") == 0 ? 200 : 503);
-	CHECK_TEXT(answer_bytes,
+	CHECK_TEXT(response_bytes,
 			   "{\"state\":\"stopped\",\"database_system_identifier\":\"7\",\"patroni\":{\"name\":\"replica1\"}}\n");
 	CHECK_INT(ask("/elsewhere"), 404);
 }
 
-TEST(a_server_that_lets_nobody_in_yet_answers_all_the_same)
+TEST(a_server_that_lets_no_client_in_yet_answers_all_the_same)
 {
 	view_server(2);
 	view.server.running = false;
@@ -77,7 +77,7 @@ TEST(a_server_that_lets_nobody_in_yet_answers_all_the_same)
 	CHECK_INT(ask("/readiness"), 503);
 	CHECK_INT(ask("/cluster"), 200);
 	CHECK_INT(ask("/patroni"), 200);
-	CHECK(strstr(answer_bytes, "\"state\":\"starting\"") != NULL);
+	CHECK(strstr(response_bytes, "\"state\":\"starting\"") != NULL);
 }
 
 TEST(the_lag_is_that_of_what_a_standby_has_replayed)
@@ -146,7 +146,7 @@ TEST(a_member_that_does_not_vote_is_asynchronous)
 	CHECK_INT(ask("/sync"), 503);
 }
 
-TEST(nobody_is_sent_to_data_that_the_cluster_does_not_have)
+TEST(no_client_is_sent_to_data_that_the_cluster_does_not_have)
 {
 	view_server(2);
 	view.server.role = PGRAFT_ROLE_REJOINING;
@@ -156,7 +156,7 @@ TEST(nobody_is_sent_to_data_that_the_cluster_does_not_have)
 	CHECK_INT(ask("/replica"), 503);
 }
 
-TEST(tags_are_those_of_nobody)
+TEST(no_server_matches_a_tag)
 {
 	view_server(2);
 	CHECK_INT(ask("/replica?tag_zone=a"), 503);

@@ -1,28 +1,28 @@
 /*
  * health_text_test.c
- *	  A server's state -> the texts that tell it: the stream of roles, Patroni's documents, metrics.
+ *	  Tests the response bodies: role events, Patroni's documents and metrics.
  */
 #include "health_view.h"
 
 static void
 check_has(const char *piece)
 {
-	if (strstr(answer_bytes, piece) == NULL)
-		CHECK_FAIL("%s is not in:\n%s", piece, answer_bytes);
+	if (strstr(response_bytes, piece) == NULL)
+		CHECK_FAIL("%s is not in:\n%s", piece, response_bytes);
 }
 
 static void
 check_lacks(const char *piece)
 {
-	if (strstr(answer_bytes, piece) != NULL)
-		CHECK_FAIL("%s is in:\n%s", piece, answer_bytes);
+	if (strstr(response_bytes, piece) != NULL)
+		CHECK_FAIL("%s is in:\n%s", piece, response_bytes);
 }
 
 TEST(a_role_is_one_line_with_its_keys_in_order)
 {
 	view_server(2);
 	CHECK_INT(ask("/events"), 200);
-	CHECK_TEXT(answer_bytes,
+	CHECK_TEXT(response_bytes,
 			   "data: {\"name\":\"replica1\",\"node\":2,\"role\":\"standby\",\"writable\":false,\"term\":4,"
 			   "\"timeline\":2}\n\n");
 	pgraft_state_init(&view_state);
@@ -37,7 +37,7 @@ TEST(the_status_has_the_keys_of_patroni)
 	view.members[2].lag_bytes = -1;
 	CHECK_INT(ask("/patroni"), 200);
 	CHECK_TEXT(
-		answer_bytes,
+		response_bytes,
 		"{\"state\":\"running\",\"postmaster_start_time\":\"2023-11-14T22:13:20.123+00:00\",\"role\":\"primary\","
 		"\"server_version\":170006,\"xlog\":{\"location\":52428800},\"timeline\":2,\"replication\":["
 		"{\"application_name\":\"replica1\",\"state\":\"streaming\",\"sync_state\":\"quorum\"}],"
@@ -54,7 +54,7 @@ TEST(the_status_has_the_keys_of_patroni)
 	check_has("\"cluster_unlocked\":true,\"pause\":true");
 }
 
-TEST(the_cluster_is_told_member_by_member)
+TEST(the_cluster_is_reported_member_by_member)
 {
 	view_server(2);
 	view.members[1].lag_bytes = 96;
@@ -62,7 +62,7 @@ TEST(the_cluster_is_told_member_by_member)
 	view.members[2].heard = false;
 	CHECK_INT(ask("/cluster"), 200);
 	CHECK_TEXT(
-		answer_bytes,
+		response_bytes,
 		"{\"members\":[{\"name\":\"primary\",\"role\":\"leader\",\"state\":\"running\",\"host\":\"pgraft-primary\","
 		"\"port\":5432,\"timeline\":2},{\"name\":\"replica1\",\"role\":\"quorum_standby\",\"state\":\"streaming\","
 		"\"host\":\"pgraft-replica1\",\"port\":5432,\"timeline\":2,\"lag\":96},{\"name\":\"replica2\","
@@ -74,7 +74,7 @@ TEST(the_history_has_each_promotion)
 {
 	view_server(1);
 	CHECK_INT(ask("/history"), 200);
-	CHECK_TEXT(answer_bytes, "[[1,8192,\"promotion of term 4\",\"2023-11-14T22:13:20.123+00:00\",\"primary\"]]\n");
+	CHECK_TEXT(response_bytes, "[[1,8192,\"promotion of term 4\",\"2023-11-14T22:13:20.123+00:00\",\"primary\"]]\n");
 }
 
 TEST(the_overview_has_what_the_page_shows)

@@ -14,8 +14,8 @@
 
 static PgraftState view_state;
 static PgraftHealth view;
-static char answer_bytes[48 * 1024]; /* as much as net/health/http.c has */
-static PgraftText answer_text;
+static char response_bytes[48 * 1024]; /* as much as net/health/http.c has */
+static PgraftText response_text;
 
 static inline void
 view_server(int32_t node_id)
@@ -59,7 +59,7 @@ view_server(int32_t node_id)
 	}
 }
 
-/* The answer's status; its body is in answer_text. */
+/* The response's status; its body is in response_text. */
 static inline int
 ask_with(const char *method, const char *path)
 {
@@ -68,8 +68,8 @@ ask_with(const char *method, const char *path)
 	int size = snprintf(bytes, sizeof bytes, "%s %s HTTP/1.1\r\n\r\n", method, path);
 
 	CHECK_INT(pgraft_http_read(bytes, (size_t) size, 0, &request), PGRAFT_HTTP_COMPLETE);
-	pgraft_text_begin(&answer_text, answer_bytes, sizeof answer_bytes);
-	return pgraft_health_respond(&view, &request, &answer_text).status;
+	pgraft_text_begin(&response_text, response_bytes, sizeof response_bytes);
+	return pgraft_health_respond(&view, &request, &response_text).status;
 }
 
 static inline int

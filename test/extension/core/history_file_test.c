@@ -19,7 +19,7 @@ check_refused(const char *history, const char *message)
 	CHECK_TEXT(err, message);
 }
 
-TEST(a_chain_is_written_with_its_columns_named)
+TEST(a_history_is_written_with_its_columns_named)
 {
 	PgraftPromotion history[] = {history_entry(1, 1, 2, 1, 0x3000148),
 								 history_entry(7, 3, 3, 2, UINT64_C(0x1600000abc)), history_entry(9, 1, 4, 3, 0)};
@@ -32,7 +32,7 @@ TEST(a_chain_is_written_with_its_columns_named)
 	CHECK_TEXT(text, expected);
 }
 
-TEST(an_empty_chain_is_a_file_with_nothing_but_the_names_of_the_columns)
+TEST(an_empty_history_is_a_file_with_nothing_but_the_names_of_the_columns)
 {
 	CHECK(pgraft_history_format(NULL, 0, text, sizeof(text)) > 0);
 	CHECK_INT(pgraft_history_parse(text, entries, PGRAFT_MAX_PROMOTIONS, err, sizeof(err)), 0);
@@ -43,7 +43,7 @@ TEST(an_empty_file_was_cut_off)
 	check_refused("", "it is empty");
 }
 
-TEST(a_file_in_which_any_byte_was_changed_is_refused_or_read_as_the_same_links)
+TEST(a_file_in_which_any_byte_was_changed_is_refused_or_read_as_the_same_entries)
 {
 	PgraftPromotion history[] = {history_entry(1, 1, 2, 1, 0x3000148),
 								 history_entry(7, 3, 3, 2, UINT64_C(0x1600000abc))};
@@ -92,7 +92,7 @@ TEST(a_file_of_an_older_version_has_no_checksum)
 	CHECK_INT(pgraft_history_parse(older, entries, PGRAFT_MAX_PROMOTIONS, err, sizeof(err)), 1);
 }
 
-TEST(the_longest_chain_of_the_largest_numbers_survives_a_round_trip)
+TEST(the_longest_history_of_the_largest_numbers_survives_a_round_trip)
 {
 	static PgraftPromotion history[PGRAFT_MAX_PROMOTIONS];
 	size_t length;
@@ -111,7 +111,7 @@ TEST(the_longest_chain_of_the_largest_numbers_survives_a_round_trip)
 	CHECK_BYTES(entries, history, sizeof(history));
 }
 
-TEST(a_chain_that_does_not_fit_the_buffer_is_not_written)
+TEST(a_history_that_does_not_fit_the_buffer_is_not_written)
 {
 	PgraftPromotion history[] = {history_entry(1, 1, 2, 1, 0x3000148), history_entry(7, 3, 3, 2, 0x4000000)};
 	size_t length = pgraft_history_format(history, 2, text, sizeof(text));
@@ -139,7 +139,7 @@ TEST(lsns_are_read_in_either_case)
 	CHECK_INT(entries[0].fork_lsn, INT64_C(0xaabbcdeffe09));
 }
 
-TEST(a_line_that_is_no_link_is_refused_with_its_number)
+TEST(a_line_that_is_no_entry_is_refused_with_its_number)
 {
 	const char *message = "line 2 is no link: expected \"timeline term fork_lsn parent_timeline node_id\"";
 	const char *bad[] = {"#\nx\n",
@@ -198,7 +198,7 @@ TEST(terms_and_timelines_that_do_not_ascend_are_refused)
 	check_refused("2 5 0/0 2 1\n", "line 1: timeline 2 cannot leave timeline 2, which is not older");
 }
 
-TEST(more_links_than_there_is_room_for_are_refused)
+TEST(more_entries_than_there_is_room_for_are_refused)
 {
 	const char *three = "2 1 0/0 1 1\n3 2 0/0 2 1\n4 3 0/0 3 1\n";
 

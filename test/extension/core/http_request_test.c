@@ -1,6 +1,6 @@
 /*
  * http_request_test.c
- *	  Bytes -> request, and the head of an answer.
+ *	  Tests the parsing of requests and the writing of response headers.
  */
 #include "core/http_request.h"
 

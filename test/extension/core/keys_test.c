@@ -1,6 +1,6 @@
 /*
  * keys_test.c
- *	  The text of a key file, and what may be known of a key.
+ *	  Tests the parsing of key files, and key fingerprints.
  */
 #include "core/keys.h"
 

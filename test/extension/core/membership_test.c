@@ -26,7 +26,7 @@ configure(int32_t id, PgraftMemberRole role)
 	return server;
 }
 
-/* It says of itself that it has data of this generation, and Raft state or not. */
+/* Makes the server report data of this generation, with or without Raft state. */
 static PgraftSeen *
 present(int32_t id, int generation, bool formed)
 {
@@ -47,7 +47,7 @@ name(int32_t id, int generation)
 	apply_member(&state, id, "node", incarnation);
 }
 
-/* Node 1 leads so many voters, all there, the configuration at index 100. */
+/* Node 1 leads n_voters reachable voters, with the configuration at index 100. */
 static void
 cluster_of(int n_voters)
 {
@@ -238,13 +238,13 @@ TEST(a_server_that_does_not_come_in_time_is_given_up_with_the_reason)
 	CHECK_INT(pgraft_membership_step(&view, &late).kind, PGRAFT_STEP_NONE);
 }
 
-TEST(a_whole_cluster_needs_no_mending)
+TEST(a_whole_cluster_needs_no_repair)
 {
 	cluster_of(3);
 	CHECK_INT(pgraft_membership_repair(&view).kind, PGRAFT_CHANGE_NONE);
 }
 
-TEST(r4_a_voter_that_lost_its_state_is_removed_and_added_anew)
+TEST(r4_a_voter_that_lost_its_state_is_removed_and_added_again)
 {
 	PgraftChange change;
 
@@ -303,7 +303,7 @@ TEST(one_that_was_removed_on_purpose_is_forgotten)
 	CHECK_INT(pgraft_membership_repair(&view).kind, PGRAFT_CHANGE_ADD);
 }
 
-TEST(a_new_leader_goes_on_with_a_spare_and_a_standby)
+TEST(a_new_leader_goes_on_with_a_learner_and_a_standby)
 {
 	PgraftChange change;
 
@@ -324,7 +324,7 @@ TEST(a_new_leader_goes_on_with_a_spare_and_a_standby)
 	CHECK_INT(pgraft_membership_repair(&view).kind, PGRAFT_CHANGE_NONE);
 }
 
-TEST(a_loss_is_mended_before_a_spare_is_raised)
+TEST(a_loss_is_repaired_before_a_learner_is_raised)
 {
 	cluster_of(3);
 	configure(4, PGRAFT_STANDBY);

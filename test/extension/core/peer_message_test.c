@@ -1,6 +1,6 @@
 /*
  * peer_message_test.c
- *	  Beats and answers as bytes, and what is refused; the messages of membership are in peer_membership_test.c.
+ *	  Tests the encoding of heartbeats and acknowledgements.  peer_membership_test.c has the other messages.
  */
 #include "core/peer_message.h"
 
@@ -26,7 +26,7 @@ heartbeat(void)
 }
 
 static PgraftPeerMessage
-answer(int n_entries)
+ack(int n_entries)
 {
 	PgraftPeerMessage message;
 	PgraftReport *report = &message.u.report;
@@ -45,7 +45,7 @@ answer(int n_entries)
 	return message;
 }
 
-TEST(a_beat_arrives_as_it_was_sent)
+TEST(a_heartbeat_arrives_as_it_was_sent)
 {
 	PgraftPeerMessage sent = heartbeat();
 	PgraftPeerMessage received;
@@ -64,11 +64,11 @@ TEST(a_beat_arrives_as_it_was_sent)
 	CHECK_BYTES(received.u.heartbeat.progress, sent.u.heartbeat.progress, sizeof(sent.u.heartbeat.progress));
 }
 
-TEST(an_answer_arrives_with_its_report_whatever_the_number_of_links)
+TEST(an_acknowledgement_arrives_with_its_report_whatever_the_number_of_entries)
 {
 	for (int n = 0; n <= PGRAFT_REPORT_ENTRIES; n++)
 	{
-		PgraftPeerMessage sent = answer(n);
+		PgraftPeerMessage sent = ack(n);
 		PgraftPeerMessage received;
 		size_t size = encode(&sent);
 
@@ -79,10 +79,10 @@ TEST(an_answer_arrives_with_its_report_whatever_the_number_of_links)
 	}
 }
 
-TEST(an_answer_without_a_report_has_none_at_its_other_end)
+TEST(an_acknowledgement_without_a_report_has_none_at_its_other_end)
 {
 	static const PgraftReport none;
-	PgraftPeerMessage sent = answer(3);
+	PgraftPeerMessage sent = ack(3);
 	PgraftPeerMessage received;
 	size_t size;
 
@@ -96,7 +96,7 @@ TEST(an_answer_without_a_report_has_none_at_its_other_end)
 
 TEST(reports_are_equal_only_if_every_value_is)
 {
-	PgraftReport a = answer(2).u.report;
+	PgraftReport a = ack(2).u.report;
 	PgraftReport others[] = {a, a, a, a, a, a, a, a, a};
 
 	CHECK(pgraft_report_equal(&a, &others[0]));
@@ -146,16 +146,16 @@ TEST(what_no_server_would_say_is_not_encoded)
 			message.u.heartbeat.progress[3].lag_bytes = -2;
 		CHECK_INT(encode(&message), 0);
 	}
-	message = answer(0);
+	message = ack(0);
 	message.sent_at_ms = -1;
 	CHECK_INT(encode(&message), 0);
-	message = answer(0);
+	message = ack(0);
 	message.u.report.n_entries = PGRAFT_REPORT_ENTRIES + 1;
 	CHECK_INT(encode(&message), 0);
-	message = answer(0);
+	message = ack(0);
 	message.type = (PgraftPeerMessageType) 8;
 	CHECK_INT(encode(&message), 0);
-	message = answer(PGRAFT_REPORT_ENTRIES);
+	message = ack(PGRAFT_REPORT_ENTRIES);
 	CHECK_INT(pgraft_peer_message_encode(&message, frame, 40), 0);
 }
 
@@ -184,9 +184,9 @@ TEST(the_same_is_refused_when_it_comes_in)
 	bytes[59] = PGRAFT_MAX_NODES + 1; /* n_progress */
 	CHECK(!decode(size, &received));
 	encode(&sent);
-	bytes[60] = 0; /* of nobody */
+	bytes[60] = 0; /* node_id */
 	CHECK(!decode(size, &received));
-	sent = answer(PGRAFT_REPORT_ENTRIES);
+	sent = ack(PGRAFT_REPORT_ENTRIES);
 	size = encode(&sent);
 	bytes[42] = 8; /* flags */
 	CHECK(!decode(size, &received));
@@ -194,13 +194,13 @@ TEST(the_same_is_refused_when_it_comes_in)
 	bytes[43] = PGRAFT_REPORT_ENTRIES + 1;
 	CHECK(!decode(size, &received));
 	encode(&sent);
-	bytes[10] = 1; /* seq of an answer */
+	bytes[10] = 1; /* seq of an acknowledgement */
 	CHECK(!decode(size, &received));
 }
 
 TEST(a_message_that_is_cut_off_or_has_something_behind_it_is_refused)
 {
-	const PgraftPeerMessage messages[] = {heartbeat(), answer(0), answer(PGRAFT_REPORT_ENTRIES)};
+	const PgraftPeerMessage messages[] = {heartbeat(), ack(0), ack(PGRAFT_REPORT_ENTRIES)};
 	PgraftPeerMessage received;
 
 	for (size_t i = 0; i < sizeof(messages) / sizeof(messages[0]); i++)
@@ -217,7 +217,7 @@ TEST(a_message_that_is_cut_off_or_has_something_behind_it_is_refused)
 
 TEST(a_frame_is_whole_only_with_its_last_byte)
 {
-	PgraftPeerMessage sent = answer(PGRAFT_REPORT_ENTRIES);
+	PgraftPeerMessage sent = ack(PGRAFT_REPORT_ENTRIES);
 	size_t size = encode(&sent);
 	size_t found = 0;
 
@@ -275,7 +275,7 @@ TEST(random_bytes_are_never_read_past_their_end_nor_taken_for_what_they_are_not)
 
 TEST(a_message_with_some_bytes_changed_is_refused_or_is_another_message)
 {
-	const PgraftPeerMessage messages[] = {heartbeat(), answer(0), answer(3), answer(PGRAFT_REPORT_ENTRIES)};
+	const PgraftPeerMessage messages[] = {heartbeat(), ack(0), ack(3), ack(PGRAFT_REPORT_ENTRIES)};
 	uint64_t seed = 6;
 
 	for (int round = 0; round < 40000; round++)

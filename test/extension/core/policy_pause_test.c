@@ -1,6 +1,6 @@
 /*
  * policy_pause_test.c
- *	  Who promotes while failover is paused (safety.md R18).
+ *	  Tests which server promotes while failover is paused (safety.md R18).
  */
 #include "core/policy.h"
 
@@ -50,7 +50,7 @@ TEST(R18_a_transfer_that_came_to_nothing_does_not_lock_the_last_primary_out)
 	CHECK_DECISION(view, PGRAFT_TRANSFER, 1, 2);
 }
 
-TEST(R18_a_successor_that_is_no_voter_counts_for_nothing)
+TEST(R18_a_candidate_that_is_no_voter_counts_for_nothing)
 {
 	after_first_promotion();
 	CHECK(apply_config(&state, "failover_enabled", "false"));
@@ -58,7 +58,7 @@ TEST(R18_a_successor_that_is_no_voter_counts_for_nothing)
 	CHECK_DECISION(leader(2, 2), PGRAFT_TRANSFER, 1, 2);
 }
 
-TEST(with_failover_enabled_a_successor_has_no_effect)
+TEST(with_failover_enabled_a_candidate_has_no_effect)
 {
 	after_first_promotion();
 	CHECK(apply_transfer(&state, 2));

@@ -1,6 +1,6 @@
 /*
  * policy_rejoin_test.c
- *	  Who may stop to have its data rewound or cloned.
+ *	  Tests which server may stop to have its data rewound or cloned.
  */
 #include "core/policy.h"
 
@@ -38,7 +38,7 @@ TEST(one_server_at_a_time_may_stop_to_rejoin)
 	CHECK_INT(grant(3, 1, 3), 3);
 	give_up_data(&voters[1]); /* it has stopped, and votes */
 	CHECK_INT(grant(3, 1, 2), 2);
-	CHECK_INT(grant(3, 1, 0), 2);		   /* also by the word of a new primary */
+	CHECK_INT(grant(3, 1, 0), 2);		   /* a new primary agrees */
 	voters[1].report.wants_rejoin = false; /* and is back */
 	CHECK_INT(grant(3, 1, 2), 3);
 }
@@ -52,7 +52,7 @@ TEST(a_server_may_stop_to_rejoin_though_the_others_are_no_majority)
 	CHECK_INT(grant(2, 1, 0), 2);
 }
 
-TEST(nobody_waits_for_long_when_no_commit_can_be_confirmed_without_him)
+TEST(no_server_waits_for_long_when_no_commit_can_be_confirmed_without_it)
 {
 	three_reachable();
 	give_up_data(&voters[1]);
@@ -63,7 +63,7 @@ TEST(nobody_waits_for_long_when_no_commit_can_be_confirmed_without_him)
 	CHECK_INT(pgraft_grant_rejoin(voters, 3, NULL, 0, 1, 3, true), 2);
 }
 
-TEST(a_server_that_cannot_be_reached_keeps_nobody_waiting)
+TEST(a_server_that_cannot_be_reached_keeps_no_server_waiting)
 {
 	three_reachable();
 	give_up_data(&voters[1]);
@@ -79,29 +79,30 @@ TEST(a_primary_never_lets_itself)
 	CHECK_INT(grant(3, 1, 0), 0);
 }
 
-TEST(a_spare_waits_only_for_who_is_about_to_stop)
+TEST(a_learner_waits_only_for_who_is_about_to_stop)
 {
-	PgraftVoter spares[] = {{.node_id = 4, .reachable = true}, {.node_id = 5, .reachable = true}};
+	PgraftVoter learners[] = {{.node_id = 4, .reachable = true}, {.node_id = 5, .reachable = true}};
 
 	three_reachable();
-	CHECK_INT(pgraft_grant_rejoin(voters, 3, spares, 2, 1, 0, false), 0);
-	spares[0].report.wants_rejoin = spares[1].report.wants_rejoin = true;
-	CHECK_INT(pgraft_grant_rejoin(voters, 1, spares, 2, 1, 0, false), 4);
-	CHECK_INT(pgraft_grant_rejoin(voters, 1, spares, 2, 1, 5, false), 5);
+	CHECK_INT(pgraft_grant_rejoin(voters, 3, learners, 2, 1, 0, false), 0);
+	learners[0].report.wants_rejoin = learners[1].report.wants_rejoin = true;
+	CHECK_INT(pgraft_grant_rejoin(voters, 1, learners, 2, 1, 0, false), 4);
+	CHECK_INT(pgraft_grant_rejoin(voters, 1, learners, 2, 1, 5, false), 5);
 	voters[1].report.wants_rejoin = true;
-	CHECK_INT(pgraft_grant_rejoin(voters, 3, spares, 2, 1, 0, false), 4);
-	CHECK_INT(pgraft_grant_rejoin(voters, 3, spares, 2, 1, 2, false), 2); /* it is about to stop: nobody else now */
+	CHECK_INT(pgraft_grant_rejoin(voters, 3, learners, 2, 1, 0, false), 4);
+	CHECK_INT(pgraft_grant_rejoin(voters, 3, learners, 2, 1, 2, false),
+			  2); /* it is about to stop, so the others wait */
 	give_up_data(&voters[1]);
-	CHECK_INT(pgraft_grant_rejoin(voters, 3, spares, 2, 1, 2, false), 4);
+	CHECK_INT(pgraft_grant_rejoin(voters, 3, learners, 2, 1, 2, false), 4);
 }
 
-TEST(a_spare_that_is_at_it_keeps_no_voter_waiting)
+TEST(a_learner_that_is_at_it_keeps_no_voter_waiting)
 {
-	PgraftVoter spares[] = {{.node_id = 4, .reachable = true}};
+	PgraftVoter learners[] = {{.node_id = 4, .reachable = true}};
 
 	three_reachable();
-	give_up_data(&spares[0]);
-	CHECK_INT(pgraft_grant_rejoin(voters, 3, spares, 1, 1, 4, false), 4);
+	give_up_data(&learners[0]);
+	CHECK_INT(pgraft_grant_rejoin(voters, 3, learners, 1, 1, 4, false), 4);
 	voters[1].report.wants_rejoin = true;
-	CHECK_INT(pgraft_grant_rejoin(voters, 3, spares, 1, 1, 4, false), 2);
+	CHECK_INT(pgraft_grant_rejoin(voters, 3, learners, 1, 1, 4, false), 2);
 }

@@ -1,6 +1,7 @@
 /*
  * policy_test.c
- *	  Who stands, freezes, promotes, follows, hands over and stops (safety.md S1-S3, R1, R3, R6, R7, R17).
+ *	  Tests when a server campaigns, freezes, promotes, follows, transfers leadership and stops (safety.md S1-S3, R1,
+ *	  R3, R6, R7, R17).
  */
 #include "core/policy.h"
 
@@ -47,7 +48,7 @@ TEST(S2_a_server_that_knows_nothing_of_raft_goes_on_as_it_is)
 	CHECK_DECISION(view, PGRAFT_STAY, 0, 0);
 }
 
-TEST(a_server_that_is_a_member_of_no_group_streams_from_nobody)
+TEST(a_server_that_is_a_member_of_no_group_streams_from_no_server)
 {
 	PgraftView view = follower(2, 5);
 
@@ -120,7 +121,7 @@ TEST(R6_a_majority_that_does_not_need_the_one_ahead_is_enough)
 	CHECK_DECISION(view, PGRAFT_COMMIT_INTENT, 2, 2);
 }
 
-TEST(R3_a_witness_counts_and_is_never_promoted_nor_handed_to)
+TEST(R3_an_incomplete_standby_counts_and_is_never_promoted_nor_made_the_candidate)
 {
 	PgraftView view = leader(2, 2);
 
@@ -135,7 +136,7 @@ TEST(R3_a_witness_counts_and_is_never_promoted_nor_handed_to)
 	CHECK_DECISION(view, PGRAFT_TRANSFER, 1, 2);
 }
 
-TEST(R1_who_was_promoted_by_hand_is_never_promoted_nor_handed_to)
+TEST(R1_who_was_promoted_by_hand_is_never_promoted_nor_made_the_candidate)
 {
 	PgraftView view = leader(2, 2);
 

@@ -1,6 +1,6 @@
 /*
  * policy_view.h
- *	  What a server knows, as the tests of the policy bring it about.
+ *	  Builds the views for the policy's tests.
  */
 #ifndef POLICY_VIEW_H
 #define POLICY_VIEW_H

@@ -46,7 +46,7 @@ TEST(R1_positions_are_compared_by_term_then_by_LSN)
 	CHECK_INT(pgraft_position_compare((PgraftPosition){3, 0x200}, (PgraftPosition){3, 0x200}), 0);
 }
 
-TEST(R1_the_newest_link_with_WAL_gives_the_term)
+TEST(R1_the_newest_entry_with_WAL_gives_the_term)
 {
 	log_has_all();
 	check_position(report_of(0x400, primary, 3), 7, 0x400);
@@ -54,14 +54,14 @@ TEST(R1_the_newest_link_with_WAL_gives_the_term)
 	check_position(report_of(0x80, primary, 0), 0, 0x80);
 }
 
-TEST(R1_a_link_that_the_WAL_does_not_reach_past_does_not_count)
+TEST(R1_an_entry_that_the_WAL_does_not_reach_past_does_not_count)
 {
 	log_has_all();
 	check_position(report_of(0x300, primary, 3), 3, 0x300);
 	check_position(report_of(0x200, primary, 3), 1, 0x200);
 }
 
-TEST(R1_a_hand_made_link_counts_up_to_its_fork)
+TEST(R1_a_hand_made_entry_counts_up_to_its_fork)
 {
 	PgraftPromotion entries[] = {primary[0], history_entry(5, 3, 3, 2, 0x180)};
 	PgraftReport report = report_of(0x900, entries, 2);
@@ -92,7 +92,7 @@ TEST(R1_an_intent_without_record_counts_as_its_term)
 	check_position(report_of(0x351, entries, 4), 8, 0x351);
 }
 
-TEST(R1_a_hand_made_link_is_not_taken_for_one_that_the_log_has_forgotten)
+TEST(R1_a_hand_made_entry_is_not_taken_for_one_that_the_log_has_forgotten)
 {
 	PgraftPromotion by_hand[] = {history_entry(0, 1, 2, 1, 0x100)};
 	PgraftReport report = report_of(0x900, by_hand, 1);
@@ -102,7 +102,7 @@ TEST(R1_a_hand_made_link_is_not_taken_for_one_that_the_log_has_forgotten)
 	check_position(report, 0, 0x100);
 }
 
-TEST(an_unknown_fork_and_links_that_all_count_for_nothing_cannot_be_told)
+TEST(an_unknown_fork_and_entries_that_all_count_for_nothing_cannot_be_determined)
 {
 	PgraftPromotion unknown[] = {history_entry(1, 1, 2, 1, 0)};
 	PgraftPromotion many[PGRAFT_REPORT_ENTRIES];
@@ -145,7 +145,7 @@ TEST(R1_histories_part_at_a_promotion_that_only_one_of_them_has_whatever_its_tim
 	CHECK_INT(pgraft_entries_in_common(NULL, 0, primary, 3), 0);
 }
 
-TEST(where_two_long_histories_parted_cannot_be_told_once_both_have_dropped_their_oldest_links)
+TEST(where_two_long_histories_parted_cannot_be_determined_once_both_have_dropped_their_oldest_entries)
 {
 	static PgraftPromotion older[PGRAFT_MAX_PROMOTIONS];
 	static PgraftPromotion newer[PGRAFT_MAX_PROMOTIONS];
@@ -160,14 +160,14 @@ TEST(where_two_long_histories_parted_cannot_be_told_once_both_have_dropped_their
 			  PGRAFT_FIT_CLONE);
 }
 
-TEST(a_next_link_that_leaves_another_timeline_is_cloned)
+TEST(a_next_entry_that_leaves_another_timeline_is_cloned)
 {
 	PgraftPromotion other[] = {primary[0], history_entry(3, 2, 3, 1, 0x200)};
 
 	CHECK_INT(pgraft_history_fit(primary, 1, 0x150, other, 2), PGRAFT_FIT_CLONE);
 }
 
-TEST(links_without_WAL_are_not_in_use)
+TEST(entries_without_WAL_are_not_in_use)
 {
 	CHECK_INT(pgraft_entries_in_use(primary, 3, 0x301), 3);
 	CHECK_INT(pgraft_entries_in_use(primary, 3, 0x300), 2);

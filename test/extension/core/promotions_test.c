@@ -83,7 +83,7 @@ TEST(a_record_fills_in_earlier_promotions_that_crashed_before_theirs)
 	CHECK_INT(pgraft_state_last_record(&state)->term, 4);
 }
 
-TEST(links_beyond_the_number_of_links_do_not_count)
+TEST(entries_beyond_the_number_of_entries_do_not_count)
 {
 	PgraftEntry entry = entry_of(PGRAFT_ENTRY_RECORD, 1, 1);
 

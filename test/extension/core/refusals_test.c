@@ -1,6 +1,6 @@
 /*
  * refusals_test.c
- *	  Who fills the log with refused connections, and cannot.
+ *	  Tests that refused connections cannot flood the log.
  */
 #include "core/refusals.h"
 
@@ -34,7 +34,7 @@ begin(void)
 	memset(&refusals, 0, sizeof(refusals));
 }
 
-TEST(a_host_is_told_of_at_once_and_then_once_an_interval_with_how_many_were_not)
+TEST(a_host_is_logged_at_once_and_then_once_an_interval_with_how_many_were_not)
 {
 	begin();
 	CHECK(note("10.0.0.1", 5));
@@ -60,7 +60,7 @@ TEST(one_host_that_is_refused_all_the_time_does_not_hide_another)
 	CHECK(!note("10.0.0.2", 9));
 }
 
-TEST(the_host_told_of_longest_ago_makes_room_once_its_interval_is_over)
+TEST(the_host_logged_longest_ago_makes_room_once_its_interval_is_over)
 {
 	begin();
 	for (int i = 0; i < HOSTS; i++)

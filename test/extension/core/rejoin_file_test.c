@@ -1,6 +1,6 @@
 /*
  * rejoin_file_test.c
- *	  The text of pgraft.data_dir/rejoin, which the role worker and the entry point (by image/pgraft/tools/main.c) both write.
+ *	  Tests the format of pgraft.data_dir/rejoin, which both the role worker and pgraft-data write.
  */
 #include "core/rejoin_file.h"
 
@@ -117,7 +117,7 @@ TEST(a_host_is_one_that_can_be_dialled)
 	check_refused("host one;two\n", "cannot be understood: host one;two\n");
 }
 
-TEST(no_more_links_are_taken_than_a_report_has)
+TEST(no_more_entries_are_taken_than_a_report_has)
 {
 	strcpy(text, whole);
 	for (int i = 2; i < PGRAFT_REPORT_ENTRIES; i++)

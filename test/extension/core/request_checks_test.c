@@ -175,7 +175,7 @@ TEST(leadership_stays_where_the_old_leader_would_be_needed_and_come_back_ahead)
 	CHECK_INT(check_of(PGRAFT_REQUEST_TRANSFER, 2), PGRAFT_OUTCOME_DONE);
 }
 
-TEST(the_best_successor_has_the_least_lag_and_then_the_longest_log)
+TEST(the_best_candidate_has_the_least_lag_and_then_the_longest_log)
 {
 	cluster_of(4);
 	view.servers[1].lag_bytes = 10;

@@ -207,8 +207,8 @@ TEST(a_snapshot_of_another_kind_or_version_is_rejected_with_the_reason)
 	CHECK_TEXT(why, "this is no snapshot of pgraft");
 }
 
-/* Version 1 had neither the group's id nor the successor, which stand at the end. */
-TEST(a_snapshot_of_the_first_version_is_read_without_group_and_successor)
+/* Version 1 lacks the last two fields: the group id and the candidate. */
+TEST(a_snapshot_of_the_first_version_is_read_without_group_and_candidate)
 {
 	const char *why = "nothing";
 	size_t size;

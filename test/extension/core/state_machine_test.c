@@ -169,7 +169,7 @@ TEST(the_groups_id_is_set_once_and_is_no_event)
 	CHECK_REFUSED(apply_config(&state, "group_id", INCARNATION_A));
 }
 
-TEST(an_event_is_kept_as_it_was_told_whatever_its_type)
+TEST(an_event_is_kept_as_it_was_reported_whatever_its_type)
 {
 	PgraftEntry entry = entry_of(PGRAFT_ENTRY_EVENT, 7, 2);
 
@@ -213,7 +213,7 @@ TEST(a_removed_member_leaves_no_trace_and_the_others_stay)
 	CHECK_TEXT(pgraft_state_member(&state, 2)->incarnation, INCARNATION_A);
 }
 
-TEST(a_transfer_names_the_successor_until_the_next_record_or_its_removal)
+TEST(a_transfer_names_the_candidate_until_the_next_record_or_its_removal)
 {
 	pgraft_state_init(&state);
 	CHECK_REFUSED(apply_transfer(&state, 0));

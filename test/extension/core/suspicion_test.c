@@ -1,6 +1,6 @@
 /*
  * suspicion_test.c
- *	  What a follower concludes when a link with its leader has ended, with a clock of the test's own.
+ *	  Tests a follower's verdicts after its connection with the leader closes.
  */
 #include "core/suspicion.h"
 
@@ -39,7 +39,7 @@ TEST(without_a_suspicion_nothing_follows_from_anything)
 	CHECK(!pgraft_suspicion_over(&s, TERM, CLOSED));
 }
 
-TEST(the_end_of_a_link_alone_proves_nothing)
+TEST(the_end_of_a_connection_alone_proves_nothing)
 {
 	PgraftSuspicion s = suspicion();
 
@@ -91,7 +91,7 @@ TEST(a_dying_postmaster_accepts_and_is_asked_again)
 	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_REFUSED, CLOSED + 6), PGRAFT_DEAD);
 }
 
-TEST(the_end_of_a_link_is_asked_about_whatever_the_stream_did_but_not_the_other_way_round)
+TEST(the_end_of_a_connection_is_asked_about_whatever_the_stream_did_but_not_the_other_way_round)
 {
 	PgraftSuspicion s = {0};
 
@@ -203,7 +203,7 @@ TEST(one_that_was_heard_is_not_dead_for_want_of_an_answer_but_for_a_refusal)
 	CHECK_INT(pgraft_suspicion_probed(&s, PGRAFT_PROBE_REFUSED, CLOSED + 51), PGRAFT_DEAD);
 }
 
-TEST(the_end_of_the_second_link_asks_anew_unless_it_is_judged)
+TEST(the_end_of_the_second_connection_asks_again_unless_it_is_judged)
 {
 	PgraftSuspicion s = suspicion();
 

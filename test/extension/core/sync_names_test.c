@@ -43,7 +43,7 @@ TEST(half_of_the_voters_rounded_down_confirm_beside_the_primary)
 	}
 }
 
-TEST(one_voter_needs_nobody)
+TEST(one_voter_needs_no_standby)
 {
 	nine_members();
 	check_names(1, voters, 1, "");
@@ -83,7 +83,7 @@ TEST(a_member_of_unknown_incarnation_is_named_so_that_no_connection_satisfies_it
 	check_names(1, voters, 2, "ANY 1 (\"2_unknown\")");
 }
 
-TEST(no_voters_at_all_is_a_setting_that_nobody_satisfies)
+TEST(no_voters_at_all_is_a_setting_that_no_standby_satisfies)
 {
 	nine_members();
 	check_names(1, voters, 0, "ANY 1 (\"0_unknown\")");

@@ -1,14 +1,14 @@
-# The image of a node whose extension tells of memory errors and undefined behaviour, for the tests of servers. A file of its own, since
-# the legacy builder makes every stage above the one that is asked for, and no cluster shall carry any of it. Its context is the image's.
+# A node image with sanitizers, for the server tests. It uses the main image's build context. The file is separate
+# because the legacy builder builds every stage before the target, and real clusters must not include any of this.
 ARG COMPILERS
 ARG NODE
 FROM ${COMPILERS} AS build
 COPY pgraft /src/pgraft
-# Instrumented, PG_TRY() looks to the compiler as if it clobbered what it does not.
+# With instrumentation, PG_TRY() causes false -Wclobbered warnings.
 RUN make --silent -C /src/pgraft -j"$(nproc)" with_llvm=no DESTDIR=/out install \
       COPT='-O1 -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=all -Wno-clobbered' \
  && install -D -t /out/usr/local/lib/sanitized "$(gcc -print-file-name=libasan.so.8)" "$(gcc -print-file-name=libubsan.so.1)"
-# Only the server is preloaded, whoever starts it: each of the shells and clients beside it would map the sanitizer's shadow for nothing.
+# A wrapper preloads the sanitizers into the server only. Shells and clients would map shadow memory for nothing.
 RUN mkdir -p /out/usr/lib/postgresql/17/plain \
  && for program in pgraft-voter pgraft-data; do \
       mv /out/usr/lib/postgresql/17/bin/$program /out/usr/lib/postgresql/17/plain/ \
@@ -31,6 +31,6 @@ RUN mkdir /usr/lib/postgresql/17/plain \
  && mv /usr/lib/postgresql/17/bin/postgres /usr/lib/postgresql/17/plain/
 COPY --from=build /out/ /
 USER postgres
-# Without a search for leaks: PostgreSQL leaves its memory to the end of the process.
+# Leak detection is off because PostgreSQL does not free its memory before it exits.
 ENV ASAN_OPTIONS=detect_leaks=0:abort_on_error=1 \
     UBSAN_OPTIONS=print_stacktrace=1:abort_on_error=1

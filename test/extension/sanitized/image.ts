@@ -12,7 +12,7 @@ const directory = join(root, 'test/extension/sanitized');
 export const chosen = process.env['PGRAFT_TEST_IMAGE'];
 
 /**
- * As ensureImage(), on whose image it stands.
+ * Like ensureImage(), whose image is the base of this one.
  *
  * @returns pgraft-sanitized:<hash of the image's sources>-<hash of this variant>
  * @throws Error with the end of the build's output

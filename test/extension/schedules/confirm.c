@@ -1,13 +1,13 @@
 /*
  * confirm.c
- *	  Who confirms a commit, and the WAL barrier (safety.md R10-R13): what the role worker of the primary does.
+ *	  Models the primary's synchronous standbys and the WAL barrier (safety.md R10-R13).
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "model.h"
 
-/* By the log; servers that were never lost have none there. */
+/* Returns the incarnation in the Raft log.  A server that never lost its disk has none there, which gives 0. */
 int
 known_incarnation(const Server *s, int index)
 {
@@ -43,9 +43,9 @@ make_setting(Server *s)
 	}
 }
 
-/* It takes a while until the processes that apply a setting have it (R12); {self} alone must be committed (R11). */
+/* A new setting takes time to reach all processes (R12).  A single-voter configuration must be committed (R11). */
 void
-setting_turn(Server *s)
+setting_tick(Server *s)
 {
 	raft_index newest = group_configuration_index(s);
 
@@ -86,7 +86,7 @@ setting_confirms(const Server *s, int lsn)
 	return setting->configuration != 0 && s->wal.flushed >= lsn && count >= pgraft_sync_count(setting->n);
 }
 
-/* R13: a majority of the voters, and the newcomer, have flushed a position that was taken under the setting of this configuration. */
+/* R13: have a majority and the newcomer flushed a position that was taken under this configuration's setting? */
 bool
 wal_barrier_reached(Server *s, const Server *newcomer)
 {

@@ -1,6 +1,6 @@
 /*
  * dice.c
- *	  Random numbers, the schedule's temper, and what is said of it.
+ *	  Random numbers, the parameters of a schedule, and tracing.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -30,8 +30,8 @@ soon(int max_ms)
 }
 
 /*
- * Nothing new hangs once everything is healed, but what hangs goes on.  The first promotion is node 1's, and nobody could stand in for it; nor for
- * the only voter.
+ * Like soon(), but may hang.  No new hang starts after healing, though existing ones last.  The first promotion never
+ * hangs and neither does a sole voter (is_due()), because no other server could take over.
  */
 int64_t
 soon_if_ever(const Server *s, int max_ms)
@@ -55,7 +55,7 @@ one_of(const int *values, int n)
 
 #define ONE_OF(...) one_of((const int[]){__VA_ARGS__}, (int) (sizeof((const int[]){__VA_ARGS__}) / sizeof(int)))
 
-/* Some kinds of faults are left out of a schedule, so that the others come to what they lead to. */
+/* Each schedule omits some kinds of fault, so that the others have time to play out. */
 void
 draw_dice(void)
 {

@@ -1,10 +1,10 @@
 /*
  * disk.c
- *	  What net/raft/io.c is around libraft's io: keeps appends and truncations of the fixture's disk in their order, loses all of it, keeps a server that
- *	  has just joined from voting, and from libraft what that would not take for what it is (net/raft/io_messages.c).
+ *	  Wraps the fixture's io, as net/raft/io.c wraps the real one.  It orders appends and truncations, wipes disks,
+ *	  keeps a joining server from voting, and filters messages that libraft would misread (net/raft/io_messages.c).
  *
- * The fixture truncates at once, but appends after its latency: an append under way would come back behind a truncation that it was
- * before, and a restarted server would read a log that it never had.  libraft's own disk keeps the order.
+ * The fixture truncates immediately but appends after a latency.  A pending append would therefore survive a later
+ * truncation, and a restarted server would read a log that it never had.  libraft's real storage keeps the order.
  */
 #include <stdlib.h>
 
@@ -20,10 +20,10 @@ typedef struct UnderWay
 	struct raft_io_append *request; /* NULL: free */
 	struct raft_io *io;
 	raft_io_append_cb done;
-	const struct raft_entry *entries; /* libraft's until it is done */
+	const struct raft_entry *entries; /* owned by libraft, valid until done */
 	unsigned n;
 	raft_index first;
-	raft_index cut; /* where the log was truncated since; 0: nowhere */
+	raft_index cut; /* lowest truncation since the append began; 0: none */
 } UnderWay;
 
 static UnderWay under_way[MAX_UNDER_WAY];
@@ -76,7 +76,7 @@ truncate_log(struct raft_io *io, raft_index index)
 	return original.truncate(io, index);
 }
 
-/* What its Raft directory was is gone: neither log nor term nor vote. */
+/* Erases the log, the term and the vote. */
 void
 disk_wipe(struct raft_io *io)
 {
@@ -85,8 +85,8 @@ disk_wipe(struct raft_io *io)
 }
 
 /*
- * Its log repeats old configurations, in which it may be a voter still.  Once is enough, and durable: after a restart nothing is applied until
- * somebody leads.
+ * A joining server replays old configurations, in which it may still be a voter.  Once it has applied its addition the
+ * result is durable, because a restarted server applies nothing until there is a leader.
  */
 static bool
 has_joined(const struct raft_io *io)
@@ -101,7 +101,7 @@ has_joined(const struct raft_io *io)
 
 static raft_io_tick_cb tick;
 static raft_io_recv_cb receive;
-static const struct raft_io *receiver; /* of the message that is being looked at */
+static const struct raft_io *receiver; /* of the message being checked */
 
 bool
 pgraft_io_is_being_written(raft_index index, raft_term term)

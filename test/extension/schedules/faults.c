@@ -1,6 +1,6 @@
 /*
  * faults.c
- *	  What breaks, and its end.
+ *	  Injects and heals faults.
  */
 #include <string.h>
 
@@ -60,7 +60,7 @@ pause_one(void)
 }
 
 static void
-cut_links(void)
+cut_network(void)
 {
 	int i = below(model.n);
 	int j = below(model.n);
@@ -79,15 +79,15 @@ cut_links(void)
 			model.cut[i][k] = true;
 	}
 	model.cut_until = model.now + 50 + below(1200);
-	trace("links of servers %d and %d are cut, way %d", i + 1, j + 1, way);
+	trace("connections of servers %d and %d are cut, way %d", i + 1, j + 1, way);
 	group_apply_cuts();
 }
 
 static void
-mend_links(void)
+heal_network(void)
 {
 	memset(model.cut, 0, sizeof(model.cut));
-	trace("all links are there");
+	trace("the network is healed");
 	group_apply_cuts();
 }
 
@@ -106,18 +106,18 @@ is_hand_made(const Server *s)
 	return s->n_history > 0 && s->history[s->n_history - 1].term == 0;
 }
 
-/* A data directory that somebody else has as well: what only one server has cannot be kept once it was promoted by hand. */
+/* Does another server have all of this WAL?  Data that is promoted by hand is discarded, so it must not be unique. */
 static bool
-is_spare(const Server *s)
+is_redundant(const Server *s)
 {
 	for (int i = 0; i < model.n; i++)
-		if (i != s->index && data_is_whole(&model.servers[i]) && model.servers[i].wal.flushed >= s->wal.n &&
-			is_beginning(&s->wal, s->wal.n, &model.servers[i].wal))
+		if (i != s->index && data_is_complete(&model.servers[i]) && model.servers[i].wal.flushed >= s->wal.n &&
+			is_prefix(&s->wal, s->wal.n, &model.servers[i].wal))
 			return model.n > 2;
 	return false;
 }
 
-/* Somebody's pg_promote(): PostgreSQL makes the timeline, and its history tells of it; no intent, no link of ours. */
+/* A user's pg_promote(): PostgreSQL creates a timeline that has no intent.  The model gives it term 0. */
 static void
 promote_by_hand(void)
 {
@@ -127,7 +127,7 @@ promote_by_hand(void)
 	for (int i = 0; i < model.n; i++)
 		if (is_hand_made(&model.servers[i]))
 			return;
-	if (s->life != LIFE_UP || !is_spare(s) || !s->in_recovery || s->promoting_term != 0 || !data_is_whole(s) ||
+	if (s->life != LIFE_UP || !is_redundant(s) || !s->in_recovery || s->promoting_term != 0 || !data_is_complete(s) ||
 		pgraft_state_last_record(&s->state) == NULL)
 		return;
 	parent = s->n_history > 0 ? s->history[s->n_history - 1].timeline : 1;
@@ -167,7 +167,7 @@ pause_or_resume_failover(void)
 	(void) set_failover(percent(50));
 }
 
-/* No more than can be mended without a word from outside: a majority of the voters keeps its disks. */
+/* Loses a disk only if a majority of the voters keep theirs, so that the cluster can recover without an operator. */
 static void
 lose_one(void)
 {
@@ -224,11 +224,11 @@ transfer_explicitly(void)
 
 typedef void (*Fault)(void);
 
-static const Fault faults[N_FAULTS] = {crash_one, crash_one,	 crash_primary,	  crash_promoting,
-									   crash_all, pause_one,	 pause_one,		  cut_links,
-									   cut_links, mend_links,	 switch_over,	  switch_over,
-									   crash_one, crash_primary, promote_by_hand, pause_or_resume_failover,
-									   lose_one,  add_one,		 remove_one,	  transfer_explicitly};
+static const Fault faults[N_FAULTS] = {crash_one,	crash_one,	   crash_primary,	crash_promoting,
+									   crash_all,	pause_one,	   pause_one,		cut_network,
+									   cut_network, heal_network,  switch_over,		switch_over,
+									   crash_one,	crash_primary, promote_by_hand, pause_or_resume_failover,
+									   lose_one,	add_one,	   remove_one,		transfer_explicitly};
 
 void
 maybe_break(void)
@@ -239,7 +239,7 @@ maybe_break(void)
 	if (model.cut_until != 0 && model.now >= model.cut_until)
 	{
 		model.cut_until = 0;
-		mend_links();
+		heal_network();
 	}
 	if (below(1000) >= model.dice.fault)
 		return;
@@ -258,7 +258,7 @@ maybe_break(void)
 	}
 }
 
-/* Nothing breaks any more, and whoever is away comes back soon. */
+/* Ends all faults, and brings stopped servers back soon. */
 void
 heal(void)
 {
@@ -267,7 +267,7 @@ heal(void)
 		model.healed = true;
 		model.dice.loss = 0;
 		model.dice.lazy = model.dice.lazy > 50 ? 50 : model.dice.lazy;
-		mend_links();
+		heal_network();
 		for (int i = 0; i < model.n; i++)
 			if (model.servers[i].life != LIFE_UP && model.servers[i].wake_at > model.now + 2 * MIN_DOWN_MS)
 				model.servers[i].wake_at = model.now + 2 * MIN_DOWN_MS;

@@ -1,12 +1,12 @@
 /*
  * fsm.c
- *	  What libraft hands over once it is committed: the real codec and the real state machine.
+ *	  Applies committed entries with the real codec and state machine.
  */
 #include <string.h>
 
 #include "model.h"
 
-/* As net/raft/log.c frames an entry: its length first, whole 8-byte words. */
+/* Entries are framed as in net/raft/log.c: a length first, and padded to 8 bytes. */
 static int
 apply_entry(struct raft_fsm *fsm, const struct raft_buffer *buf, void **result)
 {

@@ -1,6 +1,6 @@
 /*
  * group.c
- *	  The Raft side of the model: libraft's fixture, the real codec and state machine as its FSM, as net/ drives them.
+ *	  The Raft side of the model: drives libraft's fixture as net/ drives libraft.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,14 +33,14 @@ set_timers(Server *s)
 }
 
 static void
-say_nothing(struct raft_tracer *tracer, int type, const void *info)
+discard_trace(struct raft_tracer *tracer, int type, const void *info)
 {
 	(void) tracer;
 	(void) type;
 	(void) info;
 }
 
-static struct raft_tracer silence = {.version = 2, .emit = say_nothing};
+static struct raft_tracer silence = {.version = 2, .emit = discard_trace};
 
 static void
 configure(Server *s)
@@ -102,7 +102,7 @@ group_run_until(int64_t until)
 	model.now = (int64_t) raft_fixture_time(&model.fixture);
 }
 
-/* The fixture's kill and revive change the links too: ours are laid over them again. */
+/* The fixture's kill and revive also change its connections, so the model's cuts are reapplied. */
 void
 group_apply_cuts(void)
 {
@@ -111,7 +111,7 @@ group_apply_cuts(void)
 		{
 			if (i == j)
 				continue;
-			if (linked(i, j))
+			if (connected(i, j))
 				raft_fixture_desaturate(&model.fixture, (unsigned) i, (unsigned) j);
 			else
 				raft_fixture_saturate(&model.fixture, (unsigned) i, (unsigned) j);
@@ -141,7 +141,7 @@ group_restart(Server *s)
 	raft_term term = raft_current_term(raft);
 	bool alone = group_voters(s) == 1 && group_is_voter(s, s->id);
 
-	/* A log that has only begun to arrive: it was the only voter once, and is added anew (net/raft/io_storage.c). */
+	/* A partial log makes it the sole voter.  That is stale, so it is added again (net/raft/io_storage.c). */
 	if (alone && s->joining)
 	{
 		s->to_wipe = true;
@@ -152,7 +152,7 @@ group_restart(Server *s)
 	pgraft_state_init(&s->state);
 	if (s->to_wipe)
 		disk_wipe(io);
-	else if (alone) /* libraft would lead on in the same term; net/raft/io.c does this too */
+	else if (alone) /* libraft would keep leading in the same term; as in net/raft/io.c */
 		(void) io->set_term(io, term + 1);
 	s->to_wipe = false;
 	s->barrier_pending = s->transfer_pending = s->apply_pending = s->change_pending = false;
@@ -165,7 +165,7 @@ group_restart(Server *s)
 		group_revive(s);
 }
 
-/* Invited: Raft runs from here on, with nothing in its log. */
+/* Starts Raft with an empty log, after an invitation. */
 void
 group_join(Server *s)
 {

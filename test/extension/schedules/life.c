@@ -6,9 +6,9 @@
 
 #include "model.h"
 
-/* New data is whole once everything that the primary had when the work began is on this disk. */
+/* New data is complete once it has all the WAL that the primary had when the rejoin began. */
 bool
-data_is_whole(const Server *s)
+data_is_complete(const Server *s)
 {
 	return s->marker.state == MARKER_NONE ||
 		   (s->marker.state == MARKER_DONE && s->following_term != 0 && s->wal.flushed >= s->marker.until);
@@ -21,7 +21,7 @@ own_report(const Server *s, uint64_t term)
 	int n = s->n_history < PGRAFT_REPORT_ENTRIES ? s->n_history : PGRAFT_REPORT_ENTRIES;
 
 #ifndef MUTANT_NO_LAST_POSITION
-	if (!data_is_whole(s))
+	if (!data_is_complete(s))
 	{
 		report = s->marker.old;
 		report.term = term;
@@ -34,7 +34,7 @@ own_report(const Server *s, uint64_t term)
 	return report;
 }
 
-/* Links of timelines whose history file was not made yet, or went with the entry point's cleaning, are not taken up at the next start. */
+/* A restart may drop unused entries, whose history file was not written yet or was removed by the entry point. */
 static void
 settle_history(Server *s)
 {
@@ -44,7 +44,7 @@ settle_history(Server *s)
 		s->n_history--;
 }
 
-/* What was half rewound is cloned. */
+/* An interrupted rewind becomes a clone. */
 static void
 interrupt_rejoin(Server *s)
 {
@@ -52,7 +52,7 @@ interrupt_rejoin(Server *s)
 	s->rejoin_from = -1;
 }
 
-/* machine: what was not flushed may be gone too. */
+/* With machine set, unflushed WAL may be lost too. */
 void
 crash(Server *s, bool machine, int64_t down_ms)
 {
@@ -98,7 +98,7 @@ begin_run(Server *s, Life life)
 	s->setting_due = s->wal_barrier_for = 0;
 	memset(&s->setting, 0, sizeof(s->setting));
 	s->promoting_term = s->frozen_term = s->freezing_term = s->following_term = 0;
-	s->asked_wal_at = s->confirmed_at = s->answered_at = 0;
+	s->asked_wal_at = s->confirmed_at = s->acked_at = 0;
 	memset(&s->stall, 0, sizeof(s->stall));
 	s->gave_up_term = 0;
 	s->session++;
@@ -114,7 +114,7 @@ start(Server *s)
 {
 	settle_history(s);
 	begin_run(s, LIFE_UP);
-	trace("server %d starts with %d records and %d links", s->id, s->wal.n, s->n_history);
+	trace("server %d starts with %d records and %d history entries", s->id, s->wal.n, s->n_history);
 }
 
 /* Without Raft state there is nothing to vote with. */
@@ -124,7 +124,7 @@ begin_to_vote(Server *s)
 	if (!s->formed || model.now < s->wake_at)
 		return;
 	begin_run(s, LIFE_VOTING);
-	trace("server %d votes while its data is made anew", s->id);
+	trace("server %d votes while its data is rewound or cloned", s->id);
 }
 
 static void
@@ -138,31 +138,31 @@ end_vote(Server *s)
 }
 
 /*
- * The file first, then the server stops.  Data that was not whole before must not run again as it is, whatever comes of this: the old
- * witness goes on.
+ * Writes the marker, and then stops the server.  Data that was already incomplete must not start again as it is, and
+ * keeps its last known position.
  */
 void
 begin_rejoin(Server *s, PgraftFit fit, uint64_t term)
 {
 	PgraftReport old = own_report(s, 0);
-	bool whole = data_is_whole(s);
+	bool complete = data_is_complete(s);
 
 	/* pgraft-data finds it before a rewind */
 	bool by_hand = s->n_history > 0 && s->history[s->n_history - 1].term == 0;
 
-	s->marker = (Marker){.state = whole ? MARKER_REQUESTED : MARKER_WORKING,
-						 .rewind = whole && fit == PGRAFT_FIT_REWIND && !by_hand,
+	s->marker = (Marker){.state = complete ? MARKER_REQUESTED : MARKER_WORKING,
+						 .rewind = complete && fit == PGRAFT_FIT_REWIND && !by_hand,
 						 .term = term,
 						 .old = old};
 	s->rejoin_from = -1;
 	s->rejoin_since = model.now;
 	s->rejoin_at = 0;
-	trace("server %d has to be %s: %d records, %d links", s->id, s->marker.rewind ? "rewound" : "cloned", s->wal.n,
-		  s->n_history);
+	trace("server %d has to be %s: %d records, %d history entries", s->id, s->marker.rewind ? "rewound" : "cloned",
+		  s->wal.n, s->n_history);
 	crash(s, false, MIN_DOWN_MS);
 }
 
-/* Promoted by hand: what it has behind its chain goes without a question. */
+/* After a promotion by hand, drops the WAL past the fork and requests a clone. */
 void
 discard(Server *s)
 {
@@ -195,7 +195,7 @@ find_primary(const Server *s)
 	return -1;
 }
 
-/* Any part of what the primary has, from least on: the copy ends somewhere. */
+/* Copies a random prefix of the primary's WAL, of at least `least` records. */
 static void
 stage(Server *s, const Server *p, int least)
 {
@@ -235,8 +235,8 @@ choose_primary(Server *s)
 }
 
 /*
- * Where pg_rewind thinks that the histories part: at the end of the last timeline that both begin alike.  This server's own ones have been given numbers
- * by then that the primary does not have.
+ * Returns the fork that pg_rewind would find: the end of the last timeline that both histories begin alike.  This
+ * server's diverged timelines have been renumbered by then.
  */
 static int
 rewind_point(const Server *s, const Server *p)
@@ -262,7 +262,7 @@ finish(Server *s, const Server *p)
 
 	if (s->marker.rewind)
 	{
-		if (!is_beginning(&s->wal, kept, &p->wal))
+		if (!is_prefix(&s->wal, kept, &p->wal))
 			fail("pg_rewind on server %d keeps %d records that server %d has otherwise", s->id, kept, p->id);
 		stage(s, p, kept);
 	}
@@ -276,7 +276,7 @@ finish(Server *s, const Server *p)
 }
 
 static void
-rejoin_turn(Server *s)
+rejoin_tick(Server *s)
 {
 	if (model.now < s->wake_at || model.now < s->rejoin_at)
 		return;
@@ -302,7 +302,7 @@ rejoin_turn(Server *s)
 }
 
 void
-life_turn(Server *s)
+life_tick(Server *s)
 {
 	if (s->life == LIFE_PAUSED && model.now >= s->wake_at)
 	{
@@ -310,7 +310,7 @@ life_turn(Server *s)
 		if (s->formed)
 			group_revive(s);
 	}
-	if (s->life == LIFE_UP && s->following_term != 0 && s->marker.state == MARKER_DONE && data_is_whole(s))
+	if (s->life == LIFE_UP && s->following_term != 0 && s->marker.state == MARKER_DONE && data_is_complete(s))
 		memset(&s->marker, 0, sizeof(s->marker));
 	if (s->life != LIFE_DOWN && s->life != LIFE_VOTING)
 		return;
@@ -318,7 +318,7 @@ life_turn(Server *s)
 	{
 		if (s->life == LIFE_DOWN)
 			begin_to_vote(s);
-		rejoin_turn(s);
+		rejoin_tick(s);
 	}
 	else if (s->life == LIFE_VOTING)
 		end_vote(s);

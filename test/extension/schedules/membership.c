@@ -1,6 +1,6 @@
 /*
  * membership.c
- *	  The leader's changes of membership, and those who are removed or lose everything (safety.md R4, R13, R14): what net/membership/membership.c does.
+ *	  Models net/membership/: membership changes, removed servers and lost disks (safety.md R4, R13, R14).
  */
 #include <stdio.h>
 #include <string.h>
@@ -19,7 +19,7 @@ changed(struct raft_change *request, int status)
 		s->wal_barrier_for = 0;
 }
 
-/* rc of the call that begins it. */
+/* rc is the result of the call that starts the change. */
 static void
 begun(Server *s, int rc, const char *what, const Server *t)
 {
@@ -56,10 +56,10 @@ assign(Server *s, const Server *t, int role)
 static bool
 reaches(const Server *s, const Server *t)
 {
-	return linked(s->index, t->index) && linked(t->index, s->index);
+	return connected(s->index, t->index) && connected(t->index, s->index);
 }
 
-/* A voter goes only if those who are left, and there, are a majority. */
+/* Removes a voter only if a majority of the remaining voters is reachable. */
 static void
 drop(Server *s, const Server *t)
 {
@@ -78,7 +78,7 @@ drop(Server *s, const Server *t)
 }
 
 static void
-tell_incarnation(Server *s, const Server *t)
+propose_incarnation(Server *s, const Server *t)
 {
 	if (s->apply_pending)
 		return;
@@ -92,7 +92,7 @@ tell_incarnation(Server *s, const Server *t)
 	group_propose(s, &entry);
 }
 
-/* R4: without its Raft state it is nobody, whatever it was before; only a spare, which was sent no log yet, can be invited as it is. */
+/* R4: a server without Raft state is removed and added again.  Only a learner, which got no log, is simply invited. */
 static void
 meet_stateless(Server *s, Server *t, int role)
 {
@@ -102,7 +102,7 @@ meet_stateless(Server *s, Server *t, int role)
 		drop(s, t);
 	}
 	else if (known_incarnation(s, t->index) != t->incarnation)
-		tell_incarnation(s, t);
+		propose_incarnation(s, t);
 	else
 	{
 		t->joined_at = raft_of(s)->configuration_committed_index;
@@ -114,7 +114,7 @@ meet_stateless(Server *s, Server *t, int role)
 
 /* One step for a configured server, if there is one to take. */
 static bool
-mend(Server *s, Server *t, int role)
+repair(Server *s, Server *t, int role)
 {
 	if (!reaches(s, t))
 		return false;
@@ -138,7 +138,7 @@ role_in(const struct raft_configuration *configuration, int32_t id)
 	return -1;
 }
 
-/* Before an id is used again what the log knows of it has to go. */
+/* The log must forget a removed member before its id is reused. */
 static bool
 forgets(Server *s)
 {
@@ -160,7 +160,7 @@ forgets(Server *s)
 }
 
 static bool
-does_what_was_asked_for(Server *s, Server *t, int role)
+runs_requested_change(Server *s, Server *t, int role)
 {
 	if (role >= 0 && model.to_remove[t->index])
 	{
@@ -177,7 +177,7 @@ does_what_was_asked_for(Server *s, Server *t, int role)
 	return true;
 }
 
-/* R14: one at a time, and none before this leader's own entries are committed: a record of this term is (it serves). */
+/* R14: one change at a time, and only once this leader has committed an entry of its term, which serving implies. */
 static bool
 may_change(const Server *s)
 {
@@ -197,14 +197,14 @@ lead_changes(Server *s)
 		Server *t = &model.servers[i];
 		int role = role_in(&raft_of(s)->configuration, t->id);
 
-		if (does_what_was_asked_for(s, t, role))
+		if (runs_requested_change(s, t, role))
 			return;
-		if (role >= 0 && t != s && mend(s, t, role))
+		if (role >= 0 && t != s && repair(s, t, role))
 			return;
 	}
 }
 
-/* The newest committed configuration that it knows of; an invitation to join is knowledge of one (net/raft/group.c). */
+/* Returns the newest committed configuration that the server knows of.  An invitation counts (net/raft/group.c). */
 static raft_index
 known_configuration(const Server *s)
 {
@@ -213,7 +213,7 @@ known_configuration(const Server *s)
 	return index > s->joined_at ? index : s->joined_at;
 }
 
-/* Somebody's committed configuration, newer than ours, does not have us: our state is of no use any more; the data is. */
+/* If a peer's newer committed configuration omits this server, discards the Raft state but keeps the data. */
 static void
 notice_removal(Server *s)
 {
@@ -237,9 +237,9 @@ notice_removal(Server *s)
 }
 
 void
-membership_turn(Server *s)
+membership_tick(Server *s)
 {
-	setting_turn(s);
+	setting_tick(s);
 	if (!s->formed)
 		return;
 	lead_changes(s);
@@ -247,7 +247,7 @@ membership_turn(Server *s)
 		notice_removal(s);
 }
 
-/* The disk is empty: a new incarnation, which is cloned, and waits to be added. */
+/* Empties the disk.  The server gets a new incarnation, clones the data and waits to be added. */
 void
 lose_everything(Server *s)
 {

@@ -1,10 +1,10 @@
 /*
  * model.h
- *	  A cluster in one process: real libraft servers in libraft's fixture, the extension's real state machine and decisions on top, and
- *	  model servers that hold WAL, stream, confirm, promote, rewind and die.
+ *	  A cluster in one process: real libraft servers in libraft's fixture, the extension's real state machine and
+ *	  policy, and model servers that hold WAL, stream, confirm, promote, rewind and die.
  *
- * WAL is an array of records, each with a number of its own; an LSN is a count of records.  What PostgreSQL does is here as far as it
- * matters for what is kept or lost; whatever may happen in another order in reality is left to the dice.
+ * WAL is an array of uniquely numbered records, and an LSN is a count of records.  PostgreSQL is modelled only as far
+ * as it affects durability.  Events that can happen in any order in reality are ordered at random.
  */
 #ifndef MODEL_H
 #define MODEL_H
@@ -30,12 +30,12 @@ typedef struct Message
 	uint64_t term;		 /* REPORT: of the sender; WAL: of the promotion */
 	PgraftReport report; /* REPORT */
 	unsigned session;	 /* WAL */
-	int lsn;			 /* WAL: what it continues; CONFIRM: flushed so far */
+	int lsn;			 /* WAL: start position; CONFIRM: flush position */
 	int n;
 	uint32_t record[MAX_CHUNK];
 } Message;
 
-/* A promotion that happened, and the WAL that it took over: whatever was or will be acknowledged before it must be in there. */
+/* A completed promotion and its WAL, which must contain every record that an earlier primary ever acknowledges. */
 typedef struct Happened
 {
 	uint64_t term;
@@ -43,11 +43,11 @@ typedef struct Happened
 	Wal wal;
 } Happened;
 
-/* How likely what is in this schedule; drawn once, so that schedules differ in kind. */
+/* The probabilities of a schedule.  They are drawn once, so that schedules differ in kind. */
 typedef struct Dice
 {
-	int lazy;			  /* percent of its turns that a role worker misses */
-	int delay_ms;		  /* longest way of a message of ours */
+	int lazy;			  /* percent of its ticks that a role worker skips */
+	int delay_ms;		  /* maximum delay of a non-Raft message */
 	int loss;			  /* percent of reports lost */
 	int flush;			  /* percent of the steps in which written WAL reaches the disk */
 	int step_ms;		  /* longest time of a freeze or a promotion */
@@ -55,15 +55,14 @@ typedef struct Dice
 	int write;			  /* percent of the steps in which a client writes */
 	int fault;			  /* per thousand of the steps in which something breaks */
 	int weight[N_FAULTS]; /* of each kind of fault */
-	bool
-		lease_holds; /* false: a primary accepts commits until its role worker says otherwise (R15: durability needs no lease) */
+	bool lease_holds;	  /* false: a primary commits until its role worker stops it (R15: durability needs no lease) */
 } Dice;
 
 typedef struct Model
 {
 	uint64_t seed; /* state of the random numbers */
 	bool trace;
-	bool hanging; /* promotions and settings may take for ever, until the server is started again */
+	bool hanging; /* promotions and settings may hang until the server restarts */
 	int n;		  /* servers */
 	int n_first;  /* those of the first configuration; the others wait to be added */
 	bool to_add[MAX_SERVERS];
@@ -81,7 +80,7 @@ typedef struct Model
 	int n_happened;
 	Happened happened[MAX_HAPPENED];
 	int acknowledged_end;
-	uint32_t acknowledged[MAX_WAL]; /* by LSN - 1; 0: nobody was told of that record */
+	uint32_t acknowledged[MAX_WAL]; /* by LSN - 1; 0: not acknowledged */
 	int n_acknowledged;
 	int n_acknowledged_healed;
 	int n_rejoined;
@@ -90,7 +89,7 @@ typedef struct Model
 	int n_voters_made;
 	int n_removed;
 	uint32_t applied[MAX_LOG]; /* by index: the checksum of what was applied there first; 0: nothing yet */
-	bool blocked;			   /* by half rewound data, at the end */
+	bool blocked;			   /* the schedule ended blocked by half-rewound data */
 	char failure[256];		   /* what went wrong first */
 } Model;
 
@@ -120,18 +119,17 @@ extern int32_t group_leader_of(const Server *s);
 extern void group_propose(Server *s, const PgraftEntry *entry);
 extern void group_transfer(Server *s, int32_t to);
 extern void group_observe(Server *s);
-extern void group_wipe(Server *s);
 extern void group_join(Server *s);
 extern struct raft *raft_of(const Server *s);
 
 /* membership.c */
-extern void membership_turn(Server *s);
+extern void membership_tick(Server *s);
 extern void lose_everything(Server *s);
 
 /* confirm.c: the synchronous setting and the WAL barrier */
 extern bool setting_fits(const Server *s);
 extern bool wal_barrier_reached(Server *s, const Server *newcomer);
-extern void setting_turn(Server *s);
+extern void setting_tick(Server *s);
 extern bool setting_confirms(const Server *s, int lsn);
 extern int known_incarnation(const Server *s, int index);
 
@@ -151,27 +149,27 @@ extern int intact_voters(const Server *view, const Server *except);
 extern bool is_blocked(void);
 
 /* role.c: the role worker */
-extern void role_turn(Server *s);
-extern void voter_turn(Server *s);
+extern void role_tick(Server *s);
+extern void voter_tick(Server *s);
 extern void role_propose(Server *s, PgraftEntryType type, uint64_t term);
 extern bool role_has_lease(const Server *s, int64_t stall_ms);
 extern void promote_now(Server *s);
 
 /* stream.c: messages, WAL and clients */
 extern bool takes_part(const Server *s);
-extern bool linked(int from, int to);
+extern bool connected(int from, int to);
 extern void stream_deliver(void);
-extern void stream_turn(Server *s);
-extern void client_turn(Server *s);
+extern void stream_tick(Server *s);
+extern void client_tick(Server *s);
 
 /* life.c: crashes, restarts and rejoins */
 extern void crash(Server *s, bool machine, int64_t down_ms);
 extern void pause(Server *s, int64_t ms);
-extern void life_turn(Server *s);
+extern void life_tick(Server *s);
 extern PgraftReport own_report(const Server *s, uint64_t term);
 extern void begin_rejoin(Server *s, PgraftFit fit, uint64_t term);
 extern void discard(Server *s);
-extern bool data_is_whole(const Server *s);
+extern bool data_is_complete(const Server *s);
 extern bool is_rejoining(const Server *s);
 
 /* faults.c */
@@ -179,7 +177,7 @@ extern void maybe_break(void);
 extern void heal(void);
 
 /* truth.c */
-extern bool is_beginning(const Wal *a, int n, const Wal *b);
+extern bool is_prefix(const Wal *a, int n, const Wal *b);
 extern void note_promotion(const Server *s);
 extern void note_acknowledged(const Server *s, int lsn);
 extern bool has_converged(void);

@@ -1,7 +1,7 @@
-/** A rule taken out: one place of a source changed, or a way round a rule that the model's role worker has on request. */
+/** Disables one safety rule, by replacing source text or by defining a macro in the model. */
 export interface Mutant {
   name: string;
-  /** Of image/pgraft. */
+  /** Relative to image/pgraft. */
   file?: string;
   from?: string;
   to?: string;
@@ -11,7 +11,7 @@ export interface Mutant {
   mustLose?: boolean;
   /** Some promotions take for ever. */
   hanging?: boolean;
-  /** The first seed that is tried: not far before one that is known to find it, so that the whole takes seconds. */
+  /** The first seed to try. It is shortly before one that is known to fail, so that the test takes seconds. */
   seed: number;
 }
 
@@ -28,7 +28,7 @@ export const mutants: readonly Mutant[] = [
     seed: 1,
   },
   {
-    name: 'R6: promoted though somebody is ahead',
+    name: 'R6: promoted though another server is ahead',
     file: policy,
     from: 'pgraft_position_compare(position_a, position_b) <= 0',
     to: 'position_a.term == position_a.term',
@@ -57,21 +57,21 @@ export const mutants: readonly Mutant[] = [
     seed: 701,
   },
   {
-    name: 'R1: a link made by hand counts',
+    name: 'R1: a history entry made by hand counts',
     file: position,
     from: 'return entry->term != 0 && may_be_forgotten(state, entry->term);',
     to: 'return true;',
     seed: 701,
   },
   {
-    name: 'R1: who was promoted by hand is promoted again',
+    name: 'R1: a server that was promoted by hand is promoted again',
     file: policy,
     from: '!pgraft_report_by_hand(&voter->report, view->state);',
     to: 'true;',
     seed: 701,
   },
   {
-    name: 'R1: links agree by their numbers',
+    name: 'R1: history entries agree by their numbers',
     file: position,
     from: 'return a->term == b->term && a->timeline',
     to: 'return a->timeline',
@@ -84,7 +84,7 @@ export const mutants: readonly Mutant[] = [
     to: 'find_divergence(history, n_history, primary, n_primary, &i, &j) ? n_history : -1',
     seed: 1,
   },
-  { name: 'R3: no witness', define: 'MUTANT_NO_LAST_POSITION', mustLose: true, seed: 25601 },
+  { name: 'R3: no last known position', define: 'MUTANT_NO_LAST_POSITION', mustLose: true, seed: 25601 },
   { name: 'R3: unflushed WAL is confirmed', define: 'MUTANT_CONFIRM_UNFLUSHED', seed: 351 },
   {
     name: 'R7: an old record is followed',
@@ -108,14 +108,24 @@ export const mutants: readonly Mutant[] = [
     seed: 1,
   },
   {
-    name: 'R18: whoever is elected promotes while failover is paused',
+    name: 'R18: any leader promotes while failover is paused',
     file: policy,
     from: 'if (view->state->failover_enabled || last->node_id == view->self)',
     to: 'if (true)',
     seed: 1,
   },
-  { name: 'R4: who lost its data votes as it was', define: 'MUTANT_LOST_DATA_VOTES', mustLose: true, seed: 351 },
-  { name: 'R4: who lost its Raft state votes as it was', define: 'MUTANT_LOST_RAFT_VOTES', mustLose: true, seed: 6601 },
+  {
+    name: 'R4: a server that lost its data votes as it was',
+    define: 'MUTANT_LOST_DATA_VOTES',
+    mustLose: true,
+    seed: 351,
+  },
+  {
+    name: 'R4: a server that lost its Raft state votes as it was',
+    define: 'MUTANT_LOST_RAFT_VOTES',
+    mustLose: true,
+    seed: 6601,
+  },
   {
     name: 'a configuration that comes behind other entries of a message is never seen committed',
     file: messages,

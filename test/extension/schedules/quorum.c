@@ -1,10 +1,10 @@
 /*
  * quorum.c
- *	  Who votes, and whether enough is left of the voters to go on.
+ *	  Determines the voters, and whether enough of them are left to make progress.
  */
 #include "model.h"
 
-/* Where its newest configuration stands in its log, committed or not. */
+/* Returns the log index of the newest configuration, committed or not. */
 raft_index
 group_configuration_index(const Server *s)
 {
@@ -52,7 +52,7 @@ best_informed(void)
 	return best;
 }
 
-/* Voters, as view has it, that have Raft state and whole data. */
+/* Counts the voters in view's configuration that have Raft state and complete data. */
 int
 intact_voters(const Server *view, const Server *except)
 {
@@ -62,7 +62,7 @@ intact_voters(const Server *view, const Server *except)
 	{
 		const Server *t = &model.servers[i];
 
-		n += t != except && t->formed && data_is_whole(t) && group_is_voter(view, t->id);
+		n += t != except && t->formed && data_is_complete(t) && group_is_voter(view, t->id);
 	}
 	return n;
 }
@@ -83,7 +83,7 @@ is_up_to_date(const Server *candidate, const Server *voter)
 	return raft_last_index(raft_of(candidate)) >= raft_last_index(raft_of(voter));
 }
 
-/* As libraft votes: who is no voter by its own log gives no vote, even if it is one by the candidate's. */
+/* As in libraft, a server votes only if both its own log and the candidate's make it a voter. */
 static bool
 could_win(const Server *candidate)
 {
@@ -99,7 +99,7 @@ could_win(const Server *candidate)
 	return group_is_voter(candidate, candidate->id) && votes > group_voters(candidate) / 2;
 }
 
-/* What a server had before its data was given up, or has now: is it ahead of candidate? */
+/* Is the server's position, or last known position, ahead of candidate? */
 static bool
 is_ahead(const Server *s, const Server *candidate)
 {
@@ -112,7 +112,7 @@ is_ahead(const Server *s, const Server *candidate)
 		   !pgraft_report_position(&theirs, &candidate->state, &other) || pgraft_position_compare(position, other) > 0;
 }
 
-/* Nobody could follow one whose data ends with a promotion by hand. */
+/* No standby could follow a server whose data ends with a promotion by hand. */
 static bool
 could_be_promoted(const Server *candidate)
 {
@@ -122,13 +122,13 @@ could_be_promoted(const Server *candidate)
 	for (int i = 0; i < model.n; i++)
 		count += takes_part(&model.servers[i]) && group_is_voter(candidate, i + 1) &&
 				 !is_ahead(&model.servers[i], candidate);
-	return data_is_whole(candidate) && !pgraft_report_by_hand(&own, &candidate->state) &&
+	return data_is_complete(candidate) && !pgraft_report_by_hand(&own, &candidate->state) &&
 		   count > group_voters(candidate) / 2;
 }
 
 /*
- * A server whose data is half rewound, or gone, cannot be promoted, and where what it had before is ahead of all others nobody else can be.  That
- * takes the primary's disk as well.
+ * A server with half-rewound or lost data cannot be promoted.  If its last known position is ahead of all others, no
+ * other server can be either.  This requires the loss of the primary's disk as well.
  */
 bool
 is_blocked(void)

@@ -2,7 +2,7 @@
  * role.c
  *	  The role worker of a model server: builds the view, asks the real pgraft_decide(), takes the step that it names.
  *
- * A step may be cut off by a crash anywhere: what is durable is in the server's "on disk" part at the end of each turn.
+ * A crash may interrupt a step after any tick.  Only the server's "on disk" fields survive it.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +13,7 @@
 
 static PgraftEntry entry;
 
-/* When the majority-th newest answer came in; the server itself answers always. */
+/* Returns the latest time since which a majority has acknowledged.  The server itself always counts. */
 static int64_t
 heard_by_majority(const Server *s)
 {
@@ -64,7 +64,7 @@ role_propose(Server *s, PgraftEntryType type, uint64_t term)
 	group_propose(s, &entry);
 }
 
-/* Recovery may aim at a timeline that no WAL came of: it has to begin anew, before this server reports. */
+/* Recovery may target a timeline whose WAL never arrived.  It must restart before the server reports. */
 static bool
 drops_unused_entries(Server *s)
 {
@@ -72,7 +72,7 @@ drops_unused_entries(Server *s)
 
 	if (n == s->n_history)
 		return false;
-	trace("server %d drops %d links that it has no WAL of", s->id, s->n_history - n);
+	trace("server %d drops %d history entries that it has no WAL of", s->id, s->n_history - n);
 	s->n_history = n;
 	crash(s, false, MIN_DOWN_MS);
 	return true;
@@ -97,12 +97,12 @@ freeze(Server *s, uint64_t term)
 		return;
 	s->frozen_term = term;
 	s->report = own_report(s, term);
-	s->answered_at = 0;
-	trace("server %d is frozen for term %d: end %d, %d links%s", s->id, (int) term, (int) s->report.end_lsn,
-		  s->n_history, s->report.incomplete ? ", witness" : "");
+	s->acked_at = 0;
+	trace("server %d is frozen for term %d: end %d, %d history entries%s", s->id, (int) term, (int) s->report.end_lsn,
+		  s->n_history, s->report.incomplete ? ", incomplete" : "");
 }
 
-/* The links first, the stream in a later turn: a crash may come between. */
+/* Saves the history first and streams in a later tick, so that a crash can come in between. */
 static void
 follow(Server *s, int32_t node_id, uint64_t term)
 {
@@ -122,7 +122,7 @@ follow(Server *s, int32_t node_id, uint64_t term)
 	trace("server %d streams from server %d, promotion of term %d, at %d", s->id, node_id, (int) term, s->wal.n);
 }
 
-/* As PostgreSQL: the new timeline leaves the newest one that there is a history of, at the end of the WAL. */
+/* As in PostgreSQL, the new timeline forks from the newest known one at the end of the WAL. */
 static void
 ask_for_promotion(Server *s, uint64_t term)
 {
@@ -190,14 +190,14 @@ view_of(const Server *s, PgraftVoter *voters)
 	return view;
 }
 
-/* What the primary would say, had it all reports at once.  Data that is not whole is given up without a question. */
+/* Would the primary grant a rejoin, given current reports?  Incomplete data needs no grant. */
 static bool
 may_stop(const Server *s, const Server *primary)
 {
 	PgraftVoter voters[MAX_SERVERS] = {0};
 	int n = 0;
 
-	if (!data_is_whole(s) || !group_is_voter(primary, s->id))
+	if (!data_is_complete(s) || !group_is_voter(primary, s->id))
 		return true;
 	for (int i = 0; i < model.n; i++)
 	{
@@ -206,14 +206,14 @@ may_stop(const Server *s, const Server *primary)
 		if (!group_is_voter(primary, t->id))
 			continue;
 		voters[n].node_id = t->id;
-		voters[n].reachable = t->formed && (i == primary->index || linked(i, primary->index));
+		voters[n].reachable = t->formed && (i == primary->index || connected(i, primary->index));
 		voters[n].report.wants_rejoin = t == s || is_rejoining(t);
 		voters[n++].report.incomplete = is_rejoining(t);
 	}
 	return pgraft_grant_rejoin(voters, n, NULL, 0, primary->id, 0, false) == s->id;
 }
 
-/* A setting of an older configuration goes on until the new one is in force. */
+/* The setting of an older configuration applies until the new one is in force. */
 static bool
 accepts_commits(const Server *s)
 {
@@ -231,9 +231,9 @@ decide(Server *s, PgraftView *view)
 	return pgraft_decide(view);
 }
 
-/* The log is told once, whether that is committed or not. */
+/* Proposes the event once, and then transfers whether or not it was committed. */
 static void
-make_room(Server *s, int32_t node_id, uint64_t term)
+give_up(Server *s, int32_t node_id, uint64_t term)
 {
 	if (s->gave_up_term == term)
 		group_transfer(s, node_id);
@@ -284,7 +284,7 @@ act(Server *s, PgraftDecision decision, PgraftFit fit)
 		case PGRAFT_SERVE:
 			break;
 		case PGRAFT_GIVE_UP:
-			make_room(s, decision.node_id, decision.term);
+			give_up(s, decision.node_id, decision.term);
 			break;
 		case PGRAFT_FENCE:
 			crash(s, false, MIN_DOWN_MS + below(100));
@@ -296,14 +296,14 @@ act(Server *s, PgraftDecision decision, PgraftFit fit)
 }
 
 void
-role_turn(Server *s)
+role_tick(Server *s)
 {
 	PgraftVoter voters[MAX_SERVERS];
 	PgraftView view;
 	PgraftDecision decision;
 	bool served = s->serving;
 
-	/* Nobody asks the role worker when PostgreSQL has done what it was told to do. */
+	/* PostgreSQL finishes a promotion independently of the role worker. */
 	if (s->in_recovery && s->promoting_term != 0 && is_due(s, s->promoted_at))
 		promote_now(s);
 	if (percent(model.dice.lazy))
@@ -316,9 +316,9 @@ role_turn(Server *s)
 			  (int) view.current_term);
 }
 
-/* Its member without PostgreSQL, as voter/member.c: it streams from nobody, and is never promoted. */
+/* Models voter/member.c, which does not stream and is never promoted. */
 void
-voter_turn(Server *s)
+voter_tick(Server *s)
 {
 	const PgraftPromotion *last = pgraft_state_last_record(&s->state);
 	PgraftVoter voters[MAX_SERVERS];
@@ -330,7 +330,7 @@ voter_turn(Server *s)
 		s->frozen_term = group_term(s);
 		s->report = own_report(s, s->frozen_term);
 		s->report.incomplete = true;
-		s->answered_at = 0;
+		s->acked_at = 0;
 	}
 	if (!group_leads(s) || (!s->state.failover_enabled && last != NULL && last->node_id == s->id))
 		return;
@@ -339,5 +339,5 @@ voter_turn(Server *s)
 	if (decision.action == PGRAFT_TRANSFER)
 		group_transfer(s, decision.node_id);
 	else if (decision.action != PGRAFT_WAIT)
-		fail("server %d has no whole data, and decides %d", s->id, (int) decision.action);
+		fail("server %d has incomplete data, and decides %d", s->id, (int) decision.action);
 }

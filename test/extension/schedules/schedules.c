@@ -1,12 +1,12 @@
 /*
  * schedules.c
- *	  Random schedules: no acknowledged record is ever lost, and once nothing breaks any more somebody serves.
+ *	  Runs random schedules.  No acknowledged record may be lost, and a primary must serve once the faults end.
  *
  * usage: schedules --seed S [--count N] [--trace] [--only-losses] [--hanging]
  *
- * Runs the schedules of the seeds S, S+1, ... S+N-1; the first that fails ends it with its seed, and --seed with that one and --trace
- * plays it again.  With --only-losses a schedule that gets stuck is no failure: what a rule is for is told from what its absence blocks.
- * With --hanging a promotion may take for ever, and so may a synchronous setting.
+ * Runs the seeds S to S+N-1, and stops at the first failure, printing its seed.  Pass that seed with --trace to replay
+ * it.  With --only-losses a stuck schedule is not a failure, which shows that a rule protects data and not just
+ * progress.  With --hanging, promotions and synchronous settings may hang forever.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +16,7 @@
 
 #define BROKEN_MS	5000
 #define HEALED_MS	20000 /* a hundred election timeouts */
-#define HANGING_MS	80000 /* and the longest patience with one that hangs */
+#define HANGING_MS	80000 /* extra time for the longest stall timeout */
 #define LONGEST_GAP 12
 
 Model model;
@@ -61,20 +61,20 @@ step(void)
 	{
 		Server *s = &model.servers[(first + i) % model.n];
 
-		life_turn(s);
+		life_tick(s);
 		if (!takes_part(s))
 			continue;
 		group_observe(s);
 		if (s->life == LIFE_UP)
-			role_turn(s);
+			role_tick(s);
 		else
-			voter_turn(s);
+			voter_tick(s);
 		if (takes_part(s))
-			membership_turn(s);
+			membership_tick(s);
 		if (!takes_part(s))
 			continue;
-		stream_turn(s);
-		client_turn(s);
+		stream_tick(s);
+		client_tick(s);
 	}
 }
 
@@ -98,7 +98,7 @@ run_schedule(void)
 		model.blocked = only_losses || is_blocked();
 		if (model.blocked)
 			return;
-		fail("stuck: healed for so long, and not everybody has everything from one primary");
+		fail("stuck: the servers did not converge on one primary after healing");
 	}
 }
 

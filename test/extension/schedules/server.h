@@ -14,20 +14,20 @@
 #include "core/policy.h"
 #include "core/sync_names.h"
 
-#define MAX_SERVERS	   5
-#define MAX_WAL		   640
-#define MAX_MESSAGES   256
-#define MAX_CHUNK	   8
-#define N_FAULTS	   20
-#define MAX_LOG		   1024
-#define MAX_HAPPENED   64
-#define FIRST_RECORDS  4 /* that initdb made, the same everywhere */
-#define CLIENT_RECORD  0x80000000u
-#define ELECTION_MS	   200
-#define HEARTBEAT_MS   40
-#define ANSWER_MS	   50
-#define MIN_DOWN_MS	   130 /* until nothing of the dead server's I/O is left in the fixture */
-#define REJOIN_WAIT_MS 400
+#define MAX_SERVERS		5
+#define MAX_WAL			640
+#define MAX_MESSAGES	256
+#define MAX_CHUNK		8
+#define N_FAULTS		20
+#define MAX_LOG			1024
+#define MAX_HAPPENED	64
+#define FIRST_RECORDS	4 /* written by initdb, identical on all servers */
+#define CLIENT_RECORD	0x80000000u
+#define ELECTION_MS		200
+#define HEARTBEAT_MS	40
+#define ACK_INTERVAL_MS 50
+#define MIN_DOWN_MS		130 /* long enough to drain the dead server's I/O from the fixture */
+#define REJOIN_WAIT_MS	400
 
 typedef struct Wal
 {
@@ -39,7 +39,7 @@ typedef struct Wal
 typedef enum MarkerState
 {
 	MARKER_NONE = 0,
-	MARKER_REQUESTED, /* the data is whole */
+	MARKER_REQUESTED, /* the data is untouched */
 	MARKER_WORKING,	  /* the data is neither the old nor the new */
 	MARKER_DONE		  /* the data is new, but perhaps not complete */
 } MarkerState;
@@ -49,15 +49,15 @@ typedef struct Marker
 {
 	MarkerState state;
 	bool rewind;
-	uint64_t term;	  /* of the primary that it is taken from */
+	uint64_t term;	  /* of the source primary */
 	int until;		  /* its flush position when the work began */
-	PgraftReport old; /* where the old data ended: the witness */
+	PgraftReport old; /* the last known position */
 } Marker;
 
-/* Who confirms a commit: the voters of one configuration, by the incarnations that the log knew. */
+/* The synchronous standbys: the voters of one configuration, with their incarnations from the log. */
 typedef struct Setting
 {
-	raft_index configuration; /* 0: nobody can confirm */
+	raft_index configuration; /* 0: no standby can confirm */
 	int n;
 	int index[MAX_SERVERS];
 	int incarnation[MAX_SERVERS];
@@ -67,7 +67,7 @@ typedef enum Life
 {
 	LIFE_UP,
 	LIFE_PAUSED,
-	LIFE_VOTING, /* its data is being made anew: PostgreSQL does not run, its member of the Raft group does */
+	LIFE_VOTING, /* during a rejoin: PostgreSQL is stopped, but the Raft member runs */
 	LIFE_DOWN
 } Life;
 
@@ -81,16 +81,16 @@ typedef struct Server
 	int n_history;
 	PgraftPromotion history[PGRAFT_MAX_PROMOTIONS];
 	Marker marker;
-	int incarnation;	  /* of its data: another number whenever it is lost */
+	int incarnation;	  /* changes whenever the data is lost */
 	bool formed;		  /* it has Raft state; otherwise it waits to be added */
-	bool to_wipe;		  /* its Raft state is to go before it starts again */
-	raft_index joined_at; /* where the log added it; 0: it was there from the first */
-	bool joining;		  /* neither votes nor stands before that entry is applied */
+	bool to_wipe;		  /* erase its Raft state before the next start */
+	raft_index joined_at; /* log index of its addition; 0: an initial member */
+	bool joining;		  /* neither votes nor campaigns before that entry is applied */
 
 	/* the process */
 	Life life;
-	int64_t wake_at; /* DOWN: started then, or its member is; PAUSED: goes on then */
-	unsigned run;	 /* number of its present run: what was meant for an older one is lost */
+	int64_t wake_at; /* DOWN: when the server or its voter starts; PAUSED: when it resumes */
+	unsigned run;	 /* counts restarts; messages to an older run are lost */
 	bool in_recovery;
 	uint64_t promoting_term;
 	int64_t promoted_at; /* when the promotion that was asked for happens */
@@ -103,7 +103,7 @@ typedef struct Server
 	int64_t asked_wal_at;
 	int64_t confirmed_at;
 	PgraftReport report;
-	int64_t answered_at;
+	int64_t acked_at;
 	PgraftStall stall;
 	uint64_t gave_up_term;
 
@@ -111,14 +111,14 @@ typedef struct Server
 	PgraftReport heard[MAX_SERVERS];
 	int64_t heard_at[MAX_SERVERS];
 	int confirmed[MAX_SERVERS];
-	int confirmed_by[MAX_SERVERS]; /* which incarnation did */
+	int confirmed_by[MAX_SERVERS]; /* the incarnation that confirmed */
 	Setting setting;			   /* in force, of the primary */
 	raft_index setting_due;		   /* the configuration that the next one is made of; 0: none under way */
 	int64_t setting_at;
 	raft_index wal_barrier_for; /* the configuration that the WAL barrier was taken under; 0: none */
 	int wal_barrier;
 	bool serving;
-	int acknowledged; /* up to this LSN nobody waits any more */
+	int acknowledged; /* commits up to this LSN are acknowledged */
 
 	/* a rejoin under way */
 	int64_t rejoin_at;

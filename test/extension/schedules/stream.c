@@ -1,6 +1,6 @@
 /*
  * stream.c
- *	  What goes between the model servers beside Raft: reports, WAL, confirmations; and the clients.
+ *	  Models the clients, and the non-Raft traffic between servers: reports, WAL and confirmations.
  */
 #include <string.h>
 
@@ -13,12 +13,12 @@ takes_part(const Server *s)
 }
 
 bool
-linked(int from, int to)
+connected(int from, int to)
 {
 	return takes_part(&model.servers[from]) && takes_part(&model.servers[to]) && !model.cut[from][to];
 }
 
-/* NULL: no room, it is lost. */
+/* Returns NULL if the queue is full, which loses the message. */
 static Message *
 send_message(MessageType type, const Server *from, int to)
 {
@@ -74,7 +74,7 @@ deliver(const Message *m)
 {
 	Server *to = &model.servers[m->to];
 
-	if (!linked(m->from, m->to) || to->run != m->to_run)
+	if (!connected(m->from, m->to) || to->run != m->to_run)
 		return;
 	switch (m->type)
 	{
@@ -107,14 +107,14 @@ stream_deliver(void)
 }
 
 static void
-answer(Server *s)
+send_ack(Server *s)
 {
 	int32_t leader = group_leader_of(s);
 	Message *m;
 
-	if (!s->formed || leader == 0 || leader == s->id || model.now - s->answered_at < ANSWER_MS)
+	if (!s->formed || leader == 0 || leader == s->id || model.now - s->acked_at < ACK_INTERVAL_MS)
 		return;
-	s->answered_at = model.now;
+	s->acked_at = model.now;
 	if (percent(model.dice.loss))
 		return;
 	m = send_message(MESSAGE_REPORT, s, leader - 1);
@@ -124,7 +124,7 @@ answer(Server *s)
 	m->report = s->report;
 }
 
-/* The next records from the source, as far as it has flushed them; asked for again when they do not come. */
+/* Requests the source's next flushed records, and retries if they do not arrive. */
 static void
 ask_for_wal(Server *s)
 {
@@ -132,13 +132,13 @@ ask_for_wal(Server *s)
 	Message *m;
 	int n;
 
-	if (s->asked_wal_at != 0 && model.now - s->asked_wal_at < model.dice.delay_ms + ANSWER_MS)
+	if (s->asked_wal_at != 0 && model.now - s->asked_wal_at < model.dice.delay_ms + ACK_INTERVAL_MS)
 		return;
-	if (!linked(s->source, s->index) || !linked(s->index, s->source))
+	if (!connected(s->source, s->index) || !connected(s->index, s->source))
 		return;
 	if (source->in_recovery || source->promoting_term != s->following_term)
 		return;
-	if (!is_beginning(&s->wal, s->wal.n, &source->wal))
+	if (!is_prefix(&s->wal, s->wal.n, &source->wal))
 	{
 		fail("server %d streams onto another history: from server %d at %d", s->id, source->id, s->wal.n);
 		return;
@@ -154,13 +154,13 @@ ask_for_wal(Server *s)
 	s->asked_wal_at = model.now;
 }
 
-/* R3: data that is not whole confirms nothing. */
+/* R3: incomplete data confirms nothing. */
 static void
 confirm(Server *s)
 {
 	Message *m;
 
-	if (!data_is_whole(s))
+	if (!data_is_complete(s))
 		return;
 	if (model.now - s->confirmed_at < 10 || (m = send_message(MESSAGE_CONFIRM, s, s->source)) == NULL)
 		return;
@@ -174,20 +174,20 @@ confirm(Server *s)
 }
 
 void
-stream_turn(Server *s)
+stream_tick(Server *s)
 {
 	if (percent(model.dice.flush))
 		s->wal.flushed = s->wal.n;
-	answer(s);
+	send_ack(s);
 	if (s->following_term == 0 || !s->in_recovery)
 		return;
 	ask_for_wal(s);
 	confirm(s);
 }
 
-/* Somebody writes to whoever takes it, and those who wait are told once enough servers have it. */
+/* Clients write to any server that accepts commits, and are acknowledged once enough servers have the record. */
 void
-client_turn(Server *s)
+client_tick(Server *s)
 {
 	if (s->in_recovery)
 		return;
@@ -201,7 +201,7 @@ client_turn(Server *s)
 		return;
 	if (model.dice.lease_holds && !role_has_lease(s, 0))
 		return;
-	/* Otherwise there would be no room left by the time that a primary without a setting has made room. */
+	/* Otherwise the WAL array would be full before a primary without a setting gives up. */
 	if (model.hanging && s->setting.configuration == 0)
 		return;
 	s->wal.record[s->wal.n++] = CLIENT_RECORD | model.next_record++;

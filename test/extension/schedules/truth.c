@@ -1,13 +1,13 @@
 /*
  * truth.c
- *	  What nobody in the cluster knows: which records were acknowledged, and whether they are still there.
+ *	  The test oracle: tracks which records were acknowledged, and checks that they survive.
  */
 #include <string.h>
 
 #include "model.h"
 
 bool
-is_beginning(const Wal *a, int n, const Wal *b)
+is_prefix(const Wal *a, int n, const Wal *b)
 {
 	return n <= b->n && memcmp(a->record, b->record, (size_t) n * sizeof(*a->record)) == 0;
 }
@@ -22,7 +22,7 @@ first_missing(const Wal *wal)
 	return 0;
 }
 
-/* Asked for, then paused, and done after a newer one: what was acknowledged since it lacks, and it must acknowledge nothing itself. */
+/* A paused promotion can finish after a newer one.  It may lack acknowledged records, but must acknowledge none. */
 static bool
 is_superseded(const Server *s)
 {
@@ -39,7 +39,7 @@ note_promotion(const Server *s)
 
 	trace("server %d is promoted for term %d at %d", s->id, (int) s->promoting_term, s->wal.n);
 
-	/* By hand: it must commit nothing, and nobody may follow it. */
+	/* A server promoted by hand must commit nothing, and no standby may follow it. */
 	if (s->promoting_term == 0)
 		return;
 	if (missing != 0 && !is_superseded(s))
@@ -54,7 +54,7 @@ note_promotion(const Server *s)
 	model.happened[model.n_happened++] = (Happened){.term = s->promoting_term, .node_id = s->id, .wal = s->wal};
 }
 
-/* An old primary must not acknowledge either what a newer one has left behind already. */
+/* An old primary must not acknowledge a record that a newer primary lacks. */
 void
 note_acknowledged(const Server *s, int lsn)
 {
@@ -77,7 +77,7 @@ note_acknowledged(const Server *s, int lsn)
 	model.n_acknowledged_healed += model.healed;
 }
 
-/* One serves, writes go through again, and everybody has everything. */
+/* Does one primary serve and acknowledge writes, and does every server have them? */
 bool
 has_converged(void)
 {
@@ -87,7 +87,7 @@ has_converged(void)
 	{
 		const Server *s = &model.servers[i];
 
-		if (s->life != LIFE_UP || !data_is_whole(s) || (!s->in_recovery && !s->serving))
+		if (s->life != LIFE_UP || !data_is_complete(s) || (!s->in_recovery && !s->serving))
 			return false;
 		if (s->serving && primary != NULL)
 			return false;
@@ -101,7 +101,7 @@ has_converged(void)
 		const Server *s = &model.servers[i];
 
 		if (s != primary && (s->following_term != primary->promoting_term || s->wal.n < primary->acknowledged ||
-							 !is_beginning(&s->wal, s->wal.n, &primary->wal)))
+							 !is_prefix(&s->wal, s->wal.n, &primary->wal)))
 			return false;
 		if (first_missing(&s->wal) != 0)
 			return false;
@@ -109,7 +109,7 @@ has_converged(void)
 	return true;
 }
 
-/* What is committed at an index is the same everywhere and for ever, whatever happens to the membership (R14). */
+/* The entry committed at an index is the same on all servers forever, however the membership changes (R14). */
 void
 note_applied(const Server *s, const uint8_t *bytes, size_t size)
 {
@@ -123,7 +123,7 @@ note_applied(const Server *s, const uint8_t *bytes, size_t size)
 	model.applied[index] = crc;
 }
 
-/* R18: nobody promotes while failover is paused but the last primary and whom leadership was asked to go to. */
+/* R18: while failover is paused, only the last primary or the candidate of a transfer may promote. */
 void
 note_intent(const Server *s, const PgraftEntry *entry)
 {

@@ -1,6 +1,6 @@
 /*
  * log.c
- *	  Seeds: an entry of each kind, a log of all of them, a snapshot of its state, and of everything one too many.
+ *	  Seeds: an entry of each kind, a log of all of them, its snapshot, and inputs that exceed each limit by one.
  */
 #include "fuzz/seeds/seeds.h"
 
@@ -110,7 +110,7 @@ put_entry(ByteWriter *w, const PgraftEntry *entry)
 	put_bytes(w, bytes, n);
 }
 
-/* One member more than there is room for, and a snapshot of the rest. */
+/* One member more than the limit, and then a snapshot. */
 static void
 too_many_members(void)
 {
@@ -145,7 +145,7 @@ too_many_promotions(void)
 	save_seed("state_machine", "promotions", log_bytes, w.pos);
 }
 
-/* One link more than a record has room for; no encoder would write it. */
+/* One history entry more than the limit.  The encoder would refuse it, so it is built here. */
 static void
 too_many_entries(void)
 {

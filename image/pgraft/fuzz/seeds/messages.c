@@ -104,7 +104,7 @@ put_hello(ByteWriter *w, int kind)
 	put_bytes(w, client.hello, sizeof client.hello);
 }
 
-/* Of node 2 to node 1, which has dialled it. */
+/* Writes node 2's challenge to node 1, which dialled it. */
 static void
 put_challenge(ByteWriter *w)
 {

@@ -17,7 +17,7 @@ put_numbers(ByteWriter *w, int n, const uint64_t *numbers)
 		put_u64(w, numbers[i]);
 }
 
-/* What servers 1 to 3 of the fixture are. */
+/* Writes the fixture's configuration of servers 1 to 3, and returns its size. */
 static size_t
 put_configuration(ByteWriter *w)
 {
@@ -132,7 +132,7 @@ static const struct
 
 #define N_MESSAGES (sizeof messages / sizeof messages[0])
 
-/* Preamble, header and payload; the size of the header. */
+/* Writes the preamble, header and payload, and returns the size of the header. */
 static size_t
 put_message(ByteWriter *w, size_t i)
 {
@@ -185,7 +185,7 @@ save_connection(const char *name, uint8_t flags, int kind)
 	put_bytes(&w, no_proof, sizeof no_proof);
 	for (size_t i = 0; i < N_MESSAGES && kind == 1; i++)
 		put_message(&w, i);
-	for (int i = 0; i < 20 && kind == 2; i++) /* more than a link keeps at a time */
+	for (int i = 0; i < 20 && kind == 2; i++) /* more than a peer connection buffers */
 		put_heartbeat_frame(&w);
 	HOLDS(!w.failed);
 	save_seed("connection", name, bytes, w.pos);

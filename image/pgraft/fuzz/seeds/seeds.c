@@ -1,6 +1,6 @@
 /*
  * seeds.c
- *	  Writes valid inputs of the binary targets, one of each kind, into the corpora: seeds <corpus directory>.  From these the fuzzer goes on.
+ *	  Writes one valid input of each kind for the binary targets to start from.  Usage: seeds <corpus directory>
  */
 #include "fuzz/seeds/seeds.h"
 

@@ -1,7 +1,7 @@
 /*
  * weak_mac.h
- *	  The greeting's cryptography, without its strength: every byte and every boundary between parts counts, since what the MAC covers is looked
- *	  at, not whether it can be forged.  Nonces are always the same, so that a run can be repeated.
+ *	  A fast, insecure MAC for fuzzing the greeting.  It depends on every byte and every boundary between parts, which
+ *	  suffices to test what the MAC covers.  Nonces are constant, so that a run is reproducible.
  */
 #ifndef PGRAFT_FUZZ_WEAK_MAC_H
 #define PGRAFT_FUZZ_WEAK_MAC_H
@@ -44,7 +44,7 @@ static const PgraftIdentity fuzz_self = {
 	.incarnation = "00112233445566778899aabbccddeeff",
 };
 
-/* The proof of a client that has the key, for what was said on both sides. */
+/* Computes the valid proof for this HELLO and CHALLENGE. */
 static inline void
 weak_proof(const uint8_t *hello, const uint8_t *challenge, uint8_t *proof)
 {

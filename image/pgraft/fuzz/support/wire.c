@@ -16,7 +16,7 @@ wire_of(const uv_stream_t *stream)
 	return NULL;
 }
 
-/* Of a handle that must be there. */
+/* The handle must be open. */
 static Wire *
 open_wire(const void *handle)
 {
@@ -60,7 +60,7 @@ wire_end(uv_stream_t *stream)
 }
 
 void
-wire_turn(void)
+wire_tick(void)
 {
 	for (int i = 0; i < WIRE_MAX; i++)
 	{
@@ -84,7 +84,7 @@ wire_turn(void)
 }
 
 bool
-wire_is_still(void)
+wire_all_closed(void)
 {
 	for (int i = 0; i < WIRE_MAX; i++)
 		if (wires[i].stream != NULL)

@@ -1,7 +1,7 @@
 /*
  * wire.h
- *	  libuv's side of connections, as far as net/ uses it: what a peer sends is handed to whoever reads, in pieces of any size, and what is
- *	  written to it is kept.  The functions have libuv's names and stand before those of the library.
+ *	  A fake of the libuv stream functions that net/ uses.  It delivers input in chunks of any size and records output.
+ *	  The functions have libuv's names, and override the library's at link time.
  */
 #ifndef PGRAFT_FUZZ_WIRE_H
 #define PGRAFT_FUZZ_WIRE_H
@@ -27,22 +27,22 @@ typedef struct Wire
 	size_t n_written;
 } Wire;
 
-/* Of the stream; NULL once it is closed. */
+/* Returns NULL once the stream is closed. */
 extern Wire *wire_of(const uv_stream_t *stream);
 
 /* The stream that was accepted last. */
 extern uv_stream_t *wire_accepted(void);
 
-/* Hand over one piece of what the peer sends, as much as is asked for and is there; false: nobody reads. */
+/* Delivers one chunk of at most `most` bytes.  Returns false if there is no reader or no input left. */
 extern bool wire_send(uv_stream_t *stream, FuzzInput *from, size_t most);
 
-/* The peer ends the connection; does nothing if nobody reads. */
+/* Delivers end of file, if the stream has a reader. */
 extern void wire_end(uv_stream_t *stream);
 
-/* Let writes and closes come to their ends, as the loop would. */
-extern void wire_turn(void);
+/* Completes pending writes and closes, as a loop iteration would. */
+extern void wire_tick(void);
 
 /* All handles are closed. */
-extern bool wire_is_still(void);
+extern bool wire_all_closed(void);
 
 #endif

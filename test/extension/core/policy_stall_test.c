@@ -1,7 +1,8 @@
 /*
- * policy_room_test.c
- *	  When an elected server that cannot accept commits makes room for another (R25).
+ * policy_stall_test.c
+ *	  Tests how a stall is measured, and when a stalled leader gives up (R25).
  */
+#include "check.h"
 #include "core/policy.h"
 
 #include "policy_view.h"
@@ -33,13 +34,13 @@ give_up(int32_t node_id, uint64_t term)
 	CHECK(pgraft_state_apply(&state, &entry));
 }
 
-TEST(R25_a_promotion_that_makes_no_progress_makes_room_for_another_server)
+TEST(R25_a_promotion_that_makes_no_progress_gives_up_for_another_server)
 {
 	CHECK_DECISION(stalled(awaiting_promotion(), PATIENCE_MS - 1), PGRAFT_AWAIT_PROMOTION, 2, 2);
 	CHECK_DECISION(stalled(awaiting_promotion(), PATIENCE_MS), PGRAFT_GIVE_UP, 1, 2);
 }
 
-TEST(R25_whatever_step_a_leader_is_stuck_in_it_makes_room)
+TEST(R25_whatever_step_a_leader_is_stuck_in_it_gives_up)
 {
 	PgraftView view;
 
@@ -65,7 +66,7 @@ TEST(R25_once_another_server_leads_the_one_that_gave_up_is_fenced)
 	CHECK_DECISION(view, PGRAFT_FENCE, 2, 2);
 }
 
-TEST(a_leader_makes_room_for_a_reachable_server_rather_for_one_with_whole_data)
+TEST(a_leader_gives_up_for_a_reachable_server_rather_for_one_with_complete_data)
 {
 	PgraftView view = stalled(awaiting_promotion(), PATIENCE_MS);
 
@@ -127,7 +128,7 @@ TEST(the_patience_has_an_end)
 	CHECK_DECISION(stalled(promoting(leader(2, 39), 39, true), 16 * PATIENCE_MS), PGRAFT_GIVE_UP, 1, 39);
 }
 
-TEST(nobody_makes_room_while_failover_is_paused_or_before_the_first_promotion)
+TEST(no_server_gives_up_while_failover_is_paused_or_before_the_first_promotion)
 {
 	PgraftView view = stalled(awaiting_promotion(), 10 * PATIENCE_MS);
 
@@ -136,4 +137,33 @@ TEST(nobody_makes_room_while_failover_is_paused_or_before_the_first_promotion)
 	pgraft_state_init(&state);
 	CHECK(apply_intent(&state, 1, 1));
 	CHECK_DECISION(stalled(promoting(leader(1, 1), 1, true), 10 * PATIENCE_MS), PGRAFT_AWAIT_PROMOTION, 1, 1);
+}
+
+TEST(a_leader_that_stalls_is_timed_from_when_it_moved_last)
+{
+	PgraftStall stall = {0};
+
+	CHECK_INT(pgraft_stall_update(&stall, 2, 1, 0x5000, 10000), 0);
+	CHECK_INT(pgraft_stall_update(&stall, 2, 1, 0x5000, 12000), 2000);
+	CHECK_INT(pgraft_stall_update(&stall, 2, 1, 0x5000, 13500), 3500);
+}
+
+TEST(another_term_another_step_or_another_position_is_a_move)
+{
+	PgraftStall stall = {0};
+
+	(void) pgraft_stall_update(&stall, 2, 1, 0x5000, 10000);
+	CHECK_INT(pgraft_stall_update(&stall, 2, 1, 0x5008, 12000), 0);
+	CHECK_INT(pgraft_stall_update(&stall, 2, 3, 0x5008, 13000), 0);
+	CHECK_INT(pgraft_stall_update(&stall, 4, 3, 0x5008, 14000), 0);
+	CHECK_INT(pgraft_stall_update(&stall, 4, 3, 0x5008, 15000), 1000);
+}
+
+TEST(a_server_that_does_not_lead_or_accepts_commits_never_stalls)
+{
+	PgraftStall stall = {0};
+
+	CHECK_INT(pgraft_stall_update(&stall, 0, 1, 0x5000, 10000), 0);
+	CHECK_INT(pgraft_stall_update(&stall, 0, 1, 0x5000, 20000), 0);
+	CHECK_INT(pgraft_stall_update(&stall, 2, 1, 0x5000, 30000), 0);
 }
