@@ -4,7 +4,7 @@ import { availableParallelism, tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll } from 'vitest';
-import { tellSentences, type Outcome } from './sentences.js';
+import { registerTests, type Outcome } from './sentences.js';
 
 /**
  * The extension's core alone: every C file of image/pgraft/core and the test program of each, compiled with the
@@ -69,5 +69,5 @@ const build = await mkdtemp(join(tmpdir(), 'pgraft-core-'));
 afterAll(() => rm(build, { recursive: true, force: true }));
 
 for (const program of await compilePrograms(build)) {
-  tellSentences(basename(program), await run(program, [], runDeadline));
+  registerTests(basename(program), await run(program, [], runDeadline));
 }

@@ -38,7 +38,7 @@ function sentencesOf(outcome: Outcome): Sentence[] {
 }
 
 /** Register each of the program's tests with Vitest. */
-export function tellSentences(program: string, outcome: Outcome): void {
+export function registerTests(program: string, outcome: Outcome): void {
   const sentences = sentencesOf(outcome);
   describe(program, () => {
     for (const { text, failure } of sentences) {

@@ -141,7 +141,7 @@ pgraft_history_parse(const char *text, PgraftPromotion *entries, int max, char *
 	}
 	if (!checksum_matches(text))
 	{
-		(void) snprintf(err, err_size, "its checksum is another");
+		(void) snprintf(err, err_size, "its checksum does not match");
 		return -1;
 	}
 	for (int line = 1; *text != '\0'; line++)
@@ -160,14 +160,14 @@ pgraft_history_parse(const char *text, PgraftPromotion *entries, int max, char *
 			continue;
 		if (!pgraft_take_history_entry(&p, &entry))
 		{
-			(void) snprintf(err, err_size, "line %d is no link: expected \"" HISTORY_FIELDS "\"", line);
+			(void) snprintf(err, err_size, "line %d is not a history entry: expected \"" HISTORY_FIELDS "\"", line);
 			return -1;
 		}
 		if (!entry_follows(n > 0 ? &entries[n - 1] : NULL, &entry, line, err, err_size))
 			return -1;
 		if (n >= max)
 		{
-			(void) snprintf(err, err_size, "line %d: more than %d links", line, max);
+			(void) snprintf(err, err_size, "line %d: more than %d history entries", line, max);
 			return -1;
 		}
 		entries[n++] = entry;

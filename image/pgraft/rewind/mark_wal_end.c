@@ -44,13 +44,13 @@ main(int argc, char **argv)
 	errno = 0;
 	timeline = strtoul(argv[2], &rest, 10);
 	if (errno != 0 || *rest != '\0' || timeline == 0 || timeline > PG_UINT32_MAX)
-		pg_fatal("\"%s\" is no timeline; give a number from 1", argv[2]);
+		pg_fatal("\"%s\" is not a timeline; give a number from 1", argv[2]);
 	if (!parse_lsn(argv[3], &end))
-		pg_fatal("\"%s\" is no position in the WAL; give one such as 0/3000148", argv[3]);
+		pg_fatal("\"%s\" is not a WAL position; give one such as 0/3000148", argv[3]);
 
 	control = get_controlfile(argv[1], &intact);
 	if (!intact)
-		pg_fatal("the control file of \"%s\" is damaged; copy the data anew", argv[1]);
+		pg_fatal("the control file of \"%s\" is damaged; copy the data again", argv[1]);
 	control->state = DB_SHUTDOWNED_IN_RECOVERY;
 	control->minRecoveryPoint = end;
 	control->minRecoveryPointTLI = (TimeLineID) timeline;

@@ -36,7 +36,7 @@ parse_lsn(const char *text)
 	int length = 0;
 
 	if (sscanf(text, "%8X/%8X%n", &high, &low, &length) != 2 || text[length] != '\0')
-		pg_fatal("\"%s\" is no position in the WAL; give one such as 0/3000148", text);
+		pg_fatal("\"%s\" is not a WAL position; give one such as 0/3000148", text);
 	return ((XLogRecPtr) high << 32) | low;
 }
 
@@ -46,7 +46,7 @@ parse_timeline(const char *text)
 	TimeLineID timeline = (TimeLineID) strtoul(text, NULL, 10);
 
 	if (timeline == 0)
-		pg_fatal("\"%s\" is no timeline; give a number from 1", text);
+		pg_fatal("\"%s\" is not a timeline; give a number from 1", text);
 	return timeline;
 }
 

@@ -36,7 +36,7 @@ take_pair(const char *text)
 
 	if (sscanf(text, "%u=%u%n", &pair->number, &pair->new_number, &length) != 2 || text[length] != '\0' ||
 		pair->number == 0 || pair->new_number == 0)
-		pg_fatal("\"%s\" are no timelines; give two numbers from 1 with '=' between them", text);
+		pg_fatal("\"%s\" is not a pair of timelines; give two numbers from 1 with '=' between them", text);
 }
 
 /* Returns number itself if it is not renumbered. */
@@ -127,7 +127,7 @@ main(int argc, char **argv)
 		take_pair(argv[i]);
 	control = get_controlfile(argv[1], &intact);
 	if (!intact)
-		pg_fatal("the control file of \"%s\" is damaged; copy the data anew", argv[1]);
+		pg_fatal("the control file of \"%s\" is damaged; copy the data again", argv[1]);
 
 	rename_files(argv[1]);
 	control->checkPointCopy.ThisTimeLineID = new_number_of(control->checkPointCopy.ThisTimeLineID);

@@ -11,7 +11,7 @@
 
 #include "tools/layout.h"
 
-#define SAME(ours, theirs) StaticAssertDecl((ours) == (theirs), #ours " is another in this PostgreSQL")
+#define SAME(ours, theirs) StaticAssertDecl((ours) == (theirs), #ours " differs in this PostgreSQL")
 
 SAME(CONTROL_VERSION, offsetof(ControlFileData, pg_control_version));
 SAME(CONTROL_CHECKPOINT_TIMELINE, offsetof(ControlFileData, checkPointCopy.ThisTimeLineID));

@@ -264,7 +264,7 @@ report(char **arguments)
 	for (int i = 0; i < data.n_entries; i++)
 		if (data.entries[i].fork_lsn == 0)
 			pgraft_fail("the promotion of term %" PRIu64
-						" was broken off; start PostgreSQL to learn how far the data goes",
+						" was interrupted; start PostgreSQL to learn how far the data goes",
 						data.entries[i].term);
 	end = pgraft_data_position(&data).lsn;
 	if (end == 0)
@@ -314,7 +314,7 @@ main(int argc, char **argv)
 			pgraft_fail("%d arguments given; use: pgraft-data %s", argc - 2, command->usage);
 		command->run(argv + 2);
 		if (fflush(stdout) != 0)
-			pgraft_fail("could not write what it says: %s", strerror(errno));
+			pgraft_fail("could not write to standard output: %s", strerror(errno));
 		return 0;
 	}
 	(void) fputs("usage: pgraft-data <command>\n", stderr);

@@ -50,7 +50,7 @@ pgraft_print_new_numbers(const PgraftData *data, const char *primary_file)
 	uint32_t newest = primary[n_primary - 1].timeline;
 
 	if (common < 0)
-		pgraft_fail("nobody can tell where this data left the primary's history: copy the data anew");
+		pgraft_fail("cannot determine where this data left the primary's history: copy the data again");
 	if (!is_in_both(data->entries + common, data->n_entries - common, primary, n_primary))
 		return;
 	if (pgraft_data_newest_timeline(data) > newest)

@@ -153,7 +153,7 @@ static void
 watch_signal(uv_loop_t *loop, uv_signal_t *handle, int number, uv_signal_cb callback)
 {
 	if (uv_signal_init(loop, handle) != 0 || uv_signal_start(handle, callback, number) != 0)
-		voter_fatal("could not hear signals");
+		voter_fatal("could not install the signal handlers");
 }
 
 static void
@@ -165,7 +165,7 @@ voter_configure(PgraftConsensusConfig *config, const char *system_identifier)
 	if (!pgraft_voter_settings(config, why, sizeof why))
 		voter_fatal(why);
 	if (!read_keys(&config->keys))
-		voter_fatal("it cannot prove who it is");
+		voter_fatal("cannot authenticate without the key file");
 	read_line_of("incarnation", incarnation, sizeof incarnation);
 	if (pgraft_incarnation_valid(incarnation))
 		strcpy(config->self.incarnation, incarnation);

@@ -141,7 +141,7 @@ TEST(lsns_are_read_in_either_case)
 
 TEST(a_line_that_is_no_entry_is_refused_with_its_number)
 {
-	const char *message = "line 2 is no link: expected \"timeline term fork_lsn parent_timeline node_id\"";
+	const char *message = "line 2 is not a history entry: expected \"timeline term fork_lsn parent_timeline node_id\"";
 	const char *bad[] = {"#\nx\n",
 						 "#\n2\n",
 						 "#\n2 1 0/3000148 1\n",
@@ -204,7 +204,7 @@ TEST(more_entries_than_there_is_room_for_are_refused)
 
 	CHECK_INT(pgraft_history_parse(three, entries, 3, err, sizeof(err)), 3);
 	CHECK_INT(pgraft_history_parse(three, entries, 2, err, sizeof(err)), -1);
-	CHECK_TEXT(err, "line 3: more than 2 links");
+	CHECK_TEXT(err, "line 3: more than 2 history entries");
 }
 
 TEST(a_hundred_thousand_random_texts_never_crash_the_reader)

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { afterAll } from 'vitest';
 import { docker } from '../../support/node-container.js';
-import { tellSentences } from '../sentences.js';
+import { registerTests } from '../sentences.js';
 import { openContainer } from './member-process.js';
 
 /** Compile and run <program>.c; each of its sentences is a test. */
@@ -14,5 +14,5 @@ export function tellLibraftProgram(program: string): void {
     encoding: 'utf8',
     timeout: 60_000,
   });
-  tellSentences(program, { status: status ?? 'not started', stdout, stderr });
+  registerTests(program, { status: status ?? 'not started', stdout, stderr });
 }

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll } from 'vitest';
-import { tellSentences } from '../sentences.js';
+import { registerTests } from '../sentences.js';
 
 const root = join(import.meta.dirname, '..', '..', '..');
 const image = join(root, 'image', 'pgraft');
@@ -28,4 +28,4 @@ const compiled = spawnSync('gcc', [...flags, '-fno-sanitize-recover=all', ...inc
 });
 if (compiled.status !== 0) throw new Error(`gcc fails on promises_test:\n${compiled.stderr}`);
 const { status, stdout, stderr } = spawnSync(program, { encoding: 'utf8', timeout: 60_000 });
-tellSentences('promises_test', { status: status ?? 'not started', stdout, stderr });
+registerTests('promises_test', { status: status ?? 'not started', stdout, stderr });

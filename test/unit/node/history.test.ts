@@ -100,16 +100,16 @@ describe('pgraft.chain', () => {
   it.each([
     ['as the server writes it', whole, ''],
     ['of an older version', `${columns}\n${links}`, ''],
-    ['in which a digit was changed', whole.replace('16/ABC', '16/ABD'), 'its checksum is another'],
-    ['whose checksum was changed', whole.replace('crc32 ', 'crc32 f'), 'its checksum is another'],
-    ['that lacks its last line', whole.replace('4 9 0/0 3 1\n', ''), 'its checksum is another'],
+    ['in which a digit was changed', whole.replace('16/ABC', '16/ABD'), 'its checksum does not match'],
+    ['whose checksum was changed', whole.replace('crc32 ', 'crc32 f'), 'its checksum does not match'],
+    ['that lacks its last line', whole.replace('4 9 0/0 3 1\n', ''), 'its checksum does not match'],
     [
       'of an older version that was cut off in a number',
       `${columns}\n${links.slice(0, -1)}`,
       'line 4 has no end: the file was cut off',
     ],
     ['that is empty', '', 'it is empty'],
-    ['with a line that is none', `${columns}\n2 x\n`, 'line 2 is no link'],
+    ['with a line that is none', `${columns}\n2 x\n`, 'line 2 is not a history entry'],
   ])('%s', (_, text, damage) => {
     node.write(`${data}/pgraft.chain`, text);
     const { stdout } = node.call('pgraft-data check "$data_dir"');

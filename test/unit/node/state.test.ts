@@ -173,7 +173,7 @@ describe('R4: data and Raft state live and die together', () => {
   it('clones instead of data whose chain of promotions cannot be read', () => {
     node.wholeNode();
     node.write(`${data}/pgraft.chain`, '# promotions\n2 1 0/3000148 1 1\n3 x 0/4000000 2 1\n');
-    expect(loss()).toMatch(/^clone: .* \(line 3 is no link: .*, in .*pgraft.chain\)$/);
+    expect(loss()).toMatch(/^clone: .* \(line 3 is not a history entry: .*, in .*pgraft.chain\)$/);
   });
 });
 
