@@ -178,8 +178,8 @@ decide_standby(const PgraftView *view)
 	return decision(PGRAFT_REJOIN, last->node_id, last->term);
 }
 
-static bool
-was_given_up(const PgraftState *state, uint64_t term)
+bool
+pgraft_leader_gave_up(const PgraftState *state, uint64_t term)
 {
 	for (int i = 0; i < state->n_events; i++)
 		if (state->events[i].type == PGRAFT_EVENT_GAVE_UP && state->events[i].term == term)
@@ -203,7 +203,7 @@ stall_timeout(const PgraftView *view)
 
 		if (promotion->term >= view->current_term)
 			continue;
-		if (promotion->timeline != 0 && !was_given_up(state, promotion->term))
+		if (promotion->timeline != 0 && !pgraft_leader_gave_up(state, promotion->term))
 			break;
 		failed++;
 	}

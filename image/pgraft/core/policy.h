@@ -100,4 +100,7 @@ typedef struct PgraftStall
 /* Returns the milliseconds without progress.  Pass term 0 if the server does not lead, or accepts commits. */
 extern int64_t pgraft_stall_update(PgraftStall *stall, uint64_t term, int32_t step, uint64_t position, int64_t now_ms);
 
+/* Does the log have the event that the leader of term gave up? */
+extern bool pgraft_leader_gave_up(const PgraftState *state, uint64_t term);
+
 #endif

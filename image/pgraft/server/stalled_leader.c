@@ -103,15 +103,6 @@ pgraft_report_stall(PgraftTick *tick)
 		strlcpy(tick->role.message, tick->cause, sizeof tick->role.message);
 }
 
-static bool
-is_in_log(const PgraftState *state, uint64_t term)
-{
-	for (int i = 0; i < state->n_events; i++)
-		if (state->events[i].type == PGRAFT_EVENT_GAVE_UP && state->events[i].term == term)
-			return true;
-	return false;
-}
-
 /* Log the event before the transfer: the more leaders have given up, the longer the next one keeps trying. */
 static bool
 record_giving_up(PgraftTick *tick, uint64_t term)
@@ -119,7 +110,7 @@ record_giving_up(PgraftTick *tick, uint64_t term)
 	static PgraftEntry entry;
 	int64_t now = pgraft_now_ms();
 
-	if (is_in_log(&tick->state, term))
+	if (pgraft_leader_gave_up(&tick->state, term))
 		return true;
 	if (tick->gave_up_term == term)
 		return now - tick->gave_up_ms > COMMITTED_MS;
