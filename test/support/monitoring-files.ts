@@ -15,9 +15,10 @@ export interface Alert {
 interface Dashboard {
   readonly panels: readonly {
     readonly id: number;
+    readonly type: string;
     readonly title: string;
     readonly gridPos: { readonly x: number; readonly y: number; readonly w: number; readonly h: number };
-    readonly targets: readonly { readonly expr: string }[];
+    readonly targets: readonly { readonly expr: string; readonly instant?: boolean }[];
   }[];
 }
 

@@ -14,6 +14,11 @@ describe('monitoring/alerts.yml', () => {
 });
 
 describe('monitoring/dashboard.json', () => {
+  // A range query would list every server that was the primary in the time range.
+  it.each(readDashboard().panels.filter(({ type }) => type === 'stat'))('shows $title as of now', ({ targets }) => {
+    expect(targets).toMatchObject([{ instant: true }]);
+  });
+
   it('has its panels side by side, each with an id of its own', () => {
     const { panels } = readDashboard();
     const cells = panels.flatMap(({ gridPos: { x, y, w, h } }) =>
