@@ -50,6 +50,10 @@ ask_loop() {
   signal_postmaster INT
 }
 
+forget_requested() {
+  [[ "$(read_line "$last_resort_file")" == forget ]]
+}
+
 # handle_last_resort: called by the main loop. Starts over after a crash.
 handle_last_resort() {
   local what term
@@ -79,13 +83,13 @@ record_highest_term() {
   durable_write "$recover_file" "term=$((${earlier:-0} > term ? ${earlier:-0} : term))"$'\n'
 }
 
-# forget_all: unusable data gets no new incarnation, so the main loop reinitializes it.
+# forget_all: unusable data gets no new incarnation, so the main loop reinitializes it. Refused data is not touched.
 forget_all() {
   if [[ -e "$recover_file" ]]; then
     durable_remove "$recover_file"
   fi
   find_loss
-  if [[ "$loss" != clone ]] && has_data && ! rejoin_working; then
+  if [[ "$loss" != clone && -z "$(refusal)" ]] && has_data && ! rejoin_working; then
     renew_state "$forget_reason"
   else
     forget_raft_state "$forget_reason"

@@ -55,7 +55,7 @@ run_iteration() {
     find_loss
   fi
   volume_checked=''
-  if [[ -n "$reason" ]]; then
+  if [[ -n "$reason" ]] && ! forget_requested; then
     wait_refused "$reason"
   elif [[ -s "$last_resort_file" ]]; then
     handle_last_resort
@@ -72,13 +72,21 @@ run_iteration() {
   fi
 }
 
+# wait_refused <reason>: waits for a request of the operator.
 wait_refused() {
   note "refused: $1"
   set_phase refused "$1"
   [[ -n "$loss" || -n "$(foreign_data)" ]] || start_voter
-  while ((!stopping)) && ! reinit_requested; do
+  if operator_request_pending; then
+    pause_for 2000 # the request itself was refused, and the caller retries it
+  fi
+  while ((!stopping)) && ! operator_request_pending; do
     tick
   done
+}
+
+operator_request_pending() {
+  reinit_requested || [[ -s "$last_resort_file" ]]
 }
 
 get_data() {

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { crashStride, data, rejoinFile } from './rejoining-node.js';
+import { crashStride, data, incarnation, rejoinFile } from './rejoining-node.js';
 import { LosingMember, raft } from './losing-member.js';
 import { volume } from './node-shell.js';
 
@@ -37,6 +37,21 @@ describe('the last resort', () => {
     node.command(['recover', '12']);
     node.turn();
     expect(node.read(recover)).toBe('term=12\n');
+  });
+
+  it('forget drops the Raft state of a refused server, and does not touch its data', () => {
+    node.write(`${data}/system`, '42');
+    expect(node.command(['forget']).status).toBe(0);
+    node.turn({ until: 'of another cluster' });
+    expect(node.state()).toMatchObject({ raft: 'none', lost: 'yes' });
+    expect(node.has(request)).toBe(false);
+    expect(node.read(`${data}/pgraft.incarnation`)).toBe(`${incarnation}\n`);
+    expect(node.started()).toBeUndefined();
+  });
+
+  it('forget wakes a server that is already refused', () => {
+    const forgetMeanwhile = 'tick() { [[ ! -e "$last_resort_file" ]] || exit 1; command_forget; }';
+    expect(node.call(`${forgetMeanwhile}; loss=clone; wait_refused damaged`).status).toBe(0);
   });
 
   it('recover is refused with data that may not be whole', () => {

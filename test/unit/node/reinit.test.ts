@@ -56,6 +56,13 @@ describe('pgraft-node reinit', () => {
     expect(node.read(`${raft}/incarnation`)).toBe(`${incarnation}\n`);
   });
 
+  it('pauses before it asks the primary of another cluster again', () => {
+    ask();
+    const refusedStep = 'run_step() { ((++attempts == 1)) || exit; child_status=$status_foreign; }';
+    const pause = 'pause_for() { echo "paused $1"; }';
+    expect(node.call(`attempts=0; ${refusedStep}; ${pause}; find_loss; reinit_data`).stdout).toContain('paused 2000');
+  });
+
   const running = 'var/run/postgresql/pgraft-node.phase';
   it.each<[string, () => void, RegExp]>([
     [
