@@ -14,6 +14,8 @@ command_backup_settings() {
   make_private_directory "$cluster_dir" "$store_dir"
   if [[ -z "$store" ]]; then
     durable_remove "$store_file"
+    durable_remove "$store_certificate_file"
+    rm -f "$backups_file" "$backup_failure_file"
     return
   fi
   before="$(cat "$store_file" 2>/dev/null || true)"
@@ -55,6 +57,7 @@ write_store() {
     store+="repo1-storage-ca-file=$2"$'\n'
   fi
   durable_write "$1" "[global]"$'\n'"$store"
+  [[ -n "$certificate" ]] || durable_remove "$2"
 }
 
 # command_try_backups: writes, lists and removes a file in the store. A deploy runs this in a temporary container before
@@ -150,6 +153,7 @@ take_backup() {
   [[ "$2" == fast ]] || start=--no-start-fast
   open_archive
   output="$(nice -n 19 pgbackrest --stanza=pgraft --type="$1" "$start" backup 2>&1 </dev/null)" || fail "the backup failed: $(store_problem "$output")"
+  rm -f "$backup_failure_file"
   cache_backups
 }
 
@@ -193,7 +197,6 @@ take_due_backup() {
   (step_failure_file="$backup_failure_file" take_backup "$@") &
   work=$!
   if wait "$work"; then
-    rm -f "$backup_failure_file"
     note "the backup is made"
   else
     tick 300

@@ -10,6 +10,8 @@ afterEach(() => {
 });
 
 const store = `${volume}/cluster/backup.d/store.conf`;
+const failure = 'var/run/postgresql/pgraft-node.backup';
+const list = 'var/run/postgresql/pgraft-node.backups';
 const given = ['repo1-path=/var/lib/pgbackrest/one', 'repo1-cipher-pass=secret', 'schedule=02:00', 'waiting=64'];
 const tell = (...lines: string[]) => node.command(['backup-settings'], lines.map((line) => `${line}\n`).join(''));
 
@@ -26,6 +28,22 @@ describe('pgraft-node backup-settings', () => {
     const { stdout } = node.command(['secret', 'backup']);
     expect(stdout).toContain('repo1-cipher-pass=secret\n');
     expect(stdout).toContain(`certificate=${certificate}\n`);
+  });
+
+  it.each([
+    ['the setting is dropped', given],
+    ['backups are turned off', []],
+  ])('removes the certificate when %s', (_, lines) => {
+    tell(...given, 'certificate=TUlJ');
+    expect(tell(...lines).status).toBe(0);
+    expect(node.has(`${volume}/cluster/backup.certificate`)).toBe(false);
+  });
+
+  it('does not report the backups of a closed archive for the next one', () => {
+    tell(...given);
+    node.write(list, '[]');
+    tell();
+    expect(node.has(list)).toBe(false);
   });
 
   it('without any turns backups off', () => {
@@ -51,6 +69,15 @@ describe('pgraft-node backup-settings', () => {
 });
 
 describe('pgraft-node backup', () => {
+  it('clears the failure of a scheduled backup', () => {
+    tell(...given);
+    node.write(failure, 'the store is away');
+    node.program('psql', 'echo t');
+    node.program('pgbackrest', 'true');
+    expect(node.command(['backup']).status).toBe(0);
+    expect(node.has(failure)).toBe(false);
+  });
+
   it.each([
     [['backup', 'daily'], "'daily' is no kind of backup"],
     [['backup', 'full', 'now'], "'now' is no kind of checkpoint"],
