@@ -12,7 +12,7 @@ import { knownSecrets } from './lib/secrets.js';
 import { planReview, reviewsOf } from './operations/plan-review.js';
 import { errorMarkdown, reviewMarkdown, reviewText } from './plan/markdown.js';
 import { withoutSecrets } from './plan/redact.js';
-import { exitStatusOf, type Review } from './plan/review.js';
+import { exitStatusOf } from './plan/review.js';
 
 const command = openCommand('plan')
   .description("Show what cdktf deploy '*' would do to the cluster, and change nothing.")
@@ -58,14 +58,10 @@ async function reviewFile(path: string, comment: string | undefined): Promise<nu
   const text = readTextFile(resolve(process.env['INIT_CWD'] ?? '.', path));
   if (text === undefined) throw new UserError(`there is no file ${path}; write terraform show -json tfplan > ${path}`);
   const reviews = await reviewsOf(text);
-  const render = (write: (review: Review) => string) =>
-    reviews.map((review) => redactorOf(review.cluster)(write(review))).join('\n\n');
+  const redact = redactorOf(...reviews.map(({ cluster }) => cluster));
   if (comment !== undefined)
-    writeFileSync(
-      comment,
-      render((review) => reviewMarkdown(review, '')),
-    );
-  console.log(json ? JSON.stringify(reviews, undefined, 2) : render(reviewText));
+    writeFileSync(comment, redact(reviews.map((review) => reviewMarkdown(review, '')).join('\n\n')));
+  console.log(redact(json ? JSON.stringify(reviews, undefined, 2) : reviews.map(reviewText).join('\n\n')));
   return Math.max(...reviews.map(({ level }) => exitStatusOf(level)));
 }
 
@@ -78,8 +74,8 @@ function prefixInUse(): string {
   }
 }
 
-/** @returns a function that redacts the cluster's secrets */
-function redactorOf(prefix: string): (text: string) => string {
-  const secrets = knownSecrets(prefix);
+/** @returns a function that redacts the secrets of these clusters */
+function redactorOf(...prefixes: string[]): (text: string) => string {
+  const secrets = prefixes.flatMap(knownSecrets);
   return (text) => withoutSecrets(text, secrets);
 }
