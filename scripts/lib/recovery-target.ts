@@ -3,8 +3,8 @@ import { UserError } from './errors.js';
 
 export type RecoveryTarget =
   | { readonly kind: 'latest' }
-  /** Milliseconds since 1970. */
-  | { readonly kind: 'time'; readonly at: number }
+  /** Milliseconds since 1970, and the further digits of a time in microseconds. */
+  | { readonly kind: 'time'; readonly at: number; readonly microseconds?: string }
   /** The end of that backup. */
   | { readonly kind: 'backup'; readonly name: string }
   /** The name given to pg_create_restore_point(). */
@@ -12,6 +12,8 @@ export type RecoveryTarget =
 
 const backupName = /^\d{8}-\d{6}F(_\d{8}-\d{6}[DI])?$/;
 const time = /^(\d{4}-\d{2}-\d{2})[T ](\d{1,2}:\d{2}(?::\d{2}(?:\.\d+)?)?) ?(Z|UTC|[+-]\d{2}(?::?\d{2})?)?$/i;
+/** Not taken for restore points, because the search for one restores every backup before it fails. */
+const informalTime = /^(now|today|yesterday)$|\sago$|^(today|yesterday|\d+[./]\d+[./]\d+),? \d{1,2}:\d{2}/i;
 const longestName = 63;
 
 /** A time without a zone is local time. @throws UserError */
@@ -25,10 +27,13 @@ export function parseRecoveryTarget(text: string): RecoveryTarget {
       ? 'Z'
       : zone.replace(/^([+-]\d{2}):?(\d{2})?$/, (_, h: string, m = '00') => `${h}:${m}`);
     const at = Date.parse(`${date}T${hours.replace(/^(\d):/, '0$1:')}${offset}`);
-    if (Number.isNaN(at)) throw new UserError(`"${given}" is not a valid time; write it as 2026-12-21 18:00:00`);
-    return { kind: 'time', at };
+    // Date.parse() turns February 30 into March 2
+    if (Number.isNaN(at) || !new Date(date).toISOString().startsWith(date)) throw new UserError(`"${given}" is not a valid time; write it as 2026-12-21 18:00:00`);
+    return { kind: 'time', at, microseconds: /\.\d{3}(\d{1,3})/.exec(hours)?.[1] ?? '' };
   }
-  if (/^\d{4}-|^\d{1,2}:\d{2}/.test(given))
+  if (/^\d{4}-\d{2}-\d{2}[T ]\d{1,2}:\d{2}/.test(given))
+    throw new UserError(`"${given}" is not a valid time; use 24 hours, and write the zone as UTC or as an offset such as +01`);
+  if (/^\d{4}-|^\d{1,2}:\d{2}/.test(given) || informalTime.test(given))
     throw new UserError(
       `"${given}" needs both a date and a time; write it as 2026-12-21 18:00:00, followed by a time zone unless it is local time`,
     );
@@ -43,5 +48,6 @@ export function parseRecoveryTarget(text: string): RecoveryTarget {
 export function recoveryTargetLine(moment: RecoveryTarget): string {
   if (moment.kind === 'latest') return 'to=latest';
   if (moment.kind !== 'time') return `to=${moment.kind} ${moment.name}`;
-  return `to=time ${new Date(moment.at).toISOString().replace('T', ' ').replace('Z', '+00')}`;
+  const utc = new Date(moment.at).toISOString().replace('T', ' ').replace('Z', '');
+  return `to=time ${utc}${moment.microseconds ?? ''}+00`;
 }

@@ -29,7 +29,16 @@ describe('a recovery target', () => {
     expect(recoveryTargetLine(parseRecoveryTarget('2026-12-21 18:00:00Z'))).toBe('to=time 2026-12-21 18:00:00.000+00');
   });
 
+  it('keeps the microseconds that PostgreSQL prints', () => {
+    expect(recoveryTargetLine(parseRecoveryTarget('2026-12-21 18:00:00.123999+01'))).toBe('to=time 2026-12-21 17:00:00.123999+00');
+  });
+
   it.each([
+    ['2026-02-30 18:00', 'is not a valid time'],
+    ['2026-12-21 18:00:00.123 CET', 'as an offset'],
+    ['5 minutes ago', 'write it as'],
+    ['yesterday 18:00', 'write it as'],
+    ['21.12.2026 18:00', 'write it as'],
     ['2026-13-45 18:00', 'is not a valid time'],
     ['2026-12-21', 'needs both a date and a time'],
     ['18:00', 'needs both a date and a time'],
