@@ -1,46 +1,48 @@
 /** npm run backups: lists the backups and the time ranges that can be restored. */
 import { relative } from 'node:path';
+import { hookCluster } from '../cluster/container-definition.js';
+import { imageTag } from '../cluster/image-tag.js';
 import { loadSettings } from '../cluster/load-settings.js';
+import type { ClusterSettings } from '../cluster/settings.js';
 import { archivesPath, readArchives } from './lib/archives.js';
+import { withCancellation } from './lib/cancellation.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
-import { UserError } from './lib/errors.js';
-import { projectDirectory } from './lib/paths.js';
-import { backupServer, readBackupsOf } from './operations/make-backup.js';
+import { programDirectory, projectDirectory } from './lib/paths.js';
+import { openReport } from './lib/report.js';
+import { $ } from './lib/shell.js';
+import { buildImage } from './operations/build-image.js';
+import { readBackupsOf } from './operations/make-backup.js';
+import { listArchive } from './operations/restore-data.js';
+import { chooseArchive } from './operations/restore.js';
 import { backupLines, momentText } from './status/backup-lines.js';
 import { readBackups, type Backup } from './status/backups.js';
 import { sizeText } from './status/format.js';
-import { withLive } from './status/open.js';
-import { readExistingCluster } from './status/read.js';
+import { withLive, type Live } from './status/open.js';
+import { readCluster } from './status/read.js';
 import { primaryOf } from './status/view.js';
 
 const command = openCommand('backups')
   .description('List the backups and the time ranges that can be restored.')
   .option('--json', 'print one JSON value')
+  .option('--from <archive>', 'list an older archive')
   .parse();
-const { json = false } = command.opts<{ json?: boolean }>();
+const { json = false, from } = command.opts<{ json?: boolean; from?: string }>();
 
 const deadline = 10_000;
 
 await main(async () => {
-  const { prefix } = loadSettings(projectDirectory);
+  const settings = loadSettings(projectDirectory);
+  const { prefix } = settings;
   return withLive({ prefix }, async (live) => {
-    const view = await readExistingCluster(live, { askEntryPoint: false });
-    const endpoint = primaryOf(view)?.endpoint;
-    const { made, underWay } = await readBackupsOf(live, await backupServer(live));
-    const known =
-      endpoint === undefined || live.sql === undefined ? undefined : await readBackups(live.sql, endpoint, deadline);
-    if (known === undefined)
-      throw new UserError(
-        `the primary of ${prefix} does not report the state of its archive; npm run status tells why`,
-      );
-    const backups = { ...known, made, underWay };
+    const fromPrimary = from === undefined ? await askPrimary(live) : undefined;
+    const { backups, summary } = fromPrimary ?? (await askStore(live, settings));
     if (json) {
       console.log(JSON.stringify(backups, undefined, 2));
       return 0;
     }
-    const lines = made.map(backupLine);
-    console.log([...lines, ...(lines.length === 0 ? [] : ['']), ...backupLines(view, backups)].join('\n'));
+    const lines = backups.made.map(backupLine);
+    console.log([...lines, ...(lines.length === 0 ? [] : ['']), ...summary].join('\n'));
     const older = readArchives(prefix).filter(({ closed }) => closed === true);
     if (older.length > 0)
       console.log(`\nOlder archives, for npm run restore -- --from: ${older.map(({ name }) => name).join(', ')}`);
@@ -48,6 +50,29 @@ await main(async () => {
     return 0;
   });
 });
+
+/** @returns undefined if there is no primary, or backups are off */
+async function askPrimary(live: Live) {
+  const view = await readCluster(live, { askEntryPoint: false });
+  if (view === undefined || live.sql === undefined) return undefined;
+  const primary = primaryOf(view);
+  if (primary?.endpoint === undefined) return undefined;
+  const known = await readBackups(live.sql, primary.endpoint, deadline);
+  if (known === undefined) return undefined;
+  const backups = { ...known, ...(await readBackupsOf(live, primary.container)) };
+  return { backups, summary: backupLines(view, backups) };
+}
+
+async function askStore(live: Live, settings: ClusterSettings) {
+  const { prefix, packages, postgresRelease } = settings;
+  const archive = await chooseArchive(live, settings, { from });
+  const { server } = hookCluster(settings, imageTag(programDirectory, packages, postgresRelease));
+  await buildImage(server, { $, report: openReport(process.stderr) });
+  const backups = await withCancellation(async ({ end }) => listArchive({ archive, prefix, server, end }));
+  const contents =
+    backups.made.length === 0 ? 'has no backups' : 'was read from the store; where its WAL ends is not known';
+  return { backups, summary: [`Archive ${archive.name} ${contents}.`] };
+}
 
 function backupLine({ name, isFull, stop, size, stored, rehearsed }: Backup): string {
   const kind = isFull ? 'full' : 'what changed';

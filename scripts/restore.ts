@@ -9,7 +9,7 @@ import { parseRecoveryTarget } from './lib/recovery-target.js';
 import { openReport } from './lib/report.js';
 import { bringUp } from './operations/bring-up.js';
 import { finishedIn } from './operations/deploy-lines.js';
-import { prepareRestore } from './operations/restore.js';
+import { exportCommand, prepareRestore } from './operations/restore.js';
 import { paintFor, sizeText } from './status/format.js';
 import { withLive } from './status/open.js';
 import { statusPage } from './status/status-page.js';
@@ -51,9 +51,8 @@ await main(async () => {
   };
   const view = await bringUp(prepared.settings, { report, output });
   console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);
-  const variables = Object.entries(prepared.variables).map(([name, value]) => `${name}=${value}`);
   console.log(
-    `Cluster ${as} is ready after ${prettyMs(performance.now() - begun)}. Commands find it after: export ${variables.join(' ')}\n` +
+    `Cluster ${as} is ready after ${prettyMs(performance.now() - begun)}. Commands find it after: ${exportCommand(prepared.variables)}\n` +
       'Connect with: psql "$(npm run -s url)". npm run destroy removes it.',
   );
   return 0;

@@ -13,6 +13,9 @@ command_backup_settings() {
   expect_known schedule waiting
   make_private_directory "$cluster_dir" "$store_dir"
   if [[ -z "$store" ]]; then
+    if has_store && is_primary; then
+      archive_last_wal
+    fi
     durable_remove "$store_file"
     durable_remove "$store_certificate_file"
     rm -f "$backups_file" "$backup_failure_file"
@@ -24,6 +27,12 @@ command_backup_settings() {
   if [[ "$before" != "$(cat "$store_file")" ]] && is_primary; then
     open_archive
   fi
+}
+
+# archive_last_wal: archives the current segment, so that a closed archive has every commit. Gives up after 15 s,
+# because a broken store must not prevent turning backups off.
+archive_last_wal() {
+  timeout 20 pgbackrest --stanza=pgraft --archive-timeout=15 check </dev/null >&2 || true
 }
 
 # read_store: sorts the lines of standard input into the caller's variables `store` (pgBackRest's `repo1-…` options),
@@ -123,6 +132,10 @@ store_problem() {
   fi
   if [[ "$1" == *'unable to find backup set with stop time less than'* ]]; then
     printf 'there is no backup from before that moment; npm run backups tells how far back they go'
+    return
+  fi
+  if [[ "$1" == *CryptoError* || "$1" == *'unable to load info file'*FormatError* ]]; then
+    printf 'the archive cannot be decrypted; put back the backups.json that has its key'
     return
   fi
   output="$(grep -v ' INFO: ' <<<"$1" || true)"

@@ -4,9 +4,9 @@
 
 # command_restore: reads the settings of read_store, `to` and `check` from standard input. `to` is latest, `time
 # <time>`, `name <restore point>` or `backup <name>`. With `check=yes` the data is verified and discarded. Prints
-# key=value lines: `copied` (percent), `replaying`, `last_commit`, `size` and `checked`.
+# key=value lines: `copied` (percent), `replaying`, `reached`, `last_commit`, `size` and `checked`.
 command_restore() {
-  local store certificate line to='' check=no
+  local store certificate line info to='' check=no
   local -a others
   read_store
   expect_known to check
@@ -19,10 +19,11 @@ command_restore() {
   ! has_data || fail "there is data in $data_dir already; restore into an empty volume"
   make_private_directory "$version_dir" "$restore_dir/store"
   write_store "$restore_dir/store/store.conf" "$restore_dir/certificate"
+  info="$(archive_info)"
   remove_directory "$restored_dir"
   remove_directory "$new_data_dir"
   if [[ "$to" == 'name '* ]]; then
-    find_restore_point "$to"
+    find_restore_point "$to" "$info"
   else
     fetch_backup "$to"
     recover_backup "$to"
@@ -41,10 +42,31 @@ command_restore() {
   durable_rename "$new_data_dir" "$restored_dir"
 }
 
-# find_restore_point <to>: nothing records which backup precedes a restore point, so this tries them all, newest first.
+# command_list_archive: like command_backups, but for the store on standard input, so it needs no cluster.
+command_list_archive() {
+  local store certificate
+  local -a others
+  read_store
+  expect_known
+  make_private_directory "$restore_dir/store"
+  write_store "$restore_dir/store/store.conf" "$restore_dir/certificate"
+  archive_info
+}
+
+# archive_info: prints pgBackRest's `info` as JSON. That command exits with 0 even if it cannot read the archive.
+archive_info() {
+  local info unreadable='"code":99,"message":"([^"]*)'
+  info="$(store_command --config-include-path="$restore_dir/store" --output=json info)" ||
+    fail "the backups cannot be read: $(store_problem "$info")"
+  [[ ! "$info" =~ $unreadable ]] || fail "the backups cannot be read: $(store_problem "${BASH_REMATCH[1]//\\n/ }")"
+  printf '%s\n' "$info"
+}
+
+# find_restore_point <to> <info>: nothing records which backup precedes a restore point, so this tries them all, newest
+# first.
 find_restore_point() {
   local name
-  for name in $(pgbackrest --stanza=pgraft --config-include-path="$restore_dir/store" --output=json info </dev/null | grep -o '"label":"[^"]*"' | cut -d '"' -f 4 | tac); do
+  for name in $(grep -o '"label":"[^"]*"' <<<"$2" | cut -d '"' -f 4 | tac); do
     remove_directory "$new_data_dir"
     : >"$restore_dir/log"
     fetch_backup "$1" --set="$name"
@@ -65,13 +87,19 @@ fetch_backup() {
   case "$1" in
     latest) target=(--type=default) ;;
     'time '?*) target=(--type=time --target="${1#* }" --target-action=promote) ;;
-    'name '?*) target=(--type=name --target="${1#* }" --target-action=promote) ;;
+    'name '?*) target=(--type=name --target="$(conf_escaped "${1#* }")" --target-action=promote) ;;
     'backup '?*) target=(--type=immediate --set="${1#* }" --target-action=promote) ;;
     *) fail "'$1' is no moment to restore to" ;;
   esac
   # At log level detail, pgBackRest prints its progress after each file.
   pgbackrest --stanza=pgraft --config-include-path="$restore_dir/store" --pg1-path="$new_data_dir" --process-max=2 --log-level-console=detail "${target[@]}" "${@:2}" restore \
     2>&1 </dev/null | tee "$restore_dir/output" | print_percents || fail "the backup was not restored: $(store_problem "$(cat "$restore_dir/output")")"
+}
+
+# conf_escaped <text>: pgBackRest puts the target between quotes in postgresql.auto.conf without escaping it.
+conf_escaped() {
+  local text="${1//\\/\\\\}"
+  printf '%s' "${text//\'/\'\'}"
 }
 
 print_percents() {
@@ -87,10 +115,11 @@ print_percents() {
 # recover_backup <to>: replays the archived WAL up to the target, and starts a new timeline.
 recover_backup() {
   if ! start_restored; then
-    # A missed time only means that nothing was committed between it and the end of the archive.
+    # A time is missed if the cluster was idle afterwards, but also if the archive lacks WAL. The caller warns of that.
     if [[ "$1" != 'time '* ]] || ! is_target_missed; then
       fail "the archived WAL could not be replayed: $(restore_error)"
     fi
+    printf 'reached=no\n'
     start_restored -c recovery_target_time= || fail "the archived WAL could not be replayed: $(restore_error)"
   fi
 }

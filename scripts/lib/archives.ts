@@ -90,9 +90,25 @@ export function archiveFor(
   const current = currentArchive(prefix);
   const place = s3 === undefined ? {} : { s3: storeOf(s3, current) };
   if (current !== undefined && sameLocation(current.s3, s3)) return { archive: { ...current, ...place }, isNew: false };
-  const timestamp = now.toISOString().replaceAll(/[-:]/g, '').replace('T', '-').slice(0, 15);
   const encryption = randomBytes(32).toString('base64url');
-  return { archive: { name: `${prefix}-${timestamp}`, encryption, ...place }, isNew: true };
+  return { archive: { name: `${prefix}-${timestampOf(now)}`, encryption, ...place }, isNew: true };
+}
+
+/** The newest of `archives` that existed at `time`, going by the timestamp that ends each name. */
+export function archiveAt(archives: readonly Archive[], time: Date): Archive | undefined {
+  const timestamp = timestampOf(time);
+  return archives.findLast(({ name }) => name.slice(-timestamp.length) <= timestamp);
+}
+
+function timestampOf(time: Date): string {
+  return time.toISOString().replaceAll(/[-:]/g, '').replace('T', '-').slice(0, 15);
+}
+
+/** A copy of backups.json may predate a rotation of the S3 keys. Keys in the environment are for the declared store. */
+export function withCurrentKeys(saved: Archive, declared: S3Store | undefined): Archive {
+  const { s3 } = saved;
+  if (s3 === undefined || s3.endpoint !== declared?.endpoint || s3.bucket !== declared.bucket) return saved;
+  return { ...saved, s3: { ...s3, ...keysOf(saved) } };
 }
 
 /** Like archiveFor(), but saves the archive, so that its key is on disk before any server uses it. */

@@ -28,11 +28,14 @@ export function parseRecoveryTarget(text: string): RecoveryTarget {
       : zone.replace(/^([+-]\d{2}):?(\d{2})?$/, (_, h: string, m = '00') => `${h}:${m}`);
     const at = Date.parse(`${date}T${hours.replace(/^(\d):/, '0$1:')}${offset}`);
     // Date.parse() turns February 30 into March 2
-    if (Number.isNaN(at) || !new Date(date).toISOString().startsWith(date)) throw new UserError(`"${given}" is not a valid time; write it as 2026-12-21 18:00:00`);
+    if (Number.isNaN(at) || !new Date(date).toISOString().startsWith(date))
+      throw new UserError(`"${given}" is not a valid time; write it as 2026-12-21 18:00:00`);
     return { kind: 'time', at, microseconds: /\.\d{3}(\d{1,3})/.exec(hours)?.[1] ?? '' };
   }
   if (/^\d{4}-\d{2}-\d{2}[T ]\d{1,2}:\d{2}/.test(given))
-    throw new UserError(`"${given}" is not a valid time; use 24 hours, and write the zone as UTC or as an offset such as +01`);
+    throw new UserError(
+      `"${given}" is not a valid time; use 24 hours, and write the zone as UTC or as an offset such as +01`,
+    );
   if (/^\d{4}-|^\d{1,2}:\d{2}/.test(given) || informalTime.test(given))
     throw new UserError(
       `"${given}" needs both a date and a time; write it as 2026-12-21 18:00:00, followed by a time zone unless it is local time`,

@@ -2,14 +2,16 @@
 import { imageTag } from '../../cluster/image-tag.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
 import { hookCluster } from '../../cluster/container-definition.js';
-import { currentArchive } from '../lib/archives.js';
 import { UserError } from '../lib/errors.js';
 import { programDirectory } from '../lib/paths.js';
 import type { Report } from '../lib/report.js';
+import { $ } from '../lib/shell.js';
 import { rehearsalNote } from '../status/backups.js';
 import type { Live } from '../status/open.js';
+import { buildImage } from './build-image.js';
 import { archiveNow, backupServer, readBackupsOf } from './make-backup.js';
 import { restoreData, type RestoredData } from './restore-data.js';
+import { chooseArchive } from './restore.js';
 
 export interface Rehearsal extends RestoredData {
   readonly backup: string;
@@ -28,11 +30,11 @@ export async function rehearse(
   const { prefix } = settings;
   const container = await backupServer(live);
   const newest = (await readBackupsOf(live, container)).made.at(-1);
-  const archive = currentArchive(prefix);
-  if (newest === undefined || archive === undefined)
-    throw new UserError(`cluster ${prefix} has no backup yet; npm run backup makes one`);
+  if (newest === undefined) throw new UserError(`cluster ${prefix} has no backup yet; npm run backup makes one`);
+  const archive = await chooseArchive(live, settings);
   await archiveNow(live, report);
   const { server } = hookCluster(settings, imageTag(programDirectory, settings.packages, settings.postgresRelease));
+  await buildImage(server, { $, report });
   const begun = performance.now();
   const restored = await restoreData({
     archive,

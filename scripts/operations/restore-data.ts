@@ -6,6 +6,7 @@ import type { Archive } from '../lib/archives.js';
 import { dockerLines } from '../lib/docker-command.js';
 import { recoveryTargetLine, type RecoveryTarget } from '../lib/recovery-target.js';
 import type { Report } from '../lib/report.js';
+import { readInfo, type Backups } from '../status/backups.js';
 import { archiveLines } from './backup-settings.js';
 
 export interface RestoreDataOptions {
@@ -37,10 +38,7 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
   const values = new Map<string, string>();
   const lines = [...archiveLines(archive), recoveryTargetLine(moment), ...(volume === undefined ? ['check=yes'] : [])];
   const args = [
-    ...['run', '--rm', '--interactive', '--no-healthcheck'],
-    ...(archive.s3 === undefined
-      ? ['--network', 'none', '--volume', `${backupsVolume(prefix)}:${backupsDirectory}:ro`]
-      : []),
+    ...runWithArchive(archive, prefix),
     ...(volume === undefined ? [] : ['--volume', `${volume}:/var/lib/postgresql`]),
     ...libraries.flatMap((variable) => ['--env', variable]),
     ...[server.image, 'restore'],
@@ -65,7 +63,37 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
       await dockerLines(args, { input: lines.map((line) => `${line}\n`).join(''), onLine, end });
     },
   );
+  if (values.get('reached') === 'no')
+    report.note(
+      'warning: the archived WAL ends before that time. Either the cluster was idle, or later commits are missing',
+    );
   return { bytes: Number(values.get('size') ?? 0), lastCommit: values.get('last_commit') ?? '' };
+}
+
+/** Lists an archive's backups without a running cluster. @throws UserError when it cannot be read; InterruptedError */
+export async function listArchive({
+  archive,
+  prefix,
+  server,
+  end,
+}: Pick<RestoreDataOptions, 'archive' | 'prefix' | 'server' | 'end'>): Promise<Backups> {
+  const output: string[] = [];
+  await dockerLines([...runWithArchive(archive, prefix), server.image, 'list-archive'], {
+    input: archiveLines(archive).join('\n'),
+    onLine: (line) => output.push(line),
+    end,
+  });
+  return readInfo(output.join('\n'));
+}
+
+/** Docker's arguments for a temporary container that can read the archive. */
+function runWithArchive(archive: Archive, prefix: string): string[] {
+  return [
+    ...['run', '--rm', '--interactive', '--no-healthcheck'],
+    ...(archive.s3 === undefined
+      ? ['--network', 'none', '--volume', `${backupsVolume(prefix)}:${backupsDirectory}:ro`]
+      : []),
+  ];
 }
 
 function copiedText(percent: number, took: number): string {

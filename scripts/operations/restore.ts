@@ -4,10 +4,17 @@ import { imageTag } from '../../cluster/image-tag.js';
 import { loadSettings } from '../../cluster/load-settings.js';
 import { variableOf, type ClusterSettings } from '../../cluster/settings.js';
 import { clusterLabel, clusterTopology, hostPorts, volumeName } from '../../cluster/topology.js';
-import { currentArchive, readArchives, type Archive } from '../lib/archives.js';
+import {
+  archiveAt,
+  archivesPath,
+  currentArchive,
+  readArchives,
+  withCurrentKeys,
+  type Archive,
+} from '../lib/archives.js';
 import { changeRecord, forgetRecord, forgetSettings, rememberSettings } from '../lib/deploy-record.js';
 import { dockerAnswer } from '../lib/docker-command.js';
-import { UserError } from '../lib/errors.js';
+import { InterruptedError, UserError } from '../lib/errors.js';
 import { isFree, listed } from '../lib/guards.js';
 import { programDirectory, projectDirectory } from '../lib/paths.js';
 import type { RecoveryTarget } from '../lib/recovery-target.js';
@@ -28,7 +35,7 @@ export interface RestoreOptions {
   readonly moment: RecoveryTarget;
   /** Prefix of the new cluster. */
   readonly as: string;
-  /** Name of the archive. @default - the newest */
+  /** Name of the archive. @default - the one in use at the target time, otherwise the newest */
   readonly from?: string | undefined;
   readonly report: Report;
   readonly end: AbortSignal;
@@ -59,11 +66,10 @@ export async function prepareRestore(
   const present = await objectsOf(as);
   if (present.length > 0)
     throw new UserError(`--as ${as}: there is a cluster of that name (${listed(present)}); choose another name`);
-  const archive = await archiveFor(live, settings, from);
-  if (archive.name === currentArchive(prefix)?.name) {
-    expectRestorable(moment, Date.now());
-    await expectInRange(live, moment, report);
-  }
+  expectRestorable(moment, Date.now());
+  const archive = await chooseArchive(live, settings, { from, moment });
+  report.note(`restores from archive ${archive.name}`);
+  if (archive.name === currentArchive(prefix)?.name) await expectInRange(live, moment, report);
   const ports = await freePorts(settings);
   // environment variables override remembered settings, also in child processes, so those that are set must change
   const given = Object.entries(ports.variables).filter(([name]) => Boolean(process.env[name]));
@@ -100,17 +106,35 @@ function reuseS3Keys({ s3 }: Archive, { backup }: ClusterSettings): void {
   process.env['PGRAFT_S3_SECRET'] ||= s3.secret;
 }
 
-async function archiveFor(live: Live, { prefix }: ClusterSettings, from: string | undefined): Promise<Archive> {
+/** The archive to read. Recovers a lost key from a running server. @throws UserError when there is none */
+export async function chooseArchive(
+  live: Pick<Live, 'docker'>,
+  { prefix, backup }: Pick<ClusterSettings, 'prefix' | 'backup'>,
+  { from, moment }: Partial<Pick<RestoreOptions, 'from' | 'moment'>> = {},
+): Promise<Archive> {
   if (currentArchive(prefix) === undefined) {
     const { containers } = await live.docker.objects(prefix);
     const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
     await findArchive(prefix, running, live.docker);
   }
   const archives = readArchives(prefix);
-  const archive = from === undefined ? archives.at(-1) : archives.find(({ name }) => name === from);
-  if (archive !== undefined) return archive;
-  if (from === undefined) throw new UserError(`cluster ${prefix} has no backups; set backup, then deploy`);
-  throw new UserError(`--from ${from}: there is no such archive; npm run backups names those that there are`);
+  if (archives.length === 0)
+    throw new UserError(
+      `cluster ${prefix} has no backups; set backup, then deploy. If it had some, put back your copy of ${archivesPath(prefix)}`,
+    );
+  const inUse = moment?.kind === 'time' ? archiveAt(archives, new Date(moment.at)) : undefined;
+  const archive = from === undefined ? (inUse ?? archives.at(-1)) : archives.find(({ name }) => name === from);
+  if (archive !== undefined) return withCurrentKeys(archive, backup?.s3);
+  throw new UserError(
+    `--from ${String(from)}: there is no such archive; there are ${archives.map(({ name }) => name).join(', ')}`,
+  );
+}
+
+/** The shell command that sets `variables`. Some values are JSON. */
+export function exportCommand(variables: PreparedRestore['variables']): string {
+  const quoted = (value: string) => (/^[\w-]+$/.test(value) ? value : `'${value.replaceAll("'", "'\\''")}'`);
+  const assignments = Object.entries(variables).map(([name, value]) => `${name}=${quoted(value)}`);
+  return `export ${assignments.join(' ')}`;
 }
 
 function expectRestorable(moment: RecoveryTarget, now: number): void {
@@ -120,7 +144,7 @@ function expectRestorable(moment: RecoveryTarget, now: number): void {
 
 /** Also makes the primary archive its latest WAL. Without a primary nothing is checked. */
 async function expectInRange(live: Live, moment: RecoveryTarget, report: Report): Promise<void> {
-  if (!(await archiveNow(live, report)) || live.sql === undefined || moment.kind !== 'time') return;
+  if (!(await archiveLatestWal(live, moment, report)) || live.sql === undefined || moment.kind !== 'time') return;
   const view = await readCluster(live, { askEntryPoint: false });
   const primary = view === undefined ? undefined : primaryOf(view);
   if (primary?.endpoint === undefined) return;
@@ -132,6 +156,24 @@ async function expectInRange(live: Live, moment: RecoveryTarget, report: Report)
   throw new UserError(
     `--to ${momentText(moment.at)}: the backups do not have that moment; they have ${available || 'none yet'}`,
   );
+}
+
+/**
+ * A full store or a stuck primary must not prevent a restore of what is archived. Only `latest` promises every commit.
+ *
+ * @returns whether the archive is up to date
+ */
+export async function archiveLatestWal(live: Live, moment: RecoveryTarget, report: Report): Promise<boolean> {
+  if (moment.kind === 'backup') return false; // a finished backup has all the WAL that it needs
+  try {
+    return await archiveNow(live, report);
+  } catch (error) {
+    if (!(error instanceof Error) || error instanceof InterruptedError) throw error;
+    if (moment.kind === 'latest')
+      throw new UserError(`${error.message}\nTo restore what is archived, give a time instead of latest.`);
+    report.note(`warning: the newest WAL is not archived: ${error.message}`);
+    return false;
+  }
 }
 
 /** Finds ports for the new cluster, because the source cluster keeps the declared ones. */

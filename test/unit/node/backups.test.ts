@@ -46,6 +46,15 @@ describe('pgraft-node backup-settings', () => {
     expect(node.has(list)).toBe(false);
   });
 
+  it('archives the last WAL first, but turns backups off even if that fails', () => {
+    tell(...given);
+    node.program('psql', 'echo t');
+    node.program('pgbackrest', `[[ -s "$PGRAFT_ROOT/${store}" ]] && echo "$*" >"$PGRAFT_ROOT/ran"; exit 82`);
+    expect(tell().status).toBe(0);
+    expect(node.read('ran')).toContain('check');
+    expect(node.has(store)).toBe(false);
+  });
+
   it('without any turns backups off', () => {
     tell(...given);
     expect(tell()).toMatchObject({ status: 0, stderr: '' });
@@ -103,5 +112,30 @@ describe('what pgBackRest complains of', () => {
     expect(problem(error)).toBe(
       'there is no backup from before that moment; npm run backups tells how far back they go',
     );
+  });
+});
+
+describe('reading an archive', () => {
+  it.each([
+    ['list-archive', ''],
+    ['restore', 'to=latest\n'],
+    ['restore', 'to=name release\n'],
+  ])('%s reports a wrong key instead of an empty archive', (command, more) => {
+    const status = { code: 99, message: '[FormatError] unable to load info file:\nFormatError: key/value found' };
+    node.program('pgbackrest', `echo '${JSON.stringify([{ backup: [], repo: [{ status }] }])}'`);
+    const result = node.command([command], `repo1-cipher-pass=wrong\n${more}`);
+    expect(result.status).toBe(1);
+    expect(result.stderr).toMatch(/cannot be decrypted.*\n$/);
+  });
+
+  it('escapes the name of a restore point', () => {
+    node.program('pgbackrest', 'echo "$*" >"$PGRAFT_ROOT/ran"');
+    node.call('mkdir -p "$restore_dir"; fetch_backup "$1"', ["name Ann's a\\b"]);
+    expect(node.read('ran')).toContain("--target=Ann''s a\\\\b ");
+  });
+
+  it('reports a time that the WAL does not reach', () => {
+    const missed = 'start_restored() { (($# > 0)); }; is_target_missed() { true; }';
+    expect(node.call(`${missed}; recover_backup 'time 2026-12-21 18:00:00+00'`).stdout).toBe('reached=no\n');
   });
 });

@@ -30,7 +30,9 @@ describe('a recovery target', () => {
   });
 
   it('keeps the microseconds that PostgreSQL prints', () => {
-    expect(recoveryTargetLine(parseRecoveryTarget('2026-12-21 18:00:00.123999+01'))).toBe('to=time 2026-12-21 17:00:00.123999+00');
+    expect(recoveryTargetLine(parseRecoveryTarget('2026-12-21 18:00:00.123999+01'))).toBe(
+      'to=time 2026-12-21 17:00:00.123999+00',
+    );
   });
 
   it.each([

@@ -1,0 +1,69 @@
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { closeArchives, openArchive } from '../../../../scripts/lib/archives.js';
+import { parseRecoveryTarget } from '../../../../scripts/lib/recovery-target.js';
+import { archiveLatestWal, chooseArchive, exportCommand } from '../../../../scripts/operations/restore.js';
+import type { Live } from '../../../../scripts/status/open.js';
+import { fakeDocker, ok, silentReport } from '../fakes.js';
+
+vi.mock('../../../../scripts/operations/make-backup.js', () => ({
+  archiveNow: () => Promise.reject(new Error('the store is full')),
+}));
+
+const live = { docker: fakeDocker([], () => ok()) } as Live;
+const backup = { schedule: '02:00', days: 14, waiting: 3072 };
+const settings = { prefix: 'one', backup };
+
+describe('the archive to restore from', () => {
+  let directory: string;
+  beforeEach(() => {
+    directory = mkdtempSync(join(tmpdir(), 'pgraft-restore-'));
+    vi.stubEnv('PGRAFT_HOME', directory);
+  });
+  afterEach(() => {
+    vi.unstubAllEnvs();
+    rmSync(directory, { recursive: true });
+  });
+
+  it.each([
+    ['2026-12-05 12:00Z', 'one-20261201-000000'],
+    ['2026-12-15 12:00Z', 'one-20261210-000000'],
+    ['latest', 'one-20261210-000000'],
+  ])('for %s is %s after backups were turned off and on', async (to, name) => {
+    openArchive('one', backup, new Date('2026-12-01'));
+    closeArchives('one');
+    openArchive('one', backup, new Date('2026-12-10'));
+    expect(await chooseArchive(live, settings, { moment: parseRecoveryTarget(to) })).toMatchObject({ name });
+  });
+
+  it('is read with rotated S3 keys, unless they are for another store', async () => {
+    const s3 = { bucket: 'backups', endpoint: 'store.example.org', region: 'here', path: '/' };
+    vi.stubEnv('PGRAFT_S3_KEY', 'key').stubEnv('PGRAFT_S3_SECRET', 'old');
+    openArchive('one', { ...backup, s3 });
+    vi.stubEnv('PGRAFT_S3_SECRET', 'new');
+    const secretFor = async (bucket: string) =>
+      (await chooseArchive(live, { prefix: 'one', backup: { ...backup, s3: { ...s3, bucket } } })).s3?.secret;
+    expect(await secretFor('backups')).toBe('new');
+    expect(await secretFor('other')).toBe('old');
+  });
+
+  it('needs the copy of backups.json once the servers are gone', async () => {
+    await expect(chooseArchive(live, settings)).rejects.toThrow(/put back your copy of .*backups.json/);
+  });
+});
+
+describe('a restore', () => {
+  it('continues while archiving fails, except to latest', async () => {
+    expect(await archiveLatestWal(live, { kind: 'time', at: 0 }, silentReport())).toBe(false);
+    await expect(archiveLatestWal(live, { kind: 'latest' }, silentReport())).rejects.toThrow('give a time');
+  });
+
+  it('prints variables that survive the shell', () => {
+    const pooler = JSON.stringify({ port: 6532, note: "it's $HOME" });
+    const script = `${exportCommand({ PGRAFT_POOLER: pooler })}; printf %s "$PGRAFT_POOLER"`;
+    expect(execFileSync('sh', ['-c', script], { encoding: 'utf8' })).toBe(pooler);
+  });
+});
