@@ -100,11 +100,13 @@ export function restorableRanges({ made, gaps, archivedAt }: Pick<BackupsView, '
   const ranges: { from: number; to: number }[] = [];
   for (const { start, stop } of made) {
     const gap = gaps.filter(({ until }) => until > start).sort((a, b) => a.since - b.since)[0];
+    // pgBackRest uses a backup only for times in a later second than its end.
+    const from = stop + 1000;
     // A backup that started during a gap contains its own WAL, but no later WAL.
-    const to = Math.max(stop, gap === undefined ? (archivedAt ?? stop) : gap.since);
+    const to = Math.max(from, gap === undefined ? (archivedAt ?? stop) : gap.since);
     const last = ranges.at(-1);
     if (last !== undefined && last.to >= stop) last.to = Math.max(last.to, to);
-    else ranges.push({ from: stop, to });
+    else ranges.push({ from, to });
   }
   return ranges;
 }

@@ -62,23 +62,25 @@ describe('what pgBackRest says', () => {
 describe('the moments that can be restored', () => {
   const ranges = (view: Partial<BackupsView>) =>
     restorableRanges({ ...backups, ...view }).map(({ from, to }) => [ago(from), ago(to)]);
+  /** The second after a backup that ended `minutes` ago. */
+  const after = (minutes: number) => ago(taken - minutes * minute + 1000);
 
   it('reach from the first backup to the newest WAL', () => {
-    expect(ranges({})).toEqual([[120, 0.05]]);
+    expect(ranges({})).toEqual([[after(120), 0.05]]);
     expect(ranges({ made: [] })).toEqual([]);
     expect(ranges({ archivedAt: undefined })).toEqual([
-      [120, 120],
-      [60, 60],
+      [after(120), after(120)],
+      [after(60), after(60)],
     ]);
   });
 
   it('end at a gap, and begin anew with the next backup', () => {
     const gap = { since: taken - 90 * minute, until: taken - 80 * minute };
     expect(ranges({ gaps: [gap] })).toEqual([
-      [120, 90],
-      [60, 0.05],
+      [after(120), 90],
+      [after(60), 0.05],
     ]);
-    expect(ranges({ gaps: [{ since: taken - 30 * minute, until: taken - 20 * minute }] })).toEqual([[120, 30]]);
+    expect(ranges({ gaps: [{ since: taken - 30 * minute, until: taken - 20 * minute }] })).toEqual([[after(120), 30]]);
   });
 });
 
