@@ -2,23 +2,19 @@
  * connections.c
  *	  See relay.h.  What one end says is passed on to the other; while that takes no more, nothing is read.
  */
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdbool.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "relay.h"
 
-#define BUFFER_SIZE	 (32 * 1024)
-#define OPENING_SIZE 4096
-#define RETRY_MS	 20
-#define CONNECT_MS	 2000
-/* After which a server that is cut off counts as dead. */
-#define SILENCE_MS 3000
+#define BUFFER_SIZE (32 * 1024)
+#define RETRY_MS	20
+#define CONNECT_MS	2000
+#define LIVENESS_MS 500
 
 typedef enum State
 {
+	STARTING, /* reads PgBouncer's first message, which decides where the connection goes */
 	WAITS,	  /* for a server */
 	CONNECTS, /* to one, or leaves it to wait again */
 	OPEN,
@@ -56,22 +52,25 @@ typedef struct Connection
 	int closing;		 /* handles that are */
 	uv_connect_t connect;
 
-	/* Until the server has answered, it can still be another one, which is told the same. */
-	bool answered;
-	size_t opened;
-	char opening[OPENING_SIZE];
+	Startup request; /* sent again to another server if this one fails before it replies */
+	Startup reply;
 } Connection;
 
 static Connection *connections;
 static uv_timer_t retry;
+static uv_timer_t liveness;
 
 static void look_again(uv_timer_t *timer);
+static void check_liveness(uv_timer_t *timer);
+static void route(Connection *connection);
 static void said(uv_stream_t *stream, ssize_t size, const uv_buf_t *text);
 
 void
 connections_begin(void)
 {
 	uv_timer_init(uv_default_loop(), &retry);
+	uv_timer_init(uv_default_loop(), &liveness);
+	uv_timer_start(&liveness, check_liveness, LIVENESS_MS, LIVENESS_MS);
 }
 
 static void
@@ -132,9 +131,15 @@ server_left(uv_handle_t *handle)
 	retry_soon();
 }
 
+/* A login without a reply waits for the next server.  A session, or a request to cancel one, ends with its server. */
 static void
-wait_again(Connection *connection)
+server_failed(Connection *connection)
 {
+	if (connection->reply.size > 0 || startup_is_cancel(&connection->request))
+	{
+		close_connection(connection);
+		return;
+	}
 	if (uv_is_closing(&connection->postgres.u.handle))
 		return;
 	connection->state = CONNECTS;
@@ -182,7 +187,7 @@ pass_on(End *to, uv_buf_t text)
 		return;
 	if (done < 0 && done != UV_EAGAIN)
 	{
-		close_connection(to->connection);
+		server_failed(to->connection);
 		return;
 	}
 	if (done > 0)
@@ -195,17 +200,12 @@ pass_on(End *to, uv_buf_t text)
 }
 
 static void
-keep_opening(Connection *connection, const char *text, size_t size)
+read_request(Connection *connection, const char *text, ssize_t size)
 {
-	if (connection->answered)
-		return;
-	if (connection->opened + size > sizeof connection->opening)
-	{
-		connection->answered = true; /* more than can be said again */
-		return;
-	}
-	memcpy(connection->opening + connection->opened, text, size);
-	connection->opened += size;
+	if (size < 0 || !startup_append(&connection->request, text, (size_t) size))
+		close_connection(connection);
+	else if (startup_is_complete(&connection->request))
+		route(connection);
 }
 
 static void
@@ -214,18 +214,21 @@ said(uv_stream_t *stream, ssize_t size, const uv_buf_t *text)
 	End *end = stream->data;
 	Connection *connection = end->connection;
 
+	if (size != 0 && connection->state == STARTING)
+	{
+		read_request(connection, text->base, size);
+		return;
+	}
 	if (size == 0 || connection->state != OPEN)
 		return;
 	if (size > 0)
 	{
 		if (end == &connection->postgres)
-			connection->answered = true;
-		else
-			keep_opening(connection, text->base, (size_t) size);
+			startup_append(&connection->reply, text->base, (size_t) size);
 		pass_on(end->other, uv_buf_init(text->base, (unsigned int) size));
 	}
-	else if (end == &connection->postgres && !connection->answered)
-		wait_again(connection); /* it died before it could answer */
+	else if (end == &connection->postgres && connection->reply.size == 0)
+		server_failed(connection);
 	else
 	{
 		end->ended = true;
@@ -246,32 +249,13 @@ connected(uv_connect_t *connect, int status)
 	if (status != 0)
 	{
 		server_moved(connection->server);
-		wait_again(connection);
+		server_failed(connection);
 		return;
 	}
 	connection->state = OPEN;
 	listen_to(&connection->postgres);
 	listen_to(&connection->bouncer);
-	if (connection->opened > 0)
-		pass_on(&connection->postgres, uv_buf_init(connection->opening, (unsigned int) connection->opened));
-}
-
-static void
-notice_silence(uv_tcp_t *tcp)
-{
-	static const struct
-	{
-		int option;
-		int value;
-	} options[] = {{TCP_KEEPIDLE, 1}, {TCP_KEEPINTVL, 1}, {TCP_KEEPCNT, 2}, {TCP_USER_TIMEOUT, SILENCE_MS}};
-	uv_os_fd_t fd;
-
-	uv_tcp_nodelay(tcp, 1);
-	uv_tcp_keepalive(tcp, 1, 1);
-	if (uv_fileno((uv_handle_t *) tcp, &fd) != 0)
-		return;
-	for (size_t i = 0; i < sizeof options / sizeof *options; i++)
-		setsockopt(fd, IPPROTO_TCP, options[i].option, &options[i].value, sizeof options[i].value);
+	pass_on(&connection->postgres, uv_buf_init(connection->request.bytes, (unsigned int) connection->request.size));
 }
 
 static void
@@ -287,9 +271,10 @@ connect_to(Connection *connection, Server *server)
 	uv_tcp_init_ex(uv_default_loop(), tcp, address->sa_family);
 	tcp->data = &connection->postgres;
 	connection->postgres_there = true;
-	notice_silence(tcp);
+	uv_tcp_nodelay(tcp, 1);
+	enable_keepalive(tcp);
 	if (uv_tcp_connect(&connection->connect, tcp, address, connected) != 0)
-		wait_again(connection);
+		server_failed(connection);
 }
 
 void
@@ -316,7 +301,7 @@ look_again(uv_timer_t *timer)
 	for (Connection *connection = connections; connection != NULL; connection = connection->next)
 	{
 		if (connection->state == CONNECTS && uv_now(timer->loop) - connection->since > CONNECT_MS)
-			wait_again(connection);
+			server_failed(connection);
 		if (connection->state == CONNECTS || connection->state == WAITS)
 			all_open = false;
 	}
@@ -324,6 +309,39 @@ look_again(uv_timer_t *timer)
 		uv_timer_stop(timer);
 	else
 		serve_waiting();
+}
+
+static void
+route(Connection *connection)
+{
+	uv_read_stop(&connection->bouncer.u.stream);
+	retry_soon();
+	if (!startup_is_cancel(&connection->request))
+	{
+		connection->state = WAITS;
+		serve_waiting();
+		return;
+	}
+	for (Connection *session = connections; session != NULL; session = session->next)
+	{
+		if (startup_cancels(&connection->request, &session->reply))
+		{
+			connect_to(connection, session->server);
+			return;
+		}
+	}
+	close_connection(connection);
+}
+
+static void
+check_liveness(uv_timer_t *unused)
+{
+	(void) unused;
+	for (Connection *connection = connections; connection != NULL; connection = connection->next)
+	{
+		if (connection->state == OPEN && is_unreachable(&connection->postgres.u.tcp))
+			server_failed(connection);
+	}
 }
 
 void
@@ -348,8 +366,7 @@ connection_comes(uv_stream_t *listener, int status)
 		close_connection(connection);
 		return;
 	}
-	serve_waiting();
-	retry_soon();
+	listen_to(&connection->bouncer);
 }
 
 void
@@ -357,11 +374,7 @@ cut_connections(const Server *server)
 {
 	for (Connection *connection = connections; connection != NULL; connection = connection->next)
 	{
-		if (connection->server != server)
-			continue;
-		if (connection->state == CONNECTS || (connection->state == OPEN && !connection->answered))
-			wait_again(connection);
-		else if (connection->state == OPEN)
-			close_connection(connection);
+		if (connection->server == server && (connection->state == CONNECTS || connection->state == OPEN))
+			server_failed(connection);
 	}
 }

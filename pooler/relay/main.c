@@ -8,6 +8,7 @@
  *	 lead [<server>...]		new connections go to these in turns; to none: they wait
  *	 cut <server>...		connections to these end
  */
+#include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -94,6 +95,8 @@ main(int argc, char **argv)
 
 	if (argc != 3 || atoi(argv[2]) <= 0)
 		fail("use", "pgraft-relay <socket> <port>");
+	/* A write to a closed socket must fail that connection, not the whole pooler. */
+	signal(SIGPIPE, SIG_IGN);
 	servers_begin(atoi(argv[2]));
 	connections_begin();
 	unlink(argv[1]);

@@ -8,6 +8,7 @@
 #ifndef PGRAFT_RELAY_H
 #define PGRAFT_RELAY_H
 
+#include <stdbool.h>
 #include <sys/socket.h>
 
 #include <uv.h>
@@ -32,6 +33,33 @@ extern const struct sockaddr *server_address(const Server *server);
 
 /* It could not be reached: started again, a container may have another address. */
 extern void server_moved(Server *server);
+
+/* --- startup.c: the first messages of a connection --- */
+
+/* The first bytes that one side has sent. */
+typedef struct Startup
+{
+	size_t size;
+	char bytes[4096];
+} Startup;
+
+/* Keeps as much as fits.  Returns whether everything did. */
+extern bool startup_append(Startup *startup, const char *bytes, size_t size);
+
+/* For PgBouncer's side: has its first message arrived, and is that a CancelRequest? */
+extern bool startup_is_complete(const Startup *request);
+extern bool startup_is_cancel(const Startup *request);
+
+/* Is this CancelRequest meant for the session to which a server sent this reply? */
+extern bool startup_cancels(const Startup *request, const Startup *reply);
+
+/* --- liveness.c: servers that are cut off from the network --- */
+
+/* Makes an idle connection fail when the server stops acknowledging. */
+extern void enable_keepalive(uv_tcp_t *tcp);
+
+/* The same check for a connection with unacknowledged data, which keepalive does not cover. */
+extern bool is_unreachable(const uv_tcp_t *tcp);
 
 /* --- connections.c: each between PgBouncer and a server --- */
 
