@@ -319,7 +319,9 @@ function describe(issue: z.core.$ZodIssue, given: ReadonlyMap<string, Given>): s
   const [key, ...rest] = issue.path.map(String);
   const entry = given.get(key ?? '');
   const inner =
-    rest.length === 0 ? entry?.written : (entry?.value as Record<string, unknown> | undefined)?.[rest.join('.')];
+    rest.length === 0
+      ? entry?.written
+      : rest.reduce((value, name) => (value as Record<string, unknown> | undefined)?.[name], entry?.value);
   return mistake([key, ...rest.map((name) => JSON.stringify(name))].join(' '), inner, entry?.source, issue.message);
 }
 

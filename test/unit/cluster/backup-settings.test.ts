@@ -48,7 +48,10 @@ describe('the setting backup', () => {
     [{ days: 0 }, 'choose the retention in days, a whole number from 1 to 3650'],
     [{ waiting: 9000 }, 'choose the MiB of WAL that may wait for the store, a whole number from 64 to 3072'],
     [{ s3: { endpoint: 'a.b' } }, 'write the name of the bucket'],
-    [{ s3: { bucket: 'b', endpoint: 'http://a.b' } }, 'not the host of an https store'],
+    [
+      { s3: { bucket: 'b', endpoint: 'http://a.b' } },
+      '= "http://a.b" (context of cdktf.json): not the host of an https store',
+    ],
     [{ s3: 'bucket' }, 'not an object; write {"bucket": "…", "endpoint": "…"}'],
     [{ when: '02:00' }, 'when'],
     ['daily', 'not an object; write {"schedule": "02:00"}, or true'],
