@@ -1,8 +1,9 @@
 /*
  * connections.c
- *	  See relay.h.  What one end says is passed on to the other; while that takes no more, nothing is read.
+ *	  See relay.h.  Bytes are copied both ways.  Reading from one end pauses while the other cannot take more.
  */
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "relay.h"
@@ -14,11 +15,11 @@
 
 typedef enum State
 {
-	STARTING, /* reads PgBouncer's first message, which decides where the connection goes */
-	WAITS,	  /* for a server */
-	CONNECTS, /* to one, or leaves it to wait again */
+	STARTING,	/* reads PgBouncer's first message, which decides where the connection goes */
+	WAITING,	/* for a server */
+	CONNECTING, /* to a server, or disconnecting from it to wait again */
 	OPEN,
-	CLOSES
+	CLOSING
 } State;
 
 struct Connection;
@@ -34,22 +35,22 @@ typedef struct End
 	} u;
 	struct Connection *connection;
 	struct End *other;
-	char buffer[BUFFER_SIZE]; /* what it has said, until the other end has it */
-	uv_write_t write;		  /* to it */
+	char buffer[BUFFER_SIZE]; /* read from this end, not yet written to the other */
+	uv_write_t write;		  /* to this end */
 	bool writing;
-	bool ended; /* it says no more */
+	bool ended; /* end of file was read */
 } End;
 
 typedef struct Connection
 {
 	struct Connection *next;
 	State state;
-	uint64_t since; /* it connects */
+	uint64_t since; /* start of the connection attempt */
 	Server *server;
 	End bouncer;
 	End postgres;
-	bool postgres_there; /* its handle is */
-	int closing;		 /* handles that are */
+	bool has_postgres; /* its handle is initialized */
+	int closing;	   /* handles still to be closed */
 	uv_connect_t connect;
 
 	Startup request; /* sent again to another server if this one fails before it replies */
@@ -57,13 +58,14 @@ typedef struct Connection
 } Connection;
 
 static Connection *connections;
+static unsigned long awaited_drain; /* 0: none */
 static uv_timer_t retry;
 static uv_timer_t liveness;
 
-static void look_again(uv_timer_t *timer);
+static void retry_waiting(uv_timer_t *timer);
 static void check_liveness(uv_timer_t *timer);
 static void route(Connection *connection);
-static void said(uv_stream_t *stream, ssize_t size, const uv_buf_t *text);
+static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *text);
 
 void
 connections_begin(void)
@@ -77,10 +79,32 @@ static void
 retry_soon(void)
 {
 	if (!uv_is_active((uv_handle_t *) &retry))
-		uv_timer_start(&retry, look_again, RETRY_MS, RETRY_MS);
+		uv_timer_start(&retry, retry_waiting, RETRY_MS, RETRY_MS);
 }
 
-/* --- their end --- */
+/* --- closing --- */
+
+static void
+check_drained(void)
+{
+	if (awaited_drain == 0)
+		return;
+	for (Connection *connection = connections; connection != NULL; connection = connection->next)
+	{
+		if (connection->has_postgres && !is_target(connection->server))
+			return;
+	}
+	printf("drained %lu\n", awaited_drain);
+	fflush(stdout);
+	awaited_drain = 0;
+}
+
+void
+report_when_drained(unsigned long number)
+{
+	awaited_drain = number;
+	check_drained();
+}
 
 static void
 forget(Connection *connection)
@@ -91,6 +115,7 @@ forget(Connection *connection)
 		place = &(*place)->next;
 	*place = connection->next;
 	free(connection);
+	check_drained();
 }
 
 static void
@@ -105,30 +130,31 @@ end_closed(uv_handle_t *handle)
 static void
 close_connection(Connection *connection)
 {
-	if (connection->state == CLOSES)
+	if (connection->state == CLOSING)
 		return;
-	connection->state = CLOSES;
-	connection->closing = connection->postgres_there ? 2 : 1;
+	connection->state = CLOSING;
+	connection->closing = connection->has_postgres ? 2 : 1;
 	uv_close(&connection->bouncer.u.handle, end_closed);
-	if (connection->postgres_there && !uv_is_closing(&connection->postgres.u.handle))
+	if (connection->has_postgres && !uv_is_closing(&connection->postgres.u.handle))
 		uv_close(&connection->postgres.u.handle, end_closed);
 }
 
-/* --- to another server --- */
+/* --- losing a server --- */
 
 static void
 server_left(uv_handle_t *handle)
 {
 	Connection *connection = ((End *) handle->data)->connection;
 
-	connection->postgres_there = false;
-	if (connection->state == CLOSES)
+	connection->has_postgres = false;
+	if (connection->state == CLOSING)
 	{
 		end_closed(handle);
 		return;
 	}
-	connection->state = WAITS;
+	connection->state = WAITING;
 	retry_soon();
+	check_drained();
 }
 
 /* A login without a reply waits for the next server.  A session, or a request to cancel one, ends with its server. */
@@ -142,12 +168,12 @@ server_failed(Connection *connection)
 	}
 	if (uv_is_closing(&connection->postgres.u.handle))
 		return;
-	connection->state = CONNECTS;
+	connection->state = CONNECTING;
 	uv_read_stop(&connection->bouncer.u.stream);
 	uv_close(&connection->postgres.u.handle, server_left);
 }
 
-/* --- what they say --- */
+/* --- copying --- */
 
 static void
 provide_buffer(uv_handle_t *handle, size_t unused, uv_buf_t *buffer)
@@ -159,9 +185,9 @@ provide_buffer(uv_handle_t *handle, size_t unused, uv_buf_t *buffer)
 }
 
 static void
-listen_to(End *end)
+start_reading(End *end)
 {
-	uv_read_start(&end->u.stream, provide_buffer, said);
+	uv_read_start(&end->u.stream, provide_buffer, on_read);
 }
 
 static void
@@ -175,11 +201,11 @@ written(uv_write_t *write, int status)
 	if (status != 0 || to->other->ended)
 		close_connection(to->connection);
 	else
-		listen_to(to->other);
+		start_reading(to->other);
 }
 
 static void
-pass_on(End *to, uv_buf_t text)
+forward(End *to, uv_buf_t text)
 {
 	int done = uv_try_write(&to->u.stream, &text, 1);
 
@@ -209,7 +235,7 @@ read_request(Connection *connection, const char *text, ssize_t size)
 }
 
 static void
-said(uv_stream_t *stream, ssize_t size, const uv_buf_t *text)
+on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *text)
 {
 	End *end = stream->data;
 	Connection *connection = end->connection;
@@ -221,14 +247,15 @@ said(uv_stream_t *stream, ssize_t size, const uv_buf_t *text)
 	}
 	if (size == 0 || connection->state != OPEN)
 		return;
-	if (size > 0)
+	if (end == &connection->postgres && connection->reply.size == 0 &&
+		(size < 0 || startup_is_unavailable(text->base, (size_t) size)))
+		server_failed(connection);
+	else if (size > 0)
 	{
 		if (end == &connection->postgres)
 			startup_append(&connection->reply, text->base, (size_t) size);
-		pass_on(end->other, uv_buf_init(text->base, (unsigned int) size));
+		forward(end->other, uv_buf_init(text->base, (unsigned int) size));
 	}
-	else if (end == &connection->postgres && connection->reply.size == 0)
-		server_failed(connection);
 	else
 	{
 		end->ended = true;
@@ -237,25 +264,25 @@ said(uv_stream_t *stream, ssize_t size, const uv_buf_t *text)
 	}
 }
 
-/* --- to a server --- */
+/* --- connecting --- */
 
 static void
 connected(uv_connect_t *connect, int status)
 {
 	Connection *connection = connect->data;
 
-	if (connection->state != CONNECTS || uv_is_closing(&connection->postgres.u.handle))
+	if (connection->state != CONNECTING || uv_is_closing(&connection->postgres.u.handle))
 		return;
 	if (status != 0)
 	{
-		server_moved(connection->server);
+		forget_address(connection->server);
 		server_failed(connection);
 		return;
 	}
 	connection->state = OPEN;
-	listen_to(&connection->postgres);
-	listen_to(&connection->bouncer);
-	pass_on(&connection->postgres, uv_buf_init(connection->request.bytes, (unsigned int) connection->request.size));
+	start_reading(&connection->postgres);
+	start_reading(&connection->bouncer);
+	forward(&connection->postgres, uv_buf_init(connection->request.bytes, (unsigned int) connection->request.size));
 }
 
 static void
@@ -264,13 +291,13 @@ connect_to(Connection *connection, Server *server)
 	const struct sockaddr *address = server_address(server);
 	uv_tcp_t *tcp = &connection->postgres.u.tcp;
 
-	connection->state = CONNECTS;
+	connection->state = CONNECTING;
 	connection->since = uv_now(uv_default_loop());
 	connection->server = server;
 	connection->connect.data = connection;
 	uv_tcp_init_ex(uv_default_loop(), tcp, address->sa_family);
 	tcp->data = &connection->postgres;
-	connection->postgres_there = true;
+	connection->has_postgres = true;
 	uv_tcp_nodelay(tcp, 1);
 	enable_keepalive(tcp);
 	if (uv_tcp_connect(&connection->connect, tcp, address, connected) != 0)
@@ -284,7 +311,7 @@ serve_waiting(void)
 	{
 		Server *server;
 
-		if (connection->state != WAITS)
+		if (connection->state != WAITING)
 			continue;
 		server = next_server();
 		if (server == NULL)
@@ -294,15 +321,15 @@ serve_waiting(void)
 }
 
 static void
-look_again(uv_timer_t *timer)
+retry_waiting(uv_timer_t *timer)
 {
 	bool all_open = true;
 
 	for (Connection *connection = connections; connection != NULL; connection = connection->next)
 	{
-		if (connection->state == CONNECTS && uv_now(timer->loop) - connection->since > CONNECT_MS)
+		if (connection->state == CONNECTING && uv_now(timer->loop) - connection->since > CONNECT_MS)
 			server_failed(connection);
-		if (connection->state == CONNECTS || connection->state == WAITS)
+		if (connection->state == CONNECTING || connection->state == WAITING)
 			all_open = false;
 	}
 	if (all_open)
@@ -318,7 +345,7 @@ route(Connection *connection)
 	retry_soon();
 	if (!startup_is_cancel(&connection->request))
 	{
-		connection->state = WAITS;
+		connection->state = WAITING;
 		serve_waiting();
 		return;
 	}
@@ -345,7 +372,7 @@ check_liveness(uv_timer_t *unused)
 }
 
 void
-connection_comes(uv_stream_t *listener, int status)
+accept_connection(uv_stream_t *listener, int status)
 {
 	Connection *connection;
 
@@ -366,7 +393,7 @@ connection_comes(uv_stream_t *listener, int status)
 		close_connection(connection);
 		return;
 	}
-	listen_to(&connection->bouncer);
+	start_reading(&connection->bouncer);
 }
 
 void
@@ -374,7 +401,7 @@ cut_connections(const Server *server)
 {
 	for (Connection *connection = connections; connection != NULL; connection = connection->next)
 	{
-		if (connection->server == server && (connection->state == CONNECTS || connection->state == OPEN))
+		if (connection->server == server && (connection->state == CONNECTING || connection->state == OPEN))
 			server_failed(connection);
 	}
 }

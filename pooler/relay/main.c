@@ -4,9 +4,11 @@
  *
  * usage: pgraft-relay <Unix socket to listen on> <port of the servers>
  *
- * Orders are lines of standard input; at its end the program ends.
- *	 lead [<server>...]		new connections go to these in turns; to none: they wait
- *	 cut <server>...		connections to these end
+ * Reads commands from standard input, one a line, and exits at its end.
+ *	 lead [<server>...]		new connections go to these, round robin; without a server they wait
+ *	 cut <server>...		close the connections to these
+ *
+ * After the n-th "lead" it prints "drained <n>" as soon as no connection to another server is left.
  */
 #include <signal.h>
 #include <stdbool.h>
@@ -25,29 +27,32 @@ fail(const char *what, const char *why)
 }
 
 static void
-obey(char *line)
+execute(char *line)
 {
+	static unsigned long routes;
 	char *rest = NULL;
 	const char *word = strtok_r(line, " ", &rest);
 	bool leads = word != NULL && strcmp(word, "lead") == 0;
 
 	if (!leads && (word == NULL || strcmp(word, "cut") != 0))
-		fail("unknown order", word == NULL ? "" : word);
+		fail("unknown command", word == NULL ? "" : word);
 	if (leads)
-		servers_lead_nowhere();
+		clear_targets();
 	while ((word = strtok_r(NULL, " ", &rest)) != NULL)
 	{
 		Server *server = server_named(word);
 
 		if (leads)
-			server_leads(server);
+			add_target(server);
 		else
 			cut_connections(server);
 	}
+	if (leads)
+		report_when_drained(++routes);
 }
 
 static void
-order_came(uv_stream_t *unused, ssize_t size, const uv_buf_t *text)
+read_commands(uv_stream_t *unused, ssize_t size, const uv_buf_t *text)
 {
 	static char line[4096];
 	static size_t length;
@@ -60,13 +65,13 @@ order_came(uv_stream_t *unused, ssize_t size, const uv_buf_t *text)
 		if (text->base[i] != '\n')
 		{
 			if (length == sizeof line - 1)
-				fail("read an order", "it is too long");
+				fail("read a command", "it is too long");
 			line[length++] = text->base[i];
 			continue;
 		}
 		line[length] = '\0';
 		length = 0;
-		obey(line);
+		execute(line);
 	}
 }
 
@@ -90,7 +95,7 @@ expect_done(int status, const char *what)
 int
 main(int argc, char **argv)
 {
-	uv_pipe_t orders;
+	uv_pipe_t commands;
 	uv_pipe_t listener;
 
 	if (argc != 3 || atoi(argv[2]) <= 0)
@@ -102,9 +107,9 @@ main(int argc, char **argv)
 	unlink(argv[1]);
 	expect_done(uv_pipe_init(uv_default_loop(), &listener, 0), "make a socket");
 	expect_done(uv_pipe_bind(&listener, argv[1]), argv[1]);
-	expect_done(uv_listen((uv_stream_t *) &listener, 128, connection_comes), argv[1]);
-	expect_done(uv_pipe_init(uv_default_loop(), &orders, 0), "read orders");
-	expect_done(uv_pipe_open(&orders, STDIN_FILENO), "read orders");
-	expect_done(uv_read_start((uv_stream_t *) &orders, provide_text, order_came), "read orders");
+	expect_done(uv_listen((uv_stream_t *) &listener, 128, accept_connection), argv[1]);
+	expect_done(uv_pipe_init(uv_default_loop(), &commands, 0), "read commands");
+	expect_done(uv_pipe_open(&commands, STDIN_FILENO), "read commands");
+	expect_done(uv_read_start((uv_stream_t *) &commands, provide_text, read_commands), "read commands");
 	return uv_run(uv_default_loop(), UV_RUN_DEFAULT);
 }

@@ -1,7 +1,7 @@
 /*
  * relay.h
- *	  Leads PgBouncer's connections to the servers.  A connection waits until there is a server for it: PgBouncer turns its clients away for as
- *	  long as its own connections fail, and so none ever does.
+ *	  Routes PgBouncer's connections to the servers.  A new connection waits until there is a server for it, because
+ *	  PgBouncer rejects clients after one of its own logins has failed.
  *
  * One thread, libuv's default loop.
  */
@@ -17,22 +17,23 @@ typedef struct Server Server;
 
 /* --- servers.c: which servers there are, and where --- */
 
-/* Their port, the same for all. */
+/* All servers listen on this port. */
 extern void servers_begin(int port);
 
-/* The server of that name, a new one too; it stays for ever. */
+/* Finds or adds a server.  Servers are never freed. */
 extern Server *server_named(const char *name);
 
-/* From now on new connections go to no server; to this one, too. */
-extern void servers_lead_nowhere(void);
-extern void server_leads(Server *server);
+/* The targets are the servers that get new connections. */
+extern void clear_targets(void);
+extern void add_target(Server *server);
+extern bool is_target(const Server *server);
 
-/* The next one for a new connection, in turns; NULL while there is none whose address is known. */
+/* The next target, round robin; NULL while none has a known address. */
 extern Server *next_server(void);
 extern const struct sockaddr *server_address(const Server *server);
 
-/* It could not be reached: started again, a container may have another address. */
-extern void server_moved(Server *server);
+/* Resolves the name again before the next connection: a restarted container may have another address. */
+extern void forget_address(Server *server);
 
 /* --- startup.c: the first messages of a connection --- */
 
@@ -53,6 +54,9 @@ extern bool startup_is_cancel(const Startup *request);
 /* Is this CancelRequest meant for the session to which a server sent this reply? */
 extern bool startup_cancels(const Startup *request, const Startup *reply);
 
+/* Has the server refused the login only because it is starting or stopping? */
+extern bool startup_is_unavailable(const char *reply, size_t size);
+
 /* --- liveness.c: servers that are cut off from the network --- */
 
 /* Makes an idle connection fail when the server stops acknowledging. */
@@ -64,17 +68,20 @@ extern bool is_unreachable(const uv_tcp_t *tcp);
 /* --- connections.c: each between PgBouncer and a server --- */
 
 extern void connections_begin(void);
-extern void connection_comes(uv_stream_t *listener, int status);
+extern void accept_connection(uv_stream_t *listener, int status);
 
-/* There may be a server for those that wait. */
+/* Connects the waiting connections, if there is a target. */
 extern void serve_waiting(void);
 
-/* Those to this server end. */
+/* Closes the sessions on this server. */
 extern void cut_connections(const Server *server);
+
+/* Prints "drained <number>" once all remaining connections are to targets.  Replaces an earlier request. */
+extern void report_when_drained(unsigned long number);
 
 /* --- main.c --- */
 
-/* Says why, and ends the program. */
+/* Prints the reason and exits. */
 extern void fail(const char *what, const char *why) __attribute__((noreturn));
 
 #endif

@@ -8,21 +8,21 @@
 
 #include "relay.h"
 
-#define MOST_SERVERS 16
-#define NAME_SIZE	 256
+#define MAX_SERVERS 16
+#define NAME_SIZE	256
 
 struct Server
 {
-	char name[NAME_SIZE]; /* "": a free place */
-	bool leads;			  /* new connections go there */
-	bool known;			  /* address is there */
-	bool asked;			  /* for its address */
+	char name[NAME_SIZE]; /* "": an unused slot */
+	bool target;		  /* new connections go there */
+	bool known;			  /* address is valid */
+	bool resolving;		  /* lookup is in use */
 	struct sockaddr_storage address;
 	uv_getaddrinfo_t lookup;
 };
 
-static Server servers[MOST_SERVERS];
-static int turn;
+static Server servers[MAX_SERVERS];
+static int last_used;
 static char service[8];
 
 void
@@ -36,7 +36,7 @@ server_named(const char *name)
 {
 	Server *place = NULL;
 
-	for (Server *server = servers; server < servers + MOST_SERVERS; server++)
+	for (Server *server = servers; server < servers + MAX_SERVERS; server++)
 	{
 		if (strcmp(server->name, name) == 0)
 			return server;
@@ -50,11 +50,11 @@ server_named(const char *name)
 }
 
 static void
-found(uv_getaddrinfo_t *lookup, int status, struct addrinfo *first)
+resolved(uv_getaddrinfo_t *lookup, int status, struct addrinfo *first)
 {
 	Server *server = lookup->data;
 
-	server->asked = false;
+	server->resolving = false;
 	if (status != 0)
 		return;
 	memcpy(&server->address, first->ai_addr, first->ai_addrlen);
@@ -64,46 +64,53 @@ found(uv_getaddrinfo_t *lookup, int status, struct addrinfo *first)
 }
 
 static void
-look_up(Server *server)
+resolve(Server *server)
 {
 	static const struct addrinfo stream = {.ai_socktype = SOCK_STREAM};
 
-	if (server->asked)
+	if (server->resolving)
 		return;
 	server->lookup.data = server;
-	server->asked = uv_getaddrinfo(uv_default_loop(), &server->lookup, found, server->name, service, &stream) == 0;
+	server->resolving =
+		uv_getaddrinfo(uv_default_loop(), &server->lookup, resolved, server->name, service, &stream) == 0;
 }
 
 void
-servers_lead_nowhere(void)
+clear_targets(void)
 {
-	for (Server *server = servers; server < servers + MOST_SERVERS; server++)
-		server->leads = false;
+	for (Server *server = servers; server < servers + MAX_SERVERS; server++)
+		server->target = false;
 }
 
 void
-server_leads(Server *server)
+add_target(Server *server)
 {
-	server->leads = true;
-	server_moved(server);
-	look_up(server);
+	server->target = true;
+	forget_address(server);
+	resolve(server);
+}
+
+bool
+is_target(const Server *server)
+{
+	return server->target;
 }
 
 Server *
 next_server(void)
 {
-	for (int i = 1; i <= MOST_SERVERS; i++)
+	for (int i = 1; i <= MAX_SERVERS; i++)
 	{
-		Server *server = &servers[(turn + i) % MOST_SERVERS];
+		Server *server = &servers[(last_used + i) % MAX_SERVERS];
 
-		if (!server->leads)
+		if (!server->target)
 			continue;
 		if (server->known)
 		{
-			turn = (turn + i) % MOST_SERVERS;
+			last_used = (last_used + i) % MAX_SERVERS;
 			return server;
 		}
-		look_up(server);
+		resolve(server);
 	}
 	return NULL;
 }
@@ -115,7 +122,7 @@ server_address(const Server *server)
 }
 
 void
-server_moved(Server *server)
+forget_address(Server *server)
 {
 	server->known = false;
 }

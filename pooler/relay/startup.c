@@ -5,6 +5,7 @@
  * A CancelRequest comes on a connection of its own, gets no reply, and works only on the server that runs the session.
  * It names the session by the key that this server sent in BackendKeyData during the login.
  */
+#define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <string.h>
 
@@ -47,6 +48,14 @@ bool
 startup_is_cancel(const Startup *request)
 {
 	return request->size == REQUEST_HEADER + KEY_SIZE && number_at(request, 4) == CANCEL_CODE;
+}
+
+bool
+startup_is_unavailable(const char *reply, size_t size)
+{
+	static const char cannot_connect_now[] = "\0C57P03";
+
+	return reply[0] == 'E' && memmem(reply, size, cannot_connect_now, sizeof cannot_connect_now) != NULL;
 }
 
 bool

@@ -1,80 +1,64 @@
-/**
- * Planned changes that clients of the poolers do not notice: they wait with their next transaction while another server takes over. A transaction that
- * goes on for long is waited for, and nobody else waits meanwhile.
- */
+/** Hides planned changes from the clients of the poolers: their next transaction waits, or goes to another server. */
 import type { Report } from '../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../lib/wait.js';
-import type { Pooler } from '../status/docker.js';
+import type { ClusterObjects, Pooler } from '../status/docker.js';
 import type { Live } from '../status/open.js';
 import type { NodeView } from '../status/view.js';
 
-const deadlines = {
-  tell: 10_000,
-  look: 900,
-  /** Until the transactions that are open have ended. */
-  calm: 30_000,
-  /** For which clients wait before the others are let on. */
-  held: 2_000,
-};
-/** Seconds after which a pooler lets its clients on by itself, should nobody be left to do it. */
-const longest = 15;
-/** Seconds for which nobody is sent to a server that goes. */
-const spared = 120;
-/** Seconds that a transaction may be old for others to wait for it. */
-const short = 1;
+/** Milliseconds. */
+const deadlines = { command: 10_000, query: 900, openTransactions: 30_000 };
+/** A pooler releases its clients by itself after this, in case this process dies. */
+const holdSeconds = 15;
+/** How long a standby that is about to stop gets no new transactions. */
+const spareSeconds = 120;
+/** Clients are not held while an older transaction is open: it may go on for long. */
+const shortTransactionSeconds = 1;
 
 /**
- * Change the primary by `change`, while clients of the poolers wait.
+ * Runs `change` with no transaction of the pooler open. The pooler resumes as soon as another server is the primary.
  *
- * @throws UserError when a transaction does not end: `change` has not begun then
+ * @throws UserError when a transaction does not end; `change` has not run then
  */
 export async function withClientsHeld<T>(
   live: Live,
-  { primary, report }: { readonly primary: NodeView; readonly report: Report },
+  {
+    primary,
+    objects,
+    report,
+  }: { readonly primary: NodeView; readonly objects: ClusterObjects; readonly report: Report },
   change: () => Promise<T>,
 ): Promise<T> {
-  const pooler = await poolerOf(live, 'primary');
+  const pooler = poolerOf(objects, 'primary');
   if (pooler === undefined) return change();
   const { clock } = live;
   const hold = async (): Promise<ProbeResult<true>> => {
-    const long = await sessions(live, { node: primary, pooler, age: short });
+    const long = await sessions(live, { node: primary, pooler, age: shortTransactionSeconds });
     if (long.length > 0) return notYet(long.join('; '));
-    const wasBusy = (await sessions(live, { node: primary, pooler, age: 0 })).length > 0;
-    const told = tell(live, pooler, ['hold', String(longest)]);
-    // docker exec takes its time to end, and they wait already; one that does not answer has no clients
-    if (!wasBusy) await told;
-    const until = clock.now() + deadlines.held;
-    for (;;) {
-      const open = await sessions(live, { node: primary, pooler, age: 0 });
-      if (open.length === 0) return found(true);
-      if (clock.now() >= until) break;
-      await clock.sleep(10);
-    }
-    await told;
-    await tell(live, pooler, ['release']);
-    return notYet('a transaction has begun that takes longer');
+    // a pooler that does not answer serves no clients, and must not block the change
+    const result = await command(live, pooler, ['hold', String(holdSeconds)]);
+    return result === 'busy' ? notYet('a transaction has begun that takes longer') : found(true);
   };
   try {
     await report.step('transactions through the pooler end', async (progress) =>
       waitUntil('them to end', hold, {
         clock,
         progress,
-        deadline: deadlines.calm,
+        deadline: deadlines.openTransactions,
         fix: 'end it, then run this again; nothing was changed',
       }),
     );
     return await change();
   } finally {
-    // it does that by itself where it cannot be told
-    await tell(live, pooler, ['release']);
+    await command(live, pooler, ['release']);
   }
 }
 
-/** Nobody new is sent to the server `node`, and who reads there comes to an end, or is cut off after half a minute. */
+/** Sends no new reads to `node`, and waits up to half a minute for those that it has. */
 export async function spareStandby(live: Live, node: Pick<NodeView, 'container' | 'endpoint'>): Promise<void> {
-  const pooler = await poolerOf(live, 'standby');
-  if (pooler === undefined || !(await tell(live, pooler, ['spare', node.container, String(spared)]))) return;
-  const until = live.clock.now() + deadlines.calm;
+  const pooler = poolerOf(await live.docker.objects(live.prefix), 'standby');
+  if (pooler === undefined) return;
+  if ((await command(live, pooler, ['spare', node.container, String(spareSeconds)])) === undefined) return;
+  const until = live.clock.now() + deadlines.openTransactions;
   while (live.clock.now() < until) {
     const open = await sessions(live, { node, pooler, age: 0 }).catch(() => []);
     if (open.length === 0) return;
@@ -82,31 +66,29 @@ export async function spareStandby(live: Live, node: Pick<NodeView, 'container' 
   }
 }
 
-async function poolerOf({ docker, prefix }: Live, leads: Pooler['leads']): Promise<Pooler | undefined> {
-  const { poolers = [] } = await docker.objects(prefix);
+function poolerOf({ poolers = [] }: ClusterObjects, leads: Pooler['leads']): Pooler | undefined {
   return poolers.find((pooler) => pooler.leads === leads && pooler.status === 'running');
 }
 
-/** @returns whether it has heard that */
-async function tell({ docker }: Live, { container }: Pooler, words: readonly string[]): Promise<boolean> {
-  const told = docker.exec(container, ['pgraft-pooler', ...words], { deadline: deadlines.tell });
-  return told.then(
-    ({ ok }) => ok,
-    () => false,
+/** @returns the command's output; undefined if it failed */
+async function command({ docker }: Live, { container }: Pooler, args: readonly string[]): Promise<string | undefined> {
+  return docker.exec(container, ['pgraft-pooler', ...args], { deadline: deadlines.command }).then(
+    ({ ok, stdout }) => (ok ? stdout.trim() : undefined),
+    () => undefined,
   );
 }
 
-interface Whose {
+interface SessionFilter {
   readonly node: Pick<NodeView, 'endpoint'>;
   readonly pooler: Pooler;
-  /** Seconds that a transaction is old at least; 0: sessions without one, too. */
+  /** Minimum age of the transaction in seconds; 0 includes idle sessions. */
   readonly age: number;
 }
 
 /** Sessions of the pooler on a server, described for people. */
-async function sessions({ sql }: Live, { node, pooler, age }: Whose): Promise<string[]> {
+async function sessions({ sql }: Live, { node, pooler, age }: SessionFilter): Promise<string[]> {
   if (sql === undefined || node.endpoint === undefined || pooler.address === undefined) return [];
-  const rows = await sql.query(node.endpoint, query, { values: [pooler.address, age], deadline: deadlines.look });
+  const rows = await sql.query(node.endpoint, query, { values: [pooler.address, age], deadline: deadlines.query });
   return rows.map(({ who }) => String(who));
 }
 

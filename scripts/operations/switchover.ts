@@ -4,6 +4,7 @@ import { InterruptedError, messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { isAborted, noCancellation, orInterrupted, stoppableClock, unlessAborted } from '../lib/cancellation.js';
 import { found, notYet, waitUntil } from '../lib/wait.js';
+import type { ClusterObjects } from '../status/docker.js';
 import { problemOf } from '../status/health.js';
 import type { Live } from '../status/open.js';
 import { notYetIn } from '../status/outlook.js';
@@ -91,22 +92,21 @@ class Run {
 
   async perform(plan: SwitchoverPlan): Promise<Switched> {
     const { from } = plan;
-    const { clock } = this.live;
+    const { clock, docker, prefix } = this.live;
     this.end.throwIfAborted();
-    let begun = clock.now();
-    const since = () => clock.now() - begun;
-    const { to, answered, writable } = await withClientsHeld(
-      this.live,
-      { primary: from, report: this.report },
-      async () => {
-        begun = clock.now();
-        return { ...(await this.#handOver(plan, since)), writable: since() };
-      },
-    );
-    const copied = await this.report.step(`4. ${from.container} streams from ${to.container}`, async (progress) =>
-      this.#streaming(from, progress),
-    );
-    return { from, to, answered, writable, streaming: since(), copied };
+    // Read beforehand: a docker command after the promotion would take the CPU from the clients that reconnect.
+    const objects = await docker.objects(prefix);
+    return withClientsHeld(this.#stoppable, { primary: from, objects, report: this.report }, async () => {
+      this.end.throwIfAborted();
+      const begun = clock.now();
+      const since = () => clock.now() - begun;
+      const { to, answered } = await this.#handOver(plan, since);
+      const writable = since();
+      const copied = await this.report.step(`4. ${from.container} streams from ${to.container}`, async (progress) =>
+        this.#streaming(from, objects, progress),
+      );
+      return { from, to, answered, writable, streaming: since(), copied };
+    });
   }
 
   /** Of two servers the old primary has to be back before the other one can be promoted, and may be elected again then. */
@@ -203,9 +203,9 @@ class Run {
   }
 
   /** @returns whether its data had to be copied */
-  async #streaming(from: NodeView, progress: (line: string) => void): Promise<boolean> {
+  async #streaming(from: NodeView, objects: ClusterObjects, progress: (line: string) => void): Promise<boolean> {
     const { clock } = this.#stoppable;
-    const look = openWatch(this.live, this.live.clock);
+    const look = openWatch(this.live, this.live.clock, objects);
     let copied = false;
     const probe = async () => {
       const view = await look();

@@ -117,12 +117,17 @@ const entryPointEvery = 750;
 /**
  * For frequent polling: runs SQL on every call, but caches the answers of Docker and the entry points.
  *
+ * @param known what Docker reported a moment ago; the first calls then start no process at all
  * @returns a function that reads the cluster and throws what readCluster throws
  */
-export function openWatch(sources: Sources, clock: Clock): () => Promise<ClusterView | undefined> {
+export function openWatch(
+  sources: Sources,
+  clock: Clock,
+  known?: ClusterObjects,
+): () => Promise<ClusterView | undefined> {
   const answers = new Map<number, NodeAnswer>();
-  let objects: { value: ClusterObjects; at: number } | undefined;
-  let askedAt = -Infinity;
+  let objects = known && { value: known, at: clock.now() };
+  let askedAt = objects?.at ?? -Infinity;
   return async () => {
     if (objects === undefined || clock.now() - objects.at >= dockerEvery) {
       objects = { value: await sources.docker.objects(sources.prefix), at: clock.now() };

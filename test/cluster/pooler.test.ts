@@ -4,7 +4,7 @@ import { ClusterProject } from '../support/cluster-project.js';
 import { Writers } from '../support/writers.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
-import { docker, dockerLines } from '../support/shell.js';
+import { docker, dockerLines, run } from '../support/shell.js';
 
 const clients = 20;
 
@@ -20,6 +20,13 @@ describe('a cluster with poolers', () => {
       await client.end();
     }
   };
+  /** Runs a shell command in a container on the cluster's network, with the pooler's URL as $1. */
+  const shell = async (command: string, ...options: string[]) =>
+    run(
+      'docker',
+      ['exec', project.container('primary'), 'bash', '-c', command, 'bash', await url('--container', ...options)],
+      { deadline: 60_000 },
+    );
 
   beforeAll(async () => {
     project = await ClusterProject.open({ nodes: 3 });
@@ -57,9 +64,58 @@ describe('a cluster with poolers', () => {
     await expect(ask(later.replace('own', 'former'), 'select 1')).rejects.toThrow(/authentication failed/);
   });
 
+  it.each([[[]], [['--read-only']]])('cancels a query on Ctrl-C, on the server that runs it: %j', async (options) => {
+    const query = `do \\$\\$ begin raise notice 'running'; perform pg_sleep(30); end \\$\\$`;
+    const cancel = `exec 3< <(exec psql "$1" -c "${query}" 2>&1); read -r <&3; kill -INT $!; cat <&3`;
+    // twice, because new connections alternate between the standbys
+    const { stdout } = await shell(`${cancel}; ${cancel}`, ...options);
+    expect(stdout.match(/canceling statement due to user request/g), stdout).toHaveLength(2);
+  });
+
+  it('keeps its other clients when one vanishes in the middle of a large result', async () => {
+    const bystander = new pg.Client({ connectionString: await url() }).on('error', () => undefined);
+    await bystander.connect();
+    await bystander.query('begin');
+    const copy = `copy (select repeat('x', 100), generate_series(1, 1e8)) to stdout`;
+    const { stdout } = await shell(`for i in {1..10}; do psql "$1" -c "${copy}" | head -c 1000000; done | wc -c`);
+    expect(stdout).toBe('10000000\n');
+    expect((await bystander.query('commit')).command).toBe('COMMIT');
+    await bystander.end();
+  });
+
+  it('keeps a COPY whose server reads nothing for five seconds', async () => {
+    const copy = `copy slow from stdin where case when n = 1 then pg_sleep(5) is not null else false end`;
+    await ask(await url(), 'create table slow (n int, filler text)');
+    const { output } = await shell(`seq -f $'%g\\t${'x'.repeat(500)}' 50000 | psql "$1" -c "${copy}"`);
+    expect(output).toBe('COPY 1\n');
+  });
+
+  it('rejects no client when the primary changes while a connection to it is logging in', async () => {
+    await project.sqlAtPrimary('create database slow_login owner app');
+    await project.sqlAtPrimary(
+      `create function wait() returns event_trigger language plpgsql as 'begin perform pg_sleep(0.5); end';
+       create event trigger wait on login execute function wait();
+       set role app;
+       create table written (client int, waited text default pg_sleep(0.02))`,
+      'slow_login',
+    );
+    const slow = (await url()).replace(/\/app\b(?!:)/, '/slow_login');
+    // the first ones keep the pool growing; the others arrive one by one after the switchover
+    const groups = [
+      new Writers(slow, clients),
+      ...[600, 900, 1_200, 1_500, 1_800].map((pause) => new Writers(slow, 2, pause)),
+    ];
+    const moved = await project.npm('switchover');
+    await Promise.all(groups.map(async (group) => group.end()));
+    expect(moved.status, moved.output).toBe(0);
+    expect(groups.flatMap(({ errors }) => errors)).toEqual([]);
+    await project.sqlAtPrimary('drop database slow_login with (force)');
+  });
+
   it('changes its primary, and replaces all servers, without an error for any client', async () => {
     await ask(await url(), 'create table written (id bigserial primary key, client int)');
     const writers = new Writers(await url(), clients);
+    const readers = new Writers(await url('--read-only'), 4, 20, 'select $1::int');
     for (let change = 0; change < 3; change += 1) {
       const moved = await project.npm('switchover');
       expect(moved.status, moved.output).toBe(0);
@@ -67,8 +123,9 @@ describe('a cluster with poolers', () => {
     project.configure({ nodes: 3, pooler: true, sharedMemory: 1024 });
     const rolled = await project.start();
     expect(rolled.status, rolled.output).toBe(0);
-    await writers.end();
+    await Promise.all([writers.end(), readers.end()]);
     expect(writers.errors).toEqual([]);
+    expect(readers.errors).toEqual([]);
     expect(await project.sqlAtPrimary('select count(*) from written', 'app')).toBe(String(writers.written));
     console.log(`${writers.written} rows, longest wait ${Math.round(writers.longest)} ms`);
   });
@@ -117,6 +174,16 @@ describe('a cluster with poolers', () => {
       (status) => status === 0,
       60_000,
     );
+  });
+
+  it('ends a transaction whose standby is cut off from the network', async () => {
+    const client = new pg.Client({ connectionString: await url('--read-only'), query_timeout: 20_000 });
+    await client.on('error', () => undefined).connect();
+    await client.query('begin');
+    const { rows } = await client.query<{ name: string }>(`select current_setting('pgraft.name') as name`);
+    await docker('network', 'disconnect', `${project.prefix}-network`, project.container(rows[0]?.name ?? ''));
+    await expect(client.query('select 1')).rejects.toThrow(/server conn/);
+    await client.end();
   });
 
   it('is removed with them', async () => {

@@ -3,13 +3,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 
 export class Writers {
-  /** What each of them was told, in the order of time. */
+  /** The errors of all clients, oldest first. */
   readonly errors: string[] = [];
   /** Acknowledged rows. */
   written = 0;
   /** Milliseconds of the longest one. */
   longest = 0;
-  /** Milliseconds in which nobody's write was acknowledged, at most. */
+  /** Milliseconds of the longest time without an acknowledged write. */
   silence = 0;
   #last = performance.now();
   #ended = false;
@@ -20,11 +20,12 @@ export class Writers {
     private readonly url: string,
     clients: number,
     private readonly pause = 0,
+    private readonly statement = 'insert into written (client) values ($1)',
   ) {
     this.#all = Array.from({ length: clients }, async (_, id) => this.#write(id));
   }
 
-  /** From now on the longest waits are looked for anew. */
+  /** Resets the longest waits. */
   forget(): void {
     this.longest = 0;
     this.silence = 0;
@@ -56,7 +57,7 @@ export class Writers {
   async #insert(client: pg.Client, id: number): Promise<void> {
     const begun = performance.now();
     if (id % 2 === 0) await client.query('begin');
-    await client.query({ name: 'insert', text: 'insert into written (client) values ($1)', values: [id] });
+    await client.query({ name: 'insert', text: this.statement, values: [id] });
     if (id % 2 === 0) await client.query('commit');
     const now = performance.now();
     this.written += 1;

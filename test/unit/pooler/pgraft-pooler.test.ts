@@ -1,6 +1,6 @@
 /** The program that has PgBouncer follow the cluster, with servers, PgBouncer and pgraft-relay played by files. */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
-import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -15,7 +15,9 @@ let root: string;
 let running: ChildProcess | undefined;
 
 const environment = () => ({ PATH: `${root}/bin:${process.env['PATH'] ?? ''}`, PGRAFT_ROOT: root });
-const orders = () => readFileSync(join(root, 'orders.log'), 'utf8').split('\n').slice(0, -1);
+const linesOf = (name: string) => readFileSync(join(root, name), 'utf8').split('\n').slice(0, -1);
+const orders = () => linesOf('orders.log');
+const reloads = () => linesOf('reloads.log');
 
 function program(name: string, body: string): void {
   writeFileSync(join(root, 'bin', name), `#!/bin/bash\n${body}\n`, { mode: 0o755 });
@@ -35,6 +37,19 @@ async function sees(last: string): Promise<void> {
   await eventually(`the order "${last}"`, orders, (all) => all.at(-1) === last, deadline);
 }
 
+async function seesLifetime(seconds: number): Promise<void> {
+  await eventually('a reload', reloads, (all) => all.at(-1) === `server_lifetime = ${seconds}`, deadline);
+}
+
+async function seesState(state: string): Promise<void> {
+  await eventually(
+    'the state',
+    () => order('state').stdout,
+    (text) => text === state,
+    deadline,
+  );
+}
+
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'pgraft-pooler-'));
   mkdirSync(join(root, 'bin'));
@@ -42,11 +57,18 @@ beforeEach(() => {
   writeFileSync(join(root, 'orders.log'), '');
   for (const server of servers) writeFileSync(join(root, `news-${server}`), '');
   program('curl', `url="\${@: -1}"; host="\${url#http://}"; exec tail -n +1 -f "${root}/news-\${host%%:*}"`);
-  program('pgraft-relay', `while IFS= read -r line; do echo "relay \${line% }" >>"${root}/orders.log"; done`);
-  const heard = ['HUP', 'USR1', 'USR2'].map((name) => `trap "echo ${name} >>${root}/orders.log" ${name}`);
-  const body = [...heard, 'trap exit INT', 'while :; do sleep 0.02; done'].join('; ');
-  // a shell goes on ignoring what it is told to ignore, where PgBouncer has handlers of its own
-  program('pgbouncer', `exec env --default-signal=INT,HUP,USR1,USR2 bash -c '${body}'`);
+  // reports each route as drained, unless the file `busy` exists
+  program(
+    'pgraft-relay',
+    `while IFS= read -r line; do
+       echo "relay \${line% }" >>"${root}/orders.log"
+       [[ $line == lead* ]] && ((++routes)) && [[ ! -e "${root}/busy" ]] && echo "drained $routes"
+     done`,
+  );
+  const reload = `grep ^server_lifetime ${root}/var/lib/pgraft-pooler/pgbouncer.ini >>${root}/reloads.log`;
+  const body = `trap "${reload}" HUP; trap exit INT; touch ${root}/reloads.log; while :; do sleep 0.02; done`;
+  // a shell cannot trap a signal that was ignored when it started; PgBouncer can
+  program('pgbouncer', `exec env --default-signal=INT,HUP bash -c '${body}'`);
 });
 afterEach(async () => {
   const program = running;
@@ -65,6 +87,7 @@ async function start(leads: 'primary' | 'standby'): Promise<void> {
   const configure = () =>
     spawnSync('bash', [script, 'configure'], { env: environment(), input, timeout: deadline }).status;
   await eventually('it to run', configure, (status) => status === 0, deadline);
+  await eventually('PgBouncer', () => existsSync(join(root, 'reloads.log')), Boolean, deadline);
 }
 
 describe('the pooler for writes', () => {
@@ -75,8 +98,8 @@ describe('the pooler for writes', () => {
     await sees('relay lead one');
   });
 
-  it('leads to the primary, with the password where only it can read it', () => {
-    expect(order('state').stdout).toBe('target=one\nheld=no\n');
+  it('leads to the primary, with the password where only it can read it', async () => {
+    await seesState('target=one\nheld=no\n');
     expect(readFileSync(join(root, 'var/lib/pgraft-pooler/users'), 'utf8')).toBe('"pgraft_pooler" "a""b"\n');
   });
 
@@ -91,25 +114,38 @@ describe('the pooler for writes', () => {
   it('believes the newer term when two say that they are the primary', async () => {
     says('two', 'primary', 3);
     await sees('relay cut one');
-    expect(order('state').stdout).toContain('target=two');
+    await seesState('target=two\nheld=no\n');
   });
 
   it('holds clients until another server is the primary', async () => {
-    order('hold', '60');
-    await sees('USR1');
-    expect(order('state').stdout).toContain('held=yes');
+    expect(order('hold', '60').stdout).toBe('drained\n');
+    await sees('relay lead');
+    await seesState('target=one\nheld=yes\n');
     says('one', 'standby');
     says('two', 'primary', 2);
-    await sees('USR2');
+    await seesState('target=two\nheld=no\n');
+    await sees('relay cut one');
+    expect(orders().slice(-2)).toEqual(['relay lead two', 'relay cut one']);
+    await seesLifetime(3600);
   });
 
-  it('lets clients on when it is told to, and by itself when the time is over', async () => {
+  it('releases clients on command, and by itself when the time is over', async () => {
     order('hold', '60');
-    await sees('USR1');
+    await sees('relay lead');
     order('release');
-    await sees('USR2');
-    order('hold', '0');
-    await eventually('both again', orders, (all) => all.join().endsWith('USR1,USR2,USR1,USR2'), deadline);
+    await sees('relay lead one');
+    order('hold', '2');
+    const twice = 'relay lead,relay lead one,relay lead,relay lead one';
+    await eventually('both again', orders, (all) => all.join().endsWith(twice), deadline);
+  });
+
+  it('gives up a hold when a connection stays open, and serves its clients again', async () => {
+    await seesState('target=one\nheld=no\n');
+    writeFileSync(join(root, 'busy'), '');
+    expect(order('hold', '60').stdout).toBe('busy\n');
+    await sees('relay lead one');
+    await seesLifetime(3600);
+    expect(reloads()).toContain('server_lifetime = 0');
   });
 });
 
@@ -121,14 +157,19 @@ describe('the pooler for reads', () => {
     says('two', 'standby');
     says('three', 'standby');
     await eventually('both', orders, (all) => all.includes('relay lead two three'), deadline);
+    writeFileSync(join(root, 'busy'), '');
     order('spare', 'two', '60');
     await eventually('the other', orders, (all) => all.includes('relay lead three'), deadline);
-    // connections that it has are not used again
-    await sees('HUP');
+    // connections expire for as long as one to the spared standby is left
+    await seesLifetime(2);
+    rmSync(join(root, 'busy'));
+    says('three', 'waiting');
+    await sees('relay lead one');
+    await seesLifetime(3600);
   });
 });
 
-describe('what it is told', () => {
+describe('the command line', () => {
   it.each([
     [['hold', 'long'], "'long' is no number of seconds"],
     [['hold'], 'use: pgraft-pooler hold <seconds>'],

@@ -13,8 +13,11 @@ const pooler = (leads: Pooler['leads']): Pooler => ({
   connections: 20,
 });
 
-/** @param sessions the results of successive queries for the pooler's sessions; the last one repeats */
-function clusterWith(poolers: readonly Pooler[], sessions: readonly (readonly string[])[]) {
+/**
+ * @param sessions the results of successive queries for the pooler's sessions; the last one repeats
+ * @param holds what the first holds print; later ones print drained
+ */
+function clusterWith(poolers: readonly Pooler[], sessions: readonly (readonly string[])[], holds: string[] = []) {
   const done: string[] = [];
   let asked = 0;
   const live: Live = {
@@ -26,7 +29,7 @@ function clusterWith(poolers: readonly Pooler[], sessions: readonly (readonly st
       [container(1)],
       (name, [, ...words]) => {
         done.push(`${name} ${words.join(' ')}`);
-        return ok();
+        return ok(words[0] === 'hold' ? `${holds.shift() ?? 'drained'}\n` : '');
       },
       { poolers },
     ),
@@ -45,7 +48,8 @@ function clusterWith(poolers: readonly Pooler[], sessions: readonly (readonly st
     done.push('change');
     return Promise.resolve('changed');
   };
-  return { done, live, primary, change, hold: withClientsHeld(live, { primary, report: silentReport() }, change) };
+  const objects = { containers: [], volumes: [], networks: [], poolers };
+  return { done, live, primary, hold: withClientsHeld(live, { primary, objects, report: silentReport() }, change) };
 }
 
 describe('a planned change of the primary', () => {
@@ -56,7 +60,7 @@ describe('a planned change of the primary', () => {
   });
 
   it('has clients of the pooler wait until it is done', async () => {
-    const { done, hold } = clusterWith([pooler('primary')], [[], ['app'], []]);
+    const { done, hold } = clusterWith([pooler('primary')], [[]]);
     expect(await hold).toBe('changed');
     expect(done).toEqual(['pgraft-rw hold 15', 'change', 'pgraft-rw release']);
   });
@@ -71,11 +75,9 @@ describe('a planned change of the primary', () => {
   });
 
   it('releases the clients and retries when a new transaction takes too long', async () => {
-    const many = Array.from({ length: 250 }, () => ['app']);
-    const { done, hold } = clusterWith([pooler('primary')], [[], ...many, [], []]);
+    const { done, hold } = clusterWith([pooler('primary')], [[]], ['busy']);
     expect(await hold).toBe('changed');
-    const held = ['pgraft-rw hold 15', 'pgraft-rw release'];
-    expect(done).toEqual([...held, 'pgraft-rw hold 15', 'change', 'pgraft-rw release']);
+    expect(done).toEqual(['pgraft-rw hold 15', 'pgraft-rw hold 15', 'change', 'pgraft-rw release']);
   });
 });
 
