@@ -1,14 +1,17 @@
 /** What clients of the pooler notice of planned and unplanned changes of the primary, and what it costs them. */
 import pg from 'pg';
 import { eventually } from '../../test/support/eventually.js';
+import { docker, mustRun } from '../../test/support/shell.js';
 import { Writers } from '../../test/support/writers.js';
 import type { BenchCluster } from '../cluster.js';
-import { inTurns, type Benchmark } from '../kit.js';
+import { inTurns, type Benchmark, type Series } from '../kit.js';
 
 const nodes = 3;
 const clients = 100;
-/** Milliseconds between two writes of a client: together they leave half of a small machine to the servers. */
-const pause = 50;
+/** Milliseconds between two writes of a client. The shorter pause saturates two cores. */
+const pauses = { moderate: 200, saturating: 50 };
+/** Transactions a second of pgbench's clients together, when they run beside those of node-postgres. */
+const pgbenchRate = 100;
 /** Connections that are open and idle while others work. */
 const idle = 2_000;
 const seconds = 20;
@@ -16,32 +19,56 @@ const deadline = 60_000;
 
 export const pooler: Benchmark = {
   name: 'pooler',
-  about: `${clients} clients of node-postgres through the pooler, while the primary changes and is killed; then pgbench through it and directly, in turns`,
+  about: `${clients} clients each of node-postgres and pgbench through the pooler, during switchovers, a roll and kills; then pgbench through it and directly, in turns`,
   runs: 20,
-  async measure({ runs, cluster, signal }) {
+  async measure({ runs, cluster, signal, say }) {
     await cluster.start(nodes, { PGRAFT_POOLER: 'true' });
     try {
       const url = (await cluster.npm('url', '--pooler')).trim();
       await ask(url, 'create table written (id bigserial primary key, client int)');
-      const changed = await watch(url, { runs, signal }, async () => cluster.npm('switchover'));
-      const killed = await watch(url, { runs, signal }, async () => killPrimary(cluster));
+      const first = await primaryOf(cluster);
+      await cluster.docker('exec', first, 'pgbench', '-i', '-q', '-s', '10', inside(url, first));
+      const switchover = async () => cluster.npm('switchover');
+      // one more package makes another image
+      const roll = async () => cluster.start(nodes, { PGRAFT_POOLER: 'true', PGRAFT_PACKAGES: 'less' });
+      const moderate = { runs, signal, pause: pauses.moderate };
+      const saturating = { runs, signal, pause: pauses.saturating };
+      const planned = {
+        'switchover, moderate load': await watch(url, moderate, switchover),
+        'switchover, saturated': await watch(url, saturating, switchover),
+        ...(await withPgbench(cluster, url, async () => ({
+          'switchover, beside pgbench': await watch(url, moderate, switchover),
+          'another image, beside pgbench': await watch(url, { ...moderate, runs: 1 }, roll),
+        }))),
+      };
+      const killed = {
+        'docker kill, moderate load': await watch(url, moderate, async () => killPrimary(cluster)),
+        'docker kill, saturated': await watch(url, saturating, async () => killPrimary(cluster)),
+      };
+      for (const [what, { messages }] of Object.entries({ ...planned, ...killed })) {
+        for (const message of new Set(messages))
+          say(`${what}: ${messages.filter((one) => one === message).length} × ${message}`);
+      }
       const sides = [
         { what: 'pgbench directly', through: 'localhost', values: [] as number[] },
         { what: 'pgbench through the pooler', through: 'pooler', values: [] as number[] },
       ];
       const container = await primaryOf(cluster);
-      await cluster.docker('exec', container, 'pgbench', '-i', '-q', '-s', '10', inside(url, container));
       for (const { side } of inTurns(sides, 3)) {
         signal.throwIfAborted();
-        const host = side.through === 'pooler' ? container.replace(/-[^-]+$/, '-rw') : container;
+        const host = side.through === 'pooler' ? await poolerOf(cluster) : container;
         side.values.push(await transactions(cluster, container, inside(url, host)));
       }
       const connected = await connect(url, idle);
       return [
-        { what: 'longest wait at a switchover', unit: 'ms', values: changed.waits },
-        { what: 'errors at a switchover', unit: 'count', values: changed.errors, limit: 0 },
-        { what: 'time without writes after docker kill', unit: 'ms', values: killed.silences, limit: { median: 300 } },
-        { what: 'errors after docker kill', unit: 'count', values: killed.errors },
+        ...Object.entries(planned).flatMap(([what, { waits, errors }]): Series[] => [
+          { what: `${what}: longest wait`, unit: 'ms', values: waits },
+          { what: `${what}: errors`, unit: 'count', values: errors, limit: 0 },
+        ]),
+        ...Object.entries(killed).flatMap(([what, { silences, errors }]): Series[] => [
+          { what: `${what}: time without writes`, unit: 'ms', values: silences, limit: { median: 300 } },
+          { what: `${what}: errors`, unit: 'count', values: errors },
+        ]),
         ...sides.map(({ what, values }) => ({ what, unit: 'tps' as const, values })),
         { what: 'connections at once', unit: 'count', values: [connected] },
       ];
@@ -54,9 +81,9 @@ export const pooler: Benchmark = {
 /** What the clients notice of each `change`. */
 async function watch(
   url: string,
-  { runs, signal }: { readonly runs: number; readonly signal: AbortSignal },
+  { runs, signal, pause }: { readonly runs: number; readonly pause: number; readonly signal: AbortSignal },
   change: () => Promise<unknown>,
-): Promise<{ waits: number[]; silences: number[]; errors: number[] }> {
+): Promise<{ waits: number[]; silences: number[]; errors: number[]; messages: string[] }> {
   const seen = { waits: [] as number[], silences: [] as number[], errors: [] as number[] };
   const writers = new Writers(url, clients, pause);
   const more = async (rows: number) => {
@@ -83,7 +110,30 @@ async function watch(
   } finally {
     await writers.end();
   }
-  return seen;
+  return { ...seen, messages: writers.errors };
+}
+
+/** Runs `work` while pgbench uses the pooler from a container of its own. @throws Error if one of its clients failed */
+async function withPgbench<T>(cluster: BenchCluster, url: string, work: () => Promise<T>): Promise<T> {
+  const pooler = await poolerOf(cluster);
+  const load = ['-n', '-N', '-c', String(clients), '-R', String(pgbenchRate), '-T', '3600', inside(url, pooler)];
+  const options = ['--detach', '--no-healthcheck', '--network', `container:${pooler}`, '--entrypoint', 'pgbench'];
+  const id = (await cluster.docker('run', ...options, await cluster.image(), ...load)).trim();
+  try {
+    const result = await work();
+    // the signal with which pgbench ends its own run
+    await docker('kill', '--signal', 'ALRM', id);
+    const status = await docker('wait', id);
+    const { output } = await mustRun('docker', ['logs', id]);
+    if (status !== '0' || !output.includes('failed transactions: 0 ')) throw new Error(`pgbench failed:\n${output}`);
+    return result;
+  } finally {
+    await docker('rm', '--force', id);
+  }
+}
+
+async function poolerOf(cluster: BenchCluster): Promise<string> {
+  return (await cluster.containers()).find((name) => name.endsWith('-rw')) ?? '';
 }
 
 async function killPrimary(cluster: BenchCluster): Promise<void> {
@@ -102,8 +152,7 @@ async function killPrimary(cluster: BenchCluster): Promise<void> {
 
 /** Where the pooler leads writes to. */
 async function primaryOf(cluster: BenchCluster): Promise<string> {
-  const pooler = (await cluster.containers()).find((name) => name.endsWith('-rw')) ?? '';
-  const state = await cluster.docker('exec', pooler, 'pgraft-pooler', 'state');
+  const state = await cluster.docker('exec', await poolerOf(cluster), 'pgraft-pooler', 'state');
   const [, target] = /^target=(.+)$/m.exec(state) ?? [];
   if (target === undefined) throw new Error('no server accepts writes');
   return target;

@@ -15,7 +15,7 @@ export class Writers {
   #ended = false;
   readonly #all: readonly Promise<void>[];
 
-  /** @param pause milliseconds between two writes of one client */
+  /** @param pause average milliseconds between two writes of one client */
   constructor(
     private readonly url: string,
     clients: number,
@@ -46,10 +46,13 @@ export class Writers {
   }
 
   async #use(client: pg.Client, id: number): Promise<void> {
-    await client.connect();
+    await client.connect().catch((cause: unknown) => {
+      throw new Error(`at login: ${String(cause)}`);
+    });
     while (!this.#ended) {
       await this.#insert(client, id);
-      if (this.pause > 0) await sleep(this.pause);
+      // varied, or the clients would write in lockstep after they have waited together
+      if (this.pause > 0) await sleep(this.pause * (0.5 + Math.random()));
     }
   }
 
