@@ -16,6 +16,11 @@ export class InterruptedError extends UserError {
   }
 }
 
+/** The SQLSTATE or system error code of anything thrown; empty if it has none. */
+export function codeOf(error: unknown): string {
+  return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : '';
+}
+
 /** The text of anything thrown, on one line. */
 export function messageOf(error: unknown): string {
   const text = error instanceof Error ? error.message || error.name : String(error);

@@ -5,7 +5,7 @@
  * others.
  */
 import type { ClusterTopology, NodeSpec } from '../../cluster/topology.js';
-import { messageOf, UserError } from '../lib/errors.js';
+import { codeOf, messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../lib/wait.js';
 import { hasLostState, problemOf } from '../status/health.js';
@@ -187,7 +187,7 @@ const retryableStates = /^(?:55000|55006|57P0[1-3]|40003|08...)$/;
 
 /** Whether a retry of pgraft_add_node() may succeed. An error without an SQLSTATE is a connection error. */
 export function isRetryable(error: unknown): boolean {
-  const code = error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : '';
+  const code = codeOf(error);
   // Node's EPIPE also has five characters, but no SQLSTATE of PostgreSQL begins with E
   return !/^(?!E)[0-9A-Z]{5}$/.test(code) || retryableStates.test(code);
 }

@@ -1,6 +1,6 @@
 /** A planned change of the primary: leadership goes to another server, and the old one comes back as its standby. */
 import prettyMs from 'pretty-ms';
-import { InterruptedError, messageOf, UserError } from '../lib/errors.js';
+import { codeOf, InterruptedError, messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { isAborted, noCancellation, orInterrupted, stoppableClock, unlessAborted } from '../lib/cancellation.js';
 import { found, notYet, waitUntil } from '../lib/wait.js';
@@ -15,17 +15,17 @@ import { withClientsHeld } from './hold-clients.js';
 import { planSwitchover, type SwitchoverPlan } from './switchover-plan.js';
 
 // a copy takes as long as the data is large
-const deadlines = { call: 30_000, look: 900, writable: 30_000, streaming: 120_000, copied: 3_600_000 };
+const deadlines = { call: 30_000, query: 900, writable: 30_000, streaming: 120_000, copied: 3_600_000 };
 const fix = 'see npm run status and npm run logs';
 const attempts = 3;
-/** Milliseconds between two looks for the new primary: each takes time from the servers that are at work on it. */
-const often = 50;
+/** Milliseconds between polls for the new primary: each takes CPU time from the promotion. */
+const pollInterval = 50;
 
 export interface SwitchoverOptions {
   /** Name, container or id of the server that is to lead. @default - the best standby */
   readonly to?: string | undefined;
   readonly report: Report;
-  /** Aborted with an InterruptedError when nobody wants to wait any longer. @default - never */
+  /** Aborted with an InterruptedError when the user cancels. @default - never */
   readonly end?: AbortSignal;
 }
 
@@ -36,14 +36,14 @@ export interface Switched {
   readonly answered: number;
   readonly writable: number;
   readonly streaming: number;
-  /** The old primary's data had to be copied anew. */
+  /** The old primary's data had to be cloned again. */
   readonly copied: boolean;
 }
 
 /**
  * What npm run switchover does.
  *
- * @throws UserError when nobody can take over (nothing was changed then), or not in time; InterruptedError, telling how things stand
+ * @throws UserError when no server can take over (nothing was changed), or not in time; InterruptedError with the state
  */
 export async function switchover(
   live: Live,
@@ -55,7 +55,7 @@ export async function switchover(
     return await orInterrupted(end, run.perform(plan));
   } catch (error) {
     if (!(error instanceof InterruptedError)) throw error;
-    throw new InterruptedError(error.signal, `interrupted: ${await howThingsStand(live, plan)}`);
+    throw new InterruptedError(error.signal, `interrupted: ${await describeState(live, plan)}`);
   }
 
   async function notBegun(error: unknown): Promise<never> {
@@ -82,8 +82,8 @@ class Run {
       throw new UserError('the superuser password is not known: the secrets are missing; run npm start');
     }
     const to = given === undefined ? undefined : pickNode(view.nodes, given);
-    // during a hand-over only one standby streams: not what anybody has to mend
-    const others = await this.#whoChanges(view);
+    // during another switchover only one standby streams, which is no fault to report
+    const others = await this.#concurrentChanges(view);
     if (others.length === 0) return planSwitchover(view, to);
     throw new UserError(
       `another change of the cluster is under way, ${others.join('; ')}; nothing was changed; run this again when that has ended`,
@@ -100,7 +100,7 @@ class Run {
       this.end.throwIfAborted();
       const begun = clock.now();
       const since = () => clock.now() - begun;
-      const { to, answered } = await this.#handOver(plan, since);
+      const { to, answered } = await this.#transfer(plan, since);
       const writable = since();
       const copied = await this.report.step(`4. ${from.container} streams from ${to.container}`, async (progress) =>
         this.#streaming(from, objects, progress),
@@ -109,8 +109,8 @@ class Run {
     });
   }
 
-  /** Of two servers the old primary has to be back before the other one can be promoted, and may be elected again then. */
-  async #handOver(plan: SwitchoverPlan, since: () => number): Promise<{ to: NodeView; answered: number }> {
+  /** Retries: with two servers the old primary must be back before the promotion, and may win that election. */
+  async #transfer(plan: SwitchoverPlan, since: () => number): Promise<{ to: NodeView; answered: number }> {
     const { from, to: wanted } = plan;
     const candidate = wanted?.container ?? 'the best standby';
     for (let attempt = 1; attempt <= attempts; attempt += 1) {
@@ -139,16 +139,16 @@ class Run {
       await unlessAborted(this.end, sql.query(from.endpoint, 'select pgraft_transfer_leadership($1)', question));
     } catch (error) {
       if (error instanceof InterruptedError) throw error;
-      // who leads next tells
+      // after a lost connection, the next step finds out which server leads
       if (!isUncertain(error)) throw new UserError(await this.#refusal(from, error));
     }
   }
 
-  /** The server's own words, who is at it where somebody is, and who leads now. */
+  /** The server's error, any session that is changing the cluster, and the current primary. */
   async #refusal(from: NodeView, error: unknown): Promise<string> {
     const hint = error instanceof Error && 'hint' in error && typeof error.hint === 'string' ? ` ${error.hint}` : '';
     const view = await readExistingCluster(this.live);
-    const others = codeOf(error) === busy ? await this.#whoChanges(view) : [];
+    const others = codeOf(error) === busy ? await this.#concurrentChanges(view) : [];
     const who = others.length === 0 ? '' : ` (${others.join('; ')})`;
     const leads = primaryOf(view);
     const outcome =
@@ -158,18 +158,18 @@ class Run {
     return `pgraft_transfer_leadership: ${messageOf(error)}${who}.${hint}; ${outcome}`;
   }
 
-  async #whoChanges({ nodes }: ClusterView): Promise<string[]> {
+  async #concurrentChanges({ nodes }: ClusterView): Promise<string[]> {
     const { sql } = this.live;
     const asked = nodes.map(async ({ endpoint, container }) => {
       if (sql === undefined || endpoint === undefined) return [];
-      const rows = await sql.query(endpoint, changersQuery, { deadline: deadlines.look }).catch(() => []);
+      const rows = await sql.query(endpoint, changersQuery, { deadline: deadlines.query }).catch(() => []);
       return rows.map(({ who, pid }) => `asked for by ${String(who)}, process ${String(pid)} on ${container}`);
     });
     return (await Promise.all(asked)).flat();
   }
 
   /**
-   * Only what the plan knows already is used: an engine that is asked takes its time from the servers.
+   * Polls by SQL only, because a docker command would take CPU time from the promotion.
    *
    * @param former term of the promotion that is to end
    * @returns the new primary; undefined when it is the old one, promoted again
@@ -186,7 +186,7 @@ class Run {
       return again > former ? found(undefined) : notYet(`no server but ${from.container} does`);
     };
     const { clock } = this.#stoppable;
-    const waiting = { deadline: deadlines.writable, every: often, fix, clock, progress };
+    const waiting = { deadline: deadlines.writable, every: pollInterval, fix, clock, progress };
     const writer = await waitUntil('another server to accept writes', look, waiting);
     if (writer === undefined || wanted === undefined || wanted.id === writer.id) return writer;
     throw new UserError(`${writer.container} accepts writes now, and not ${wanted.container}; ${fix}`);
@@ -196,7 +196,7 @@ class Run {
   async #promotion({ endpoint }: NodeView): Promise<number | undefined> {
     const { sql } = this.live;
     if (sql === undefined || endpoint === undefined) return undefined;
-    const [row] = await sql.query(endpoint, promotionQuery, { deadline: deadlines.look }).catch(() => []);
+    const [row] = await sql.query(endpoint, promotionQuery, { deadline: deadlines.query }).catch(() => []);
     if (row?.['writable'] !== true) return undefined;
     const confirmed = Number(row['confirming']) >= readSynchronousNames(String(row['synchronous_names'])).needed;
     return confirmed ? Number(row['promotion_term'] ?? 0) : undefined;
@@ -233,10 +233,6 @@ const changersQuery = `
    where state = 'active' and pid <> pg_backend_pid()
      and query ~* 'pgraft_(transfer_leadership|add_node|remove_node)'`;
 
-function codeOf(error: unknown): string {
-  return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : '';
-}
-
 /** The connection was lost, or the server stopped, before the answer: it may have been done. */
 function isUncertain(error: unknown): boolean {
   const fromServer = error instanceof Error && 'severity' in error;
@@ -248,7 +244,7 @@ function isCopying({ nodes }: ClusterView, id: number): boolean {
   return entryPoint?.asked === true && entryPoint.state.reason === 'copying';
 }
 
-async function howThingsStand(live: Live, { from }: SwitchoverPlan): Promise<string> {
+async function describeState(live: Live, { from }: SwitchoverPlan): Promise<string> {
   const view = await readExistingCluster(live);
   const primary = primaryOf(view);
   if (primary?.id === from.id)

@@ -4,6 +4,7 @@ import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { within } from '../lib/clock.js';
+import { codeOf } from '../lib/errors.js';
 import type { Endpoint } from './docker.js';
 import { streamInto } from './container-socket.js';
 
@@ -175,10 +176,6 @@ export async function readEach<T>(
 
 function keyOf({ host, port }: Endpoint): string {
   return `${host}:${port}`;
-}
-
-function codeOf(error: unknown): string {
-  return error instanceof pg.DatabaseError ? (error.code ?? '') : '';
 }
 
 /** Retries on too_many_connections: other clients occupy even the superuser's reserved slots while they log in. */
