@@ -10,12 +10,17 @@ const reportAfter = { prepared: 5 * minute, transaction: 30 * minute, reader: mi
 /** A slot is reported once it retains this many bytes of WAL. */
 const notableSlot = 256 * 1024 ** 2;
 
-/** Archiving failures. They count as problems because WAL fills the disk until writes stop. */
+/** Archiving failures. They count as problems because WAL either fills the disk or is dropped. */
 export function archivingProblems(view: ClusterView): string[] {
   return describeEach(view, ({ archiving }, { container, age }) => {
     if (archiving === null) return [];
-    const waiting = `${sizeText(archiving.bytes)} of WAL wait in pg_wal, which grows until the disk is full`;
     const { failedAt, waitsSince } = archiving;
+    // pgraft-archive enforces the limit on each attempt, so a command that hangs has none
+    const isLimited = view.backups !== undefined && failedAt !== null;
+    const outlook = isLimited
+      ? 'and will be dropped if they exceed backup.waiting or the disk is nearly full'
+      : 'which grows until the disk is full';
+    const waiting = `${sizeText(archiving.bytes)} of WAL wait in pg_wal, ${outlook}`;
     if (failedAt === null && waitsSince !== null) {
       const cause = 'archive_command hangs or is not found';
       return [`nothing has been archived for ${age(waitsSince)}: ${waiting}; ${cause}: see docker logs ${container}`];
