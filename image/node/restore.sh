@@ -4,7 +4,7 @@
 
 # command_restore: reads the settings of read_store, `to` and `check` from standard input. `to` is latest, `time
 # <time>`, `name <restore point>` or `backup <name>`. With `check=yes` the data is verified and discarded. Prints
-# key=value lines: `copied` (percent), `replaying`, `reached`, `last_commit`, `size` and `checked`.
+# key=value lines: `copied_bytes`, `copied` (percent), `replaying`, `reached`, `last_commit`, `size` and `checked`.
 command_restore() {
   local store certificate line info to='' check=no
   local -a others
@@ -93,7 +93,7 @@ fetch_backup() {
   esac
   # At log level detail, pgBackRest prints its progress after each file.
   pgbackrest --stanza=pgraft --config-include-path="$restore_dir/store" --pg1-path="$new_data_dir" --process-max=2 --log-level-console=detail "${target[@]}" "${@:2}" restore \
-    2>&1 </dev/null | tee "$restore_dir/output" | print_percents || fail "the backup was not restored: $(store_problem "$(cat "$restore_dir/output")")"
+    2>&1 </dev/null | tee "$restore_dir/output" | print_progress || fail "the backup was not restored: $(store_problem "$(cat "$restore_dir/output")")"
 }
 
 # conf_escaped <text>: pgBackRest puts the target between quotes in postgresql.auto.conf without escaping it.
@@ -102,12 +102,16 @@ conf_escaped() {
   printf '%s' "${text//\'/\'\'}"
 }
 
-print_percents() {
-  local line shown=''
+# print_progress: adds up pgBackRest's lines, such as `restore file base/5/1259 (1.5MB, 12.34%)`. Prints once a percent.
+print_progress() {
+  local line shown='' bytes=0 file='restore file .*[( ]([0-9]+)(\.([0-9]))?([KMGT]?B), ([0-9]+)(\.[0-9]+)?%\)'
+  local -A powers=([B]=0 [KB]=1 [MB]=2 [GB]=3 [TB]=4)
   while IFS= read -r line; do
-    if [[ "$line" =~ 'restore file '.*', '([0-9]+)(\.[0-9]+)?'%)' && "${BASH_REMATCH[1]}" != "$shown" ]]; then
-      shown="${BASH_REMATCH[1]}"
-      printf 'copied=%s\n' "$shown"
+    [[ "$line" =~ $file ]] || continue
+    bytes=$((bytes + (BASH_REMATCH[1] * 10 + ${BASH_REMATCH[3]:-0}) * 1024 ** ${powers[${BASH_REMATCH[4]}]} / 10))
+    if [[ "${BASH_REMATCH[5]}" != "$shown" ]]; then
+      shown="${BASH_REMATCH[5]}"
+      printf 'copied_bytes=%s\ncopied=%s\n' "$bytes" "$shown"
     fi
   done
 }

@@ -7,6 +7,7 @@ import { dockerLines } from '../lib/docker-command.js';
 import { recoveryTargetLine, type RecoveryTarget } from '../lib/recovery-target.js';
 import type { Report } from '../lib/report.js';
 import { readInfo, type Backups } from '../status/backups.js';
+import { sizeText } from '../status/format.js';
 import { archiveLines } from './backup-settings.js';
 
 export interface RestoreDataOptions {
@@ -46,7 +47,7 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
   await report.step(
     volume === undefined ? 'the backup is restored and checked' : 'the backup is restored',
     async (progress) => {
-      const begun = performance.now();
+      let begun = performance.now();
       let reportedAt = begun;
       const reportProgress = (line: string) => {
         if (performance.now() - reportedAt < progressInterval) return;
@@ -56,7 +57,10 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
       const onLine = (line: string) => {
         const [, key = '', value = ''] = /^(\w+)=(.*)$/.exec(line) ?? [];
         values.set(key, value);
-        if (key === 'copied') reportProgress(copiedText(Number(value), performance.now() - begun));
+        if (key === 'copied')
+          reportProgress(copiedText(Number(value), Number(values.get('copied_bytes')), performance.now() - begun));
+        // the search for a restore point may copy another backup after this replay
+        if (key === 'replaying') begun = performance.now();
         if (key === 'replaying' && value !== '')
           reportProgress(`replays the WAL after the backup, now at segment ${value}`);
       };
@@ -96,8 +100,9 @@ function runWithArchive(archive: Archive, prefix: string): string[] {
   ];
 }
 
-function copiedText(percent: number, took: number): string {
+/** `25 % of the backup copied, 50.0 MiB a second, 6s left`. */
+export function copiedText(percent: number, bytes: number, took: number): string {
   const left =
     percent === 0 ? '' : `, ${prettyMs((took / percent) * (100 - percent), { secondsDecimalDigits: 0 })} left`;
-  return `${percent} % of the backup copied${left}`;
+  return `${percent} % of the backup copied, ${sizeText(Math.round(bytes / (took / 1000)))} a second${left}`;
 }

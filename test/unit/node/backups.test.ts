@@ -128,6 +128,17 @@ describe('reading an archive', () => {
     expect(result.stderr).toMatch(/cannot be decrypted.*\n$/);
   });
 
+  it('reports the bytes copied with each new percent', () => {
+    const files = ['1.5MB, 99.48%', '8KB, 99.99%', '3B, 100.00%', '0B, 100.00%'];
+    node.program(
+      'pgbackrest',
+      files.map((file) => `echo 'P01 DETAIL: restore file /a (${file}) checksum 1'`).join('\n'),
+    );
+    expect(node.call('mkdir -p "$restore_dir"; fetch_backup latest').stdout).toBe(
+      'copied_bytes=1572864\ncopied=99\ncopied_bytes=1581059\ncopied=100\n',
+    );
+  });
+
   it('escapes the name of a restore point', () => {
     node.program('pgbackrest', 'echo "$*" >"$PGRAFT_ROOT/ran"');
     node.call('mkdir -p "$restore_dir"; fetch_backup "$1"', ["name Ann's a\\b"]);
