@@ -25,6 +25,8 @@ export class Membership extends Construct {
       context,
       input: { hook: 'join', prefix },
       when: 'create',
+      // Join is destroyed before any server, so the primary still has its quorum and can archive
+      ...(backup !== undefined && { onDestroy: 'archive' }),
       triggers: {
         nodes: nodes.map((node) => node.id).join(','),
         // if a shrink is interrupted after one removal and then reverted, Join must add that member again

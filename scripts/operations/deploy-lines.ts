@@ -25,7 +25,8 @@ export function finishedIn(printed: string, prefix: string): string | undefined 
 
 /** The note on backups that the user must see after a deploy or destroy; undefined for all other output. */
 export function noteIn(printed: string): string | undefined {
-  return /\(local-exec\):\s+(backups are encrypted: .+|its backups stay, .+)$/.exec(terraformLine(printed))?.[1];
+  const note = /\(local-exec\):\s+(backups are encrypted: .+|its backups stay, .+|warning: the archive .+)$/;
+  return note.exec(terraformLine(printed))?.[1];
 }
 
 /** The progress of a long step; undefined for all other output. */

@@ -1,16 +1,17 @@
 /** Makes a backup or archives WAL on demand, and reports progress. */
 import prettyMs from 'pretty-ms';
 import { noCancellation, unlessAborted } from '../lib/cancellation.js';
-import { UserError } from '../lib/errors.js';
+import { messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { found, notYet, waitUntil } from '../lib/wait.js';
-import { readInfo, type Backup } from '../status/backups.js';
+import { momentText } from '../status/backup-lines.js';
+import { openGap, readBackups, readInfo, type Backup } from '../status/backups.js';
 import { sizeText } from '../status/format.js';
-import type { Live } from '../status/open.js';
+import { withLive, type Live } from '../status/open.js';
 import { readCluster, readExistingCluster } from '../status/read.js';
 import { primaryOf } from '../status/view.js';
 
-const deadlines = { backup: 86_400_000, list: 60_000, query: 5_000, stored: 120_000 };
+const deadlines = { backup: 86_400_000, list: 60_000, query: 5_000, stored: 120_000, teardown: 30_000 };
 const pollInterval = 1_000;
 
 export interface MakeBackupOptions {
@@ -94,10 +95,13 @@ const lastStored = 'select last_archived_wal as last, last_archived_wal >= $1 as
  *
  * @returns false when there is no writable primary to ask
  */
-export async function archiveNow(live: Live, report: Report): Promise<boolean> {
+export async function archiveNow(
+  live: Live,
+  report: Report,
+  { deadline = deadlines.stored, fix = 'npm run status tells what is wrong with the store' } = {},
+): Promise<boolean> {
   const { sql, clock } = live;
-  const view = await readCluster(live, { askEntryPoint: false });
-  const endpoint = view === undefined ? undefined : primaryOf(view)?.endpoint;
+  const endpoint = await primaryEndpoint(live);
   if (sql === undefined || endpoint === undefined) return false;
   const ask = async (text: string, values: readonly unknown[] = []) =>
     (await sql.query(endpoint, text, { values, deadline: deadlines.query }))[0];
@@ -108,8 +112,38 @@ export async function archiveNow(live: Live, report: Report): Promise<boolean> {
       const answer = await ask(lastStored, [segment]);
       return answer?.['stored'] === true ? found(true) : notYet(`the last one stored is ${String(answer?.['last'])}`);
     };
-    const fix = 'npm run status tells what is wrong with the store';
-    await waitUntil(`segment ${String(segment)}`, isStored, { deadline: deadlines.stored, fix, clock, progress });
+    await waitUntil(`segment ${String(segment)}`, isStored, { deadline, fix, clock, progress });
   });
   return true;
+}
+
+/** Archives the last writes. It only warns on failure, because a broken cluster or store must not block a destroy. */
+export async function archiveBeforeTeardown(prefix: string, report: Report): Promise<void> {
+  try {
+    await withLive({ prefix }, async (live) => {
+      const archived = await archiveNow(live, report, { deadline: deadlines.teardown, fix: 'the destroy continues' });
+      if (!archived) throw new UserError('no server accepts writes');
+      await warnOfOpenGap(live, report);
+    });
+  } catch (error) {
+    report.note(`warning: the archive may lack the last writes: ${messageOf(error)}`);
+  }
+}
+
+/** Recovery takes a gap for the end of the archive and succeeds. Only the cluster has a record of the gaps. */
+export async function warnOfOpenGap(live: Live, report: Report): Promise<void> {
+  const endpoint = await primaryEndpoint(live);
+  if (live.sql === undefined || endpoint === undefined) return;
+  const backups = await readBackups(live.sql, endpoint, deadlines.query);
+  const gap = backups === undefined ? undefined : openGap(backups);
+  if (gap === undefined) return;
+  report.note(
+    `warning: the archive lacks WAL since ${momentText(gap.since)}, and no backup follows the gap: ` +
+      'a restore stops there and misses later commits',
+  );
+}
+
+async function primaryEndpoint(live: Live) {
+  const view = await readCluster(live, { askEntryPoint: false });
+  return view === undefined ? undefined : primaryOf(view)?.endpoint;
 }

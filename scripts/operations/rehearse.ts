@@ -9,7 +9,7 @@ import { $ } from '../lib/shell.js';
 import { rehearsalNote } from '../status/backups.js';
 import type { Live } from '../status/open.js';
 import { buildImage } from './build-image.js';
-import { archiveNow, backupServer, readBackupsOf } from './make-backup.js';
+import { archiveNow, backupServer, readBackupsOf, warnOfOpenGap } from './make-backup.js';
 import { restoreData, type RestoredData } from './restore-data.js';
 import { chooseArchive } from './restore.js';
 
@@ -33,6 +33,7 @@ export async function rehearse(
   if (newest === undefined) throw new UserError(`cluster ${prefix} has no backup yet; npm run backup makes one`);
   const archive = await chooseArchive(live, settings);
   await archiveNow(live, report);
+  await warnOfOpenGap(live, report);
   const { server } = hookCluster(settings, imageTag(programDirectory, settings.packages, settings.postgresRelease));
   await buildImage(server, { $, report });
   const begun = performance.now();

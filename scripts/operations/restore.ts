@@ -27,7 +27,7 @@ import { readCluster } from '../status/read.js';
 import { primaryOf } from '../status/view.js';
 import { findArchive } from './backup-settings.js';
 import { buildImage } from './build-image.js';
-import { archiveNow, readBackupsOf } from './make-backup.js';
+import { archiveNow, readBackupsOf, warnOfOpenGap } from './make-backup.js';
 import { restoreData, type RestoredData } from './restore-data.js';
 import { objectsOf } from './take-down.js';
 
@@ -144,7 +144,9 @@ function expectRestorable(moment: RecoveryTarget, now: number): void {
 
 /** Also makes the primary archive its latest WAL. Without a primary nothing is checked. */
 async function expectInRange(live: Live, moment: RecoveryTarget, report: Report): Promise<void> {
-  if (!(await archiveLatestWal(live, moment, report)) || live.sql === undefined || moment.kind !== 'time') return;
+  if (!(await archiveLatestWal(live, moment, report))) return;
+  if (moment.kind === 'latest') await warnOfOpenGap(live, report);
+  if (live.sql === undefined || moment.kind !== 'time') return;
   const view = await readCluster(live, { askEntryPoint: false });
   const primary = view === undefined ? undefined : primaryOf(view);
   if (primary?.endpoint === undefined) return;

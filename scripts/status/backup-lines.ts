@@ -1,7 +1,7 @@
 /** Status lines and problems for the cluster's backups. Pure. */
 import prettyMs from 'pretty-ms';
 import { scheduleText } from '../../cluster/backup-settings.js';
-import { restorableRanges, type BackupsView } from './backups.js';
+import { openGap, restorableRanges, type BackupsView } from './backups.js';
 import { sizeText } from './format.js';
 import type { ClusterView } from './view.js';
 
@@ -41,12 +41,12 @@ export function backupLines(view: ClusterView, backups: BackupsView): string[] {
 export function backupProblems(view: ClusterView): string[] {
   const { backups } = view;
   if (backups === undefined) return [];
-  const { made, gaps, failure, schedule, underWay } = backups;
+  const { made, failure, schedule, underWay } = backups;
   const newest = made.at(-1);
-  const gap = gaps.at(-1);
+  const gap = openGap(backups);
   const problems: string[] = [];
   if (failure !== undefined) problems.push(`the last backup failed: ${failure}`);
-  if (gap !== undefined && (newest === undefined || newest.start < gap.until)) {
+  if (gap !== undefined) {
     problems.push(
       `the archive lacks WAL since ${momentText(gap.since)}, which was dropped while the store was unavailable: later moments ` +
         `cannot be restored until the next backup, which ${underWay === undefined ? 'starts when the store is available' : 'is being made'}`,

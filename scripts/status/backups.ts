@@ -95,6 +95,11 @@ function toBackup({ label, type, timestamp, info: { size, repository }, annotati
   };
 }
 
+/** The earliest gap that no backup follows. A restore of the newest backup stops there. */
+export function openGap({ made, gaps }: Pick<BackupsView, 'made' | 'gaps'>): Gap | undefined {
+  return gaps.find(({ until }) => until > (made.at(-1)?.start ?? 0));
+}
+
 /** The time ranges available for point-in-time recovery, oldest first. */
 export function restorableRanges({ made, gaps, archivedAt }: Pick<BackupsView, 'made' | 'gaps' | 'archivedAt'>) {
   const ranges: { from: number; to: number }[] = [];

@@ -108,11 +108,14 @@ describe('a cluster with backups', () => {
 
   it('leaves its backups behind, from which a destroyed cluster comes back', async () => {
     await remove(restored());
+    await project.sqlAtPrimary('create table last_write as select 42 as id', 'app');
     const told = await remove(project.prefix);
+    expect(told).not.toContain('warning: the archive');
     expect(told).toContain(`its backups stay, in volume ${project.prefix}-backups`);
     expect(readFileSync(project.file('backups.json'), 'utf8')).toContain('"closed": true');
     const made = await project.npm('restore', '--to', 'latest', '--as', restored());
     expect(made.status, made.output).toBe(0);
     expect(await inRestored("select to_regclass('orders') is null")).toBe('t');
+    expect(await inRestored('select id from last_write')).toBe('42');
   });
 });

@@ -66,6 +66,14 @@ describe('the hooks of three servers', () => {
     });
   });
 
+  it('archive the last writes when Join is destroyed, only with backups', () => {
+    expect(hook(hooks, 'join').provisioner).toHaveLength(1);
+    expect(resources(synthesize({ nodes: 3, backup: true }), 'terraform_data')['join']?.['provisioner']).toMatchObject([
+      {},
+      { 'local-exec': { when: 'destroy', command: 'node scripts/hooks/run.mjs archive $PPID' } },
+    ]);
+  });
+
   it('refer in destroy provisioners to nothing but self', () => {
     for (const provisioner of Object.values(hooks).flatMap((one) => one.provisioner)) {
       if (provisioner['local-exec'].when !== 'destroy') continue;
