@@ -258,7 +258,7 @@ async function describeState(live: Live, { from }: SwitchoverPlan): Promise<stri
 
 /** One sentence with the times. */
 export function switchedSentence({ from, to, answered, writable, streaming, copied }: Switched): string {
-  const how = copied ? ', its data copied anew' : '';
+  const how = copied ? ', its data cloned again' : '';
   return (
     `${to.container} is the primary: answered after ${prettyMs(answered)}, accepts writes after ${prettyMs(writable)}; ` +
     `${from.container} is its standby again after ${prettyMs(streaming)}${how}.`

@@ -241,7 +241,7 @@ describe('switchedSentence', () => {
   });
   it('says when the data was copied', () => {
     expect(switchedSentence({ from: pick(healthy, 1), to: pick(healthy, 2), ...times, copied: true })).toContain(
-      'after 2.1s, its data copied anew.',
+      'after 2.1s, its data cloned again.',
     );
   });
 });
