@@ -178,9 +178,10 @@ seek_leader(Pending *pending)
 	else if (pending->state == PENDING_SEEKS_LEADER)
 		settle(pending, no_leader());
 	else if (waited_ms >= NEW_LEADER_DEADLINE_MS)
-		settle(pending, pgraft_outcome(PGRAFT_OUTCOME_UNSURE, UNSURE_HINT,
-									   "node %d stepped down, and there is no new leader: it may or may not be removed yet",
-									   pending->old_leader));
+		settle(pending,
+			   pgraft_outcome(PGRAFT_OUTCOME_UNSURE, UNSURE_HINT,
+							  "node %d stepped down, and there is no new leader: it may or may not be removed yet",
+							  pending->old_leader));
 }
 
 static void
