@@ -83,17 +83,22 @@ record_highest_term() {
   durable_write "$recover_file" "term=$((${earlier:-0} > term ? ${earlier:-0} : term))"$'\n'
 }
 
-# forget_all: unusable data gets no new incarnation, so the main loop reinitializes it. Refused data is not touched.
+# forget_all: unusable data gets no new incarnation, so the main loop reinitializes it. Foreign data is not touched.
 forget_all() {
   if [[ -e "$recover_file" ]]; then
     durable_remove "$recover_file"
   fi
   find_loss
-  if [[ "$loss" != clone && -z "$(refusal)" ]] && has_data && ! rejoin_working; then
+  if [[ "$loss" != clone ]] && has_data && ! rejoin_working && ! is_refused_as_foreign; then
     renew_state "$forget_reason"
   else
     forget_raft_state "$forget_reason"
   fi
+}
+
+# is_refused_as_foreign: false for this server's own damaged data, which must keep an incarnation for reinit to work.
+is_refused_as_foreign() {
+  [[ -n "$(refusal)" ]] && { ! is_own_data || [[ -n "$(foreign_data)" ]]; }
 }
 
 # command_position: reads the data's position from disk (safety.md R1, R2). Without a majority, nothing streams and the

@@ -86,7 +86,7 @@ finish_reinit() {
   note "the data is a new copy, and waits to be added to the cluster"
 }
 
-# command_copy_anew: asks the main loop for a reinit, unless that would do more harm than the damaged data.
+# command_reinit: asks the main loop for a reinit, unless that would do more harm than the damaged data.
 command_reinit() {
   local foreign
   has_intact_secrets || fail "this node has no secrets, or damaged ones; run npm start, which sends them again"

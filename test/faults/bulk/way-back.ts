@@ -10,8 +10,7 @@ export interface WayBack {
   readonly panics: readonly string[];
 }
 
-const reason =
-  /clones instead|the copy starts over|has to be cloned|cloned? anew|copied anew|takes the primary's data|cannot be rewound/;
+const reason = /clones instead|the copy starts over|has to be cloned|takes the primary's data|cannot be rewound/;
 const prefix = /^\S+ (?:[\d-]+ [\d:.]+ \S+ (?:\[\d+\] )?)?/;
 
 /** @param exchanged whether the data directory is another one than before */

@@ -49,6 +49,11 @@ describe('the last resort', () => {
     expect(node.started()).toBeUndefined();
   });
 
+  it('forget keeps damaged data as its own, so that a reinit can replace it', () => {
+    node.write(`${data}/PG_VERSION`, '');
+    expect(node.call('forget_all; is_own_data && refusal').stdout).toContain('pgraft-node reinit');
+  });
+
   it('forget wakes a server that is already refused', () => {
     const forgetMeanwhile = 'tick() { [[ ! -e "$last_resort_file" ]] || exit 1; command_forget; }';
     expect(node.call(`${forgetMeanwhile}; loss=clone; wait_refused damaged`).status).toBe(0);
