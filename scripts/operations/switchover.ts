@@ -90,43 +90,45 @@ class Run {
     );
   }
 
+  /** Retries: with two servers the old primary must be back before the promotion, and may win that election. */
   async perform(plan: SwitchoverPlan): Promise<Switched> {
     const { from } = plan;
-    const { clock, docker, prefix } = this.live;
+    const { report, live } = this;
     this.end.throwIfAborted();
     // Read beforehand: a docker command after the promotion would take the CPU from the clients that reconnect.
-    const objects = await docker.objects(prefix);
-    return withClientsHeld(this.#stoppable, { primary: from, objects, report: this.report }, async () => {
-      this.end.throwIfAborted();
-      const begun = clock.now();
-      const since = () => clock.now() - begun;
-      const { to, answered } = await this.#transfer(plan, since);
-      const writable = since();
-      const copied = await this.report.step(`4. ${from.container} streams from ${to.container}`, async (progress) =>
-        this.#streaming(from, objects, progress),
-      );
-      return { from, to, answered, writable, streaming: since(), copied };
-    });
-  }
-
-  /** Retries: with two servers the old primary must be back before the promotion, and may win that election. */
-  async #transfer(plan: SwitchoverPlan, since: () => number): Promise<{ to: NodeView; answered: number }> {
-    const { from, to: wanted } = plan;
-    const candidate = wanted?.container ?? 'the best standby';
+    const objects = await live.docker.objects(live.prefix);
+    let begun: number | undefined;
     for (let attempt = 1; attempt <= attempts; attempt += 1) {
-      const former = (await this.#promotion(from)) ?? Infinity;
-      await this.report.step(`2. Leadership goes from ${from.container} to ${candidate}`, async () =>
-        this.#call(from, wanted),
+      const switched = await withClientsHeld(this.#stoppable, { primary: from, objects, report }, async () =>
+        this.#transfer(plan, objects, (begun ??= live.clock.now())),
       );
-      const answered = since();
-      const title = `3. ${wanted?.container ?? 'The new primary'} accepts writes`;
-      const to = await this.report.step(title, async (progress) => this.#writable(plan, former, progress));
-      if (to !== undefined) return { to, answered };
-      this.report.note(`${from.container} was elected again: leadership came back to it`);
+      if (switched !== undefined) return switched;
+      report.note(`${from.container} was elected again: leadership came back to it`);
     }
     throw new UserError(
       `leadership came back to ${from.container} ${attempts} times, which goes on as the primary; ${fix}`,
     );
+  }
+
+  /** @returns undefined if the old primary was elected again */
+  async #transfer(plan: SwitchoverPlan, objects: ClusterObjects, begun: number): Promise<Switched | undefined> {
+    const { from, to: wanted } = plan;
+    const since = () => this.live.clock.now() - begun;
+    this.end.throwIfAborted();
+    const former = (await this.#promotion(from)) ?? Infinity;
+    const candidate = wanted?.container ?? 'the best standby';
+    await this.report.step(`2. Leadership goes from ${from.container} to ${candidate}`, async () =>
+      this.#call(from, wanted),
+    );
+    const answered = since();
+    const title = `3. ${wanted?.container ?? 'The new primary'} accepts writes`;
+    const to = await this.report.step(title, async (progress) => this.#writable(plan, former, progress));
+    if (to === undefined) return undefined;
+    const writable = since();
+    const copied = await this.report.step(`4. ${from.container} streams from ${to.container}`, async (progress) =>
+      this.#streaming(from, objects, progress),
+    );
+    return { from, to, answered, writable, streaming: since(), copied };
   }
 
   async #call(from: NodeView, to: NodeView | undefined): Promise<void> {

@@ -158,7 +158,7 @@ describe('the pooler for reads', () => {
     says('three', 'standby');
     await eventually('both', orders, (all) => all.includes('relay lead two three'), deadline);
     writeFileSync(join(root, 'busy'), '');
-    order('spare', 'two', '60');
+    order('spare', 'two', '090');
     await eventually('the other', orders, (all) => all.includes('relay lead three'), deadline);
     // connections expire for as long as one to the spared standby is left
     await seesLifetime(2);
@@ -172,6 +172,7 @@ describe('the pooler for reads', () => {
 describe('the command line', () => {
   it.each([
     [['hold', 'long'], "'long' is no number of seconds"],
+    [['spare', '', '5'], "'' is not a host name"],
     [['hold'], 'use: pgraft-pooler hold <seconds>'],
     [['leave'], "unknown command 'leave'"],
     [['release'], 'it does not run'],
