@@ -49,7 +49,7 @@ async function confirmed(prefix: string, found: readonly RemovedObject[]): Promi
     `This removes cluster ${prefix} with all its data: ${found.length === 0 ? 'nothing found' : listed(found)}`,
   );
   const terminal = createInterface({ input: process.stdin, output: process.stdout });
-  const given = terminal.question(`Type the name of the cluster (${prefix}) to continue: `);
+  const given = terminal.question(`Type the name of the cluster (${prefix}) to go on: `);
   // readline receives Ctrl-C as a key and not as a signal; Ctrl-D closes the input without an answer
   const givenUp = new Promise<never>((_, reject) => {
     const end = () => {
