@@ -171,7 +171,7 @@ export async function faultsOfNothing(project: ClusterProject): Promise<string[]
     // of the plain cdktf, whose end frees it
     'operation.lock',
     // of a deploy that ended before it had anything: plain cdktf then has nothing to destroy, and runs no hook that takes it away
-    'strangers.json',
+    'cluster.json',
     'terraform.cluster.tfstate',
     'terraform.cluster.tfstate.backup',
   ];
