@@ -67,15 +67,17 @@ export async function campaign(options: CampaignOptions): Promise<Totals> {
     totals.acknowledged += stage.load.acknowledged;
     const { cluster, load, publisher, store } = stage;
     stage = undefined;
-    if (store !== undefined && !signal.aborted) {
+    try {
+      if (store === undefined || signal.aborted) return;
       const missing = await store.missing(load.acknowledgedWrites());
       totals.lost += missing.length;
       tell(`  restored: ${missing.length} of ${load.acknowledged} acknowledged rows are missing`);
       for (const line of missing.slice(0, 10)) tell(`  ${line}`);
+    } finally {
+      await Promise.all([load.end(), publisher.remove()]).finally(() => {
+        cluster.remove();
+      });
     }
-    await Promise.all([load.end(), publisher.remove()]).finally(() => {
-      cluster.remove();
-    });
   };
   try {
     for (let number = first; goesOn(number) && !signal.aborted; number += 1) {

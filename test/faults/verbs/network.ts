@@ -38,17 +38,33 @@ export function partition(cluster: FaultCluster, server: FaultServer, direction:
       const far = peer === undefined ? await othersOn(cluster.network) : { address: await addressOf(cluster, peer) };
       for (const rule of rules(direction, far)) await iptables(server, rule);
     },
+    heal: async () => removeRules(server),
+  };
+}
+
+/** These servers cannot open a connection to another one's PostgreSQL; Raft still works. */
+export function blockStreaming(...servers: FaultServer[]): Fault {
+  const rule = ['-A', 'OUTPUT', '!', '-o', 'lo', '-p', 'tcp', '--syn', '--dport', '5432', '-j', 'DROP'];
+  return {
+    what: `block new WAL streams of ${servers.map(({ name }) => name).join(' ')}`,
+    inject: async () => {
+      for (const server of servers) await iptables(server, rule);
+    },
     heal: async () => {
-      // with its container the rules went, too; a paused one has them still
-      const isUp = async () => ['running', 'paused'].includes(await server.containerState());
-      if (!(await isUp())) return;
-      for (const chain of ['INPUT', 'OUTPUT']) {
-        await iptables(server, ['-F', chain]).catch(async (error: unknown) => {
-          if (await isUp()) throw error;
-        });
-      }
+      for (const server of servers) await removeRules(server);
     },
   };
+}
+
+async function removeRules(server: FaultServer): Promise<void> {
+  // with its container the rules went, too; a paused one has them still
+  const isUp = async () => ['running', 'paused'].includes(await server.containerState());
+  if (!(await isUp())) return;
+  for (const chain of ['INPUT', 'OUTPUT']) {
+    await iptables(server, ['-F', chain]).catch(async (error: unknown) => {
+      if (await isUp()) throw error;
+    });
+  }
 }
 
 interface Far {
