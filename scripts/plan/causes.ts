@@ -61,17 +61,31 @@ function shown(name: string, value: string | undefined): string {
   return value === undefined ? unset : shownValue(name, value);
 }
 
+/** The registry's provider reads these back from the container, although no construct sets them. */
+const inheritedFromImage = ['user', 'working_dir'];
+
 function differingKeys({ before = {}, after = {}, unknown }: ResourceChange): string[] {
   const keys = new Set([...Object.keys(before), ...Object.keys(after)]);
-  return [...keys].filter((key) => unknown[key] !== true && canonical(before[key]) !== canonical(after[key])).sort();
+  return [...keys]
+    .filter(
+      (key) =>
+        unknown[key] !== true && !inheritedFromImage.includes(key) && canonical(before[key]) !== canonical(after[key]),
+    )
+    .sort();
 }
 
-/** Normalizes a value for comparison: Terraform's sets are unordered, and absent, null and empty are equal. */
+const empty = '[]';
+
+/**
+ * Normalizes a value for comparison. Terraform's sets are unordered, and the registry's provider stores an unset
+ * attribute as the zero value of its type.
+ */
 function canonical(value: unknown): string {
-  if (value === undefined || value === null) return '[]';
-  return Array.isArray(value)
-    ? JSON.stringify(value.map((item) => JSON.stringify(item)).sort())
-    : JSON.stringify(value);
+  if (value === undefined || value === null || value === false || value === 0 || value === '') return empty;
+  if (typeof value !== 'object') return JSON.stringify(value);
+  if (Array.isArray(value)) return JSON.stringify(value.map(canonical).sort());
+  const entries = Object.entries(value).map(([key, item]) => [key, canonical(item)]);
+  return JSON.stringify(entries.filter(([, item]) => item !== empty).sort());
 }
 
 function attributeCauses(key: string, before: Attributes, after: Attributes): Cause[] {
@@ -87,7 +101,7 @@ function attributeCauses(key: string, before: Attributes, after: Attributes): Ca
       return environmentCauses(variables(before[key]), variables(after[key]));
     case 'ports':
       // Docker reports no published ports for a stopped container.
-      if (canonical(before[key]) === '[]') return [{ setting: 'its container is stopped' }];
+      if (canonical(before[key]) === empty) return [{ setting: 'its container is stopped' }];
       return portCauses(ports(before[key]), ports(after[key]));
     case 'labels':
       return [
