@@ -54,6 +54,7 @@ const hookInput = z.discriminatedUnion('hook', [
   clusterWide('join'),
   clusterWide('credentials'),
   clusterWide('pooler-image'),
+  clusterWide('pooler-resume'),
   clusterWide('pooler'),
   clusterWide('exporter-image'),
   clusterWide('exporter'),

@@ -74,15 +74,19 @@ export class Companions extends Construct {
         lifecycle: { ignoreChanges: ['log_opts', 'ulimit'] },
       }),
     );
+    const ids = declared.map((container) => container.getStringAttribute('id')).join(',');
+    const resume = { context, when: 'create', triggers: { containers: ids }, dependsOn: declared } as const;
+    const resumed =
+      companion === 'pooler' ? [declareHook(this, { ...resume, input: { hook: 'pooler-resume', prefix } })] : [];
     this.ready = declareHook(this, {
       context,
       input: { hook: companion, prefix },
       when: 'create',
       triggers: {
-        containers: declared.map((container) => container.getStringAttribute('id')).join(','),
+        containers: ids,
         nodes: context.cluster.nodes.map((node) => node.id).join(','),
       },
-      dependsOn: [join, ...declared],
+      dependsOn: [join, ...declared, ...resumed],
     });
   }
 }

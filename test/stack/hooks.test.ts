@@ -74,6 +74,12 @@ describe('the hooks of three servers', () => {
     ]);
   });
 
+  it('configure replaced poolers without waiting for a roll of the servers', () => {
+    const declared = resources(synthesize({ nodes: 3, pooler: true }), 'terraform_data');
+    expect(declared['pooler-resume']?.['depends_on']).toEqual(['docker_container.rw', 'docker_container.ro']);
+    expect(declared['pooler']?.['depends_on']).toContain('terraform_data.pooler-resume');
+  });
+
   it('refer in destroy provisioners to nothing but self', () => {
     for (const provisioner of Object.values(hooks).flatMap((one) => one.provisioner)) {
       if (provisioner['local-exec'].when !== 'destroy') continue;

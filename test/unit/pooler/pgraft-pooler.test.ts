@@ -149,6 +149,19 @@ describe('the pooler for writes', () => {
   });
 });
 
+describe('a pooler that is not configured yet', () => {
+  it('does not hold up a switchover', async () => {
+    running = spawn('bash', [script, 'run'], { env: { ...environment(), PGRAFT_POOLER: 'primary' }, stdio: 'ignore' });
+    const { stdout } = await eventually(
+      'it to run',
+      () => order('hold', '15'),
+      ({ status }) => status === 0,
+      deadline,
+    );
+    expect(stdout).toBe('drained\n');
+  });
+});
+
 describe('the pooler for reads', () => {
   it('leads to the standbys, to others while one is spared, and to the primary when there is none', async () => {
     await start('standby');
