@@ -131,7 +131,11 @@ function hook({ address, change }: Planned, ids: ReadonlyMap<string, string>, pr
 }
 
 /** The containers that each companion hook configures, in declaration order. */
-const companionNames: Readonly<Record<string, readonly string[]>> = { pooler: ['rw', 'ro'], exporter: ['exporter'] };
+const companionNames: Readonly<Record<string, readonly string[]>> = {
+  pooler: ['rw', 'ro'],
+  'pooler-resume': ['rw', 'ro'],
+  exporter: ['exporter'],
+};
 
 function companionIds(prefix: string, names: readonly string[], { objects }: Present): string {
   return names
