@@ -5,6 +5,7 @@ import { openPauseNote } from '../lib/deploy-record.js';
 import { openReport } from '../lib/report.js';
 import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { backUpState } from '../lib/terraform-state.js';
+import { currentBackupLines } from '../operations/backup-settings.js';
 import { checkNode } from '../operations/check.js';
 import { withLive } from '../status/open.js';
 import { openWatch } from '../status/read.js';
@@ -17,7 +18,8 @@ await main(async () => {
     const { nodes, reloadable } = cluster;
     const [lock, pause] = [openRollingUpdateLock(input.prefix), openPauseNote(input.prefix)];
     const look = openWatch(live, live.clock);
-    const tools = { ...live, report: openReport(), look, known, nodes, lock, pause, reloadable };
+    const backup = known.formed ? await currentBackupLines(cluster, live.docker) : [];
+    const tools = { ...live, report: openReport(), look, known, nodes, lock, pause, reloadable, backup };
     await checkNode({ id: input.node, container: input.container }, tools);
   });
   return 0;

@@ -22,32 +22,44 @@ export interface BackupSettingsTools {
   readonly report: Report;
 }
 
+type BackedUpCluster = Pick<HookCluster, 'prefix' | 'nodes' | 'backup'>;
+
 const deadline = 60_000;
 
 /** @throws UserError naming the server and its error about the repository */
 export async function sendBackupSettings(
-  { prefix, nodes, backup }: Pick<HookCluster, 'prefix' | 'nodes' | 'backup'>,
+  cluster: BackedUpCluster,
   { docker, report }: BackupSettingsTools,
 ): Promise<void> {
+  const { prefix, nodes, backup } = cluster;
   const containers = nodes.map(({ container }) => container);
-  if (currentArchive(prefix) === undefined) await findArchive(prefix, containers, docker);
+  const inUse = await archiveInUse(cluster, docker);
   if (backup === undefined) {
-    if (currentArchive(prefix) === undefined) return;
-    await report.step('backups are turned off; those that there are stay', async () => send(containers, [], docker));
+    if (inUse === undefined) return;
+    await report.step('backups are turned off; those that there are stay', async () =>
+      sendBackupLines(containers, [], docker),
+    );
     closeArchives(prefix);
     return;
   }
   const { archive, isNew } = openArchive(prefix, backup);
   const where =
     archive.s3 === undefined ? 'a volume of this machine' : `${archive.s3.bucket} at ${archive.s3.endpoint}`;
-  await report.step(`backups go to ${where}`, async () => send(containers, backupLines(archive, backup), docker));
+  await report.step(`backups go to ${where}`, async () =>
+    sendBackupLines(containers, backupLines(archive, backup), docker),
+  );
   if (!isNew) return;
   report.note(
     `backups are encrypted: keep a copy of ${relative(projectDirectory, archivesPath(prefix))} elsewhere. They cannot be read without it`,
   );
 }
 
-async function send(containers: readonly string[], lines: readonly string[], docker: Docker): Promise<void> {
+/** Without lines, backups are turned off. @throws UserError naming the server and its error */
+export async function sendBackupLines(
+  containers: readonly string[],
+  lines: readonly string[],
+  docker: Docker,
+): Promise<void> {
   const input = lines.map((line) => `${line}\n`).join('');
   const outcomes = await Promise.all(
     containers.map(async (container) => ({
@@ -61,6 +73,22 @@ async function send(containers: readonly string[], lines: readonly string[], doc
   throw new UserError(
     `${container}: ${outcome.problem.replace(/^.*pgraft-node: /, '')}; correct backup, then deploy again`,
   );
+}
+
+/**
+ * The settings for a server with a new volume; empty if backups are off. It needs them before it can be promoted: a
+ * primary without them discards its WAL.
+ */
+export async function currentBackupLines(cluster: BackedUpCluster, docker: Docker): Promise<string[]> {
+  if (cluster.backup === undefined) return [];
+  const archive = await archiveInUse(cluster, docker);
+  return archive === undefined ? [] : backupLines(archive, cluster.backup);
+}
+
+async function archiveInUse({ prefix, nodes }: BackedUpCluster, docker: Docker): Promise<Archive | undefined> {
+  const containers = nodes.map(({ container }) => container);
+  if (currentArchive(prefix) === undefined) await findArchive(prefix, containers, docker);
+  return currentArchive(prefix);
 }
 
 /** Recovers the newest archive's details from a server, for a machine that has lost its record of them. */

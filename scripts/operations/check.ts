@@ -11,6 +11,7 @@ import type { NodeState } from '../status/node-state.js';
 import { notYetIn } from '../status/outlook.js';
 import type { Sql } from '../status/sql.js';
 import { findNode, primaryOf, type ClusterView } from '../status/view.js';
+import { sendBackupLines } from './backup-settings.js';
 import { openRefusalDetector, sendSecrets, sendSettings, waitForState, type SecretsToSend } from './node-commands.js';
 import { endPause } from './pause.js';
 import { repairReplicationRole } from './replication-role.js';
@@ -32,6 +33,8 @@ export interface CheckTools {
   readonly sql: Sql | undefined;
   /** Settings that need no restart, for a server that does not have them yet. */
   readonly reloadable: string;
+  /** The backup settings for such a server. @default - backups are off */
+  readonly backup?: readonly string[];
 }
 
 export type Membership = 'member' | 'newcomer' | 'lost';
@@ -85,7 +88,7 @@ async function endOwnPause({ look, pause, sql }: CheckTools): Promise<void> {
 }
 
 async function checkHealth({ id, container }: Checked, tools: CheckTools): Promise<void> {
-  const { docker, clock, report, look, known } = tools;
+  const { docker, clock, report, look, known, backup = [] } = tools;
   const seeLog = `see docker logs ${container}`;
   const fix = `${seeLog}; no other server was replaced after it: fix that, or set back what was changed, then deploy again`;
   const refusal = openRefusalDetector(clock);
@@ -95,6 +98,7 @@ async function checkHealth({ id, container }: Checked, tools: CheckTools): Promi
   const membership = await currentMembership();
   // needed before its first start: the Join hook sends settings only when they change
   if (membership !== 'member' && tools.reloadable !== '') await sendSettings(container, tools);
+  if (membership !== 'member' && backup.length > 0) await sendBackupLines([container], backup, docker);
   if (membership === 'newcomer') return;
   if (membership === 'lost' && state.configured === 'no') {
     await report.step(`${container} lost its volume, and gets the secrets again`, async () => resendSecrets());

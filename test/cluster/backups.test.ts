@@ -19,6 +19,10 @@ describe('a cluster with backups', () => {
     expect(gone.status, gone.output).toBe(0);
     return gone.output;
   };
+  const standbys = async () => {
+    const primary = await project.primary();
+    return ['primary', 'replica1', 'replica2'].filter((name) => name !== primary);
+  };
 
   beforeAll(async () => {
     project = await ClusterProject.open({ nodes: 3 });
@@ -106,8 +110,20 @@ describe('a cluster with backups', () => {
     expect(await dockerLines('volume', 'ls', '--quiet', '--filter', 'name=^x-')).toEqual([]);
   });
 
-  it('leaves its backups behind, from which a destroyed cluster comes back', async () => {
+  it('archives on a server that lost its volume and was recreated by cdktf deploy', async () => {
     await remove(restored());
+    const [standby = ''] = await standbys();
+    await docker('rm', '--force', project.container(standby));
+    await docker('volume', 'rm', `${project.container(standby)}-data`);
+    const deployed = await project.cdktf('deploy', '--auto-approve');
+    expect(deployed.status, deployed.output).toBe(0);
+    const moved = await project.npm('switchover', standby);
+    expect(moved.status, moved.output).toBe(0);
+    const backedUp = await project.npm('backup');
+    expect(backedUp.status, backedUp.output).toBe(0);
+  });
+
+  it('leaves its backups behind, from which a destroyed cluster comes back', async () => {
     await project.sqlAtPrimary('create table last_write as select 42 as id', 'app');
     const told = await remove(project.prefix);
     expect(told).not.toContain('warning: the archive');
