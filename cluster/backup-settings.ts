@@ -46,6 +46,9 @@ export const backupSettings = optional(settings);
 export type BackupSettings = Readonly<z.output<typeof settings>>;
 export type S3Store = Readonly<z.output<typeof s3>>;
 
+/** What `backup: true` means. */
+export const defaultBackupSettings: BackupSettings = settings.parse({});
+
 /** The schedule in words. */
 export function scheduleText({ schedule }: Pick<BackupSettings, 'schedule'>): string {
   return schedule === 'never' ? 'made by hand only' : `made at ${schedule.replaceAll(',', ', ')} UTC`;

@@ -6,6 +6,7 @@ import { main } from './lib/command.js';
 import { UserError } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
 import { openReport } from './lib/report.js';
+import { prepareBackupsForRecovery } from './operations/backup-settings.js';
 import { changeCluster } from './operations/change-cluster.js';
 import { describeSurvey, planRecovery } from './operations/recover-plan.js';
 import { recover } from './operations/recover.js';
@@ -53,7 +54,9 @@ await main(async () => {
       );
       return 0;
     }
-    const recovered = await recover(plan, clusterTopology(settings), live, report);
+    const cluster = { ...clusterTopology(settings), backup: settings.backup };
+    await prepareBackupsForRecovery(plan, cluster, { docker: live.docker, report });
+    const recovered = await recover(plan, cluster, live, report);
     console.log(`\n${statusPage(recovered, paintFor(process.stdout))}\n`);
     return 0;
   };

@@ -18,15 +18,22 @@ command_backup_settings() {
     fi
     durable_remove "$store_file"
     durable_remove "$store_certificate_file"
-    rm -f "$backups_file" "$backup_failure_file"
+    forget_archive
     return
   fi
   before="$(cat "$store_file" 2>/dev/null || true)"
   write_store "$store_file" "$store_certificate_file"
   durable_write "$backup_plan_file" "$(printf '%s\n' "${others[@]}")"$'\n'
+  # every archive has its own key
+  [[ "$before" == *"$(grep '^repo1-cipher-pass=' "$store_file" || true)"* ]] || forget_archive
   if [[ "$before" != "$(cat "$store_file")" ]] && is_primary; then
     open_archive
   fi
+}
+
+# forget_archive: drops what this server has cached about an archive that it no longer uses.
+forget_archive() {
+  rm -f "$backups_file" "$backup_failure_file" "$archive_spool_dir"/*.ok
 }
 
 # archive_last_wal: archives the current segment, so that a closed archive has every commit. Gives up after 15 s,
@@ -187,6 +194,8 @@ schedule_backups() {
     has_store || continue
     every=600000
     ! is_primary || every=60000
+    # a new archive needs its first backup soon
+    [[ -e "$backups_file" ]] || polled=0
     clock
     if ((polled != 0 && now - polled < every)) || ! cache_backups; then
       continue
@@ -195,6 +204,10 @@ schedule_backups() {
     # A manual backup in progress counts as the scheduled one.
     if ((every != 60000)) || grep -q '"backup":{"held":true' "$backups_file"; then
       continue
+    fi
+    # If there was no primary when the settings arrived, the archive is not open yet and takes no WAL.
+    if grep -q '"backup":\[\]' "$backups_file"; then
+      (open_archive) || true
     fi
     due="$(due_backup 2>/dev/null)" || continue
     if [[ -n "$due" ]]; then

@@ -49,6 +49,7 @@ failure_file="$socket_dir/pgraft-node.failure"
 copy_output_file="$socket_dir/pgraft-node.copy"      # output of a running or failed pg_basebackup
 backups_file="$socket_dir/pgraft-node.backups"       # cached output of pgbackrest info
 backup_failure_file="$socket_dir/pgraft-node.backup" # why the last backup failed; removed after a success
+archive_spool_dir="$node_root/var/spool/pgbackrest/archive/pgraft/out" # an .ok file for each archived segment
 restore_dir="$socket_dir/restore"
 search_file="$socket_dir/pgraft-node.search" # why the last search found no primary (primary.sh)
 extension_dir="$node_root/usr/share/postgresql/17/extension"

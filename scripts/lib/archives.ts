@@ -2,8 +2,8 @@
  * The backup archives of a cluster and their keys. The file outlives the cluster, because its backups cannot be read
  * without it.
  *
- * A cluster that is recreated, or whose backups move to another store, starts a new archive. Otherwise pgBackRest would
- * mix the WAL of two clusters.
+ * A cluster that is recreated or recovered, or whose backups move to another store, starts a new archive. Otherwise
+ * pgBackRest would mix the WAL of two histories.
  */
 import { randomBytes } from 'node:crypto';
 import { join, resolve } from 'node:path';
@@ -90,8 +90,18 @@ export function archiveFor(
   const current = currentArchive(prefix);
   const place = s3 === undefined ? {} : { s3: storeOf(s3, current) };
   if (current !== undefined && sameLocation(current.s3, s3)) return { archive: { ...current, ...place }, isNew: false };
-  const encryption = randomBytes(32).toString('base64url');
-  return { archive: { name: `${prefix}-${timestampOf(now)}`, encryption, ...place }, isNew: true };
+  return { archive: { ...newArchive(prefix, now), ...place }, isNew: true };
+}
+
+/** Closes `current` and opens a new archive in the same store. */
+export function rotateArchive(prefix: string, current: Archive): Archive {
+  const next = { ...current, ...newArchive(prefix, new Date()) };
+  write(prefix, [...readArchives(prefix).map((one) => ({ ...one, closed: true })), next]);
+  return next;
+}
+
+function newArchive(prefix: string, now: Date): Archive {
+  return { name: `${prefix}-${timestampOf(now)}`, encryption: randomBytes(32).toString('base64url') };
 }
 
 /** The newest of `archives` that existed at `time`, going by the timestamp that ends each name. */

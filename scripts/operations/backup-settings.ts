@@ -1,6 +1,6 @@
 /** Sends the backup settings to the running servers. The primary then opens the archive and makes the first backup. */
 import { relative } from 'node:path';
-import type { BackupSettings } from '../../cluster/backup-settings.js';
+import { defaultBackupSettings, type BackupSettings } from '../../cluster/backup-settings.js';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { backupsDirectory } from '../../cluster/topology.js';
 import {
@@ -10,12 +10,14 @@ import {
   currentArchive,
   keepArchive,
   openArchive,
+  rotateArchive,
   type Archive,
 } from '../lib/archives.js';
 import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
 import type { Report } from '../lib/report.js';
 import type { Docker } from '../status/docker.js';
+import type { RecoverPlan } from './recover-plan.js';
 
 export interface BackupSettingsTools {
   readonly docker: Docker;
@@ -48,7 +50,35 @@ export async function sendBackupSettings(
   await report.step(`backups go to ${where}`, async () =>
     sendBackupLines(containers, backupLines(archive, backup), docker),
   );
-  if (!isNew) return;
+  if (isNew) noteNewKey(prefix, report);
+}
+
+/**
+ * Call before a recovery. The chosen server may lack WAL that is archived, so its new history gets a new archive. The
+ * old one may be the only copy of those commits.
+ */
+export async function prepareBackupsForRecovery(
+  { kind, chosen, others }: Exclude<RecoverPlan, { kind: 'stop' }>,
+  cluster: BackedUpCluster,
+  { docker, report }: BackupSettingsTools,
+): Promise<void> {
+  // only a deploy turns backups off, even if they are missing from the settings of this command
+  const { prefix, backup = defaultBackupSettings } = cluster;
+  const inUse = await archiveInUse(cluster, docker);
+  if (inUse === undefined) return;
+  const containers = others.map(({ container }) => container);
+  if (kind === 'add') return sendBackupLines(containers, backupLines(inUse, backup), docker);
+  const archive = rotateArchive(prefix, inUse);
+  await report.step(`backups go to a new archive, ${archive.name}`, async () =>
+    sendBackupLines([chosen.container, ...containers], backupLines(archive, backup), docker),
+  );
+  report.note(
+    `the old archive may have commits that ${chosen.container} lacks: npm run restore -- --from ${inUse.name} --to latest --as <prefix>`,
+  );
+  noteNewKey(prefix, report);
+}
+
+function noteNewKey(prefix: string, report: Report): void {
   report.note(
     `backups are encrypted: keep a copy of ${relative(projectDirectory, archivesPath(prefix))} elsewhere. They cannot be read without it`,
   );

@@ -123,6 +123,34 @@ describe('a cluster with backups', () => {
     expect(backedUp.status, backedUp.output).toBe(0);
   });
 
+  it('starts a new archive after a recovery, and keeps the commits that only the old one has', async () => {
+    const [survivor = '', other = ''] = await standbys();
+    const lost = [await project.primary(), other].map((name) => project.container(name));
+    await docker('stop', project.container(survivor));
+    await project.sqlAtPrimary('create table only_archived as select 9 as id', 'app');
+    await docker('exec', lost[0] ?? '', 'pgbackrest', '--stanza=pgraft', 'check');
+    await docker('kill', ...lost);
+    const image = await docker('inspect', '--format', '{{.Image}}', project.container(survivor));
+    for (const container of lost) {
+      const empty = ['--entrypoint', 'find', image, '/volume', '-mindepth', '1', '-delete'];
+      await docker('run', '--rm', '--volume', `${container}-data:/volume`, ...empty);
+    }
+    await docker('start', project.container(survivor), ...lost);
+    const advice = async () => (await project.npm('recover')).output;
+    await eventually('the advice', advice, (text) => text.includes(`npm run recover -- ${survivor}`), 60_000);
+    const recovered = await project.npm('recover', survivor);
+    expect(recovered.status, recovered.output).toBe(0);
+    expect(await project.sqlAtPrimary("select to_regclass('only_archived') is null", 'app')).toBe('t');
+    expect((await project.npm('switchover', other)).status).toBe(0);
+    const old = /--from (\S+)/.exec(recovered.output)?.[1] ?? '';
+    const made = await project.npm('restore', '--from', old, '--to', 'latest', '--as', restored());
+    expect(made.status, made.output).toBe(0);
+    expect(await inRestored('select id from only_archived')).toBe('9');
+    await remove(restored());
+    const status = async () => (await project.npm('status')).stdout;
+    await eventually('the first backup', status, (page) => /Last backup: \S+ ago/.test(page), 120_000);
+  });
+
   it('leaves its backups behind, from which a destroyed cluster comes back', async () => {
     await project.sqlAtPrimary('create table last_write as select 42 as id', 'app');
     const told = await remove(project.prefix);

@@ -46,6 +46,17 @@ describe('pgraft-node backup-settings', () => {
     expect(node.has(list)).toBe(false);
   });
 
+  it.each([
+    ['forgets', 'another archive', ['repo1-path=/var/lib/pgbackrest/two', 'repo1-cipher-pass=other'], false],
+    ['remembers', 'another retention', [...given, 'repo1-retention-full=3'], true],
+  ])('%s the backups and the archived segments with %s', (_, __, lines, kept) => {
+    const cached = [list, 'var/spool/pgbackrest/archive/pgraft/out/000000020000000000000003.ok'];
+    tell(...given);
+    for (const file of cached) node.write(file, '');
+    expect(tell(...lines).status).toBe(0);
+    expect(cached.map((file) => node.has(file))).toEqual([kept, kept]);
+  });
+
   it('archives the last WAL first, but turns backups off even if that fails', () => {
     tell(...given);
     node.program('psql', 'echo t');
