@@ -70,11 +70,11 @@ export class Store {
 
   /** It takes nothing, and gives nothing. */
   async goAway(): Promise<void> {
-    await this.#inVolume('mv archive away');
+    await this.#inVolume('chmod 0 archive');
   }
 
   async comeBack(): Promise<void> {
-    await this.#inVolume('rm -rf archive && mv away archive');
+    await this.#inVolume('chmod 750 archive');
   }
 
   /** Rows of table `writes` at that moment. */

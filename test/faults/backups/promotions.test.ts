@@ -1,0 +1,76 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { eventually } from '../../support/eventually.js';
+import { FaultCluster, type FaultServer } from '../fault-cluster.js';
+import { during } from '../fault.js';
+import { saveLogsOfFailed } from '../saved-logs.js';
+import { Store } from '../store.js';
+import { lose } from '../verbs/losses.js';
+import { whole } from '../verify.js';
+
+const recovery = 120_000;
+/** MiB of WAL that may wait: the least that can be set. */
+const waiting = 64;
+
+describe('the archive after a promotion', () => {
+  let cluster: FaultCluster;
+  let store: Store;
+
+  beforeAll(async () => {
+    cluster = await FaultCluster.form(3);
+    await whole(cluster, 60_000);
+    store = await Store.open(cluster, waiting);
+  });
+  saveLogsOfFailed('promotions', () => cluster);
+  afterAll(() => {
+    cluster.remove();
+  });
+
+  async function writeWal(megabytes: number): Promise<void> {
+    const primary = await cluster.primary();
+    await primary.query(`SELECT pg_logical_emit_message(true, 'test', repeat('x', $1::int << 20))`, [megabytes]);
+  }
+
+  async function standby(): Promise<FaultServer> {
+    const [server] = cluster.others(await cluster.primary());
+    if (server === undefined) throw new Error('there is no standby');
+    return server;
+  }
+
+  async function promote(server: FaultServer): Promise<void> {
+    await whole(cluster, recovery);
+    await (await cluster.primary()).query('SELECT pgraft_transfer_leadership($1)', [server.id]);
+    await eventually(
+      'the promotion',
+      async () => server.status(),
+      ({ writable }) => writable,
+      recovery,
+    );
+    await whole(cluster, recovery);
+  }
+
+  async function gaps(): Promise<number> {
+    await store.catchUp();
+    const primary = await cluster.primary();
+    return Number(await primary.exec('psql', '-XAtc', 'SELECT count(*) FROM pgraft_archive_gaps', 'postgres'));
+  }
+
+  it('has no gap although the new primary offers more WAL again than may wait', async () => {
+    for (let part = 0; part < 3; part += 1) {
+      await writeWal(waiting / 2);
+      await store.catchUp();
+    }
+    await promote(await standby());
+    expect(await gaps()).toBe(0);
+  });
+
+  it('has a recorded gap if the new primary was cloned while the store was away', async () => {
+    const before = await gaps();
+    await store.goAway();
+    await writeWal(12);
+    const cloned = await standby();
+    await during(lose(cluster, cloned, 'data directory'), async () => writeWal(12));
+    await promote(cloned);
+    await store.comeBack();
+    expect(await gaps()).toBe(before + 1);
+  });
+});
