@@ -10,6 +10,7 @@ import {
   currentArchive,
   keepArchive,
   openArchive,
+  readArchives,
   rotateArchive,
   type Archive,
 } from '../lib/archives.js';
@@ -117,20 +118,23 @@ export async function currentBackupLines(cluster: BackedUpCluster, docker: Docke
 
 async function archiveInUse({ prefix, nodes }: BackedUpCluster, docker: Docker): Promise<Archive | undefined> {
   const containers = nodes.map(({ container }) => container);
-  if (currentArchive(prefix) === undefined) await findArchive(prefix, containers, docker);
+  await findArchive(prefix, containers, docker);
   return currentArchive(prefix);
 }
 
-/** Recovers the newest archive's details from a server, for a machine that has lost its record of them. */
+/** Takes the archive in use from the servers, if this machine's record is lost or is a copy from before it began. */
 export async function findArchive(prefix: string, containers: readonly string[], docker: Docker): Promise<void> {
   const answers = await Promise.all(
     containers.map(async (container) =>
       docker.exec(container, ['pgraft-node', 'secret', 'backup'], { deadline: 5_000 }),
     ),
   );
-  const found = answers.find(({ ok }) => ok);
-  const archive = found === undefined ? undefined : archiveOf(found.stdout);
-  if (archive !== undefined) keepArchive(prefix, archive);
+  const found = answers.flatMap(({ ok, stdout }) => (ok ? (archiveOf(stdout) ?? []) : []));
+  const newest = found.sort((one, other) => one.name.localeCompare(other.name)).at(-1);
+  if (newest === undefined) return;
+  if (currentArchive(prefix) !== undefined && readArchives(prefix).some(({ name }) => name === newest.name)) return;
+  closeArchives(prefix);
+  keepArchive(prefix, newest);
 }
 
 /** The options that pgBackRest needs to find and read an archive. */

@@ -112,11 +112,9 @@ export async function chooseArchive(
   { prefix, backup }: Pick<ClusterSettings, 'prefix' | 'backup'>,
   { from, moment }: Partial<Pick<RestoreOptions, 'from' | 'moment'>> = {},
 ): Promise<Archive> {
-  if (currentArchive(prefix) === undefined) {
-    const { containers } = await live.docker.objects(prefix);
-    const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
-    await findArchive(prefix, running, live.docker);
-  }
+  const { containers } = await live.docker.objects(prefix);
+  const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
+  await findArchive(prefix, running, live.docker);
   const archives = readArchives(prefix);
   if (archives.length === 0)
     throw new UserError(

@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { closeArchives, openArchive } from '../../../../scripts/lib/archives.js';
+import { closeArchives, openArchive, readArchives } from '../../../../scripts/lib/archives.js';
 import { parseRecoveryTarget } from '../../../../scripts/lib/recovery-target.js';
 import { archiveLatestWal, chooseArchive, exportCommand } from '../../../../scripts/operations/restore.js';
 import type { Live } from '../../../../scripts/status/open.js';
-import { fakeDocker, ok, silentReport } from '../fakes.js';
+import { container, fakeDocker, ok, silentReport } from '../fakes.js';
 
 vi.mock('../../../../scripts/operations/make-backup.js', () => ({
   archiveNow: () => Promise.reject(new Error('the store is full')),
@@ -48,6 +48,14 @@ describe('the archive to restore from', () => {
       (await chooseArchive(live, { prefix: 'one', backup: { ...backup, s3: { ...s3, bucket } } })).s3?.secret;
     expect(await secretFor('backups')).toBe('new');
     expect(await secretFor('other')).toBe('old');
+  });
+
+  it('is that of the servers if backups.json is an older copy, and both keys are kept', async () => {
+    const { archive: old } = openArchive('one', backup, new Date('2026-12-01'));
+    const newer = { name: 'one-20261210-000000', encryption: 'newer' };
+    const docker = fakeDocker([container(1)], () => ok(`repo1-path=/b/${newer.name}\nrepo1-cipher-pass=newer\n`));
+    expect(await chooseArchive({ docker }, settings)).toEqual(newer);
+    expect(readArchives('one')).toEqual([{ ...old, closed: true }, newer]);
   });
 
   it('needs the copy of backups.json once the servers are gone', async () => {
