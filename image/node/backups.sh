@@ -12,34 +12,30 @@ command_backup_settings() {
   read_store
   expect_known schedule waiting
   make_private_directory "$cluster_dir" "$store_dir"
+  # every archive has its own key
+  if has_store && [[ "$store" != *"$(grep '^repo1-cipher-pass=' "$store_file")"$'\n'* ]]; then
+    leave_archive
+  fi
   if [[ -z "$store" ]]; then
-    if has_store && is_primary; then
-      archive_last_wal
-    fi
     durable_remove "$store_file"
     durable_remove "$store_certificate_file"
-    forget_archive
     return
   fi
   before="$(cat "$store_file" 2>/dev/null || true)"
   write_store "$store_file" "$store_certificate_file"
   durable_write "$backup_plan_file" "$(printf '%s\n' "${others[@]}")"$'\n'
-  # every archive has its own key
-  [[ "$before" == *"$(grep '^repo1-cipher-pass=' "$store_file" || true)"* ]] || forget_archive
   if [[ "$before" != "$(cat "$store_file")" ]] && is_primary; then
     open_archive
   fi
 }
 
-# forget_archive: drops what this server has cached about an archive that it no longer uses.
-forget_archive() {
+# leave_archive: archives the current segment, so that a closed archive has every commit, and drops what is cached about
+# it. Gives up after 15 s, because a broken store must not prevent the change.
+leave_archive() {
+  if is_primary; then
+    timeout 20 pgbackrest --stanza=pgraft --archive-timeout=15 check </dev/null >&2 || true
+  fi
   rm -f "$backups_file" "$backup_failure_file" "$archive_spool_dir"/*.ok
-}
-
-# archive_last_wal: archives the current segment, so that a closed archive has every commit. Gives up after 15 s,
-# because a broken store must not prevent turning backups off.
-archive_last_wal() {
-  timeout 20 pgbackrest --stanza=pgraft --archive-timeout=15 check </dev/null >&2 || true
 }
 
 # read_store: sorts the lines of standard input into the caller's variables `store` (pgBackRest's `repo1-…` options),

@@ -28,12 +28,14 @@ export function backupSentence({ before, after }: BackupChange): string | undefi
     return 'turned off. Existing backups stay, and moments up to the deploy can be restored; later ones cannot.';
   }
   const plan = `${scheduleText(after)}, kept for ${count(after.days, 'day')}`;
+  const first =
+    after.schedule === 'never' ? 'Make the first backup with npm run backup' : 'The first backup starts immediately';
   if (before === undefined)
-    return `turned on, to ${placeText(after)}: ${plan}. The first backup starts immediately; nothing can be restored until it is made.`;
+    return `turned on, to ${placeText(after)}: ${plan}. ${first}; nothing can be restored until it is made.`;
   if (placeText(before) === placeText(after)) return `${plan}.`;
   return (
     `go to ${placeText(after)} instead of ${placeText(before)}, beginning with a full one: ${plan}. ` +
-    'Older ones stay where they are, and can be restored.'
+    `Older ones stay where they are, and can be restored. ${first}; moments between the deploy and its end cannot be restored.`
   );
 }
 

@@ -66,6 +66,14 @@ describe('pgraft-node backup-settings', () => {
     expect(node.has(store)).toBe(false);
   });
 
+  it('archives the last WAL to the old store before it moves to another', () => {
+    tell(...given);
+    node.program('psql', 'echo t');
+    node.program('pgbackrest', `[[ "$*" != *check ]] || cp "$PGRAFT_ROOT/${store}" "$PGRAFT_ROOT/used"`);
+    expect(tell('repo1-path=/two', 'repo1-cipher-pass=other').status).toBe(0);
+    expect(node.read('used')).toContain('repo1-path=/var/lib/pgbackrest/one');
+  });
+
   it('without any turns backups off', () => {
     tell(...given);
     expect(tell()).toMatchObject({ status: 0, stderr: '' });
