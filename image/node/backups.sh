@@ -149,7 +149,16 @@ store_problem() {
 # command_backups: prints pgBackRest's `info` as JSON.
 command_backups() {
   has_store || fail "this server has no backup settings; set backup, then deploy"
-  store_command --output=json info
+  archive_info
+}
+
+# archive_info [options]: prints pgBackRest's `info` as JSON. That command exits with 0 even if it cannot read the archive.
+# shellcheck disable=SC2120 # restore.sh passes options
+archive_info() {
+  local info unreadable='"code":99,"message":"([^"]*)'
+  info="$(store_command "$@" --output=json info)" || fail "the backups cannot be read: $(store_problem "$info")"
+  [[ ! "$info" =~ $unreadable ]] || fail "the backups cannot be read: $(store_problem "${BASH_REMATCH[1]//\\n/ }")"
+  printf '%s\n' "$info"
 }
 
 # command_backup [full [spread]]: takes a backup now. This server must be the primary.
@@ -173,9 +182,12 @@ take_backup() {
   cache_backups
 }
 
-# cache_backups: caches the list of backups, because the status must not wait for a remote store.
+# cache_backups: caches the list of backups, because the status must not wait for a remote store. If the store cannot be
+# read, the last list stays and the reason is recorded.
 cache_backups() {
-  store_command --output=json info >"$backups_file.new" 2>/dev/null && mv -fT "$backups_file.new" "$backups_file"
+  local info
+  info="$(step_failure_file="$backup_failure_file" archive_info 2>/dev/null)" || return 1
+  printf '%s\n' "$info" >"$backups_file.$BASHPID" && mv -fT "$backups_file.$BASHPID" "$backups_file"
 }
 
 # schedule_backups: a child of the entry point that takes due backups while this server is the primary. Standbys refresh
@@ -197,6 +209,8 @@ schedule_backups() {
       continue
     fi
     polled="$now"
+    # a standby must not bring an old failure into its next promotion
+    ((every == 60000)) || rm -f "$backup_failure_file"
     # A manual backup in progress counts as the scheduled one.
     if ((every != 60000)) || grep -q '"backup":{"held":true' "$backups_file"; then
       continue
@@ -208,6 +222,8 @@ schedule_backups() {
     due="$(due_backup 2>/dev/null)" || continue
     if [[ -n "$due" ]]; then
       take_due_backup "${due% *}" "${due#* }"
+    else
+      rm -f "$backup_failure_file"
     fi
   done
 }
@@ -239,7 +255,7 @@ due_backup() {
 readonly due_query="
   WITH made AS (
     SELECT to_timestamp((backup->'timestamp'->>'start')::bigint) AS at, backup->>'type' AS type
-      FROM jsonb_array_elements(pg_read_file(:'file')::jsonb->0->'backup') backup WHERE NOT (backup->>'error')::boolean
+      FROM jsonb_array_elements(pg_read_file(:'file')::jsonb->0->'backup') backup
   ), planned AS (
     SELECT day + moment::time AS at FROM regexp_split_to_table(:'schedule', ',') moment, (VALUES (current_date), (current_date - 1)) days (day)
   )

@@ -19,7 +19,7 @@ command_restore() {
   ! has_data || fail "there is data in $data_dir already; restore into an empty volume"
   make_private_directory "$version_dir" "$restore_dir/store"
   write_store "$restore_dir/store/store.conf" "$restore_dir/certificate"
-  info="$(archive_info)"
+  info="$(archive_info --config-include-path="$restore_dir/store")"
   remove_directory "$restored_dir"
   remove_directory "$new_data_dir"
   if [[ "$to" == 'name '* ]]; then
@@ -50,16 +50,7 @@ command_list_archive() {
   expect_known
   make_private_directory "$restore_dir/store"
   write_store "$restore_dir/store/store.conf" "$restore_dir/certificate"
-  archive_info
-}
-
-# archive_info: prints pgBackRest's `info` as JSON. That command exits with 0 even if it cannot read the archive.
-archive_info() {
-  local info unreadable='"code":99,"message":"([^"]*)'
-  info="$(store_command --config-include-path="$restore_dir/store" --output=json info)" ||
-    fail "the backups cannot be read: $(store_problem "$info")"
-  [[ ! "$info" =~ $unreadable ]] || fail "the backups cannot be read: $(store_problem "${BASH_REMATCH[1]//\\n/ }")"
-  printf '%s\n' "$info"
+  archive_info --config-include-path="$restore_dir/store"
 }
 
 # find_restore_point <to> <info>: nothing records which backup precedes a restore point, so this tries them all, newest

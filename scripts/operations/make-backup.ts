@@ -4,7 +4,7 @@ import { noCancellation, unlessAborted } from '../lib/cancellation.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { found, notYet, waitUntil } from '../lib/wait.js';
-import { momentText } from '../status/backup-lines.js';
+import { damageSentence, momentText } from '../status/backup-lines.js';
 import { openGap, readBackups, readInfo, type Backup } from '../status/backups.js';
 import { sizeText } from '../status/format.js';
 import { withLive, type Live } from '../status/open.js';
@@ -47,6 +47,7 @@ export async function makeBackup(
     if (!outcome.ok) throw new UserError(`${container}: ${outcome.problem.replace(/^.*pgraft-node: /, '')}`);
     const newest = (await readBackupsOf(live, container)).made.at(-1);
     if (newest === undefined) throw new UserError(`${container} has made a backup, and the store does not have it`);
+    if (newest.hasDamagedPages === true) throw new UserError(damageSentence(newest));
     return newest;
   });
 }

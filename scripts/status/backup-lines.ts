@@ -1,7 +1,7 @@
 /** Status lines and problems for the cluster's backups. Pure. */
 import prettyMs from 'pretty-ms';
 import { scheduleText } from '../../cluster/backup-settings.js';
-import { openGap, restorableRanges, type BackupsView } from './backups.js';
+import { openGap, restorableRanges, type Backup, type BackupsView } from './backups.js';
 import { sizeText } from './format.js';
 import type { ClusterView } from './view.js';
 
@@ -21,7 +21,8 @@ function ageText(view: ClusterView, time: number): string {
 export function backupLines(view: ClusterView, backups: BackupsView): string[] {
   const { made, underWay } = backups;
   const newest = made.at(-1);
-  const range = restorableRanges(backups).at(-1);
+  const ranges = restorableRanges(backups);
+  const range = ranges.at(-1);
   const rehearsed = made.flatMap((one) => one.rehearsed ?? []).sort((a, b) => b.at - a.at)[0];
   return [
     `Last backup: ${newest === undefined ? 'none' : `${ageText(view, newest.stop)}, ${sizeText(newest.size)}`} (${scheduleText(backups)})`,
@@ -31,10 +32,18 @@ export function backupLines(view: ClusterView, backups: BackupsView): string[] {
     range === undefined
       ? 'Can be restored to: nothing yet'
       : `Can be restored to: any moment from ${momentText(range.from)} to ${momentText(range.to)} (${ageText(view, range.to)})`,
+    ...(backups.gaps.length === 0 ? [] : ranges.slice(0, -1)).map(
+      ({ from, to }) => `Before a gap: from ${momentText(from)} to ${momentText(to)}`,
+    ),
     rehearsed === undefined
       ? 'Last rehearsal: none; npm run backup -- --rehearse tests a restore of the newest backup'
       : `Last rehearsal: ${ageText(view, rehearsed.at)}, took ${prettyMs(rehearsed.took)}`,
   ];
+}
+
+/** The problem of a backup with damaged pages, and its fix. */
+export function damageSentence({ name }: Backup): string {
+  return `backup ${name} has pages with wrong checksums; switch over, run pgraft-node reinit on the former primary, then npm run backup -- --full`;
 }
 
 /** Problems that prevent point-in-time recovery; empty if there are none or backups were not read. */
@@ -45,11 +54,13 @@ export function backupProblems(view: ClusterView): string[] {
   const newest = made.at(-1);
   const gap = openGap(backups);
   const problems: string[] = [];
-  if (failure !== undefined) problems.push(`the last backup failed: ${failure}`);
+  if (failure !== undefined) problems.push(`backups are failing: ${failure}`);
+  if (newest?.hasDamagedPages === true) problems.push(damageSentence(newest));
   if (gap !== undefined) {
+    const next = schedule === 'never' ? 'you make with npm run backup' : 'starts when the store is available';
     problems.push(
       `the archive lacks WAL since ${momentText(gap.since)}, which was dropped while the store was unavailable: later moments ` +
-        `cannot be restored until the next backup, which ${underWay === undefined ? 'starts when the store is available' : 'is being made'}`,
+        `cannot be restored until the next backup, which ${underWay === undefined ? next : 'is being made'}`,
     );
   }
   const planned = schedule === 'never' ? Number.POSITIVE_INFINITY : 25 * hour;

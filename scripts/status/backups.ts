@@ -36,6 +36,8 @@ export interface Backup {
   readonly name: string;
   /** A full backup is self-contained; the others depend on earlier backups. */
   readonly isFull: boolean;
+  /** The primary had pages with wrong checksums. The rest of the backup can be restored. */
+  readonly hasDamagedPages?: true;
   /** Milliseconds since the epoch, like all times in this file. */
   readonly start: number;
   readonly stop: number;
@@ -63,7 +65,7 @@ export interface BackupsView extends Backups {
   readonly gaps: readonly Gap[];
   /** When WAL was last stored. */
   readonly archivedAt: number | undefined;
-  /** Why the last backup failed; undefined when it did not. */
+  /** Why the last backup failed, or the store cannot be read; undefined when both work. */
   readonly failure: string | undefined;
   /** Times of the day, or never. */
   readonly schedule: string;
@@ -78,16 +80,24 @@ export function readInfo(json: string): Backups {
   if (stanza === undefined) return { made: [], underWay: undefined };
   const { held, size, 'size-cplt': copied } = stanza.status.lock.backup;
   return {
-    made: stanza.backup.filter(({ error }) => error !== true).map(toBackup),
+    made: stanza.backup.map(toBackup),
     underWay: held ? { size: size ?? 0, copied: copied ?? 0 } : undefined,
   };
 }
 
-function toBackup({ label, type, timestamp, info: { size, repository }, annotation }: z.infer<typeof backup>): Backup {
+function toBackup({
+  label,
+  type,
+  error,
+  timestamp,
+  info: { size, repository },
+  annotation,
+}: z.infer<typeof backup>): Backup {
   const [at, took] = (annotation?.[rehearsalNote] ?? '').split('/').map(Number);
   return {
     name: label,
     isFull: type === 'full',
+    ...(error === true && { hasDamagedPages: true }),
     ...timestamp,
     size,
     stored: repository.delta,

@@ -50,12 +50,12 @@ describe('the backup that is due', () => {
       'full spread',
     ],
     [
-      'the same again when it failed',
+      'nothing after one that found damaged pages, which another would find, too',
       [
         { type: 'full', age: 2 * hour },
         { type: 'incr', age: hour / 2, error: true },
       ],
-      'incr spread',
+      '',
     ],
   ])('is %s', (_, made, expected) => {
     expect(due(made)).toBe(expected);

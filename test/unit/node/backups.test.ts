@@ -147,6 +147,14 @@ describe('reading an archive', () => {
     expect(result.stderr).toMatch(/cannot be decrypted.*\n$/);
   });
 
+  it('keeps the last list of backups while the store is away, and records why', () => {
+    node.write(list, 'the last list');
+    node.program('pgbackrest', `echo '[{"backup":[],"status":{"code":99,"message":"no route"}}]'`);
+    expect(node.call('cache_backups || echo failed').stdout).toBe('failed\n');
+    expect(node.read(list)).toBe('the last list');
+    expect(node.read(failure)).toContain('the backups cannot be read: no route');
+  });
+
   it('reports the bytes copied with each new percent', () => {
     const files = ['1.5MB, 99.48%', '8KB, 99.99%', '3B, 100.00%', '0B, 100.00%'];
     node.program(

@@ -53,6 +53,7 @@ describe('what pgBackRest says', () => {
           stored: 4520656,
           rehearsed: { at: 1797878323000, took: 7400 },
         },
+        expect.objectContaining({ name: 'bad', hasDamagedPages: true }),
       ],
       underWay: { size: 100, copied: 40 },
     });
@@ -93,6 +94,11 @@ describe('the status of backups', () => {
     expect(problemsOf(viewOf({}))).toEqual([]);
   });
 
+  it('lists the ranges before a gap', () => {
+    const gaps = [{ since: taken - 90 * minute, until: taken - 80 * minute }];
+    expect(statusPage(viewOf({ gaps })).match(/^Before a gap: from .* to /gm)).toHaveLength(1);
+  });
+
   it('tells how far a backup is, and when a restore was rehearsed', () => {
     const rehearsed = { at: taken - 10 * minute, took: 7_400 };
     const lines = backupLines(healthyView(3), {
@@ -105,7 +111,8 @@ describe('the status of backups', () => {
   });
 
   it.each<[string, Partial<BackupsView>, string]>([
-    ['a backup that failed', { failure: 'no room' }, 'the last backup failed: no room'],
+    ['a backup that failed', { failure: 'no room' }, 'backups are failing: no room'],
+    ['damaged pages', { made: [made(60, { hasDamagedPages: true })] }, 'backup-60 has pages with wrong checksums'],
     [
       'a gap behind the newest backup',
       { gaps: [{ since: taken - 30 * minute, until: taken - 20 * minute }] },
