@@ -89,7 +89,7 @@ export function trialHash({
   reloadable,
   backup,
 }: Pick<HookCluster, 'server' | 'reloadable' | 'backup'>): string {
-  return definitionHash([server, reloadable, ...(backup?.s3 === undefined ? [] : [backup.s3])]);
+  return definitionHash([server, reloadable, ...(backup === undefined ? [] : [backup.s3 ?? 'volume'])]);
 }
 
 /** A short hash of the definition's JSON. */

@@ -2,7 +2,7 @@
 import { relative } from 'node:path';
 import { defaultBackupSettings, type BackupSettings } from '../../cluster/backup-settings.js';
 import type { HookCluster } from '../../cluster/hook-input.js';
-import { backupsDirectory } from '../../cluster/topology.js';
+import { backupsDirectory, backupsVolume } from '../../cluster/topology.js';
 import {
   archiveOf,
   archivesPath,
@@ -135,6 +135,19 @@ export async function findArchive(prefix: string, containers: readonly string[],
   if (currentArchive(prefix) !== undefined && readArchives(prefix).some(({ name }) => name === newest.name)) return;
   closeArchives(prefix);
   keepArchive(prefix, newest);
+}
+
+/** Docker's arguments for a temporary container that reaches the archive's store as the servers do. */
+export async function runWithStore(
+  { s3 }: Archive,
+  { prefix, docker, access }: { readonly prefix: string; readonly docker: Docker; readonly access: 'ro' | 'rw' },
+): Promise<string[]> {
+  const run = ['run', '--rm', '--interactive', '--no-healthcheck'];
+  if (s3 === undefined)
+    return [...run, '--network', 'none', '--volume', `${backupsVolume(prefix)}:${backupsDirectory}:${access}`];
+  // the S3 endpoint may be a container on the cluster's network
+  const [network] = (await docker.objects(prefix)).networks;
+  return network === undefined ? run : [...run, '--network', network];
 }
 
 /** The options that pgBackRest needs to find and read an archive. */

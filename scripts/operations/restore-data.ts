@@ -1,14 +1,15 @@
 /** Restores a backup in a temporary container and reports progress. */
 import prettyMs from 'pretty-ms';
 import type { HookCluster } from '../../cluster/hook-input.js';
-import { backupsDirectory, backupsVolume } from '../../cluster/topology.js';
 import type { Archive } from '../lib/archives.js';
 import { dockerLines } from '../lib/docker-command.js';
 import { recoveryTargetLine, type RecoveryTarget } from '../lib/recovery-target.js';
 import type { Report } from '../lib/report.js';
+import { $ } from '../lib/shell.js';
 import { readInfo, type Backups } from '../status/backups.js';
+import { openDocker } from '../status/docker.js';
 import { sizeText } from '../status/format.js';
-import { archiveLines } from './backup-settings.js';
+import { archiveLines, runWithStore } from './backup-settings.js';
 
 export interface RestoreDataOptions {
   readonly archive: Archive;
@@ -39,7 +40,7 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
   const values = new Map<string, string>();
   const lines = [...archiveLines(archive), recoveryTargetLine(moment), ...(volume === undefined ? ['check=yes'] : [])];
   const args = [
-    ...runWithArchive(archive, prefix),
+    ...(await runWithStore(archive, { prefix, docker: openDocker($), access: 'ro' })),
     ...(volume === undefined ? [] : ['--volume', `${volume}:/var/lib/postgresql`]),
     ...libraries.flatMap((variable) => ['--env', variable]),
     ...[server.image, 'restore'],
@@ -82,22 +83,15 @@ export async function listArchive({
   end,
 }: Pick<RestoreDataOptions, 'archive' | 'prefix' | 'server' | 'end'>): Promise<Backups> {
   const output: string[] = [];
-  await dockerLines([...runWithArchive(archive, prefix), server.image, 'list-archive'], {
-    input: archiveLines(archive).join('\n'),
-    onLine: (line) => output.push(line),
-    end,
-  });
+  await dockerLines(
+    [...(await runWithStore(archive, { prefix, docker: openDocker($), access: 'ro' })), server.image, 'list-archive'],
+    {
+      input: archiveLines(archive).join('\n'),
+      onLine: (line) => output.push(line),
+      end,
+    },
+  );
   return readInfo(output.join('\n'));
-}
-
-/** Docker's arguments for a temporary container that can read the archive. */
-function runWithArchive(archive: Archive, prefix: string): string[] {
-  return [
-    ...['run', '--rm', '--interactive', '--no-healthcheck'],
-    ...(archive.s3 === undefined
-      ? ['--network', 'none', '--volume', `${backupsVolume(prefix)}:${backupsDirectory}:ro`]
-      : []),
-  ];
 }
 
 /** `25 % of the backup copied, 50.0 MiB a second, 6s left`. */

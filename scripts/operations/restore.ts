@@ -153,6 +153,13 @@ async function expectInRange(live: Live, moment: RecoveryTarget, report: Report)
   const ranges = restorableRanges({ made, gaps, archivedAt: Date.now() });
   if (ranges.some(({ from, to }) => moment.at >= from && moment.at <= to)) return;
   const available = ranges.map(({ from, to }) => `from ${momentText(from)} to ${momentText(to)}`).join(', and ');
+  // The start of a gap is a cautious estimate, so the restore may still reach the target. It warns if it does not.
+  if (ranges.some(({ from }) => moment.at >= from)) {
+    report.note(
+      `warning: that time is in a gap of the archive, so the restore may end earlier; certain are times ${available}`,
+    );
+    return;
+  }
   throw new UserError(
     `--to ${momentText(moment.at)}: the backups do not have that moment; they have ${available || 'none yet'}`,
   );

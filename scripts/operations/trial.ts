@@ -3,6 +3,7 @@
  * it at the next start or login, which would break one server after the other.
  */
 import type { HookCluster } from '../../cluster/hook-input.js';
+import { backupsDirectory, backupsVolume } from '../../cluster/topology.js';
 import { archiveFor } from '../lib/archives.js';
 import { engineProblem } from '../lib/docker-command.js';
 import { UserError } from '../lib/errors.js';
@@ -10,7 +11,7 @@ import type { Report } from '../lib/report.js';
 import { dockerWithInput, outcomeOf, type Shell } from '../lib/shell.js';
 import type { Docker } from '../status/docker.js';
 import { asSuperuser } from '../status/sql.js';
-import { backupLines } from './backup-settings.js';
+import { backupLines, runWithStore } from './backup-settings.js';
 import { offerSettings } from './node-commands.js';
 import { refuseObstacles, volumeDirectory } from './obstacles.js';
 
@@ -20,7 +21,7 @@ export interface TrialTools {
   readonly report: Report;
 }
 
-const deadlines = { try: 300_000, login: 10_000 };
+const deadlines = { try: 300_000, login: 10_000, inspect: 10_000 };
 
 /** @throws UserError with PostgreSQL's error about the settings; no server was touched */
 export async function trySettings(cluster: HookCluster, { $, docker }: TrialTools): Promise<void> {
@@ -42,13 +43,20 @@ export async function trySettings(cluster: HookCluster, { $, docker }: TrialTool
 
 /** Writes a file to the backup repository and reads it back. @throws UserError on failure; no server was touched */
 export async function tryStore({ prefix, backup, server }: HookCluster, { $, docker }: TrialTools): Promise<void> {
-  if (backup?.s3 === undefined) return;
-  const input = backupLines(archiveFor(prefix, backup).archive, backup).map((line) => `${line}\n`);
-  // the S3 endpoint may be a container on the cluster's network
-  const { networks } = await docker.objects(prefix);
-  const network = networks.slice(0, 1).flatMap((name) => ['--network', name]);
-  const options = ['run', '--rm', '--interactive', '--no-healthcheck', ...network];
-  await tryOnce([...options, server.image, 'try-backups'], input.join(''), $);
+  if (backup === undefined) return;
+  // a volume that does not exist yet will be writable, and a failed trial must leave none behind
+  if (backup.s3 === undefined && !(await hasVolume(backupsVolume(prefix), $))) return;
+  const { archive } = archiveFor(prefix, backup);
+  // in a volume, the archive's own path would leave an empty directory
+  const lines = backup.s3 === undefined ? [`repo1-path=${backupsDirectory}`] : backupLines(archive, backup);
+  const options = await runWithStore(archive, { prefix, docker, access: 'rw' });
+  await tryOnce([...options, server.image, 'try-backups'], lines.join('\n'), $);
+}
+
+async function hasVolume(name: string, $: Shell): Promise<boolean> {
+  return (
+    (await dockerWithInput(['volume', 'inspect', name], { $, input: '', limit: deadlines.inspect })).exitCode === 0
+  );
 }
 
 async function tryOnce(args: readonly string[], input: string, $: Shell): Promise<void> {

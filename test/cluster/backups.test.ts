@@ -36,6 +36,22 @@ describe('a cluster with backups', () => {
     await docker('volume', 'rm', '--force', `${restored()}-backups`);
   });
 
+  it('refuses a store that the servers cannot write to, before it changes them', async () => {
+    const setMode = async (mode: string) =>
+      docker(
+        'exec',
+        project.container('primary'),
+        'bash',
+        '-c',
+        `touch /var/lib/pgbackrest/other; chmod ${mode} /var/lib/pgbackrest`,
+      );
+    await setMode('550');
+    project.configure(context);
+    const refused = await project.start();
+    await setMode('750');
+    expect(refused.stderr).toContain('no server was changed: the backup store cannot be used');
+  });
+
   it('gets them by a reload: no server is replaced, and the first one is made at once', async () => {
     const running = async () => dockerLines('ps', '--quiet', '--filter', `label=pgraft.cluster=${project.prefix}`);
     const before = await running();
