@@ -1,20 +1,16 @@
 /** npm run backups: lists the backups and the time ranges that can be restored. */
 import { relative } from 'node:path';
-import { hookCluster } from '../cluster/container-definition.js';
-import { imageTag } from '../cluster/image-tag.js';
 import { loadSettings } from '../cluster/load-settings.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 import { archivesPath, readArchives } from './lib/archives.js';
 import { withCancellation } from './lib/cancellation.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
-import { programDirectory, projectDirectory } from './lib/paths.js';
+import { projectDirectory } from './lib/paths.js';
 import { openReport } from './lib/report.js';
-import { $ } from './lib/shell.js';
-import { buildImage } from './operations/build-image.js';
 import { readBackupsOf } from './operations/make-backup.js';
 import { listArchive } from './operations/restore-data.js';
-import { chooseArchive } from './operations/restore.js';
+import { buildServer, chooseArchive } from './operations/restore.js';
 import { backupLines, momentText } from './status/backup-lines.js';
 import { readBackups, type Backup } from './status/backups.js';
 import { sizeText } from './status/format.js';
@@ -64,10 +60,9 @@ async function askPrimary(live: Live) {
 }
 
 async function askStore(live: Live, settings: ClusterSettings) {
-  const { prefix, packages, postgresRelease } = settings;
+  const { prefix } = settings;
   const archive = await chooseArchive(live, settings, { from });
-  const { server } = hookCluster(settings, imageTag(programDirectory, packages, postgresRelease));
-  await buildImage(server, { $, report: openReport(process.stderr) });
+  const server = await buildServer(settings, openReport(process.stderr));
   const backups = await withCancellation(async ({ end }) => listArchive({ archive, prefix, server, end }));
   const contents =
     backups.made.length === 0 ? 'has no backups' : 'was read from the store; where its WAL ends is not known';

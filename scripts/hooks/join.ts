@@ -1,5 +1,6 @@
 /** Join runs after all servers are created. It forms the cluster, or verifies that it has formed. */
 import { readHookCall } from '../../cluster/hook-input.js';
+import { recordSource } from '../lib/archive-source.js';
 import { systemClock } from '../lib/clock.js';
 import { main } from '../lib/command.js';
 import { finishFirstDeploy } from '../lib/deploy-record.js';
@@ -36,5 +37,6 @@ await main(async () => {
     },
   });
   await sendBackupSettings(cluster, { docker, report });
+  recordSource(cluster);
   return 0;
 });

@@ -8,7 +8,7 @@
 import { randomBytes } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { z } from 'zod';
-import type { BackupSettings, S3Store } from '../../cluster/backup-settings.js';
+import { backupSettings, type BackupSettings, type S3Store } from '../../cluster/backup-settings.js';
 import { projectEnvironment } from '../../cluster/load-settings.js';
 import { readTextFile } from '../../setup/text-file.mjs';
 import { UserError } from './errors.js';
@@ -31,6 +31,15 @@ const archive = z.strictObject({
   encryption: z.string().min(1),
   /** @default - the volume of the cluster */
   s3: store.optional(),
+  /** See archive-source.ts. @default - not recorded */
+  source: z
+    .strictObject({
+      packages: z.array(z.string()),
+      preloadLibraries: z.array(z.string()),
+      postgresRelease: z.string().optional(),
+      backup: backupSettings,
+    })
+    .optional(),
   /** The archive receives no further backups or WAL. */
   closed: z.boolean().optional(),
 });

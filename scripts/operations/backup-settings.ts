@@ -63,10 +63,11 @@ export async function prepareBackupsForRecovery(
   cluster: BackedUpCluster,
   { docker, report }: BackupSettingsTools,
 ): Promise<void> {
-  // only a deploy turns backups off, even if they are missing from the settings of this command
-  const { prefix, backup = defaultBackupSettings } = cluster;
+  const { prefix } = cluster;
   const inUse = await archiveInUse(cluster, docker);
   if (inUse === undefined) return;
+  // only a deploy changes the backup settings, or turns backups off
+  const backup = inUse.source?.backup ?? cluster.backup ?? defaultBackupSettings;
   const containers = others.map(({ container }) => container);
   if (kind === 'add') return sendBackupLines(containers, backupLines(inUse, backup), docker);
   const archive = rotateArchive(prefix, inUse);

@@ -1,17 +1,13 @@
 /** Restores the newest backup into a temporary container, checks the data, and annotates the backup as restorable. */
-import { imageTag } from '../../cluster/image-tag.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
-import { hookCluster } from '../../cluster/container-definition.js';
+import { inheritedSettings } from '../lib/archive-source.js';
 import { UserError } from '../lib/errors.js';
-import { programDirectory } from '../lib/paths.js';
 import type { Report } from '../lib/report.js';
-import { $ } from '../lib/shell.js';
 import { rehearsalNote } from '../status/backups.js';
 import type { Live } from '../status/open.js';
-import { buildImage } from './build-image.js';
 import { archiveNow, backupServer, readBackupsOf, warnOfOpenGap } from './make-backup.js';
 import { restoreData, type RestoredData } from './restore-data.js';
-import { chooseArchive } from './restore.js';
+import { buildServer, chooseArchive } from './restore.js';
 
 export interface Rehearsal extends RestoredData {
   readonly backup: string;
@@ -34,8 +30,7 @@ export async function rehearse(
   const archive = await chooseArchive(live, settings);
   await archiveNow(live, report);
   await warnOfOpenGap(live, report);
-  const { server } = hookCluster(settings, imageTag(programDirectory, settings.packages, settings.postgresRelease));
-  await buildImage(server, { $, report });
+  const server = await buildServer({ ...settings, ...inheritedSettings(archive, settings) }, report);
   const begun = performance.now();
   const restored = await restoreData({
     archive,

@@ -1,9 +1,11 @@
 /** Creates a new cluster from a backup. The source cluster is left unchanged. */
 import { hookCluster } from '../../cluster/container-definition.js';
+import type { HookCluster } from '../../cluster/hook-input.js';
 import { imageTag } from '../../cluster/image-tag.js';
 import { loadSettings } from '../../cluster/load-settings.js';
 import { variableOf, type ClusterSettings } from '../../cluster/settings.js';
 import { clusterLabel, clusterTopology, hostPorts, volumeName } from '../../cluster/topology.js';
+import { inheritedSettings } from '../lib/archive-source.js';
 import {
   archiveAt,
   archivesPath,
@@ -75,15 +77,15 @@ export async function prepareRestore(
   const given = Object.entries(ports.variables).filter(([name]) => Boolean(process.env[name]));
   const variables = { PGRAFT_PREFIX: as, ...Object.fromEntries(given) };
   Object.assign(process.env, variables);
-  const wanted = loadSettings(projectDirectory, { ...process.env, ...ports.variables });
-  reuseS3Keys(archive, wanted);
-  const image = imageTag(programDirectory, settings.packages, settings.postgresRelease);
-  const { server } = hookCluster(settings, image);
-  await buildImage(server, { $, report });
+  const load = () => loadSettings(projectDirectory, { ...process.env, ...ports.variables });
+  const inherited = inheritedSettings(archive, load());
   const volume = volumeName(as, 1);
-  rememberSettings(as, ports.settings);
+  rememberSettings(as, { ...inherited, ...ports.settings });
   changeRecord(as, { unfinished: true });
   try {
+    const wanted = load();
+    reuseS3Keys(archive, wanted);
+    const server = await buildServer(wanted, report);
     const made = await $({
       timeout: limit,
       input: '',
@@ -97,6 +99,13 @@ export async function prepareRestore(
     forgetSettings(as);
     throw error;
   }
+}
+
+/** The image and environment for a temporary server with these settings. Builds the image if it is missing. */
+export async function buildServer(settings: ClusterSettings, report: Report): Promise<HookCluster['server']> {
+  const { server } = hookCluster(settings, imageTag(programDirectory, settings.packages, settings.postgresRelease));
+  await buildImage(server, { $, report });
+  return server;
 }
 
 /** The new cluster backs up to the same bucket, and the user may not have its keys at hand. */

@@ -173,8 +173,11 @@ describe('a cluster with backups', () => {
     expect(told).not.toContain('warning: the archive');
     expect(told).toContain(`its backups stay, in volume ${project.prefix}-backups`);
     expect(readFileSync(project.file('backups.json'), 'utf8')).toContain('"closed": true');
+    // as with a construct, whose props the command cannot read
+    project.configure({ nodes: 1 });
     const made = await project.npm('restore', '--to', 'latest', '--as', restored());
     expect(made.status, made.output).toBe(0);
+    expect(await docker('exec', `${restored()}-primary`, 'pgraft-node', 'backups')).toContain('"name":"pgraft"');
     expect(await inRestored("select to_regclass('orders') is null")).toBe('t');
     expect(await inRestored('select id from last_write')).toBe('42');
   });

@@ -3,6 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { hookCluster } from '../../../../cluster/container-definition.js';
+import { checkSettings } from '../../../../cluster/settings.js';
+import { inheritedSettings, recordSource } from '../../../../scripts/lib/archive-source.js';
 import { closeArchives, openArchive, readArchives } from '../../../../scripts/lib/archives.js';
 import { parseRecoveryTarget } from '../../../../scripts/lib/recovery-target.js';
 import { archiveLatestWal, chooseArchive, exportCommand } from '../../../../scripts/operations/restore.js';
@@ -56,6 +59,21 @@ describe('the archive to restore from', () => {
     const docker = fakeDocker([container(1)], () => ok(`repo1-path=/b/${newer.name}\nrepo1-cipher-pass=newer\n`));
     expect(await chooseArchive({ docker }, settings)).toEqual(newer);
     expect(readArchives('one')).toEqual([{ ...old, closed: true }, newer]);
+  });
+
+  it('supplies the deployed settings that the command does not have', async () => {
+    const deployed = {
+      packages: ['postgresql-17-cron'],
+      preloadLibraries: ['pg_cron'],
+      backup: { ...backup, days: 90 },
+    };
+    const inherited = async (declared = {}) =>
+      inheritedSettings(await chooseArchive(live, settings), checkSettings(declared, 'test'));
+    openArchive('one', backup);
+    expect(await inherited()).toEqual({});
+    recordSource(hookCluster(checkSettings({ prefix: 'one', ...deployed }, 'test'), 'image'));
+    expect(await inherited()).toEqual(deployed);
+    expect(await inherited({ packages: ['less'], backup: true })).toEqual({ preloadLibraries: ['pg_cron'] });
   });
 
   it('needs the copy of backups.json once the servers are gone', async () => {
