@@ -48,7 +48,7 @@ async function build(title: string, { image, context, options }: Build, { $, rep
     const building = $({
       timeout: limit,
       input: '',
-    })`docker build ${['--tag', image, ...options, context]}`;
+    })`docker build ${['--force-rm', '--tag', image, ...options, context]}`;
     const onData = (part: Buffer) => {
       for (const line of part.toString().split('\n')) {
         const [, what] = step.exec(line) ?? [];
