@@ -4,7 +4,7 @@ import { eventually } from '../../test/support/eventually.js';
 import { docker, mustRun } from '../../test/support/shell.js';
 import { Writers } from '../../test/support/writers.js';
 import type { BenchCluster } from '../cluster.js';
-import { inTurns, type Benchmark, type Series } from '../kit.js';
+import { inTurns, type Benchmark, type Series, type Tools } from '../kit.js';
 
 const nodes = 3;
 const clients = 100;
@@ -17,74 +17,116 @@ const idle = 2_000;
 const seconds = 20;
 const deadline = 60_000;
 
+const cases = { switchover: measureSwitchovers, kill: measureKills, throughput: measureThroughput };
+
 export const pooler: Benchmark = {
   name: 'pooler',
   about: `${clients} clients each of node-postgres and pgbench through the pooler, during switchovers, a roll and kills; then pgbench through it and directly, in turns`,
   runs: 20,
-  async measure({ runs, cluster, signal, say }) {
+  cases: Object.keys(cases),
+  async measure(tools) {
+    const { cluster, only } = tools;
     await cluster.start(nodes, { PGRAFT_POOLER: 'true' });
     try {
       const url = (await cluster.npm('url', '--pooler')).trim();
       await ask(url, 'create table written (id bigserial primary key, client int)');
       const first = await primaryOf(cluster);
       await cluster.docker('exec', first, 'pgbench', '-i', '-q', '-s', '10', inside(url, first));
-      const switchover = async () => cluster.npm('switchover');
-      // one more package makes another image
-      const roll = async () => cluster.start(nodes, { PGRAFT_POOLER: 'true', PGRAFT_PACKAGES: 'less' });
-      const moderate = { runs, signal, pause: pauses.moderate };
-      const saturating = { runs, signal, pause: pauses.saturating };
-      const planned = {
-        'switchover, moderate load': await watch(url, moderate, switchover),
-        'switchover, saturated': await watch(url, saturating, switchover),
-        ...(await withPgbench(cluster, url, async () => ({
-          'switchover, beside pgbench': await watch(url, moderate, switchover),
-          'another image, beside pgbench': await watch(url, { ...moderate, runs: 1 }, roll),
-        }))),
-      };
-      const killed = {
-        'docker kill, moderate load': await watch(url, moderate, async () => killPrimary(cluster)),
-        'docker kill, saturated': await watch(url, saturating, async () => killPrimary(cluster)),
-      };
-      for (const [what, { messages }] of Object.entries({ ...planned, ...killed })) {
-        for (const message of new Set(messages))
-          say(`${what}: ${messages.filter((one) => one === message).length} × ${message}`);
+      const series: Series[] = [];
+      for (const [name, measure] of Object.entries(cases)) {
+        if (only?.includes(name) ?? true) series.push(...(await measure(url, tools)));
       }
-      const sides = [
-        { what: 'pgbench directly', through: 'localhost', values: [] as number[] },
-        { what: 'pgbench through the pooler', through: 'pooler', values: [] as number[] },
-      ];
-      const container = await primaryOf(cluster);
-      for (const { side } of inTurns(sides, 3)) {
-        signal.throwIfAborted();
-        const host = side.through === 'pooler' ? await poolerOf(cluster) : container;
-        side.values.push(await transactions(cluster, container, inside(url, host)));
-      }
-      const connected = await connect(url, idle);
-      return [
-        ...Object.entries(planned).flatMap(([what, { waits, errors }]): Series[] => [
-          { what: `${what}: longest wait`, unit: 'ms', values: waits },
-          { what: `${what}: errors`, unit: 'count', values: errors, limit: 0 },
-        ]),
-        ...Object.entries(killed).flatMap(([what, { silences, errors }]): Series[] => [
-          { what: `${what}: time without writes`, unit: 'ms', values: silences, limit: { median: 300 } },
-          { what: `${what}: errors`, unit: 'count', values: errors },
-        ]),
-        ...sides.map(({ what, values }) => ({ what, unit: 'tps' as const, values })),
-        { what: 'connections at once', unit: 'count', values: [connected] },
-      ];
+      return series;
     } finally {
       await cluster.remove();
     }
   },
 };
 
+async function measureSwitchovers(url: string, tools: Tools): Promise<Series[]> {
+  const { cluster } = tools;
+  const switchover = async () => cluster.npm('switchover');
+  // one more package makes another image
+  const roll = async () => cluster.start(nodes, { PGRAFT_POOLER: 'true', PGRAFT_PACKAGES: 'less' });
+  const moderate = { ...tools, pause: pauses.moderate };
+  const seen: Record<string, Noticed> = {
+    'switchover, moderate load': await watch(url, moderate, switchover),
+    'switchover, saturated': await watch(url, { ...tools, pause: pauses.saturating }, switchover),
+  };
+  const aborted = await withPgbench(cluster, url, async () => {
+    seen['switchover, beside pgbench'] = await watch(url, moderate, switchover);
+    seen['another image, beside pgbench'] = await watch(url, { ...moderate, runs: 1 }, roll);
+  });
+  sayErrors(seen, tools);
+  return [
+    ...Object.entries(seen).flatMap(([what, { waits, errors }]): Series[] => [
+      { what: `${what}: longest wait`, unit: 'ms', values: waits },
+      { what: `${what}: errors`, unit: 'count', values: errors.map(({ length }) => length), limit: 0 },
+    ]),
+    { what: 'switchovers and another image: errors of pgbench', unit: 'count', values: [aborted], limit: 0 },
+  ];
+}
+
+async function measureKills(url: string, tools: Tools): Promise<Series[]> {
+  const { cluster } = tools;
+  const kill = async () => killPrimary(cluster);
+  const aborted: number[] = [];
+  // a client of pgbench ends at its first error, so each kill gets a new pgbench
+  const killBesidePgbench = async () => aborted.push(await withPgbench(cluster, url, kill));
+  const seen = {
+    'docker kill, saturated': await watch(url, { ...tools, pause: pauses.saturating }, kill),
+    'docker kill, beside pgbench': await watch(url, { ...tools, pause: pauses.moderate }, killBesidePgbench),
+  };
+  sayErrors(seen, tools);
+  const logins = (errors: string[]) => errors.filter((error) => error.includes('login')).length;
+  return [
+    ...Object.entries(seen).flatMap(([what, { silences, errors }]): Series[] => [
+      { what: `${what}: time without writes`, unit: 'ms', values: silences, limit: { median: 300 } },
+      { what: `${what}: errors`, unit: 'count', values: errors.map(({ length }) => length) },
+      { what: `${what}: errors outside a transaction`, unit: 'count', values: errors.map(logins), limit: 0 },
+    ]),
+    { what: 'docker kill: errors of pgbench', unit: 'count', values: aborted },
+  ];
+}
+
+async function measureThroughput(url: string, { cluster, signal }: Tools): Promise<Series[]> {
+  const container = await primaryOf(cluster);
+  const sides = [
+    { what: 'pgbench directly', host: container, values: [] as number[] },
+    { what: 'pgbench through the pooler', host: await poolerOf(cluster), values: [] as number[] },
+  ];
+  for (const { side } of inTurns(sides, 3)) {
+    signal.throwIfAborted();
+    side.values.push(await transactions(cluster, container, inside(url, side.host)));
+  }
+  return [
+    ...sides.map(({ what, values }) => ({ what, unit: 'tps' as const, values })),
+    { what: 'connections at once', unit: 'count', values: [await connect(url, idle)] },
+  ];
+}
+
+function sayErrors(seen: Record<string, Noticed>, { say }: Tools): void {
+  for (const [what, { errors }] of Object.entries(seen)) {
+    const messages = errors.flat();
+    for (const message of new Set(messages))
+      say(`${what}: ${messages.filter((one) => one === message).length} × ${message}`);
+  }
+}
+
+/** One entry for each change. */
+interface Noticed {
+  readonly waits: number[];
+  readonly silences: number[];
+  readonly errors: string[][];
+}
+
 /** What the clients notice of each `change`. */
 async function watch(
   url: string,
   { runs, signal, pause }: { readonly runs: number; readonly pause: number; readonly signal: AbortSignal },
   change: () => Promise<unknown>,
-): Promise<{ waits: number[]; silences: number[]; errors: number[]; messages: string[] }> {
-  const seen = { waits: [] as number[], silences: [] as number[], errors: [] as number[] };
+): Promise<Noticed> {
+  const seen: Noticed = { waits: [], silences: [], errors: [] };
   const writers = new Writers(url, clients, pause);
   const more = async (rows: number) => {
     const until = writers.written + rows;
@@ -100,33 +142,48 @@ async function watch(
       signal.throwIfAborted();
       await more(5 * clients);
       writers.forget();
-      const errors = writers.errors.length;
       await change();
       await more(5 * clients);
       seen.waits.push(writers.longest);
       seen.silences.push(writers.silence);
-      seen.errors.push(writers.errors.length - errors);
+      seen.errors.push(writers.errors.splice(0));
     }
   } finally {
     await writers.end();
   }
-  return { ...seen, messages: writers.errors };
+  return seen;
 }
 
-/** Runs `work` while pgbench uses the pooler from a container of its own. @throws Error if one of its clients failed */
-async function withPgbench<T>(cluster: BenchCluster, url: string, work: () => Promise<T>): Promise<T> {
+/** Runs `work` while pgbench uses the pooler from a container of its own. @returns how many of its clients failed */
+async function withPgbench(cluster: BenchCluster, url: string, work: () => Promise<void>): Promise<number> {
   const pooler = await poolerOf(cluster);
-  const load = ['-n', '-N', '-c', String(clients), '-R', String(pgbenchRate), '-T', '3600', inside(url, pooler)];
+  const load = [
+    '-n',
+    '-N',
+    '-c',
+    String(clients),
+    '-R',
+    String(pgbenchRate),
+    '-T',
+    '3600',
+    '-P',
+    '1',
+    inside(url, pooler),
+  ];
   const options = ['--detach', '--no-healthcheck', '--network', `container:${pooler}`, '--entrypoint', 'pgbench'];
   const id = (await cluster.docker('run', ...options, await cluster.image(), ...load)).trim();
   try {
-    const result = await work();
+    const log = async () => (await mustRun('docker', ['logs', id])).output;
+    await eventually('pgbench to write', log, (output) => /progress: [\d.]+ s, [1-9]/.test(output), deadline);
+    await work();
     // the signal with which pgbench ends its own run
     await docker('kill', '--signal', 'ALRM', id);
     const status = await docker('wait', id);
-    const { output } = await mustRun('docker', ['logs', id]);
-    if (status !== '0' || !output.includes('failed transactions: 0 ')) throw new Error(`pgbench failed:\n${output}`);
-    return result;
+    const output = await log();
+    const aborted = new Set(output.match(/client \d+(?=.* aborted)/g)).size;
+    if ((status !== '0' && aborted === 0) || !output.includes('failed transactions: 0 '))
+      throw new Error(`pgbench failed:\n${output}`);
+    return aborted;
   } finally {
     await docker('rm', '--force', id);
   }
