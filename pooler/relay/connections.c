@@ -91,7 +91,7 @@ check_drained(void)
 		return;
 	for (Connection *connection = connections; connection != NULL; connection = connection->next)
 	{
-		if (connection->has_postgres && !is_target(connection->server))
+		if (connection->has_postgres && !is_target(connection->server) && !startup_is_lookup(&connection->request))
 			return;
 	}
 	printf("drained %lu\n", awaited_drain);

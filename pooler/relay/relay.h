@@ -51,6 +51,9 @@ extern bool startup_append(Startup *startup, const char *bytes, size_t size);
 extern bool startup_is_complete(const Startup *request);
 extern bool startup_is_cancel(const Startup *request);
 
+/* Is this the login of pgraft-lookup, which survives the loss of its server? */
+extern bool startup_is_lookup(const Startup *request);
+
 /* Is this CancelRequest meant for the session to which a server sent this reply? */
 extern bool startup_cancels(const Startup *request, const Startup *reply);
 
@@ -76,7 +79,7 @@ extern void serve_waiting(void);
 /* Closes the sessions on this server. */
 extern void cut_connections(const Server *server);
 
-/* Prints "drained <number>" once all remaining connections are to targets.  Replaces an earlier request. */
+/* Prints "drained <number>" once all sessions of clients are on targets.  Replaces an earlier request. */
 extern void report_when_drained(unsigned long number);
 
 /* --- main.c --- */

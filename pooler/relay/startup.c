@@ -51,6 +51,14 @@ startup_is_cancel(const Startup *request)
 }
 
 bool
+startup_is_lookup(const Startup *request)
+{
+	static const char user[] = "\0user\0pgraft_pooler";
+
+	return memmem(request->bytes, request->size, user, sizeof user) != NULL;
+}
+
+bool
 startup_is_unavailable(const char *reply, size_t size)
 {
 	static const char cannot_connect_now[] = "\0C57P03";

@@ -27,6 +27,13 @@ describe('a cluster with poolers', () => {
       ['exec', project.container('primary'), 'bash', '-c', command, 'bash', await url('--container', ...options)],
       { deadline: 60_000 },
     );
+  const healthy = async () =>
+    eventually(
+      'a healthy cluster',
+      async () => (await project.npm('status')).status,
+      (status) => status === 0,
+      60_000,
+    );
 
   beforeAll(async () => {
     project = await ClusterProject.open({ nodes: 3 });
@@ -62,6 +69,12 @@ describe('a cluster with poolers', () => {
     const later = (await url()).replace(/\/\/app:[^@]+@/, '//later:its%20own@');
     expect(await ask(later, 'select current_user')).toBe('later');
     await expect(ask(later.replace('own', 'former'), 'select 1')).rejects.toThrow(/authentication failed/);
+  });
+
+  it('keeps the database of its password lookups from other roles', async () => {
+    const reserved = (await url()).replace(/\/app\b(?!:)/, '/pgraft_pooler');
+    await expect(ask(reserved, 'select current_user')).rejects.toThrow(/reserved for the pooler/);
+    expect(await ask(await url(), 'select current_user')).toBe('app');
   });
 
   it.each([[[]], [['--read-only']]])('cancels a query on Ctrl-C, on the server that runs it: %j', async (options) => {
@@ -163,17 +176,29 @@ describe('a cluster with poolers', () => {
     );
     await docker('start', project.container(killed));
     await writers.end();
-    // each of them was at work at most once; a login at that very moment may fail, too
-    expect(writers.errors.length).toBeLessThanOrEqual(2 * clients);
+    // each of them was at work at most once
+    expect(writers.errors.length).toBeLessThanOrEqual(clients);
+    expect(writers.errors.filter((error) => error.includes('at login'))).toEqual([]);
     expect(Number(await project.sqlAtPrimary('select count(*) from written', 'app'))).toBeGreaterThanOrEqual(
       writers.written,
     );
-    await eventually(
-      'a healthy cluster',
-      async () => (await project.npm('status')).status,
-      (status) => status === 0,
-      60_000,
+    await healthy();
+  });
+
+  it('logs a client in whose password lookup was on the primary when that failed', async () => {
+    const address = await url();
+    const primary = project.container(await project.primary());
+    await ask(address, 'select 1');
+    const lookups = await project.sqlAtPrimary(
+      "select string_agg(pid::text, ' ') from pg_stat_activity where usename = 'pgraft_pooler'",
     );
+    await docker('exec', primary, 'bash', '-c', `kill -STOP ${lookups}`);
+    const client = new pg.Client({ connectionString: address });
+    const [login] = await Promise.allSettled([client.connect(), docker('kill', primary)]);
+    await docker('start', primary);
+    expect(login).toMatchObject({ status: 'fulfilled' });
+    await client.end();
+    await healthy();
   });
 
   it('ends a transaction whose standby is cut off from the network', async () => {

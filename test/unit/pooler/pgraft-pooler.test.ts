@@ -65,6 +65,7 @@ beforeEach(() => {
        [[ $line == lead* ]] && ((++routes)) && [[ ! -e "${root}/busy" ]] && echo "drained $routes"
      done`,
   );
+  program('pgraft-lookup', 'exec sleep 600');
   const reload = `grep ^server_lifetime ${root}/var/lib/pgraft-pooler/pgbouncer.ini >>${root}/reloads.log`;
   const body = `trap "${reload}" HUP; trap exit INT; touch ${root}/reloads.log; while :; do sleep 0.02; done`;
   // a shell cannot trap a signal that was ignored when it started; PgBouncer can

@@ -1,0 +1,226 @@
+/*
+ * main.c
+ *	  The program pgraft-lookup, which repeats PgBouncer's password lookup on the next server if its server dies.
+ *
+ * usage: pgraft-lookup <Unix socket to listen on> <role> <libpq connection string, without the role>
+ *
+ * PgBouncer runs auth_query at every client login, and rejects the client if that connection breaks.  The query only
+ * reads, so it is safe to repeat.  pgraft-relay cannot do that, because a SCRAM login cannot be replayed.  Here libpq
+ * logs in, and the messages then bypass it.
+ *
+ * One process for each of PgBouncer's connections.
+ */
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <libpq-fe.h>
+
+/* Bounds refusals only.  While there is no server, a single attempt waits in the relay. */
+#define ATTEMPTS 30
+#define RETRY_US 100000
+/* Length and protocol version. */
+#define STARTUP_HEADER 8
+
+typedef struct Messages
+{
+	size_t size;
+	char bytes[16 * 1024];
+} Messages;
+
+static const char *role;
+static const char *connection_string;
+static int bouncer;
+static PGconn *server;
+
+/* --- messages --- */
+
+static bool
+read_bytes(int from, Messages *into, size_t size)
+{
+	if (size > sizeof into->bytes - into->size)
+		return false;
+	if (size > 0 && recv(from, into->bytes + into->size, size, MSG_WAITALL) != (ssize_t) size)
+		return false;
+	into->size += size;
+	return true;
+}
+
+/* Reads a length, which counts itself, and the bytes that follow. */
+static bool
+read_body(int from, Messages *into)
+{
+	uint32_t length;
+
+	if (!read_bytes(from, into, sizeof length))
+		return false;
+	memcpy(&length, into->bytes + into->size - sizeof length, sizeof length);
+	return ntohl(length) >= sizeof length && read_bytes(from, into, ntohl(length) - sizeof length);
+}
+
+/* Reads up to and including a message of one of these types. */
+static bool
+read_until(int from, Messages *into, const char *types)
+{
+	size_t start;
+
+	into->size = 0;
+	do
+	{
+		start = into->size;
+		if (!read_bytes(from, into, 1) || !read_body(from, into))
+			return false;
+	} while (strchr(types, into->bytes[start]) == NULL);
+	return true;
+}
+
+static bool
+write_bytes(int to, const void *bytes, size_t size)
+{
+	return send(to, bytes, size, MSG_NOSIGNAL) == (ssize_t) size;
+}
+
+static void
+reply(char type, const char *body, size_t size)
+{
+	uint32_t length = htonl(size + sizeof length);
+
+	if (!write_bytes(bouncer, &type, 1) || !write_bytes(bouncer, &length, sizeof length) ||
+		!write_bytes(bouncer, body, size))
+		exit(0);
+}
+
+/* Ends the connection with an ErrorResponse, which PgBouncer logs. */
+static void
+refuse(const char *why)
+{
+	char body[512];
+	int size = snprintf(body, sizeof body, "SFATAL%cC08004%cM%.400s%c", 0, 0, why, 0);
+
+	reply('E', body, (size_t) size + 1);
+	exit(1);
+}
+
+/* --- one connection of PgBouncer --- */
+
+/* Any client can ask PgBouncer for this database, and must not get the role that reads all verifiers. */
+static bool
+is_login_of_role(const Messages *startup)
+{
+	const char *end = startup->bytes + startup->size;
+	const char *name = startup->bytes + STARTUP_HEADER;
+
+	if (end[-1] != '\0')
+		return false;
+	while (name < end)
+	{
+		const char *value = name + strlen(name) + 1;
+
+		if (value >= end)
+			return false;
+		if (strcmp(name, "user") == 0)
+			return strcmp(value, role) == 0;
+		name = value + strlen(value) + 1;
+	}
+	return false;
+}
+
+/* libpq reads the password file at each attempt, so a login also outlasts a change of the role's password. */
+static void
+connect_to_server(void)
+{
+	const char *names[] = {"dbname", "user", NULL};
+	const char *values[] = {connection_string, role, NULL};
+
+	for (int attempt = 0; attempt < ATTEMPTS; attempt++)
+	{
+		PQfinish(server);
+		server = PQconnectdbParams(names, values, true);
+		if (PQstatus(server) == CONNECTION_OK)
+		{
+			fcntl(PQsocket(server), F_SETFL, 0); /* blocking */
+			return;
+		}
+		usleep(RETRY_US);
+	}
+	refuse(PQerrorMessage(server));
+}
+
+/* PgBouncer gets nothing of a response until ReadyForQuery, so it never sees part of a failed attempt. */
+static void
+run_query(const Messages *request, Messages *response)
+{
+	for (int attempt = 0; attempt < ATTEMPTS; attempt++)
+	{
+		if (write_bytes(PQsocket(server), request->bytes, request->size) && read_until(PQsocket(server), response, "Z"))
+			return;
+		connect_to_server();
+	}
+	refuse("the password lookup keeps losing its server");
+}
+
+static void
+serve(void)
+{
+	static const char parameter[] = "integer_datetimes\0on";
+	static Messages request;
+	static Messages response;
+
+	if (!read_body(bouncer, &request) || !is_login_of_role(&request))
+		refuse("this database name is reserved for the pooler");
+	/* Before the reply: PgBouncer logs in one connection at a time, so processes do not pile up during an outage. */
+	connect_to_server();
+	reply('R', "\0\0\0\0", 4);				 /* AuthenticationOk */
+	reply('S', parameter, sizeof parameter); /* ParameterStatus: PgBouncer relies on at least one */
+	reply('Z', "I", 1);						 /* ReadyForQuery */
+	/* A request ends with Sync, or is a simple Query. */
+	while (read_until(bouncer, &request, "SQ"))
+	{
+		run_query(&request, &response);
+		if (!write_bytes(bouncer, response.bytes, response.size))
+			break;
+	}
+	PQfinish(server);
+}
+
+int
+main(int argc, char **argv)
+{
+	struct sockaddr_un address = {.sun_family = AF_UNIX};
+	int listener = socket(AF_UNIX, SOCK_STREAM, 0);
+
+	if (argc != 4 || strlen(argv[1]) >= sizeof address.sun_path)
+	{
+		fputs("pgraft-lookup: use: pgraft-lookup <socket> <role> <connection string>\n", stderr);
+		return 1;
+	}
+	strcpy(address.sun_path, argv[1]);
+	role = argv[2];
+	connection_string = argv[3];
+	unlink(address.sun_path);
+	if (bind(listener, (struct sockaddr *) &address, sizeof address) != 0 || listen(listener, SOMAXCONN) != 0)
+	{
+		perror("pgraft-lookup: listen");
+		return 1;
+	}
+	signal(SIGCHLD, SIG_IGN); /* no zombies */
+	while ((bouncer = accept(listener, NULL, NULL)) >= 0)
+	{
+		if (fork() == 0)
+		{
+			close(listener);
+			serve();
+			return 0;
+		}
+		close(bouncer);
+	}
+	perror("pgraft-lookup: accept");
+	return 1;
+}
