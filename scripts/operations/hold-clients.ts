@@ -53,7 +53,10 @@ export async function withClientsHeld<T>(
   }
 }
 
-/** Sends no new reads to `node`, and waits up to half a minute for those that it has. */
+/**
+ * Sends no new reads to `node`, and waits up to half a minute for those that it has. This ends when the server restarts,
+ * so call it again for a former primary after its switchover.
+ */
 export async function spareStandby(live: Live, node: Pick<NodeView, 'container' | 'endpoint'>): Promise<void> {
   const pooler = poolerOf(await live.docker.objects(live.prefix), 'standby');
   if (pooler === undefined) return;

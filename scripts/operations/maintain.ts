@@ -153,6 +153,7 @@ class Maintenance {
       async (progress) => {
         if (!leads) return;
         await switchover(this.live, { report: nestedReport(progress), end: this.#cancellation.end });
+        await unlessAborted(this.#cancellation.end, spareStandby(this.live, node));
       },
     );
   }

@@ -101,6 +101,7 @@ export async function removeMember(input: InputOf<'leave'>, tools: DepartureTool
     const candidate = candidateFor(now, id, declared);
     if (candidate === undefined) throw new Error(`${container} leads, and no server that stays can take over`);
     await switchover(live, { to: candidate.name, report: nestedReport(progress) });
+    if (node !== undefined) await spareStandby(live, node);
   }
 
   /** The leader waits for the WAL barrier (R13) before it answers. */

@@ -123,6 +123,7 @@ class Replacement {
       await report.step(`another server takes over from ${container}`, async (progress) =>
         switchover(live, { report: nestedReport(progress) }),
       );
+      await spareStandby(live, primary);
     }
   }
 

@@ -143,6 +143,15 @@ describe('a cluster with poolers', () => {
     console.log(`${writers.written} rows, longest wait ${Math.round(writers.longest)} ms`);
   });
 
+  it('takes the primary out of service without an error for readers', async () => {
+    // long reads, so that the pool keeps all of its connections busy while they move
+    const readers = new Writers(await url('--read-only'), 12, 0, 'select $1::int, pg_sleep(0.2)');
+    const maintained = await project.npm('maintain', await project.primary(), '--', 'true');
+    await readers.end();
+    expect(maintained.status, maintained.output).toBe(0);
+    expect(readers.errors).toEqual([]);
+  });
+
   it('names who keeps a transaction open, and changes nothing', async () => {
     const primary = await project.primary();
     const client = new pg.Client({ connectionString: await url(), application_name: 'nightly report' });
