@@ -75,17 +75,15 @@ export class Companions extends Construct {
       }),
     );
     const ids = declared.map((container) => container.getStringAttribute('id')).join(',');
-    const resume = { context, when: 'create', triggers: { containers: ids }, dependsOn: declared } as const;
+    const triggers = { containers: ids, nodes: context.cluster.nodes.map((node) => node.id).join(',') };
+    const resume = { context, when: 'create', triggers, dependsOn: declared } as const;
     const resumed =
       companion === 'pooler' ? [declareHook(this, { ...resume, input: { hook: 'pooler-resume', prefix } })] : [];
     this.ready = declareHook(this, {
       context,
       input: { hook: companion, prefix },
       when: 'create',
-      triggers: {
-        containers: ids,
-        nodes: context.cluster.nodes.map((node) => node.id).join(','),
-      },
+      triggers,
       dependsOn: [join, ...declared, ...resumed],
     });
   }

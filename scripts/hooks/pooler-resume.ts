@@ -1,6 +1,6 @@
 /**
- * Configures new pooler containers of a running cluster immediately. The Pooler hook runs only after a roll of the
- * servers, and clients would be locked out until then.
+ * Configures the poolers of a running cluster at the start of a deploy. The Pooler hook runs only at its end. Until then
+ * a new pooler would lock clients out, and an old one would not follow a new server that is elected.
  */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
@@ -15,7 +15,15 @@ await main(async () => {
   if (readSecrets(secretsPath(cluster.prefix))?.formed !== true) return 0;
   const report = openReport();
   // this deploy may be the one that repairs the cluster, so a failure must not stop it
-  await withLive(cluster, async (live) => configurePoolers(cluster, live, report)).catch((error: unknown) => {
+  await withLive(cluster, async (live) => {
+    // a server that this deploy removes may still be the primary
+    const { containers } = await live.docker.objects(cluster.prefix);
+    const hosts = new Set([
+      ...cluster.nodes.map(({ hostname }) => hostname),
+      ...containers.map(({ container }) => container),
+    ]);
+    await configurePoolers({ ...cluster, nodes: [...hosts].map((hostname) => ({ hostname })) }, live, report);
+  }).catch((error: unknown) => {
     report.note(`the poolers are configured at the end of this deploy instead: ${messageOf(error)}`);
   });
   return 0;

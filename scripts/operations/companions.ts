@@ -18,6 +18,10 @@ const deadlines = { query: 10_000, exec: 10_000, ready: 60_000 };
 const scramRounds = 4096;
 const fix = 'see docker logs of that container, then deploy again';
 
+interface Servers {
+  readonly nodes: readonly { readonly hostname: string }[];
+}
+
 interface CompanionSetup {
   /** Its program is `pgraft-<companion>`. Its role and the schema of its functions are `pgraft_<companion>`. */
   readonly companion: Companion;
@@ -29,7 +33,7 @@ interface CompanionSetup {
 /** @throws UserError when no server accepts writes, or a container rejects the configuration */
 async function provisionCompanions(
   { companion, containers, grants }: CompanionSetup,
-  { nodes }: Pick<HookCluster, 'nodes'>,
+  { nodes }: Servers,
   live: Live,
 ): Promise<void> {
   const password = randomBytes(24).toString('hex');
@@ -84,7 +88,7 @@ const poolerGrants = `
 
 /** Lets the poolers find the servers and check passwords. @throws UserError when clients cannot connect through them */
 export async function configurePoolers(
-  cluster: Pick<HookCluster, 'poolers' | 'nodes'>,
+  cluster: Pick<HookCluster, 'poolers'> & Servers,
   live: Live,
   report: Report,
 ): Promise<void> {

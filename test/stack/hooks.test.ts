@@ -74,9 +74,10 @@ describe('the hooks of three servers', () => {
     ]);
   });
 
-  it('configure replaced poolers without waiting for a roll of the servers', () => {
+  it('configure poolers without waiting for a roll, or for new servers', () => {
     const declared = resources(synthesize({ nodes: 3, pooler: true }), 'terraform_data');
     expect(declared['pooler-resume']?.['depends_on']).toEqual(['docker_container.rw', 'docker_container.ro']);
+    expect(declared['pooler-resume']?.['triggers_replace']).toMatchObject({ nodes: '1,2,3' });
     expect(declared['pooler']?.['depends_on']).toContain('terraform_data.pooler-resume');
   });
 
