@@ -34,7 +34,8 @@ pgraft_failover_obstacle(const PgraftHealth *health)
 		return PGRAFT_FAILOVER_PAUSED;
 	if (here && !health->server.sync_in_force)
 		return PGRAFT_FAILOVER_SETTING_NOT_IN_FORCE;
-	return confirming < pgraft_sync_count(voters) ? PGRAFT_FAILOVER_TOO_FEW_CONFIRM : PGRAFT_FAILOVER_SAFE;
+	/* One becomes the primary, and the others must confirm its commits.  A standby with a full disk only votes. */
+	return confirming <= pgraft_sync_count(voters) ? PGRAFT_FAILOVER_TOO_FEW_CONFIRM : PGRAFT_FAILOVER_SAFE;
 }
 
 const char *

@@ -30,8 +30,6 @@ TEST(each_obstacle_is_found)
 	CHECK_INT(pgraft_failover_obstacle(&view), PGRAFT_FAILOVER_NO_PRIMARY);
 	view_server(1);
 	view.members[1].lag_bytes = -1;
-	CHECK_INT(pgraft_failover_obstacle(&view), PGRAFT_FAILOVER_SAFE);
-	view.members[2].lag_bytes = -1;
 	CHECK_INT(pgraft_failover_obstacle(&view), PGRAFT_FAILOVER_TOO_FEW_CONFIRM);
 }
 

@@ -89,7 +89,7 @@ TEST(the_overview_has_what_the_page_shows)
 	CHECK_INT(ask("/overview"), 200);
 	check_has("{\"now_ms\":1700000001123,\"cluster\":\"<b>\\\"demo\\\"\",\"server\":{\"node\":1,\"name\":\"primary\","
 			  "\"state\":\"running\",\"role\":\"primary\",\"writable\":true},\"term\":4,\"quorum\":true,\"primary\":1,"
-			  "\"failover\":{\"safe\":true,\"reason\":\"\",\"unsafe_ms\":0},"
+			  "\"failover\":{\"safe\":false,\"reason\":\"too_few_confirm\",\"unsafe_ms\":0},"
 			  "\"outage\":{\"at_ms\":1700000000000,\"ms\":173},\"promotions\":1,\"members\":[");
 	check_has("{\"node\":2,\"name\":\"replica1\",\"host\":\"pgraft-replica1\",\"voter\":true,\"heard\":true,"
 			  "\"rejoins\":false,\"lag\":96},");
