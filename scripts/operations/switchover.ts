@@ -99,8 +99,10 @@ class Run {
     const objects = await live.docker.objects(live.prefix);
     let begun: number | undefined;
     for (let attempt = 1; attempt <= attempts; attempt += 1) {
+      // read before the clients wait
+      const former = (await this.#promotion(from)) ?? Infinity;
       const switched = await withClientsHeld(this.#stoppable, { primary: from, objects, report }, async () =>
-        this.#transfer(plan, objects, (begun ??= live.clock.now())),
+        this.#transfer(plan, objects, { former, begun: (begun ??= live.clock.now()) }),
       );
       if (switched !== undefined) return switched;
       report.note(`${from.container} was elected again: leadership came back to it`);
@@ -111,11 +113,14 @@ class Run {
   }
 
   /** @returns undefined if the old primary was elected again */
-  async #transfer(plan: SwitchoverPlan, objects: ClusterObjects, begun: number): Promise<Switched | undefined> {
+  async #transfer(
+    plan: SwitchoverPlan,
+    objects: ClusterObjects,
+    { former, begun }: { former: number; begun: number },
+  ): Promise<Switched | undefined> {
     const { from, to: wanted } = plan;
     const since = () => this.live.clock.now() - begun;
     this.end.throwIfAborted();
-    const former = (await this.#promotion(from)) ?? Infinity;
     const candidate = wanted?.container ?? 'the best standby';
     await this.report.step(`2. Leadership goes from ${from.container} to ${candidate}`, async () =>
       this.#call(from, wanted),
