@@ -74,7 +74,7 @@ beforeEach(() => {
 afterEach(async () => {
   const program = running;
   running = undefined;
-  if (program !== undefined) {
+  if (program?.exitCode === null) {
     const ended = new Promise((resolve) => program.once('exit', resolve));
     program.kill('SIGTERM');
     await ended;
@@ -87,7 +87,13 @@ async function start(leads: 'primary' | 'standby'): Promise<void> {
   const input = ['password=a"b', ...servers.map((server) => `server=${server}`)].map((line) => `${line}\n`).join('');
   const configure = () =>
     spawnSync('bash', [script, 'configure'], { env: environment(), input, timeout: deadline }).status;
-  await eventually('it to run', configure, (status) => status === 0, deadline);
+  await eventually(
+    'it to run',
+    () => order('release').status,
+    (status) => status === 0,
+    deadline,
+  );
+  expect(configure()).toBe(0);
   await eventually('PgBouncer', () => existsSync(join(root, 'reloads.log')), Boolean, deadline);
 }
 
