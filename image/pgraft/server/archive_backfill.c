@@ -30,6 +30,18 @@ change_status(const char *name, const char *from, const char *to)
 		ereport(LOG, errcode_for_file_access(), errmsg("could not rename file \"%s\" to \"%s\": %m", old, new));
 }
 
+/*
+ * A complete segment may have no status at all: the WAL receiver marks it only after its last byte, but replay moves on
+ * at a switch record, and the primary may die before it has sent the padding.
+ */
+static void
+offer(const char *name)
+{
+	change_status(name, ".done", ".ready");
+	if (!XLogArchiveIsReady(name))
+		XLogArchiveNotify(name);
+}
+
 /* The segment in which a timeline ends is part of the next one, too, and is archived as that. */
 static bool
 is_complete_in(List *history, TimeLineID timeline, XLogSegNo segment)
@@ -58,7 +70,7 @@ settle_file(const char *name, List *history, TimeLineID current)
 
 	if (IsTLHistoryFileName(name))
 	{
-		change_status(name, ".done", ".ready");
+		offer(name);
 		return;
 	}
 	if (!IsXLogFileName(name))
@@ -67,7 +79,7 @@ settle_file(const char *name, List *history, TimeLineID current)
 	if (timeline == current)
 		return;
 	if (is_complete_in(history, timeline, segment))
-		change_status(name, ".done", ".ready");
+		offer(name);
 	else
 		change_status(name, ".ready", ".done");
 }

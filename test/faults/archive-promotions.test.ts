@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../support/eventually.js';
-import { FaultCluster, type FaultServer } from '../fault-cluster.js';
-import { during } from '../fault.js';
-import { saveLogsOfFailed } from '../saved-logs.js';
-import { Store } from '../store.js';
-import { lose } from '../verbs/losses.js';
-import { whole } from '../verify.js';
+import { eventually } from '../support/eventually.js';
+import { FaultCluster, type FaultServer } from './fault-cluster.js';
+import { during } from './fault.js';
+import { saveLogsOfFailed } from './saved-logs.js';
+import { Store } from './store.js';
+import { lose } from './verbs/losses.js';
+import { whole } from './verify.js';
 
 const recovery = 120_000;
 /** MiB of WAL that may wait: the least that can be set. */
@@ -61,6 +61,38 @@ describe('the archive after a promotion', () => {
     }
     await promote(await standby());
     expect(await gaps()).toBe(0);
+  });
+
+  /** Leaves a segment on `server` as if the stream had broken just after its switch record. @returns its name */
+  async function switchWithoutPadding(server: FaultServer): Promise<string> {
+    await writeWal(1);
+    const primary = await cluster.primary();
+    const [{ name } = { name: '' }] = await primary.query<{ name: string }>(
+      'SELECT pg_walfile_name(pg_switch_wal()) AS name',
+    );
+    const script = `cd /var/lib/postgresql/17/main/pg_wal && rm archive_status/${name}.done &&
+      printf recycled | dd of=${name} bs=1M seek=3 conv=notrunc`;
+    const changed = async () =>
+      server.exec('bash', '-c', script).then(
+        () => true,
+        () => false,
+      );
+    await eventually(`${name} on the standby`, changed, Boolean, recovery);
+    return name;
+  }
+
+  it('gets a segment whose padding the new primary never received, unless it has that segment', async () => {
+    const next = await standby();
+    await store.catchUp();
+    const archived = await switchWithoutPadding(next);
+    await store.catchUp();
+    await store.goAway();
+    const queued = await switchWithoutPadding(next);
+    await promote(next);
+    await store.comeBack();
+    await store.catchUp(recovery);
+    const stored = await next.exec('pgbackrest', 'repo-ls', '--recurse', 'archive');
+    expect([archived, queued].filter((name) => !stored.includes(`${name}-`))).toEqual([]);
   });
 
   it('has a recorded gap if the new primary was cloned while the store was away', async () => {
