@@ -123,7 +123,8 @@ recover_backup() {
 start_restored() {
   local segment shown='' options=(-c hba_file="$restore_dir/pg_hba.conf" -c unix_socket_directories="$restore_dir" -c listen_addresses= -c hot_standby=off
     -c archive_mode=off -c fsync=off -c autovacuum=off -c jit=off -c max_logical_replication_workers=0 -c synchronous_standby_names= -c ssl=off
-    -c shared_preload_libraries="${PGRAFT_PRELOAD_LIBRARIES:-}" -c logging_collector=off -c log_destination=stderr -c log_min_messages=log)
+    -c shared_preload_libraries="${PGRAFT_PRELOAD_LIBRARIES:-}" -c logging_collector=off -c log_destination=stderr -c log_min_messages=log
+    -c timezone=UTC -c lc_messages=C)
   printf 'local all postgres peer\n' >"$restore_dir/pg_hba.conf"
   postgres -D "$new_data_dir" "${options[@]}" "$@" >>"$restore_dir/log" 2>&1 </dev/null &
   postmaster_pid=$!

@@ -87,35 +87,35 @@ export function progressText(
 }
 
 /** Point-in-time recovery reaches a target time only if a commit follows it. */
-const commit = 'select pg_current_xact_id()';
+const commit = 'select pg_current_xact_id(), floor(extract(epoch from now()) * 1000)::float as at';
 const closeSegment = 'select pg_walfile_name(pg_switch_wal()) as segment';
 const lastStored = 'select last_archived_wal as last, last_archived_wal >= $1 as stored from pg_stat_archiver';
 
 /**
  * Makes the primary archive all WAL written so far, so that a restore can use it.
  *
- * @returns false when there is no writable primary to ask
+ * @returns the server's time of a commit that is archived; undefined when there is no writable primary to ask
  */
 export async function archiveNow(
   live: Live,
   report: Report,
   { deadline = deadlines.stored, fix = 'npm run status tells what is wrong with the store' } = {},
-): Promise<boolean> {
+): Promise<number | undefined> {
   const { sql, clock } = live;
   const endpoint = await primaryEndpoint(live);
-  if (sql === undefined || endpoint === undefined) return false;
+  if (sql === undefined || endpoint === undefined) return undefined;
   const ask = async (text: string, values: readonly unknown[] = []) =>
     (await sql.query(endpoint, text, { values, deadline: deadlines.query }))[0];
-  await report.step('the newest WAL is stored', async (progress) => {
-    await ask(commit);
+  return report.step('the newest WAL is stored', async (progress) => {
+    const committed = Number((await ask(commit))?.['at']);
     const segment = (await ask(closeSegment))?.['segment'];
     const isStored = async () => {
       const answer = await ask(lastStored, [segment]);
       return answer?.['stored'] === true ? found(true) : notYet(`the last one stored is ${String(answer?.['last'])}`);
     };
     await waitUntil(`segment ${String(segment)}`, isStored, { deadline, fix, clock, progress });
+    return committed;
   });
-  return true;
 }
 
 /** Archives the last writes. It only warns on failure, because a broken cluster or store must not block a destroy. */
@@ -123,7 +123,7 @@ export async function archiveBeforeTeardown(prefix: string, report: Report): Pro
   try {
     await withLive({ prefix }, async (live) => {
       const archived = await archiveNow(live, report, { deadline: deadlines.teardown, fix: 'the destroy continues' });
-      if (!archived) throw new UserError('no server accepts writes');
+      if (archived === undefined) throw new UserError('no server accepts writes');
       await warnOfOpenGap(live, report);
     });
   } catch (error) {

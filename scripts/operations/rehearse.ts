@@ -6,7 +6,7 @@ import type { Report } from '../lib/report.js';
 import { rehearsalNote } from '../status/backups.js';
 import type { Live } from '../status/open.js';
 import { archiveNow, backupServer, readBackupsOf, warnOfOpenGap } from './make-backup.js';
-import { restoreData, type RestoredData } from './restore-data.js';
+import { restoreData, shortfallOf, type RestoredData } from './restore-data.js';
 import { buildServer, chooseArchive } from './restore.js';
 
 export interface Rehearsal extends RestoredData {
@@ -28,7 +28,7 @@ export async function rehearse(
   const newest = (await readBackupsOf(live, container)).made.at(-1);
   if (newest === undefined) throw new UserError(`cluster ${prefix} has no backup yet; npm run backup makes one`);
   const archive = await chooseArchive(live, settings);
-  await archiveNow(live, report);
+  const archived = await archiveNow(live, report);
   await warnOfOpenGap(live, report);
   const server = await buildServer({ ...settings, ...inheritedSettings(archive, settings) }, report);
   const begun = performance.now();
@@ -40,6 +40,8 @@ export async function rehearse(
     report,
     end,
   });
+  const shortfall = shortfallOf(restored, archived);
+  if (shortfall !== undefined) throw new UserError(shortfall);
   const took = Math.round(performance.now() - begun);
   const note = `--annotation=${rehearsalNote}=${Date.now()}/${took}`;
   const noted = await live.docker.exec(

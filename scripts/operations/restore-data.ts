@@ -75,6 +75,20 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
   return { bytes: Number(values.get('size') ?? 0), lastCommit: values.get('last_commit') ?? '' };
 }
 
+/**
+ * Recovery takes a missing segment for the end of the archive, and succeeds. So compare with the commit that
+ * archiveNow() made.
+ *
+ * @returns the problem if a restore to `latest` has not reached that commit
+ */
+export function shortfallOf(
+  { lastCommit }: Pick<RestoredData, 'lastCommit'>,
+  archived: number | undefined,
+): string | undefined {
+  if (archived === undefined || Date.parse(lastCommit) >= archived) return undefined;
+  return `the archive has a gap: commits after ${lastCommit || 'the backup'} were not restored; npm run backup makes a backup that has them`;
+}
+
 /** Lists an archive's backups without a running cluster. @throws UserError when it cannot be read; InterruptedError */
 export async function listArchive({
   archive,

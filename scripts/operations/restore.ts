@@ -30,7 +30,7 @@ import { primaryOf } from '../status/view.js';
 import { findArchive } from './backup-settings.js';
 import { buildImage } from './build-image.js';
 import { archiveNow, readBackupsOf, warnOfOpenGap } from './make-backup.js';
-import { restoreData, type RestoredData } from './restore-data.js';
+import { restoreData, shortfallOf, type RestoredData } from './restore-data.js';
 import { objectsOf } from './take-down.js';
 
 export interface RestoreOptions {
@@ -71,7 +71,9 @@ export async function prepareRestore(
   expectRestorable(moment, Date.now());
   const archive = await chooseArchive(live, settings, { from, moment });
   report.note(`restores from archive ${archive.name}`);
-  if (archive.name === currentArchive(prefix)?.name) await expectInRange(live, moment, report);
+  const archived =
+    archive.name === currentArchive(prefix)?.name ? await archiveLatestWal(live, moment, report) : undefined;
+  if (archived !== undefined) await expectInRange(live, moment, report);
   const ports = await freePorts(settings);
   // environment variables override remembered settings, also in child processes, so those that are set must change
   const given = Object.entries(ports.variables).filter(([name]) => Boolean(process.env[name]));
@@ -92,6 +94,8 @@ export async function prepareRestore(
     })`docker volume create --label ${`${clusterLabel}=${as}`} ${volume}`;
     dockerAnswer(outcomeOf(made, 'docker volume create', limit), 'docker volume create');
     const restored = await restoreData({ archive, prefix, moment, server, volume, report, end });
+    const shortfall = moment.kind === 'latest' ? shortfallOf(restored, archived) : undefined;
+    if (shortfall !== undefined) report.note(`warning: ${shortfall}`);
     return { settings: wanted, restored, variables };
   } catch (error) {
     await $({ timeout: limit, input: '' })`docker volume rm --force ${volume}`;
@@ -149,9 +153,8 @@ function expectRestorable(moment: RecoveryTarget, now: number): void {
     throw new UserError(`--to ${momentText(moment.at)}: that is in the future; write latest for the newest moment`);
 }
 
-/** Also makes the primary archive its latest WAL. Without a primary nothing is checked. */
+/** Without a primary nothing is checked. */
 async function expectInRange(live: Live, moment: RecoveryTarget, report: Report): Promise<void> {
-  if (!(await archiveLatestWal(live, moment, report))) return;
   if (moment.kind === 'latest') await warnOfOpenGap(live, report);
   if (live.sql === undefined || moment.kind !== 'time') return;
   const view = await readCluster(live, { askEntryPoint: false });
@@ -177,10 +180,14 @@ async function expectInRange(live: Live, moment: RecoveryTarget, report: Report)
 /**
  * A full store or a stuck primary must not prevent a restore of what is archived. Only `latest` promises every commit.
  *
- * @returns whether the archive is up to date
+ * @returns the result of archiveNow(); undefined unless the archive is up to date
  */
-export async function archiveLatestWal(live: Live, moment: RecoveryTarget, report: Report): Promise<boolean> {
-  if (moment.kind === 'backup') return false; // a finished backup has all the WAL that it needs
+export async function archiveLatestWal(
+  live: Live,
+  moment: RecoveryTarget,
+  report: Report,
+): Promise<number | undefined> {
+  if (moment.kind === 'backup') return undefined; // a finished backup has all the WAL that it needs
   try {
     return await archiveNow(live, report);
   } catch (error) {
@@ -188,7 +195,7 @@ export async function archiveLatestWal(live: Live, moment: RecoveryTarget, repor
     if (moment.kind === 'latest')
       throw new UserError(`${error.message}\nTo restore what is archived, give a time instead of latest.`);
     report.note(`warning: the newest WAL is not archived: ${error.message}`);
-    return false;
+    return undefined;
   }
 }
 

@@ -110,6 +110,18 @@ describe('a cluster with backups', () => {
     expect((await project.npm('backups')).stdout).toContain('restored in a rehearsal');
   });
 
+  it('fails a rehearsal if a segment has vanished from the archive', async () => {
+    const inPrimary = async (...command: string[]) =>
+      docker('exec', project.container(await project.primary()), ...command);
+    await project.sqlAtPrimary('update released set version = 9', 'app');
+    const segment = await project.sqlAtPrimary('select pg_walfile_name(pg_current_wal_lsn())');
+    await inPrimary('pgbackrest', '--stanza=pgraft', 'check');
+    await inPrimary('find', '/var/lib/pgbackrest', '-name', `${segment}-*`, '-delete');
+    const rehearsed = await project.npm('backup', '--rehearse');
+    expect(rehearsed.status).toBe(1);
+    expect(rehearsed.stderr).toContain('the archive has a gap: commits after');
+  });
+
   it.each([
     ['a time that is in the future', ['--to', '2199-01-01 00:00', '--as', 'x'], 'that is in the future'],
     [

@@ -83,7 +83,7 @@ describe('the archive to restore from', () => {
 
 describe('a restore', () => {
   it('continues while archiving fails, except to latest', async () => {
-    expect(await archiveLatestWal(live, { kind: 'time', at: 0 }, silentReport())).toBe(false);
+    expect(await archiveLatestWal(live, { kind: 'time', at: 0 }, silentReport())).toBeUndefined();
     await expect(archiveLatestWal(live, { kind: 'latest' }, silentReport())).rejects.toThrow('give a time');
   });
 
