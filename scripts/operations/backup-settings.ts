@@ -68,14 +68,17 @@ export async function prepareBackupsForRecovery(
   if (inUse === undefined) return;
   // only a deploy changes the backup settings, or turns backups off
   const backup = inUse.source?.backup ?? cluster.backup ?? defaultBackupSettings;
+  if (backup === defaultBackupSettings)
+    report.note('warning: the backup settings are not known here, so the defaults apply until a deploy changes backup');
   const containers = others.map(({ container }) => container);
   if (kind === 'add') return sendBackupLines(containers, backupLines(inUse, backup), docker);
+  // printed first, because a rerun after a failure closes another, empty archive
+  report.note(
+    `closed archives may have commits that ${chosen.container} lacks; npm run backups lists them. The newest: npm run restore -- --from ${inUse.name} --to latest --as <prefix>`,
+  );
   const archive = rotateArchive(prefix, inUse);
   await report.step(`backups go to a new archive, ${archive.name}`, async () =>
     sendBackupLines([chosen.container, ...containers], backupLines(archive, backup), docker),
-  );
-  report.note(
-    `the old archive may have commits that ${chosen.container} lacks: npm run restore -- --from ${inUse.name} --to latest --as <prefix>`,
   );
   noteNewKey(prefix, report);
 }
