@@ -152,12 +152,15 @@ command_backups() {
   archive_info
 }
 
+# Begins the only failure that ends without a new backup.
+readonly unreadable_store='the backups cannot be read'
+
 # archive_info [options]: prints pgBackRest's `info` as JSON. That command exits with 0 even if it cannot read the archive.
 # shellcheck disable=SC2120 # restore.sh passes options
 archive_info() {
   local info unreadable='"code":99,"message":"([^"]*)'
-  info="$(store_command "$@" --output=json info)" || fail "the backups cannot be read: $(store_problem "$info")"
-  [[ ! "$info" =~ $unreadable ]] || fail "the backups cannot be read: $(store_problem "${BASH_REMATCH[1]//\\n/ }")"
+  info="$(store_command "$@" --output=json info)" || fail "$unreadable_store: $(store_problem "$info")"
+  [[ ! "$info" =~ $unreadable ]] || fail "$unreadable_store: $(store_problem "${BASH_REMATCH[1]//\\n/ }")"
   printf '%s\n' "$info"
 }
 
@@ -222,7 +225,7 @@ schedule_backups() {
     due="$(due_backup 2>/dev/null)" || continue
     if [[ -n "$due" ]]; then
       take_due_backup "${due% *}" "${due#* }"
-    else
+    elif grep -qs "^$unreadable_store" "$backup_failure_file"; then
       rm -f "$backup_failure_file"
     fi
   done

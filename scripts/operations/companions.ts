@@ -115,11 +115,10 @@ const exporterGrants = `
   create or replace function pgraft_exporter.backup() returns table (last_timestamp_seconds bigint, failed int)
     language sql stable security definer set search_path = pg_catalog, pg_temp
     as $$
-      select coalesce((
-               select max((backup -> 'timestamp' ->> 'stop')::bigint)
-                 from json_array_elements(pg_read_file('/var/run/postgresql/pgraft-node.backups', true)::json -> 0 -> 'backup') backup
-                where (backup ->> 'error')::boolean is not true), 0),
-             ((pg_stat_file('/var/run/postgresql/pgraft-node.backup', true)).size is not null)::int
+      select coalesce((newest -> 'timestamp' ->> 'stop')::bigint, 0),
+             ((pg_stat_file('/var/run/postgresql/pgraft-node.backup', true)).size is not null
+               or (newest ->> 'error')::boolean is true)::int
+        from (select pg_read_file('/var/run/postgresql/pgraft-node.backups', true)::json -> 0 -> 'backup' -> -1 as newest) list
        where not pg_is_in_recovery()
          and (pg_stat_file('/var/lib/postgresql/cluster/backup.d/store.conf', true)).size is not null
     $$;
