@@ -28,9 +28,9 @@ export async function rehearse(
   const newest = (await readBackupsOf(live, container)).made.at(-1);
   if (newest === undefined) throw new UserError(`cluster ${prefix} has no backup yet; npm run backup makes one`);
   const archive = await chooseArchive(live, settings);
+  const server = await buildServer({ ...settings, ...inheritedSettings(archive, settings) }, report);
   const archived = await archiveNow(live, report);
   await warnOfOpenGap(live, report);
-  const server = await buildServer({ ...settings, ...inheritedSettings(archive, settings) }, report);
   const begun = performance.now();
   const restored = await restoreData({
     archive,

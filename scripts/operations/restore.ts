@@ -5,7 +5,7 @@ import { imageTag } from '../../cluster/image-tag.js';
 import { loadSettings } from '../../cluster/load-settings.js';
 import { variableOf, type ClusterSettings } from '../../cluster/settings.js';
 import { clusterLabel, clusterTopology, hostPorts, volumeName } from '../../cluster/topology.js';
-import { inheritedSettings } from '../lib/archive-source.js';
+import { inheritedSettings, withOwnCertificate } from '../lib/archive-source.js';
 import {
   archiveAt,
   archivesPath,
@@ -80,7 +80,7 @@ export async function prepareRestore(
   const variables = { PGRAFT_PREFIX: as, ...Object.fromEntries(given) };
   Object.assign(process.env, variables);
   const load = () => loadSettings(projectDirectory, { ...process.env, ...ports.variables });
-  const inherited = inheritedSettings(archive, load());
+  const inherited = withOwnCertificate(inheritedSettings(archive, load()), archive, as);
   const volume = volumeName(as, 1);
   rememberSettings(as, { ...inherited, ...ports.settings });
   changeRecord(as, { unfinished: true });

@@ -1,11 +1,11 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { hookCluster } from '../../../../cluster/container-definition.js';
 import { checkSettings } from '../../../../cluster/settings.js';
-import { inheritedSettings, recordSource } from '../../../../scripts/lib/archive-source.js';
+import { inheritedSettings, recordSource, withOwnCertificate } from '../../../../scripts/lib/archive-source.js';
 import { closeArchives, openArchive, readArchives } from '../../../../scripts/lib/archives.js';
 import { parseRecoveryTarget } from '../../../../scripts/lib/recovery-target.js';
 import { archiveLatestWal, chooseArchive, exportCommand } from '../../../../scripts/operations/restore.js';
@@ -74,6 +74,13 @@ describe('the archive to restore from', () => {
     recordSource(hookCluster(checkSettings({ prefix: 'one', ...deployed }, 'test'), 'image'));
     expect(await inherited()).toEqual(deployed);
     expect(await inherited({ packages: ['less'], backup: true })).toEqual({ preloadLibraries: ['pg_cron'] });
+  });
+
+  it("supplies the store's certificate on a machine that lacks the file", () => {
+    const s3 = { bucket: 'backups', endpoint: 'store.example.org', region: 'here', path: '/', certificate: 'lost.pem' };
+    const archive = { name: 'one', encryption: 'x', s3: { ...s3, key: 'k', secret: 's', certificate: btoa('PEM') } };
+    const path = withOwnCertificate({ backup: { ...backup, s3 } }, archive, 'two').backup?.s3?.certificate;
+    expect(readFileSync(path ?? '', 'utf8')).toBe('PEM');
   });
 
   it('needs the copy of backups.json once the servers are gone', async () => {
