@@ -11,10 +11,11 @@ const clients = 20;
 describe('a cluster with poolers', () => {
   let project: ClusterProject;
   const url = async (...options: string[]) => (await project.npm('url', '--pooler', ...options)).stdout.trim();
-  const ask = async (connectionString: string, text: string) => {
-    const client = new pg.Client({ connectionString });
+  const ask = async (connectionString: string, text: string, first?: string) => {
+    const client = new pg.Client({ connectionString }).on('error', () => undefined);
     await client.connect();
     try {
+      if (first !== undefined) await client.query(first);
       return Object.values((await client.query<Record<string, unknown>>(text)).rows[0] ?? {})[0];
     } finally {
       await client.end();
@@ -144,12 +145,22 @@ describe('a cluster with poolers', () => {
   });
 
   it('takes the primary out of service without an error for readers', async () => {
-    // long reads, so that the pool keeps all of its connections busy while they move
-    const readers = new Writers(await url('--read-only'), 12, 0, 'select $1::int, pg_sleep(0.2)');
-    const maintained = await project.npm('maintain', await project.primary(), '--', 'true');
-    await readers.end();
+    const address = await url('--read-only');
+    const ended = new AbortController();
+    const errors: string[] = [];
+    // a transaction that is left open closes its server connection, so every standby keeps getting new ones
+    const read = async (seconds: number) => {
+      while (!ended.signal.aborted)
+        await ask(address, `select pg_sleep(${seconds})`, 'begin').catch((error: unknown) =>
+          errors.push(String(error)),
+        );
+    };
+    const readers = Array.from({ length: 16 }, async (_, index) => read(1 + index / 16));
+    const maintained = await project.npm('maintain', await project.primary());
+    ended.abort();
+    await Promise.all(readers);
     expect(maintained.status, maintained.output).toBe(0);
-    expect(readers.errors).toEqual([]);
+    expect(errors).toEqual([]);
   });
 
   it('names who keeps a transaction open, and changes nothing', async () => {
