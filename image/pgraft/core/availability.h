@@ -16,7 +16,7 @@ typedef enum PgraftFailoverObstacle
 	PGRAFT_FAILOVER_TOO_FEW_READY,	 /* the ready standbys are not a majority */
 	PGRAFT_FAILOVER_PAUSED,
 	PGRAFT_FAILOVER_SETTING_NOT_IN_FORCE, /* synchronous_standby_names: commits may be on the primary only */
-	PGRAFT_FAILOVER_TOO_FEW_CONFIRM,	  /* too few standbys stream, so commits wait */
+	PGRAFT_FAILOVER_TOO_FEW_CONFIRM,	  /* without the primary, too few standbys would confirm commits */
 	PGRAFT_N_FAILOVER_OBSTACLES
 } PgraftFailoverObstacle;
 
