@@ -36,11 +36,25 @@ export function outcomeOf(output: ProcessOutput, what: string, limit: number): O
 /** Run docker with `input`. A broken pipe is ignored: docker has then failed early and reports the cause itself. */
 export async function dockerWithInput(
   args: readonly string[],
-  { $, input, limit }: { readonly $: Shell; readonly input: string; readonly limit: number },
+  {
+    $,
+    input,
+    limit,
+    onOutput,
+  }: {
+    readonly $: Shell;
+    readonly input: string;
+    readonly limit: number;
+    readonly onOutput?: ((text: string) => void) | undefined;
+  },
 ): Promise<ProcessOutput> {
   // zx treats an empty string as no input and would never close the pipe
   const running = $({ timeout: limit, input: Buffer.from(input) })`docker ${args}`;
   running.stdin.on('error', () => undefined);
+  if (onOutput !== undefined)
+    running.stdout.on('data', (part: Buffer) => {
+      onOutput(part.toString());
+    });
   return running;
 }
 

@@ -73,12 +73,26 @@ function poolerOf({ poolers = [] }: ClusterObjects, leads: Pooler['leads']): Poo
   return poolers.find((pooler) => pooler.leads === leads && pooler.status === 'running');
 }
 
-/** @returns the command's output; undefined if it failed */
+/**
+ * Returns as soon as the command has printed its one line, because clients may be waiting and docker exec is slow to exit.
+ *
+ * @returns the command's output; undefined if it failed
+ */
 async function command({ docker }: Live, { container }: Pooler, args: readonly string[]): Promise<string | undefined> {
-  return docker.exec(container, ['pgraft-pooler', ...args], { deadline: deadlines.command }).then(
-    ({ ok, stdout }) => (ok ? stdout.trim() : undefined),
-    () => undefined,
-  );
+  return new Promise((resolve) => {
+    let output = '';
+    const onOutput = (text: string) => {
+      output += text;
+      if (output.endsWith('\n')) resolve(output.trim());
+    };
+    void docker
+      .exec(container, ['pgraft-pooler', ...args], { deadline: deadlines.command, onOutput })
+      .then(
+        ({ ok, stdout }) => (ok ? stdout.trim() : undefined),
+        () => undefined,
+      )
+      .then(resolve);
+  });
 }
 
 interface SessionFilter {

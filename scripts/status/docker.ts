@@ -91,11 +91,15 @@ export interface Docker {
   /** Everything that carries the label of cluster `prefix`. */
   objects(prefix: string): Promise<ClusterObjects>;
   /**
-   * Runs a command in a container. `deadline` is in milliseconds.
+   * Runs a command in a container. `deadline` is in milliseconds. `onOutput` gets standard output as it arrives.
    *
    * @throws UserError only when the engine itself does not answer
    */
-  exec(container: string, command: readonly string[], options: { input?: string; deadline: number }): Promise<Outcome>;
+  exec(
+    container: string,
+    command: readonly string[],
+    options: { input?: string; deadline: number; onOutput?: (text: string) => void },
+  ): Promise<Outcome>;
   start(containers: readonly string[]): Promise<void>;
   /** Uses each container's own stop timeout. A leader transfers leadership first. */
   stop(containers: readonly string[]): Promise<void>;
@@ -123,9 +127,9 @@ export function openDocker($: Shell, { deadline = 10_000 }: { deadline?: number 
       ]);
       return { ...(await inspect(quick, containers, deadline)), volumes, networks };
     },
-    async exec(container, command, { input = '', deadline: limit }) {
+    async exec(container, command, { input = '', deadline: limit, onOutput }) {
       const args = ['exec', '--interactive', container, ...command];
-      const output = await dockerWithInput(args, { $, input, limit });
+      const output = await dockerWithInput(args, { $, input, limit, onOutput });
       const outcome = outcomeOf(output, `docker exec ${container} ${command.join(' ')}`, limit);
       const isExitUnknown = output.exitCode === unknownExitCode && output.stderr.trim() === '';
       const problem = isExitUnknown ? await askWhetherDockerAnswers($) : engineProblem(outcome.problem);
