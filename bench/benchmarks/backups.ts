@@ -18,7 +18,7 @@ const gigabyte = 1024 ** 3;
 export const backups: Benchmark = {
   name: 'backups',
   about: `pgbench, scale ${scale}, ${clients} clients, ${seconds} s, with and without a full backup being made, in turns; then the archive behind a bulk insert, and a restore`,
-  runs: 3,
+  runs: 6,
   async measure({ runs, signal }) {
     const cluster = await FaultCluster.form(3, { settings: "shared_buffers = '128MB'\ncheckpoint_timeout = '30s'" });
     try {
