@@ -36,12 +36,13 @@ void
 pgraft_describe_server(PgraftServerFacts *server)
 {
 	server->present = true;
+	/* Read before the role, which a promotion publishes first, so that a writable server appears as the primary. */
+	server->in_recovery = RecoveryInProgress();
+	server->writable = !server->in_recovery && pgraft_commits_open();
 	LWLockAcquire(pgraft_shared->lock, LW_SHARED);
 	server->role = pgraft_server_role(pgraft_shared->role.action, pgraft_shared->role.following_term);
 	server->sync_in_force = pgraft_shared->role.sync_in_force;
 	LWLockRelease(pgraft_shared->lock);
-	server->in_recovery = RecoveryInProgress();
-	server->writable = !server->in_recovery && pgraft_commits_open();
 	server->started_ms = unix_ms(PgStartTime);
 	server->version = PG_VERSION_NUM;
 	server->extension_version = PGRAFT_VERSION;
