@@ -108,27 +108,3 @@ pgraft_backfill_archive(TimeLineID current)
 	list_free_deep(history);
 	PgArchForceDirScan();
 }
-
-/*
- * With archiving on, a promotion renames the last segment of the old timeline to .partial.  If the timeline before that
- * ended in the same segment, a standby still on it requests the segment by its original name, and would retry forever.
- */
-void
-pgraft_keep_fork_segment(TimeLineID parent, XLogRecPtr fork)
-{
-	char name[MAXFNAMELEN];
-	char path[MAXPGPATH];
-	char partial[MAXPGPATH + 8];
-
-	if (!XLogArchivingActive())
-		return;
-	XLogFileName(name, parent, fork / wal_segment_size, wal_segment_size);
-	snprintf(path, sizeof path, XLOGDIR "/%s", name);
-	snprintf(partial, sizeof partial, "%s.partial", path);
-	if (access(path, F_OK) == 0 || access(partial, F_OK) != 0)
-		return;
-	if (link(partial, path) != 0)
-		ereport(LOG, errcode_for_file_access(), errmsg("could not link file \"%s\" to \"%s\": %m", partial, path));
-	else
-		XLogArchiveForceDone(name);
-}

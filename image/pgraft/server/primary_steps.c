@@ -26,6 +26,7 @@
 #include "server/conflicts.h"
 #include "server/recycled_segments.h"
 #include "server/role_steps.h"
+#include "server/segment_file.h"
 #include "server/settings.h"
 #include "server/slots.h"
 #include "server/sync_setting.h"
@@ -273,7 +274,7 @@ pgraft_step_commit_record(PgraftTick *tick, uint64_t term)
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 				errmsg("the promotion history does not end with the promotion of term " UINT64_FORMAT, term));
 	correct_own_entry(tick, GetWALInsertionTimeLine());
-	pgraft_keep_fork_segment(own_entry(tick)->parent, own_entry(tick)->fork_lsn);
+	pgraft_segment_keep_parent(own_entry(tick)->timeline);
 	skip_object_ids();
 	memset(&entry, 0, sizeof entry);
 	entry.type = PGRAFT_ENTRY_RECORD;

@@ -130,9 +130,6 @@ extern void pgraft_step_serve(PgraftTick *tick, uint64_t term);
 /* archive_backfill.c: on a new primary, queues the WAL of earlier timelines for archiving. */
 extern void pgraft_backfill_archive(TimeLineID current);
 
-/* Keeps the last segment of timeline parent available under its original name. */
-extern void pgraft_keep_fork_segment(TimeLineID parent, XLogRecPtr fork);
-
 /* barrier.c: call after updating role.sync_in_force.  Returns true if it needs another tick soon. */
 extern bool pgraft_step_barrier(PgraftTick *tick);
 

@@ -1,6 +1,6 @@
 /*
  * segment_file.h
- *	  WAL segments that a standby writes itself, because recovery needs them and no primary sends them (safety.md R24).
+ *	  WAL segments that a server writes itself, because recovery needs them and no primary sends them (safety.md R24).
  */
 #ifndef PGRAFT_SEGMENT_FILE_H
 #define PGRAFT_SEGMENT_FILE_H
@@ -20,5 +20,11 @@ extern XLogRecPtr pgraft_segment_begin_timeline(TimeLineID timeline, XLogRecPtr 
  * receiver runs.  ERROR if it cannot be written.
  */
 extern void pgraft_segment_end_record(TimeLineID timeline, XLogRecPtr page);
+
+/*
+ * After the promotion to timeline: restores the parent's last segment under its original name, if a standby may ask for
+ * it.  A failure to copy it is only logged.
+ */
+extern void pgraft_segment_keep_parent(TimeLineID timeline);
 
 #endif
