@@ -91,13 +91,44 @@ put_back(const char *name, TimeLineID timeline, XLogSegNo segment)
 		link_kept(name, name);
 }
 
+/*
+ * pg_rewind leaves the segments that it has read, those of abandoned timelines too.  Recovery would prefer them, and the
+ * fork's segment would have two names (safety.md R27).
+ */
+static void
+remove_abandoned(const char *name, TimeLineID timeline, XLogSegNo segment)
+{
+	char path[MAXPGPATH];
+
+	(void) segment;
+	snprintf(path, sizeof path, "%s/%s", wal_dir, name);
+	if (timeline > fork_timeline && unlink(path) != 0)
+		pg_fatal("could not remove \"%s\": %m", path);
+}
+
+/* A file that was recycled for a segment, and never written, has the pages of another one. */
+static bool
+was_written(const char *name, XLogSegNo segment)
+{
+	XLogPageHeaderData header;
+	char path[MAXPGPATH];
+	int fd;
+
+	snprintf(path, sizeof path, "%s/%s", kept_dir, name);
+	fd = open(path, O_RDONLY);
+	if (fd < 0 || read(fd, &header, sizeof header) != (ssize_t) sizeof header)
+		pg_fatal("could not read \"%s\": %m", path);
+	close(fd);
+	return header.xlp_pageaddr == segment * segment_size;
+}
+
 /* A later timeline's copy of the fork's segment is identical up to the fork. */
 static void
 put_copy_back(const char *name, TimeLineID timeline, XLogSegNo segment)
 {
 	char common_name[MAXFNAMELEN];
 
-	if (timeline <= fork_timeline || segment != last)
+	if (timeline <= fork_timeline || segment != last || !was_written(name, segment))
 		return;
 	XLogFileName(common_name, fork_timeline, last, segment_size);
 	link_kept(name, common_name);
@@ -204,6 +235,7 @@ main(int argc, char **argv)
 	if (first > last)
 		pg_fatal("%s comes after the fork at %s", argv[4], argv[5]);
 
+	for_each_segment(wal_dir, remove_abandoned);
 	for_each_segment(kept_dir, put_back);
 	for_each_segment(kept_dir, put_copy_back);
 	require_all();
