@@ -80,6 +80,8 @@ read_control_file(const char *directory, PgraftData *data)
 	data->wal.segment_size = 0;
 	data->timeline = 0;
 	data->recovery_point = 0;
+	data->redo = 0;
+	data->was_standby = false;
 	if (!complete || get(control, CONTROL_VERSION) != CONTROL_VERSION_17 || !control_is_intact(control) ||
 		!is_segment_size(get(control, CONTROL_SEGMENT_SIZE)))
 		return;
@@ -89,6 +91,9 @@ read_control_file(const char *directory, PgraftData *data)
 	if (data->recovery_timeline > data->timeline)
 		data->timeline = data->recovery_timeline;
 	memcpy(&data->recovery_point, control + CONTROL_RECOVERY_POINT, sizeof data->recovery_point);
+	memcpy(&data->redo, control + CONTROL_REDO, sizeof data->redo);
+	data->was_standby =
+		get(control, CONTROL_STATE) == STATE_STANDBY_STOPPED || get(control, CONTROL_STATE) == STATE_STANDBY_RUNNING;
 }
 
 bool

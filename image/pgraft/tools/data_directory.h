@@ -16,6 +16,8 @@ typedef struct PgraftData
 	uint32_t timeline;			/* pg_control: newest timeline that may have changed pages; 0: unknown or damaged */
 	uint64_t recovery_point;	/* pg_control: pages may have changes up to this LSN; 0: none */
 	uint32_t recovery_timeline; /* the timeline of recovery_point */
+	uint64_t redo;				/* pg_control: where recovery begins, unless there is a backup_label; 0: unknown */
+	bool was_standby;			/* pg_control: the data last ran as a standby */
 } PgraftData;
 
 /* Returns false, with the reason in err, if pgraft.chain is damaged. */

@@ -14,6 +14,8 @@
 #define SAME(ours, theirs) StaticAssertDecl((ours) == (theirs), #ours " differs in this PostgreSQL")
 
 SAME(CONTROL_VERSION, offsetof(ControlFileData, pg_control_version));
+SAME(CONTROL_STATE, offsetof(ControlFileData, state));
+SAME(CONTROL_REDO, offsetof(ControlFileData, checkPointCopy.redo));
 SAME(CONTROL_CHECKPOINT_TIMELINE, offsetof(ControlFileData, checkPointCopy.ThisTimeLineID));
 SAME(CONTROL_PREVIOUS_TIMELINE, offsetof(ControlFileData, checkPointCopy.PrevTimeLineID));
 SAME(CONTROL_RECOVERY_POINT, offsetof(ControlFileData, minRecoveryPoint));
@@ -22,6 +24,8 @@ SAME(CONTROL_SEGMENT_SIZE, offsetof(ControlFileData, xlog_seg_size));
 SAME(CONTROL_CHECK, offsetof(ControlFileData, crc));
 SAME(CONTROL_SIZE, offsetof(ControlFileData, crc) + sizeof(pg_crc32c));
 SAME(CONTROL_VERSION_17, PG_CONTROL_VERSION);
+SAME(STATE_STANDBY_STOPPED, DB_SHUTDOWNED_IN_RECOVERY);
+SAME(STATE_STANDBY_RUNNING, DB_IN_ARCHIVE_RECOVERY);
 
 SAME(WAL_PAGE_SIZE, XLOG_BLCKSZ);
 SAME(PAGE_MAGIC, XLOG_PAGE_MAGIC);

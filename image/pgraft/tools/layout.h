@@ -8,6 +8,8 @@
 
 /* global/pg_control: offsets */
 #define CONTROL_VERSION				8
+#define CONTROL_STATE				16
+#define CONTROL_REDO				40
 #define CONTROL_CHECKPOINT_TIMELINE 48
 #define CONTROL_PREVIOUS_TIMELINE	52
 #define CONTROL_RECOVERY_POINT		136
@@ -16,6 +18,10 @@
 #define CONTROL_CHECK				288
 #define CONTROL_SIZE				292 /* with the checksum */
 #define CONTROL_VERSION_17			1700
+
+/* The values of CONTROL_STATE that a standby leaves. */
+#define STATE_STANDBY_STOPPED 2
+#define STATE_STANDBY_RUNNING 5
 
 /* A page of WAL: offsets in its header, flags in PAGE_INFO. */
 #define WAL_PAGE_SIZE	   8192

@@ -19,6 +19,7 @@
 #include "net/files.h"
 #include "tools/before_start.h"
 #include "tools/data_directory.h"
+#include "tools/linked_wal.h"
 #include "tools/log.h"
 #include "tools/new_numbers.h"
 #include "tools/timeline_files.h"
@@ -70,6 +71,7 @@ prepare(char **arguments)
 	read_data(arguments[0]);
 	if (pgraft_discard_hand_made(&data, arguments[1]) || pgraft_discard_unreachable(&data, arguments[1]))
 		return;
+	pgraft_separate_linked_wal(&data, arguments[0]);
 	pgraft_repair_timeline_files(&data);
 	pgraft_remove_partial_segments(&data);
 }

@@ -14,8 +14,6 @@
 
 #include "tools/log.h"
 
-#define SEGMENT_DIGITS 24
-
 void
 pgraft_wal_sync(const PgraftData *data)
 {

@@ -10,6 +10,7 @@
 #include "tools/data_directory.h"
 
 #define TIMELINE_DIGITS 8
+#define SEGMENT_DIGITS	24
 #define HISTORY_ENDING	".history"
 
 extern void pgraft_wal_sync(const PgraftData *data);

@@ -28,10 +28,13 @@ export function controlFile(
   segment = megabyte,
   timelines: readonly [number, number] = [0, 0],
   recovery = '0/0',
+  { redo = '0/0', state = 0 } = {},
 ): Buffer {
   const file = Buffer.alloc(pageSize);
   file.writeBigUInt64LE(7710813957713891434n, 0);
   file.writeUInt32LE(1700, 8);
+  file.writeUInt32LE(state, 16);
+  file.writeBigUInt64LE(BigInt(lsn(redo)), 40);
   file.writeUInt32LE(timelines[0], 48);
   file.writeBigUInt64LE(BigInt(lsn(recovery)), 136);
   file.writeUInt32LE(timelines[1], 144);
