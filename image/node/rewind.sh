@@ -12,43 +12,52 @@ readonly await_checkpoint_sql="DO \$\$ BEGIN
   END LOOP;
 END \$\$"
 
-recovered='' # set by recover_to_end, which writes a WAL record that fits no other server's history
+rewind_tries=3 # of pg_rewind, as long as it changes nothing
+
+own_end='' # where the WAL ended before recover_to_end added records that fit no other server's history
 
 rewind_data() {
-  local awaited history
+  local try
   pgraft-data prepare "$data_dir" "$rejoin_file" # a power cut may have lost a history file
   read_rejoin && [[ "${rejoin[how]}" == rewind ]] || return 0
-  await_checkpoint &
-  awaited=$!
-  if [[ "$(control_value 'Database cluster state')" != 'shut down' ]]; then
-    if [[ "${rejoin[data]}" == whole ]]; then
-      mark_wal_end
-    else
-      recover_to_end
-    fi
-  fi
-  [[ "${rejoin[how]}" == rewind ]] || return 0
-  wait "$awaited" ||
-    note "the primary has made no checkpoint since it was promoted, see the line above: more WAL than necessary is replayed"
-  history=''
-  while [[ -z "$history" ]]; do
-    aim_at_primary # confirm it again just before the rewind (R7)
-    [[ -n "$aimed" ]] || return 0
-    history="$(promotion_history)" || true # the loop retries
-    [[ -n "$history" ]] || tick
-  done
+  [[ "${rejoin[data]}" != whole ]] || own_end="${rejoin[end]}"
+  await_checkpoint
+  confirm_source # while the data can still be started, should the primary be gone
+  [[ -n "$aimed" ]] || return 0
   begin_rewind
-  set_phase rejoining "rewinds to the history of ${rejoin[host]}:${rejoin[port]}, primary of term ${rejoin[term]}"
-  keep_wal
-  if renumber_timelines "$history" && run_pg_rewind && restore_wal "$fork" "$fork_timeline"; then
-    finish_rejoin
-  elif is_worth_another_try && restore_numbers; then
-    note "the primary, or the way to it, went away before anything was changed here: the data is left as it was"
-    undo_begin_rewind
-  else
-    note "pg_rewind failed, or WAL that it needs is gone, see the lines above: clones instead"
-    set_rejoin how clone
-  fi
+  [[ "$(control_value 'Database cluster state')" == 'shut down' ]] || recover_to_end
+  [[ "${rejoin[how]}" == rewind ]] || return 0
+  for ((try = 1; try <= rewind_tries; try++)); do
+    confirm_source # again, just before the rewind (R7)
+    set_phase rejoining "rewinds to the history of ${rejoin[host]}:${rejoin[port]}, primary of term ${rejoin[term]}"
+    keep_wal
+    if renumber_timelines "$source_history" && run_pg_rewind && is_fork_in_own_wal && restore_wal "$fork" "$fork_timeline"; then
+      finish_rejoin
+      return
+    fi
+    if ! is_worth_another_try || ! restore_numbers; then
+      break
+    fi
+    note "the primary, or the way to it, went away before pg_rewind changed anything"
+  done
+  note "pg_rewind failed, or WAL that it needs is gone, see the lines above: clones instead"
+  set_rejoin how clone
+}
+
+source_history='' # the promotion history of the primary
+
+# confirm_source: sets `aimed` like aim_at_primary, and source_history.
+confirm_source() {
+  local term
+  source_history=''
+  while [[ -z "$source_history" ]]; do
+    term="${rejoin[term]}"
+    aim_at_primary
+    [[ -n "$aimed" ]] || return 0
+    [[ "${rejoin[term]}" == "$term" ]] || await_checkpoint
+    source_history="$(promotion_history)" || true # the loop retries
+    [[ -n "$source_history" ]] || tick
+  done
 }
 
 # begin_rewind: from here on the data is not intact. Without its incarnation, it is not started even if pgraft/rejoin is
@@ -58,49 +67,49 @@ begin_rewind() {
   durable_remove "$data_incarnation_file"
 }
 
-# undo_begin_rewind: undoes begin_rewind. Only for data that was not changed.
-undo_begin_rewind() {
-  durable_write "$data_incarnation_file" "$(read_line "$incarnation_file")"$'\n'
-  set_rejoin state requested
-}
-
 # await_checkpoint: waits for the primary's first checkpoint since its promotion. Until then its pg_control has the last
 # restartpoint, and the rewound data would replay from there: more WAL than necessary, and perhaps more than this server
 # has. Only speed depends on this, so the primary need not be confirmed and a failure is harmless.
 await_checkpoint() {
   PGPASSFILE="$replication_pgpass_file" PGCONNECT_TIMEOUT=2 PGOPTIONS="$session_options -c statement_timeout=$primary_checkpoint_ms" \
     timeout $((primary_checkpoint_ms / 1000 + 1)) psql -X -q --no-password --command "$await_checkpoint_sql" \
-    --dbname "$(member_connection "${rejoin[host]}" "${rejoin[port]}") dbname=postgres" </dev/null {data_lock}<&-
+    --dbname "$(member_connection "${rejoin[host]}" "${rejoin[port]}") dbname=postgres" </dev/null {data_lock}<&- ||
+    note "the primary has made no checkpoint since it was promoted, see the line above: more WAL than necessary is replayed"
 }
 
-# mark_wal_end: pg_rewind requires a clean shutdown, but only to find the end of WAL. The role worker has already read
-# that from disk, so marking it saves replaying everything since the last checkpoint. The data can still start as a
-# standby, which replays up to the mark.
-mark_wal_end() {
-  local timeline=1
-  if ((${#rejoin_history[@]} > 0)); then
-    read -r timeline _ <<<"${rejoin_history[-1]}"
-  fi
-  if ! pgraft-mark-wal-end "$data_dir" "$timeline" "${rejoin[end]}"; then
-    note "the end of WAL cannot be marked, see the line above: recovers up to there"
-    recover_to_end
-  fi
-}
-
-# recover_to_end: the end of WAL is unknown for data that an earlier rejoin left incomplete. So this replays all local
-# WAL in single-user mode, which must not see standby.signal (R19). That is needed even after a clean shutdown in
-# recovery: pages may be newer than the replay position, and pg_rewind would miss them. The final checkpoint must keep
-# all WAL, because pg_rewind reads back from the fork to the checkpoint before it.
+# recover_to_end: replays all local WAL in single-user mode, which must not see standby.signal (R19). pg_rewind takes
+# everything before the last common checkpoint to be in the data files, and a standby may have stopped, even cleanly,
+# before it replayed that far. The final checkpoint must keep all WAL, because pg_rewind reads back from the fork to the
+# checkpoint before it.
+#
+# The checkpoint that ends the recovery tells how far it got. Recovery stops early at damaged WAL, and does not enter a
+# timeline that pg_control does not name yet.
 recover_to_end() {
-  recovered=yes
-  begin_rewind
+  local output
   set_phase rejoining 'recovers from its own WAL, as pg_rewind needs it'
   write_configuration
   durable_remove "$data_dir/standby.signal" "$data_dir/recovery.signal"
-  if ! postgres --single -F -D "$data_dir" -c config_file="$configuration_dir/postgresql.conf" -c shared_preload_libraries= \
-    -c wal_keep_size=1TB template1 </dev/null >/dev/null; then
+  if ! output="$(postgres --single -F -D "$data_dir" -c config_file="$configuration_dir/postgresql.conf" \
+    -c shared_preload_libraries= -c wal_keep_size=1TB -c archive_mode=off -c statement_timeout=0 -c transaction_timeout=0 \
+    template1 <<<'SELECT redo_lsn FROM pg_catalog.pg_control_checkpoint()')" ||
+    [[ ! "$output" =~ 'redo_lsn = "'($lsn_pattern) ]]; then
     note "recovery in single-user mode has failed: clones instead"
     set_rejoin how clone
+    return
+  fi
+  local reached="${BASH_REMATCH[1]}"
+  own_end="${own_end:-$reached}" # pgraft/rejoin does not have the end of incomplete data
+  if (($(lsn_number "$reached") < $(lsn_number "$own_end"))); then
+    note "recovery ended at $reached, before the end of WAL at $own_end: clones instead"
+    set_rejoin how clone
+  fi
+}
+
+# is_fork_in_own_wal: with a later fork, pg_rewind may have taken the recovery's checkpoint for a common one.
+is_fork_in_own_wal() {
+  if [[ -n "$fork" && -n "$own_end" ]] && (($(lsn_number "$fork") > $(lsn_number "$own_end"))); then
+    note "pg_rewind found the fork at $fork, after the end of this server's WAL at $own_end"
+    return 1
   fi
 }
 
@@ -116,6 +125,7 @@ renumbered=() # timelines of this data, as <number>=<new number>
 # compares nothing else (R1). So the timelines of this data get unused numbers.
 renumber_timelines() {
   local numbers
+  renumbered=()
   numbers="$(pgraft-data new-numbers "$data_dir" <(printf '%s\n' "$1"))" || return 1
   [[ -n "$numbers" ]] || return 0
   mapfile -t renumbered <<<"$numbers"
@@ -141,6 +151,7 @@ fork_timeline=''
 # run_pg_rewind: finding nothing to do counts as a failure, because the role worker saw the histories differ.
 run_pg_rewind() {
   local output status=0
+  cut_off='' fork=''
   output="$(
     PGPASSFILE="$replication_pgpass_file" PGOPTIONS="$session_options" LC_ALL=C LD_PRELOAD="$rewind_library" pg_rewind --target-pgdata "$data_dir" \
       --no-ensure-shutdown --sync-method=syncfs --progress --source-server "$(member_connection "${rejoin[host]}" "${rejoin[port]}") dbname=postgres" 2>&1
@@ -155,10 +166,10 @@ run_pg_rewind() {
   ((status == 0)) && [[ "$output" != *'no rewind required'* ]]
 }
 
-# is_worth_another_try: the data is untouched, and either the connection failed or the source is no longer the primary.
+# is_worth_another_try: pg_rewind has changed nothing, and either the connection failed or the source is no longer the primary.
 is_worth_another_try() {
   local term="${rejoin[term]}" node="${rejoin[node]}"
-  [[ -n "$untouched" && -z "$recovered" ]] || return 1
+  [[ -n "$untouched" ]] || return 1
   [[ -z "$cut_off" ]] || return 0
   ! find_primary || [[ "$primary_term" != "$term" || "$primary_node" != "$node" ]]
 }
@@ -190,8 +201,8 @@ pg_rewind() {
 }
 
 # Rewound data replays its own WAL from the start of the last common checkpoint up to the fork, and streams the rest.
-# pg_rewind 17 removes segments that the primary lacks, so they are saved first and restored afterwards. Their WAL
-# beyond the fork, which the primary never had, is cut off.
+# pg_rewind keeps only the segments that it has read, and replay may begin before those. So all are saved first and
+# restored afterwards. Their WAL beyond the fork, which the primary never had, is cut off.
 
 # keep_wal: uses hard links, which need no disk space.
 keep_wal() {

@@ -15,7 +15,7 @@ PGRAFT_VERSION := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" pgraft.con
 PG_CPPFLAGS = -I. -DPGRAFT_VERSION='"$(PGRAFT_VERSION)"' $(shell pkg-config --cflags raft libuv)
 PG_CFLAGS = -std=gnu11 -Wall -Wextra -Werror -Wno-declaration-after-statement -Wno-unused-parameter
 SHLIB_LINK = $(shell pkg-config --libs raft libuv)
-PROGRAMS = pgraft-voter pgraft-data pgraft-mark-wal-end pgraft-own-wal pgraft-renumber-timelines
+PROGRAMS = pgraft-voter pgraft-data pgraft-own-wal pgraft-renumber-timelines
 REWIND_LIBRARY = pgraft_rewind_without_wal.so
 OWNED_SETTINGS = server/owned_settings_list.h
 PAGE = net/health/page_text.h
@@ -38,7 +38,6 @@ all: $(PROGRAMS) $(REWIND_LIBRARY)
 pgraft-voter: $(MEMBER_OBJS) $(VOTER_OBJS)
 # Compiling layout.o checks the file offsets that pgraft-data relies on.
 pgraft-data: $(DATA_OBJS) | tools/layout.o
-pgraft-mark-wal-end: rewind/mark_wal_end.o
 pgraft-own-wal: rewind/own_wal.o
 pgraft-renumber-timelines: rewind/renumber_timelines.o
 

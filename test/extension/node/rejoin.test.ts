@@ -35,8 +35,25 @@ describe('R19: data that has forked is rewound', () => {
     await forked.expectRejoined(incarnation);
     expect(has('pg_rewind: Done!')).toBe(true);
     expect(forked.rejoinSays('how')).toBe('rewind');
-    // pg_rewind was told where the WAL ends
-    expect(has('automatic recovery in progress')).toBe(false);
+    expect(has('recovers from its own WAL')).toBe(signal === 'KILL');
+  });
+
+  it('R27: and the segment in which its abandoned timeline began is left with one name', async () => {
+    forked.request('rewind');
+    await forked.stopPostmaster('KILL');
+    await forked.expectRejoined(incarnation);
+    expect(forked.rejoinSays('how')).toBe('rewind');
+    const linkedOrAbandoned = ['-type', 'f', '(', '-links', '+1', '-o', '-regex', '.*/00000003[0-9A-F]+', ')'];
+    expect(target.exec(['find', `${dataDir}/pg_wal`, ...linkedOrAbandoned])).toBe('');
+    expect(has('a file of its own')).toBe(false);
+  });
+
+  it('and cloned when recovery does not reach the end of WAL that the server had reported', async () => {
+    forked.request('rewind', { end: target.sql('SELECT pg_current_wal_insert_lsn() + 100000') });
+    await forked.stopPostmaster('KILL');
+    await forked.expectRejoined(incarnation);
+    expect(has('before the end of WAL')).toBe(true);
+    expect(forked.rejoinSays('how')).toBe('clone');
   });
 
   it('though the primary has recycled the WAL that replay begins with', async () => {

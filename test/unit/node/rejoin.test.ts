@@ -20,9 +20,9 @@ function run(options: Parameters<RejoiningNode['run']>[0] = {}): string {
 }
 
 /** The new data is in place, as a standby of the same incarnation, and nothing else is left. */
-function expectDone(): void {
+function expectDone(end = '0/4000100'): void {
   expect(node.started()).toBe('new');
-  expect(node.rejoin()).toMatchObject({ state: 'done', end: '0/4000100' });
+  expect(node.rejoin()).toMatchObject({ state: 'done', end });
   expect(node.read(`${data}/pgraft.incarnation`)).toBe(`${incarnation}\n`);
   for (const left of ['main.old', 'main.new', 'main.wal']) expect(node.has(`${volume}/17/${left}`), left).toBe(false);
 }
@@ -55,32 +55,31 @@ describe('a rewind', () => {
   });
 
   describe('of whole data', () => {
-    /** The end of WAL that was passed to the program. */
-    const marked = () => (node.has('marked') ? node.read('marked') : undefined);
-
     beforeEach(() => {
-      node.write(`${data}/state`, 'in archive recovery');
-      node.program('pgraft-mark-wal-end', 'echo "$2 $3" >"$PGRAFT_ROOT/marked"');
       node.primary('host2');
     });
 
-    it('needs no recovery: pg_rewind is told where its WAL ends', () => {
-      run();
-      expectDone();
-      expect(node.ran).toEqual(['pg_rewind']);
-      expect(marked()).toBe('3 0/4000100\n');
-    });
-
-    it('is left as it was when the primary goes away before anything is copied, and compared with the next one', () => {
+    it('is tried again with the next primary when the first goes away before anything is copied', () => {
+      const program = node.read('bin/pg_rewind').replace(/^#!.*\n/, '');
       node.program(
         'pg_rewind',
-        `echo pg_rewind >>"$PGRAFT_ROOT/ran"; rm "$PGRAFT_ROOT/primaries/host2"
-         echo 'pg_rewind: error: connection to server failed' >&2; exit 1`,
+        `if [[ -e "$PGRAFT_ROOT/primaries/host2" ]]; then
+           rm "$PGRAFT_ROOT/primaries/host2"; echo '8 3 ${ownSystem} 0/7000000' >"$PGRAFT_ROOT/primaries/host3"; exit 1
+         fi
+         ${program}`,
       );
-      run({ searchMs: 300 });
-      expect(node.started()).toBe('old');
-      expect(node.ran).toEqual(['pg_rewind']);
-      expect(node.read(`${data}/pgraft.incarnation`)).toBe(`${incarnation}\n`);
+      run();
+      expectDone();
+      expect(node.ran).toEqual(['recovery', 'pg_rewind']);
+      expect(node.rejoin()).toMatchObject({ how: 'rewind', term: '8', host: 'host3' });
+      expect(node.read('checkpoint')).toBe('asked\nasked\n');
+    });
+
+    it('is never started once it was recovered, though no primary answers', () => {
+      node.write('after.recovery', '');
+      run({ searchMs: 0, until: 'must not be started' });
+      expect(node.started()).toBeUndefined();
+      expect(node.ran).toEqual(['recovery']);
     });
 
     it('is copied when the primary goes away in the middle', () => {
@@ -92,7 +91,7 @@ describe('a rewind', () => {
       );
       run();
       expect(node.started()).toBe('new');
-      expect(node.ran).toEqual(['pg_rewind', 'pg_basebackup']);
+      expect(node.ran).toEqual(['recovery', 'pg_rewind', 'pg_basebackup']);
     });
 
     it('is tried again when the connection failed before anything was changed', () => {
@@ -106,22 +105,44 @@ describe('a rewind', () => {
       );
       run();
       expectDone();
-      expect(node.ran).toEqual(['pg_rewind']);
+      expect(node.ran).toEqual(['recovery', 'pg_rewind']);
     });
 
-    it('recovers when that cannot be marked', () => {
-      node.program('pgraft-mark-wal-end', 'exit 1');
+    it('is copied when the connection fails every time', () => {
+      node.write('rewind.says', 'pg_rewind: error: connection to server at "host2", port 5432 failed: timeout expired');
+      node.write('rewind.status', '1');
       run();
       expectDone();
-      expect(node.ran).toEqual(['recovery', 'pg_rewind']);
+      expect(node.ran).toEqual(['recovery', 'pg_rewind', 'pg_rewind', 'pg_rewind', 'pg_basebackup']);
     });
 
-    it('differs for incomplete data, whose end of WAL is unknown', () => {
-      node.write(rejoinFile, node.read(rejoinFile).replace('data whole', 'data incomplete'));
+    it('R19: is copied when recovery stops before the end of its WAL', () => {
+      node.write('recovered.to', '0/40000F8');
       run();
-      expect(node.ran).toEqual(['recovery', 'pg_rewind']);
-      expect(marked()).toBeUndefined();
+      expectDone();
+      expect(node.ran).toEqual(['recovery', 'pg_basebackup']);
     });
+
+    it('R19: is copied when pg_rewind finds the fork after the end of its WAL', () => {
+      node.write('recovered.to', '0/4400028');
+      node.write('rewind.fork', '0/4000108');
+      run();
+      expectDone();
+      expect(node.ran).toEqual(['recovery', 'pg_rewind', 'pg_basebackup']);
+    });
+  });
+
+  it.each([
+    ['0/3800000', ['recovery', 'pg_rewind']],
+    ['0/3800008', ['recovery', 'pg_rewind', 'pg_basebackup']],
+  ])('R19: of incomplete data compares the fork at %s with where its recovery ended', (fork, ran) => {
+    node.request('rewind', { data: 'incomplete' });
+    node.write('recovered.to', '0/3800000');
+    node.write('rewind.fork', fork);
+    node.primary('host2');
+    run();
+    expectDone();
+    expect(node.ran).toEqual(ran);
   });
 
   it.each([
@@ -194,12 +215,17 @@ describe('a rewind', () => {
       expect(node.renumbered).toEqual([]);
     });
 
-    it('gives it its own number back when the primary goes away before anything is copied', () => {
-      node.program('pgraft-mark-wal-end', '');
-      node.program('pg_rewind', 'rm "$PGRAFT_ROOT/primaries/host2"; exit 1');
-      run({ searchMs: 300 });
-      expect(node.started()).toBe('old');
-      expect(node.renumbered).toEqual(['3=4', '4=3']);
+    it('gives it its own number back before pg_rewind is tried again', () => {
+      const program = node.read('bin/pg_rewind').replace(/^#!.*\n/, '');
+      node.program(
+        'pg_rewind',
+        `echo ran >>"$PGRAFT_ROOT/attempts"
+         [[ $(wc -l <"$PGRAFT_ROOT/attempts") -gt 1 ]] || { echo 'server closed the connection' >&2; exit 1; }
+         ${program}`,
+      );
+      run();
+      expectDone();
+      expect(node.renumbered).toEqual(['3=4', '4=3', '3=4']);
     });
 
     it('begins again, with the data as it was, when the primary does not tell its history', () => {
@@ -225,10 +251,12 @@ describe('a rewind', () => {
     node.write(`${data}/segment`, String(megabytes * 1024 * 1024));
     node.write(`${data}/pgraft.chain`, '2 1 0/3000148 1 1\n3 6 0/4000000 2 1\n');
     node.label(start, '0/4000060');
+    node.request('rewind', { end: fork });
+    node.write('recovered.to', fork);
     node.write('rewind.fork', fork);
     node.primary('host2');
     run();
-    expectDone();
+    expectDone(fork);
     expect(node.ran).toEqual(['recovery', 'pg_rewind']);
     expect(ownWal()).toBe(`${megabytes * 1024 * 1024} ${start} ${fork} 1 3`);
   });
@@ -422,10 +450,15 @@ describe('R7: the primary', () => {
     expect(node.ran).toEqual(['recovery', 'pg_rewind']);
   });
 
-  it('that is followed by a newer one before anything is copied is left, and the data compared with that one as it is', () => {
+  it('that is followed by a newer one before the recovery is left, and the data compared with that one as it is', () => {
     node.request('rewind');
     node.primary('host2');
-    node.program('pgraft-mark-wal-end', `echo '8 3 ${ownSystem} 0/7000000' >"$PGRAFT_ROOT/primaries/host2"`);
+    const program = node.read('bin/psql').replace(/^#!.*\n/, '');
+    node.program(
+      'psql',
+      `[[ "$*" != *pg_control_checkpoint* ]] || echo '8 3 ${ownSystem} 0/7000000' >"$PGRAFT_ROOT/primaries/host2"
+       ${program}`,
+    );
     run();
     expect(node.started()).toBe('old');
     expect(node.has(rejoinFile)).toBe(false);

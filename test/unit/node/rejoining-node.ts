@@ -64,6 +64,7 @@ export class RejoiningNode extends NodeShell {
     this.write('checkpoint.status', '0');
     this.label('0/4000028', '0/4000060');
     this.write('rewind.fork', '0/4000100');
+    this.write('recovered.to', '0/4000100');
     this.write('own.wal.status', '0');
     this.write('steps', '0');
     this.configure(secrets);
@@ -172,6 +173,7 @@ export class RejoiningNode extends NodeShell {
         [[ ! -e "$4/standby.signal" ]] || { echo 'FATAL: standby mode is not supported by single-user servers'; exit 1; }
         step
         printf 'shut down' >"$4/state"
+        echo "1: redo_lsn = \\"$(cat "$PGRAFT_ROOT/recovered.to")\\" (typeid = 3220)"
         [[ ! -e "$PGRAFT_ROOT/after.recovery" ]] || cp "$PGRAFT_ROOT/after.recovery" "$PGRAFT_ROOT/primaries/host2"
       else
         [[ -e "$2/standby.signal" ]] || echo primary >>"$PGRAFT_ROOT/started"
