@@ -76,13 +76,18 @@ async function waitForCompanion(
   await waitUntil(`${container} to be ready`, probe, { deadline: deadlines.ready, fix, clock, progress });
 }
 
-/** The pooler can log in and read password verifiers, also of roles created later, and nothing else. */
+/**
+ * The pooler can log in and read password verifiers, also of roles created later, and nothing else. A role that may not
+ * log in gets a random secret, because PgBouncer takes NULL for the password `md5`, and no row for the empty password.
+ */
 const poolerGrants = `
   grant usage on schema pgraft_pooler to pgraft_pooler;
   create or replace function pgraft_pooler.login(role text) returns table (name text, secret text)
-    language sql stable security definer set search_path = pg_catalog, pg_temp
-    as 'select rolname::text, case when rolvaliduntil < now() then null else rolpassword end
-          from pg_authid where rolname = role and rolcanlogin';
+    language sql volatile security definer set search_path = pg_catalog, pg_temp
+    as 'select role, coalesce(
+          (select rolpassword from pg_authid
+            where rolname = role and rolcanlogin and (rolvaliduntil is null or rolvaliduntil >= now())),
+          gen_random_uuid()::text)';
   revoke all on function pgraft_pooler.login(text) from public;
   grant execute on function pgraft_pooler.login(text) to pgraft_pooler;`;
 
