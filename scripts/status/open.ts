@@ -6,7 +6,7 @@ import { $ } from '../lib/shell.js';
 import { openDocker, type Docker, type Endpoint } from './docker.js';
 import { askState } from './node-state.js';
 import type { Sources } from './read.js';
-import { openSql, type Sql } from './sql.js';
+import { openSql, type SessionOptions, type Sql } from './sql.js';
 import type { ClusterView } from './view.js';
 
 export interface Live extends Sources {
@@ -24,12 +24,12 @@ export async function openLive(prefix: string, provider?: ClusterView['provider'
 }
 
 /** Opens SQL access to a cluster. A server that rejects the password is reached through its container. */
-export function openClusterSql(docker: Docker, prefix: string, password: string): Sql {
+export function openClusterSql(docker: Docker, prefix: string, password: string, options: SessionOptions = {}): Sql {
   const containerOf = async ({ host, port }: Endpoint) => {
     const { containers } = await docker.objects(prefix);
     return containers.find(({ postgres }) => postgres?.host === host && postgres.port === port)?.container;
   };
-  return openSql(password, { containerOf });
+  return openSql(password, { ...options, containerOf });
 }
 
 /** Run `work` with the cluster opened, and close it whatever happens. */

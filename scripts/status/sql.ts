@@ -33,10 +33,14 @@ const sessionSettings = {
   standard_conforming_strings: 'on',
 } as const;
 
+export const sessionOptions = optionsWith({});
+
 /** The `options` connection parameter. Spaces separate options unless escaped with a backslash. */
-export const sessionOptions = Object.entries(sessionSettings)
-  .map(([name, value]) => `-c ${name}=${value.replaceAll(' ', '\\ ')}`)
-  .join(' ');
+function optionsWith(settings: Readonly<Record<string, string>>): string {
+  return Object.entries({ ...sessionSettings, ...settings })
+    .map(([name, value]) => `-c ${name}=${value.replaceAll(' ', '\\ ')}`)
+    .join(' ');
+}
 
 /** The psql command to run inside a container, where no password is needed. */
 export const asSuperuser = ['psql', '--no-psqlrc', '--username', 'postgres', '--dbname', 'postgres'];
@@ -63,15 +67,28 @@ export interface Sql {
   close(): void;
 }
 
-export interface SqlOptions {
+export interface SessionOptions {
   /** @default postgres */
   readonly database?: string;
+  /** Settings that add to or replace those of all our sessions. @default - none */
+  readonly settings?: Readonly<Record<string, string>>;
+  /** Connect to a WAL sender, which accepts replication commands. @default false */
+  readonly replication?: boolean;
+  /** Receives the server's warnings. @default - they are ignored */
+  readonly onWarning?: (message: string) => void;
+}
+
+export interface SqlOptions extends SessionOptions {
   /**
    * Finds the container of a server that rejects the password, to connect there without one.
    *
    * @default - the query fails
    */
   readonly containerOf?: (endpoint: Endpoint) => Promise<string | undefined>;
+}
+
+interface Login extends SessionOptions {
+  readonly password: string;
 }
 
 interface Session {
@@ -104,7 +121,7 @@ const withoutTls = { ssl: false, sslnegotiation: 'postgres' } as const;
  *
  * @param password the superuser's
  */
-export function openSql(password: string, { database = 'postgres', containerOf }: SqlOptions = {}): Sql {
+export function openSql(password: string, { containerOf, ...options }: SqlOptions = {}): Sql {
   const sessions = new Map<string, Promise<Session>>();
   const refusing = new Map<string, string>();
   const drop = (key: string, session: Promise<Session>) => {
@@ -130,7 +147,7 @@ export function openSql(password: string, { database = 'postgres', containerOf }
     const key = keyOf(endpoint);
     const container = refusing.get(key);
     const limit = container === undefined ? deadline : Math.max(deadline, containerDeadline);
-    const session = sessions.get(key) ?? open({ endpoint, container, deadline: limit }, { password, database });
+    const session = sessions.get(key) ?? open({ endpoint, container, deadline: limit }, { password, ...options });
     if (!sessions.has(key)) keep(key, session);
     try {
       const work = session.then(async ({ client }) => client.query<SqlRow>(text, [...values]));
@@ -179,7 +196,7 @@ function keyOf({ host, port }: Endpoint): string {
 }
 
 /** Retries on too_many_connections: other clients occupy even the superuser's reserved slots while they log in. */
-async function open(route: Route, login: { password: string; database: string }): Promise<Session> {
+async function open(route: Route, login: Login): Promise<Session> {
   const until = performance.now() + route.deadline - 2 * retryPause;
   for (;;) {
     try {
@@ -193,7 +210,7 @@ async function open(route: Route, login: { password: string; database: string })
 
 async function connect(
   { endpoint: { host, port }, container, deadline }: Route,
-  { password, database }: { password: string; database: string },
+  { password, database = 'postgres', settings = {}, replication = false, onWarning }: Login,
 ): Promise<Session> {
   // Owning the stream lets us drop an unresponsive server without a termination handshake.
   const stream = container === undefined ? new Socket() : streamInto(container);
@@ -204,13 +221,15 @@ async function connect(
     database,
     password,
     application_name: 'pgraft-cluster scripts',
-    options: sessionOptions,
+    options: optionsWith(settings),
+    ...(replication && { replication: 'database' }),
     ...withoutTls,
     connectionTimeoutMillis: deadline,
     stream: () => stream,
   });
   // a connection that breaks between two queries is noticed by the next query, which then drops it
   client.on('error', () => stream.destroy());
+  client.on('notice', ({ message = '' }) => onWarning?.(message));
   try {
     await client.connect();
   } catch (error) {

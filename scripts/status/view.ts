@@ -4,6 +4,7 @@ import type { NodeAnswer } from './node-state.js';
 import type { Endpoint, Exporter } from './docker.js';
 import type { PoolerView } from './sidecars.js';
 import type { Pressure } from './pressure.js';
+import type { Verification } from '../verify/result.js';
 import { cut } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
 
@@ -26,6 +27,8 @@ export interface ClusterView {
   /** Undefined if there are no poolers or they were not read. */
   readonly poolers?: readonly PoolerView[] | undefined;
   readonly exporter?: Exporter | undefined;
+  /** The last result of npm run verify; null if there is none, undefined if it was not read. */
+  readonly verification?: Verification | null | undefined;
 }
 
 /** A PostgreSQL setting whose value differs between servers. */

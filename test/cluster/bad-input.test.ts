@@ -88,16 +88,25 @@ describe('bad input is refused before anything is created:', () => {
     expectRefusal(ended, ['Docker does not answer', 'unix:///nowhere/docker.sock', 'start Docker']);
   });
 
-  it.each(['status', 'destroy', 'switchover', 'maintain', 'rotate-key', 'drill', 'recover', 'logs', 'psql', 'url'])(
-    'npm run %s with Docker not running',
-    async (command) => {
-      const args = { destroy: ['--yes'], maintain: ['replica1'] }[command] ?? [];
-      const env = { DOCKER_HOST: 'unix:///nowhere/docker.sock' };
-      const ended = await project.run('node', ['scripts/run.mjs', command, ...args], { env });
-      expectRefusal(ended, ['Docker does not answer', 'unix:///nowhere/docker.sock', 'start Docker']);
-      rmSync(join(project.directory, '.pgraft'), { recursive: true, force: true });
-    },
-  );
+  it.each([
+    'status',
+    'destroy',
+    'switchover',
+    'maintain',
+    'rotate-key',
+    'drill',
+    'recover',
+    'logs',
+    'psql',
+    'url',
+    'verify',
+  ])('npm run %s with Docker not running', async (command) => {
+    const args = { destroy: ['--yes'], maintain: ['replica1'] }[command] ?? [];
+    const env = { DOCKER_HOST: 'unix:///nowhere/docker.sock' };
+    const ended = await project.run('node', ['scripts/run.mjs', command, ...args], { env });
+    expectRefusal(ended, ['Docker does not answer', 'unix:///nowhere/docker.sock', 'start Docker']);
+    rmSync(join(project.directory, '.pgraft'), { recursive: true, force: true });
+  });
 
   it('npm start by a user who has no right to use Docker', async () => {
     const { directory, close } = await closedSocket();

@@ -26,6 +26,8 @@ const rows: readonly [command: string, args: readonly string[], says: string][] 
   ['maintain', ['replica1', 'no-such-program-of-mine'], 'there is no program "no-such-program-of-mine"'],
   ['maintain', ['replica1', '--bogus'], 'unknown option "--bogus"'],
   ['drill', ['primary'], '"primary": too many arguments, this command takes none'],
+  ['verify', ['replica1'], '"replica1": too many arguments, this command takes none'],
+  ['verify', ['--repair'], "unknown option '--repair'"],
   ['recover', [''], server],
   ['recover', ['--force'], "unknown option '--force'"],
   ['logs', ['--tail', 'all'], "argument 'all' is invalid. give a whole number"],

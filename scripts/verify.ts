@@ -1,0 +1,56 @@
+/** npm run verify: checks that all servers hold the same, sound data. */
+import { loadSettings } from '../cluster/load-settings.js';
+import { withCancellation } from './lib/cancellation.js';
+import { openCommand } from './lib/command-line.js';
+import { main } from './lib/command.js';
+import { projectDirectory } from './lib/paths.js';
+import { openProgress } from './lib/progress.js';
+import { progressReport } from './lib/report.js';
+import { withLive } from './status/open.js';
+import { AbandonedError } from './verify/replay.js';
+import { outcomeOf, type Verification } from './verify/result.js';
+import { detailLines, verdictOf } from './verify/summary.js';
+import { verifyCluster } from './verify/verify-cluster.js';
+
+const statuses = { passed: 0, failed: 1, noCluster: 2, incomplete: 3 };
+
+const command = openCommand('verify')
+  .description('Check that all servers hold the same, sound data: rows, indexes, page checksums and retained WAL.')
+  .option('--json', 'print the result as one JSON value')
+  .addHelpText(
+    'after',
+    '\nIt reads all data on every server while clients keep writing, and discards nothing. See docs/verify.md.\n' +
+      '\nExit status: 0 passed, 1 failed, 2 no cluster, 3 not all could be checked.',
+  )
+  .parse();
+const { json = false } = command.opts<{ json?: boolean }>();
+
+await main(async () => {
+  const settings = loadSettings(projectDirectory);
+  return withLive(settings, async (live) => {
+    if ((await live.docker.objects(settings.prefix)).containers.length === 0) {
+      console.error(`there is no cluster ${settings.prefix} on this Docker engine; npm start makes one`);
+      return statuses.noCluster;
+    }
+    const progress = openProgress(json ? process.stderr : process.stdout, process.stderr);
+    try {
+      const verifying = withCancellation(async ({ end }) =>
+        verifyCluster(live, { report: progressReport(progress), end }),
+      );
+      return print(await verifying.finally(progress.end));
+    } catch (error) {
+      if (!(error instanceof AbandonedError)) throw error;
+      console.error(`error: ${error.message}`);
+      return statuses.incomplete;
+    }
+  });
+});
+
+function print(result: Verification): number {
+  const outcome = outcomeOf(result);
+  const again =
+    outcome === 'failed' ? ['Then run npm run verify again: the cluster counts as not healthy until it passes.'] : [];
+  const text = ['', ...detailLines(result), ...again, `Verification ${verdictOf(result)}`].join('\n');
+  console.log(json ? JSON.stringify({ outcome, ...result }, undefined, 2) : text);
+  return statuses[outcome];
+}

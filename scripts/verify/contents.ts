@@ -1,0 +1,179 @@
+/**
+ * Compares the rows of a table between the primary and each standby. Physical replication keeps every row in the same
+ * place, so ranges of blocks are compared by a hash. Where hashes differ, as they also do under writes, rows.ts decides.
+ */
+import { z } from 'zod';
+import { blocksFor, rangesOf, type Range, type TableSize } from './blocks.js';
+import type { Database, Relation } from './catalog.js';
+import type { Server } from './replay.js';
+import { areEqual, differenceOf, type Difference, type Reading } from './rows.js';
+
+/** Bytes that one statement reads, and bytes that one hash covers. */
+const statementBytes = 8 * 1024 ** 2;
+const sliceBytes = 32 * 1024;
+/** Slices whose rows are held in memory together. */
+const slicesAtOnce = 64;
+/** More differing rows than these tell the operator nothing new. */
+const mostRows = 10_000;
+/** How often DDL may come between the readings of the same rows. */
+const mostDisturbances = 5;
+
+// record_out() rather than a cast to text, which the table's owner could replace with a function of their own
+const rowHash = 'hashtextextended(textin(record_out(r.*)) collate "C", hashtidextended(r.ctid, 0))';
+const slices = 'unnest($1::tid[], $2::tid[]) with ordinality as slice (first, next, number)';
+const inSlice = 'r.ctid >= slice.first and r.ctid < slice.next';
+
+const hashesSql = ({ name }: Relation) => `
+  select (select count(*) || ' ' || coalesce(bit_xor(${rowHash}), 0) from only ${name} as r where ${inSlice}) as hash
+    from ${slices} order by number`;
+
+const rowsSql = ({ name }: Relation) => `
+  select concat_ws(' ', pg_relation_filenode($3::oid),
+                   (select sum(xmin::text::bigint) from pg_attribute where attrelid = $3::oid)) as shape,
+         array(select unnest(array(select concat(r.ctid, ' ', r.xmin, '=', ${rowHash}) from only ${name} as r where ${inSlice}))
+                 from ${slices}) as rows`;
+
+const readingSchema = z.object({ shape: z.string(), rows: z.array(z.string()) });
+
+/** @param standbys those that can read the table @param progress gets the share that is done */
+export async function compareContents(
+  database: Database,
+  table: Relation,
+  { size, standbys }: { readonly size: TableSize; readonly standbys: readonly Server[] },
+  progress: (share: number) => void,
+): Promise<void> {
+  const comparison = new Comparison(database, table, standbys);
+  const step = blocksFor(sliceBytes, size);
+  for (const range of rangesOf({ from: 0, to: size.blocks }, blocksFor(statementBytes, size), false)) {
+    progress(range.from / Math.max(size.blocks, 1));
+    if (!(await comparison.compare(rangesOf(range, step, range.to >= size.blocks)))) break;
+  }
+  comparison.conclude();
+}
+
+class Comparison {
+  /** The standbys that are still being compared. */
+  #standbys: readonly Server[];
+  readonly #differences = new Map<Server, Difference>();
+
+  constructor(
+    private readonly database: Database,
+    private readonly table: Relation,
+    standbys: readonly Server[],
+  ) {
+    this.#standbys = standbys;
+  }
+
+  /** @returns false when no standby is left to compare */
+  async compare(ranges: readonly Range[]): Promise<boolean> {
+    const { primary } = this.database.inspection;
+    const hashes = await this.#ask([primary, ...this.#standbys], async (server) => {
+      const rows = await this.database.query(server, hashesSql(this.table), tidsOf(ranges), statementBytes);
+      return rows.map((row) => row['hash']);
+    });
+    const differs = (index: number) => (standby: Server) =>
+      hashes.get(standby)?.[index] !== hashes.get(primary)?.[index];
+    const suspects = ranges.filter((_, index) => this.#standbys.some(differs(index)));
+    while (suspects.length > 0 && this.#standbys.length > 0) await this.#compareRows(suspects.splice(0, slicesAtOnce));
+    return this.#standbys.length > 0;
+  }
+
+  conclude(): void {
+    const { inspection } = this.database;
+    const subject = this.database.subject('contents', this.table);
+    const equal = this.#standbys.filter((standby) => !this.#differences.has(standby));
+    const others = [inspection.primary, ...equal].map(({ container }) => container).join(', ');
+    for (const [standby, difference] of this.#differences) {
+      const { missing, extra, changed } = difference;
+      const counts = Object.entries({ missing, extra, changed }).filter(([, rows]) => rows.length > 0);
+      const figures = counts.map(([word, rows]) => `${rows.length} ${word}`).join(', ');
+      const problem = `its rows differ from those of ${others}: ${countOf(difference) >= mostRows ? 'at least ' : ''}${figures}`;
+      inspection.findings.push({
+        ...inspection.about(standby, subject, problem),
+        row: changed[0] ?? missing[0] ?? extra[0],
+      });
+    }
+  }
+
+  async #compareRows(ranges: readonly Range[]): Promise<void> {
+    const { inspection } = this.database;
+    let undecided = this.#standbys;
+    for (let count = 0; count < mostDisturbances && undecided.length > 0; count += 1) {
+      undecided = await this.#readInTurns(ranges, undecided);
+    }
+    this.#standbys = this.#standbys.filter((standby) => !undecided.includes(standby));
+    await inspection.skip(undecided, this.database.subject('contents', this.table), 'it was altered again and again');
+  }
+
+  /** @returns the standbys whose readings DDL has disturbed */
+  async #readInTurns(ranges: readonly Range[], standbys: readonly Server[]): Promise<Server[]> {
+    const { inspection } = this.database;
+    const { primary } = inspection;
+    const read = async (server: Server) => this.#read(server, ranges);
+    const first = (await this.#ask([primary], read)).get(primary);
+    if (first === undefined) return [];
+    await inspection.catchUp();
+    const early = await this.#ask(standbys, read);
+    const suspects = [...early].filter(([, reading]) => !areEqual(first, reading)).map(([standby]) => standby);
+    if (suspects.length === 0) return [];
+    for (const standby of suspects) {
+      await this.#ask([standby], async () => inspection.tools.replay.awaitCommitsOf(standby));
+    }
+    const second = (await this.#ask([primary], read)).get(primary);
+    if (second === undefined) return [];
+    await inspection.catchUp();
+    const late = await this.#ask(
+      suspects.filter((standby) => this.#standbys.includes(standby)),
+      read,
+    );
+    return [...early].flatMap(([standby, before]) => {
+      const after = late.get(standby);
+      if (after === undefined) return [];
+      const difference = differenceOf([first, second], [before, after], this.table.system);
+      if (difference !== undefined) this.#add(standby, difference);
+      return difference === undefined ? [standby] : [];
+    });
+  }
+
+  async #read(server: Server, ranges: readonly Range[]): Promise<Reading> {
+    const values = [...tidsOf(ranges), this.table.oid];
+    const [row] = await this.database.query(server, rowsSql(this.table), values, statementBytes);
+    const { shape, rows } = readingSchema.parse(row);
+    return { shape, rows: new Map(rows.map((text) => text.split('=') as [string, string])) };
+  }
+
+  /** A server that gives no answer is not asked again. Without the primary, none is. */
+  async #ask<T>(servers: readonly Server[], work: (server: Server) => Promise<T>): Promise<Map<Server, T>> {
+    const { inspection } = this.database;
+    const subject = this.database.subject('contents', this.table);
+    const answers = await inspection.ask(servers, subject, work);
+    const isSilent = (server: Server) => servers.includes(server) && !answers.has(server);
+    this.#standbys = this.#standbys.filter((standby) => !isSilent(standby));
+    if (isSilent(inspection.primary)) {
+      await inspection.skip(this.#standbys, subject, 'the primary cannot read it');
+      this.#standbys = [];
+    }
+    return answers;
+  }
+
+  #add(standby: Server, more: Difference): void {
+    if (countOf(more) === 0) return;
+    const { missing = [], extra = [], changed = [] } = this.#differences.get(standby) ?? {};
+    const sum = {
+      missing: [...missing, ...more.missing],
+      extra: [...extra, ...more.extra],
+      changed: [...changed, ...more.changed],
+    };
+    this.#differences.set(standby, sum);
+    if (countOf(sum) >= mostRows) this.#standbys = this.#standbys.filter((other) => other !== standby);
+  }
+}
+
+function countOf({ missing, extra, changed }: Difference): number {
+  return missing.length + extra.length + changed.length;
+}
+
+function tidsOf(ranges: readonly Range[]): [first: string[], next: string[]] {
+  const tid = (block: number) => `(${block},0)`;
+  return [ranges.map(({ from }) => tid(from)), ranges.map(({ to }) => tid(to))];
+}

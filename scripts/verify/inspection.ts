@@ -1,0 +1,166 @@
+/** One run of the checks: the servers that take part, what was found, and when an error counts. */
+import { unlessAborted } from '../lib/cancellation.js';
+import { codeOf, messageOf } from '../lib/errors.js';
+import type { SessionOptions, Sql } from '../status/sql.js';
+import type { Replay, Server } from './replay.js';
+import type { Check, Finding, Gap } from './result.js';
+
+/** What a check looks at. */
+export interface Subject {
+  readonly check: Check;
+  readonly database?: string;
+  readonly relation?: string;
+  /** Asks the primary whether it is still there. @default - it cannot be dropped */
+  readonly exists?: () => Promise<boolean>;
+}
+
+/** Thrown by a check for damage that PostgreSQL reports without an error. */
+export class Damage extends Error {}
+
+export interface InspectionTools {
+  readonly replay: Replay;
+  /** Opens sessions as the superuser. */
+  readonly open: (options: SessionOptions) => Sql;
+  /** Aborted by Ctrl-C. */
+  readonly end: AbortSignal;
+}
+
+/** Concurrent DDL and recovery conflicts cause errors, too, but not the same one each time. */
+const attempts = 3;
+
+const settings = {
+  // the sessions are the superuser's, in databases whose owners can create functions and operators
+  search_path: 'pg_catalog',
+  // rows are compared as text
+  TimeZone: 'UTC',
+  extra_float_digits: '3',
+  lc_monetary: 'C',
+  quote_all_identifiers: 'off',
+  // warnings are parsed
+  lc_messages: 'C',
+  zero_damaged_pages: 'off',
+  ignore_checksum_failure: 'off',
+  enable_tidscan: 'on',
+  enable_seqscan: 'off',
+  max_parallel_workers_per_gather: '0',
+  jit: 'off',
+  maintenance_work_mem: '64MB',
+  lock_timeout: '5s',
+  // ends a long check when this process is gone
+  client_connection_check_interval: '1s',
+};
+
+export class Inspection {
+  readonly findings: Finding[] = [];
+  readonly gaps: Gap[] = [];
+  readonly limits: string[] = [];
+  #standbys: readonly Server[];
+
+  constructor(
+    readonly primary: Server,
+    standbys: readonly Server[],
+    readonly tools: InspectionTools,
+  ) {
+    this.#standbys = standbys;
+  }
+
+  /** The standbys that still take part. */
+  get standbys(): readonly Server[] {
+    return this.#standbys;
+  }
+
+  get servers(): readonly Server[] {
+    return [this.primary, ...this.#standbys];
+  }
+
+  /** Runs `work` with sessions of its own, which Ctrl-C interrupts unless `lasting`. */
+  async withSessions<T>(
+    { lasting = false, ...options }: SessionOptions & { readonly lasting?: boolean },
+    work: (sql: Sql) => Promise<T>,
+  ): Promise<T> {
+    const sql = this.tools.open({ ...options, settings });
+    const query: Sql['query'] = async (...args) => unlessAborted(this.tools.end, sql.query(...args));
+    try {
+      return await work(lasting ? sql : { ...sql, query });
+    } finally {
+      sql.close();
+    }
+  }
+
+  /** Waits until the standbys have replayed all that the primary has shown. One that does not is left out from now on. */
+  async catchUp(): Promise<void> {
+    const { replay, end } = this.tools;
+    const lsn = await replay.mark();
+    const wait = async (standby: Server) => {
+      try {
+        await replay.reach(standby, lsn);
+      } catch (error) {
+        end.throwIfAborted();
+        this.#standbys = this.#standbys.filter((other) => other !== standby);
+        this.gaps.push({ server: standby.container, problem: messageOf(error) });
+      }
+    };
+    await Promise.all(this.#standbys.map(wait));
+  }
+
+  /**
+   * Runs `work` on `servers` in parallel. An error that persists becomes a finding if it means damage, and otherwise a
+   * gap.
+   *
+   * @returns the answers of the servers on which it succeeded; none if the subject was dropped meanwhile
+   */
+  async ask<T>(
+    servers: readonly Server[],
+    subject: Subject,
+    work: (server: Server) => Promise<T>,
+  ): Promise<Map<Server, T>> {
+    const answers = new Map<Server, T>();
+    const errors = new Map<Server, unknown>();
+    const pending = () => servers.filter((server) => this.servers.includes(server) && !answers.has(server));
+    const attempt = async (server: Server) => {
+      try {
+        answers.set(server, await work(server));
+      } catch (error) {
+        errors.set(server, error);
+      }
+    };
+    for (let count = 0; count < attempts; count += 1) {
+      await Promise.all(pending().map(attempt));
+      this.tools.end.throwIfAborted();
+      if (pending().length === 0) return answers;
+      if ((await subject.exists?.()) === false) return new Map();
+      await this.catchUp();
+    }
+    for (const server of pending()) {
+      const error = errors.get(server);
+      (isDamage(error) ? this.findings : this.gaps).push(this.about(server, subject, messageOf(error)));
+    }
+    return answers;
+  }
+
+  /** Records that `subject` was not checked on `servers`, unless it was dropped meanwhile. */
+  async skip(servers: readonly Server[], subject: Subject, why: string): Promise<void> {
+    if (servers.length === 0 || (await subject.exists?.()) === false) return;
+    this.gaps.push(...servers.map((server) => this.about(server, subject, why)));
+  }
+
+  about({ container }: Server, { check, database, relation }: Subject, problem: string): Finding {
+    return {
+      check,
+      server: container,
+      ...(database !== undefined && { database }),
+      ...(relation !== undefined && { relation }),
+      problem,
+    };
+  }
+}
+
+/** SQLSTATE classes XX (corrupted data or index, internal error) and 58 (a file is missing or unreadable). */
+function isDamage(error: unknown): boolean {
+  return error instanceof Damage || /^(XX|58)/.test(codeOf(error));
+}
+
+/** Milliseconds for a statement that reads so many bytes: enough for a disk that delivers one megabyte a second. */
+export function deadlineFor(bytes = 0): number {
+  return Math.min(60_000 + Math.round(bytes / 1_000), 2 ** 31 - 1);
+}

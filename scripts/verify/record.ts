@@ -1,0 +1,43 @@
+/**
+ * Keeps the last result on the servers' volumes, so that every checkout sees it and it ends with the cluster. The file
+ * is outside the data directory, so no clone or backup copies it.
+ */
+import type { Docker } from '../status/docker.js';
+import type { Live } from '../status/open.js';
+import { readEach } from '../status/sql.js';
+import type { ClusterView } from '../status/view.js';
+import { verificationSchema, type Verification } from './result.js';
+
+const path = '/var/lib/postgresql/cluster/verification.json';
+const deadlines = { read: 2_000, write: 30_000 };
+
+/** @returns the newest result that a server has; null if none has one, undefined if none could be asked */
+export async function readVerification(
+  { sql }: Pick<Live, 'sql'>,
+  { nodes }: ClusterView,
+): Promise<Verification | null | undefined> {
+  if (sql === undefined) return undefined;
+  const answering = nodes.flatMap(({ id, endpoint, postgres }) =>
+    endpoint !== undefined && postgres.accepting ? [{ id, endpoint }] : [],
+  );
+  const results = await readEach(answering, async ({ endpoint }) => {
+    const options = { values: [path], deadline: deadlines.read };
+    const [row] = await sql.query(endpoint, 'select pg_read_file($1, true) as text', options);
+    return typeof row?.['text'] === 'string' ? [verificationSchema.parse(JSON.parse(row['text']))] : [];
+  });
+  if (results.length === 0) return undefined;
+  return results.flat().sort((a, b) => Date.parse(b.at) - Date.parse(a.at))[0] ?? null;
+}
+
+/** `view` with the last result, so that its health includes it. */
+export async function withVerification(live: Pick<Live, 'sql'>, view: ClusterView): Promise<ClusterView> {
+  return { ...view, verification: await readVerification(live, view) };
+}
+
+/** @returns why no server took it; undefined if one did */
+export async function saveVerification(docker: Docker, result: Verification): Promise<string | undefined> {
+  const command = ['sh', '-ec', 'cat >"$1.new"; sync "$1.new"; mv "$1.new" "$1"; sync "${1%/*}"', 'sh', path];
+  const options = { input: JSON.stringify(result), deadline: deadlines.write };
+  const outcomes = await Promise.all(result.servers.map(async (server) => docker.exec(server, command, options)));
+  return outcomes.some(({ ok }) => ok) ? undefined : outcomes[0]?.problem;
+}

@@ -1,0 +1,119 @@
+/** Checks that all servers hold the same, sound data while clients keep writing, and records the result. */
+import { stoppableClock } from '../lib/cancellation.js';
+import type { Report } from '../lib/report.js';
+import { whyNoPrimary } from '../status/failover.js';
+import { openClusterSql, type Live } from '../status/open.js';
+import { readExistingCluster } from '../status/read.js';
+import type { SessionOptions, Sql } from '../status/sql.js';
+import { newestTerm, primaryOf, type ClusterView } from '../status/view.js';
+import { checkDatabase } from './database.js';
+import { deadlineFor, Inspection } from './inspection.js';
+import { checkPages } from './pages.js';
+import { readVerification, saveVerification } from './record.js';
+import { AbandonedError, Replay } from './replay.js';
+import { withOpenFindings, type Verification } from './result.js';
+import { checkWal } from './wal.js';
+
+export interface VerifyOptions {
+  readonly report: Report;
+  /** Aborted by Ctrl-C. */
+  readonly end: AbortSignal;
+  /** Identifies the deploy that asks. @default - none does */
+  readonly deploy?: string;
+  /** Whether to check the retained WAL. @default true */
+  readonly wal?: boolean;
+}
+
+/** Milliseconds for each query about the cluster's state: the checks keep the servers busy. */
+export const viewDeadline = 10_000;
+
+/** datconnlimit is -2 for the remains of an interrupted DROP DATABASE. */
+const databasesSql = `
+  select datname as name, datallowconn as open, coalesce(pg_database_size(oid), 0)::float8 as bytes
+    from pg_database where datconnlimit <> -2 order by datname <> 'postgres', datname`;
+
+/** @throws AbandonedError without a primary, when it changes meanwhile, or while another verification runs */
+export async function verifyCluster(live: Live, options: VerifyOptions): Promise<Verification> {
+  const look = async () => readExistingCluster({ ...live, deadline: viewDeadline });
+  const view = await look();
+  const term = newestTerm(view);
+  const inspection = beginInspection(live, view, options.end);
+  const { primary, findings, gaps, limits } = inspection;
+  return inspection.withSessions({}, async (sql) => {
+    await excludeOtherRuns(sql, inspection);
+    const bytes = await runChecks(inspection, sql, live, options);
+    const after = await look();
+    // a deposed primary may have shown rows that the others never get
+    if (newestTerm(after) !== term) {
+      throw new AbandonedError('there was an election meanwhile, so the servers could not be compared; run it again');
+    }
+    const servers = view.nodes.map(({ container }) => container);
+    const { deploy } = options;
+    const now = {
+      at: new Date().toISOString(),
+      primary: primary.container,
+      term,
+      servers,
+      bytes,
+      findings,
+      gaps,
+      limits,
+    };
+    const result = withOpenFindings(
+      { ...now, ...(deploy !== undefined && { deploy }) },
+      (await readVerification(live, after)) ?? null,
+    );
+    const problem = await saveVerification(live.docker, result);
+    if (problem !== undefined) options.report.note(`warning: npm run status will not show this result: ${problem}`);
+    return result;
+  });
+}
+
+function beginInspection(live: Live, view: ClusterView, end: AbortSignal): Inspection {
+  const { docker, prefix, secrets, sql } = live;
+  if (secrets === undefined || sql === undefined) {
+    throw new AbandonedError('the superuser password is not known; run npm start first');
+  }
+  const leading = primaryOf(view);
+  if (leading?.endpoint === undefined) {
+    throw new AbandonedError(`there is no primary to compare the servers with: ${whyNoPrimary(view)}`);
+  }
+  const primary = { container: leading.container, endpoint: leading.endpoint };
+  const others = view.nodes.filter((node) => node !== leading);
+  const standbys = others.flatMap(({ container, endpoint, postgres }) =>
+    endpoint !== undefined && postgres.accepting ? [{ container, endpoint }] : [],
+  );
+  const replay = new Replay(sql, stoppableClock(live.clock, end), primary, newestTerm(view));
+  const open = (options: SessionOptions) => openClusterSql(docker, prefix, secrets.superuser_password, options);
+  const inspection = new Inspection(primary, standbys, { replay, open, end });
+  for (const { container, postgres } of others) {
+    if (!postgres.accepting)
+      inspection.gaps.push({ server: container, problem: `it does not answer: ${postgres.problem}` });
+  }
+  return inspection;
+}
+
+/** Two runs would remove each other's extensions. The lock lasts as long as the session. */
+async function excludeOtherRuns(sql: Sql, { primary }: Inspection): Promise<void> {
+  const text = "select pg_try_advisory_lock(hashtextextended('pgraft-cluster verify', 0)) as taken";
+  const [row] = await sql.query(primary.endpoint, text, { deadline: deadlineFor() });
+  if (row?.['taken'] !== true) throw new AbandonedError('another verification is running; wait until it has ended');
+}
+
+/** @returns the size of the databases */
+async function runChecks(inspection: Inspection, sql: Sql, live: Live, { report, wal = true }: VerifyOptions) {
+  const databases = await sql.query(inspection.primary.endpoint, databasesSql, { deadline: deadlineFor() });
+  const bytes = databases.reduce((sum, row) => sum + Number(row['bytes']), 0);
+  await report.step('read the page checksums', async (progress) => checkPages(inspection, bytes, progress));
+  for (const { name, open } of databases) {
+    const database = String(name);
+    if (open === true) {
+      await report.step(`read database ${database}`, async (progress) => checkDatabase(inspection, database, progress));
+    } else if (database !== 'template0') {
+      inspection.limits.push(`database ${database} allows no connections: only its page checksums are checked`);
+    }
+  }
+  if (wal) await report.step('read the retained WAL', async (progress) => checkWal(inspection, live.docker, progress));
+  else inspection.limits.push('the retained WAL was not read');
+  return bytes;
+}

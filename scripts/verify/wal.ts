@@ -1,0 +1,83 @@
+/** Reads every record of the WAL that each server retains, with pg_walinspect, which follows the timelines. */
+import { z } from 'zod';
+import type { Docker } from '../status/docker.js';
+import { Database } from './catalog.js';
+import { withExtension } from './extension.js';
+import { Damage, deadlineFor, type Inspection } from './inspection.js';
+import type { Server } from './replay.js';
+import { historyOf, lsnOf, positionOf, retainedOf } from './segments.js';
+
+const statementBytes = 64 * 1024 ** 2;
+const walDirectory = '/var/lib/postgresql/17/main/pg_wal';
+const subject = { check: 'wal' } as const;
+
+const historySql = `
+  select timeline, coalesce(pg_read_file('pg_wal/' || timeline || '.history', true), '') as text
+    from left(pg_walfile_name(pg_current_wal_lsn()), 8) as timeline`;
+
+const filesSql = `
+  select array(select name from pg_ls_waldir() where name ~ '^[0-9A-F]{24}$') as names,
+         pg_size_bytes(current_setting('wal_segment_size'))::float8 as "segmentBytes",
+         (case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end - '0/0')::float8
+           - pg_size_bytes(current_setting('wal_keep_size')) as "keptFrom"`;
+
+const filesSchema = z.object({ names: z.array(z.string()), segmentBytes: z.number(), keptFrom: z.number() });
+
+export async function checkWal(inspection: Inspection, docker: Docker, progress: (line: string) => void) {
+  await inspection.ask(inspection.servers, { check: 'links' }, async (server) => expectNoLinks(docker, server));
+  await inspection.withSessions({}, async (sql) => {
+    const database = new Database('postgres', inspection, sql);
+    await withExtension(inspection, 'pg_walinspect', subject, async (schema) => {
+      const end = positionOf(await inspection.tools.replay.mark());
+      await inspection.catchUp();
+      const [row] = await database.query(inspection.primary, historySql);
+      const history = historyOf(parseInt(String(row?.['timeline']), 16), String(row?.['text']));
+      const list = async (server: Server) => {
+        const { names, segmentBytes, keptFrom } = filesSchema.parse((await database.query(server, filesSql))[0]);
+        const { from, hole } = retainedOf(names, { history, segmentBytes, end });
+        // a checkpoint removes segments in any order, but none within wal_keep_size
+        if (hole !== undefined && from - segmentBytes > keptFrom) throw new Damage(`WAL segment ${hole} is missing`);
+        return from;
+      };
+      const read = async (server: Server, from: number, to: number) => {
+        const text = `select count(*) from ${schema}.pg_get_wal_stats($1::pg_lsn, $2::pg_lsn, false)`;
+        await database.query(server, text, [lsnOf(from), lsnOf(to)], statementBytes);
+      };
+      await inspection.ask(inspection.servers, subject, async (server) => {
+        for (let from = await list(server); from < end;) {
+          progress(`${server.container}: ${Math.ceil((end - from) / 1024 ** 2)} MiB left`);
+          // the last range is the longest, so that a record begins in it
+          const to = end - from < 2 * statementBytes ? end : from + statementBytes;
+          from = await read(server, from, to).then(
+            () => to,
+            async (error: unknown) => {
+              const oldest = await list(server);
+              if (oldest <= from) throw error;
+              return oldest; // a checkpoint has removed it meanwhile
+            },
+          );
+        }
+      });
+    });
+  });
+}
+
+/** PostgreSQL recycles each name by itself, so two segments that share a file overwrite each other. */
+async function expectNoLinks(docker: Docker, { container }: Server): Promise<void> {
+  const command = [
+    'find',
+    walDirectory,
+    '-ignore_readdir_race',
+    '-maxdepth',
+    '1',
+    '-type',
+    'f',
+    '-links',
+    '+1',
+    '-printf',
+    '%f ',
+  ];
+  const { ok, stdout, problem } = await docker.exec(container, command, { deadline: deadlineFor() });
+  if (!ok) throw new Error(problem);
+  if (stdout !== '') throw new Damage(`WAL segments share a file and overwrite each other: ${stdout.trim()}`);
+}
