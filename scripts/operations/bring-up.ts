@@ -20,10 +20,12 @@ import { nestedReport, type Report } from '../lib/report.js';
 import { $ } from '../lib/shell.js';
 import { findTerraform, runStacks } from '../lib/terraform.js';
 import { containersOf, openDocker } from '../status/docker.js';
+import { verificationProblems } from '../status/verification-lines.js';
 import { askState } from '../status/node-state.js';
 import { withLive, type Live } from '../status/open.js';
 import { openWatch, readCluster } from '../status/read.js';
 import type { ClusterView } from '../status/view.js';
+import { withVerification } from '../verify/record.js';
 import { sendBackupSettings } from './backup-settings.js';
 import { offerSettings, sendSecrets } from './node-commands.js';
 import { endPause } from './pause.js';
@@ -118,9 +120,12 @@ async function bringUpLocked(
     // failover is still paused if a deploy was killed during the primary's in-place restart and then reverted
     if (view !== undefined) await endPause(live, view, openPauseNote(prefix));
     await repairRole(view, live, report);
-    return report.step('the cluster is healthy', async (progress) =>
-      settle(openWatch(live, live.clock), live.clock, progress),
-    );
+    return report.step('the cluster is healthy', async (progress) => {
+      const settled = await withVerification(live, await settle(openWatch(live, live.clock), live.clock, progress));
+      const [problem] = verificationProblems(settled);
+      if (problem !== undefined) throw new UserError(`all servers run, but ${problem}`);
+      return settled;
+    });
   });
 }
 

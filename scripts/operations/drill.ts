@@ -9,6 +9,7 @@ import { notYetIn } from '../status/outlook.js';
 import { openWatch } from '../status/read.js';
 import type { SqlRow } from '../status/sql.js';
 import { leaderOf, primaryOf, streamOf, type ClusterView, type NodeView } from '../status/view.js';
+import { withVerification } from '../verify/record.js';
 
 const deadlines = { call: 30_000, leads: 10_000, healthy: 60_000 };
 const fix = 'see npm run status and npm run logs';
@@ -37,7 +38,9 @@ async function runSteps(live: Live, report: Report): Promise<ClusterView> {
     return seen;
   };
   const waiting = { deadline: deadlines.healthy, fix, clock: live.clock };
-  const before = await report.step('1. The cluster is healthy', async () => expectHealthy(await view(), live));
+  const before = await report.step('1. The cluster is healthy', async () =>
+    expectHealthy(await withVerification(live, await view()), live),
+  );
   const { primary, candidate } = chooseCandidate(before);
   await report.step(`2. Leadership goes from ${primary.container} to ${candidate.container}`, async () => {
     await call(live, primary, 'select pgraft_transfer_leadership($1)', [candidate.id]);

@@ -8,6 +8,7 @@ import { healthSentence, problemsOf } from '../status/health.js';
 import { withLive } from '../status/open.js';
 import { readCluster } from '../status/read.js';
 import type { ClusterView } from '../status/view.js';
+import { withVerification } from '../verify/record.js';
 import { bringUp } from './bring-up.js';
 import { progressIn } from './deploy-lines.js';
 import { initLines, provenBy, type InitLine } from './init-page.js';
@@ -53,8 +54,9 @@ interface Present {
 
 async function inspectCluster(settings: ClusterSettings): Promise<Present | undefined> {
   return withLive(settings, async (live) => {
-    const view = await readCluster(live);
-    if (view === undefined) return undefined;
+    const read = await readCluster(live);
+    if (read === undefined) return undefined;
+    const view = await withVerification(live, read);
     const formed = view.members.length > 0 || live.secrets?.formed === true;
     const known = view.members.length > 0 ? view.members.length : live.secrets?.members.length;
     return { view, formed, size: known === undefined || known === 0 ? view.nodes.length : known };

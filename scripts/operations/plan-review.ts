@@ -25,6 +25,7 @@ import { withoutCredentials } from '../plan/redact.js';
 import { withReleases, type Situation } from '../plan/situation.js';
 import { review, type Review } from '../plan/review.js';
 import { readPlan } from '../plan/terraform-plan.js';
+import { withVerification } from '../verify/record.js';
 
 /** @throws UserError when no plan can be made */
 export async function planReview(settings: ClusterSettings): Promise<{ review: Review; raw: string }> {
@@ -74,7 +75,7 @@ async function readSituation(settings: Pick<ClusterSettings, 'prefix'>): Promise
       // after an unfinished first deploy no leader is elected until the next deploy
       const view = isFirstDeployUnfinished(settings.prefix) ? await look() : await waitForLeader(look, live.clock);
       if (view === undefined) return { kind: 'absent' };
-      if (live.sql !== undefined) return { kind: 'live', view };
+      if (live.sql !== undefined) return { kind: 'live', view: await withVerification(live, view) };
       const problem = 'its secrets are neither in this directory nor given by a server';
       return { kind: 'unknown', problem, withoutDocker: false };
     });

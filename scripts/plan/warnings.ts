@@ -1,6 +1,7 @@
 /** Finds risks to report before a plan is applied. Destructive changes are in blockers.ts. Pure. */
 import { majority, toleratedFailures } from '../../cluster/quorum.js';
 import { limitChanges } from '../../cluster/postgres-settings.js';
+import { disagreementReason, verificationProblems } from '../status/verification-lines.js';
 import type { ClusterView } from '../status/view.js';
 import { settingChanges } from './causes.js';
 import { isTouched, type ClusterChanges, type NodeChange } from './changes.js';
@@ -21,6 +22,7 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
   return [
     ...obstacles.map((obstacle) => obstacleWarning(obstacle, facts.first)),
     ...healthWarnings(input, facts),
+    ...verificationWarnings(input),
     ...(procedure.interrupts ? [finding(procedure.writes)] : []),
     ...[
       ...growWarnings(changes, facts),
@@ -57,7 +59,7 @@ function healthWarnings({ changes, situation }: ReviewInput, facts: Facts): Find
     ];
   }
   if (stopped) return [stoppedWarning(changes)];
-  if (problems.length === 0) return [];
+  if (problems.length === verificationProblems(situation.view).length) return [];
   if (up !== undefined && up < majority(voters.length) && !coversUnhealthy(changes, facts)) {
     return [
       stopsAt(
@@ -66,6 +68,17 @@ function healthWarnings({ changes, situation }: ReviewInput, facts: Facts): Find
     ];
   }
   return unhealthyWarnings(changes, facts, situation.view);
+}
+
+/** Before the hooks stop a server, they compare again the servers that disagreed. */
+function verificationWarnings({ changes, situation }: ReviewInput): Finding[] {
+  if (situation.kind !== 'live' || !asksServers(changes)) return [];
+  const [problem] = verificationProblems(situation.view);
+  if (problem === undefined) return [];
+  const stops = changes.nodes.some(({ action }) => action === 'replaced' || action === 'removed');
+  return stops && disagreementReason(situation.view) !== undefined
+    ? [stopsAt(`The deploy compares the servers again, and stops unless they agree: ${problem}.`)]
+    : [finding(`The cluster is not healthy: ${problem}.`)];
 }
 
 /** Whether the deploy runs a hook that checks the entire cluster. */

@@ -6,6 +6,7 @@ import { majority, synchronousCount } from '../../cluster/quorum.js';
 import { problemOf, quorumOf, votersOf } from './health.js';
 import { sizeText } from './format.js';
 import { synchronousSetOf } from './synchronous-set.js';
+import { disagreementReason } from './verification-lines.js';
 import { findNode, leaderOf, newestTerm, primaryOf, streamOf, type ClusterView, type NodeView } from './view.js';
 
 export interface FailoverSafety {
@@ -69,6 +70,7 @@ export function whyNoPrimary(view: ClusterView): string {
 
 function reasonsAgainst(view: ClusterView, primary: NodeView): string[] {
   const reasons = [
+    disagreementReason(view),
     sizeReason(view),
     readinessReason(view, primary),
     pauseReason(primary),

@@ -5,6 +5,7 @@ import { backupProblems } from './backup-lines.js';
 import { poolerProblems } from './sidecars.js';
 import { archivingProblems } from './pressure-remarks.js';
 import { sizeText } from './format.js';
+import { verificationProblems } from './verification-lines.js';
 import { findNode, leaderOf, newestTerm, primaryOf, streamOf, type ClusterView, type NodeView } from './view.js';
 import type { NodeState } from './node-state.js';
 import prettyMs from 'pretty-ms';
@@ -14,6 +15,7 @@ export function problemsOf(view: ClusterView): string[] {
   return [
     ...clusterProblems(view),
     ...view.nodes.flatMap((node) => nodeProblems(view, node)),
+    ...verificationProblems(view),
     ...archivingProblems(view),
     ...backupProblems(view),
     ...poolerProblems(view.poolers),

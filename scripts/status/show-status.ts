@@ -1,6 +1,7 @@
 /** Prints the status page, once or continuously. */
 import { setTimeout } from 'node:timers/promises';
 import { messageOf, UserError } from '../lib/errors.js';
+import { withVerification } from '../verify/record.js';
 import { problemsOf } from './health.js';
 import { readBackups } from './backups.js';
 import { withLive, type Live } from './open.js';
@@ -95,7 +96,7 @@ async function readStatus(live: Live): Promise<ClusterView | undefined> {
   const differences = await readSettingDifferences(live.sql, answering, detailsDeadline);
   const pressures = await readPressures(live.sql, answering, detailsDeadline);
   const backups = primary === undefined ? undefined : await readBackups(live.sql, primary, detailsDeadline);
-  return { ...view, differences, pressures, backups };
+  return withVerification(live, { ...view, differences, pressures, backups });
 }
 
 function header(): string {

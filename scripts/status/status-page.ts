@@ -6,6 +6,7 @@ import { plain, sizeText, type Paint } from './format.js';
 import { exporterLine, poolerLines } from './sidecars.js';
 import { isNotableLag, remarksOf } from './remarks.js';
 import { synchronousSentence, synchronousSetOf } from './synchronous-set.js';
+import { verificationLines } from './verification-lines.js';
 import { leaderOf, newestTerm, primaryOf, streamOf, type ClusterView, type NodeView, type Promotion } from './view.js';
 
 /**
@@ -156,6 +157,7 @@ function summaryLines(view: ClusterView, paint: Paint): string[] {
   return [
     `Quorum: ${up} of ${voters} voters answer, ${needed} needed`,
     `Provider: ${view.provider}`,
+    ...verificationLines(view),
     problems.length === 0 ? paint.good(sentence) : paint.bad(sentence),
     ...problems.map((problem) => paint.bad(`- ${problem}`)),
     ...remarksOf(view).map((remark) => paint.notable(`- ${remark}`)),

@@ -6,7 +6,9 @@ import { exitStatusOf, review, type Level, type Review } from '../../../../scrip
 import type { ReviewInput, Situation } from '../../../../scripts/plan/situation.js';
 import { readPlan } from '../../../../scripts/plan/terraform-plan.js';
 import type { ClusterView } from '../../../../scripts/status/view.js';
+import type { Finding } from '../../../../scripts/verify/result.js';
 import { container, healthyView, withNode } from '../fakes.js';
+import { finding, first, result as verified } from '../verify/results.js';
 import { deployed, planOf, type Drift, type World } from './worlds.js';
 
 interface Case {
@@ -410,6 +412,30 @@ describe('the review of a plan', () => {
   it('that cannot be made says why', async () => {
     const message = '.pgraft/pgraft/terraform.cluster.tfstate is damaged; put its backup in its place';
     await expect(errorMarkdown('pgraft', message)).toMatchFileSnapshot(golden('damaged state'));
+  });
+});
+
+describe('the review after a failed verification', () => {
+  const roll = { ...deployed, image: 'postgres-pgraft:17-f5e4d3c2b1a0' };
+  const after = (check: Finding['check']) => {
+    const verification = verified({ findings: [finding(check, first)] });
+    return judged({ after: roll, situation: live({ ...healthyView(3), verification }) });
+  };
+
+  it('says that a roll stops while the servers differ', () => {
+    const { level, cares, verdict } = after('contents');
+    expect(level).toBe('careful');
+    expect(cares).toEqual([
+      expect.stringContaining('The deploy compares the servers again, and stops unless they agree'),
+    ]);
+    expect(verdict).toContain('the deploy cannot finish');
+  });
+
+  it('only warns of damaged WAL, which does not stop a roll', () => {
+    const { level, cares, verdict } = after('wal');
+    expect(level).toBe('careful');
+    expect(cares).toEqual([expect.stringContaining('The cluster is not healthy: the last verification failed')]);
+    expect(verdict).not.toContain('cannot finish');
   });
 });
 

@@ -1,0 +1,28 @@
+/** What the status says about the last verification. Pure. */
+import { disagreementsOf, sentenceOf } from '../verify/result.js';
+import { verdictOf } from '../verify/summary.js';
+import type { ClusterView } from './view.js';
+
+/** One line, or none if the result was not read. */
+export function verificationLines({ verification }: ClusterView): string[] {
+  if (verification === undefined) return [];
+  if (verification === null) return ["Last verification: none; npm run verify compares the servers' data"];
+  return [`Last verification: ${verification.at.slice(0, 19).replace('T', ' ')} UTC, ${verdictOf(verification)}`];
+}
+
+/** A failed verification counts until a later one has checked the same again. */
+export function verificationProblems({ verification }: ClusterView): string[] {
+  const [first, ...others] = verification?.findings ?? [];
+  if (first === undefined) return [];
+  const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
+  return [
+    `the last verification failed: ${sentenceOf(first)}${more}; npm run verify checks again and says how to repair it`,
+  ];
+}
+
+/** Raft compares positions in the WAL, not data, so it may elect a server whose data is wrong. */
+export function disagreementReason({ verification }: ClusterView): string | undefined {
+  const servers = new Set((verification ? disagreementsOf(verification) : []).map(({ server }) => server));
+  if (servers.size === 0) return undefined;
+  return `the servers do not hold the same data, and any of them may be elected; npm run verify tells more about ${[...servers].join(', ')}`;
+}

@@ -1,0 +1,180 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { eventually } from '../../support/eventually.js';
+import { mustRun } from '../../support/shell.js';
+import { application, FaultCluster, superuser, type FaultServer } from '../fault-cluster.js';
+import { saveLogsOfFailed } from '../saved-logs.js';
+import type { Scripts } from '../scripts-on.js';
+import { start, stop } from '../verbs/containers.js';
+import { whole } from '../verify.js';
+import { openCheckout, runVerify, type Verified } from './run-verify.js';
+import { tamper } from './tamper.js';
+
+const inApp = { ...superuser, database: 'app' };
+const filled = (name: string) =>
+  `CREATE TABLE ${name} AS SELECT g AS id, 'line ' || lpad(g::text, 5, '0') AS line FROM generate_series(1, 5000) AS g`;
+
+describe('npm run verify, after the files of one standby were changed,', () => {
+  let cluster: FaultCluster;
+  let scripts: Scripts;
+  let primary: FaultServer;
+  let damaged: FaultServer;
+  let sound: FaultServer;
+  let first: Verified;
+
+  const checksOf = (relation: string) =>
+    first.findings.filter((one) => one.relation === relation).map(({ check, server }) => `${check} ${server}`);
+  /** Runs the commands that verify prints for a repair, and waits until the data is replaced. */
+  const reinit = async (server: FaultServer, output: string) => {
+    const command = `docker exec ${server.container} pgraft-node reinit`;
+    expect(output).toContain(`\n  ${command}\n`);
+    const since = new Date();
+    await mustRun('sh', ['-c', command]);
+    const log = async () => server.log(since);
+    await eventually('a new copy', log, (text) => text.includes('the data is a new copy'), 60_000);
+    await whole(cluster, 60_000);
+  };
+
+  beforeAll(async () => {
+    cluster = await FaultCluster.form(3, { settings: "shared_buffers = '16MB'\nautovacuum = off" });
+    await whole(cluster, 60_000);
+    scripts = openCheckout(cluster);
+    primary = await cluster.primary();
+    [damaged, sound] = cluster.others(primary) as [FaultServer, FaultServer];
+    const statements = [
+      ...['changed', 'torn', 'indexed'].map(filled),
+      'CREATE INDEX by_line ON indexed (line)',
+      'CREATE TABLE long (body text)',
+      'ALTER TABLE long ALTER body SET STORAGE EXTERNAL',
+      "INSERT INTO long VALUES (repeat('x', 50000) || 'the end')",
+      `CREATE SEQUENCE tickets; SELECT setval('tickets', ${0x41424344})`,
+      'VACUUM FREEZE changed, torn, indexed, long',
+    ];
+    for (const statement of statements) await primary.query(statement, [], application);
+    const toast = "SELECT reltoastrelid::regclass::text AS name FROM pg_class WHERE relname = 'long'";
+    const [{ name }] = (await primary.query(toast, [], application)) as [{ name: string }];
+    await primary.query('GRANT USAGE ON SCHEMA pg_toast TO app', [], inApp);
+    await tamper(cluster, damaged, [
+      { relation: 'changed', from: 'line 04321', to: 'line XXXXX', checksum: 'valid' },
+      { relation: 'torn', from: 'line 04321', to: 'line XXXXX', checksum: 'wrong' },
+      { relation: 'by_line', from: 'line 00123', to: 'line 99999', checksum: 'valid' },
+      { relation: name, from: 'the end', to: 'THE END', checksum: 'valid' },
+      { relation: 'tickets', from: 'DCBA', to: 'DCB0', checksum: 'valid' },
+    ]);
+    first = await runVerify(scripts);
+  });
+  saveLogsOfFailed('verification', () => cluster);
+  afterAll(() => {
+    scripts.close();
+    cluster.remove();
+  });
+
+  it('fails, and blames no other server', () => {
+    expect(first.status).toBe(1);
+    expect(new Set(first.findings.map(({ server }) => server))).toEqual(new Set([damaged.container]));
+    expect(first.gaps).toEqual([]);
+  });
+
+  it('names the table and the row that was changed, and the servers that differ', async () => {
+    const [row] = await primary.query<{ ctid: string }>('SELECT ctid FROM changed WHERE id = 4321', [], application);
+    expect(first.findings.filter(({ relation }) => relation === 'public.changed')).toEqual([
+      {
+        check: 'contents',
+        server: damaged.container,
+        database: 'app',
+        relation: 'public.changed',
+        problem: `its rows differ from those of ${primary.container}, ${sound.container}: 1 changed`,
+        row: row?.ctid,
+      },
+    ]);
+  });
+
+  it('finds a change in a TOAST value, and a sequence that would repeat values', () => {
+    expect(checksOf('public.long')).toEqual([`contents ${damaged.container}`]);
+    expect(checksOf('public.tickets')).toEqual([`contents ${damaged.container}`]);
+  });
+
+  it('finds the damaged page', () => {
+    expect(checksOf('public.torn')).toEqual([`pages ${damaged.container}`, `table ${damaged.container}`]);
+  });
+
+  it('finds the damaged index, whose table is sound', () => {
+    expect(checksOf('public.by_line')).toEqual([`index ${damaged.container}`]);
+    expect(checksOf('public.indexed')).toEqual([]);
+  });
+
+  it('makes the status unhealthy and a failover unsafe', async () => {
+    const { status, stdout } = await scripts.npm('status');
+    expect(status).toBe(1);
+    expect(stdout).toMatch(new RegExp(`^Last verification: .* UTC, failed: 6 findings on ${damaged.container}$`, 'm'));
+    expect(stdout).toContain(`- the last verification failed: ${damaged.container}: public.`);
+    expect(stdout).toContain('Failover safe now: no: the servers do not hold the same data');
+  });
+
+  it('keeps its findings while that standby is down', async () => {
+    await stop(damaged).inject();
+    try {
+      const { status, findings, gaps } = await runVerify(scripts);
+      expect(status).toBe(1);
+      expect(findings).toEqual(first.findings);
+      expect(gaps.map(({ server }) => server)).toEqual([damaged.container]);
+    } finally {
+      await start(damaged);
+      await whole(cluster, 60_000);
+    }
+  });
+
+  it('discards nothing when that server has become the primary, and says how to go back', async () => {
+    const line = async (server: FaultServer) =>
+      server.query('SELECT line FROM changed WHERE id = 4321', [], application);
+    await primary.query('SELECT pgraft_transfer_leadership($1)', [damaged.id], superuser, 30_000);
+    await whole(cluster, 60_000);
+    const { status, stdout } = await scripts.npm('verify');
+    expect(status).toBe(1);
+    for (const { container } of [primary, sound]) {
+      expect(stdout).toContain(
+        `- ${container}: public.changed in database app: its rows differ from those of ${damaged.container}: 1 changed`,
+      );
+    }
+    expect(stdout).toContain(`- ${primary.container}: public.torn in database app: the primary cannot read it`);
+    expect([await line(damaged), await line(primary)]).toEqual([[{ line: 'line XXXXX' }], [{ line: 'line 04321' }]]);
+
+    expect(stdout).toContain(`\n  npm run switchover -- ${primary.container}\n`);
+    const switched = await scripts.npm('switchover', primary.container);
+    expect(switched.status, switched.output).toBe(0);
+    await whole(cluster, 60_000);
+    await reinit(damaged, stdout);
+    expect(await line(damaged)).toEqual([{ line: 'line 04321' }]);
+  });
+
+  it('passes after that repair, which makes the status healthy', async () => {
+    expect((await scripts.npm('status')).status).toBe(1);
+    expect(await runVerify(scripts)).toMatchObject({ status: 0, findings: [], gaps: [] });
+    const { status, stdout } = await scripts.npm('status');
+    expect(stdout).toMatch(/^Last verification: .* UTC, passed: 3 servers hold the same, sound data/m);
+    expect(status, stdout).toBe(0);
+  });
+
+  it('finds damaged WAL, a missing segment, and segments that share a file', async () => {
+    const names: string[] = [];
+    for (const table of ['one', 'two', 'three']) {
+      await primary.query(filled(table), [], application);
+      const [row] = await primary.query<{ name: string }>('SELECT pg_walfile_name(pg_switch_wal()) AS name');
+      names.push(`17/main/pg_wal/${row?.name ?? ''}`);
+    }
+    const [, middle = ''] = names;
+    await primary.query('CHECKPOINT');
+    const replayed = async () =>
+      Promise.all([damaged, sound].map(async (one) => one.query('TABLE three LIMIT 1', [], application)));
+    await eventually('the standbys to replay it', replayed, () => true, 30_000);
+    await damaged.exec('dd', 'if=/dev/zero', `of=${middle}`, 'bs=1', 'seek=100000', 'count=100', 'conv=notrunc');
+    await sound.exec('rm', middle);
+    await primary.exec('ln', middle, `${middle}.partial`);
+    const { status, findings } = await runVerify(scripts);
+    expect(status).toBe(1);
+    expect(findings.map(({ server, problem }) => `${server}: ${problem}`)).toEqual([
+      expect.stringContaining(`${primary.container}: WAL segments share a file`),
+      expect.stringContaining(`${damaged.container}: could not read WAL at `),
+      `${sound.container}: WAL segment ${middle.slice(-24)} is missing`,
+    ]);
+  });
+});
