@@ -164,7 +164,7 @@ export function variableOf(key: Key): string {
 }
 
 /** Variables that start like ours without being settings. */
-const otherVariables = /^PGRAFT_(HOOK_|TEST_|HOME$|S3_KEY$|S3_SECRET$)/;
+const otherVariables = /^PGRAFT_(HOOK_|TEST_|HOME$|SKIP_VERIFY$|S3_KEY$|S3_SECRET$)/;
 /** Context keys that belong to cdktf itself. */
 const otherContext = new Set(['excludeStackIdFromLogicalIds', 'allowSepCharsInLogicalIds']);
 

@@ -37,6 +37,9 @@ export const packagesLabel = 'pgraft.packages';
 /** Docker label of a node's container; its value is the requested PostgreSQL release, if any. */
 export const releaseLabel = 'pgraft.postgres';
 
+/** Docker label that a node's container inherits from an image whose rewinds skip no changes (image/Dockerfile). */
+export const rewindLabel = 'pgraft.rewind';
+
 /** What the topology is computed from; `ClusterSettings` has these fields. */
 export interface TopologyProps {
   /** Number of servers, 1 to 9. */

@@ -7,6 +7,7 @@ import { openReport, type Report } from '../lib/report.js';
 import { ownerOfRun, whyStuck, type LockHolder, type RollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { withLive, type Live } from '../status/open.js';
 import type { ClusterView } from '../status/view.js';
+import { expectAgreement } from './expect-agreement.js';
 
 export interface DepartureTools {
   readonly live: Live;
@@ -17,6 +18,8 @@ export interface DepartureTools {
   readonly cluster: HookCluster;
   /** Call before starting new work. @throws UserError once the Terraform that called this hook has ended */
   readonly expectRun: () => void;
+  /** Call before a serving member is stopped or removed. @throws UserError when the servers' data differs */
+  readonly expectAgreement: () => Promise<void>;
   /** Milliseconds since 1970. */
   readonly now: () => number;
 }
@@ -33,7 +36,8 @@ export async function withDepartureTools<T>(
   };
   return withLive({ prefix }, async (live) => {
     const [report, pause] = [openReport(), openPauseNote(prefix)];
-    return work({ live, lock, pause, report, cluster, expectRun, now: () => Date.now() });
+    const agreed = async () => expectAgreement(live, report);
+    return work({ live, lock, pause, report, cluster, expectRun, expectAgreement: agreed, now: () => Date.now() });
   });
 }
 

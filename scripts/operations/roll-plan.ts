@@ -49,12 +49,17 @@ export function predecessors(
 
 /** Why the container of member `id` must keep running; undefined when it can be stopped. */
 export function whyNotStoppable(view: ClusterView, id: number): string | undefined {
-  const node = findNode(view, id);
   // stopping a server that does not serve costs nothing
-  if (node === undefined || !serves(node)) return undefined;
+  if (!isServing(view, id)) return undefined;
   if (votersOf(view).length === 1 && primaryOf(view)?.id === id) return undefined;
   const problems = problemsOfMembers(view, id);
   return problems.length === 0 ? undefined : problems.join('; ');
+}
+
+/** Whether server `id` exists, and its PostgreSQL and Raft answer. */
+export function isServing(view: ClusterView, id: number): boolean {
+  const node = findNode(view, id);
+  return node !== undefined && serves(node);
 }
 
 /** Ids of all members except `id`. */

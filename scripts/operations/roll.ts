@@ -13,15 +13,23 @@ import { openWatch, readCluster } from '../status/read.js';
 import { findNode, primaryOf, type ClusterView } from '../status/view.js';
 import { describeHolder, existing, type DepartureTools } from './departure-tools.js';
 import { isMember, whyRollingIsDone, whyUnreachable } from './departure.js';
+import { comparisonLimit } from './expect-agreement.js';
 import { spareStandby } from './hold-clients.js';
 import { runNodeCommand } from './node-commands.js';
 import { endPause, pauseFailover } from './pause.js';
-import { isPrimaryFirst, otherMembers, outdatedMembers, predecessors, whyNotStoppable } from './roll-plan.js';
+import {
+  isPrimaryFirst,
+  isServing,
+  otherMembers,
+  outdatedMembers,
+  predecessors,
+  whyNotStoppable,
+} from './roll-plan.js';
 import { switchover } from './switchover.js';
 
 const deadlines = {
   // each of the other servers may take long; `idle` and their own deadlines detect a stall
-  lock: 6 * 3_600_000,
+  lock: 6 * 3_600_000 + comparisonLimit,
   idle: 60_000,
   healthy: 120_000,
   query: 2_000,
@@ -102,14 +110,20 @@ class Replacement {
   async prepareToStop(): Promise<void> {
     const { report, live, pause } = this.tools;
     const { node: id, container } = this.input;
-    const view = await report.step(`${container} can be stopped`, async (progress) =>
-      waitUntil(`the others to be healthy, before ${container} goes`, async () => this.#canStop(), {
-        deadline: deadlines.healthy,
-        fix,
-        clock: live.clock,
-        progress,
-      }),
-    );
+    const view = await report.step(`${container} can be stopped`, async (progress) => {
+      const stoppable = async () =>
+        waitUntil(`the others to be healthy, before ${container} goes`, async () => this.#canStop(), {
+          deadline: deadlines.healthy,
+          fix,
+          clock: live.clock,
+          progress,
+        });
+      const before = await stoppable();
+      if (!isServing(before, id)) return before;
+      await this.#expectAgreement();
+      // a comparison can take hours
+      return stoppable();
+    });
     const node = findNode(view, id);
     if (node !== undefined) await spareStandby(live, node);
     const primary = primaryOf(view);
@@ -125,6 +139,14 @@ class Replacement {
       );
       await spareStandby(live, primary);
     }
+  }
+
+  async #expectAgreement(): Promise<void> {
+    const { lock, expectAgreement, expectRun } = this.tools;
+    lock.update(this.input.node, { limit: comparisonLimit });
+    await expectAgreement();
+    expectRun();
+    lock.update(this.input.node, { limit: deadlines.leaving });
   }
 
   async #tryToTake(): Promise<ProbeResult<boolean>> {

@@ -11,6 +11,7 @@ import {
   poolerLabel,
   postgresPortInside,
   releaseLabel,
+  rewindLabel,
 } from '../../cluster/topology.js';
 import type { Leads } from '../../cluster/pooler.js';
 import { askWhetherDockerAnswers, dockerAnswer, engineProblem } from '../lib/docker-command.js';
@@ -44,6 +45,8 @@ export interface Container {
   readonly environment?: readonly string[] | undefined;
   /** The requested PostgreSQL release, from its label. */
   readonly release?: string | undefined;
+  /** Its image recovers to the end of WAL before a rewind. Older ones could skip changes. @default false */
+  readonly rewindsSafely?: boolean;
 }
 
 export interface Endpoint {
@@ -239,6 +242,7 @@ function container(one: z.infer<typeof inspected>): Container {
     image: Config.Image,
     environment: Config.Env?.filter((variable) => variable.startsWith('PGRAFT_')),
     release: Config.Labels[releaseLabel],
+    ...(Config.Labels[rewindLabel] !== undefined && { rewindsSafely: true }),
   };
 }
 

@@ -99,6 +99,7 @@ describe('removeMember', () => {
       report: silentReport(),
       cluster: declared(to),
       expectRun: () => undefined,
+      expectAgreement: async () => Promise.resolve(),
       now: () => Date.now(),
       ...changes,
     };
@@ -119,6 +120,14 @@ describe('removeMember', () => {
     group.server(1).lag = 4096;
     await leaving(group, 5, 3).work();
     expect(group.done).toEqual(['transfer 5 -> 2', 'remove 5']);
+  });
+
+  it('keeps a member while the servers differ: it may be the one that is right', async () => {
+    const group = new FakeGroup(5);
+    group.leader = 5;
+    const expectAgreement = async () => Promise.reject(new Error('they differ'));
+    await expect(leaving(group, 5, 3, { expectAgreement }).work()).rejects.toThrow('they differ');
+    expect(group.done).toEqual([]);
   });
 
   it('has nothing to do for one that is no member', async () => {

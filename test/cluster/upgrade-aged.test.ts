@@ -1,0 +1,127 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { ClusterProject } from '../support/cluster-project.js';
+import { eventually } from '../support/eventually.js';
+import { showLogsOfFailed } from '../support/failed-logs.js';
+import { wrongLogins } from '../support/pooler-logins.js';
+import { docker, run } from '../support/shell.js';
+
+/** Its primaries link two names in pg_wal to one file, and its poolers admit locked roles. */
+const released = '1c339b6';
+const names = ['primary', 'replica1', 'replica2'];
+const switchovers = 5;
+const minutes = 60_000;
+/** PGRAFT_TEST_WAL_MB=2048 writes that much with the default settings. Small limits recycle WAL as often with less. */
+const chosenMegabytes = process.env['PGRAFT_TEST_WAL_MB'];
+const segments = Number(chosenMegabytes ?? 160) / 4;
+const smallLimits = { max_wal_size: '32MB', min_wal_size: '32MB', wal_keep_size: '48MB', autovacuum: 'off' };
+const context = {
+  nodes: 3,
+  backup: true,
+  pooler: true,
+  ...(chosenMegabytes === undefined && { postgresSettings: smallLimits }),
+};
+const timeout = 10 * minutes + segments * 2_000;
+
+describe(`a cluster of ${released} with backups and poolers, after ${switchovers} switchovers and ${segments} segments of WAL,`, () => {
+  let project: ClusterProject;
+  let beforeUpgrade: { readonly time: string; readonly rows: string };
+
+  const sumOfRows = 'select count(*), sum(hashtext(ledger::text)) from ledger';
+  const restored = () => `${project.prefix}-c`;
+  const succeeds = async (script: string, ...args: string[]) => {
+    const { status, stdout, output } = await project.npm(script, ...args);
+    expect(status, output).toBe(0);
+    return stdout;
+  };
+  const logins = async () => wrongLogins(project.ports.postgres + 1000, async (text) => project.sqlAtPrimary(text));
+
+  /** Each segment is replayed and archived before the next begins: the old version could overwrite it otherwise. */
+  const writeWal = async () => {
+    const primary = await project.primary();
+    const isSafe = `select not exists (select from pg_ls_archive_statusdir() where name like '%.ready')
+                       and not exists (select from pg_stat_replication where replay_lsn < pg_current_wal_flush_lsn())`;
+    for (let segment = 1; segment <= segments; segment += 1) {
+      const update = `update ledger set line = repeat(md5(random()::text), 30) where id % 10 = ${segment % 10}`;
+      await project.sql(primary, update, 'app');
+      await project.sql(primary, segment % 5 === 0 ? 'checkpoint; select pg_switch_wal()' : 'select pg_switch_wal()');
+      await eventually(
+        'the segment to be safe',
+        async () => project.sql(primary, isSafe),
+        (seen) => seen === 't',
+        minutes,
+      );
+    }
+  };
+
+  beforeAll(async () => {
+    project = await ClusterProject.open(context);
+    await project.checkOut(released);
+    const started = await project.start({}, { deadline: 10 * minutes });
+    expect(started.status, started.output).toBe(0);
+    await project.sqlAtPrimary(
+      "create table ledger as select g as id, '' as line from generate_series(1, 10000) as g",
+      'app',
+    );
+    const status = async () => (await project.npm('status')).stdout;
+    await eventually('the first backup', status, (page) => /Last backup: \S+ ago/.test(page), 2 * minutes);
+    for (let count = 1; count <= switchovers; count += 1)
+      await succeeds('switchover', names[count % names.length] ?? '');
+    await writeWal();
+    beforeUpgrade = {
+      rows: await project.sqlAtPrimary(sumOfRows, 'app'),
+      time: await project.sqlAtPrimary("select to_char(clock_timestamp(), 'YYYY-MM-DD HH24:MI:SS.USOF')"),
+    };
+    project.checkOutThis();
+  }, timeout);
+  showLogsOfFailed(() => project);
+  afterAll(async () => {
+    await project.run('node', ['scripts/run.mjs', 'destroy', '--yes'], { env: { PGRAFT_PREFIX: restored() } });
+    await project.close();
+    await run('docker', ['volume', 'rm', '--force', `${restored()}-backups`]);
+  });
+
+  it('has the faults of that version', async () => {
+    const { status, stdout } = await project.npm('verify');
+    expect(stdout).toContain('WAL segments share a file');
+    expect(status).toBe(1);
+    expect(await logins()).toContain('a role expired, password md5: admitted');
+  });
+
+  it(
+    'is taken over by npm start, which compares the servers once, before it replaces any',
+    async () => {
+      const { status, stdout, output } = await project.start({}, { deadline: 10 * minutes });
+      expect(status, output).toBe(0);
+      const steps = stdout.match(/^✓ (the servers hold the same data|pgtest\S+ is healthy)/gm);
+      expect(steps?.map((step) => step.includes('same data'))).toEqual([true, false, false, false]);
+      expect(stdout).toContain('Cluster is healthy: 3 of 3 servers up');
+    },
+    12 * minutes,
+  );
+
+  it('then refuses locked roles', async () => {
+    expect(await logins()).toEqual([]);
+  });
+
+  it(
+    'then passes npm run verify, also after as much WAL again',
+    async () => {
+      expect(await succeeds('verify')).toContain('Verification passed: 3 servers');
+      await writeWal();
+      expect(await succeeds('verify')).toContain('Verification passed: 3 servers');
+    },
+    timeout,
+  );
+
+  it(
+    'is restored from the backup and the WAL that the old version archived',
+    async () => {
+      await succeeds('restore', '--to', beforeUpgrade.time, '--as', restored());
+      const psql = ['psql', '-U', 'postgres', '-d', 'app', '-XAt', '-c', sumOfRows];
+      expect(await docker('exec', `${restored()}-primary`, ...psql)).toBe(beforeUpgrade.rows);
+      const verified = await project.run('node', ['scripts/run.mjs', 'verify'], { env: { PGRAFT_PREFIX: restored() } });
+      expect(verified.status, verified.output).toBe(0);
+    },
+    timeout,
+  );
+});

@@ -1,0 +1,82 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { nodeName } from '../../cluster/topology.js';
+import { acknowledged, rewindUnreplayedWal, sqlIn } from '../faults/unreplayed-wal.js';
+import { ClusterProject } from '../support/cluster-project.js';
+import { eventually } from '../support/eventually.js';
+import { showLogsOfFailed } from '../support/failed-logs.js';
+import { docker, mustRun, run } from '../support/shell.js';
+
+/** Its rewind skips WAL that a standby has received and not replayed. */
+const released = '1c339b6';
+const nodes = 5;
+const minutes = 60_000;
+
+describe(`a cluster of ${released} in which a rewound standby lacks acknowledged changes`, () => {
+  let project: ClusterProject;
+  let containers: string[];
+  let damaged: string;
+  let refusal: string;
+
+  const answers = async () => Promise.all(containers.map(async (name) => sqlIn(name, acknowledged.query)));
+  const identity = async () => ({
+    ids: await docker('inspect', '--format', '{{.Id}}', ...containers),
+    primary: await project.primary(),
+  });
+  const streams = async () => {
+    const count = "select count(*) from pg_stat_replication where state = 'streaming' and sync_state = 'quorum'";
+    await eventually(
+      'all to stream',
+      async () => project.sqlAtPrimary(count),
+      (seen) => seen === String(nodes - 1),
+      2 * minutes,
+    );
+  };
+
+  beforeAll(async () => {
+    // autovacuum would bring the standby's pages up to date by chance
+    project = await ClusterProject.open({ nodes, postgresSettings: { autovacuum: 'off' } });
+    await project.checkOut(released);
+    const started = await project.start({}, { deadline: 10 * minutes });
+    expect(started.status, started.output).toBe(0);
+    containers = Array.from({ length: nodes }, (_, index) => project.container(nodeName(index + 1)));
+    damaged = await rewindUnreplayedWal(containers);
+    await streams();
+    expect(await sqlIn(damaged, acknowledged.query)).not.toBe(acknowledged.expected);
+    project.checkOutThis();
+  }, 15 * minutes);
+  showLogsOfFailed(() => project);
+  afterAll(async () => {
+    await project.close();
+  });
+
+  it('is not upgraded: npm start names that server, and replaces none', async () => {
+    const before = await identity();
+    const { status, stderr, output } = await project.start();
+    expect(status, output).toBe(1);
+    expect(stderr).toContain('the servers do not hold the same data, so the deploy stops before leadership moves');
+    expect(stderr).toContain(`- ${damaged}: public.account in database postgres: `);
+    expect(new Set([...stderr.matchAll(/^ +- (pgtest\S+): /gm)].map(([, server]) => server))).toEqual(
+      new Set([damaged]),
+    );
+    expect(await identity()).toEqual(before);
+    expect((await project.npm('status')).stdout).toContain(`- the last verification failed: ${damaged}`);
+    refusal = stderr;
+  });
+
+  it(
+    'is upgraded after the repair that it prints, and has every row on every server',
+    async () => {
+      const commands = new Set(refusal.match(/(?<=^ +)docker exec .*$/gm));
+      expect([...commands]).toEqual([`docker exec ${damaged} pgraft-node reinit`]);
+      for (const command of commands) await mustRun('sh', ['-c', command]);
+      const log = async () => (await run('docker', ['logs', damaged])).output;
+      await eventually('a new copy', log, (text) => text.includes('the data is a new copy'), 2 * minutes);
+      await streams();
+      const { status, stdout, output } = await project.start({}, { deadline: 10 * minutes });
+      expect(status, output).toBe(0);
+      expect(stdout).toContain('Cluster is healthy: 5 of 5 servers up');
+      expect(await answers()).toEqual(containers.map(() => acknowledged.expected));
+    },
+    15 * minutes,
+  );
+});
