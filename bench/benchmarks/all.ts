@@ -12,6 +12,7 @@ import { revisions } from './revisions.js';
 import { sqlFunctions } from './sql-functions.js';
 import { throughput } from './throughput.js';
 import { timeline } from './timeline.js';
+import { verify } from './verify.js';
 
 export const benchmarks: readonly Benchmark[] = [
   imageSize,
@@ -34,4 +35,5 @@ export const benchmarks: readonly Benchmark[] = [
   throughput,
   backups,
   pooler,
+  verify,
 ];
