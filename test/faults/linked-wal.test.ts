@@ -1,0 +1,99 @@
+import { afterAll, describe, expect, it } from 'vitest';
+import { everyStandbyReplayed } from '../support/missing-rows.js';
+import { FaultCluster, type FaultServer } from './fault-cluster.js';
+import { saveLogsOfFailed } from './saved-logs.js';
+import { kill, start, stop } from './verbs/containers.js';
+import { whole } from './verify.js';
+import { asSuperuser } from './write-alone.js';
+
+const wal = '17/main/pg_wal';
+const deadline = 60_000;
+
+let cluster: FaultCluster;
+/** Removed late, because the logs of a failed test are saved after its afterEach. */
+const formed: FaultCluster[] = [];
+function removeFormed(): void {
+  for (const one of formed.splice(0)) one.remove();
+}
+saveLogsOfFailed('linked-wal', () => cluster);
+afterAll(removeFormed);
+
+async function form(servers: number, settings = ''): Promise<FaultServer> {
+  removeFormed();
+  cluster = await FaultCluster.form(servers, { settings: `shared_buffers = '32MB'\n${settings}` });
+  formed.push(cluster);
+  await whole(cluster, deadline);
+  const primary = await cluster.primary();
+  await asSuperuser(primary, 'CREATE TABLE t (id serial)');
+  return primary;
+}
+
+/** Commits a row in each of so many segments. @returns their names */
+async function fillSegments(server: FaultServer, count: number): Promise<string[]> {
+  const one = ['INSERT INTO t DEFAULT VALUES', 'SELECT pg_walfile_name(pg_switch_wal())'];
+  return (await asSuperuser(server, ...Array.from({ length: count }, () => one).flat())).split('\n');
+}
+
+const rowsOf = async (server: FaultServer) => Number(await asSuperuser(server, 'SELECT count(*) FROM t'));
+const sharedFiles = async (server: FaultServer) =>
+  server.exec('find', wal, '-ignore_readdir_race', '-type', 'f', '-links', '+1');
+
+describe('R27: no two names in pg_wal share a file', () => {
+  it('so a server that has recycled its WAL several times loses no row when it is killed', async () => {
+    const server = await form(1, "wal_keep_size = 0\nmin_wal_size = '64MB'");
+    for (let round = 0; round < 4; round += 1) {
+      await fillSegments(server, 6);
+      await asSuperuser(server, 'CHECKPOINT');
+    }
+    expect.soft(await sharedFiles(server)).toBe('');
+    // through all recycled segments, and too few for a checkpoint
+    await fillSegments(server, 24);
+    await kill(server).inject();
+    await start(server);
+    await whole(cluster, deadline);
+    expect(await rowsOf(server)).toBe(48);
+  });
+
+  it('and a standby that missed two promotions in one segment still follows', async () => {
+    const first = await form(3);
+    const [away] = cluster.others(first) as [FaultServer];
+    await fillSegments(first, 1);
+    await asSuperuser(first, 'INSERT INTO t DEFAULT VALUES');
+    await everyStandbyReplayed(first, [away], deadline);
+    await kill(away).inject();
+    for (let promotion = 0; promotion < 2; promotion += 1) {
+      const primary = await cluster.primary(deadline);
+      await kill(primary).inject();
+      await start(primary);
+      await asSuperuser(await cluster.primary(deadline), 'INSERT INTO t DEFAULT VALUES');
+    }
+    const primary = await cluster.primary();
+    const history = await primary.exec('sh', '-c', `cat "$(ls ${wal}/*.history | tail -n 1)"`);
+    const forks = (history.match(/\w+\/\w+/g) ?? []).slice(-2);
+    const segments = await asSuperuser(primary, ...forks.map((fork) => `SELECT pg_walfile_name('${fork}')`));
+    expect(forks).toHaveLength(2);
+    expect(new Set(segments.split('\n')).size).toBe(1);
+
+    const since = new Date();
+    await start(away);
+    await whole(cluster, deadline);
+    await everyStandbyReplayed(primary, [away], deadline);
+    expect(await rowsOf(away)).toBe(4);
+    expect(await away.log(since)).not.toMatch(/has to be (rewound|cloned)|has already been removed/);
+    for (const server of cluster.servers) expect(await sharedFiles(server), server.name).toBe('');
+  });
+
+  it('after a start on a volume where they did, and all WAL that is left can be read', async () => {
+    const server = await form(1);
+    const [, overwritten = '', oldest = '', , later = '', last = ''] = await fillSegments(server, 6);
+    await stop(server).inject();
+    await server.onVolume(`cd ${wal} && ln -f ${later} ${overwritten} && ln ${last} ${last.slice(0, -2)}40`);
+    await start(server);
+    await whole(cluster, deadline);
+    expect.soft(await sharedFiles(server)).toBe('');
+    const first = "SELECT min(substr(name, 9)) FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}'";
+    expect(await asSuperuser(server, first)).toBe(oldest.slice(8));
+    await server.exec('pg_waldump', '--quiet', '--path', wal, oldest, last);
+    expect(await rowsOf(server)).toBe(6);
+  });
+});
