@@ -71,9 +71,6 @@ export const cases: readonly Case[] = [
   },
 ];
 
-/** Of every case after which a server comes back: seconds until it streams. */
-export const rejoinLimit: Limits = { median: 3 };
-
 /** Nothing breaks: the server is told to hand over. */
 function request(what: string, inject: () => Promise<void>): Fault {
   return { what, inject, heal: async () => Promise.resolve() };

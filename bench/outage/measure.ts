@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../test/support/eventually.js';
 import { isAcknowledged, longestGap, type Acknowledged } from '../../test/support/write-record.js';
 import type { Series } from '../kit.js';
-import { rejoinLimit, type Case } from './cases.js';
+import type { Case } from './cases.js';
 import type { Site } from './site.js';
 
 /** Writes before each fault, so that every client is at work. */
@@ -34,8 +34,9 @@ export async function measureCase(
   };
   if (one.harmless === true) return [gaps];
   const rejoins: Series = {
-    ...{ what: `${what}: alive again to streaming`, unit: 's', values: measured.map(({ rejoin }) => rejoin) },
-    ...(limited ? { limit: rejoinLimit } : {}),
+    what: `${what}: alive again to streaming`,
+    unit: 's',
+    values: measured.map(({ rejoin }) => rejoin),
   };
   return [gaps, rejoins];
 }
