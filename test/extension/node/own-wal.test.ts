@@ -16,7 +16,7 @@ const prepare = `
     printf "\\\\0\\\\0\\\\0\\\\0\\\\0\\\\0\\\\0\\\\0\\\\0\\\\0\\\\x$(printf '%02x' "$(($5 * 16))")\\\\0\\\\0\\\\0\\\\0\\\\0" |
       dd of="$path" conv=notrunc status=none
   }
-  both() { segment kept "$@"; ln "kept/$(printf '%08X%08X%08X' "$2" 0 "$3")" wal; }`;
+  both() { segment kept "$@"; ln "kept/$(printf '%08X%08X%08X' "$1" 0 "$2")" wal; }`;
 
 /** The files in pg_wal: their names, without the zeros before the segment number, and the letters in them. */
 const show = `

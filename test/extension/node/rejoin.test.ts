@@ -35,7 +35,7 @@ describe('R19: data that has forked is rewound', () => {
     await forked.expectRejoined(incarnation);
     expect(has('pg_rewind: Done!')).toBe(true);
     expect(forked.rejoinSays('how')).toBe('rewind');
-    expect(has('recovers from its own WAL')).toBe(signal === 'KILL');
+    expect(has('automatic recovery in progress')).toBe(signal === 'KILL');
   });
 
   it('R27: and the segment in which its abandoned timeline began is left with one name', async () => {
