@@ -127,7 +127,7 @@ export class Inspection {
     for (let count = 0; count < attempts; count += 1) {
       await Promise.all(pending().map(attempt));
       this.tools.end.throwIfAborted();
-      if (pending().length === 0) return answers;
+      if (pending().length === 0) break;
       if ((await subject.exists?.()) === false) return new Map();
       await this.catchUp();
     }
@@ -135,7 +135,7 @@ export class Inspection {
       const error = errors.get(server);
       (isDamage(error) ? this.findings : this.gaps).push(this.about(server, subject, messageOf(error)));
     }
-    return answers;
+    return new Map([...answers].sort(([one], [other]) => servers.indexOf(one) - servers.indexOf(other)));
   }
 
   /** Records that `subject` was not checked on `servers`, unless it was dropped meanwhile. */

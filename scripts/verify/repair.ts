@@ -4,11 +4,13 @@ import type { Finding, Verification } from './result.js';
 /** The lines that follow the findings. The last step, running the check again, is the caller's. */
 export function repairLines({ findings, gaps, primary, servers }: Verification): string[] {
   const of = (...checks: readonly Finding['check'][]) => findings.filter(({ check }) => checks.includes(check));
-  const doubts = [...findings.filter(({ check }) => check !== 'links'), ...gaps];
-  const sound = servers.filter((server) => !doubts.some((one) => one.server === server));
   const damage = of('table', 'wal', 'pages').filter((one) => !of('index').some((index) => isSameRelation(index, one)));
+  const unsound = serversOf([...damage, ...gaps.filter(({ relation }) => relation === undefined)]);
+  const sound = servers.filter((server) => !unsound.includes(server));
   const lines = [
-    ...differenceLines(of('contents'), primary),
+    ...inspectionLines(of('contents'), primary),
+    // a copy of a damaged primary would replace the only readable data
+    ...(serversOf(damage).includes(primary) ? [] : differenceLines(serversOf(of('contents')), primary)),
     ...indexLines(of('index')),
     ...damageLines(serversOf(damage), primary, sound),
     ...(of('links').length > 0
@@ -23,18 +25,24 @@ export function repairLines({ findings, gaps, primary, servers }: Verification):
   return lines.some((line) => line.includes(' reinit')) ? [...lines, note] : lines;
 }
 
-function differenceLines(differences: readonly Finding[], primary: string): string[] {
-  const [first] = differences;
+function inspectionLines([first]: readonly Finding[], primary: string): string[] {
   if (first === undefined) return [];
   const { server, database = '', relation = '', row } = first;
   const query = `select * from only ${relation}${row === undefined ? '' : ` where ctid = '${row}'`}`;
   return [
     'Decide which side is right: the majority can be wrong. Look at both, and save the rows that only the wrong side has:',
     ...[server, primary].map((one) => `  ${psql(one, database, query)}`),
+  ];
+}
+
+function differenceLines(differing: readonly string[], primary: string): string[] {
+  const [first] = differing;
+  if (first === undefined) return [];
+  return [
     `If the primary, ${primary}, is right, replace the data of each server that differs:`,
-    ...serversOf(differences).map(reinit),
+    ...differing.map(reinit),
     'If a standby is right, make it the primary. The next check then names the servers to replace:',
-    `  npm run switchover -- ${server}`,
+    `  npm run switchover -- ${first}`,
   ];
 }
 
@@ -81,7 +89,7 @@ function shellWord(text: string): string {
   return /["$`\\!]/.test(text) ? `'${text.replaceAll("'", String.raw`'\''`)}'` : `"${text}"`;
 }
 
-function serversOf(findings: readonly Finding[]): string[] {
+function serversOf(findings: readonly Pick<Finding, 'server'>[]): string[] {
   return [...new Set(findings.map(({ server }) => server))];
 }
 

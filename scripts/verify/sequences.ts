@@ -1,6 +1,6 @@
 /**
- * Checks that a standby would not hand out a sequence's values a second time. Equality is not required: a primary logs
- * some values ahead of their use, and its standbys count those as used.
+ * Checks that no server would hand out a value of a sequence that another has used. Equality is not required: a primary
+ * logs some values ahead of their use, and its standbys count those as used.
  */
 import { z } from 'zod';
 import type { Database, Relation } from './catalog.js';
@@ -22,8 +22,6 @@ const stateSchema = z.object({
   logged: z.coerce.bigint(),
 });
 
-type State = z.infer<typeof stateSchema>;
-
 /** setval() may come between two reads, but hardly between each of so many pairs. */
 const rounds = 3;
 
@@ -36,21 +34,24 @@ export async function compareSequence(database: Database, sequence: Relation, st
       const [row] = await database.query(server, stateSql(sequence), [sequence.oid]);
       return stateSchema.parse(row);
     });
-  let wanted: State | undefined;
-  let behind = new Map<Server, State>();
-  for (let round = 0; round <= rounds; round += 1) {
-    const now = (await read([primary])).get(primary);
-    if (now === undefined) return inspection.skip(standbys, subject, 'the primary cannot read it');
-    // a sequence that is set back is logged in full, which also corrects every standby
-    if (now.cycles || (wanted !== undefined && (now.file !== wanted.file || now.used < wanted.used))) return;
-    wanted = now;
+  let before = (await read([primary])).get(primary);
+  let suspects = standbys;
+  for (let round = 0; before !== undefined; round += 1) {
     if (round > 0) await inspection.catchUp();
-    const states = await read(round === 0 ? standbys : [...behind.keys()]);
-    behind = new Map([...states].filter(([, { logged }]) => logged < now.used));
-    if (behind.size === 0) return;
+    const states = await read(suspects);
+    const [early, late] = [before, (await read([primary])).get(primary)];
+    if (late === undefined) break;
+    // a sequence that is set back is logged in full, which also corrects every standby
+    if (late.cycles || late.file !== early.file || late.used < early.used) return;
+    const wrong = [...states].filter(([, { used, logged }]) => logged < early.used || used > late.logged);
+    if (wrong.length === 0 || round === rounds) {
+      for (const [standby, { last }] of wrong) {
+        const problem = `the sequence is at ${last}, and at ${late.last} on ${primary.container}: the one behind repeats values`;
+        inspection.findings.push(inspection.about(standby, subject, problem));
+      }
+      return;
+    }
+    [before, suspects] = [late, wrong.map(([standby]) => standby)];
   }
-  for (const [standby, { last }] of behind) {
-    const problem = `the sequence is at ${last}, and at ${wanted?.last ?? ''} on ${primary.container}: it would repeat values`;
-    inspection.findings.push(inspection.about(standby, subject, problem));
-  }
+  await inspection.skip(suspects, subject, 'the primary cannot read it');
 }

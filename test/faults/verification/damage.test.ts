@@ -135,6 +135,8 @@ describe('npm run verify, after the files of one standby were changed,', () => {
         `- ${container}: public.changed in database app: its rows differ from those of ${damaged.container}: 1 changed`,
       );
     }
+    expect(stdout).toContain(`- ${primary.container}: public.tickets in database app: the sequence is at`);
+    expect(stdout).not.toContain(`${primary.container} pgraft-node reinit`);
     expect(stdout).toContain(`- ${primary.container}: public.torn in database app: the primary cannot read it`);
     expect([await line(damaged), await line(primary)]).toEqual([[{ line: 'line XXXXX' }], [{ line: 'line 04321' }]]);
 

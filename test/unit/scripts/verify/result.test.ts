@@ -46,6 +46,15 @@ describe('the repair', () => {
     expect(commands([finding('table', primary)], [gap])).toEqual([`npm run switchover -- ${second}`, reinit(primary)]);
   });
 
+  it('never replaces a standby with a copy of a damaged primary, though they differ', () => {
+    const findings = [
+      finding('contents', first),
+      finding('contents', second),
+      finding('pages', primary, 'public.other'),
+    ];
+    expect(commands(findings).slice(2)).toEqual([`npm run switchover -- ${first}`, reinit(primary)]);
+  });
+
   it('replaces no server when all are damaged', () => {
     expect(commands([primary, first, second].map((server) => finding('table', server)))).toEqual([]);
   });
