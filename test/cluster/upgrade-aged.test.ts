@@ -1,4 +1,6 @@
+import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { readSecrets } from '../../scripts/lib/secrets.js';
 import { ClusterProject } from '../support/cluster-project.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
@@ -37,19 +39,24 @@ describe(`a cluster of ${released} with backups and poolers, after ${switchovers
 
   /** Each segment is replayed and archived before the next begins: the old version could overwrite it otherwise. */
   const writeWal = async () => {
-    const primary = await project.primary();
-    const isSafe = `select not exists (select from pg_ls_archive_statusdir() where name like '%.ready')
-                       and not exists (select from pg_stat_replication where replay_lsn < pg_current_wal_flush_lsn())`;
-    for (let segment = 1; segment <= segments; segment += 1) {
-      const update = `update ledger set line = repeat(md5(random()::text), 30) where id % 10 = ${segment % 10}`;
-      await project.sql(primary, update, 'app');
-      await project.sql(primary, segment % 5 === 0 ? 'checkpoint; select pg_switch_wal()' : 'select pg_switch_wal()');
-      await eventually(
-        'the segment to be safe',
-        async () => project.sql(primary, isSafe),
-        (seen) => seen === 't',
-        minutes,
-      );
+    const port = project.ports.postgres + names.indexOf(await project.primary());
+    const password = readSecrets(project.file('secrets.json'))?.superuser_password;
+    const client = new pg.Client({ host: '127.0.0.1', port, user: 'postgres', database: 'app', password });
+    const waiting = `select name from pg_ls_archive_statusdir() where name like '%.ready' union all
+                     select application_name from pg_stat_replication where replay_lsn < pg_current_wal_flush_lsn()`;
+    const look = async () => (await client.query<{ name: string }>(waiting)).rows;
+    await client.connect();
+    try {
+      for (let segment = 1; segment <= segments; segment += 1) {
+        await client.query('update ledger set line = repeat(md5(random()::text), 30) where id % 10 = $1', [
+          segment % 10,
+        ]);
+        if (segment % 5 === 0) await client.query('checkpoint');
+        await client.query('select pg_switch_wal()');
+        await eventually('the archive and the standbys to have it', look, (rows) => rows.length === 0, minutes);
+      }
+    } finally {
+      await client.end();
     }
   };
 
