@@ -35,9 +35,10 @@ const levels = {
     'schedules node/rejoin core server/three-servers server/rules/rules net/membership server/held-up server/guards ' +
     'node/newer-headers node/try-settings server/alone node/packages',
   cluster:
-    'changes page examples backups secrets plan terminals upgrade application-day two-clusters settings interruption broken-bootstrap ' +
+    'upgrade-aged upgrade-damaged changes page examples backups secrets plan terminals upgrade application-day two-clusters settings interruption broken-bootstrap ' +
     'start',
-  faults: 'running-cluster losses operations bulk-kills spoilt-files',
+  faults:
+    'running-cluster verification/load verification/damage losses operations bulk-kills spoilt-files unreplayed-wal linked-wal',
 };
 const names = Object.keys(levels);
 const longest = Object.entries(levels).flatMap(([level, files]) =>

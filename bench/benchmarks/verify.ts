@@ -78,7 +78,9 @@ async function measureOnce(prefix: string, primary: FaultServer) {
     cwd: projectDirectory,
     env: { ...process.env, PGRAFT_PREFIX: prefix },
     deadline,
-    started: (pid) => (sampling = sample(pid)),
+    started: (pid) => {
+      sampling = sample(pid);
+    },
   }).finally(() => {
     ended.abort();
   });

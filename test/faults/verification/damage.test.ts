@@ -46,7 +46,7 @@ describe('npm run verify, after the files of one standby were changed,', () => {
       'CREATE TABLE long (body text)',
       'ALTER TABLE long ALTER body SET STORAGE EXTERNAL',
       "INSERT INTO long VALUES (repeat('x', 50000) || 'the end')",
-      `CREATE SEQUENCE tickets; SELECT setval('tickets', ${0x41424344})`,
+      "CREATE SEQUENCE tickets; SELECT setval('tickets', 0x41424344)", // DCBA on disk
       'VACUUM FREEZE changed, torn, indexed, long',
     ];
     for (const statement of statements) await primary.query(statement, [], application);
