@@ -18,8 +18,8 @@ export interface DepartureTools {
   readonly cluster: HookCluster;
   /** Call before starting new work. @throws UserError once the Terraform that called this hook has ended */
   readonly expectRun: () => void;
-  /** Call before a serving member is stopped or removed. @throws UserError when the servers' data differs */
-  readonly expectAgreement: () => Promise<void>;
+  /** Call before a member is removed, or with its id before it is replaced. @throws UserError when the servers differ */
+  readonly expectAgreement: (replaced?: number) => Promise<void>;
   /** Milliseconds since 1970. */
   readonly now: () => number;
 }
@@ -36,7 +36,8 @@ export async function withDepartureTools<T>(
   };
   return withLive({ prefix }, async (live) => {
     const [report, pause] = [openReport(), openPauseNote(prefix)];
-    const agreed = async () => expectAgreement(live, report);
+    const declared = cluster.nodes.map(({ container }) => container);
+    const agreed = async (replaced?: number) => expectAgreement(live, report, { declared, replaced });
     return work({ live, lock, pause, report, cluster, expectRun, expectAgreement: agreed, now: () => Date.now() });
   });
 }

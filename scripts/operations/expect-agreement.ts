@@ -18,42 +18,52 @@ import { readVerification } from '../verify/record.js';
 import { disagreementsOf, type Verification } from '../verify/result.js';
 import { detailLines } from '../verify/summary.js';
 import { verifyCluster, viewDeadline } from '../verify/verify-cluster.js';
+import { isServing } from './roll-plan.js';
 
 /** Milliseconds that a comparison may take. It reads all data, and each of its statements has a deadline of its own. */
 export const comparisonLimit = 24 * 3_600_000;
 const progressEvery = 5_000;
 const skipVariable = 'PGRAFT_SKIP_VERIFY';
 
+export interface Departure {
+  /** The containers of the declared servers. */
+  readonly declared: readonly string[];
+  /** The id of a server whose container is replaced. If it is down, that moves no leadership and may be its cure. */
+  readonly replaced?: number | undefined;
+}
+
 /** @throws UserError when the servers differ, or could not be compared completely */
-export async function expectAgreement(live: Live, report: Report): Promise<void> {
+export async function expectAgreement(live: Live, report: Report, { declared, replaced }: Departure): Promise<void> {
   if (process.env[skipVariable] === 'true') return;
   const check = async () => {
     const objects = await live.docker.objects(live.prefix);
     const view = await readExistingCluster({ ...live, deadline: viewDeadline }, { objects });
-    if (view.members.length === 1) return;
+    if (view.members.length === 1 || (replaced !== undefined && !isServing(view, replaced))) return;
     const isUpgrade = objects.containers.some(({ rewindsSafely }) => rewindsSafely !== true);
     const last = await readVerification(live, view);
-    if (!isUpgrade && (!last || disagreementsOf(last).length === 0)) return;
+    if (!isUpgrade && last !== undefined && (last === null || disagreementsOf(last).length === 0)) return;
     const { pid, started } = ownerOfRun();
     const deploy = `${pid} ${started}`;
     // only an election leads to a rewind
     if (last?.deploy === deploy && last.term === newestTerm(view)) {
-      refuseUnlessAgreed(last);
+      refuseUnlessAgreed(last, declared);
       return;
     }
     await report.step('the servers hold the same data', async (progress) => {
-      const options = { report: throttledReport(progress), end: noCancellation.end, deploy };
-      // an old image's WAL has faults that the new one repairs at its first start
-      refuseUnlessAgreed(await verifyCluster(live, { ...options, wal: !isUpgrade }));
+      const options = { report: throttledReport(progress), end: noCancellation.end, deploy, isUpgrade };
+      refuseUnlessAgreed(await verifyCluster(live, options), declared);
     });
   };
   await withLock(join(clusterDirectory(live.prefix), 'verify.lock'), check, () => undefined, comparisonLimit / 1000);
 }
 
-/** Damage that all servers share is no reason to stop: no choice of the primary makes it worse. */
-export function refuseUnlessAgreed(result: Verification): void {
+/**
+ * Damage that all servers share is no reason to stop: no choice of the primary makes it worse. Nor is a server that is
+ * down and being removed, unless it was seen to differ.
+ */
+export function refuseUnlessAgreed(result: Verification, declared: readonly string[]): void {
   const differ = disagreementsOf(result).length > 0;
-  if (!differ && result.gaps.length === 0) return;
+  if (!differ && !result.gaps.some(({ server, check }) => check !== undefined || declared.includes(server))) return;
   const what = differ ? 'do not hold the same data' : 'could not be compared completely';
   const next = differ
     ? 'Then deploy again.'

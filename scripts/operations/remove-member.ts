@@ -12,7 +12,7 @@ import { isMember, whyLeavingIsDone } from './departure.js';
 import { spareStandby } from './hold-clients.js';
 import { endPause } from './pause.js';
 import { candidateFor, majorityGuard, stoppedFor, whyNotRemovable } from './remove-member-plan.js';
-import { isServing, otherMembers } from './roll-plan.js';
+import { otherMembers } from './roll-plan.js';
 import { switchover } from './switchover.js';
 
 /** The removal may have to wait while other servers are replaced, each under its own deadline. */
@@ -39,7 +39,7 @@ export async function removeMember(input: InputOf<'leave'>, tools: DepartureTool
   const declared = cluster.nodes.map((node) => node.id);
   const guard = majorityGuard(first, declared, cluster);
   if (guard !== undefined) throw new UserError(guard);
-  if (isServing(first, id)) await tools.expectAgreement();
+  await tools.expectAgreement();
   await endPause(live, first, pause);
   const node = findNode(first, id);
   if (node !== undefined) await spareStandby(live, node);

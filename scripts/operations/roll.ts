@@ -17,14 +17,7 @@ import { comparisonLimit } from './expect-agreement.js';
 import { spareStandby } from './hold-clients.js';
 import { runNodeCommand } from './node-commands.js';
 import { endPause, pauseFailover } from './pause.js';
-import {
-  isPrimaryFirst,
-  isServing,
-  otherMembers,
-  outdatedMembers,
-  predecessors,
-  whyNotStoppable,
-} from './roll-plan.js';
+import { isPrimaryFirst, otherMembers, outdatedMembers, predecessors, whyNotStoppable } from './roll-plan.js';
 import { switchover } from './switchover.js';
 
 const deadlines = {
@@ -118,8 +111,7 @@ class Replacement {
           clock: live.clock,
           progress,
         });
-      const before = await stoppable();
-      if (!isServing(before, id)) return before;
+      await stoppable();
       await this.#expectAgreement();
       // a comparison can take hours
       return stoppable();
@@ -144,7 +136,7 @@ class Replacement {
   async #expectAgreement(): Promise<void> {
     const { lock, expectAgreement, expectRun } = this.tools;
     lock.update(this.input.node, { limit: comparisonLimit });
-    await expectAgreement();
+    await expectAgreement(this.input.node);
     expectRun();
     lock.update(this.input.node, { limit: deadlines.leaving });
   }

@@ -72,10 +72,6 @@ export interface SessionOptions {
   readonly database?: string;
   /** Settings that add to or replace those of all our sessions. @default - none */
   readonly settings?: Readonly<Record<string, string>>;
-  /** Connect to a WAL sender, which accepts replication commands. @default false */
-  readonly replication?: boolean;
-  /** Receives the server's warnings. @default - they are ignored */
-  readonly onWarning?: (message: string) => void;
 }
 
 export interface SqlOptions extends SessionOptions {
@@ -210,7 +206,7 @@ async function open(route: Route, login: Login): Promise<Session> {
 
 async function connect(
   { endpoint: { host, port }, container, deadline }: Route,
-  { password, database = 'postgres', settings = {}, replication = false, onWarning }: Login,
+  { password, database = 'postgres', settings = {} }: Login,
 ): Promise<Session> {
   // Owning the stream lets us drop an unresponsive server without a termination handshake.
   const stream = container === undefined ? new Socket() : streamInto(container);
@@ -222,14 +218,12 @@ async function connect(
     password,
     application_name: 'pgraft-cluster scripts',
     options: optionsWith(settings),
-    ...(replication && { replication: 'database' }),
     ...withoutTls,
     connectionTimeoutMillis: deadline,
     stream: () => stream,
   });
   // a connection that breaks between two queries is noticed by the next query, which then drops it
   client.on('error', () => stream.destroy());
-  client.on('notice', ({ message = '' }) => onWarning?.(message));
   try {
     await client.connect();
   } catch (error) {

@@ -2,7 +2,7 @@
 import type { Database, Relation } from './catalog.js';
 import type { Server } from './replay.js';
 
-const blockBytes = 8192;
+export const blockBytes = 8192;
 /** Past the last block that a table can have. */
 const lastBlock = 2 ** 32 - 1;
 

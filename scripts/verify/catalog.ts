@@ -1,7 +1,9 @@
 /** Lists what a database contains, as its primary has it. */
 import { z } from 'zod';
 import type { Sql } from '../status/sql.js';
+import type { Range } from './blocks.js';
 import { deadlineFor, type Inspection, type Subject } from './inspection.js';
+import { readSql } from './reader.js';
 import type { Server } from './replay.js';
 import type { Check } from './result.js';
 
@@ -39,15 +41,32 @@ const relationsSql = `
 
 /** One database, with a session on each server. */
 export class Database {
+  readonly name: string;
+  readonly oid: number;
+
   constructor(
-    readonly name: string,
+    { name, oid }: Pick<Database, 'name' | 'oid'>,
     readonly inspection: Inspection,
     private readonly sql: Sql,
-  ) {}
+  ) {
+    this.name = name;
+    this.oid = oid;
+  }
 
   /** @param bytes that the statement reads, for its deadline */
   async query({ endpoint }: Server, text: string, values: readonly unknown[] = [], bytes = 0) {
     return this.sql.query(endpoint, text, { values, deadline: deadlineFor(bytes) });
+  }
+
+  /**
+   * Reads a relation without the superuser's rights (reader.ts).
+   *
+   * @param text selects one text array; $1 is the relation's oid, $2 and $3 are the first and the next tid of each range
+   */
+  async read(server: Server, relation: Relation, text: string, ranges: readonly Range[] = []): Promise<string[]> {
+    const tids = (end: keyof Range) => ranges.map((range) => `(${range[end]},0)`);
+    const [row] = await this.query(server, readSql, [text, relation.name, relation.oid, tids('from'), tids('to')]);
+    return z.array(z.string()).parse(row?.['result']);
   }
 
   /** The shared catalogs are listed in database postgres only. */
@@ -62,9 +81,9 @@ export class Database {
   }
 
   async #exists(): Promise<boolean> {
-    const text = 'select from pg_database where datname = $1 and datconnlimit <> -2';
+    const text = 'select from pg_database where oid = $1 and datconnlimit <> -2';
     const { endpoint } = this.inspection.primary;
-    const look = async (sql: Sql) => sql.query(endpoint, text, { values: [this.name], deadline: deadlineFor() });
+    const look = async (sql: Sql) => sql.query(endpoint, text, { values: [this.oid], deadline: deadlineFor() });
     return this.inspection.withSessions({}, look).then(
       (rows) => rows.length > 0,
       () => true, // unknown is not absent

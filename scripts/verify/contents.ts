@@ -2,7 +2,6 @@
  * Compares the rows of a table between the primary and each standby. Physical replication keeps every row in the same
  * place, so ranges of blocks are compared by a hash. Where hashes differ, as they also do under writes, rows.ts decides.
  */
-import { z } from 'zod';
 import { blocksFor, rangesOf, type Range, type TableSize } from './blocks.js';
 import type { Database, Relation } from './catalog.js';
 import type { Server } from './replay.js';
@@ -20,20 +19,18 @@ const mostDisturbances = 5;
 
 // record_out() rather than a cast to text, which the table's owner could replace with a function of their own
 const rowHash = 'hashtextextended(textin(record_out(r.*)) collate "C", hashtidextended(r.ctid, 0))';
-const slices = 'unnest($1::tid[], $2::tid[]) with ordinality as slice (first, next, number)';
-const inSlice = 'r.ctid >= slice.first and r.ctid < slice.next';
+const slices = 'unnest($2, $3) with ordinality as slice (first, next, number)';
+const rowsInSlice = ({ name }: Relation) => `only ${name} as r where r.ctid >= slice.first and r.ctid < slice.next`;
 
-const hashesSql = ({ name }: Relation) => `
-  select (select count(*) || ' ' || coalesce(bit_xor(${rowHash}), 0) from only ${name} as r where ${inSlice}) as hash
-    from ${slices} order by number`;
+const hashesSql = (table: Relation) => `
+  select array(select (select count(*) || ' ' || coalesce(bit_xor(${rowHash}), 0) from ${rowsInSlice(table)})
+                 from ${slices} order by number)`;
 
-const rowsSql = ({ name }: Relation) => `
-  select concat_ws(' ', pg_relation_filenode($3::oid),
-                   (select sum(xmin::text::bigint) from pg_attribute where attrelid = $3::oid)) as shape,
-         array(select unnest(array(select concat(r.ctid, ' ', r.xmin, '=', ${rowHash}) from only ${name} as r where ${inSlice}))
-                 from ${slices}) as rows`;
-
-const readingSchema = z.object({ shape: z.string(), rows: z.array(z.string()) });
+/** The table's shape, followed by its rows. */
+const rowsSql = (table: Relation) => `
+  select concat(pg_relation_filenode($1), ' ', (select sum(xmin::text::bigint) from pg_attribute where attrelid = $1))
+         || array(select unnest(array(select concat(r.ctid, ' ', r.xmin, '=', ${rowHash}) from ${rowsInSlice(table)}))
+                    from ${slices})`;
 
 /** @param standbys those that can read the table @param progress gets the share that is done */
 export async function compareContents(
@@ -67,10 +64,9 @@ class Comparison {
   /** @returns false when no standby is left to compare */
   async compare(ranges: readonly Range[]): Promise<boolean> {
     const { primary } = this.database.inspection;
-    const hashes = await this.#ask([primary, ...this.#standbys], async (server) => {
-      const rows = await this.database.query(server, hashesSql(this.table), tidsOf(ranges), statementBytes);
-      return rows.map((row) => row['hash']);
-    });
+    const hashes = await this.#ask([primary, ...this.#standbys], async (server) =>
+      this.database.read(server, this.table, hashesSql(this.table), ranges),
+    );
     const differs = (index: number) => (standby: Server) =>
       hashes.get(standby)?.[index] !== hashes.get(primary)?.[index];
     const suspects = ranges.filter((_, index) => this.#standbys.some(differs(index)));
@@ -136,9 +132,7 @@ class Comparison {
   }
 
   async #read(server: Server, ranges: readonly Range[]): Promise<Reading> {
-    const values = [...tidsOf(ranges), this.table.oid];
-    const [row] = await this.database.query(server, rowsSql(this.table), values, statementBytes);
-    const { shape, rows } = readingSchema.parse(row);
+    const [shape = '', ...rows] = await this.database.read(server, this.table, rowsSql(this.table), ranges);
     return { shape, rows: new Map(rows.map((text) => text.split('=') as [string, string])) };
   }
 
@@ -171,9 +165,4 @@ class Comparison {
 
 function countOf({ missing, extra, changed }: Difference): number {
   return missing.length + extra.length + changed.length;
-}
-
-function tidsOf(ranges: readonly Range[]): [first: string[], next: string[]] {
-  const tid = (block: number) => `(${block},0)`;
-  return [ranges.map(({ from }) => tid(from)), ranges.map(({ to }) => tid(to))];
 }

@@ -2,34 +2,53 @@
 import { sizeOn } from './blocks.js';
 import { Database, type Relation } from './catalog.js';
 import { compareContents } from './contents.js';
-import { withExtension } from './extension.js';
 import type { Inspection } from './inspection.js';
+import { extension, withInstalled, type Installation } from './installation.js';
+import { reader } from './reader.js';
 import type { Server } from './replay.js';
 import { compareSequence } from './sequences.js';
-import { checkIndex, checkTable } from './structure.js';
+import { checkIndex, checkTable, checkVisibilityMap, type Schemas } from './structure.js';
 
 type Progress = (line: string) => void;
 
-export async function checkDatabase(inspection: Inspection, name: string, progress: Progress): Promise<void> {
-  await inspection.withSessions({ database: name }, async (sql) => {
-    const database = new Database(name, inspection, sql);
-    await withExtension(inspection, 'amcheck', database.subject(), async (schema) => {
+export async function checkDatabase(
+  inspection: Inspection,
+  which: Pick<Database, 'name' | 'oid'>,
+  progress: Progress,
+): Promise<void> {
+  await inspection.withSessions({ database: which.name }, async (sql) => {
+    const database = new Database(which, inspection, sql);
+    const subject = database.subject();
+    await withInstalled(inspection, toolsOf(database), subject, async (schemas) => {
       const { primary } = inspection;
-      const lists = await inspection.ask(inspection.servers, database.subject(), async (server) =>
+      const lists = await inspection.ask(inspection.servers, subject, async (server) =>
         server === primary ? database.relations() : database.query(server, 'select').then(() => []),
       );
       const relations = lists.get(primary);
       const standbys = inspection.standbys.filter((standby) => lists.has(standby));
-      if (relations === undefined) await inspection.skip(standbys, database.subject(), 'the primary cannot read it');
-      else await checkRelations({ database, schema, standbys }, relations, progress);
+      if (relations === undefined) await inspection.skip(standbys, subject, 'the primary cannot read it');
+      else await checkRelations({ database, schemas, standbys }, relations, progress);
     });
   });
 }
 
+function toolsOf({ oid }: Database): Installation<Schemas> {
+  const [amcheck, visibility, reading] = [extension('amcheck'), extension('pg_visibility'), reader(oid)];
+  return {
+    async install(query) {
+      const schemas = { amcheck: await amcheck.install(query), visibility: await visibility.install(query) };
+      await reading.install(query);
+      return schemas;
+    },
+    async remove(query) {
+      for (const one of [reading, visibility, amcheck]) await one.remove(query);
+    },
+  };
+}
+
 interface Site {
   readonly database: Database;
-  /** The quoted schema of amcheck. */
-  readonly schema: string;
+  readonly schemas: Schemas;
   /** Those that accept sessions in this database. */
   readonly standbys: readonly Server[];
 }
@@ -55,7 +74,7 @@ async function checkRelations(site: Site, relations: readonly Relation[], progre
 
 /** amcheck goes first, because it is safe on damaged rows, which can crash a server that reads them with SQL. */
 async function checkWholeTable(site: Site, table: Relation, indexes: readonly Relation[], progress: Progress) {
-  const { database, schema } = site;
+  const { database, schemas } = site;
   const { inspection } = database;
   const { primary } = inspection;
   const shareOf = (what: string) => (share: number) => {
@@ -67,16 +86,21 @@ async function checkWholeTable(site: Site, table: Relation, indexes: readonly Re
   );
   const [size] = [...sizes.values()].sort((a, b) => b.blocks - a.blocks);
   if (size === undefined) return;
-  const servers = await checkTable(table, { database, schema, size, servers: [...sizes.keys()] }, shareOf('structure'));
+  const servers = await checkTable(
+    table,
+    { database, schemas, size, servers: [...sizes.keys()] },
+    shareOf('structure'),
+  );
   const standbys = servers.filter((server) => server !== primary);
   // TOAST data is compared as part of its rows
   if (table.kind !== 't' && table.populated && standbys.length > 0) {
     if (servers.includes(primary)) await compareContents(database, table, { size, standbys }, shareOf('rows'));
     else await inspection.skip(standbys, database.subject('contents', table), 'the primary cannot read it');
   }
+  await checkVisibilityMap(table, { database, schemas, size, servers });
   for (const index of indexes) {
     progress(`index ${index.name}`);
-    await checkIndex(index, { database, schema, size, servers });
+    await checkIndex(index, { database, schemas, size, servers });
   }
 }
 

@@ -27,6 +27,8 @@ export interface InspectionTools {
 
 /** Concurrent DDL and recovery conflicts cause errors, too, but not the same one each time. */
 const attempts = 3;
+/** Milliseconds; it writes up to all of shared_buffers. */
+const checkpointDeadline = 1_800_000;
 
 const settings = {
   // the sessions are the superuser's, in databases whose owners can create functions and operators
@@ -36,7 +38,7 @@ const settings = {
   extra_float_digits: '3',
   lc_monetary: 'C',
   quote_all_identifiers: 'off',
-  // warnings are parsed
+  // one error is known only by its text
   lc_messages: 'C',
   zero_damaged_pages: 'off',
   ignore_checksum_failure: 'off',
@@ -103,6 +105,16 @@ export class Inspection {
     await Promise.all(this.#standbys.map(wait));
   }
 
+  /** Has every server write its changed pages. A standby can only repeat a checkpoint of the primary. */
+  async checkpoint(): Promise<void> {
+    await this.withSessions({}, async (sql) => {
+      const flush = async ({ endpoint }: Server) => sql.query(endpoint, 'checkpoint', { deadline: checkpointDeadline });
+      await this.ask([this.primary], { check: 'pages' }, flush);
+      await this.catchUp();
+      await this.ask(this.#standbys, { check: 'pages' }, flush);
+    });
+  }
+
   /**
    * Runs `work` on `servers` in parallel. An error that persists becomes a finding if it means damage, and otherwise a
    * gap.
@@ -133,7 +145,10 @@ export class Inspection {
     }
     for (const server of pending()) {
       const error = errors.get(server);
-      (isDamage(error) ? this.findings : this.gaps).push(this.about(server, subject, messageOf(error)));
+      const about = this.about(server, subject, messageOf(error));
+      if (!isDamage(error)) this.gaps.push(about);
+      // an error is no difference between servers
+      else this.findings.push(about.check === 'contents' ? { ...about, check: 'table' } : about);
     }
     return new Map([...answers].sort(([one], [other]) => servers.indexOf(one) - servers.indexOf(other)));
   }
@@ -157,6 +172,8 @@ export class Inspection {
 
 /** SQLSTATE classes XX (corrupted data or index, internal error) and 58 (a file is missing or unreadable). */
 function isDamage(error: unknown): boolean {
+  // an internal error, but a sound row causes it if its text exceeds a gigabyte
+  if (/^invalid memory alloc request size \d{10}$/.test(messageOf(error))) return false;
   return error instanceof Damage || /^(XX|58)/.test(codeOf(error));
 }
 

@@ -1,79 +1,99 @@
 /**
- * Checks the page checksums on each server's disk. SQL would read cached pages instead, and pg_checksums needs a
- * stopped server. So this takes a base backup that is sent nowhere, which verifies them as it reads.
+ * Checks the page checksums on each server's disk, by reading its files. A query would get cached pages instead,
+ * pg_checksums needs a stopped server, and a base backup skips a page whose header is garbage.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
-import { codeOf } from '../lib/errors.js';
+import { z } from 'zod';
 import type { Sql } from '../status/sql.js';
+import { blockBytes, rangesOf } from './blocks.js';
 import { deadlineFor, type Inspection } from './inspection.js';
+import { extension, withInstalled } from './installation.js';
 import type { Server } from './replay.js';
 
-/** Without WAIT false it would wait for the archive, which may be unreachable. */
-const backupCommand = "BASE_BACKUP (LABEL 'pgraft verify', TARGET 'blackhole', CHECKPOINT 'fast', WAIT false)";
-const dataCorrupted = 'XX001';
 const subject = { check: 'pages' } as const;
-const progressEvery = 1_000;
+const pieceBlocks = 128;
+const piecesAtOnce = 64;
+/** A relation continues in a file `.1` after a gigabyte. */
+const fileBlocks = 1024 ** 3 / blockBytes;
 
-/** @param bytes the size of the databases */
-export async function checkPages(inspection: Inspection, bytes: number, progress: (line: string) => void) {
-  // A backup skips the pages that changed after its checkpoint, and a standby can only repeat the primary's.
-  await checkOn([inspection.primary]);
-  await inspection.catchUp();
-  await checkOn(inspection.standbys);
+/** Every fork of every relation that is not temporary, in all databases and tablespaces. */
+const filesSql = `
+  with parents (path) as (
+    select 'base' union all
+    select format('pg_tblspc/%s/PG_17_%s', space, catalog_version_no) from pg_ls_dir('pg_tblspc') as space, pg_control_system()
+  ), directories (path) as (
+    select 'global' union all
+    select path || '/' || name from parents, pg_ls_dir(path, true, false) as name where name ~ '^[0-9]+$'
+  )
+  select path || '/' || name as path, coalesce((pg_stat_file(path || '/' || name, true)).size, 0)::float8 as bytes
+    from directories, pg_ls_dir(path, true, false) as name where name ~ '^[0-9]+(_(fsm|vm|init))?([.][0-9]+)?$'`;
 
-  async function checkOn(servers: readonly Server[]): Promise<void> {
-    const reading = inspection.ask(servers, subject, async (server) => damagedFiles(inspection, server, bytes));
-    await inspection.withSessions({}, async (sql) => {
-      await showProgress(sql, servers, { bytes, until: reading }, progress);
-      for (const [server, files] of await reading) {
-        for (const [path, block] of files) {
+/** page_checksum() is null for a page that claims to be unused, which must then be all zeros. */
+const wrongSql = (schema: string) => `
+  select number::int, min(first + block)::float8 as block
+    from unnest($1::text[], $2::bigint[]) with ordinality as piece (path, first, number),
+         lateral (select pg_read_binary_file(path, first % ${fileBlocks} * ${blockBytes}, ${pieceBlocks * blockBytes}, true) as bytes offset 0) as file,
+         generate_series(0, length(bytes) / ${blockBytes} - 1) as block,
+         lateral (select substring(bytes from block * ${blockBytes} + 1 for ${blockBytes}) as page offset 0) as one
+   where coalesce(${schema}.page_checksum(page, first + block) <> (${schema}.page_header(page)).checksum,
+                  page <> decode(repeat('00', ${blockBytes}), 'hex'))
+   group by number order by number`;
+
+/** Some blocks of a file, from block `first` of its relation on. */
+interface Piece {
+  readonly path: string;
+  readonly first: number;
+}
+
+export async function checkPages(inspection: Inspection, progress: (line: string) => void): Promise<void> {
+  await withInstalled(inspection, extension('pageinspect'), subject, async (schema) =>
+    inspection.withSessions({}, async (sql) => {
+      const wrongOf = async ({ container, endpoint }: Server, pieces: readonly Piece[]) => {
+        const wrong: (Piece & { readonly block: number })[] = [];
+        for (let done = 0; done < pieces.length; done += piecesAtOnce) {
+          progress(`${container}: ${Math.floor((100 * done) / pieces.length)}%`);
+          const some = pieces.slice(done, done + piecesAtOnce);
+          const values = [some.map(({ path }) => path), some.map(({ first }) => first)];
+          const rows = await sql.query(endpoint, wrongSql(schema), { values, deadline: deadlineFor() });
+          for (const { number, block } of rows)
+            wrong.push({ ...(some[Number(number) - 1] as Piece), block: Number(block) });
+        }
+        return wrong;
+      };
+      const suspects = await inspection.ask(inspection.servers, subject, async (server) =>
+        wrongOf(server, await piecesOn(sql, server)),
+      );
+      const servers = [...suspects].filter(([, wrong]) => wrong.length > 0).map(([server]) => server);
+      if (servers.length === 0) return;
+      // a page may have been read while it was written, or be torn by a crash or a clone and restored only in memory
+      await inspection.checkpoint();
+      const damaged = await inspection.ask(servers, subject, async (server) =>
+        wrongOf(server, suspects.get(server) ?? []),
+      );
+      for (const [server, pieces] of damaged) {
+        for (const { path, block } of pieces.filter((piece, index) => piece.path !== pieces[index - 1]?.path)) {
           const place = await placeOf(inspection, sql, path);
           const problem = `wrong page checksum in ${path}, first in block ${block}`;
           inspection.findings.push(inspection.about(server, { ...subject, ...place }, problem));
         }
       }
-    });
-  }
-}
-
-/** @returns the first damaged block of each file that has one */
-async function damagedFiles(inspection: Inspection, { endpoint }: Server, bytes: number) {
-  const files = new Map<string, string>();
-  const onWarning = (message: string) => {
-    const [, path, block] = /^checksum verification failed in file "(?:\.\/)?(.+)", block (\d+)/.exec(message) ?? [];
-    if (path !== undefined && block !== undefined && !files.has(path)) files.set(path, block);
-  };
-  await inspection.withSessions({ replication: true, onWarning }, async (sql) => {
-    const [row] = await sql.query(endpoint, 'SHOW data_checksums', { deadline: deadlineFor() });
-    if (row?.['data_checksums'] !== 'on') throw new Error('its data has no page checksums');
-    await sql.query(endpoint, backupCommand, { deadline: deadlineFor(2 * bytes) }).catch((error: unknown) => {
-      if (codeOf(error) !== dataCorrupted || files.size === 0) throw error;
-    });
-  });
-  return files;
-}
-
-async function showProgress(
-  sql: Sql,
-  servers: readonly Server[],
-  { bytes, until }: { readonly bytes: number; readonly until: Promise<unknown> },
-  progress: (line: string) => void,
-): Promise<void> {
-  const text = `select max(backup_streamed) as bytes from pg_stat_progress_basebackup join pg_stat_activity using (pid)
-                 where application_name = current_setting('application_name')`;
-  const ended = until.then(
-    () => true,
-    () => true,
+    }),
   );
-  const shareOn = async ({ container, endpoint }: Server) => {
-    const [row] = await sql.query(endpoint, text, { deadline: progressEvery }).catch(() => []);
-    return row?.['bytes'] === null
-      ? []
-      : [`${container} ${Math.min(99, Math.floor((100 * Number(row?.['bytes'] ?? 0)) / bytes))}%`];
-  };
-  while (!(await Promise.race([ended, sleep(progressEvery, false, { ref: false })]))) {
-    progress((await Promise.all(servers.map(shareOn))).flat().join(', '));
-  }
+}
+
+async function piecesOn(sql: Sql, { endpoint }: Server): Promise<Piece[]> {
+  const [row] = await sql.query(endpoint, 'show data_checksums', { deadline: deadlineFor() });
+  if (row?.['data_checksums'] !== 'on') throw new Error('its data has no page checksums');
+  const rows = await sql.query(endpoint, filesSql, { deadline: deadlineFor() });
+  const files = z.array(z.object({ path: z.string(), bytes: z.number() })).parse(rows);
+  return files
+    .filter(({ bytes }) => bytes > 0)
+    .flatMap(({ path, bytes }) => {
+      const from = Number(/\.(\d+)$/.exec(path)?.[1] ?? 0) * fileBlocks;
+      return rangesOf({ from, to: from + bytes / blockBytes }, pieceBlocks, false).map((range) => ({
+        path,
+        first: range.from,
+      }));
+    });
 }
 
 /** The database and relation that a file belongs to, as far as the primary can tell. */

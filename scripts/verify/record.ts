@@ -9,7 +9,7 @@ import type { ClusterView } from '../status/view.js';
 import { verificationSchema, type Verification } from './result.js';
 
 const path = '/var/lib/postgresql/cluster/verification.json';
-const deadlines = { read: 2_000, write: 30_000 };
+const deadlines = { read: 5_000, write: 30_000 };
 
 /** @returns the newest result that a server has; null if none has one, undefined if none could be asked */
 export async function readVerification(

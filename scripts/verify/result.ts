@@ -52,14 +52,22 @@ export function outcomeOf({ findings, gaps }: Verification): Outcome {
   return gaps.length > 0 ? 'incomplete' : 'passed';
 }
 
-/** Keeps the earlier findings that `now` could not check again. Stopping a damaged server must not clear them. */
-export function withOpenFindings(now: Verification, before: Verification | null): Verification {
-  const isOpen = (old: Finding) =>
-    now.gaps.some((one) => hides(one, old)) && !now.findings.some((one) => isSame(one, old));
+/**
+ * Keeps the earlier findings that `now` could not check again. Stopping a damaged server must not clear them.
+ *
+ * @param closed the databases that allow no connections
+ */
+export function withOpenFindings(
+  now: Verification,
+  before: Verification | null,
+  closed: readonly string[] = [],
+): Verification {
+  const gaps = [...now.gaps, ...now.servers.flatMap((server) => closed.map((database) => ({ server, database })))];
+  const isOpen = (old: Finding) => gaps.some((one) => hides(one, old)) && !now.findings.some((one) => isSame(one, old));
   return { ...now, findings: [...now.findings, ...(before?.findings ?? []).filter(isOpen)] };
 }
 
-function hides({ server, check, database, relation }: Gap, old: Finding): boolean {
+function hides({ server, check, database, relation }: Omit<Gap, 'problem'>, old: Finding): boolean {
   if (server !== old.server) return false;
   if (database === undefined) return check === undefined || check === old.check;
   if (database !== old.database || old.check === 'pages') return false;

@@ -8,19 +8,15 @@ import type { Server } from './replay.js';
 
 /** `used` and `logged` grow in either direction. A former primary's own page still has values that it only logged. */
 const stateSql = ({ name }: Relation) => `
-  select pg_relation_filenode(seqrelid) as file, seqcycle as cycles, last_value::text as last,
-         (last_value * direction - case when is_called then 0 else step end)::text as used,
-         (last_value * direction + log_cnt * step)::text as logged
+  select array[pg_relation_filenode(seqrelid)::text, seqcycle::text, last_value::text,
+               (last_value * direction - case when is_called then 0 else step end)::text,
+               (last_value * direction + log_cnt * step)::text]
     from ${name}, pg_sequence, sign(seqincrement::numeric) as direction, abs(seqincrement::numeric) as step
-   where seqrelid = $1::oid`;
+   where seqrelid = $1`;
 
-const stateSchema = z.object({
-  file: z.number(),
-  cycles: z.boolean(),
-  last: z.string(),
-  used: z.coerce.bigint(),
-  logged: z.coerce.bigint(),
-});
+const stateSchema = z
+  .tuple([z.string(), z.stringbool(), z.string(), z.coerce.bigint(), z.coerce.bigint()])
+  .transform(([file, cycles, last, used, logged]) => ({ file, cycles, last, used, logged }));
 
 /** setval() may come between two reads, but hardly between each of so many pairs. */
 const rounds = 3;
@@ -30,10 +26,9 @@ export async function compareSequence(database: Database, sequence: Relation, st
   const { primary } = inspection;
   const subject = database.subject('contents', sequence);
   const read = async (servers: readonly Server[]) =>
-    inspection.ask(servers, subject, async (server) => {
-      const [row] = await database.query(server, stateSql(sequence), [sequence.oid]);
-      return stateSchema.parse(row);
-    });
+    inspection.ask(servers, subject, async (server) =>
+      stateSchema.parse(await database.read(server, sequence, stateSql(sequence))),
+    );
   let before = (await read([primary])).get(primary);
   let suspects = standbys;
   for (let round = 0; before !== undefined; round += 1) {

@@ -1,18 +1,26 @@
 /**
- * Checks tables and B-tree indexes with amcheck, as pg_amcheck --heapallindexed does. Calling its functions directly
- * gives a SQLSTATE for each relation, which tells damage from a dropped table or a recovery conflict.
+ * Checks tables and B-tree indexes as pg_amcheck --heapallindexed does, and visibility maps. Calling amcheck's functions
+ * directly gives a SQLSTATE for each relation, which tells damage from a dropped table or a recovery conflict.
  */
+import { codeOf, messageOf } from '../lib/errors.js';
 import { blocksFor, rangesOf, type TableSize } from './blocks.js';
 import type { Database, Relation } from './catalog.js';
-import { Damage, deadlineFor } from './inspection.js';
+import { Damage, deadlineFor, type Subject } from './inspection.js';
 import type { Server } from './replay.js';
 
 const statementBytes = 16 * 1024 ** 2;
+/** SQLSTATE classes of a function that fails, most often because maintenance runs it without its search_path. */
+const failedExpression = /^(22|2F|38|39|3F|42|P0)/;
+
+/** The quoted schemas of the extensions. */
+export interface Schemas {
+  readonly amcheck: string;
+  readonly visibility: string;
+}
 
 export interface StructureCheck {
   readonly database: Database;
-  /** The quoted schema of amcheck. */
-  readonly schema: string;
+  readonly schemas: Schemas;
   /** Of the table. */
   readonly size: TableSize;
   readonly servers: readonly Server[];
@@ -28,14 +36,14 @@ const heapSql = (schema: string) => `
 /** @returns the servers on which the table is sound */
 export async function checkTable(
   table: Relation,
-  { database, schema, size, servers }: StructureCheck,
+  { database, schemas, size, servers }: StructureCheck,
   progress: (share: number) => void,
 ): Promise<readonly Server[]> {
   let sound = servers;
   for (const { from, to } of rangesOf({ from: 0, to: size.blocks }, blocksFor(statementBytes, size), true)) {
     progress(from / Math.max(size.blocks, 1));
     const answers = await database.inspection.ask(sound, database.subject('table', table), async (server) => {
-      const [first] = await database.query(server, heapSql(schema), [table.oid, from, to], statementBytes);
+      const [first] = await database.query(server, heapSql(schemas.amcheck), [table.oid, from, to], statementBytes);
       if (first !== undefined) throw new Damage(`block ${String(first['blkno'])}: ${String(first['msg'])}`);
     });
     sound = sound.filter((server) => answers.has(server));
@@ -43,27 +51,53 @@ export async function checkTable(
   return sound;
 }
 
+/** Index-only scans trust the visibility map, and return deleted rows if it is wrong. */
+export async function checkVisibilityMap(table: Relation, check: StructureCheck): Promise<void> {
+  const { database, schemas, size } = check;
+  const text = `select t_ctid::text from ${schemas.visibility}.pg_check_visible($1::oid::regclass) limit 1`;
+  await inOneStatement(check, database.subject('table', table), async (server) => {
+    const [row] = await database.query(server, text, [table.oid], size.bytes);
+    if (row !== undefined)
+      throw new Damage(`the visibility map wrongly calls row ${String(row['t_ctid'])} visible to all`);
+  });
+}
+
 /** Also checks that the index has an entry for every row, which reads the whole table. */
-export async function checkIndex(index: Relation, { database, schema, size, servers }: StructureCheck): Promise<void> {
-  const text = `select ${schema}.bt_index_check($1::oid::regclass, true)`;
-  const check = async () => {
-    await database.inspection.ask(servers, database.subject('index', index), async (server) =>
-      database.query(server, text, [index.oid], 2 * size.bytes),
-    );
-  };
-  await (size.bytes > statementBytes ? withoutPruning(database, check) : check());
+export async function checkIndex(index: Relation, check: StructureCheck): Promise<void> {
+  const { database, schemas, size } = check;
+  const { primary, limits } = database.inspection;
+  const text = `select ${schemas.amcheck}.bt_index_check($1::oid::regclass, $2::boolean)`;
+  await inOneStatement(check, database.subject('index', index), async (server) => {
+    try {
+      await database.query(server, text, [index.oid, true], 2 * size.bytes);
+    } catch (error) {
+      if (!failedExpression.test(codeOf(error))) throw error;
+      await database.query(server, text, [index.oid, false], size.bytes);
+      const why = `its expression fails, as it would in REINDEX: ${messageOf(error)}`;
+      if (server === primary)
+        limits.push(`${index.name} in database ${database.name} is not compared with its table; ${why}`);
+    }
+  });
 }
 
 /**
- * An index is checked in one statement. If the primary removed old rows meanwhile, a standby would stop replaying for
- * that statement, and then cancel it. An older snapshot on the primary keeps those rows.
+ * For a check that cannot be cut into ranges. If the primary removed old rows meanwhile, a standby would stop replaying
+ * for that statement, and then cancel it. An older snapshot on the primary keeps those rows.
  */
-async function withoutPruning({ name, inspection }: Database, work: () => Promise<void>): Promise<void> {
+async function inOneStatement(
+  { database: { name, inspection }, size, servers }: StructureCheck,
+  subject: Subject,
+  work: (server: Server) => Promise<void>,
+): Promise<void> {
+  if (size.bytes <= statementBytes) {
+    await inspection.ask(servers, subject, work);
+    return;
+  }
   await inspection.withSessions({ database: name }, async (sql) => {
     const text = 'begin isolation level repeatable read read only; select 1';
     // without the snapshot the check is still right, and reports a conflict as a gap
     await sql.query(inspection.primary.endpoint, text, { deadline: deadlineFor() }).catch(() => undefined);
     await inspection.catchUp();
-    await work();
+    await inspection.ask(servers, subject, work);
   });
 }

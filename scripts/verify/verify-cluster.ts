@@ -1,4 +1,5 @@
 /** Checks that all servers hold the same, sound data while clients keep writing, and records the result. */
+import { z } from 'zod';
 import { stoppableClock } from '../lib/cancellation.js';
 import type { Report } from '../lib/report.js';
 import { whyNoPrimary } from '../status/failover.js';
@@ -9,6 +10,7 @@ import { newestTerm, primaryOf, type ClusterView } from '../status/view.js';
 import { checkDatabase } from './database.js';
 import { deadlineFor, Inspection } from './inspection.js';
 import { checkPages } from './pages.js';
+import { readerRole } from './reader.js';
 import { readVerification, saveVerification } from './record.js';
 import { AbandonedError, Replay } from './replay.js';
 import { withOpenFindings, type Verification } from './result.js';
@@ -20,8 +22,8 @@ export interface VerifyOptions {
   readonly end: AbortSignal;
   /** Identifies the deploy that asks. @default - none does */
   readonly deploy?: string;
-  /** Whether to check the retained WAL. @default true */
-  readonly wal?: boolean;
+  /** Servers of an old image are replaced next. The new one repairs their WAL, so that is not read. @default false */
+  readonly isUpgrade?: boolean;
 }
 
 /** Milliseconds for each query about the cluster's state: the checks keep the servers busy. */
@@ -29,19 +31,21 @@ export const viewDeadline = 10_000;
 
 /** datconnlimit is -2 for the remains of an interrupted DROP DATABASE. */
 const databasesSql = `
-  select datname as name, datallowconn as open, coalesce(pg_database_size(oid), 0)::float8 as bytes
+  select oid, datname as name, datallowconn as open, coalesce(pg_database_size(oid), 0)::float8 as bytes
     from pg_database where datconnlimit <> -2 order by datname <> 'postgres', datname`;
+
+const databaseSchema = z.object({ oid: z.number(), name: z.string(), open: z.boolean(), bytes: z.number() });
 
 /** @throws AbandonedError without a primary, when it changes meanwhile, or while another verification runs */
 export async function verifyCluster(live: Live, options: VerifyOptions): Promise<Verification> {
   const look = async () => readExistingCluster({ ...live, deadline: viewDeadline });
-  const view = await look();
+  const view = membersOnly(await look());
   const term = newestTerm(view);
   const inspection = beginInspection(live, view, options.end);
   const { primary, findings, gaps, limits } = inspection;
   return inspection.withSessions({}, async (sql) => {
     await excludeOtherRuns(sql, inspection);
-    const bytes = await runChecks(inspection, sql, live, options);
+    const { bytes, closed } = await runChecks(inspection, sql, live, options);
     const after = await look();
     // a deposed primary may have shown rows that the others never get
     if (newestTerm(after) !== term) {
@@ -62,11 +66,18 @@ export async function verifyCluster(live: Live, options: VerifyOptions): Promise
     const result = withOpenFindings(
       { ...now, ...(deploy !== undefined && { deploy }) },
       (await readVerification(live, after)) ?? null,
+      closed,
     );
     const problem = await saveVerification(live.docker, result);
     if (problem !== undefined) options.report.note(`warning: npm run status will not show this result: ${problem}`);
     return result;
   });
+}
+
+/** A server that a deploy is adding has no data yet. */
+function membersOnly(view: ClusterView): ClusterView {
+  const nodes = view.nodes.filter(({ id }) => view.members.some((member) => member.id === id));
+  return view.members.length === 0 ? view : { ...view, nodes };
 }
 
 function beginInspection(live: Live, view: ClusterView, end: AbortSignal): Inspection {
@@ -100,20 +111,30 @@ async function excludeOtherRuns(sql: Sql, { primary }: Inspection): Promise<void
   if (row?.['taken'] !== true) throw new AbandonedError('another verification is running; wait until it has ended');
 }
 
-/** @returns the size of the databases */
-async function runChecks(inspection: Inspection, sql: Sql, live: Live, { report, wal = true }: VerifyOptions) {
-  const databases = await sql.query(inspection.primary.endpoint, databasesSql, { deadline: deadlineFor() });
-  const bytes = databases.reduce((sum, row) => sum + Number(row['bytes']), 0);
-  await report.step('read the page checksums', async (progress) => checkPages(inspection, bytes, progress));
-  for (const { name, open } of databases) {
-    const database = String(name);
-    if (open === true) {
-      await report.step(`read database ${database}`, async (progress) => checkDatabase(inspection, database, progress));
-    } else if (database !== 'template0') {
-      inspection.limits.push(`database ${database} allows no connections: only its page checksums are checked`);
-    }
+/** @returns the size of the databases, and the names of those that allow no connections */
+async function runChecks(inspection: Inspection, sql: Sql, live: Live, { report, isUpgrade = false }: VerifyOptions) {
+  const rows = await sql.query(inspection.primary.endpoint, databasesSql, { deadline: deadlineFor() });
+  const databases = z.array(databaseSchema).parse(rows);
+  await report.step('read the page checksums', async (progress) => checkPages(inspection, progress));
+  for (const database of databases.filter(({ open }) => open)) {
+    await report.step(`read database ${database.name}`, async (progress) =>
+      checkDatabase(inspection, database, progress),
+    );
+    // it is still there if the database was dropped meanwhile
+    await sql
+      .query(inspection.primary.endpoint, `drop role if exists ${readerRole(database.oid)}`, {
+        deadline: deadlineFor(),
+      })
+      .catch(() => undefined);
   }
-  if (wal) await report.step('read the retained WAL', async (progress) => checkWal(inspection, live.docker, progress));
-  else inspection.limits.push('the retained WAL was not read');
-  return bytes;
+  const closed = databases.filter(({ name, open }) => !open && name !== 'template0').map(({ name }) => name);
+  inspection.limits.push(
+    ...closed.map((name) => `database ${name} allows no connections: only its page checksums are checked`),
+  );
+  if (isUpgrade) {
+    inspection.limits.push('the retained WAL was not read');
+    // the servers are about to restart, and should need no WAL that the old image may have overwritten
+    await inspection.checkpoint();
+  } else await report.step('read the retained WAL', async (progress) => checkWal(inspection, live.docker, progress));
+  return { bytes: databases.reduce((sum, { bytes }) => sum + bytes, 0), closed };
 }

@@ -1,9 +1,8 @@
 /** Reads every record of the WAL that each server retains, with pg_walinspect, which follows the timelines. */
 import { z } from 'zod';
 import type { Docker } from '../status/docker.js';
-import { Database } from './catalog.js';
-import { withExtension } from './extension.js';
 import { Damage, deadlineFor, type Inspection } from './inspection.js';
+import { extension, withInstalled } from './installation.js';
 import type { Server } from './replay.js';
 import { historyOf, lsnOf, positionOf, retainedOf } from './segments.js';
 
@@ -26,14 +25,15 @@ const filesSchema = z.object({ names: z.array(z.string()), segmentBytes: z.numbe
 export async function checkWal(inspection: Inspection, docker: Docker, progress: (line: string) => void) {
   await inspection.ask(inspection.servers, { check: 'links' }, async (server) => expectNoLinks(docker, server));
   await inspection.withSessions({}, async (sql) => {
-    const database = new Database('postgres', inspection, sql);
-    await withExtension(inspection, 'pg_walinspect', subject, async (schema) => {
+    const query = async ({ endpoint }: Server, text: string, values: readonly unknown[] = []) =>
+      sql.query(endpoint, text, { values, deadline: deadlineFor(statementBytes) });
+    await withInstalled(inspection, extension('pg_walinspect'), subject, async (schema) => {
       const end = positionOf(await inspection.tools.replay.mark());
       await inspection.catchUp();
-      const [row] = await database.query(inspection.primary, historySql);
+      const [row] = await query(inspection.primary, historySql);
       const history = historyOf(parseInt(String(row?.['timeline']), 16), String(row?.['text']));
       const list = async (server: Server) => {
-        const { names, segmentBytes, keptFrom } = filesSchema.parse((await database.query(server, filesSql))[0]);
+        const { names, segmentBytes, keptFrom } = filesSchema.parse((await query(server, filesSql))[0]);
         const { from, hole } = retainedOf(names, { history, segmentBytes, end });
         // a checkpoint removes segments in any order, but none within wal_keep_size
         if (hole !== undefined && from - segmentBytes > keptFrom) throw new Damage(`WAL segment ${hole} is missing`);
@@ -41,7 +41,7 @@ export async function checkWal(inspection: Inspection, docker: Docker, progress:
       };
       const read = async (server: Server, from: number, to: number) => {
         const text = `select count(*) from ${schema}.pg_get_wal_stats($1::pg_lsn, $2::pg_lsn, false)`;
-        await database.query(server, text, [lsnOf(from), lsnOf(to)], statementBytes);
+        await query(server, text, [lsnOf(from), lsnOf(to)]);
       };
       await inspection.ask(inspection.servers, subject, async (server) => {
         for (let from = await list(server); from < end;) {

@@ -9,6 +9,8 @@ import { docker, mustRun, run } from '../support/shell.js';
 /** Its rewind skips WAL that a standby has received and not replayed. */
 const released = '1c339b6';
 const nodes = 5;
+/** Autovacuum would bring the standby's pages up to date by chance. */
+const postgresSettings = { autovacuum: 'off' };
 const minutes = 60_000;
 
 describe(`a cluster of ${released} in which a rewound standby lacks acknowledged changes`, () => {
@@ -33,8 +35,7 @@ describe(`a cluster of ${released} in which a rewound standby lacks acknowledged
   };
 
   beforeAll(async () => {
-    // autovacuum would bring the standby's pages up to date by chance
-    project = await ClusterProject.open({ nodes, postgresSettings: { autovacuum: 'off' } });
+    project = await ClusterProject.open({ nodes, postgresSettings });
     await project.checkOut(released);
     const started = await project.start({}, { deadline: 10 * minutes });
     expect(started.status, started.output).toBe(0);
@@ -64,7 +65,7 @@ describe(`a cluster of ${released} in which a rewound standby lacks acknowledged
   });
 
   it(
-    'is upgraded after the repair that it prints, and has every row on every server',
+    'is upgraded after the repair that it prints, also while it grows, and has every row on every server',
     async () => {
       const commands = new Set(refusal.match(/(?<=^ +)docker exec .*$/gm));
       expect([...commands]).toEqual([`docker exec ${damaged} pgraft-node reinit`]);
@@ -72,9 +73,11 @@ describe(`a cluster of ${released} in which a rewound standby lacks acknowledged
       const log = async () => (await run('docker', ['logs', damaged])).output;
       await eventually('a new copy', log, (text) => text.includes('the data is a new copy'), 2 * minutes);
       await streams();
+      project.configure({ nodes: nodes + 1, postgresSettings });
+      containers.push(project.container(nodeName(nodes + 1)));
       const { status, stdout, output } = await project.start({}, { deadline: 10 * minutes });
       expect(status, output).toBe(0);
-      expect(stdout).toContain('Cluster is healthy: 5 of 5 servers up');
+      expect(stdout).toContain('Cluster is healthy: 6 of 6 servers up');
       expect(await answers()).toEqual(containers.map(() => acknowledged.expected));
     },
     15 * minutes,

@@ -1,3 +1,4 @@
+import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { mustRun } from '../../support/shell.js';
@@ -7,7 +8,7 @@ import type { Scripts } from '../scripts-on.js';
 import { start, stop } from '../verbs/containers.js';
 import { whole } from '../verify.js';
 import { openCheckout, runVerify, type Verified } from './run-verify.js';
-import { tamper } from './tamper.js';
+import { fill, replace, tamper } from './tamper.js';
 
 const inApp = { ...superuser, database: 'app' };
 const filled = (name: string) =>
@@ -41,24 +42,29 @@ describe('npm run verify, after the files of one standby were changed,', () => {
     primary = await cluster.primary();
     [damaged, sound] = cluster.others(primary) as [FaultServer, FaultServer];
     const statements = [
-      ...['changed', 'torn', 'indexed'].map(filled),
+      ...['changed', 'torn', 'indexed', 'mapped'].map(filled),
       'CREATE INDEX by_line ON indexed (line)',
+      'CREATE INDEX by_hash ON indexed USING hash (id)',
       'CREATE TABLE long (body text)',
       'ALTER TABLE long ALTER body SET STORAGE EXTERNAL',
       "INSERT INTO long VALUES (repeat('x', 50000) || 'the end')",
       "CREATE SEQUENCE tickets; SELECT setval('tickets', 0x41424344)", // DCBA on disk
-      'VACUUM FREEZE changed, torn, indexed, long',
+      'VACUUM FREEZE changed, torn, indexed, long, mapped',
+      'DELETE FROM mapped WHERE id = 1',
     ];
     for (const statement of statements) await primary.query(statement, [], application);
     const toast = "SELECT reltoastrelid::regclass::text AS name FROM pg_class WHERE relname = 'long'";
     const [{ name }] = (await primary.query(toast, [], application)) as [{ name: string }];
     await primary.query('GRANT USAGE ON SCHEMA pg_toast TO app', [], inApp);
     await tamper(cluster, damaged, [
-      { relation: 'changed', from: 'line 04321', to: 'line XXXXX', checksum: 'valid' },
-      { relation: 'torn', from: 'line 04321', to: 'line XXXXX', checksum: 'wrong' },
-      { relation: 'by_line', from: 'line 00123', to: 'line 99999', checksum: 'valid' },
-      { relation: name, from: 'the end', to: 'THE END', checksum: 'valid' },
-      { relation: 'tickets', from: 'DCBA', to: 'DCB0', checksum: 'valid' },
+      { relation: 'changed', change: replace('line 04321', 'line XXXXX'), checksum: 'valid' },
+      { relation: 'torn', change: replace('line 04321', 'line XXXXX'), checksum: 'wrong' },
+      { relation: 'by_line', change: replace('line 00123', 'line 99999'), checksum: 'valid' },
+      { relation: name, change: replace('the end', 'THE END'), checksum: 'valid' },
+      // a garbage header has an LSN in the future, for which a base backup would skip the page
+      { relation: 'by_hash', change: fill(8192, 64), checksum: 'wrong' },
+      { relation: 'mapped', change: fill(24, 1, '_vm'), checksum: 'valid' },
+      { relation: 'tickets', change: replace('DCBA', 'DCB0'), checksum: 'valid' },
     ]);
     first = await runVerify(scripts);
   });
@@ -97,6 +103,11 @@ describe('npm run verify, after the files of one standby were changed,', () => {
     expect(checksOf('public.torn')).toEqual([`pages ${damaged.container}`, `table ${damaged.container}`]);
   });
 
+  it('finds a page of garbage in an index that amcheck cannot read, and a wrong visibility map', () => {
+    expect(checksOf('public.by_hash')).toEqual([`pages ${damaged.container}`]);
+    expect(checksOf('public.mapped')).toEqual([`table ${damaged.container}`]);
+  });
+
   it('finds the damaged index, whose table is sound', () => {
     expect(checksOf('public.by_line')).toEqual([`index ${damaged.container}`]);
     expect(checksOf('public.indexed')).toEqual([]);
@@ -105,9 +116,29 @@ describe('npm run verify, after the files of one standby were changed,', () => {
   it('makes the status unhealthy and a failover unsafe', async () => {
     const { status, stdout } = await scripts.npm('status');
     expect(status).toBe(1);
-    expect(stdout).toMatch(new RegExp(`^Last verification: .* UTC, failed: 6 findings on ${damaged.container}$`, 'm'));
+    expect(stdout).toMatch(new RegExp(`^Last verification: .* UTC, failed: 8 findings on ${damaged.container}$`, 'm'));
     expect(stdout).toContain(`- the last verification failed: ${damaged.container}: public.`);
     expect(stdout).toContain('Failover safe now: no: the servers do not hold the same data');
+  });
+
+  it('follows a table that is renamed before its turn, though another one takes its name', async () => {
+    const client = new pg.Client({ ...primary.endpoint, ...application });
+    await client.connect();
+    try {
+      await client.query('BEGIN; LOCK TABLE changed');
+      const running = runVerify(scripts);
+      const waiting = async () => primary.query('SELECT FROM pg_locks WHERE NOT granted');
+      await eventually('the check to wait for the lock', waiting, (rows) => rows.length > 0, 120_000, 50);
+      await client.query('ALTER TABLE changed RENAME TO rotated; CREATE TABLE changed (LIKE rotated); COMMIT');
+      const { findings } = await running;
+      await client.query('DROP TABLE changed; ALTER TABLE rotated RENAME TO changed');
+      expect(findings.filter(({ row }) => row !== undefined).map(({ relation }) => relation)).toContain(
+        'public.rotated',
+      );
+    } finally {
+      await client.end();
+    }
+    first = await runVerify(scripts);
   });
 
   it('keeps its findings while that standby is down', async () => {

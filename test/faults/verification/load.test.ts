@@ -59,7 +59,7 @@ describe('npm run verify, on sound servers,', () => {
     expect(status, stdout).toBe(0);
   });
 
-  it("names what no tool can check, runs no function of a database's owner, and leaves no extension behind", async () => {
+  it("names what no tool can check, runs no application's code as the superuser, and leaves nothing behind", async () => {
     const statements = `
       CREATE UNLOGGED TABLE scratch (id serial PRIMARY KEY); INSERT INTO scratch DEFAULT VALUES;
       CREATE TABLE "Odd ""name"" $1" (r int, slice text, first tsvector, acl aclitem); INSERT INTO "Odd ""name"" $1" VALUES (1, 'a', 'b');
@@ -70,7 +70,13 @@ describe('npm run verify, on sound servers,', () => {
       CREATE SEQUENCE down INCREMENT -1; SELECT nextval('down');
       INSERT INTO parted VALUES (1);
       CREATE FUNCTION trap(part) RETURNS text LANGUAGE sql AS 'SELECT (1 / ($1.id - 1))::text';
-      CREATE CAST (part AS text) WITH FUNCTION trap(part) AS IMPLICIT`;
+      CREATE CAST (part AS text) WITH FUNCTION trap(part) AS IMPLICIT;
+      CREATE TABLE guarded AS SELECT 1 AS id; ALTER TABLE guarded ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+      CREATE FUNCTION who() RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RAISE LOG ''called as %'', current_user; RETURN 1; END';
+      CREATE INDEX ON guarded ((id + who()));
+      CREATE TABLE careless (id int);
+      CREATE FUNCTION unqualified(id int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN id + who(); END';
+      CREATE INDEX by_function ON careless (unqualified(id)); INSERT INTO careless VALUES (1)`;
     await primary.query(statements, [], application);
     await primary.query('CREATE EXTENSION amcheck');
     await primary.query('CREATE DATABASE closed ALLOW_CONNECTIONS false', [], superuser, 60_000);
@@ -81,16 +87,26 @@ describe('npm run verify, on sound servers,', () => {
       limits: [
         'public.scratch in database app is unlogged: only the primary has it',
         'public.words in database app is a gin index: only its page checksums are checked',
+        expect.stringMatching(
+          /^public.by_function in database app is not compared with its table; .*who\(\) does not exist/,
+        ),
         'database closed allows no connections: only its page checksums are checked',
       ],
     });
-    const added = "SELECT extname FROM pg_extension WHERE extname IN ('amcheck', 'pg_walinspect')";
+    const callers = (await primary.log()).match(/(?<=LOG: +called as )[a-z_]+/g);
+    expect(new Set(callers)).toEqual(new Set(['app', 'pgraft_verify_']));
+    const added = `SELECT extname FROM pg_extension WHERE extname NOT IN ('plpgsql', 'pgraft')
+                   UNION SELECT proname FROM pg_proc WHERE proname ~ 'pgraft_verify'
+                   UNION SELECT rolname FROM pg_roles WHERE rolname ~ 'pgraft_verify'`;
     expect(await primary.query(added, [], inApp)).toEqual([]);
     expect(await primary.query(added)).toEqual([{ extname: 'amcheck' }]);
   });
 
-  it('does not pass while a table is locked and a standby does not replay, and refuses a second run meanwhile', async () => {
+  it('is incomplete with a locked table, a row too large and a standby that does not replay, and refuses a second run meanwhile', async () => {
     const [paused, other] = cluster.others(primary) as [FaultServer, FaultServer];
+    const huge =
+      "CREATE TABLE huge (bytes bytea COMPRESSION lz4); INSERT INTO huge VALUES (repeat('x', 550000000)::bytea)";
+    await primary.query(huge, [], application, 120_000);
     await paused.query('SELECT pg_wal_replay_pause()');
     try {
       await withSession(async (client) => {
@@ -106,10 +122,13 @@ describe('npm run verify, on sound servers,', () => {
           [paused.container, undefined, expect.stringContaining('its replay is paused')],
           [primary.container, 'public.part', expect.stringContaining('lock timeout')],
           [other.container, 'public.part', expect.stringContaining('lock timeout')],
+          [primary.container, 'public.huge', expect.stringContaining('invalid memory alloc request size')],
+          [other.container, 'public.huge', expect.stringContaining('invalid memory alloc request size')],
         ]);
       });
     } finally {
       await paused.query('SELECT pg_wal_replay_resume()');
+      await primary.query('DROP TABLE huge', [], application);
     }
   });
 

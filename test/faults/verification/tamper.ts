@@ -4,13 +4,24 @@ import { application, type FaultCluster, type FaultServer } from '../fault-clust
 import { start, stop } from '../verbs/containers.js';
 import { whole } from '../verify.js';
 
-/** Replaces the first `from` in a relation's file with `to`. Both are Perl strings of the same length. */
 export interface Edit {
   readonly relation: string;
-  readonly from: string;
-  readonly to: string;
+  /** Gives the shell command for the path of the relation's file. */
+  readonly change: (path: string) => string;
   /** Whether the page gets a valid checksum afterwards. */
   readonly checksum: 'valid' | 'wrong';
+}
+
+/** Replaces the first `from` with `to`, which is as long. */
+export function replace(from: string, to: string): Edit['change'] {
+  const find = `open(F, "+<:raw", $ARGV[0]) or die $!; $at = index(<F>, "${from}"); $at >= 0 or die "not in $ARGV[0]"`;
+  return (path) => `perl -0777 -e '${find}; seek(F, $at, 0); print F "${to}"' ${path}`;
+}
+
+/** Sets `count` bytes to 255, in the file whose name has that ending. */
+export function fill(offset: number, count: number, ending = ''): Edit['change'] {
+  return (path) =>
+    `perl -e 'print "\\xff" x ${count}' | dd of=${path}${ending} bs=1 seek=${offset} conv=notrunc status=none`;
 }
 
 const pgChecksums = 'setpriv --reuid postgres --regid postgres --clear-groups pg_checksums --no-sync --pgdata 17/main';
@@ -22,14 +33,13 @@ export async function tamper(cluster: FaultCluster, standby: FaultServer, edits:
   await primary.query('CHECKPOINT', [], undefined, 60_000);
   await everyStandbyReplayed(primary, [standby], 60_000);
   const commands = { valid: [] as string[], wrong: [] as string[] };
-  for (const { relation, from, to, checksum } of edits) {
+  for (const { relation, change, checksum } of edits) {
     const [row] = await primary.query<{ path: string }>(
       'SELECT pg_relation_filepath($1) AS path',
       [relation],
       application,
     );
-    const program = `open(F, "+<:raw", $ARGV[0]) or die $!; $_ = <F>; $at = index($_, "${from}"); $at >= 0 or die "not in $ARGV[0]"; seek(F, $at, 0); print F "${to}"`;
-    commands[checksum].push(`perl -0777 -e '${program}' 17/main/${row?.path ?? ''}`);
+    commands[checksum].push(change(`17/main/${row?.path ?? ''}`));
   }
   await stop(standby).inject();
   await standby.onVolume(

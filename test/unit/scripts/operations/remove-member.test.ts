@@ -122,9 +122,9 @@ describe('removeMember', () => {
     expect(group.done).toEqual(['transfer 5 -> 2', 'remove 5']);
   });
 
-  it('keeps a member while the servers differ: it may be the one that is right', async () => {
+  it.each([true, false])('keeps a member while the servers differ: it may be right (up: %s)', async (up) => {
     const group = new FakeGroup(5);
-    group.leader = 5;
+    group.server(5).up = up;
     const expectAgreement = async () => Promise.reject(new Error('they differ'));
     await expect(leaving(group, 5, 3, { expectAgreement }).work()).rejects.toThrow('they differ');
     expect(group.done).toEqual([]);

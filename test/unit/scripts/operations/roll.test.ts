@@ -154,25 +154,14 @@ describe('prepareReplacement', () => {
     expect(group.done[0]).toMatch(/^transfer 1 -> [23]$/);
   });
 
-  describe('when the servers differ', () => {
-    const expectAgreement = async () => Promise.reject(new Error('they differ'));
-
-    it('keeps the container and the leader, and stops the other hooks', async () => {
-      const group = new FakeGroup(3);
-      for (const id of [2, 3]) replace(group, id);
-      const { lock, work } = rolling(group, 1, { expectAgreement });
-      await expect(work()).rejects.toThrow('they differ');
-      expect(group.done).toEqual([]);
-      expect(lock.current?.failed).toBe('they differ');
-    });
-
-    it('still replaces a server that is down', async () => {
-      const group = new FakeGroup(3);
-      group.server(3).up = false;
-      const { lock, work } = rolling(group, 3, { expectAgreement });
-      await work();
-      expect(lock.current).toMatchObject({ node: 3, what: 'is replaced' });
-    });
+  it('keeps the container and the leader when the servers differ, and stops the other hooks', async () => {
+    const group = new FakeGroup(3);
+    for (const id of [2, 3]) replace(group, id);
+    const expectAgreement = async (id?: number) => Promise.reject(new Error(`they differ, says ${id ?? ''}`));
+    const { lock, work } = rolling(group, 1, { expectAgreement });
+    await expect(work()).rejects.toThrow('they differ');
+    expect(group.done).toEqual([]);
+    expect(lock.current?.failed).toBe('they differ, says 1');
   });
 
   it('has nothing to do when its container is gone: it runs before the new one is made', async () => {

@@ -14,6 +14,10 @@ describe('an earlier finding', () => {
     expect(outcomeOf(withOpenFindings(result(), result({ findings: [old] })))).toBe('passed');
   });
 
+  it('stays when its database no longer allows connections', () => {
+    expect(withOpenFindings(result(), result({ findings: [old] }), ['app']).findings).toEqual([old]);
+  });
+
   it.each<[string, Omit<Gap, 'problem'>]>([
     ['its server', { server: first }],
     ['its database', { server: first, check: 'table', database: 'app' }],
@@ -83,7 +87,7 @@ describe('the repair', () => {
 
 describe('a deploy', () => {
   const judging = (changes: Parameters<typeof result>[0]) => () => {
-    refuseUnlessAgreed(result(changes));
+    refuseUnlessAgreed(result(changes), [primary, first]);
   };
 
   it.each(['contents', 'table', 'index', 'pages'] as const)('stops when the %s of one server is wrong', (check) => {
@@ -96,6 +100,12 @@ describe('a deploy', () => {
     expect(judging({ gaps: [{ server: first, problem: 'no answer' }] })).toThrow(
       /could not be compared[^]*PGRAFT_SKIP_VERIFY=true/,
     );
+  });
+
+  it('removes a server that is down, unless it was seen to differ', () => {
+    const gaps = [{ server: second, problem: 'it does not answer' }];
+    expect(judging({ gaps })).not.toThrow();
+    expect(judging({ gaps, findings: [finding('contents', second)] })).toThrow('do not hold the same data');
   });
 
   it('goes on despite damage that all servers share, or damaged WAL', () => {

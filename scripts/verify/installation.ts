@@ -1,0 +1,63 @@
+/** Installs what a check needs in a database for the time of that check, and leaves the database as it was. */
+import { deadlineFor, type Inspection, type Subject } from './inspection.js';
+
+/** Runs a statement on the primary, in the database. */
+export type Query = (
+  text: string,
+  values?: readonly unknown[],
+) => Promise<readonly Readonly<Record<string, unknown>>[]>;
+
+/** Both steps must also cope with what a killed run has left. */
+export interface Installation<T> {
+  readonly install: (query: Query) => Promise<T>;
+  readonly remove: (query: Query) => Promise<void>;
+}
+
+/** Tells our extensions from those that the user has installed. */
+const comment = 'installed by pgraft-cluster verify, which removes it';
+
+const findSql = `
+  select extnamespace::regnamespace::text as schema, obj_description(oid, 'pg_extension') = '${comment}' as ours
+    from pg_extension where extname = $1`;
+
+/** One of PostgreSQL's own extensions. Installing it gives its quoted schema. */
+export function extension(name: 'amcheck' | 'pageinspect' | 'pg_visibility' | 'pg_walinspect'): Installation<string> {
+  return {
+    async install(query) {
+      const [present] = await query(findSql, [name]);
+      if (present !== undefined) return String(present['schema']);
+      await query(`create extension ${name} schema pg_catalog; comment on extension ${name} is '${comment}'`);
+      return 'pg_catalog';
+    },
+    async remove(query) {
+      const [present] = await query(findSql, [name]);
+      if (present?.['ours'] === true) await query(`drop extension ${name}`);
+    },
+  };
+}
+
+/** @param work is called once the standbys have it too; not at all if it cannot be installed */
+export async function withInstalled<T>(
+  inspection: Inspection,
+  { install, remove }: Installation<T>,
+  subject: Subject,
+  work: (installed: T) => Promise<void>,
+): Promise<void> {
+  const { primary } = inspection;
+  await inspection.withSessions({ database: subject.database ?? 'postgres', lasting: true }, async (sql) => {
+    const query: Query = async (text, values = []) =>
+      sql.query(primary.endpoint, text, { values, deadline: deadlineFor() });
+    try {
+      const installed = (await inspection.ask([primary], subject, async () => install(query))).get(primary);
+      if (installed === undefined) {
+        await inspection.skip(inspection.standbys, subject, 'the check cannot be installed on the primary');
+        return;
+      }
+      await inspection.catchUp();
+      await work(installed);
+    } finally {
+      // after a failover the next run removes it
+      await remove(query).catch(() => undefined);
+    }
+  });
+}
