@@ -91,7 +91,7 @@ recover_to_end() {
   durable_remove "$data_dir/standby.signal" "$data_dir/recovery.signal"
   if ! output="$(postgres --single -F -D "$data_dir" -c config_file="$configuration_dir/postgresql.conf" \
     -c shared_preload_libraries= -c wal_keep_size=1TB -c archive_mode=off -c statement_timeout=0 -c transaction_timeout=0 \
-    template1 <<<'SELECT redo_lsn FROM pg_catalog.pg_control_checkpoint()')" ||
+    postgres <<<'SELECT redo_lsn FROM pg_catalog.pg_control_checkpoint()')" ||
     [[ ! "$output" =~ 'redo_lsn = "'($lsn_pattern) ]]; then
     note "recovery in single-user mode has failed: clones instead"
     set_rejoin how clone
