@@ -1,8 +1,9 @@
 import { afterAll, describe, expect, it } from 'vitest';
+import { eventually } from '../support/eventually.js';
 import { everyStandbyReplayed } from '../support/missing-rows.js';
 import { FaultCluster, type FaultServer } from './fault-cluster.js';
 import { saveLogsOfFailed } from './saved-logs.js';
-import { kill, start, stop } from './verbs/containers.js';
+import { kill, restart, start, stop } from './verbs/containers.js';
 import { whole } from './verify.js';
 import { asSuperuser } from './write-alone.js';
 
@@ -81,6 +82,40 @@ describe('R27: no two names in pg_wal share a file', () => {
     expect(await rowsOf(away)).toBe(4);
     expect(await away.log(since)).not.toMatch(/has to be (rewound|cloned)|has already been removed/);
     for (const server of cluster.servers) expect(await sharedFiles(server), server.name).toBe('');
+  });
+
+  it('and a standby whose recovery needs an overwritten segment lets no server with less be promoted', async () => {
+    const primary = await form(3);
+    const [holed, behind] = cluster.others(primary) as [FaultServer, FaultServer];
+    await kill(behind).inject();
+    const [, overwritten = '', , later = ''] = await fillSegments(primary, 5);
+    await kill(holed, primary).inject();
+    await holed.onVolume(`cd ${wal} && ln -f ${later} ${overwritten}`);
+    const since = new Date();
+    await start(holed);
+    await start(behind);
+    const elected = async () => (await holed.log(since)) + (await behind.log(since));
+    await eventually('an election', elected, (log) => /node \d leads, in term/.test(log), deadline);
+    await start(primary);
+    await whole(cluster, deadline);
+    await everyStandbyReplayed(await cluster.primary(), cluster.others(await cluster.primary()), deadline);
+    expect(await Promise.all(cluster.servers.map(rowsOf))).toEqual([5, 5, 5]);
+    expect(await holed.log(since)).toContain('recovery needs it: the data is copied');
+  });
+
+  it('and the only server does not give up the writes behind such a segment until it is told to', async () => {
+    const server = await form(1);
+    await asSuperuser(server, 'CHECKPOINT');
+    const [, overwritten = '', , later = ''] = await fillSegments(server, 5);
+    await kill(server).inject();
+    await server.onVolume(`cd ${wal} && ln -f ${later} ${overwritten}`);
+    await start(server);
+    await server.node.reaches({ phase: 'rejoining', reason: 'searching' }, deadline);
+    const [, file = ''] = /remove (\S+) and restart the container/.exec(await server.log()) ?? [];
+    await server.exec('rm', file);
+    await restart(server).inject();
+    await whole(cluster, deadline);
+    expect(await rowsOf(server)).toBe(1);
   });
 
   it('after a start on a volume where they did, and all WAL that is left can be read', async () => {

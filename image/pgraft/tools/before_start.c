@@ -119,21 +119,41 @@ left_at(const PgraftData *data, uint32_t timeline)
 	return 0;
 }
 
+/* Returns false if the file is missing or damaged. */
+static bool
+read_rejoin(const char *rejoin_file, PgraftRejoin *rejoin)
+{
+	char text[PGRAFT_REJOIN_TEXT_SIZE];
+	char why[256];
+
+	return pgraft_read_file(rejoin_file, text, sizeof text) == 0 && pgraft_rejoin_parse(text, rejoin, why, sizeof why);
+}
+
 bool
 pgraft_discard_unreachable(const PgraftData *data, const char *rejoin_file)
 {
 	const uint64_t left = left_at(data, data->recovery_timeline);
-	char text[PGRAFT_REJOIN_TEXT_SIZE];
-	char why[256];
 	PgraftRejoin rejoin;
 
-	if (left == 0 || data->recovery_point <= left)
-		return false;
-	if (pgraft_read_file(rejoin_file, text, sizeof text) != 0 || !pgraft_rejoin_parse(text, &rejoin, why, sizeof why))
+	if (left == 0 || data->recovery_point <= left || !read_rejoin(rejoin_file, &rejoin))
 		return false;
 	pgraft_note("the data was taken from a primary whose last writes are gone: it is copied again");
 	request_clone(&rejoin.old, rejoin_file);
 	return true;
+}
+
+/* A rewind that was only requested may have taken the hole for the end of WAL. */
+void
+pgraft_discard_with_hole(const PgraftData *data, const char *rejoin_file)
+{
+	PgraftRejoin rejoin;
+	PgraftReport old = {0};
+
+	if (read_rejoin(rejoin_file, &rejoin) && (rejoin.incomplete || rejoin.state != PGRAFT_REJOIN_REQUESTED))
+		old = rejoin.old;
+	else
+		pgraft_data_report(data, pgraft_data_position(data).lsn, &old);
+	request_clone(&old, rejoin_file);
 }
 
 /* ---- segments of two timelines ---- */

@@ -20,6 +20,12 @@ extern bool pgraft_discard_hand_made(const PgraftData *data, const char *rejoin_
  */
 extern bool pgraft_discard_unreachable(const PgraftData *data, const char *rejoin_file);
 
+/*
+ * Requests a clone for data whose recovery would stop at a hole in its WAL.  The last known position is the end of the
+ * WAL behind the hole, so that no server with less is promoted on this one's word (R3).
+ */
+extern void pgraft_discard_with_hole(const PgraftData *data, const char *rejoin_file);
+
 /* Where two timelines have the same segment, removes the copy that lacks WAL which the server confirmed (R2). */
 extern void pgraft_remove_partial_segments(const PgraftData *data);
 

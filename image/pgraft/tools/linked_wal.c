@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "net/files.h"
+#include "tools/before_start.h"
 #include "tools/layout.h"
 #include "tools/log.h"
 #include "tools/wal_directory.h"
@@ -147,7 +148,7 @@ remove_segment(const PgraftData *data, const char *name)
 
 /* Returns the end of the segment if it has to go with all before it, or 0. */
 static uint64_t
-judge_overwritten(const PgraftData *data, const char *name, uint64_t needed_from)
+judge_overwritten(const PgraftData *data, const char *name, uint64_t needed_from, const char *rejoin_file)
 {
 	const uint64_t end = begin_of(data, name) + data->wal.segment_size;
 
@@ -159,9 +160,12 @@ judge_overwritten(const PgraftData *data, const char *name, uint64_t needed_from
 	}
 	if (end > needed_from)
 	{
-		pgraft_note("WAL segment %s shared its file with a later segment, which has overwritten it, and recovery needs "
-					"it: the writes from there on are lost unless another server or a backup has them",
-					name);
+		pgraft_note(
+			"WAL segment %s shared its file with a later segment, which has overwritten it, and recovery needs "
+			"it: the data is copied from the primary; if no other server has it, restore a backup, or remove %s "
+			"and restart the container to give up all writes from that segment on",
+			name, rejoin_file);
+		pgraft_discard_with_hole(data, rejoin_file);
 		return 0;
 	}
 	pgraft_note("removing %s and the WAL before it: it shared its file with a later segment, which has overwritten it; "
@@ -171,7 +175,7 @@ judge_overwritten(const PgraftData *data, const char *name, uint64_t needed_from
 }
 
 static void
-remove_overwritten(const PgraftData *data, uint64_t needed_from)
+remove_overwritten(const PgraftData *data, uint64_t needed_from, const char *rejoin_file)
 {
 	struct dirent **entries;
 	const int n = scandir(data->wal.directory, &entries, is_segment, by_position);
@@ -180,7 +184,7 @@ remove_overwritten(const PgraftData *data, uint64_t needed_from)
 	for (int i = 0; i < n; i++)
 		if (is_overwritten(data, entries[i]->d_name))
 		{
-			const uint64_t end = judge_overwritten(data, entries[i]->d_name, needed_from);
+			const uint64_t end = judge_overwritten(data, entries[i]->d_name, needed_from, rejoin_file);
 
 			keep_from = end > keep_from ? end : keep_from;
 		}
@@ -220,13 +224,13 @@ split(const PgraftData *data, const char *name)
 }
 
 void
-pgraft_separate_linked_wal(const PgraftData *data, const char *directory)
+pgraft_separate_linked_wal(const PgraftData *data, const char *directory, const char *rejoin_file)
 {
 	struct dirent **entries;
 	int n;
 
 	if (data->wal.segment_size != 0)
-		remove_overwritten(data, recovery_begin(data, directory));
+		remove_overwritten(data, recovery_begin(data, directory), rejoin_file);
 	n = scandir(data->wal.directory, &entries, NULL, alphasort);
 	for (int i = 0; i < n; i++)
 	{

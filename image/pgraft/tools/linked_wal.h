@@ -9,9 +9,9 @@
 
 /*
  * Gives every name in pg_wal a file of its own.  A segment that was overwritten through another name is removed with
- * the WAL before it, unless recovery needs it.  directory is the data directory, and PostgreSQL must be stopped.  An
- * interrupted call is completed by the next one.
+ * the WAL before it.  If recovery needs it, a clone is requested in rejoin_file instead.  directory is the data
+ * directory, and PostgreSQL must be stopped.  An interrupted call is completed by the next one.
  */
-extern void pgraft_separate_linked_wal(const PgraftData *data, const char *directory);
+extern void pgraft_separate_linked_wal(const PgraftData *data, const char *directory, const char *rejoin_file);
 
 #endif

@@ -71,7 +71,7 @@ prepare(char **arguments)
 	read_data(arguments[0]);
 	if (pgraft_discard_hand_made(&data, arguments[1]) || pgraft_discard_unreachable(&data, arguments[1]))
 		return;
-	pgraft_separate_linked_wal(&data, arguments[0]);
+	pgraft_separate_linked_wal(&data, arguments[0], arguments[1]);
 	pgraft_repair_timeline_files(&data);
 	pgraft_remove_partial_segments(&data);
 }

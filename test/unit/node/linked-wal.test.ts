@@ -95,10 +95,29 @@ describe('R27: a segment that was overwritten through another name', () => {
     expectSegments(1, 2, 3, 4, 5, 6, 7);
   });
 
-  it('stays if recovery needs it, and the log says so', () => {
-    link(name(6), 7);
-    expect(prepare()).toMatch(new RegExp(`${name(6)} .* recovery needs it`));
-    expectSegments(1, 2, 3, 4, 5, 6, 7);
+  describe('that recovery needs', () => {
+    const rejoin = `${volume}/pgraft/rejoin`;
+    const request = (state: string, kind: string) =>
+      `how rewind\nstate ${state}\ndata ${kind}\nnode 2\nhost other\nport 5432\nterm 7\nuntil 0/0\nend 0/600000\n`;
+
+    beforeEach(() => {
+      link(name(6), 7);
+    });
+
+    it('stays, and the data is cloned, with the end of the WAL behind it as its position', () => {
+      expect(prepare()).toMatch(new RegExp(`${name(6)} .* recovery needs it`));
+      expectSegments(1, 2, 3, 4, 5, 6, 7);
+      expect(node.read(rejoin)).toMatch(/^how clone\nstate working\n[^]*\nend 0\/700090\n/);
+    });
+
+    it.each([
+      ['corrects the position of a requested rewind', request('requested', 'whole'), '0/700090'],
+      ['keeps the position of data that was already replaced', request('done', 'whole'), '0/600000'],
+    ])('%s', (_, before, end) => {
+      node.write(rejoin, before);
+      prepare();
+      expect(node.read(rejoin)).toMatch(new RegExp(`^how clone\nstate working\n[^]*\nend ${end}\n`));
+    });
   });
 
   it.each(['START WAL LOCATION: 0/300028 (file 3)\n', 'damaged'])('stays for a backup_label of %j', (label) => {
