@@ -14,7 +14,8 @@ export function fence(group: () => ServerGroup): void {
     primary.exec(['kill', '-STOP', worker]);
     await eventually('a restart in recovery', since, (log) => log.includes('entering standby mode'), 20_000);
     expect(since()).toContain('received immediate shutdown request');
-    expect(since()).not.toContain('shutdown checkpoint');
+    // a rewind may follow the restart, and its recovery ends with such a checkpoint
+    expect(since().split('entering standby mode')[0]).not.toContain('checkpoint starting: shutdown');
     await serving(group(), 40_000);
   });
 
