@@ -149,11 +149,12 @@ fork=''       # the LSN at which pg_rewind says the histories diverge
 fork_timeline=''
 
 # run_pg_rewind: finding nothing to do counts as a failure, because the role worker saw the histories differ.
+# pg_rewind turns statement_timeout off by itself, but a short one cancels that very statement.
 run_pg_rewind() {
   local output status=0
   cut_off='' fork=''
   output="$(
-    PGPASSFILE="$replication_pgpass_file" PGOPTIONS="$session_options" LC_ALL=C LD_PRELOAD="$rewind_library" pg_rewind --target-pgdata "$data_dir" \
+    PGPASSFILE="$replication_pgpass_file" PGOPTIONS="$session_options -c statement_timeout=0" LC_ALL=C LD_PRELOAD="$rewind_library" pg_rewind --target-pgdata "$data_dir" \
       --no-ensure-shutdown --sync-method=syncfs --progress --source-server "$(member_connection "${rejoin[host]}" "${rejoin[port]}") dbname=postgres" 2>&1
   )" || status=$?
   grep -v 'kB (.*%) copied' <<<"$output" >&2 || true
