@@ -7,6 +7,7 @@ import { projectDirectory } from './lib/paths.js';
 import { openProgress } from './lib/progress.js';
 import { progressReport } from './lib/report.js';
 import { withLive } from './status/open.js';
+import { noClusterMessage } from './status/show-status.js';
 import { AbandonedError } from './verify/replay.js';
 import { outcomeOf, type Verification } from './verify/result.js';
 import { detailLines, verdictOf } from './verify/summary.js';
@@ -29,7 +30,7 @@ await main(async () => {
   const settings = loadSettings(projectDirectory);
   return withLive(settings, async (live) => {
     if ((await live.docker.objects(settings.prefix)).containers.length === 0) {
-      console.error(`there is no cluster ${settings.prefix} on this Docker engine; npm start makes one`);
+      console.error(noClusterMessage(settings));
       return statuses.noCluster;
     }
     const progress = openProgress(json ? process.stderr : process.stdout, process.stderr);

@@ -3,6 +3,7 @@
  * and accept writes? Pure.
  */
 import { majority, synchronousCount } from '../../cluster/quorum.js';
+import { positionOf } from '../lib/lsn.js';
 import { problemOf, quorumOf, votersOf } from './health.js';
 import { sizeText } from './format.js';
 import { synchronousSetOf } from './synchronous-set.js';
@@ -42,15 +43,9 @@ export function failoverSentence(view: ClusterView): string {
 function longestReplay(view: ClusterView, primary: NodeView): { readonly container: string; readonly bytes: number } {
   const waiting = others(view, primary).map(({ container, postgres }) => ({
     container,
-    bytes: postgres.accepting ? position(postgres.writtenLsn) - position(postgres.replayedLsn) : 0,
+    bytes: postgres.accepting ? positionOf(postgres.writtenLsn) - positionOf(postgres.replayedLsn) : 0,
   }));
   return waiting.reduce((most, each) => (each.bytes > most.bytes ? each : most), { container: '', bytes: 0 });
-}
-
-/** `16/B374D848` as a number of bytes. */
-function position(lsn: string): number {
-  const [high = '0', low = '0'] = lsn.split('/');
-  return parseInt(high, 16) * 2 ** 32 + parseInt(low, 16);
 }
 
 /** Explains why no server accepts writes, and what to do. */

@@ -12,7 +12,7 @@ import { readCluster } from './read.js';
 import { openScreen } from './screen.js';
 import { readSettingDifferences } from './setting-differences.js';
 import { statusJson, statusPage } from './status-page.js';
-import { primaryOf, type ClusterView } from './view.js';
+import { answeringServers, primaryOf, type ClusterView } from './view.js';
 
 export interface Shown {
   readonly prefix: string;
@@ -89,9 +89,7 @@ async function readStatus(live: Live): Promise<ClusterView | undefined> {
   if (read === undefined) return undefined;
   const view = { ...read, poolers, exporter: objects.exporter };
   if (live.sql === undefined) return view;
-  const answering = view.nodes.flatMap(({ id, endpoint, postgres }) =>
-    endpoint !== undefined && postgres.accepting ? [{ id, endpoint }] : [],
-  );
+  const answering = answeringServers(view);
   const primary = primaryOf(view)?.endpoint;
   const differences = await readSettingDifferences(live.sql, answering, detailsDeadline);
   const pressures = await readPressures(live.sql, answering, detailsDeadline);
@@ -103,6 +101,6 @@ function header(): string {
   return `${new Date().toISOString().slice(11, 19)} UTC`;
 }
 
-function noClusterMessage({ prefix }: Shown): string {
+export function noClusterMessage({ prefix }: Pick<Shown, 'prefix'>): string {
   return `there is no cluster ${prefix} on this Docker engine; npm start makes one`;
 }

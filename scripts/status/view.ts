@@ -166,6 +166,13 @@ export function primaryOf(view: ClusterView): NodeView | undefined {
     .sort((a, b) => termOf(b) - termOf(a))[0];
 }
 
+/** The servers whose PostgreSQL can be queried. */
+export function answeringServers({ nodes }: ClusterView): { readonly id: number; readonly endpoint: Endpoint }[] {
+  return nodes.flatMap(({ id, endpoint, postgres }) =>
+    endpoint !== undefined && postgres.accepting ? [{ id, endpoint }] : [],
+  );
+}
+
 /** The newest term that any server knows; 0 when none answers. */
 export function newestTerm(view: ClusterView): number {
   return Math.max(0, ...view.nodes.map(termOf));

@@ -5,7 +5,7 @@
 import type { Docker } from '../status/docker.js';
 import type { Live } from '../status/open.js';
 import { readEach } from '../status/sql.js';
-import type { ClusterView } from '../status/view.js';
+import { answeringServers, type ClusterView } from '../status/view.js';
 import { verificationSchema, type Verification } from './result.js';
 
 const path = '/var/lib/postgresql/cluster/verification.json';
@@ -14,13 +14,10 @@ const deadlines = { read: 5_000, write: 30_000 };
 /** @returns the newest result that a server has; null if none has one, undefined if none could be asked */
 export async function readVerification(
   { sql }: Pick<Live, 'sql'>,
-  { nodes }: ClusterView,
+  view: ClusterView,
 ): Promise<Verification | null | undefined> {
   if (sql === undefined) return undefined;
-  const answering = nodes.flatMap(({ id, endpoint, postgres }) =>
-    endpoint !== undefined && postgres.accepting ? [{ id, endpoint }] : [],
-  );
-  const results = await readEach(answering, async ({ endpoint }) => {
+  const results = await readEach(answeringServers(view), async ({ endpoint }) => {
     const options = { values: [path], deadline: deadlines.read };
     const [row] = await sql.query(endpoint, 'select pg_read_file($1, true) as text', options);
     return typeof row?.['text'] === 'string' ? [verificationSchema.parse(JSON.parse(row['text']))] : [];

@@ -1,18 +1,10 @@
 /** Finds the WAL that a server retains, from the names in its pg_wal. Pure. */
+import { positionOf } from '../lib/lsn.js';
 
 /** A timeline of the current history, and the position at which it begins. */
 export interface Timeline {
   readonly id: number;
   readonly begin: number;
-}
-
-export function positionOf(lsn: string): number {
-  const [high = '0', low = '0'] = lsn.split('/');
-  return parseInt(high, 16) * 2 ** 32 + parseInt(low, 16);
-}
-
-export function lsnOf(position: number): string {
-  return `${Math.floor(position / 2 ** 32).toString(16)}/${(position % 2 ** 32).toString(16)}`.toUpperCase();
 }
 
 /** @param text the history file of timeline `current`, whose lines name each ancestor and where it ends */

@@ -1,10 +1,11 @@
 /** Reads every record of the WAL that each server retains, with pg_walinspect, which follows the timelines. */
 import { z } from 'zod';
+import { lsnOf, positionOf } from '../lib/lsn.js';
 import type { Docker } from '../status/docker.js';
 import { Damage, deadlineFor, type Inspection } from './inspection.js';
 import { extension, withInstalled } from './installation.js';
 import type { Server } from './replay.js';
-import { historyOf, lsnOf, positionOf, retainedOf } from './segments.js';
+import { historyOf, retainedOf } from './segments.js';
 
 const statementBytes = 64 * 1024 ** 2;
 const walDirectory = '/var/lib/postgresql/17/main/pg_wal';

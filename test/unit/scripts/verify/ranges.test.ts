@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { lsnOf, positionOf } from '../../../../scripts/lib/lsn.js';
 import { blocksFor, rangesOf } from '../../../../scripts/verify/blocks.js';
-import { historyOf, lsnOf, positionOf, retainedOf } from '../../../../scripts/verify/segments.js';
+import { historyOf, retainedOf } from '../../../../scripts/verify/segments.js';
 
 describe('the ranges of a table', () => {
   it('cover every block once, also those that are added meanwhile', () => {
