@@ -2,6 +2,7 @@ import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readSecrets } from '../../scripts/lib/secrets.js';
 import { ClusterProject } from '../support/cluster-project.js';
+import { byDepth } from '../support/depth.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { wrongLogins } from '../support/pooler-logins.js';
@@ -12,15 +13,15 @@ const released = '1c339b6';
 const names = ['primary', 'replica1', 'replica2'];
 const switchovers = 5;
 const minutes = 60_000;
-/** PGRAFT_TEST_WAL_MB=2048 writes that much with the default settings. Small limits recycle WAL as often with less. */
-const chosenMegabytes = process.env['PGRAFT_TEST_WAL_MB'];
-const segments = Number(chosenMegabytes ?? 160) / 4;
+const megabytesOfWal = byDepth({ small: 160, full: 2_048 });
+const segments = megabytesOfWal / 4;
+/** They recycle WAL as often as the default limits do, with less of it. */
 const smallLimits = { max_wal_size: '32MB', min_wal_size: '32MB', wal_keep_size: '48MB', autovacuum: 'off' };
 const context = {
   nodes: 3,
   backup: true,
   pooler: true,
-  ...(chosenMegabytes === undefined && { postgresSettings: smallLimits }),
+  ...byDepth({ small: { postgresSettings: smallLimits }, full: {} }),
 };
 const timeout = 10 * minutes + segments * 2_000;
 

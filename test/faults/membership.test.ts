@@ -1,7 +1,9 @@
 import fc from 'fast-check';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { byDepth } from '../support/depth.js';
 import { eventually } from '../support/eventually.js';
+import { seed } from '../support/seed.js';
 import { WriteLoad } from '../support/write-load.js';
 import { longestGap } from '../support/write-record.js';
 import { application, FaultCluster, type FaultServer } from './fault-cluster.js';
@@ -13,8 +15,7 @@ import { verify, whole } from './verify.js';
 
 const pace = 25;
 const recovery = 60_000;
-const seed = 6;
-const times = Number(process.env['PGRAFT_TEST_TIMES']);
+const times = byDepth({ small: 3, full: 20 });
 
 const roles = ['the leader', 'a standby', 'the other standby'] as const;
 
@@ -42,6 +43,7 @@ describe('a cluster of three that is written to, while its members come and go:'
   let load: WriteLoad;
 
   beforeAll(async () => {
+    console.info(`PGRAFT_TEST_SEED=${seed}`);
     cluster = await FaultCluster.form(3);
     await whole(cluster, 60_000);
     load = await WriteLoad.begin({ endpoints: cluster.endpoints, login: application, pace });

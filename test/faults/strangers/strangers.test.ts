@@ -1,17 +1,15 @@
-/**
- * Connections of strangers to the Raft port of a primary that is written to, with random and half-valid bytes: they cost nobody anything.
- * `npm run test:faults -- strangers` makes 100,000.
- */
+/** Connections of strangers to the Raft port of a primary that is written to, with random and half-valid bytes: they cost nobody anything. */
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { byDepth } from '../../support/depth.js';
 import { eventually } from '../../support/eventually.js';
+import { seed } from '../../support/seed.js';
 import { docker, mustRun } from '../../support/shell.js';
 import { WriteLoad } from '../../support/write-load.js';
 import { application, FaultCluster, type FaultServer } from '../fault-cluster.js';
 import { verify, whole } from '../verify.js';
 
-const connections = Number(process.env['PGRAFT_TEST_CONNECTIONS']);
-const seed = Number(process.env['PGRAFT_TEST_SEED'] ?? Date.now() % 2 ** 31);
+const connections = byDepth({ small: 3_000, full: 100_000 });
 const deadline = 60_000;
 /** Before memory is looked at: buffers and pools have their size then. */
 const warm = 1_000;
@@ -27,12 +25,13 @@ interface Worker {
   readonly descriptors: number;
 }
 
-describe(`${connections} connections of strangers, PGRAFT_TEST_SEED=${seed}:`, () => {
+describe(`${connections} connections of strangers:`, () => {
   let cluster: FaultCluster;
   let primary: FaultServer;
   let load: WriteLoad;
   let compilers: string;
   beforeAll(async () => {
+    console.info(`PGRAFT_TEST_SEED=${seed}`);
     // it has perl
     compilers = await docker('build', '--quiet', '--target', 'compilers', source);
     cluster = await FaultCluster.form(3);

@@ -1,5 +1,6 @@
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { byDepth } from '../../support/depth.js';
 import { eventually } from '../../support/eventually.js';
 import { docker, mustRun } from '../../support/shell.js';
 import { application, FaultCluster, superuser, type FaultServer } from '../fault-cluster.js';
@@ -8,8 +9,7 @@ import type { Scripts } from '../scripts-on.js';
 import { whole } from '../verify.js';
 import { openCheckout, runVerify } from './run-verify.js';
 
-/** Twenty with PGRAFT_TEST_TIMES=20. */
-const times = Number(process.env['PGRAFT_TEST_TIMES']);
+const times = byDepth({ small: 3, full: 20 });
 const inApp = { ...superuser, database: 'app' };
 /** WAL is recycled while it is read. */
 const settings = "shared_buffers = '32MB'\nmax_wal_size = 32MB\nmin_wal_size = 16MB\nwal_keep_size = 16MB";
