@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { crashStride, data, incarnation, rejoinFile } from './rejoining-node.js';
+import { crashDeadline, crashPoints, expectCrashedThroughout } from './crash-points.js';
+import { data, incarnation, rejoinFile } from './rejoining-node.js';
 import { LosingMember, raft } from './losing-member.js';
 import { volume } from './node-shell.js';
 
@@ -130,7 +131,7 @@ describe('the last resort', () => {
     '%s: whatever it dies of, and whenever, is done',
     (what) => {
       let crashes = 0;
-      for (let crashAt = 1; ; crashAt += crashStride) {
+      for (const crashAt of crashPoints()) {
         node.dispose();
         node = new LosingMember();
         node.write(`${data}/pgraft.chain`, '2 6 0/3000148 1 1\n');
@@ -144,8 +145,8 @@ describe('the last resort', () => {
         node.expectAnew('old', `dead before step ${crashAt}`);
         expect(node.has(recover), `dead before step ${crashAt}`).toBe(what === 'recover');
       }
-      expect(crashes).toBeGreaterThan(10 / crashStride);
+      expectCrashedThroughout(node, crashes);
     },
-    180_000,
+    crashDeadline,
   );
 });

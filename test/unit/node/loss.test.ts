@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { crashStride, data, ownSystem, rejoinFile, type RejoiningNode } from './rejoining-node.js';
+import { crashDeadline, crashPoints, expectCrashedThroughout } from './crash-points.js';
+import { data, ownSystem, rejoinFile, type RejoiningNode } from './rejoining-node.js';
 import { LosingMember, raft } from './losing-member.js';
 import { secrets } from './node-shell.js';
 
@@ -166,7 +167,7 @@ describe('S7: whatever it dies of, and whenever, a member that has lost', () => 
     (what) => {
       const rows = losses[what]?.rows ?? 'old';
       let crashes = 0;
-      for (let crashAt = 1; ; crashAt += crashStride) {
+      for (const crashAt of crashPoints()) {
         node.dispose();
         node = new LosingMember();
         losses[what]?.lose(node);
@@ -180,8 +181,8 @@ describe('S7: whatever it dies of, and whenever, a member that has lost', () => 
         node.expectAnew(rows, `dead before step ${crashAt}`);
       }
       node.expectAnew(rows);
-      expect(crashes).toBeGreaterThan(20 / crashStride);
+      expectCrashedThroughout(node, crashes);
     },
-    180_000,
+    crashDeadline,
   );
 });

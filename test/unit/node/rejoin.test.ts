@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { crashStride, data, incarnation, ownSystem, rejoinFile, RejoiningNode } from './rejoining-node.js';
+import { crashDeadline, crashPoints, expectCrashedThroughout } from './crash-points.js';
+import { data, incarnation, ownSystem, rejoinFile, RejoiningNode } from './rejoining-node.js';
 import { volume } from './node-shell.js';
 
 /** Each run of the loop starts some hundred processes. */
@@ -495,7 +496,7 @@ describe('S7: whatever it dies of, and whenever', () => {
     'a %s is finished or left alone, and no half data is started',
     (how) => {
       let crashes = 0;
-      for (let crashAt = 1; ; crashAt += crashStride) {
+      for (const crashAt of crashPoints()) {
         node.dispose();
         node = new RejoiningNode();
         node.request(how);
@@ -523,9 +524,9 @@ describe('S7: whatever it dies of, and whenever', () => {
         expectDone();
       }
       expectDone();
-      expect(crashes).toBeGreaterThan(20 / crashStride);
+      expectCrashedThroughout(node, crashes);
     },
-    180_000,
+    crashDeadline,
   );
 });
 

@@ -17,9 +17,6 @@ const environment = {
   PGRAFT_ADVERTISE_ADDRESS: 'pgraft-primary:7001',
 };
 
-/** The number of steps between two tested crash points (vitest.config.ts). */
-export const crashStride = Number(process.env['PGRAFT_TEST_CRASH_STRIDE']);
-
 /** Each call counts as a step. Everything is killed before step `CRASH_AT`. */
 const step = `
 step() {
