@@ -8,6 +8,8 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symli
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { backupsVolume } from '../../cluster/topology.js';
+import { systemClock } from '../../scripts/lib/clock.js';
+import { found, notYet, waitUntil } from '../../scripts/lib/wait.js';
 import { objectsWith, removeAbandonedObjects, removeObjectsWith } from './docker-objects.js';
 import { ensureImage } from './image.js';
 import { releasePorts, takeAll } from './ports.js';
@@ -33,6 +35,8 @@ const parts = [
 const mostServers = 9;
 /** Of ports: each for a cluster. */
 const blocks = 4;
+/** Milliseconds; less than a hook may take, so that the cause is told. */
+const blockDeadline = 4 * 60_000;
 
 /** Settings beyond prefix and ports, as in the context of cdktf.json. */
 export type Context = Readonly<Record<string, unknown>>;
@@ -70,6 +74,9 @@ export class ClusterProject {
 
   /** Have the sources of a revision of git here, as after a checkout of it: settings, Terraform's state and secrets stay. */
   async checkOut(revision: string): Promise<void> {
+    if ((await run('git', ['cat-file', '-e', revision], { cwd: repository })).status !== 0) {
+      throw new Error(`this checkout lacks the released commit ${revision}; get the history: git fetch --unshallow`);
+    }
     const archive = join(this.directory, 'revision.tar');
     // a revision need not have all that this one has
     const listed = await mustRun('git', ['ls-tree', '--name-only', revision, '--', ...parts], { cwd: repository });
@@ -219,13 +226,23 @@ function label(prefix: string): string {
   return `label=pgraft.cluster=${prefix}`;
 }
 
-/** A block of ports of which all are free, for nobody else until it is released. */
+/** A block of ports of which all are free, for nobody else until it is released. Other tests may have to end first. */
 async function takeClusterPorts(): Promise<Ports> {
+  const what = 'a free block of ports from 17900 to 17979';
+  const probe = async () => {
+    const ports = await takeFreeBlock();
+    return ports === undefined ? notYet(`all ${blocks} are in use`) : found(ports);
+  };
+  const fix = 'stop what listens there (see docker ps)';
+  return waitUntil(what, probe, { deadline: blockDeadline, fix, clock: systemClock });
+}
+
+async function takeFreeBlock(): Promise<Ports | undefined> {
   for (let block = 0; block < blocks; block += 1) {
     const ports = { postgres: 17900 + 10 * block, raft: 17940 + 10 * block };
     if (await takeAll(portsOf(ports))) return ports;
   }
-  throw new Error('no block of ports from 17900 to 17979 is free; stop what listens there (see docker ps)');
+  return undefined;
 }
 
 function portsOf(ports: Ports): number[] {

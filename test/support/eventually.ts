@@ -1,4 +1,5 @@
 import { systemClock } from '../../scripts/lib/clock.js';
+import { messageOf } from '../../scripts/lib/errors.js';
 import { found, notYet, waitUntil } from '../../scripts/lib/wait.js';
 
 const probeLimit = 400;
@@ -35,13 +36,18 @@ function shown(value: unknown): string {
   return text.length > probeLimit ? `…${text.slice(-probeLimit)}` : text;
 }
 
+/** The product was slower than it promises. That is a wrong result: a longer wait or a second try is no mend. */
+export class BrokenPromise extends Error {
+  override readonly name = 'BrokenPromise';
+}
+
 /**
  * Look until `probe` gives something other than undefined or false, for what has to happen fast: found too late is not found.
  *
  * @param what completes the sentence "waited 3s for ..."
  * @param milliseconds counted from the call
  * @returns what the probe gave, and after how many milliseconds
- * @throws Error with what was last seen
+ * @throws BrokenPromise with what was last seen
  */
 export async function happensWithin<T>(
   what: string,
@@ -54,8 +60,11 @@ export async function happensWithin<T>(
     const took = Math.round(performance.now() - start);
     return value === undefined || value === false ? undefined : { value, took };
   };
-  const inTime = (seen: Awaited<ReturnType<typeof look>>) => seen !== undefined && seen.took <= milliseconds;
-  const seen = await eventually(what, look, inTime, milliseconds, closely);
+  const broken = `promised within ${milliseconds} ms: ${what}`;
+  const seen = await eventually(what, look, Boolean, milliseconds, closely).catch((error: unknown) => {
+    throw new BrokenPromise(`${broken}; ${messageOf(error)}`);
+  });
   if (seen === undefined) throw new Error(`${what}: accepted without having been seen`);
+  if (seen.took > milliseconds) throw new BrokenPromise(`${broken}; it took ${seen.took} ms`);
   return seen;
 }
