@@ -1,106 +1,102 @@
 import { availableParallelism } from 'node:os';
-import { configDefaults, defineConfig } from 'vitest/config';
+import { join } from 'node:path';
+import { configDefaults, defineConfig, type Plugin } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { seed } from './test/support/seed.js';
+import { Tally } from './test/tiers/tally.js';
+import { inside, matching } from './test/tiers/tiers.js';
 
 const seconds = 1000;
 const minutes = 60 * seconds;
 const cores = availableParallelism();
-/** Each takes minutes up to half an hour, and so runs only when asked for: `npm run test:faults -- interruption`, or one file of it: `-- interruption/docker`. */
-const campaigns = ['interruption', 'kills', 'disk', 'damage', 'large', 'backups'].filter(
-  (name) => !process.argv.some((arg) => arg.split('/')[0] === name),
-);
-/** Repeats what it does, all times only when asked for: `npm run test:faults -- membership`. */
-const repeated = 'membership';
-/** Makes many connections, all of them only when asked for: `npm run test:faults -- strangers`. */
-const connections = process.argv.includes('strangers') ? '100000' : '3000';
+/** Much of their time is the start of shells. */
+const forFunctions = Math.min(cores + 1, 8);
+/** Servers wait for each other as often as they work. More of them would only queue up at the one Docker engine. */
+const forServers = Math.min(cores + 1, 5);
+/** Leaves a block of ports for a test's second cluster (test/support/cluster-project.ts). */
+const forClusters = Math.min(cores, 3);
 
-/** Dies before one step after the other, before each only when its file is asked for: `npm run test:unit -- unit/node/loss`, rejoin or last-resort. */
-const crashStride = process.argv.some((arg) => /unit\/node\/(loss|rejoin|last-resort)/.test(arg)) ? '1' : '25';
-/** Failover's decisions on random schedules, ten thousand only when asked for: `npm run test:extension -- schedules`. */
-const schedules = process.argv.includes('schedules') ? '10000' : '2000';
+/** These hold the product to a time, or need both cores: each has the machine to itself. */
+const alone = matching([
+  'cluster/lifecycle',
+  'faults/failover',
+  ...inside('faults', 'backups damage disk interruption kills large'),
+]).map((file) => `test/${file}`);
 
-/** A wait that was too short for a machine with much to do is given a second chance, which the report shows: a cluster that is stuck stays so, and a wrong result has none. */
-const ofSlowMachine = { count: 1, condition: /^waited |was not done after|unable to freeze|timed out/ };
-
-/**
- * A project each, in the order in which they begin; with the files that take long for their size, the longest first. These are begun
- * before the rest of their level, so that none is left for the end, alone: in a fresh clone nobody knows how long each takes.
- */
-const levels = {
-  unit: 'node/rejoin node/loss scripts/command-line node/last-resort node/checks',
-  provider: 'go',
-  stack: 'plan',
-  // the first needs only the compilers, the second has the image built, and the third none
-  extension:
-    'schedules node/rejoin core server/three-servers server/rules/rules net/membership server/held-up server/guards ' +
-    'node/newer-headers node/try-settings server/alone node/packages',
-  cluster:
-    'upgrade-aged upgrade-damaged changes page examples backups secrets plan terminals upgrade application-day two-clusters settings interruption broken-bootstrap ' +
-    'start',
-  faults:
-    'running-cluster verification/load verification/damage losses operations bulk-kills spoilt-files unreplayed-wal linked-wal',
-};
-const names = Object.keys(levels);
-const longest = Object.entries(levels).flatMap(([level, files]) =>
-  files.split(' ').map((file) => `/test/${level}/${file}.test.ts`),
-);
+/** Begun in this order before the other files of their group, so that none is left for the end: a fresh clone has no timings. */
+const longest = matching([
+  ...inside('unit', 'node/rejoin node/loss scripts/command-line node/last-resort'),
+  'provider/go',
+  // the first needs only the compilers, and the second has the image built meanwhile
+  ...inside('extension', 'schedules node/rejoin server/three-servers server/rules server/held-up node/refusal'),
+  ...inside('cluster', 'changes examples pooler upgrade upgrade-damaged page'),
+  ...inside('faults', 'verification losses running-cluster operations'),
+  'cluster/start',
+]);
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const level = ({ project }: TestSpecification) => names.indexOf(project.name);
-    const length = ({ moduleId }: TestSpecification) => {
-      const index = longest.findIndex((path) => moduleId.endsWith(path));
+    const rank = ({ moduleId }: TestSpecification) => {
+      const index = longest.findIndex((file) => moduleId.endsWith(`/test/${file}`));
       return index === -1 ? longest.length : index;
     };
-    const sorted = await super.sort(files);
-    return sorted.sort((one, other) => level(one) - level(other) || length(one) - length(other));
+    return (await super.sort(files)).sort((one, other) => rank(one) - rank(other));
   }
 }
 
-/** The levels of one order share its workers. What is cheap, and fails early, is done before servers are started. */
+/** Makes each test program of the core a test file, so that a filter selects it before it is compiled. */
+const testPrograms: Plugin = {
+  name: 'test-programs',
+  load(id) {
+    if (!id.endsWith('_test.c')) return undefined;
+    const runner = JSON.stringify(join(import.meta.dirname, 'test/extension/core/program.ts'));
+    return `import { testProgram } from ${runner};\nawait testProgram(${JSON.stringify(id)});`;
+  },
+};
+
+/** The projects of one order share its workers. What is cheap, and fails early, is done before servers are started. */
+const functions = { sequence: { groupOrder: 1 }, maxWorkers: forFunctions, isolate: false, ...within(60 * seconds) };
+const provider = { sequence: { groupOrder: 2 }, maxWorkers: 2, ...within(3 * minutes) };
+const servers = { sequence: { groupOrder: 3 }, maxWorkers: forServers, ...within(3 * minutes) };
+const clusters = { sequence: { groupOrder: 4 }, maxWorkers: forClusters, ...within(5 * minutes) };
+const oneCluster = { ...clusters, sequence: { groupOrder: 5 }, maxWorkers: 1 };
+
 export default defineConfig({
   test: {
-    env: {
-      PGRAFT_TEST_TIMES: process.env['PGRAFT_TEST_TIMES'] ?? (process.argv.includes(repeated) ? '20' : '3'),
-      PGRAFT_TEST_CRASH_STRIDE: process.env['PGRAFT_TEST_CRASH_STRIDE'] ?? crashStride,
-      PGRAFT_TEST_SCHEDULES: process.env['PGRAFT_TEST_SCHEDULES'] ?? schedules,
-      PGRAFT_TEST_CONNECTIONS: process.env['PGRAFT_TEST_CONNECTIONS'] ?? connections,
-    },
+    // a commit during the run changes nothing
+    env: { PGRAFT_TEST_SEED: String(seed) },
+    reporters: ['default', new Tally()],
     sequence: { sequencer: LongestFirst },
     projects: [
-      // much of their time is the start of shells, and as much would be loading the same modules for each file
-      level('unit', { order: 0, timeout: 60 * seconds, workers: cores + 1, isolate: false }),
-      level('provider', { order: 1, timeout: 3 * minutes, workers: cores }),
-      level('stack', { order: 1, timeout: 60 * seconds, workers: cores, isolate: false }),
-      // servers wait for each other as often as they work
-      level('extension', { order: 2, timeout: 3 * minutes, workers: cores + 1 }),
-      level('cluster', { order: 3, timeout: 5 * minutes, workers: cores }),
-      level('faults', { order: 3, timeout: 5 * minutes, workers: cores }),
+      { test: { ...level('unit'), ...functions } },
+      { test: { ...level('stack'), ...functions } },
+      {
+        plugins: [testPrograms],
+        test: {
+          name: 'core',
+          include: ['test/extension/core/*_test.c'],
+          globalSetup: 'test/extension/core/objects.ts',
+          ...functions,
+        },
+      },
+      { test: { ...level('provider'), ...provider } },
+      { test: { ...level('extension'), ...servers, setupFiles: 'test/support/find-none.ts' } },
+      ...['cluster', 'faults'].flatMap((name) => [
+        { test: { ...level(name), ...clusters } },
+        { test: { name: `${name}-alone`, include: alone.filter(isOf(name)), ...oneCluster } },
+      ]),
     ],
   },
 });
 
-interface Level {
-  readonly order: number;
-  readonly timeout: number;
-  readonly workers: number;
-  /** Whether each file has a process of its own. @default true */
-  readonly isolate?: boolean;
+function level(name: string) {
+  return { name, include: [`test/${name}/**/*.test.ts`], exclude: [...configDefaults.exclude, ...alone] };
 }
 
-function level(name: string, { order, timeout, workers, isolate = true }: Level) {
-  return {
-    test: {
-      name,
-      include: [`test/${name}/**/*.test.ts`],
-      exclude: [...configDefaults.exclude, ...campaigns.map((name) => `test/faults/${name}/**`)],
-      testTimeout: timeout,
-      hookTimeout: timeout,
-      maxWorkers: workers,
-      isolate,
-      retry: ofSlowMachine,
-      setupFiles: name === 'extension' ? ['test/support/find-none.ts'] : [],
-      sequence: { groupOrder: order },
-    },
-  };
+function isOf(name: string): (file: string) => boolean {
+  return (file) => file.startsWith(`test/${name}/`);
+}
+
+function within(timeout: number) {
+  return { testTimeout: timeout, hookTimeout: timeout };
 }

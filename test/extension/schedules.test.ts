@@ -5,6 +5,7 @@ import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { byDepth } from '../support/depth.js';
 import { buildStage } from '../support/image.js';
 import { mutants, type Mutant } from './schedules/mutants.js';
 
@@ -17,8 +18,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 const source = join(root, 'image', 'pgraft');
 const tests = fileURLToPath(new URL('.', import.meta.url));
 const deadline = 300_000;
-/** The number of schedules (vitest.config.ts). */
-const count = Number(process.env['PGRAFT_TEST_SCHEDULES']);
+const count = byDepth({ small: 2_000, full: 10_000 });
 const state = ['state_machine', 'promotions', 'events', 'codec', 'snapshot', 'cluster_spec'];
 const core = ['policy', 'position', 'sync_names', 'text_writer', ...state].map((name) => `core/${name}`);
 const messages = ['raft/io_messages', 'transport/raft_payload'].map((name) => `net/${name}`);

@@ -115,7 +115,7 @@ async function breakAtRandom(): Promise<number> {
 
 async function runFixed(filters: readonly string[]): Promise<number> {
   const vitest = join(projectDirectory, 'node_modules', '.bin', 'vitest');
-  const child = spawn(vitest, ['run', '--project', 'faults', ...filters], { cwd: projectDirectory, stdio: 'inherit' });
+  const child = spawn(vitest, ['run', '--project', 'faults*', ...filters], { cwd: projectDirectory, stdio: 'inherit' });
   return new Promise((resolve, reject) => {
     child.once('error', reject);
     child.once('close', (exitCode, signal) => {

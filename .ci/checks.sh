@@ -1,0 +1,77 @@
+# shellcheck shell=bash
+# What .ci/run and .ci/nightly share: the setup, the count of checks, and the summary.
+
+readonly pidfile=.pgraft/dockerd.pid
+
+passed=0
+failed=0
+failures=()
+
+# check <name> <command...>: run one check, and go on whatever it says
+check() {
+    local name=$1
+    shift
+    printf '\n== %s\n' "$name"
+    if "$@"; then
+        passed=$((passed + 1))
+    else
+        failed=$((failed + 1))
+        failures+=("$name")
+    fi
+}
+
+# run_tests <name> <command...>: every test is a check of its own. One that was skipped or retried has failed.
+run_tests() {
+    local name=$1 status=0 tally tests_passed=0 tests_failed=0 start=$SECONDS
+    shift
+    printf '\n== %s\n' "$name"
+    tally=$(mktemp)
+    PGRAFT_TEST_TALLY=$tally "$@" || status=$?
+    if [[ -s $tally ]]; then
+        read -r tests_passed tests_failed <"$tally"
+    elif ((status == 0)); then
+        tests_passed=1 # a campaign
+    fi
+    rm -f "$tally"
+    # a run that fails without a failed test (a file that cannot be loaded, say) counts as one
+    ((status == 0 || tests_failed > 0)) || tests_failed=1
+    passed=$((passed + tests_passed))
+    failed=$((failed + tests_failed))
+    ((tests_failed == 0)) || failures+=("$name")
+    printf '== %s took %d s\n' "$name" $((SECONDS - start))
+}
+
+# owner_of_engine: what setup.mjs noted about the engine that it started, if it ever did
+owner_of_engine() {
+    cat "$pidfile" 2>/dev/null || true
+}
+
+# stop_engine <owner before>: stop the engine if this run has started it
+stop_engine() {
+    if [[ "$(owner_of_engine)" != "$1" ]]; then
+        node setup/stop-engine.mjs
+    fi
+}
+
+summary() {
+    printf '\n'
+    ((failed == 0)) || printf 'failed: %s\n' "${failures[@]}"
+    printf '%d passed, %d failed\n' "$passed" "$failed"
+    ((failed == 0))
+}
+
+# run_checks <command...>: set the machine up, run the command's checks, and end with the summary
+run_checks() {
+    local before
+    before=$(owner_of_engine)
+    # shellcheck disable=SC2064 # the owner as it is now
+    trap "stop_engine '$before'" EXIT
+    check 'setup' node setup.mjs
+    if ((failed == 0)); then
+        "$@"
+    fi
+    # before the summary, which has to be the last line
+    stop_engine "$before"
+    trap - EXIT
+    summary
+}

@@ -1,0 +1,94 @@
+/**
+ * Which test runs when. A file that is named nowhere here is an acceptance test, so that a new one cannot be forgotten.
+ * Patterns are relative to test/, and match a file without its ending, or a directory.
+ */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Depth } from '../support/depth.js';
+
+/** What `npm test` runs. It needs neither Go nor the history of git. */
+const quick = ['unit', 'stack', 'extension/core', 'cluster/lifecycle'];
+
+export type NightlyPart =
+  /** Too long for `.ci/run` at any depth. */
+  | { readonly long: readonly string[] }
+  /** In another tier at the small depth. */
+  | { readonly deeper: readonly string[] }
+  /** The arguments of `npm run`. It gets `--seed` too. */
+  | { readonly script: Readonly<Record<Depth, string>> };
+
+/** Each takes at most an hour on two cores. */
+export const nightly: Readonly<Record<string, NightlyPart>> = {
+  servers: {
+    long: [
+      ...inside('extension/node', 'image lifecycle packages refusal rejoin try-settings'),
+      ...inside('extension/server', 'bad-input disk-space health held-up subscription'),
+      ...inside('extension/net', 'membership presence'),
+    ],
+  },
+  deploys: {
+    long: inside(
+      'cluster',
+      'adopt broken-bootstrap changes hooks interruption shared-cluster two-clusters update-postgres',
+    ),
+  },
+  usage: { long: inside('cluster', 'bad-input examples foreign-files package page pooler shared-defaults terminals') },
+  operations: { long: inside('faults', 'hardship operations running-cluster slow-replay spoilt-files verification') },
+  backups: { long: ['cluster/backups', 'faults/backups'] },
+  upgrade: { long: ['cluster/upgrade-aged'] },
+  'interrupted-deploys': { long: inside('faults/interruption', 'campaign at-once') },
+  'interrupted-operations': { long: inside('faults/interruption', 'operations docker-operations') },
+  'docker-away': { long: ['faults/interruption/docker'] },
+  'killed-deploys': { long: ['faults/kills'] },
+  damage: { long: ['faults/damage'] },
+  disk: { long: ['faults/disk'] },
+  large: { long: ['faults/large'] },
+  'crash-steps': { deeper: inside('unit/node', 'rejoin loss last-resort') },
+  repeats: { deeper: ['extension/schedules', 'faults/membership', 'faults/strangers'] },
+  'random-faults': {
+    script: { small: 'test:faults -- --minutes 1 --backups', full: 'test:faults -- --minutes 45 --backups' },
+  },
+  'bulk-kills': {
+    script: {
+      small: 'test:faults -- --kills 2 --rate 20 --gigabytes 0.1',
+      full: 'test:faults -- --kills 30 --rate 65',
+    },
+  },
+  fuzz: { script: { small: 'fuzz -- --iterations 1000', full: 'fuzz -- --iterations 100000 --minutes 6' } },
+};
+
+const ending = /(\.test\.ts|_test\.c)$/;
+
+/** Every test file, relative to test/. A test program of the core is a file of its own. */
+export const testFiles = readdirSync(join(import.meta.dirname, '..'), { recursive: true, encoding: 'utf8' })
+  .filter((file) => file.endsWith('.test.ts') || /^extension\/core\/[^/]+_test\.c$/.test(file))
+  .sort();
+
+/** @throws Error when a pattern matches nothing: its tests were moved, and would silently change their tier */
+export function matching(patterns: readonly string[]): string[] {
+  return patterns.flatMap((pattern) => {
+    const files = testFiles.filter((file) => file.replace(ending, '') === pattern || file.startsWith(`${pattern}/`));
+    if (files.length === 0) throw new Error(`no test file matches test/${pattern}; correct test/tiers/tiers.ts`);
+    return files;
+  });
+}
+
+export function quickFiles(): string[] {
+  return matching(quick);
+}
+
+export function acceptanceFiles(): string[] {
+  const long = Object.values(nightly).flatMap((part) => ('long' in part ? matching(part.long) : []));
+  const elsewhere = new Set([...quickFiles(), ...long]);
+  return testFiles.filter((file) => !elsewhere.has(file));
+}
+
+export function filesOf(part: NightlyPart): string[] {
+  if ('script' in part) return [];
+  return matching('long' in part ? part.long : part.deeper);
+}
+
+/** @param names separated by spaces */
+export function inside(directory: string, names: string): string[] {
+  return names.split(' ').map((name) => `${directory}/${name}`);
+}
