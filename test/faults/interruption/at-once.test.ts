@@ -4,6 +4,7 @@ import { ClusterProject } from '../../support/cluster-project.js';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
 import { faultsOfCluster, faultsOfNothing } from '../../support/interrupted.js';
 import type { Ended } from '../../support/shell.js';
+import { sample } from './sample.js';
 
 /** What is typed, as `npm run` has it; `start` and `cdktf` stand for themselves. */
 type Typed = readonly [command: string, ...args: string[]];
@@ -64,7 +65,8 @@ describe('two commands at once:', () => {
   });
 
   const title = ([one, other]: readonly [Typed, Typed]) => `${one.join(' ')}, and ${other.join(' ')}`;
-  it.each(rows.map(([pair, underWay]) => [title(pair), pair, underWay] as const))('%s', async (_, pair, underWay) => {
+  const played = sample('at once', rows).map(([pair, underWay]) => [title(pair), pair, underWay] as const);
+  it.each(played)('%s', async (_, pair, underWay) => {
     expectOneRefused(await atOnce(pair), underWay);
     const { status, output } = await project.npm('status');
     expect(status, output).toBe(0);

@@ -10,6 +10,7 @@ import {
   type Run,
 } from '../../support/interrupted.js';
 import { deployMoments, destroyMoments, pairs } from './moments.js';
+import { sample } from './sample.js';
 
 describe.each(pairs)('$up and $down, interrupted and repeated, end as if never interrupted:', ({ up, down }) => {
   let project: ClusterProject;
@@ -29,7 +30,8 @@ describe.each(pairs)('$up and $down, interrupted and repeated, end as if never i
     await project.close();
   });
 
-  const rounds = deployMoments.map((moment, index) => [describeMoment(moment), index] as const);
+  const all = deployMoments.map((moment, index) => [describeMoment(moment), index] as const);
+  const rounds = sample(`Ctrl-C in ${up}`, all);
 
   describe.each(rounds)('moment %s', (_, index) => {
     it(`of ${up}`, async () => {

@@ -3,11 +3,11 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProject } from '../../support/cluster-project.js';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
 import { EngineRelay } from '../../support/engine-relay.js';
-import { eventually } from '../../support/eventually.js';
 import { describeMoment, runAtTerminal, type CommandName, type Moment } from '../../support/interrupted.js';
 import { stackTrace, type Ended } from '../../support/shell.js';
 import { runAndCut } from './cut.js';
 import { expectHealth } from './health.js';
+import { sample } from './sample.js';
 
 const gone = /Docker does not answer: [^]*; start Docker, or see "docker info"/;
 /** Milliseconds: longer nobody waits for the end of what cannot go on. */
@@ -71,11 +71,15 @@ describe('Docker that goes away while a cluster runs:', () => {
   });
 
   const all = rows.flatMap(([command, moments]) =>
-    moments.map((moment) => [`${command} at ${describeMoment(moment)}`, command, moment] as const),
+    sample(`Docker stopped in ${command}`, moments).map(
+      (moment) => [`${command} at ${describeMoment(moment)}`, command, moment] as const,
+    ),
   );
   it.each(all)('%s', async (title, command, moment) => {
     const broken = await runAndCut(project, relay, command, moment);
     table.push(`${title}: status ${broken.status} ${broken.took} ms after Docker was gone`);
+    // a step that is never shown would leave the command undisturbed
+    if (moment.line !== undefined) expect(broken.output).toMatch(moment.line);
     // one that needs Docker no more by then has done its work
     if (broken.status !== 0) {
       expect(broken.status, broken.output).toBe(1);
@@ -86,17 +90,13 @@ describe('Docker that goes away while a cluster runs:', () => {
     const left = /could not be started again: [^]*npm start then brings it back/.test(broken.output);
     if (command !== 'npm run maintain') expect(left, broken.output).toBe(false);
     await expectHealthAfter(left);
-    // with a healthy cluster it may still find a server too slow, and says so
-    await eventually(
-      `${command} to end well`,
-      async () => runAtTerminal(project, command),
-      ({ status }) => status === 0,
-      2 * patience,
-    );
+    const again = await runAtTerminal(project, command);
+    expect(again.status, again.output).toBe(0);
   });
 
   const numbers = short.flatMap((row) => [0, 2].map((connections) => [...row, connections] as const));
-  it.each(numbers)('npm run %s %j, whose engine goes after %i connections', async (command, args, connections) => {
+  const cuts = sample('short commands', numbers, 2);
+  it.each(cuts)('npm run %s %j, whose engine goes after %i connections', async (command, args, connections) => {
     relay.cutAfter(connections);
     const ended = await run(command, args);
     table.push(`${command} ${args.join(' ')} after ${connections}: status ${ended.status} in ${ended.milliseconds} ms`);
@@ -107,7 +107,7 @@ describe('Docker that goes away while a cluster runs:', () => {
     await expectHealthAfter(false);
   });
 
-  it.each([['status'], ['url'], ['switchover'], ['drill']])(
+  it.each(sample('hanging engine', ['status', 'url', 'switchover', 'drill']))(
     'npm run %s of an engine that hangs gives up',
     async (command) => {
       relay.silence();

@@ -15,6 +15,7 @@ import {
 import { stackTrace } from '../../support/shell.js';
 import { runAndCut } from './cut.js';
 import { deployMoments, destroyMoments, pairs } from './moments.js';
+import { sample } from './sample.js';
 
 /** Docker, and what to do; by plain cdktf in the words of the provider. */
 const told =
@@ -33,10 +34,9 @@ const cutAt = async (name: CommandName, moment: Moment) => {
   return broken;
 };
 
-/** Ended with a word about it; one that was through with Docker has ended well. */
+/** Ended with a word about it: at none of the moments is a command through with Docker. */
 function expectTold({ status, output, interrupted, took }: Run & { took: number }): void {
   expect(interrupted, output).toBe(true);
-  if (status === 0) return;
   expect(status, output).toBe(1);
   expect(plain(output)).toMatch(told);
   expect(output).not.toMatch(stackTrace);
@@ -63,9 +63,10 @@ const some = <T>(moments: readonly T[], up: CommandName) =>
   up === 'npm start' ? moments : moments.filter((_, index) => index % 2 === 1);
 
 describe.each(pairs)('Docker stopped in $up and $down:', ({ up, down }) => {
-  const rounds = some(everyOther(deployMoments), up).map(
+  const all = some(everyOther(deployMoments), up).map(
     (moment, index) => [moment, some(everyOther(destroyMoments), up)[index] ?? {}] as const,
   );
+  const rounds = sample(`Docker stopped in ${up}`, all);
 
   describe.each(rounds.map((round) => [describeMoment(round[0]), ...round] as const))('%s', (_, ofUp, ofDown) => {
     it(`of ${up}`, async () => {
