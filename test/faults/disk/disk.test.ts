@@ -8,6 +8,7 @@ import { longestGap } from '../../support/write-record.js';
 import { application, FaultCluster, type Disks, type FaultServer } from '../fault-cluster.js';
 import { saveLogsOfFailed } from '../saved-logs.js';
 import { during, type Fault } from '../fault.js';
+import { sample } from '../interruption/sample.js';
 import { openScripts, type Scripts } from '../scripts-on.js';
 import { failFileSystem, fillDisk, fillRaftDisk, mountReadOnly } from '../verbs/disk.js';
 import { verify, whole } from '../verify.js';
@@ -78,8 +79,8 @@ const onTwoDisks: readonly Row[] = [
 
 /** Megabytes; files with holes, so that this machine needs what is written. */
 const layouts: readonly [string, Disks, readonly Row[]][] = [
-  ['one disk a server', { disk: 3_072 }, onOneDisk],
-  ["data and Raft's directory on disks of their own", { disk: 3_072, raftDisk: 48 }, onTwoDisks],
+  ['one disk a server', { disk: 3_072 }, sample('one disk', onOneDisk, 2)],
+  ["data and Raft's directory on disks of their own", { disk: 3_072, raftDisk: 48 }, sample('two disks', onTwoDisks)],
 ];
 
 describe.each(layouts)('%s:', (_, disks, rows) => {

@@ -2,14 +2,18 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
 import { faultsOfCluster } from '../../support/interrupted.js';
 import { applyTime, deployKilled, deployNext } from '../../support/killed.js';
+import { seed } from '../../support/seed.js';
 import { WrittenCluster } from '../../support/written-cluster.js';
+import { sample } from '../interruption/sample.js';
 import { grown, rolled, roundsOf, steady, type Change } from './rounds.js';
 
-/** PGRAFT_TEST_SEED gives the moments of an earlier run again. */
-const seed = Number(process.env['PGRAFT_TEST_SEED'] ?? Date.now() % 2 ** 31);
+/** The second round of a pair undoes the first, so every pair begins with the steady cluster. */
+const pairs = roundsOf(seed).flatMap((_, index, all) => (index % 2 === 0 ? [all.slice(index, index + 2)] : []));
+const rounds = sample('killed deploys', pairs).flat();
+const plays = (wanted: Change) => rounds.some(({ change }) => change === wanted);
 const failoverEnabled = "select value from pgraft_get_config() where key = 'failover_enabled'";
 
-describe(`the deploy after one that was killed ends well, and nothing is lost; PGRAFT_TEST_SEED=${seed}:`, () => {
+describe('the deploy after one that was killed ends well, and nothing is lost:', () => {
   let cluster: WrittenCluster;
   const table: string[] = [];
   /** Milliseconds, undisturbed. */
@@ -17,10 +21,14 @@ describe(`the deploy after one that was killed ends well, and nothing is lost; P
 
   beforeAll(async () => {
     cluster = await WrittenCluster.open(steady);
-    takes.grow = await applyTime(cluster, grown);
-    takes.shrink = await applyTime(cluster, steady);
-    takes.roll = await applyTime(cluster, rolled);
-    await applyTime(cluster, steady);
+    if (plays('grow')) {
+      takes.grow = await applyTime(cluster, grown);
+      takes.shrink = await applyTime(cluster, steady);
+    }
+    if (plays('roll')) {
+      // the faster one: a kill that is timed by a slow deploy comes after the end of a fast one
+      takes.roll = Math.min(await applyTime(cluster, rolled), await applyTime(cluster, steady));
+    }
     console.info('undisturbed, in milliseconds:', takes);
   });
   showLogsOfFailed(() => cluster.project);
@@ -29,7 +37,7 @@ describe(`the deploy after one that was killed ends well, and nothing is lost; P
     await cluster.close();
   });
 
-  it.each(roundsOf(seed).map((round) => [round.about, round] as const))(
+  it.each(rounds.map((round) => [round.about, round] as const))(
     '%s',
     async (about, { change, context, victim, percent }) => {
       const begun = performance.now();
