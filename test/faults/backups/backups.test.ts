@@ -2,14 +2,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readBackups, restorableRanges } from '../../../scripts/status/backups.js';
 import { openSql } from '../../../scripts/status/sql.js';
+import { byDepth } from '../../support/depth.js';
 import { eventually } from '../../support/eventually.js';
 import { secrets } from '../../support/node-container.js';
 import { WriteLoad } from '../../support/write-load.js';
 import { findLost } from '../../support/write-record.js';
-import { whyNoDisks } from '../disks.js';
-import { ensureImage } from '../../support/image.js';
-import { application, FaultCluster, type FaultServer } from '../fault-cluster.js';
+import { application, FaultCluster, superuser, type FaultServer } from '../fault-cluster.js';
 import { during, type Fault } from '../fault.js';
+import { sample } from '../interruption/sample.js';
 import { saveLogsOfFailed } from '../saved-logs.js';
 import { Store } from '../store.js';
 import { kill } from '../verbs/containers.js';
@@ -21,10 +21,13 @@ const recovery = 120_000;
 /** Megabytes of each server's disk. */
 const disk = 3_072;
 /** MiB of WAL that may wait. */
-const waiting = 256;
+const waiting = byDepth({ small: 64, full: 256 });
 
-/** Minutes for which the store takes nothing. */
-const away = Number(process.env['PGRAFT_TEST_AWAY'] ?? 10);
+/** For how long the store takes nothing, at least, and the rows of a kilobyte that are written each second meanwhile. */
+const away = byDepth({
+  small: { words: '10 seconds', milliseconds: 10_000, rows: 20_000 },
+  full: { words: '10 minutes', milliseconds: 10 * 60_000, rows: 2_000 },
+});
 
 describe('a cluster with backups that is written to', () => {
   let cluster: FaultCluster;
@@ -32,8 +35,7 @@ describe('a cluster with backups that is written to', () => {
   let load: WriteLoad;
 
   beforeAll(async () => {
-    const disks = whyNoDisks(ensureImage()) === undefined;
-    cluster = await FaultCluster.form(3, { disk: disks ? disk : undefined });
+    cluster = await FaultCluster.form(3, { disk });
     await whole(cluster, 60_000);
     load = await WriteLoad.begin({ endpoints: cluster.endpoints, login: application, pace: 10 });
     store = await Store.open(cluster, waiting);
@@ -50,7 +52,7 @@ describe('a cluster with backups that is written to', () => {
     ['without room on its disk', (primary) => fillDisk(cluster, primary)],
   ];
 
-  it.each(failovers)(
+  it.each(sample('failovers with backups', failovers))(
     'can be put back to a moment after its primary was %s, and has exactly the rows of then',
     async (_, fault) => {
       const primary = await cluster.primary();
@@ -82,21 +84,20 @@ describe('a cluster with backups that is written to', () => {
   );
 
   it(
-    `loses nothing, or says what, when the store is away for ${away} minutes; no disk is full`,
+    `loses nothing, or says what, when the store is away for ${away.words}; no disk is full`,
     async () => {
       const bulk = async () => {
         const primary = await cluster.primary();
-        // a megabyte of WAL a second, and some more
-        await primary
-          .query('INSERT INTO bulk SELECT repeat(md5(i::text), 30) FROM generate_series(1, 2000) i', [])
-          .catch(() => undefined);
-        await primary.query('TRUNCATE bulk').catch(() => undefined);
+        const insert = 'INSERT INTO bulk SELECT repeat(md5(i::text), 30) FROM generate_series(1, $1::int) i';
+        await primary.query(insert, [away.rows], superuser, recovery);
+        await primary.query('TRUNCATE bulk', [], superuser, recovery);
       };
       await (await cluster.primary()).query('CREATE TABLE IF NOT EXISTS bulk (x text)');
       await store.goAway();
-      const until = Date.now() + away * 60_000;
+      const until = Date.now() + away.milliseconds;
       let fullest = 0;
-      while (Date.now() < until) {
+      // more than may wait, however slow the machine is: only then is WAL given up
+      for (let kilobytes = 0; Date.now() < until || kilobytes < 2 * waiting * 1_024; kilobytes += away.rows) {
         await bulk();
         for (const server of cluster.servers) {
           const used = await server.exec('df', '--output=pcent', '/var/lib/postgresql');
@@ -112,11 +113,12 @@ describe('a cluster with backups that is written to', () => {
       const backups = await readBackups(sql, primary.endpoint, 10_000);
       sql.close();
       console.info(`the fullest disk was ${fullest} % full; gaps: ${JSON.stringify(backups?.gaps)}`);
+      expect(backups?.gaps.length).toBeGreaterThan(0);
       const ranges = restorableRanges(backups ?? { made: [], gaps: [], archivedAt: undefined });
       // what was given up before the next backup is one gap, however often that was
-      expect(ranges).toHaveLength((backups?.gaps.length ?? 0) === 0 ? 1 : 2);
+      expect(ranges).toHaveLength(2);
       expect(await store.missing(load.acknowledgedWrites())).toEqual([]);
     },
-    (away + 5) * 60_000,
+    away.milliseconds + 5 * 60_000,
   );
 });
