@@ -1,5 +1,4 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
@@ -8,26 +7,18 @@ const page = readFileSync(join(root, 'docs', 'safety.md'), 'utf8');
 const rules = [...page.matchAll(/^### (R\d+): /gm)].flatMap(([, rule]) => rule ?? []);
 const promises = [...page.matchAll(/^\| (S\d+) /gm)].flatMap(([, promise]) => promise ?? []);
 
+/** The contents of the files below a directory, without the binary ones. */
+function textsIn(directory: string): string[] {
+  return readdirSync(join(root, directory), { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'utf8'))
+    .filter((text) => !text.includes('\0'));
+}
+
 describe('docs/safety.md', () => {
   it('has every promise and rule that the sources cite', () => {
-    const found = execFileSync(
-      'git',
-      [
-        'grep',
-        '--untracked',
-        '-hoEwI',
-        '(R|S)[0-9]+',
-        '--',
-        'image',
-        'scripts',
-        'cluster',
-        'constructs',
-        'docs',
-        'test/extension',
-      ],
-      { cwd: root, encoding: 'utf8' },
-    );
-    const cited = new Set(found.trim().split('\n'));
+    const texts = ['image', 'scripts', 'cluster', 'constructs', 'docs', 'test/extension'].flatMap(textsIn);
+    const cited = new Set(texts.flatMap((text) => text.match(/\b[RS]\d+\b/g) ?? []));
     expect(cited.size).toBeGreaterThan(20);
     expect([...cited].filter((name) => ![...rules, ...promises].includes(name))).toEqual([]);
   });
