@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NodeShell, volume } from './node-shell.js';
+import { succeeds } from './succeeds.js';
 
 let node: NodeShell;
 beforeEach(() => {
@@ -168,7 +169,7 @@ describe('reading an archive', () => {
 
   it('escapes the name of a restore point', () => {
     node.program('pgbackrest', 'echo "$*" >"$PGRAFT_ROOT/ran"');
-    node.call('mkdir -p "$restore_dir"; fetch_backup "$1"', ["name Ann's a\\b"]);
+    succeeds(node.call('mkdir -p "$restore_dir"; fetch_backup "$1"', ["name Ann's a\\b"]));
     expect(node.read('ran')).toContain("--target=Ann''s a\\\\b ");
   });
 

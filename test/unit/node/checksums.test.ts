@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NodeShell, secrets, volume } from './node-shell.js';
+import { succeeds } from './succeeds.js';
 
 let node: NodeShell;
 beforeEach(() => {
@@ -13,7 +14,7 @@ afterEach(() => {
 const cluster = `${volume}/cluster`;
 const files = ['raft.key', 'superuser.password', 'replication.password', 'application.password', 'initial_cluster'];
 /** The first thing that each iteration of the main loop does. */
-const turn = () => node.call('set_damaged_aside').stderr;
+const turn = () => succeeds(node.call('set_damaged_aside')).stderr;
 
 describe('a provisioned file', () => {
   it.each(files)('is not used when it was changed: %s', (file) => {
@@ -53,21 +54,21 @@ describe('a provisioned file', () => {
   });
 
   it('is asked for again when it is settings, which the server goes on without', () => {
-    node.call('save_settings "work_mem = 8MB"');
+    succeeds(node.call('save_settings "work_mem = 8MB"'));
     node.write(`${cluster}/settings.conf`, 'nonsense\n');
     turn();
-    node.call('ensure_settings_file');
+    succeeds(node.call('ensure_settings_file'));
     expect(node.read(`${cluster}/settings.conf`)).toBe('');
     expect(node.state()).toMatchObject({ configured: 'no' });
-    node.call('save_settings "work_mem = 8MB"');
+    succeeds(node.call('save_settings "work_mem = 8MB"'));
     expect(node.state()).toMatchObject({ configured: 'yes' });
   });
 
   it('is not what somebody put where no settings were provisioned', () => {
-    node.call('ensure_settings_file');
+    succeeds(node.call('ensure_settings_file'));
     node.write(`${cluster}/settings.conf`, 'nonsense\n');
     turn();
-    node.call('ensure_settings_file');
+    succeeds(node.call('ensure_settings_file'));
     expect(node.read(`${cluster}/settings.conf`)).toBe('');
     expect(node.state()).toMatchObject({ configured: 'yes' });
   });
@@ -133,7 +134,7 @@ describe('a provisioned file', () => {
       durable_rename() { steps=$((steps + 1)); ((steps <= limit)) || exit 0; mv -fT "$1" "$2"; }
       limit="$1"
       write_checked "$cluster_dir/raft.key" "$2"$'\\n'`;
-    node.call(change, [String(last), 'b'.repeat(64)]);
+    succeeds(node.call(change, [String(last), 'b'.repeat(64)]));
     expect(node.state()).toMatchObject({ configured: 'yes' });
     expect([secrets.raft_key, 'b'.repeat(64)]).toContain(node.read(`${cluster}/raft.key`).trim());
   });
@@ -143,14 +144,14 @@ describe('the system identifier', () => {
   const path = `${cluster}/system_identifier`;
   beforeEach(() => {
     node.wholeNode();
-    node.call('keep_system_identifier');
+    succeeds(node.call('keep_system_identifier'));
   });
 
   it.each(['7710813957713891435', '77108139577138'])('is recreated when it was changed, to %s', (value) => {
     const before = node.read(path);
     node.write(path, before.replace(/^\d+/, value));
     turn();
-    node.call('keep_system_identifier');
+    succeeds(node.call('keep_system_identifier'));
     expect(node.read(path)).toBe(before);
   });
 

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NodeShell, volume } from './node-shell.js';
+import { succeeds } from './succeeds.js';
 
 let node: NodeShell;
 beforeEach(() => {
@@ -21,7 +22,7 @@ describe('durable_write', () => {
   it('leaves a file alone that says the same already', () => {
     node.write('d/file', 'same\n');
     const before = node.inode('d/file');
-    node.call(`durable_write "$1" $'same\\n'`, [`${node.root}/d/file`]);
+    succeeds(node.call(`durable_write "$1" $'same\\n'`, [`${node.root}/d/file`]));
     expect(node.inode('d/file')).toBe(before);
   });
 
@@ -35,7 +36,7 @@ describe('durable_write', () => {
   });
 
   it('makes files that only the server reads', () => {
-    node.call('durable_write "$1" x', [`${node.root}/private`]);
+    succeeds(node.call('durable_write "$1" x', [`${node.root}/private`]));
     expect(node.mode('private')).toBe(0o600);
   });
 });
@@ -168,9 +169,9 @@ describe('the log file', () => {
   it('is started again when it has grown too large, and the older one is kept', () => {
     const log = 'var/log/postgresql/postgresql-17-main.log';
     node.write(log, 'x'.repeat(100));
-    node.call('rotate_log');
+    succeeds(node.call('rotate_log'));
     expect(node.read(log)).toHaveLength(100);
-    node.call('truncate -s 65M "$log_file"; rotate_log');
+    succeeds(node.call('truncate -s 65M "$log_file"; rotate_log'));
     expect(node.read(log)).toBe('');
     expect(node.call('stat -c %s "$log_file.1"').stdout.trim()).toBe(`${65 * 1024 * 1024}`);
   });

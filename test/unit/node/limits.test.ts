@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NodeShell, volume } from './node-shell.js';
+import { succeeds } from './succeeds.js';
 
 let node: NodeShell;
 beforeEach(() => {
@@ -24,7 +25,7 @@ function data({ connections = 100, workers = 8, prepared = 0, locks = 64 } = {})
 }
 
 const limits = (settings: string, before = '') =>
-  node.call(`${before} limit_settings`, [], { PGRAFT_POSTGRES_SETTINGS: settings }).stdout;
+  succeeds(node.call(`${before} limit_settings`, [], { PGRAFT_POSTGRES_SETTINGS: settings })).stdout;
 
 describe('a start in recovery, of a server of which the data asks for more than is configured (R20)', () => {
   it('takes what the data asks for', () => {

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { data, incarnation, ownSystem, RejoiningNode } from './rejoining-node.js';
 import { volume } from './node-shell.js';
+import { succeeds } from './succeeds.js';
 
 const raft = `${volume}/pgraft`;
 const request = `${volume}/cluster/copy_anew`;
@@ -50,7 +51,7 @@ describe('pgraft-node reinit', () => {
   it('leaves what is here as it is while there is no primary', () => {
     ask();
     node.noPrimary();
-    node.run({ until: 'a new copy of its data was asked for: waits for a confirmed primary' });
+    succeeds(node.run({ until: 'a new copy of its data was asked for: waits for a confirmed primary' }));
     expect(node.started()).toBeUndefined();
     expect(node.read(`${data}/rows`)).toBe('old\n');
     expect(node.read(`${raft}/incarnation`)).toBe(`${incarnation}\n`);

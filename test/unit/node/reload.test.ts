@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NodeShell, secrets, volume } from './node-shell.js';
+import { succeeds } from './succeeds.js';
 
 let node: NodeShell;
 beforeEach(() => {
@@ -118,8 +119,8 @@ describe('pgraft-node settings', () => {
       node.configure();
       apply(settings);
       node.write(kept, 'nonsense\n');
-      node.call('set_damaged_aside');
-      node.call('ensure_settings_file');
+      succeeds(node.call('set_damaged_aside'));
+      succeeds(node.call('ensure_settings_file'));
       expect(node.state()).toMatchObject({ configured: 'no' });
     });
 

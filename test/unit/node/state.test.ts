@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NodeShell, volume } from './node-shell.js';
+import { succeeds } from './succeeds.js';
 
 let node: NodeShell;
 beforeEach(() => {
@@ -49,7 +50,7 @@ describe('pgraft-node state', () => {
 
   it('is starting, and says why it had to, until PostgreSQL accepts connections', () => {
     node.wholeNode();
-    node.call('set_phase running "PostgreSQL ended with status 1" crashing');
+    succeeds(node.call('set_phase running "PostgreSQL ended with status 1" crashing'));
     node.write(`${data}/postmaster.pid`, '42\n/data\n1\n5432\n/run\n*\n 1 2\nstarting\n');
     const message = 'PostgreSQL ended with status 1';
     expect(node.state()).toMatchObject({ phase: 'starting', reason: 'crashing', message });
@@ -91,7 +92,7 @@ describe('R4: data and Raft state live and die together', () => {
     node.write(`${raft}/incarnation.next`, `${id('a')}\n`);
     expect(loss()).toBe('');
 
-    node.call('finish_adoption');
+    succeeds(node.call('finish_adoption'));
     expect(node.read(`${raft}/incarnation`)).toBe(`${id('a')}\n`);
     expect(node.has(`${raft}/incarnation.next`)).toBe(false);
     expect(node.state()).toMatchObject({ incarnation: 'match' });
@@ -100,7 +101,7 @@ describe('R4: data and Raft state live and die together', () => {
   it('forgets the next id of a clone whose data never became whole', () => {
     node.wholeNode(id('a'));
     node.write(`${raft}/incarnation.next`, `${id('c')}\n`);
-    node.call('finish_adoption');
+    succeeds(node.call('finish_adoption'));
     expect(node.read(`${raft}/incarnation`)).toBe(`${id('a')}\n`);
     expect(node.has(`${raft}/incarnation.next`)).toBe(false);
   });

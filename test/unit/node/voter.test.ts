@@ -2,6 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { data, ownSystem, rejoinFile, RejoiningNode } from './rejoining-node.js';
 import { volume } from './node-shell.js';
 import { controlFile, writeWal } from './wal.js';
+import { succeeds } from './succeeds.js';
 
 vi.setConfig({ testTimeout: 60_000 });
 
@@ -31,7 +32,7 @@ const votes = (position: string): string =>
 
 /** Statements while it runs. */
 const beside = (statements: string) =>
-  node.call(`start_voter; until [[ -s "$PGRAFT_ROOT/voter" ]]; do tick; done; ${statements}; stop_voter`);
+  succeeds(node.call(`start_voter; until [[ -s "$PGRAFT_ROOT/voter" ]]; do tick; done; ${statements}; stop_voter`));
 
 describe('while PostgreSQL is away', () => {
   it.each(['rewind', 'clone'] as const)('a server whose data needs a %s votes, until PostgreSQL starts', (how) => {
@@ -44,23 +45,23 @@ describe('while PostgreSQL is away', () => {
   });
 
   it('a server that is started at once, or is no member, runs no such program', () => {
-    node.run();
+    succeeds(node.run());
     expect(node.started()).toBe('old');
     node.remove(`${raft}/formed`);
-    node.call('start_voter; tick 0.2; stop_voter');
+    succeeds(node.call('start_voter; tick 0.2; stop_voter'));
     expect(voter()).toEqual([]);
   });
 
   it('a server that does not start votes in the longer pauses', () => {
-    node.call('for ms in 0 100 400; do pause_before_start "$ms"; done; stop_voter');
+    succeeds(node.call('for ms in 0 100 400; do pause_before_start "$ms"; done; stop_voter'));
     expect(voter()).toEqual([]);
-    node.call('pause_before_start 1600; stop_voter');
+    succeeds(node.call('pause_before_start 1600; stop_voter'));
     expect(voter()).toEqual([votes('var/run/postgresql/pgraft-voter.position'), 'ends']);
   });
 
   it('it is signalled when the keys change, and only while it runs', () => {
     beside('reload_voter; until [[ "$(cat "$PGRAFT_ROOT/voter")" == *keys* ]]; do tick; done');
-    node.call('echo "$$" >"$voter_pid_file"; reload_voter');
+    succeeds(node.call('echo "$$" >"$voter_pid_file"; reload_voter'));
     expect(voter().slice(1)).toEqual(['reads the keys', 'ends']);
   });
 
