@@ -85,7 +85,7 @@ describe('growing a running cluster', () => {
     const group = new FakeGroup(3, 1);
     group.server(2).up = false;
     group.server(3).up = false;
-    await expect(join(group, 4)).rejects.toThrow();
+    await expect(join(group, 4)).rejects.toThrow('no Raft leader');
     expect(changes(group)).not.toContain('add 4');
   });
 });

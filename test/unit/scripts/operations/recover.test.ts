@@ -198,7 +198,7 @@ describe('npm run recover', () => {
     group.writable = false;
     const before = group.clock.now();
     const going = group.run(2);
-    await expect(going.catch(() => 'failed')).resolves.toBe('failed'); // it does not serve here, either
+    await expect(going).rejects.toThrow('waited 2m for pgraft-replica1 to accept writes'); // it does not serve here, either
     expect(group.clock.now() - before).toBeGreaterThanOrEqual(60_000);
     expect(group.orders).toEqual(['pgraft-primary forget', 'pgraft-replica2 forget', 'pgraft-replica1 recover 3']);
   });

@@ -32,6 +32,17 @@ class Keys {
     return rotateKey(this.#live(secrets), { report: this.report, remembered, save, ...options });
   }
 
+  /** @returns false if it was killed @throws what it fails with for another reason */
+  async rotatesToTheEnd(): Promise<boolean> {
+    try {
+      await this.rotate();
+      return true;
+    } catch (error) {
+      if (!String(error).includes('killed')) throw error;
+      return false;
+    }
+  }
+
   /** As recoverSecrets() reads them from the first server. */
   #fromServer(): Secrets {
     const [raft_key = '', former_raft_key] = this.held[0] ?? [];
@@ -124,12 +135,12 @@ describe('rotateKey', () => {
       keys = new Keys();
       const former = keys.secrets.raft_key;
       keys.changesLeft = moment;
-      const ended = await keys.rotate().then(
-        () => true,
-        () => false,
-      );
+      const ended = await keys.rotatesToTheEnd();
       keys.expectUnderstanding();
-      if (ended) break;
+      if (ended) {
+        expect(moment, 'moments at which it was killed').toBeGreaterThan(count);
+        break;
+      }
       const wanted = keys.file?.next_raft_key ?? keys.file?.raft_key;
       keys.changesLeft = Number.POSITIVE_INFINITY;
       await keys.rotate();
@@ -144,11 +155,11 @@ describe('rotateKey', () => {
     for (let moment = 0; ; moment += 1) {
       keys = new Keys();
       keys.changesLeft = moment;
-      const ended = await keys.rotate().then(
-        () => true,
-        () => false,
-      );
-      if (ended) break;
+      const ended = await keys.rotatesToTheEnd();
+      if (ended) {
+        expect(moment, 'moments at which it was killed').toBeGreaterThan(count);
+        break;
+      }
       const before = new Set(keys.held.flat());
       keys.file = undefined;
       keys.changesLeft = Number.POSITIVE_INFINITY;
