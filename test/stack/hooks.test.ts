@@ -82,12 +82,13 @@ describe('the hooks of three servers', () => {
   });
 
   it('refer in destroy provisioners to nothing but self', () => {
-    for (const provisioner of Object.values(hooks).flatMap((one) => one.provisioner)) {
-      if (provisioner['local-exec'].when !== 'destroy') continue;
-      const references = JSON.stringify(provisioner).match(/\$\{[^}]*\}/g) ?? [];
-      for (const reference of references)
-        expect(reference).toMatch(/^\$\{(jsonencode\(self\.input\)|self\.input\.present )/);
-    }
+    const references = Object.values(hooks)
+      .flatMap((one) => one.provisioner)
+      .filter((provisioner) => provisioner['local-exec'].when === 'destroy')
+      .flatMap((provisioner) => JSON.stringify(provisioner).match(/\$\{[^}]*\}/g) ?? []);
+    expect(references).not.toEqual([]);
+    for (const reference of references)
+      expect(reference).toMatch(/^\$\{(jsonencode\(self\.input\)|self\.input\.present )/);
   });
 
   it('of slot 2 go before its container: leave, then roll', () => {

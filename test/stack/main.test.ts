@@ -67,7 +67,7 @@ describe('main.ts', () => {
 
     it('accepts the same cluster', () => {
       initialized('pgraft');
-      expect(run({}).status).toBe(0);
+      expect(run({ PGRAFT_PREFIX: 'pgraft' }).status).toBe(0);
     });
 
     it('says so when what Terraform noted there is damaged', () => {

@@ -9,6 +9,7 @@ describe('monitoring/alerts.yml', () => {
 
   it('has each name once', () => {
     const names = readAlerts().map(({ alert }) => alert);
+    expect(names).not.toEqual([]);
     expect(new Set(names).size).toBe(names.length);
   });
 });
@@ -21,6 +22,7 @@ describe('monitoring/dashboard.json', () => {
 
   it('has its panels side by side, each with an id of its own', () => {
     const { panels } = readDashboard();
+    expect(panels.map(({ type }) => type)).toContain('stat');
     const cells = panels.flatMap(({ gridPos: { x, y, w, h } }) =>
       Array.from({ length: w * h }, (_, index) => `${x + (index % w)},${y + Math.floor(index / w)}`),
     );
