@@ -178,13 +178,13 @@ describe('three members', () => {
     group.signal('STOP', [last]);
     const next = await leader(rest);
     const status = await next.shows('itself as the leader', ({ role }) => role === leading);
-    for (const { report } of status.peers) expect(report).toEqual(none);
+    expect(status.peers.map(({ report }) => report)).toEqual([none, none, none]);
     const third = group.member(rest.find((id) => id !== next.id) ?? 0);
     third.tell(`report ${status.term} 7100`);
     await next.shows('the report of its own term', (seen) => reportOf(seen, third.id)?.end === 7100);
     group.signal('CONT', [last]);
     const woken = await last.shows('the new leader', (seen) => seen.leader === next.id);
-    for (const { report } of woken.peers) expect(report).toEqual(none);
+    expect(woken.peers.map(({ report }) => report)).toEqual([none, none, none]);
   });
 
   it('have made no message that another could not read', async () => {

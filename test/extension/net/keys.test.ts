@@ -2,7 +2,7 @@
 import { createHmac } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
-import { MemberGroup } from './member-group.js';
+import { MemberGroup, type Member } from './member-group.js';
 
 const ids = [1, 2, 3];
 const first = 'k';
@@ -12,6 +12,8 @@ describe('three members whose key is changed', () => {
   let group: MemberGroup;
   /** The keys of each member. */
   const held = new Map(ids.map((id) => [id, first]));
+  /** A restart replaces a member in the group, and with it what it has said. */
+  const killed: Member[] = [];
   beforeAll(async () => {
     group = await MemberGroup.create(ids.length);
     await group.member(1).shows('a lease', ({ lease }) => lease > 0);
@@ -43,6 +45,7 @@ describe('three members whose key is changed', () => {
     );
   /** A restart forces new greetings in both directions. The leader may change. */
   const comesBack = async (id: number) => {
+    killed.push(group.member(id));
     group.signal('KILL', [group.member(id)]);
     await group.startWithKeys(id, held.get(id) ?? '');
     await allConnected();
@@ -66,7 +69,8 @@ describe('three members whose key is changed', () => {
   });
 
   it('never refused each other', () => {
-    for (const { id, said } of group.members) expect(said.join('\n'), `node ${id}`).not.toContain('not authenticated');
+    for (const { id, said } of [...killed, ...group.members])
+      expect(said.join('\n'), `node ${id}`).not.toContain('not authenticated');
   });
 
   it('refuse one that still has the former key, and are refused by it', async () => {
