@@ -48,7 +48,13 @@ export function plan(shared: () => ClusterProject): void {
     });
 
     it('writes a comment for a pull request without a secret in it, below 60 kB', async () => {
-      project.configure({ ...steady, nodes: 9, postgresSettings: { 'app.api_key': 'k3y', shared_buffers: '64MB' } });
+      // a lower limit of memory is what the plan warns of
+      project.configure({
+        ...steady,
+        nodes: 9,
+        memory: 448,
+        postgresSettings: { 'app.api_key': 'k3y', shared_buffers: '64MB' },
+      });
       const ended = await project.npm('plan', '--markdown', 'plan.md');
       expect(ended.status, ended.output).toBe(2);
       const text = readFileSync(join(project.directory, 'plan.md'), 'utf8');
