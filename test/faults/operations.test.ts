@@ -8,6 +8,7 @@ import { eventually } from '../support/eventually.js';
 import { ctrlC, openTerminal } from '../support/terminal.js';
 import { WriteLoad } from '../support/write-load.js';
 import { longestGap } from '../support/write-record.js';
+import { dataDirectoryOf } from './bulk/way-back.js';
 import { application, FaultCluster, type FaultServer } from './fault-cluster.js';
 import { saveLogsOfFailed } from './saved-logs.js';
 import { during, type Fault } from './fault.js';
@@ -80,6 +81,7 @@ describe('a cluster of three that is written to:', () => {
       if (target === primary) await switched();
       const old = await cluster.primary();
       const log = await old.log();
+      const directory = await dataDirectoryOf(old);
       await gapOf(`switchover from ${old.name}`, async () => {
         const { status, output } = await scripts.npm('switchover', ...args());
         expect(status, output).toBe(0);
@@ -89,7 +91,10 @@ describe('a cluster of three that is written to:', () => {
       const now = await cluster.primary();
       if (target === undefined) expect(now).not.toBe(old);
       else expect(now.name).toBe(target.name);
-      expect(await logSince(old, log)).not.toMatch(/copies the data|pg_basebackup/);
+      expect(await logSince(old, log)).not.toMatch(
+        /has to be cloned|clones instead|takes the primary's data|pg_basebackup/,
+      );
+      expect(await dataDirectoryOf(old), 'a copy takes the place of the data directory').toBe(directory);
     },
   );
 
@@ -203,10 +208,12 @@ describe('a cluster of three that is written to:', () => {
 
   it('without a majority a switchover is refused, and so is the maintenance of the last healthy server', async () => {
     await during(kill(...standbys), async () => {
-      const refusal = async () => switched().then(() => '', String);
+      const notRefused = 'it was not refused';
+      const refusal = async () => switched().then(() => notRefused, String);
       // while it becomes a standby it does not answer either
       const lost = /no majority: 1 of 3 voters answers and 2 must, so writes wait; .*; nothing was changed$/;
-      await eventually('the loss to be seen', refusal, (text) => lost.test(text), 10_000);
+      const isFinal = (text: string) => text === notRefused || lost.test(text);
+      expect(await eventually('the loss to be seen', refusal, isFinal, 10_000)).toMatch(lost);
       await expect(maintained(primary.name)).rejects.toThrow(/cannot go out of service now: .*it was not touched$/);
     });
   });
