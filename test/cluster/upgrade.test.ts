@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { goesOn } from '../faults/verify.js';
 import { ClusterProject } from '../support/cluster-project.js';
 import { readUrl } from '../support/primary-connection.js';
 import { docker } from '../support/shell.js';
@@ -42,10 +43,13 @@ describe(`a cluster that ${released} has made:`, () => {
       const begun = performance.now();
       const load = await WriteLoad.begin({ ...readUrl((await project.npm('url')).stdout), clients: 2, pace: 20 });
       try {
+        // a gap is only measured between two acknowledged writes
+        await goesOn(load, minutes);
         project.checkOutThis();
         const upgraded = await project.start({}, { deadline: 8 * minutes });
         expect(upgraded.status, upgraded.output).toBe(0);
         expect(upgraded.stdout).toContain('Cluster is healthy: 3 of 3 servers up');
+        await goesOn(load, minutes);
       } finally {
         await load.end();
       }

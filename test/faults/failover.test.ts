@@ -146,8 +146,9 @@ describe('a cluster of three that is written to:', () => {
   it('docker kill of a standby keeps no write waiting for 2 s', async () => {
     const [standby] = cluster.others(primary) as [FaultServer];
     const since = performance.now();
-    const before = load.acknowledged;
     await during(kill(standby), async () => {
+      // counted from its death: a wait is only measured once a write has ended it
+      const before = load.acknowledged;
       await happensWithin('writes go on', 15_000, () => Promise.resolve(load.acknowledged > before + 100));
     });
     expect(longestGap(load.acknowledgedWrites(), since, performance.now())).toBeLessThan(2_000);

@@ -38,9 +38,9 @@ it('clients write no faster than slow standbys replay, so that a failover would 
   const primary = await cluster.primary();
   await Promise.all(cluster.servers.filter((server) => server !== primary).map(slowDown));
   const look = async () => {
-    const [row] = await primary.query<{ written: number; left: number }>(progress);
-    if (row === undefined) throw new Error('nobody follows the primary');
-    return row;
+    const [row] = await primary.query<{ written: number; left: number | null }>(progress);
+    if (typeof row?.left !== 'number') throw new Error('nobody follows the primary');
+    return { written: row.written, left: row.left };
   };
   const before = (await look()).written;
   const left: number[] = [];
