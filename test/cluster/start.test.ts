@@ -157,7 +157,7 @@ describe('npm start makes a cluster of three, and', () => {
       const places = marks.map((mark) => text.indexOf(mark));
       expect(places).toEqual(places.toSorted((a, b) => a - b));
       logs.type(ctrlC);
-      await logs.end(5_000);
+      expect(await logs.end(5_000), logs.output()).toBe(0);
     } finally {
       logs.close();
     }
@@ -179,7 +179,7 @@ describe('npm start makes a cluster of three, and', () => {
         expect(picture).not.toContain('\x1b[2J');
       }
       watch.type(ctrlC);
-      await watch.end(5_000);
+      expect(await watch.end(5_000), watch.output()).toBe(0);
       expect(watch.output()).toContain('\x1b[?1049l');
     } finally {
       watch.close();

@@ -102,14 +102,17 @@ describe('a cluster at all kinds of terminals:', () => {
     expect((await atTerminal(script('status'))).output).toMatch(colour);
   });
 
-  it.each([[script('status')], [script('switchover')], [script('plan')], [`${script('status')} -- --bogus`]])(
-    '%s with NO_COLOR at a terminal has none',
-    async (command) => {
-      const { output } = await atTerminal(command, { NO_COLOR: '1' });
-      expect(output).not.toBe('');
-      expect(output.match(colour)?.[0], JSON.stringify(output.slice(0, 2000))).toBeUndefined();
-    },
-  );
+  it.each([
+    [script('status'), 0],
+    [script('switchover'), 0],
+    [script('plan'), 0],
+    [`${script('status')} -- --bogus`, 1],
+  ])('%s with NO_COLOR at a terminal has none', async (command, wanted) => {
+    const { status, output } = await atTerminal(command, { NO_COLOR: '1' });
+    expect(status, output).toBe(wanted);
+    expect(output).not.toBe('');
+    expect(output.match(colour)?.[0], JSON.stringify(output.slice(0, 2000))).toBeUndefined();
+  });
 
   const unseen: readonly [command: string, status: number, says: RegExp][] = [
     [script('status'), 0, /Cluster is healthy/],

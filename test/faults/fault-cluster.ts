@@ -12,7 +12,7 @@ import {
 } from '../support/node-container.js';
 import { queryOnce } from '../support/query.js';
 import { releasePorts, takePorts } from '../support/ports.js';
-import { docker, mustRun, run } from '../support/shell.js';
+import { docker, mustRun } from '../support/shell.js';
 import { type Login } from '../support/primary-connection.js';
 import { backupsVolume, clusterLabel, nodeLabel, nodeName } from '../../cluster/topology.js';
 import { eventually } from '../support/eventually.js';
@@ -150,7 +150,7 @@ export class FaultServer {
   async log(since?: Date): Promise<string> {
     const from = since === undefined ? [] : ['--since', since.toISOString()];
     const args = ['logs', '--timestamps', ...from, this.container];
-    return (await run('docker', args, { deadline: commandDeadline })).output;
+    return (await mustRun('docker', args, { deadline: commandDeadline })).output;
   }
 }
 
@@ -250,7 +250,10 @@ export class FaultCluster {
 
   /** The whole output of every server, in a file each. */
   async saveLogs(directory: string): Promise<void> {
-    for (const server of this.servers) writeFileSync(join(directory, `${server.name}.log`), await server.log());
+    for (const server of this.servers) {
+      // a container that is gone must not cost the logs of the others
+      writeFileSync(join(directory, `${server.name}.log`), await server.log().catch(String));
+    }
   }
 
   /** Containers, volumes and network, in whatever state they are. */

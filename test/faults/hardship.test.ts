@@ -125,7 +125,7 @@ describe('whatever was done to it in ordinary use, a cluster of three', () => {
     const page = await status();
     expect(page).toContain('Cluster is healthy: 3 of 3 servers up');
     expect(page).toContain('the password of role postgres was changed');
-    expect((await scripts.npm('url')).stderr).toBe('');
+    expect(await scripts.npm('url')).toMatchObject({ status: 0, stderr: '' });
     await asSuperuser(primary, "ALTER ROLE app PASSWORD 'another'");
     expect((await scripts.npm('url')).stderr).toContain('the password of role app was changed');
     await asSuperuser(primary, 'DROP EXTENSION pgraft');
@@ -147,7 +147,9 @@ describe('whatever was done to it in ordinary use, a cluster of three', () => {
       `ALTER ROLE app PASSWORD '${application}'`,
       'CREATE SCHEMA public',
     );
-    expect(await status()).not.toContain('the password of role postgres');
+    const mended = await status();
+    expect(mended).toContain('=== Health ===');
+    expect(mended).not.toContain('the password of role postgres');
   });
 
   it('says that archiving fails, and which prepared transaction was forgotten', async () => {

@@ -3,7 +3,7 @@ import { ClusterProject } from '../support/cluster-project.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { happensWithin } from '../support/eventually.js';
 import { readUrl } from '../support/primary-connection.js';
-import { docker, run } from '../support/shell.js';
+import { docker, mustRun, run } from '../support/shell.js';
 import { WriteLoad } from '../support/write-load.js';
 import { findLost, rangesQuery } from '../support/write-record.js';
 import { connectionUrls } from './connection-urls.js';
@@ -160,7 +160,7 @@ describe('a running cluster:', () => {
     expect(await ids(kept)).toEqual(keptBefore);
     expect((await project.npm('status')).status).toBe(0);
     expect(await project.sql(removed, 'select min(entry) from ledger')).toBe('1');
-    const log = (await run('docker', ['logs', project.container(removed)])).output;
+    const log = (await mustRun('docker', ['logs', project.container(removed)])).output;
     expect(log, 'it kept its data and copied nothing').not.toContain('there is no data yet');
   });
 

@@ -102,7 +102,9 @@ async function missingOnPrimary(
 ): Promise<string[]> {
   const primary = cluster.servers[(await cluster.statuses()).findIndex((status) => status?.writable === true)];
   if (primary === undefined) return [];
-  return missingOn(primary, acknowledged, load, application).catch(() => []);
+  return missingOn(primary, acknowledged, load, application).catch((error: unknown) => [
+    `${primary.name} could not be asked for its rows: ${messageOf(error)}`,
+  ]);
 }
 
 /** Whole is what the servers say; this is what a client sees. */

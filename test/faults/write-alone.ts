@@ -9,7 +9,9 @@ const anySession =
 
 /** As the superuser on the server itself. */
 export async function asSuperuser(server: FaultServer, ...statements: string[]): Promise<string> {
-  const psql = ['psql', '-XAtq', '-U', 'postgres', ...statements.flatMap((statement) => ['-c', statement])];
+  const commands = statements.flatMap((statement) => ['-c', statement]);
+  // otherwise the exit status is that of the last statement
+  const psql = ['psql', '-XAtq', '-v', 'ON_ERROR_STOP=1', '-U', 'postgres', ...commands];
   return docker('exec', '--env', `PGOPTIONS=${anySession}`, server.container, ...psql);
 }
 

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterProject } from './cluster-project.js';
-import { docker, dockerLines, run } from './shell.js';
+import { docker, dockerLines, mustRun, run } from './shell.js';
 
 /** Texts by the place where they were found. */
 export type Places = Map<string, string>;
@@ -20,16 +20,19 @@ export async function placesOf(project: ClusterProject, secretsFile: string): Pr
   const volumes = await dockerLines('volume', 'ls', ...filter, '--format', '{{.Name}}');
   const networks = await dockerLines('network', 'ls', ...filter, '--format', '{{.Name}}');
   const image = await docker('inspect', '--format', '{{.Config.Image}}', containers[0] ?? '');
+  const plan = await project.cdktf('diff', 'cluster');
+  // without its output, which may have a secret
+  if (plan.status !== 0) throw new Error(`cdktf diff ended with status ${plan.status}`);
   const places: Places = new Map([
     ['docker inspect: containers', await docker('inspect', '--size', ...containers)],
     ['docker inspect: volumes', await docker('volume', 'inspect', ...volumes)],
     ['docker inspect: network', await docker('network', 'inspect', ...networks)],
     ['docker inspect: image', await docker('image', 'inspect', image)],
     ['docker history', await docker('history', '--no-trunc', image)],
-    ['plan of the cluster', (await project.cdktf('diff', 'cluster')).output],
+    ['plan of the cluster', plan.output],
   ]);
   for (const container of containers) {
-    places.set(`${container}: docker logs`, (await run('docker', ['logs', container])).output);
+    places.set(`${container}: docker logs`, (await mustRun('docker', ['logs', container])).output);
     places.set(`${container}: ps`, await docker('top', container, '-ef'));
     places.set(`${container}: processes`, await insideProcesses(container));
   }

@@ -97,10 +97,11 @@ export class NodeContainer {
     return docker(['exec', '--interactive', this.hostname, ...command], input);
   }
 
-  /** A command that may fail: its exit status and what it printed. */
+  /** A command that may fail: its exit status and what it printed. @throws Error at the deadline, which is no refusal */
   attempt(command: readonly string[]): { status: number | null; stdout: string; stderr: string } {
     const options = { encoding: 'utf8', timeout: commandDeadline } as const;
-    const { status, stdout, stderr } = spawnSync('docker', ['exec', this.hostname, ...command], options);
+    const { error, status, stdout, stderr } = spawnSync('docker', ['exec', this.hostname, ...command], options);
+    if (error !== undefined) throw error;
     return { status, stdout, stderr };
   }
 
@@ -123,7 +124,9 @@ export class NodeContainer {
 
   log(): string {
     const options = { encoding: 'utf8', timeout: commandDeadline, maxBuffer: 64 * 1024 * 1024 } as const;
-    const { stdout, stderr } = spawnSync('docker', ['logs', this.hostname], options);
+    const { error, stdout, stderr } = spawnSync('docker', ['logs', this.hostname], options);
+    // a part of the log would pass for one in which nothing bad is said
+    if (error !== undefined) throw error;
     return stdout + stderr;
   }
 

@@ -62,6 +62,9 @@ async function containerEvents<T>({ prefix }: ClusterProject, work: () => Promis
   try {
     await once(child, 'spawn');
     const result = await work();
+    // without events, nothing that a plan says of the order and of outages could be untrue
+    const ended = child.exitCode ?? child.signalCode;
+    if (ended !== null) throw new Error(`docker events ended (${ended}) before the deploy did`);
     const events = text.split('\n').filter((line) => line !== '');
     return [result, events.map((line) => ({ action: line.split(' ')[0] ?? '', container: line.split(' ')[1] ?? '' }))];
   } finally {
@@ -91,7 +94,7 @@ export async function planAndDeploy(
 ): Promise<Applied> {
   const before = await moment(project);
   const plan = await project.npm('plan', '--json');
-  if (plan.status === 1) throw new Error(`npm run plan failed:\n${plan.output}`);
+  if (![0, 2, 3].includes(plan.status)) throw new Error(`npm run plan failed:\n${plan.output}`);
   const begun = performance.now();
   const [ended, events] = await containerEvents(project, deploy);
   if (ended.status !== 0) throw new Error(`the deploy ended with status ${ended.status}:\n${ended.output}`);

@@ -2,7 +2,7 @@
  * A project beside the real one: the real stack, real Terraform and Docker, but containers that only sleep and
  * hooks that only write down that they ran. So the order in which Terraform calls hooks is seen, and nothing else.
  */
-import { execFile } from 'node:child_process';
+import { execFile, type ExecFileException } from 'node:child_process';
 import {
   appendFileSync,
   existsSync,
@@ -162,8 +162,11 @@ export class HookProject {
     try {
       return { succeeded: true, output: await this.execute(program, args, this.stack) };
     } catch (error) {
-      const { stdout = '', stderr = '', message } = error as Error & { stdout?: string; stderr?: string };
+      const { stdout = '', stderr = '', message, code, killed } = error as ExecFileException;
       if (args[0] === 'init') throw new Error(`terraform init failed: ${stderr || message}`, { cause: error });
+      // Terraform ends with 1 at the deadline too
+      if (killed === true || code !== 1)
+        throw new Error(`terraform did not end by itself: ${message}\n${stdout}`, { cause: error });
       return { succeeded: false, output: stdout + stderr };
     }
   }
