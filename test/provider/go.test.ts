@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { run } from '../support/shell.js';
+import { goDeadline, goEnvironment } from './go-build.js';
 
 interface Event {
   readonly Action: string;
@@ -9,23 +10,23 @@ interface Event {
   readonly Output?: string;
 }
 
-test('the provider passes its own tests', { timeout: 180_000 }, async () => {
+test('the provider passes its own tests', { timeout: goDeadline + 10_000 }, async () => {
   const cwd = join(import.meta.dirname, '..', '..', 'provider');
   const { status, stdout, stderr } = await run('go', ['test', '-json', '-count=1', './...'], {
     cwd,
-    deadline: 170_000,
+    env: goEnvironment,
+    deadline: goDeadline,
   });
   const events = stdout
     .split('\n')
     .filter((line) => line.startsWith('{'))
     .map((line) => JSON.parse(line) as Event);
-  const failed = events.filter(({ Action, Test }) => Action === 'fail' && Test !== undefined).map(({ Test }) => Test);
+  const those = (action: string) => events.flatMap(({ Action, Test }) => (Action === action && Test) || []);
   const output = events.map(({ Output }) => Output ?? '').join('') + stderr;
 
-  expect(failed, output).toEqual([]);
+  expect(those('fail'), output).toEqual([]);
+  expect(those('skip'), output).toEqual([]);
   // a package that does not compile has no failed test
   expect(status, output).toBe(0);
-  expect(events.filter(({ Action, Test }) => Action === 'pass' && Test !== undefined).length, output).toBeGreaterThan(
-    50,
-  );
+  expect(those('pass').length, output).toBeGreaterThan(50);
 });

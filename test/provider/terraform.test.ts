@@ -2,6 +2,7 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { removeObjectsWith } from '../support/docker-objects.js';
+import { goDeadline } from './go-build.js';
 import { docker, Workbench } from './workbench.js';
 
 const one = 'docker_container.server["pgstack-one"]';
@@ -16,7 +17,7 @@ describe('the embedded provider', () => {
   beforeAll(async () => {
     await removeObjectsWith('label=pgprov=terraform'); // of a run that was killed
     bench = await Workbench.open();
-  });
+  }, goDeadline);
 
   afterAll(async () => {
     await bench.terraform('destroy', '-auto-approve');

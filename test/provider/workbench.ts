@@ -4,6 +4,7 @@ import { cp, mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { goDeadline, goEnvironment } from './go-build.js';
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, '..', '..');
@@ -28,7 +29,11 @@ export class Workbench {
     const place = join(directory, 'plugins/pgraft.local/embedded/docker', version, target.trim().replace('\n', '_'));
     await mkdir(place, { recursive: true });
     const program = join(place, `terraform-provider-docker_v${version}`);
-    await run('go', ['build', '-o', program, '.'], { cwd: join(root, 'provider'), timeout: 5 * minute });
+    await run('go', ['build', '-o', program, '.'], {
+      cwd: join(root, 'provider'),
+      env: goEnvironment,
+      timeout: goDeadline,
+    });
     await cp(join(import.meta.dirname, 'stack'), directory, { recursive: true });
     const bench = new Workbench(directory);
     await bench.terraform('init', `-plugin-dir=${join(directory, 'plugins')}`);
