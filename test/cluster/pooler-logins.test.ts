@@ -1,0 +1,73 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { ClusterProject } from '../support/cluster-project.js';
+import { showLogsOfFailed } from '../support/failed-logs.js';
+import { wrongLogins } from '../support/pooler-logins.js';
+import { ask, throughPoolers } from './pooler-clients.js';
+
+describe('a cluster with poolers', () => {
+  let project: ClusterProject;
+  const { url, shell } = throughPoolers(() => project);
+
+  beforeAll(async () => {
+    project = await ClusterProject.open({ nodes: 3, pooler: true });
+    const started = await project.start();
+    if (started.status !== 0) throw new Error(`npm start failed:\n${started.output}\n${await project.logs()}`);
+  });
+  showLogsOfFailed(() => project);
+  afterAll(async () => {
+    await project.close();
+  });
+
+  it('leads writes to the primary and reads to a standby, also of roles that were made since', async () => {
+    expect(await ask(await url(), 'select pg_is_in_recovery()')).toBe(false);
+    expect(await ask(await url('--read-only'), 'select pg_is_in_recovery()')).toBe(true);
+    await project.sqlAtPrimary("create role later login password 'its own'");
+    const later = (await url()).replace(/\/\/app:[^@]+@/, '//later:its%20own@');
+    expect(await ask(later, 'select current_user')).toBe('later');
+    await expect(ask(later.replace('own', 'former'), 'select 1')).rejects.toThrow(/authentication failed/);
+  });
+
+  it('keeps the database of its password lookups from other roles', async () => {
+    const reserved = (await url()).replace(/\/app\b(?!:)/, '/pgraft_pooler');
+    await expect(ask(reserved, 'select current_user')).rejects.toThrow(/reserved for the pooler/);
+    expect(await ask(await url(), 'select current_user')).toBe('app');
+  });
+
+  it.each([[[]], [['--read-only']]])('refuses locked roles, and its console to all: %j', async (options) => {
+    const primary = await project.primary();
+    const { port } = new URL(await url(...options));
+    expect(await wrongLogins(Number(port), async (text) => project.sql(primary, text))).toEqual([]);
+  });
+
+  it('refuses locked roles also when the lookup function gives them NULL or no row, as in an older backup', async () => {
+    const primary = await project.primary();
+    const sql = async (text: string) => project.sql(primary, text);
+    const current = await sql("select pg_get_functiondef('pgraft_pooler.login'::regproc)");
+    await sql(`create or replace function pgraft_pooler.login(role text) returns table (name text, secret text)
+      language sql stable security definer set search_path = pg_catalog, pg_temp
+      as 'select rolname::text, case when rolvaliduntil < now() then null else rolpassword end
+            from pg_authid where rolname = role and rolcanlogin'`);
+    try {
+      expect(await wrongLogins(Number(new URL(await url()).port), sql)).toEqual([]);
+    } finally {
+      await sql(current);
+    }
+  });
+
+  it('has a lookup function that gives an unknown role a new secret each time, which older poolers need', async () => {
+    const secrets = "select (pgraft_pooler.login(name)).secret from unnest(array['unknown', 'unknown']) name";
+    expect(await project.sqlAtPrimary(`select count(distinct secret) from (${secrets}) found`)).toBe('2');
+  });
+
+  it("refuses the password of a role that has the same name in the client's encoding", async () => {
+    // PgBouncer picks the pool by the bytes of the name, and those of é in UTF-8 are Ã© in Latin-1
+    await project.sqlAtPrimary(`create role "é" login password 'own'; create role "Ã©" login password 'other'`);
+    const login = async (password: string) => {
+      const address = `"\${1/app:*@/%C3%A9:${password}@}"`;
+      return (await shell(`PGCLIENTENCODING=LATIN1 psql ${address} -Atc 'select 1'`)).output;
+    };
+    await ask((await url()).replace(/\/\/app:[^@]+@/, '//%C3%A9:own@'), 'select 1');
+    expect(await login('other')).toContain('authentication failed');
+    expect(await login('own')).toBe('1\n');
+  });
+});
