@@ -19,7 +19,7 @@ const forClusters = Math.min(cores, 3);
 /** These hold the product to a time, or need both cores: each has the machine to itself. */
 const alone = matching([
   'cluster/lifecycle',
-  'faults/failover',
+  ...inside('faults', 'failover operations running-cluster slow-replay'),
   ...inside('faults', 'backups damage disk interruption kills large'),
 ]).map((file) => `test/${file}`);
 
@@ -29,8 +29,8 @@ const longest = matching([
   'provider/go',
   // the first needs only the compilers, and the second has the image built meanwhile
   ...inside('extension', 'schedules node/rejoin server/three-servers server/rules server/held-up node/refusal'),
-  ...inside('cluster', 'changes examples pooler upgrade upgrade-damaged page'),
-  ...inside('faults', 'verification losses running-cluster operations'),
+  ...inside('cluster', 'changes shared-cluster examples pooler upgrade upgrade-damaged page'),
+  ...inside('faults', 'verification losses'),
   'cluster/start',
 ]);
 
@@ -54,7 +54,10 @@ const testPrograms: Plugin = {
   },
 };
 
-/** The projects of one order share its workers. What is cheap, and fails early, is done before servers are started. */
+/**
+ * The projects of one order share its workers. What is cheap, and fails early, is done before servers are started.
+ * Single servers and whole clusters use some of the same ports, so they never run side by side.
+ */
 const functions = { sequence: { groupOrder: 1 }, maxWorkers: forFunctions, isolate: false, ...within(60 * seconds) };
 const provider = { sequence: { groupOrder: 2 }, maxWorkers: 2, ...within(3 * minutes) };
 const servers = { sequence: { groupOrder: 3 }, maxWorkers: forServers, ...within(3 * minutes) };

@@ -1,0 +1,50 @@
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { run } from '../../support/shell.js';
+
+const root = join(import.meta.dirname, '..', '..', '..');
+
+/** Runs a real Vitest on one test that passes and on `tests`. */
+async function tallied(tests: string, env: Readonly<Record<string, string>> = {}) {
+  const directory = mkdtempSync(join(tmpdir(), 'pgraft-tally-'));
+  onTestFinished(() => {
+    rmSync(directory, { recursive: true });
+  });
+  const tally = JSON.stringify(join(root, 'test/tiers/tally.ts'));
+  const config = `import { Tally } from ${tally};\nexport default { test: { globals: true, reporters: [new Tally()] } };`;
+  writeFileSync(join(directory, 'vitest.config.mjs'), config);
+  writeFileSync(join(directory, 'one.test.mjs'), `test('passes', () => {});\n${tests}`);
+  symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
+  const file = join(directory, 'tally');
+  const variables = { PATH: process.env['PATH'], PGRAFT_TEST_TALLY: file, PGRAFT_TEST_SEED: '7', ...env };
+  const ended = await run('node_modules/.bin/vitest', ['run'], { cwd: directory, env: variables });
+  return { ...ended, counts: () => readFileSync(file, 'utf8') };
+}
+
+describe('the last line of a run', () => {
+  it('gives the counts, the depth and the seed', async () => {
+    const { status, stdout, counts } = await tallied('', { PGRAFT_TEST_DEPTH: 'full' });
+    expect(stdout).toBe('1 passed, 0 failed, 0 skipped, 0 retried; PGRAFT_TEST_DEPTH=full PGRAFT_TEST_SEED=7\n');
+    expect([status, counts()]).toEqual([0, '1 0\n']);
+  });
+
+  it.each([
+    ['retried', "let tries = 0;\ntest('other', { retry: 1 }, () => { expect(++tries).toBe(2); });"],
+    ['skipped', "test.skip('other', () => {});"],
+  ])('fails the run for a test that was %s', async (verdict, test) => {
+    const { status, output, counts } = await tallied(test);
+    expect(output).toContain(`${verdict}: one.test.mjs > other`);
+    expect([status, counts()]).toEqual([1, '1 1\n']);
+  });
+
+  it.each([
+    ['PGRAFT_TEST_DEPTH', 'deep', 'PGRAFT_TEST_DEPTH is "deep", which is no depth; make it small or full'],
+    ['PGRAFT_TEST_SEED', '-1', 'PGRAFT_TEST_SEED is "-1"; make it a whole number from 0'],
+  ])('is an error for %s=%s', async (name, value, error) => {
+    const { status, output } = await tallied('', { [name]: value });
+    expect(output).toContain(error);
+    expect(status).toBe(1);
+  });
+});
