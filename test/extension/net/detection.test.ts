@@ -8,6 +8,8 @@ const electionTimeout = 3_000;
 const atOnce = 800;
 /** One more than the listen backlog. */
 const backlog = 65;
+/** Whether two members that resume together split the vote is up to the scheduler. */
+const roundsToSplit = 15;
 
 describe('three members, of which one leads', () => {
   let group: MemberGroup;
@@ -24,7 +26,7 @@ describe('three members, of which one leads', () => {
   afterAll(() => {
     group.remove();
   });
-  beforeEach(async () => {
+  const findLeader = async () => {
     const look = async () => {
       const seen = await Promise.all(group.members.map((member) => member.status()));
       return { seen, id: seen[0]?.leader ?? 0 };
@@ -36,6 +38,9 @@ describe('three members, of which one leads', () => {
     leader = group.member(id);
     followers = group.members.filter((member) => member !== leader) as [Member, Member];
     term = seen[0]?.term ?? 0;
+  };
+  beforeEach(async () => {
+    await findLeader();
     for (const member of group.members) member.said.length = 0;
   });
   afterEach(async ({ task }) => {
@@ -47,12 +52,29 @@ describe('three members, of which one leads', () => {
     expect(wrong).toEqual([]);
   });
 
-  /** How many milliseconds until one of the followers leads, after so many elections. */
-  const succeeded = async (within: number, elections = 1): Promise<number> => {
+  const anotherLeader = (within: number) => {
     const look = async () => (await Promise.all(followers.map((one) => one.status()))).find((s) => s.role === leading);
-    const { value, took } = await happensWithin('another leader', within, look);
-    expect(value.term).toBe(term + elections);
+    return happensWithin('another leader', within, look);
+  };
+  /** How many milliseconds until one of the followers leads, after one election. */
+  const succeeded = async (within: number): Promise<number> => {
+    const { value, took } = await anotherLeader(within);
+    expect(value.term).toBe(term + 1);
     return took;
+  };
+  /** Stops the leader, and the followers for so long that both campaign as soon as they resume. */
+  const pauseUntilBothCampaign = async () => {
+    group.signal('STOP', [leader]);
+    group.signal('STOP', followers);
+    const since = performance.now();
+    const passed = () => performance.now() - since;
+    await eventually(
+      'both election timeouts to be over',
+      passed,
+      (ms) => ms > 2 * electionTimeout,
+      3 * electionTimeout,
+    );
+    group.signal('CONT', followers);
   };
   const counts = async () =>
     (await Promise.all(followers.map((one) => one.status()))).map(({ suspicions, judged }) => ({ suspicions, judged }));
@@ -92,20 +114,20 @@ describe('three members, of which one leads', () => {
     expect(await counts()).toEqual(before);
   });
 
-  // both were paused long enough to campaign simultaneously; the test is retried if one is faster
-  it('a split vote then costs a part of the election timeout, not all of it', { retry: 3 }, async () => {
-    group.signal('STOP', [leader]);
-    group.signal('STOP', followers);
-    const since = performance.now();
-    const passed = () => performance.now() - since;
-    await eventually(
-      'both election timeouts to be over',
-      passed,
-      (ms) => ms > 2 * electionTimeout,
-      3 * electionTimeout,
-    );
-    group.signal('CONT', followers);
-    expect(await succeeded(4 * electionTimeout, 2)).toBeLessThan(electionTimeout);
+  it('a split vote then costs a part of the election timeout, not all of it', async () => {
+    for (let round = 0; round < roundsToSplit; round += 1) {
+      await pauseUntilBothCampaign();
+      const { value, took } = await anotherLeader(4 * electionTimeout);
+      if (value.term !== term + 1) {
+        expect(value.term).toBe(term + 2);
+        expect(took).toBeLessThan(electionTimeout);
+        return;
+      }
+      // one was faster and won the first election, so there was no split vote to measure
+      group.signal('CONT', [leader]);
+      await findLeader();
+    }
+    expect.fail(`the vote was not split in ${roundsToSplit} rounds`);
   });
 
   it('nor when it is stopped and the peer connections to it end, since its kernel still accepts', async () => {
