@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { systemClock } from '../../../scripts/lib/clock.js';
 import { found, notYet, waitUntil } from '../../../scripts/lib/wait.js';
 import { docker, NodeContainer, secrets, setUp, tearDown } from './node-container.js';
+import { notFound } from './not-found.js';
 
 const data = '/var/lib/postgresql/17/main';
 const running = { phase: 'running', data: 'present', incarnation: 'match' };
@@ -129,7 +130,7 @@ describe('a second server', () => {
     const state = await replica.reaches(running);
     expect(state['system_identifier']).toBe(first.system);
     expect(replica.exec(['cat', `${data}/pgraft.incarnation`])).not.toBe(first.incarnation);
-    expect(replica.attempt(['test', '-e', `${data}/backup_label`]).status).toBe(1);
+    expect(replica.attempt(['test', '-e', `${data}/backup_label`])).toEqual(notFound);
     expect(replica.sql('SELECT pg_is_in_recovery()')).toBe('t');
   });
 
@@ -183,7 +184,7 @@ describe('a volume in use', () => {
         phase: 'starting',
         message: 'another container uses this volume; waits 30 s for its end',
       });
-      expect(second.attempt(['pgrep', '-x', 'postgres']).status).toBe(1);
+      expect(second.attempt(['pgrep', '-x', 'postgres'])).toEqual(notFound);
       docker(['kill', primary.hostname]);
       await second.reaches(running);
     } finally {

@@ -71,13 +71,13 @@ describe('pgraft-own-wal, after a rewind', () => {
 
   it('does not take a recycled file for the segment of the fork', async () => {
     const { status, output } = await ownWal('both 1 3 b 3; segment kept 2 4 c 1', '0/300028 0/400020 1 3');
-    expect(status).not.toBe(0);
+    expect(status, output).toBe(1);
     expect(output).toContain('the WAL from 0/400000 on is gone');
   });
 
   it('fails when a segment in between is gone', async () => {
     const { status, output } = await ownWal('segment kept 1 3 b 3; segment kept 1 5 d 5', '0/300028 0/500020 1 2');
-    expect(status).not.toBe(0);
+    expect(status, output).toBe(1);
     expect(output).toContain('the WAL from 0/400000 on is gone');
   });
 });

@@ -1,5 +1,6 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { docker, NodeContainer, setUp, tearDown } from './node-container.js';
+import { notFound } from './not-found.js';
 
 const data = '/var/lib/postgresql/17/main';
 let node: NodeContainer;
@@ -38,7 +39,9 @@ describe('a node refuses, says why, and touches nothing', () => {
     docker(['restart', node.hostname]);
     const { message } = await node.reaches({ phase: 'refused', data: 'present' });
     expect(message).toContain('was not made by this cluster');
-    expect(node.attempt(['pgraft-node', 'initialize']).status).toBe(1);
+    const { status, stderr } = node.attempt(['pgraft-node', 'initialize']);
+    expect(stderr).toContain('nothing was changed');
+    expect(status).toBe(1);
     expect(sums()).toBe(before);
   });
 });
@@ -64,7 +67,9 @@ describe('R4: a node that has lost what made it a member', () => {
     );
     expect(message).toContain(why);
     expect(incarnation()).not.toBe(before);
-    expect(node.attempt(['psql', '-XAtqU', 'postgres', '-c', 'SELECT pgraft_init()']).status).not.toBe(0);
+    const { status, stderr } = node.attempt(['psql', '-XAtqU', 'postgres', '-c', 'SELECT pgraft_init()']);
+    expect(stderr).toContain('the Raft group could not be formed');
+    expect(status).toBe(1);
     expect(node.sql('SELECT pg_is_in_recovery()')).toBe('t');
   });
 
@@ -73,7 +78,7 @@ describe('R4: a node that has lost what made it a member', () => {
     whileStopped('mv 17/main 17/gone');
     const { message } = await node.reaches({ phase: 'waiting', data: 'none', lost: 'yes' });
     expect(message).toContain('the data is lost but its Raft state is here: waits for a confirmed primary');
-    expect(node.attempt(['pgrep', '-x', 'postgres']).status).toBe(1);
+    expect(node.attempt(['pgrep', '-x', 'postgres'])).toEqual(notFound);
     expect(node.attempt(['pgraft-node', 'health']).stderr).toContain('PostgreSQL does not run: waiting');
     const started = Date.now();
     docker(['stop', node.hostname]);
@@ -88,7 +93,7 @@ describe('unfinished work', () => {
     docker(['restart', node.hostname]);
     await node.reaches({ phase: 'waiting', data: 'none' });
     await initialize();
-    expect(node.attempt(['test', '-e', '/var/lib/postgresql/17/main.new']).status).toBe(1);
+    expect(node.attempt(['test', '-e', '/var/lib/postgresql/17/main.new'])).toEqual(notFound);
   });
 
   it('goes on after a kill in the midst of it', async () => {

@@ -2,6 +2,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { docker, setUp, tearDown } from './node-container.js';
 import * as forked from './forked-nodes.js';
 import { dataDir, source, target } from './forked-nodes.js';
+import { notFound } from './not-found.js';
 
 let incarnation: string;
 let lost: string;
@@ -192,7 +193,7 @@ describe('R7: without a confirmed primary', () => {
         'the data is not whole and must not be started: waits for the confirmed primary of term 1 or newer: ' +
         `${source.hostname} is the primary of term 0 only`,
     });
-    expect(target.attempt(['pgrep', '-x', 'postgres']).status).toBe(1);
+    expect(target.attempt(['pgrep', '-x', 'postgres'])).toEqual(notFound);
     forked.answerAs({});
     await forked.expectRejoined(incarnation);
   });
@@ -205,7 +206,7 @@ describe('a data directory of another cluster', () => {
     await forked.start();
     const { message } = await target.reaches({ phase: 'refused' });
     expect(message).toMatch(/is of another cluster \(system identifier \d+, not 42\); it was not touched/);
-    expect(target.attempt(['pgrep', '-x', 'postgres']).status).toBe(1);
+    expect(target.attempt(['pgrep', '-x', 'postgres'])).toEqual(notFound);
   });
 });
 

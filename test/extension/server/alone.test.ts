@@ -78,7 +78,7 @@ describe('a server without an initial cluster', () => {
     await server().shows({ state: 'unavailable', leader_id: 0, num_nodes: 0, writable: false }, 10_000);
     expect(await server().value('SELECT pg_is_in_recovery()')).toBe(true);
     expect(server().log().split(formed)).toHaveLength(2);
-    expect(server().attempt(['sh', '-c', `ls ${raftState}/raft/*`]).status).not.toBe(0);
+    expect(server().exec(['find', raftState, '-path', `${raftState}/raft/*`])).toBe('');
   });
 });
 
