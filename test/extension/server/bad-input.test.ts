@@ -244,9 +244,10 @@ describe('bad input', () => {
       const ask = () =>
         group.primary.query(`SELECT ${call}`, [], undefined, addDeadline).catch((error: unknown) => error as Refusal);
       // it stops to come back as a standby meanwhile
-      const refused = (seen: Awaited<ReturnType<typeof ask>>) =>
-        'code' in seen && seen.code === cannotConnectNow && /no leader|no majority/.test(seen.message);
-      const refusal = await eventually(`${call} refused`, ask, refused, 15_000);
+      const answered = (seen: Awaited<ReturnType<typeof ask>>) =>
+        'rows' in seen || (seen.code === cannotConnectNow && /no leader|no majority/.test(seen.message));
+      const refusal = await eventually(`${call} refused`, ask, answered, 15_000);
+      expect(refusal, `${call} has succeeded`).not.toHaveProperty('rows');
       expect(refusal).toMatchObject({ hint: expect.stringMatching(/./) as string });
     }
     const look = () => group.primary.value('SELECT pgraft_get_worker_state()').catch(() => undefined);

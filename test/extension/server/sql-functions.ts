@@ -169,7 +169,7 @@ export function sqlFunctions(group: () => ServerGroup): void {
       const times = rows.map((row) => Number(row['event_timestamp']));
       expect(times).toEqual(times.toSorted((a, b) => a - b));
       for (const row of rows) {
-        expect(row['detail']).not.toBe('');
+        expect(row['detail']).toMatch(/./);
         // a worker may start before the first election
         if (row['event_type'] !== 'worker_started') expect(row['term']).toBeGreaterThan(0);
       }

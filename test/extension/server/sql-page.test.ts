@@ -286,7 +286,12 @@ describe('the SQL page', () => {
           (await (await primary()).query<Row>('SELECT replication_lag_bytes from pgraft_get_nodes()')).rows.map(
             ({ replication_lag_bytes }) => replication_lag_bytes,
           );
-        await eventually('no lag on any server', lag, (bytes) => bytes.every((count) => count === 0), settled);
+        await eventually(
+          'no lag on any server',
+          lag,
+          (bytes) => bytes.length > 0 && bytes.every((count) => count === 0),
+          settled,
+        );
       },
     ],
   ];

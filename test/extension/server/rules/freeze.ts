@@ -85,7 +85,7 @@ export function freeze(group: () => ServerGroup): void {
         other.exec(['kill', '-CONT', worker]);
         docker(['start', before.primary.hostname]);
         await serving(group(), 40_000);
-        expect(standby.log().slice(logged)).not.toMatch(/copies the data|has to be cloned/);
+        expect(standby.log().slice(logged)).not.toMatch(/has to be cloned|clones instead|takes the primary's data/);
       });
 
       it('has a setting without a primary on its disk when it is killed at that moment', () => {
