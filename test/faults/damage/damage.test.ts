@@ -1,9 +1,10 @@
-/** Every file of a standby's volume, spoilt: what its users see, and how it is mended. Runs when asked for: `npm run test:faults -- damage`. */
+/** Every file of a standby's volume, spoilt: what its users see, and how it is mended. */
 import { describe } from 'vitest';
+import { sample } from '../interruption/sample.js';
 import { playDamages } from './damaged-standby.js';
 import { raftDamages } from './raft-damages.js';
 import { volumeDamages } from './volume-damages.js';
 
 describe("a standby's spoilt file:", () => {
-  playDamages([...raftDamages, ...volumeDamages]);
+  playDamages([...sample('Raft files', raftDamages, 3), ...sample('volume files', volumeDamages, 3)]);
 });

@@ -5,7 +5,7 @@ import { eventually } from '../../support/eventually.js';
 import { docker } from '../../support/shell.js';
 import { WriteLoad } from '../../support/write-load.js';
 import { longestGap } from '../../support/write-record.js';
-import { application, FaultCluster, type FaultServer } from '../fault-cluster.js';
+import { application, FaultCluster, superuser, type FaultServer } from '../fault-cluster.js';
 import { saveLogsOfFailed } from '../saved-logs.js';
 import { openScripts, type Scripts } from '../scripts-on.js';
 import { verify, whole } from '../verify.js';
@@ -155,10 +155,21 @@ async function cannotRead(server: FaultServer, why: RegExp): Promise<void> {
 
 async function has(cluster: FaultCluster, server: FaultServer, needs: Needs | undefined): Promise<void> {
   if (needs === undefined) return;
+  if (needs === 'both metadata files') return hasBothMetadata(cluster, server);
   if (needs === 'a snapshot') return hasSnapshot(cluster, server);
   if (needs === 'a restartpoint of its timeline') return hasRestartpoint(await cluster.primary(), server);
   // an open segment is closed at the next start
   await docker('restart', server.container);
+  await whole(cluster, deadline);
+}
+
+/** Raft writes them in turns, at each new term and vote: a server that has seen no election has only one. */
+async function hasBothMetadata(cluster: FaultCluster, server: FaultServer): Promise<void> {
+  const primary = await cluster.primary();
+  const successor = cluster.others(primary).find((other) => other !== server);
+  await primary.query('SELECT pgraft_transfer_leadership($1)', [successor?.id], superuser, deadline);
+  const look = async () => server.exec('ls', `${volume}/pgraft/raft`);
+  await eventually('both metadata files', look, (files) => files.match(/^metadata[12]$/gm)?.length === 2, deadline);
   await whole(cluster, deadline);
 }
 

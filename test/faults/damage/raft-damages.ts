@@ -16,7 +16,13 @@ const metadata: readonly Damage[] = [
   },
   { file: 'the newest Raft metadata', damage: 'a bit flipped', script: 'flip "$(newest)" 0', ending: anew(damaged) },
   { file: 'the newest Raft metadata', damage: 'longer', script: 'echo more >> "$(newest)"', ending: anew(damaged) },
-  { file: 'the older Raft metadata', damage: 'cut off', script: '[ ! -e "$(older)" ] || cut "$(older)"', ending: same },
+  {
+    file: 'the older Raft metadata',
+    damage: 'cut off',
+    script: 'cut "$(older)"',
+    ending: same,
+    needs: 'both metadata files',
+  },
   { file: 'all Raft metadata', damage: 'missing', script: 'rm pgraft/raft/metadata*', ending: anew(/is lost/) },
 ];
 

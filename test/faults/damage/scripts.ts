@@ -16,8 +16,9 @@ export const damageFunctions = `
     done
   }
   history() { ls 17/main/pg_wal/*.history | tail -n 1; }
-  cut() { for f in "$@"; do truncate -s $(($(stat -c %s "$f") / 2)) "$f"; done; }
-  empty() { for f in "$@"; do truncate -s 0 "$f"; done; }
+  has_bytes() { [ -s "$1" ] || { echo "nothing to spoil in '$1'" >&2; exit 1; }; }
+  cut() { for f in "$@"; do has_bytes "$f"; truncate -s $(($(stat -c %s "$f") / 2)) "$f"; done; }
+  empty() { for f in "$@"; do has_bytes "$f"; truncate -s 0 "$f"; done; }
   flip() { # <file> [offset of the byte, else the middle one]
     at=\${2:-$(($(stat -c %s "$1") / 2))}
     byte=$(($(od -An -tu1 -j"$at" -N1 "$1") ^ 1))
