@@ -59,6 +59,7 @@ describe(`${connections} connections of strangers:`, () => {
       pid=$(pgrep -f '^postgres: .*pgraft consensus')
       echo $pid $(sed -n 's/^VmRSS: *//p' /proc/$pid/status | tr -dc 0-9) $(ls /proc/$pid/fd | wc -l)`;
     const [pid = 0, memory = 0, descriptors = 0] = (await primary.exec('sh', '-c', look)).split(' ').map(Number);
+    if (!(pid > 0 && memory > 0 && descriptors > 0)) throw new Error(`${primary.name} has no consensus worker`);
     return { pid, memory, descriptors };
   };
   const stats = async () => {
@@ -99,6 +100,7 @@ describe(`${connections} connections of strangers:`, () => {
       expect(growth).toBeLessThan(mostGrowth);
       expect(refused + silent).toBeGreaterThan(connections * 0.9);
       // one host, told of once in ten seconds
+      expect(before.lines + lines).toBeGreaterThan(0);
       expect(lines).toBeLessThanOrEqual(1 + Math.ceil(seconds / 10));
       const verdict = await verify(cluster, load, deadline);
       expect({ lost: verdict.lost, stale: verdict.stale, stuck: verdict.stuck }).toEqual({
