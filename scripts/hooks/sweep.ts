@@ -2,6 +2,8 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { backupsVolume } from '../../cluster/topology.js';
 import { main } from '../lib/command.js';
+import { askWhetherDockerAnswers } from '../lib/docker-command.js';
+import { UserError } from '../lib/errors.js';
 import { $, outcomeOf } from '../lib/shell.js';
 
 const limit = 30_000;
@@ -14,7 +16,10 @@ await main(async () => {
   const listing = await quick`docker run ${options} ${cluster.server.image} -A /backups`;
   const { ok, stdout } = outcomeOf(listing, 'docker run', limit);
   // a volume that cannot be listed may hold backups
-  if (ok && stdout.trim() === '') await quick`docker volume rm ${volume}`;
-  else console.log(`its backups stay, in volume ${volume}; docker volume rm ${volume} removes them`);
+  if (ok && stdout.trim() === '' && (await quick`docker volume rm ${volume}`).ok) return 0;
+  // Terraform runs only a failed hook again
+  const unanswered = await askWhetherDockerAnswers($);
+  if (unanswered !== undefined) throw new UserError(unanswered);
+  console.log(`its backups stay, in volume ${volume}; docker volume rm ${volume} removes them`);
   return 0;
 });

@@ -15,7 +15,7 @@ export function engineProblem(problem: string): string | undefined {
 
 /** An unreachable engine, in the wording of Docker 20.10 and of 29, or a connection lost during a request. */
 const unreachableEngine =
-  /^unexpected EOF$|cannot connect to the docker daemon|failed to connect to the docker api|error during connect|is the docker daemon running/i;
+  /^unexpected EOF$|^(read|write) unix \S*->\S+: (read|write): |cannot connect to the docker daemon|failed to connect to the docker api|error during connect|is the docker daemon running/i;
 const engineFix = 'start Docker, or see "docker info" for what is wrong with it';
 
 function unanswered(problem: string): string {

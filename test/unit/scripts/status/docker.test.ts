@@ -30,6 +30,7 @@ describe('a server', () => {
     ['Cannot connect to the Docker daemon at unix:///x.sock. Is the docker daemon running?'],
     ['failed to connect to the docker API at unix:///x.sock; check if the path is correct'],
     ['error during connect: Get "http://x.sock/v1.41/containers/json": EOF'],
+    ['read unix @->/x.sock: read: connection reset by peer'],
   ])('is not asked by an engine that is gone, which no server is to blame for: %s', async (problem) => {
     const docker = dockerThat(`echo '${problem}' >&2\nexit 1`);
     const works: (() => Promise<unknown>)[] = [
