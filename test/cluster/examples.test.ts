@@ -85,7 +85,16 @@ describe('web-application', () => {
   it('counts its visits, also while the primary is killed and the cluster grows', async () => {
     const checkout = checkOut('web-application');
     await cdktf(checkout, 'deploy');
-    const first = await eventually('the application to answer', visit, Boolean, 60_000);
+    // asked inside: Docker's proxy accepts a connection before the application listens, and fetch() may never return from it
+    const connect = ['python3', '-c', 'import socket; socket.create_connection(("127.0.0.1", 8080)); print("open")'];
+    await eventually(
+      'the application to listen',
+      async () => docker('exec', `${prefix}-shop-web`, ...connect),
+      Boolean,
+      60_000,
+    );
+    const first = await visit();
+    expect(first).toBe(1);
 
     await docker('kill', `${prefix}-shop-db-primary`);
     expect(await visit()).toBe(first + 1);
