@@ -4,7 +4,7 @@ import { showLogsOfFailed } from '../support/failed-logs.js';
 import { cutState, faultsOfCluster, faultsOfNothing, runAtTerminal } from '../support/interrupted.js';
 
 /**
- * The moments at which most was lost; `npm run test:faults -- interruption` tries ten of each command. Terraform may be killed while it writes
+ * The moments at which most was lost; `.ci/nightly interrupted-deploys` tries ten of each command. Terraform may be killed while it writes
  * its state, which lasts too short a time to wait for: half a state is made by hand.
  */
 describe('Ctrl-C in plain cdktf, which kills Terraform where it is:', () => {

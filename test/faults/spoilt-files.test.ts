@@ -1,4 +1,4 @@
-/** The most telling rows of the table of spoilt files; all of it with `npm run test:faults -- damage`. */
+/** The most telling rows of the table of spoilt files; all of it with `.ci/nightly damage`. */
 import { describe } from 'vitest';
 import { playDamages } from './damage/damaged-standby.js';
 import { raftDamages } from './damage/raft-damages.js';

@@ -9,7 +9,7 @@ import { WriteLoad } from '../../support/write-load.js';
 import { findLost } from '../../support/write-record.js';
 import { application, FaultCluster, superuser, type FaultServer } from '../fault-cluster.js';
 import { during, type Fault } from '../fault.js';
-import { sample } from '../interruption/sample.js';
+import { sample } from '../../support/sample.js';
 import { saveLogsOfFailed } from '../saved-logs.js';
 import { Store } from '../store.js';
 import { kill } from '../verbs/containers.js';

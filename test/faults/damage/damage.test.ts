@@ -1,6 +1,6 @@
 /** Every file of a standby's volume, spoilt: what its users see, and how it is mended. */
 import { describe } from 'vitest';
-import { sample } from '../interruption/sample.js';
+import { sample } from '../../support/sample.js';
 import { playDamages } from './damaged-standby.js';
 import { raftDamages } from './raft-damages.js';
 import { volumeDamages } from './volume-damages.js';

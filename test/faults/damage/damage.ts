@@ -27,7 +27,7 @@ export interface Damage {
   readonly handedOver?: true;
   /** What a query says that reads it. @default - every query works */
   readonly reads?: RegExp | undefined;
-  /** One of those that every `npm test` plays. */
+  /** One of those that spoilt-files.test.ts plays. */
   readonly telling?: true;
 }
 

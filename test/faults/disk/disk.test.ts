@@ -8,7 +8,7 @@ import { longestGap } from '../../support/write-record.js';
 import { application, FaultCluster, type Disks, type FaultServer } from '../fault-cluster.js';
 import { saveLogsOfFailed } from '../saved-logs.js';
 import { during, type Fault } from '../fault.js';
-import { sample } from '../interruption/sample.js';
+import { sample } from '../../support/sample.js';
 import { openScripts, type Scripts } from '../scripts-on.js';
 import { failFileSystem, fillDisk, fillRaftDisk, mountReadOnly } from '../verbs/disk.js';
 import { verify, whole } from '../verify.js';

@@ -4,7 +4,7 @@ import { ClusterProject } from '../../support/cluster-project.js';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
 import { faultsOfCluster, faultsOfNothing } from '../../support/interrupted.js';
 import type { Ended } from '../../support/shell.js';
-import { sample } from './sample.js';
+import { sample } from '../../support/sample.js';
 
 /** What is typed, as `npm run` has it; `start` and `cdktf` stand for themselves. */
 type Typed = readonly [command: string, ...args: string[]];

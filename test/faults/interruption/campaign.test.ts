@@ -10,7 +10,7 @@ import {
   type Run,
 } from '../../support/interrupted.js';
 import { deployMoments, destroyMoments, pairs } from './moments.js';
-import { sample } from './sample.js';
+import { sample } from '../../support/sample.js';
 
 describe.each(pairs)('$up and $down, interrupted and repeated, end as if never interrupted:', ({ up, down }) => {
   let project: ClusterProject;

@@ -7,7 +7,7 @@ import { describeMoment, runAtTerminal, type CommandName, type Moment } from '..
 import { stackTrace, type Ended } from '../../support/shell.js';
 import { runAndCut } from './cut.js';
 import { expectHealth } from './health.js';
-import { sample } from './sample.js';
+import { sample } from '../../support/sample.js';
 
 const gone = /Docker does not answer: [^]*; start Docker, or see "docker info"/;
 /** Milliseconds: longer nobody waits for the end of what cannot go on. */

@@ -15,7 +15,7 @@ import {
 import { stackTrace } from '../../support/shell.js';
 import { runAndCut } from './cut.js';
 import { deployMoments, destroyMoments, pairs } from './moments.js';
-import { sample } from './sample.js';
+import { sample } from '../../support/sample.js';
 
 /** Docker, and what to do; by plain cdktf in the words of the provider. */
 const told =

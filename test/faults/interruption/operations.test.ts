@@ -5,7 +5,7 @@ import { byDepth } from '../../support/depth.js';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
 import { describeMoment, runAtTerminal, type CommandName, type Moment } from '../../support/interrupted.js';
 import { expectHealth } from './health.js';
-import { sample } from './sample.js';
+import { sample } from '../../support/sample.js';
 
 const steps = (first: number, last: number, plus = 20): Moment[] =>
   Array.from({ length: last - first + 1 }, (_, index) => ({ line: new RegExp(`${first + index}\\. `), plus }));

@@ -4,7 +4,7 @@ import { faultsOfCluster } from '../../support/interrupted.js';
 import { applyTime, deployKilled, deployNext } from '../../support/killed.js';
 import { seed } from '../../support/seed.js';
 import { WrittenCluster } from '../../support/written-cluster.js';
-import { sample } from '../interruption/sample.js';
+import { sample } from '../../support/sample.js';
 import { grown, rolled, roundsOf, steady, type Change } from './rounds.js';
 
 /** The second round of a pair undoes the first, so every pair begins with the steady cluster. */

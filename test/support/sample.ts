@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { byDepth } from '../../support/depth.js';
-import { seed } from '../../support/seed.js';
+import { byDepth } from './depth.js';
+import { seed } from './seed.js';
 
 /**
  * All rows at the full depth; at the small one `count` of them, which the seed chooses, in their order.
