@@ -22,6 +22,9 @@ const markSql = `
   select pg_catalog.pg_logical_emit_message(false, 'pgraft', '', true)::text as lsn
     from pgraft_get_cluster_status() where writable and promotion_term = $1`;
 
+/** A transaction that writes WAL: a server of 19e392f ends the session that commits one without. */
+const commitSql = "select pg_catalog.pg_logical_emit_message(true, 'pgraft', '')";
+
 const replaySql = `
   select pg_last_wal_replay_lsn()::text as lsn, pg_last_wal_replay_lsn() >= $1 as reached,
          pg_is_wal_replay_paused() as paused`;
@@ -79,7 +82,7 @@ export class Replay {
    */
   async awaitCommitsOf(standby: Server): Promise<void> {
     // a snapshot lists only the transactions that are older than a finished one
-    await this.#row(this.primary, 'select pg_current_xact_id()');
+    await this.#row(this.primary, commitSql);
     const running = await this.#row(
       this.primary,
       'select array(select pg_snapshot_xip(pg_current_snapshot())::text) as ids',

@@ -1,4 +1,8 @@
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { systemClock } from '../../scripts/lib/clock.js';
+import { readSecrets } from '../../scripts/lib/secrets.js';
+import { openSql } from '../../scripts/status/sql.js';
+import { Replay } from '../../scripts/verify/replay.js';
 import { goesOn } from '../faults/verify.js';
 import { ClusterProject } from '../support/cluster-project.js';
 import { readUrl } from '../support/primary-connection.js';
@@ -34,6 +38,21 @@ describe(`a cluster that ${released} has made:`, () => {
   });
   afterAll(async () => {
     await project.close();
+  });
+
+  // a comparison does this only when a write falls between two of its reads
+  it('lets a comparison wait for the commits that a standby has shown', async () => {
+    const server = (name: string, index: number) => ({
+      container: project.container(name),
+      endpoint: { host: '127.0.0.1', port: project.ports.postgres + index },
+    });
+    const sql = openSql(readSecrets(project.file('secrets.json'))?.superuser_password ?? '');
+    onTestFinished(() => {
+      sql.close();
+    });
+    const replay = new Replay(sql, systemClock, server('primary', 0), 1);
+    for (let round = 0; round < 10; round += 1)
+      await expect(replay.awaitCommitsOf(server('replica1', 1))).resolves.toBeUndefined();
   });
 
   it(
