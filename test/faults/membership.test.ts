@@ -43,7 +43,6 @@ describe('a cluster of three that is written to, while its members come and go:'
   let load: WriteLoad;
 
   beforeAll(async () => {
-    console.info(`PGRAFT_TEST_SEED=${seed}`);
     cluster = await FaultCluster.form(3);
     await whole(cluster, 60_000);
     load = await WriteLoad.begin({ endpoints: cluster.endpoints, login: application, pace });

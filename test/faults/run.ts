@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
-import { main, statusOf } from '../../scripts/lib/command.js';
+import { main, waitForExit } from '../../scripts/lib/command.js';
 import { UserError } from '../../scripts/lib/errors.js';
 import { projectDirectory } from '../../scripts/lib/paths.js';
 import { killUnderBulkWrites } from './bulk/kills.js';
@@ -116,12 +116,7 @@ async function breakAtRandom(): Promise<number> {
 async function runFixed(filters: readonly string[]): Promise<number> {
   const vitest = join(projectDirectory, 'node_modules', '.bin', 'vitest');
   const child = spawn(vitest, ['run', '--project', 'faults*', ...filters], { cwd: projectDirectory, stdio: 'inherit' });
-  return new Promise((resolve, reject) => {
-    child.once('error', reject);
-    child.once('close', (exitCode, signal) => {
-      resolve(statusOf({ exitCode, signal }));
-    });
-  });
+  return waitForExit(child);
 }
 
 function minutes(text: string): number {

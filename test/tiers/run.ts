@@ -7,7 +7,7 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { parseCLI } from 'vitest/node';
-import { main, statusOf } from '../../scripts/lib/command.js';
+import { main, waitForExit } from '../../scripts/lib/command.js';
 import { UserError } from '../../scripts/lib/errors.js';
 import { projectDirectory } from '../../scripts/lib/paths.js';
 import { depth } from '../support/depth.js';
@@ -43,10 +43,5 @@ async function run(program: string, args: readonly string[]): Promise<number> {
   const child = spawn(program, args, { cwd: projectDirectory, stdio: 'inherit' });
   // the child removes its clusters, so outlive it
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => child.kill(signal));
-  return new Promise((resolve, reject) => {
-    child.once('error', reject);
-    child.once('close', (exitCode, signal) => {
-      resolve(statusOf({ exitCode, signal }));
-    });
-  });
+  return waitForExit(child);
 }

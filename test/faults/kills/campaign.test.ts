@@ -33,7 +33,7 @@ describe('the deploy after one that was killed ends well, and nothing is lost:',
   });
   showLogsOfFailed(() => cluster.project);
   afterAll(async () => {
-    console.info(`PGRAFT_TEST_SEED=${seed}\n${table.join('\n')}`);
+    console.info(table.join('\n'));
     await cluster.close();
   });
 

@@ -31,7 +31,6 @@ describe(`${connections} connections of strangers:`, () => {
   let load: WriteLoad;
   let compilers: string;
   beforeAll(async () => {
-    console.info(`PGRAFT_TEST_SEED=${seed}`);
     // it has perl
     compilers = await docker('build', '--quiet', '--target', 'compilers', source);
     cluster = await FaultCluster.form(3);
