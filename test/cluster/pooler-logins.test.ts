@@ -10,8 +10,7 @@ describe('a cluster with poolers', () => {
 
   beforeAll(async () => {
     project = await ClusterProject.open({ nodes: 3, pooler: true });
-    const started = await project.start();
-    if (started.status !== 0) throw new Error(`npm start failed:\n${started.output}\n${await project.logs()}`);
+    await project.mustStart();
   });
   showLogsOfFailed(() => project);
   afterAll(async () => {

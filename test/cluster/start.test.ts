@@ -38,8 +38,7 @@ describe('npm start makes a cluster of three, and', () => {
 
   beforeAll(async () => {
     project = await ClusterProject.open();
-    started = await project.start();
-    if (started.status !== 0) throw new Error(`npm start failed:\n${started.output}\n${await project.logs()}`);
+    started = await project.mustStart();
   });
   showLogsOfFailed(() => project);
   afterAll(async () => {

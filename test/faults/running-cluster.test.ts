@@ -53,8 +53,7 @@ describe('a running cluster:', () => {
 
   beforeAll(async () => {
     project = await ClusterProject.open();
-    const started = await project.start();
-    if (started.status !== 0) throw new Error(`npm start failed:\n${started.output}\n${await project.logs()}`);
+    await project.mustStart();
     await project.sql('primary', 'create table ledger (entry int primary key)');
     await project.sql('primary', 'insert into ledger select generate_series(1, 1000)');
   });

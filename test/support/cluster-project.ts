@@ -126,6 +126,13 @@ export class ClusterProject {
     return this.run('node', ['scripts/run.mjs', 'start'], { ...options, env });
   }
 
+  /** As start(). @throws Error with its output and the servers' logs when it fails */
+  async mustStart(env: Readonly<Record<string, string>> = {}, options: RunOptions = {}): Promise<Ended> {
+    const started = await this.start(env, options);
+    if (started.status !== 0) throw new Error(`npm start failed:\n${started.output}\n${await this.logs()}`);
+    return started;
+  }
+
   /** `npm run <script> -- <args>`. */
   async npm(script: string, ...args: string[]): Promise<Ended> {
     return runScript(script, args, { cwd: this.directory, env: this.#environment() });

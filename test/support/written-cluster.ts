@@ -43,8 +43,7 @@ export class WrittenCluster {
   static async open(context: Context, manner: Manner = {}): Promise<WrittenCluster> {
     const project = await ClusterProject.open(context);
     try {
-      const started = await project.start({}, { deadline: deployDeadline });
-      if (started.status !== 0) throw new Error(`npm start failed:\n${started.output}\n${await project.logs()}`);
+      await project.mustStart({}, { deadline: deployDeadline });
       const secrets = readSecrets(project.file('secrets.json'));
       if (secrets === undefined) throw new Error(`npm start has left no ${project.file('secrets.json')}`);
       const superuser = { user: 'postgres', password: secrets.superuser_password, database: 'postgres' };

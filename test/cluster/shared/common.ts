@@ -1,5 +1,5 @@
 /** What the suites that share a cluster have in common. */
-import { afterAll, beforeAll, expect } from 'vitest';
+import { afterAll, beforeAll } from 'vitest';
 import { ClusterProject, type Context } from '../../support/cluster-project.js';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
 
@@ -28,6 +28,5 @@ export function sharedProject(): () => ClusterProject {
 export async function haveRunning(project: ClusterProject, context: Context): Promise<void> {
   project.configure(context);
   if ((await project.npm('status')).status === 0 && (await project.npm('plan')).status === 0) return;
-  const started = await project.start();
-  expect(started.status, `${started.output}\n${await project.logs()}`).toBe(0);
+  await project.mustStart();
 }

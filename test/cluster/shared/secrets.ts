@@ -55,8 +55,7 @@ export function secretsOfCluster(shared: () => ClusterProject): void {
 
     beforeAll(async () => {
       project = shared();
-      started = await watched(async () => project.start());
-      if (started.status !== 0) throw new Error(`npm start failed:\n${started.output}\n${await project.logs()}`);
+      started = await watched(async () => project.mustStart());
       remember();
     });
 
