@@ -20,14 +20,13 @@ export interface Outcome {
 /** Milliseconds that zx's clock and its timer may differ by. */
 const rounding = 10;
 
-/** Interpret a zx result. A signal alone does not prove a timeout, so the duration is checked too. */
+/** Interpret a zx result. Only the duration shows a timeout: docker catches SIGTERM, and `docker exec` then exits with 0. */
 export function outcomeOf(output: ProcessOutput, what: string, limit: number): Outcome {
   const { exitCode, signal, stdout, duration } = output;
-  if (exitCode === 0 && signal === null) return { ok: true, stdout, problem: '' };
-  // docker catches SIGTERM and exits with 143
-  if ((signal !== null || exitCode === 143) && duration >= limit - rounding) {
+  if (duration >= limit - rounding) {
     return { ok: false, stdout, problem: `${what} took longer than ${limit} ms and was stopped` };
   }
+  if (exitCode === 0 && signal === null) return { ok: true, stdout, problem: '' };
   if (signal !== null) return { ok: false, stdout, problem: `${what} was ended by ${signal}` };
   const error = output.stderr.trim().replace(/\s*\n\s*/g, '; ');
   return { ok: false, stdout, problem: error === '' ? `${what} ended with status ${exitCode ?? 'unknown'}` : error };
@@ -49,7 +48,9 @@ export async function dockerWithInput(
   },
 ): Promise<ProcessOutput> {
   // zx treats an empty string as no input and would never close the pipe
-  const running = $({ timeout: limit, input: Buffer.from(input) })`docker ${args}`;
+  const limited = $({ timeout: limit, input: Buffer.from(input) });
+  // an interrupted `docker exec` exits with 0, so the shell, which gets the signal too, sets the status
+  const running = limited`trap 'exit 130' INT; trap 'exit 143' TERM; docker ${args}`;
   running.stdin.on('error', () => undefined);
   if (onOutput !== undefined)
     running.stdout.on('data', (part: Buffer) => {

@@ -9,6 +9,9 @@ import type { Sources } from './read.js';
 import { openSql, type SessionOptions, type Sql } from './sql.js';
 import type { ClusterView } from './view.js';
 
+/** For a command in a container: on a busy machine, `docker exec` alone takes seconds. */
+const deadline = 10_000;
+
 export interface Live extends Sources {
   readonly secrets: Secrets | undefined;
   readonly clock: Clock;
@@ -55,13 +58,13 @@ export async function recoverFromServers(docker: Docker, prefix: string): Promis
   const { containers } = await docker.objects(prefix);
   const running = containers.filter(({ status }) => status === 'running');
   const answers = await Promise.all(
-    running.map(async ({ container }) => ({ container, answer: await askState(docker, container, 2_000) })),
+    running.map(async ({ container }) => ({ container, answer: await askState(docker, container, deadline) })),
   );
   const formed = answers.some(({ answer }) => answer.asked && answer.state.formation === 'consumed');
   const source = answers.find(({ answer }) => answer.asked && answer.state.configured === 'yes');
   if (source === undefined) return undefined;
   const ask = async (name: string) => {
-    const outcome = await docker.exec(source.container, ['pgraft-node', 'secret', name], { deadline: 2_000 });
+    const outcome = await docker.exec(source.container, ['pgraft-node', 'secret', name], { deadline });
     if (!outcome.ok) throw new UserError(`${source.container}: ${outcome.problem}`);
     return outcome.stdout;
   };

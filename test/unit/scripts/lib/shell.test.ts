@@ -22,4 +22,9 @@ describe('outcomeOf', () => {
     expect((await run('kill -KILL $$', 10_000)).problem).toBe('the command was ended by SIGKILL');
     expect((await run('kill -TERM $$', 10_000)).problem).toBe('the command was ended by SIGTERM');
   });
+
+  it('takes no timeout for a success, although the command ends with 0 as docker exec does', async () => {
+    const { ok, problem } = await run('trap "exit 0" TERM; while :; do sleep 0.1; done', 500);
+    expect({ ok, problem }).toEqual({ ok: false, problem: 'the command took longer than 500 ms and was stopped' });
+  });
 });

@@ -15,15 +15,21 @@ describe('a server', () => {
   });
 
   /** A Docker client backed by a stub docker program. */
-  function dockerThat(does: string): Docker {
+  function dockerThat(does: string, options: { detached?: boolean } = {}): Docker {
     writeFileSync(join(directory, 'docker'), `#!/bin/sh\n${does}\n`, { mode: 0o755 });
-    return openDocker($({ env: { ...process.env, PATH: `${directory}:${process.env['PATH'] ?? ''}` } }));
+    return openDocker($({ ...options, env: { ...process.env, PATH: `${directory}:${process.env['PATH'] ?? ''}` } }));
   }
 
   it.each(['', 'a = 1\n'])('runs a command that reads %j and then the end of its input', async (input) => {
     const docker = dockerThat('echo "$@"\nexec cat');
     const outcome = await docker.exec('server', ['settings'], { input, deadline: 15_000 });
     expect(outcome).toEqual({ ok: true, stdout: `exec --interactive server settings\n${input}`, problem: '' });
+  });
+
+  it.each(['INT', 'TERM'])('has not done a command that SIG%s cut short, though docker ends with 0', async (name) => {
+    // as a terminal does, to the process group
+    const docker = dockerThat(`trap "exit 0" ${name}\nkill -${name} 0\nexit 1`, { detached: true });
+    expect(await docker.exec('server', ['configure'], { deadline: 15_000 })).toMatchObject({ ok: false });
   });
 
   it.each([
