@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { docker } from '../../support/node-container.js';
-import type { Server, ServerGroup } from './server-group.js';
+import { data, type Server, type ServerGroup } from './server-group.js';
 import { healthy, links, type Serving } from './serving.js';
 
 type Place = 'primary' | 'first standby' | 'second standby';
@@ -9,8 +9,11 @@ type Victim = (server: Server) => string | Promise<string>;
 
 const recovery = 20_000;
 
-/** In a container: how often its server became the primary. */
-const countPromotions = "grep -c 'commits are accepted' /var/log/postgresql/postgresql-17-main.log || true";
+/**
+ * No checkpoint ends while this file exists: CheckPointLogicalRewriteHeap() cannot parse its name. A checkpointer that is
+ * stopped by a signal instead may hold a buffer's lock, for which writes then wait.
+ */
+const againstCheckpoints = `${data}/pg_logical/mappings/map-none`;
 
 /** How often PostgreSQL was started in this container. */
 const countStarts = (server: Server) => server.log().match(/starting PostgreSQL 17/g)?.length ?? 0;
@@ -121,8 +124,6 @@ export function survival(group: () => ServerGroup): void {
     await writes(fill);
     const names = group().servers.map(({ hostname }) => hostname);
     for (let round = 0; round < 2; round++) {
-      // dirty pages, so that the checkpoint after the promotion is not done before it is stopped, and replay begins on
-      // the timeline before
       await writes(`UPDATE wide SET g = g + 1 WHERE g % 10 = ${round}`);
       now = await healthy(group(), 10_000);
       const history = links(now.primary);
@@ -132,19 +133,15 @@ export function survival(group: () => ServerGroup): void {
         for (const timeline of checkpoints) expect(timeline).toBeLessThan(promotion_timeline ?? 0);
       }
       // the next primary has replayed across the promotion
-      const promotions = names.map((name) => Number(docker(['exec', name, 'sh', '-c', countPromotions])));
+      for (const each of group().servers) each.exec(['touch', againstCheckpoints]);
       docker(['kill', ...names]);
       docker(['start', ...names]);
-      for (const [index, name] of names.entries()) {
-        const stop = `until [ "$(${countPromotions})" -gt ${promotions[index]} ]; do sleep 0.02; done; pkill -STOP -f 'postgres: .*checkpointer'`;
-        docker(['exec', '--detach', name, 'sh', '-c', stop]);
-      }
       await group().write((await healthy(group(), recovery)).primary);
       now = await healthy(group(), 5_000);
       expectHistory(now, history, 1);
     }
-    const goOn = "pkill -f 'commits ar[e] accepted'; pkill -CONT -f 'postgres: .*checkpointe[r]'";
-    for (const name of names) docker(['exec', name, 'sh', '-c', goOn]);
+    for (const each of group().servers) each.exec(['rm', againstCheckpoints]);
+    await writes('CHECKPOINT');
     await now.primary.query('DROP TABLE wide');
     await healthy(group(), 10_000);
   });
