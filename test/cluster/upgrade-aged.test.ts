@@ -75,6 +75,8 @@ describe(`a cluster of ${released} with backups and poolers, after ${switchovers
     for (let count = 1; count <= switchovers; count += 1)
       await succeeds('switchover', names[count % names.length] ?? '');
     await writeWal();
+    // a checkpoint may have removed the linked names instead of recycling them; each promotion links two more
+    await succeeds('switchover');
     beforeUpgrade = {
       rows: await project.sqlAtPrimary(sumOfRows, 'app'),
       time: await project.sqlAtPrimary("select to_char(clock_timestamp(), 'YYYY-MM-DD HH24:MI:SS.USOF')"),
