@@ -7,6 +7,7 @@
 
 #include "check.h"
 #include "net/raft/io.h"
+#include "net/raft/snapshot_members.h"
 
 #include <raft/fixture.h>
 
@@ -72,20 +73,33 @@ must(int rc)
 }
 
 static void
-begin(void)
+make_servers(void)
 {
-	struct raft_configuration configuration;
-
 	must(raft_fixture_init(&fixture));
 	for (int i = 0; i < N_SERVERS; i++)
 		must(raft_fixture_grow(&fixture, &fsm));
 	follower = raft_fixture_get(&fixture, 0);
 	layer = (PgraftIo){.self = 1, .pass_tick = always, .admits = admits, .leader_heard = heard, .fatal = fatal};
 	pgraft_io_wrap(&layer, follower->io);
+}
+
+static void
+begin_as(int role)
+{
+	struct raft_configuration configuration;
+
+	make_servers();
 	must(raft_fixture_configuration(&fixture, N_SERVERS, &configuration));
+	configuration.servers[0].role = role;
 	must(raft_fixture_bootstrap(&fixture, &configuration));
 	raft_configuration_close(&configuration);
 	must(raft_fixture_start(&fixture));
+}
+
+static void
+begin(void)
+{
+	begin_as(RAFT_VOTER);
 }
 
 static void
@@ -387,5 +401,113 @@ TEST(a_server_asks_for_votes_for_itself_only)
 	vote->candidate_id = SENDER;
 	hear(message);
 	CHECK_INT(raft_voted_for(follower), SENDER);
+	end();
+}
+
+static void
+hear_vote_request(raft_term term, raft_index last_index, raft_term last_term)
+{
+	hear((struct raft_message){
+		.type = RAFT_REQUEST_VOTE,
+		.request_vote = {
+			.term = term, .candidate_id = SENDER, .last_log_index = last_index, .last_log_term = last_term}});
+}
+
+TEST(a_server_that_has_not_heard_that_it_votes_gives_its_vote_to_a_log_as_new_as_its_own)
+{
+	begin_as(RAFT_STANDBY);
+	hear_append((Append){.term = 2, .after = 1, .after_term = 1, .entries = {2}});
+	follower->follower_state.current_leader.id = 0; /* as after a restart */
+	hear_vote_request(3, 1, 1);
+	CHECK_INT(raft_voted_for(follower), 0);
+	hear_vote_request(4, 3, 2);
+	CHECK_INT(raft_voted_for(follower), SENDER);
+	CHECK_INT(follower->configuration.servers[0].role, RAFT_STANDBY);
+	end();
+}
+
+TEST(R4_a_server_that_is_still_joining_gives_no_vote)
+{
+	begin_as(RAFT_STANDBY);
+	layer.joining = true;
+	hear_vote_request(4, 3, 2);
+	CHECK_INT(raft_voted_for(follower), 0);
+	end();
+}
+
+TEST(a_late_answer_to_a_pre_vote_does_not_raise_the_term_of_a_follower)
+{
+	begin();
+	hear((struct raft_message){
+		.type = RAFT_REQUEST_VOTE_RESULT,
+		.request_vote_result = {.version = 2, .term = 2, .vote_granted = true, .pre_vote = true}});
+	CHECK_INT(raft_current_term(follower), 1);
+	end();
+}
+
+static int (*fixture_load)(struct raft_io *, raft_term *, raft_id *, struct raft_snapshot **, raft_index *,
+						   struct raft_entry **, size_t *);
+
+/* The fixture begins its log after the snapshot.  A real log keeps entries that the snapshot covers. */
+static int
+load_whole_log(struct raft_io *io, raft_term *term, raft_id *vote, struct raft_snapshot **stored, raft_index *first,
+			   struct raft_entry **entries, size_t *n)
+{
+	int rc = fixture_load(io, term, vote, stored, first, entries, n);
+
+	*first = 1;
+	return rc;
+}
+
+/* The snapshot has two voters, and entry 3 makes three. */
+static void
+begin_with_snapshot_up_to(raft_index index)
+{
+	struct raft_snapshot *stored = raft_calloc(1, sizeof *stored);
+
+	make_servers();
+	fixture_load = layer.original.load;
+	layer.original.load = load_whole_log;
+	*stored = (struct raft_snapshot){.index = index, .term = 1, .configuration_index = 1, .n_bufs = 1};
+	must(raft_fixture_configuration(&fixture, N_SERVERS - 1, &stored->configuration));
+	stored->bufs = raft_calloc(1, sizeof *stored->bufs);
+	stored->bufs[0] = (struct raft_buffer){.base = raft_calloc(1, 8), .len = 8};
+	raft_fixture_set_term(&fixture, 0, 1);
+	raft_fixture_set_snapshot(&fixture, 0, stored);
+	for (raft_index i = 1; i <= 4; i++)
+	{
+		struct raft_entry entry = {.term = 1, .type = RAFT_COMMAND};
+
+		if (i == 3)
+			put_configuration(&entry);
+		else
+			entry.buf = (struct raft_buffer){.base = raft_calloc(1, 8), .len = 8};
+		raft_fixture_add_entry(&fixture, 0, &entry);
+	}
+	must(raft_fixture_start(&fixture));
+	CHECK_INT(follower->configuration_uncommitted_index, 3);
+}
+
+TEST(a_configuration_that_the_snapshot_covers_is_committed_at_the_start)
+{
+	bool stale;
+
+	begin_with_snapshot_up_to(3);
+	must(pgraft_settle_snapshot_members(follower, &stale));
+	CHECK(stale);
+	CHECK_INT(follower->configuration_uncommitted_index, 0);
+	CHECK_INT(follower->configuration_committed_index, 3);
+	CHECK_INT(follower->configuration_committed.servers[2].role, RAFT_VOTER);
+	end();
+}
+
+TEST(a_configuration_after_the_snapshot_stays_pending)
+{
+	bool stale;
+
+	begin_with_snapshot_up_to(2);
+	must(pgraft_settle_snapshot_members(follower, &stale));
+	CHECK(!stale);
+	CHECK_INT(follower->configuration_uncommitted_index, 3);
 	end();
 }

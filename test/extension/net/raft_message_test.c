@@ -235,6 +235,19 @@ TEST(terms_and_indexes_that_cannot_be_counted_on_from_are_refused)
 	check_refused(impossible);
 }
 
+TEST(a_reply_to_a_stale_leader_is_read_whatever_its_last_index_is)
+{
+	put_preamble(RAFT_APPEND_ENTRIES_RESULT, 32);
+	put_u64(&w, 5);
+	put_u64(&w, 8);
+	put_u64(&w, UINT64_MAX);
+	put_u64(&w, 0);
+	CHECK(read_stream(sizeof bytes));
+	CHECK_INT(n_received, 1);
+	CHECK_INT(received.append_entries_result.term, 5);
+	CHECK_INT(received.append_entries_result.last_log_index, 7);
+}
+
 TEST(an_unknown_type_and_an_impossible_size_are_refused_at_once)
 {
 	put_preamble(RAFT_TIMEOUT_NOW + 1, 24);

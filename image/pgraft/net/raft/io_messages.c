@@ -109,6 +109,8 @@ pgraft_io_is_harmful(struct raft *raft, const struct raft_message *message)
 					contradicts_committed(raft, install->last_index, install->last_term));
 		case RAFT_REQUEST_VOTE: /* libraft would grant the vote to a server other than the sender */
 			return message->request_vote.candidate_id != message->server_id;
+		case RAFT_REQUEST_VOTE_RESULT: /* libraft would read a candidate's field, and may adopt a term nobody has begun */
+			return message->request_vote_result.pre_vote && raft_state(raft) != RAFT_CANDIDATE;
 		default:
 			return false;
 	}

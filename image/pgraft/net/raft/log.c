@@ -199,7 +199,7 @@ apply_entry(struct raft_fsm *unused, const struct raft_buffer *buf, void **resul
 }
 
 static int
-take_snapshot(struct raft_fsm *unused, struct raft_buffer *bufs[], unsigned *n_bufs)
+encode_snapshot(struct raft_buffer *bufs[], unsigned *n_bufs)
 {
 	size_t max = pgraft_snapshot_max_size();
 	uint8_t *encoded = malloc(max);
@@ -217,6 +217,16 @@ take_snapshot(struct raft_fsm *unused, struct raft_buffer *bufs[], unsigned *n_b
 	*n_bufs = 1;
 	pgraft_raft_counters()->snapshots++;
 	return 0;
+}
+
+/* While a configuration is pending, libraft may store the former members (snapshot_members.h).  It asks again. */
+static int
+take_snapshot(struct raft_fsm *unused, struct raft_buffer *bufs[], unsigned *n_bufs)
+{
+	if (pgraft_raft_configuration_pending())
+		return RAFT_BUSY;
+	raft_set_snapshot_threshold(pgraft_raft(), pgraft_config->snapshot_threshold);
+	return encode_snapshot(bufs, n_bufs);
 }
 
 /* Restores this server's own snapshot at startup, or the leader's later. */

@@ -14,6 +14,7 @@
 
 #include "net/clock.h"
 #include "net/config.h"
+#include "net/raft/snapshot_members.h"
 
 #define CONNECT_RETRY_MS 100
 #define SEGMENT_SIZE	 (1024 * 1024)
@@ -86,6 +87,19 @@ pgraft_raft_init(uv_loop_t *loop, const char *directory, struct raft_uv_transpor
 	raft_set_capacity_threshold(&raft, 0);
 }
 
+/* A follower could be sent the stale snapshot, so the next entry replaces it.  That resets the threshold (log.c). */
+static void
+mend_stale_snapshot(void)
+{
+	bool stale;
+	int rc = pgraft_settle_snapshot_members(&raft, &stale);
+
+	if (rc != 0)
+		pgraft_fatal("take the members from the Raft log", raft_strerror(rc));
+	if (stale)
+		raft_set_snapshot_threshold(&raft, 1);
+}
+
 void
 pgraft_raft_start(void)
 {
@@ -93,6 +107,7 @@ pgraft_raft_start(void)
 	raft_set_heartbeat_timeout(&raft, TICK_MS);
 	if (raft_start(&raft) != 0)
 		pgraft_fatal("start Raft", raft_errmsg(&raft));
+	mend_stale_snapshot();
 	raft_set_heartbeat_timeout(&raft, MIN_IDLE_MS);
 	running = true;
 }

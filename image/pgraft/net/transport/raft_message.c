@@ -85,8 +85,12 @@ get_append_result(ByteReader *r, struct raft_append_entries_result *result)
 	result->last_log_index = get_u64(r);
 	result->features = get_u16(r);
 	result->capacity = get_u16(r);
-	if (result->rejected > NUMBER_MAX || result->last_log_index > NUMBER_MAX)
+	if (result->rejected > NUMBER_MAX)
 		r->failed = true;
+
+	/* libraft leaves it uninitialised in its reply to a stale leader, which has to learn the newer term. */
+	if (result->last_log_index > NUMBER_MAX)
+		result->last_log_index = result->rejected > 0 ? result->rejected - 1 : 0;
 }
 
 static void
