@@ -13,6 +13,14 @@
 #define STALL_TIMEOUT_MS 3000
 #define MAX_DOUBLINGS	 4
 
+/*
+ * How long a primary waits for a confirmation.  Its first one may take longer, because a standby connects only after it
+ * has replayed its own WAL.  The last applies once every voter has tried in vain.
+ */
+#define UNCONFIRMED_MS		   10000
+#define NEVER_CONFIRMED_MS	   60000
+#define UNCONFIRMED_FOR_ALL_MS (10 * 60 * 1000)
+
 static PgraftDecision
 decision(PgraftAction action, int32_t node_id, uint64_t term)
 {
@@ -187,17 +195,14 @@ pgraft_leader_gave_up(const PgraftState *state, uint64_t term)
 	return false;
 }
 
-/*
- * The cause of a stall may affect every server, and each attempt ends a server's sessions.  So the timeout doubles with
- * each consecutive failed promotion: one that has no record, or was given up after its record.
- */
-static int64_t
-stall_timeout(const PgraftView *view)
+/* Counts the latest consecutive promotions that have no record, or were given up after it, up to `most`. */
+static int
+failed_promotions(const PgraftView *view, int most)
 {
 	const PgraftState *state = view->state;
 	int failed = 0;
 
-	for (int i = state->n_promotions - 1; i >= 0 && failed < MAX_DOUBLINGS; i--)
+	for (int i = state->n_promotions - 1; i >= 0 && failed < most; i--)
 	{
 		const PgraftPromotion *promotion = &state->promotions[i];
 
@@ -207,7 +212,14 @@ stall_timeout(const PgraftView *view)
 			break;
 		failed++;
 	}
-	return (int64_t) STALL_TIMEOUT_MS << failed;
+	return failed;
+}
+
+/* The cause of a stall may affect every server, and each attempt ends a server's sessions.  So the timeout doubles. */
+static int64_t
+stall_timeout(const PgraftView *view)
+{
+	return (int64_t) STALL_TIMEOUT_MS << failed_promotions(view, MAX_DOUBLINGS);
 }
 
 /* Is a the better next leader?  Promotable data ranks first, then the position. */
@@ -275,6 +287,72 @@ give_up_if_stalled(const PgraftView *view, PgraftDecision due)
 	return other != 0 ? decision(PGRAFT_GIVE_UP, other, view->current_term) : due;
 }
 
+/* A report stands for its whole term, so only a stream shows that incomplete data has been completed. */
+static bool
+is_sound_standby(const PgraftView *view, const PgraftVoter *voter)
+{
+	const PgraftReport *report = &voter->report;
+
+	return voter->node_id != view->self && voter->reachable && has_reported(view, voter) && !report->wants_rejoin &&
+		   !report->low_on_disk && (!report->incomplete || view->confirmations.streamed[voter->node_id]);
+}
+
+static uint64_t
+last_promotion_term(const PgraftState *state, int32_t node_id)
+{
+	for (int i = state->n_promotions - 1; i >= 0; i--)
+		if (state->promotions[i].node_id == node_id)
+			return state->promotions[i].term;
+	return 0;
+}
+
+/* The sound standby whose last promotion is the oldest, so that each gets a turn.  0 unless they are a majority. */
+static int32_t
+next_in_turn(const PgraftView *view)
+{
+	int32_t next = 0;
+	int sound = 0;
+
+	for (int i = 0; i < view->n_voters; i++)
+	{
+		const int32_t id = view->voters[i].node_id;
+
+		if (!is_sound_standby(view, &view->voters[i]))
+			continue;
+		sound++;
+		if (next == 0 || last_promotion_term(view->state, id) < last_promotion_term(view->state, next))
+			next = id;
+	}
+	return sound > view->n_voters / 2 ? next : 0;
+}
+
+bool
+pgraft_standbys_could_take_over(const PgraftView *view)
+{
+	return next_in_turn(view) != 0;
+}
+
+static int64_t
+confirmation_timeout(const PgraftView *view)
+{
+	if (view->confirmations.any)
+		return UNCONFIRMED_MS;
+	return failed_promotions(view, view->n_voters) < view->n_voters - 1 ? NEVER_CONFIRMED_MS : UNCONFIRMED_FOR_ALL_MS;
+}
+
+/* R28: the lease depends on the Raft port alone, so a primary whose WAL reaches no majority would keep it. */
+static PgraftDecision
+give_up_if_unconfirmed(const PgraftView *view, PgraftDecision due)
+{
+	int32_t other;
+
+	if (due.action != PGRAFT_SERVE || !view->state->failover_enabled ||
+		view->confirmations.missing_ms < confirmation_timeout(view))
+		return due;
+	other = next_in_turn(view);
+	return other != 0 ? decision(PGRAFT_GIVE_UP, other, view->current_term) : due;
+}
+
 static PgraftDecision
 decide_due(const PgraftView *view)
 {
@@ -304,7 +382,7 @@ decide_due(const PgraftView *view)
 PgraftDecision
 pgraft_decide(const PgraftView *view)
 {
-	PgraftDecision due = decide_due(view);
+	PgraftDecision due = give_up_if_unconfirmed(view, decide_due(view));
 
 	return view->stalled_ms < STALL_TIMEOUT_MS ? due : give_up_if_stalled(view, due);
 }

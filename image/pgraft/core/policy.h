@@ -19,6 +19,14 @@ typedef struct PgraftVoter
 	PgraftReport report;
 } PgraftVoter;
 
+/* What a primary has heard from its standbys. */
+typedef struct PgraftConfirmations
+{
+	int64_t missing_ms;					 /* WAL has waited this long without a majority getting any further */
+	bool any;							 /* a majority has had this primary's WAL at some time */
+	bool streamed[PGRAFT_MAX_NODES + 1]; /* by node id: it has streamed with complete data since the promotion */
+} PgraftConfirmations;
+
 /* The input of a decision. */
 typedef struct PgraftView
 {
@@ -35,6 +43,7 @@ typedef struct PgraftView
 	bool lease_lost;		 /* primary: the lease has been expired for longer than a stall may last */
 	int64_t stalled_ms;		 /* leader that accepts no commits: time without progress (PgraftStall) */
 	PgraftFit fit;			 /* how its data fits the primary's history; used when frozen and not following */
+	PgraftConfirmations confirmations;
 	int n_voters;
 	const PgraftVoter *voters; /* all voters in the configuration, including this server and its report */
 	const PgraftState *state;  /* the applied state */
@@ -68,6 +77,9 @@ typedef struct PgraftDecision
 
 /* Returns the next action.  With stalled_ms = 0 that is the regular step, never GIVE_UP. */
 extern PgraftDecision pgraft_decide(const PgraftView *view);
+
+/* R28: are the sound standbys a majority without this primary?  Otherwise no other server would get confirmations. */
+extern bool pgraft_standbys_could_take_over(const PgraftView *view);
 
 /*
  * Returns the node that may rewind or clone its data now, or 0.

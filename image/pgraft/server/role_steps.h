@@ -54,6 +54,7 @@ typedef struct PgraftTick
 	int64_t followed_ms;	   /* when it began to follow the current primary */
 	int64_t complete_ms;	   /* when the new data became complete; 0: not yet */
 	XLogRecPtr wal_end;		   /* at the last freeze; 0: none by this worker */
+	XLogRecPtr wal_damage;	   /* the last PgraftWalEnd.damage that was found */
 	int64_t tidied_ms;		   /* last cleanup of streams and slots (upkeep.c) */
 	bool proposal_settled;	   /* no proposal of ours is under way */
 	int64_t asked_transfer_ms; /* last request for a transfer */
@@ -78,6 +79,7 @@ typedef struct PgraftTick
 	int64_t checkpoint_ms;		   /* earliest time for our next checkpoint */
 	PgraftAction due;			   /* the policy's action, ignoring any stall */
 	int64_t stalled_ms;			   /* time without progress as a leader that cannot commit */
+	int64_t unconfirmed_ms;		   /* primary: PgraftConfirmations.missing_ms */
 	char cause[PGRAFT_VALUE_SIZE]; /* of the stall; "": not reported yet */
 	int64_t cause_ms;			   /* last refresh of cause */
 	uint64_t gave_up_term;		   /* newest term in which this server gave up leadership */
@@ -160,7 +162,13 @@ extern void pgraft_step_disk_switchover(PgraftTick *tick);
 /* fit.c: how this server's data fits the history of the newest record; only when frozen. */
 extern PgraftFit pgraft_compute_fit(PgraftTick *tick);
 
-/* Has the primary of term removed the segment that contains position, where streaming would start? */
+/* R29: a freeze has found damage inside WAL, and that part has not been fetched and replayed again. */
+extern bool pgraft_wal_is_damaged(const PgraftTick *tick);
+
+/* Has the primary of term removed the segment at which streaming would start: position's, or the damaged one? */
 extern bool pgraft_wal_is_gone(const PgraftTick *tick, uint64_t term, XLogRecPtr position);
+
+/* confirmation_watch.c: sets view->confirmations.  Call on each tick of a primary. */
+extern void pgraft_watch_confirmations(const PgraftTick *tick, PgraftView *view);
 
 #endif

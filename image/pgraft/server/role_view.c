@@ -108,7 +108,10 @@ pgraft_role_decide(PgraftTick *tick)
 	due = pgraft_decide(&view);
 	tick->due = due.action;
 	tick->stalled_ms = view.stalled_ms = stalled_ms(&view, due.action);
-	return view.stalled_ms == 0 ? due : pgraft_decide(&view);
+	if (due.action == PGRAFT_SERVE)
+		pgraft_watch_confirmations(tick, &view);
+	tick->unconfirmed_ms = view.confirmations.missing_ms;
+	return view.stalled_ms == 0 && tick->unconfirmed_ms == 0 ? due : pgraft_decide(&view);
 }
 
 bool

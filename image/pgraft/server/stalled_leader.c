@@ -68,12 +68,16 @@ describe_setting(char *buf, size_t size)
 
 /* Describes the most likely reason why this server accepts no commits. */
 static void
-describe_cause(PgraftAction due, char *buf, size_t size)
+describe_cause(const PgraftTick *tick, char *buf, size_t size)
 {
+	const PgraftAction due = tick->due;
+
 	if (RecoveryInProgress() && due != PGRAFT_COMMIT_INTENT)
 		describe_replay(buf, size);
 	else if (!RecoveryInProgress() && pgraft_wal_disk_hangs_ms(pgraft_now_ms()) > REPORT_AFTER_MS)
 		strlcpy(buf, "the disk of pg_wal hangs: no write to it completes", size);
+	else if (due == PGRAFT_SERVE && tick->unconfirmed_ms > Max(tick->stalled_ms + POLL_MS, REPORT_AFTER_MS))
+		strlcpy(buf, "its WAL reaches no majority: check port 5432 and the MTU between the servers", size);
 	else if (due == PGRAFT_SERVE)
 		describe_setting(buf, size);
 	else
@@ -94,7 +98,7 @@ pgraft_report_stall(PgraftTick *tick)
 	{
 		bool new = tick->cause[0] == '\0';
 
-		describe_cause(tick->due, tick->cause, sizeof tick->cause);
+		describe_cause(tick, tick->cause, sizeof tick->cause);
 		tick->cause_ms = now;
 		if (new)
 			ereport(LOG, errmsg("pgraft: this server leads and cannot accept commits: %s", tick->cause));
@@ -133,7 +137,7 @@ pgraft_step_give_up(PgraftTick *tick, int32_t node_id, uint64_t term)
 	char message[PGRAFT_VALUE_SIZE];
 
 	if (tick->cause[0] == '\0')
-		describe_cause(tick->due, tick->cause, sizeof tick->cause);
+		describe_cause(tick, tick->cause, sizeof tick->cause);
 	snprintf(message, sizeof message, "leadership goes to node %d, since this server cannot accept commits: %s",
 			 node_id, tick->cause);
 	pgraft_refuse_commits(tick, message);

@@ -56,6 +56,53 @@ export function blockStreaming(...servers: FaultServer[]): Fault {
   };
 }
 
+/** No other server reaches this one's PostgreSQL, also on connections that are open; Raft and its clients still do. */
+export function blockPostgres(cluster: FaultCluster, server: FaultServer): Fault {
+  return toOthers(cluster, server, `block port 5432 of ${server.name}`, (address) => [
+    '-A',
+    'INPUT',
+    '--source',
+    address,
+    '-p',
+    'tcp',
+    '--dport',
+    '5432',
+    '-j',
+    'DROP',
+  ]);
+}
+
+/** As with a wrong MTU: heartbeats pass, and WAL does not. */
+export function loseLargePackets(cluster: FaultCluster, server: FaultServer): Fault {
+  return toOthers(cluster, server, `lose large packets of ${server.name}`, (address) => [
+    '-A',
+    'OUTPUT',
+    '--destination',
+    address,
+    '-m',
+    'length',
+    '--length',
+    '1200:65535',
+    '-j',
+    'DROP',
+  ]);
+}
+
+function toOthers(
+  cluster: FaultCluster,
+  server: FaultServer,
+  what: string,
+  rule: (address: string) => string[],
+): Fault {
+  return {
+    what,
+    inject: async () => {
+      for (const other of cluster.others(server)) await iptables(server, rule(await addressOf(cluster, other)));
+    },
+    heal: async () => removeRules(server),
+  };
+}
+
 async function removeRules(server: FaultServer): Promise<void> {
   // with its container the rules went, too; a paused one has them still
   const isUp = async () => ['running', 'paused'].includes(await server.containerState());

@@ -1,0 +1,85 @@
+/*
+ * confirmation_watch.c
+ *	  Measures how long the primary's WAL has waited for a majority (safety.md R28).
+ *
+ * PostgreSQL's own confirmed position does not move while a standby catches up, so each stream is asked.
+ */
+#include "postgres.h"
+
+#include "access/xlog.h"
+
+#include "net/clock.h"
+#include "server/member_stream.h"
+#include "server/role_steps.h"
+#include "server/settings.h"
+
+/* A process is the primary in one term only. */
+static XLogRecPtr first_end;					 /* of this primary's WAL when it began to serve */
+static XLogRecPtr flushed[PGRAFT_MAX_NODES + 1]; /* by node id: the furthest that it confirmed, on any of its streams */
+static XLogRecPtr confirmed;					 /* by a majority */
+static bool ever_confirmed;
+static int64_t moved_ms;
+
+static void
+read_streams(const PgraftTick *tick)
+{
+	for (int i = 0; i < tick->n_voters; i++)
+	{
+		const int32_t id = tick->voters[i].node_id;
+		char name[NAMEDATALEN];
+
+		if (tick->voters[i].report.wants_rejoin)
+			flushed[id] = InvalidXLogRecPtr;
+		else if (id != pgraft_node_id && pgraft_stream_name(&tick->state, id, name, sizeof name))
+		{
+			const XLogRecPtr now = pgraft_stream_flushed(name);
+
+			flushed[id] = Max(flushed[id], now);
+		}
+	}
+}
+
+static XLogRecPtr
+flushed_by_majority(const PgraftTick *tick)
+{
+	XLogRecPtr best = InvalidXLogRecPtr;
+
+	for (int i = 0; i < tick->n_voters; i++)
+	{
+		const XLogRecPtr position = flushed[tick->voters[i].node_id];
+		int count = 0;
+
+		for (int j = 0; j < tick->n_voters; j++)
+			count += flushed[tick->voters[j].node_id] >= position;
+		if (count > tick->n_voters / 2)
+			best = Max(best, position);
+	}
+	return best;
+}
+
+void
+pgraft_watch_confirmations(const PgraftTick *tick, PgraftView *view)
+{
+	const int64_t now = pgraft_now_ms();
+	const XLogRecPtr end = GetFlushRecPtr(NULL);
+	PgraftConfirmations *seen = &view->confirmations;
+	XLogRecPtr majority;
+
+	if (XLogRecPtrIsInvalid(first_end))
+	{
+		first_end = end;
+		moved_ms = now;
+	}
+	flushed[pgraft_node_id] = end;
+	read_streams(tick);
+	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
+		seen->streamed[id] = !XLogRecPtrIsInvalid(flushed[id]);
+	majority = flushed_by_majority(tick);
+
+	/* Standbys that have just come back get the whole time to connect. */
+	if (majority != confirmed || majority >= end || !pgraft_standbys_could_take_over(view))
+		moved_ms = now;
+	confirmed = majority;
+	seen->missing_ms = now - moved_ms;
+	seen->any = ever_confirmed = ever_confirmed || confirmed >= first_end;
+}
