@@ -57,6 +57,12 @@ describe('WAL that ends at the end of a segment, inside a record (R24):', () => 
       expect(log).not.toMatch(/PANIC|has to be cloned/);
       expect(log.match(/entering standby mode/g)).toHaveLength(1);
     }
+
+    // PostgreSQL has recycled the rest of the cut record as a segment of the new timeline, which is no damage (R29)
+    await kill(...standbys).inject();
+    for (const server of standbys) await start(server);
+    await cluster.primary();
+    for (const server of standbys) expect(await server.log()).not.toContain('its WAL is damaged');
     await start(primary);
     await whole(cluster, 30_000);
   });

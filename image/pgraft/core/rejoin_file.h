@@ -41,4 +41,7 @@ extern size_t pgraft_rejoin_format(const PgraftRejoin *rejoin, char *buf, size_t
 /* Returns false, with a reason in err, if the text is malformed. */
 extern bool pgraft_rejoin_parse(const char *text, PgraftRejoin *rejoin, char *err, size_t err_size);
 
+/* R29: in the data directory.  Instead of a rejoin, WAL may end at damage, which gives up the writes behind it. */
+#define PGRAFT_GIVE_UP_WAL_FILE "pgraft.give_up_wal"
+
 #endif

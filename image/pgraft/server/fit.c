@@ -14,10 +14,18 @@
 #include "server/role_steps.h"
 
 bool
+pgraft_wal_is_damaged(const PgraftTick *tick)
+{
+	return !XLogRecPtrIsInvalid(tick->wal_damage) && GetXLogReplayRecPtr(NULL) <= tick->wal_damage;
+}
+
+bool
 pgraft_wal_is_gone(const PgraftTick *tick, uint64_t term, XLogRecPtr position)
 {
 	const PgraftHeartbeat *heartbeat = &tick->raft.heartbeat;
 
+	if (pgraft_wal_is_damaged(tick))
+		position = tick->wal_damage;
 	return heartbeat->promotion_term == term && position - position % wal_segment_size < heartbeat->oldest_lsn;
 }
 

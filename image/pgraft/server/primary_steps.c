@@ -275,6 +275,7 @@ pgraft_step_commit_record(PgraftTick *tick, uint64_t term)
 				errmsg("the promotion history does not end with the promotion of term " UINT64_FORMAT, term));
 	correct_own_entry(tick, GetWALInsertionTimeLine());
 	pgraft_segment_keep_parent(own_entry(tick)->timeline);
+	pgraft_wal_withdraw_give_up();
 	skip_object_ids();
 	memset(&entry, 0, sizeof entry);
 	entry.type = PGRAFT_ENTRY_RECORD;

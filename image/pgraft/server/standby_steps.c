@@ -61,10 +61,21 @@ pgraft_stand_alone(PgraftTick *tick)
 	return pgraft_role_conf_apply(&conf);
 }
 
+static const char *
+damage_message(const PgraftTick *tick)
+{
+	if (!pgraft_wal_is_damaged(tick))
+		return "";
+	return psprintf(
+		"its WAL is damaged at %X/%X and goes on to %X/%X, so it cannot be promoted: start a server that has "
+		"this WAL, restore a backup, or give up the rest (R29 in docs/safety.md)",
+		LSN_FORMAT_ARGS(tick->wal_damage), LSN_FORMAT_ARGS(tick->wal_end));
+}
+
 void
 pgraft_step_wait(PgraftTick *tick)
 {
-	pgraft_refuse_commits(tick, "");
+	pgraft_refuse_commits(tick, damage_message(tick));
 	pgraft_stand_alone(tick);
 
 	/* This server was removed.  Its slots would pin WAL for former peers (R10). */
@@ -86,13 +97,16 @@ static void
 make_report(PgraftTick *tick, uint64_t term)
 {
 	PgraftReport *report = &tick->report;
-	PgraftCutRecord cut;
+	PgraftWalEnd wal;
 	XLogRecPtr end;
 
-	if (!pgraft_wal_end(has_primary(tick, term), &end, &cut))
+	if (!pgraft_wal_end(has_primary(tick, term), !tick->role.incomplete, &wal))
 		return;
-	if (!XLogRecPtrIsInvalid(cut.page))
-		pgraft_segment_end_record(cut.timeline, cut.page);
+	end = wal.end;
+	if (!XLogRecPtrIsInvalid(wal.damage))
+		tick->wal_damage = wal.damage;
+	if (!XLogRecPtrIsInvalid(wal.cut.page))
+		pgraft_segment_end_record(wal.cut.timeline, wal.cut.page);
 	pgraft_history_settle(&tick->history, pgraft_newest_timeline());
 
 	/* Replaced data is on the primary's newest timeline, although its WAL has not been received yet. */
@@ -109,7 +123,7 @@ make_report(PgraftTick *tick, uint64_t term)
 		report->end_lsn = end;
 		pgraft_history_report(&tick->history, report);
 	}
-	report->incomplete = tick->role.incomplete;
+	report->incomplete = tick->role.incomplete || !XLogRecPtrIsInvalid(wal.damage);
 	report->low_on_disk = tick->role.low_on_disk;
 	report->term = term;
 	tick->role.frozen_term = term;
@@ -123,7 +137,7 @@ make_report(PgraftTick *tick, uint64_t term)
 	ereport(LOG, errmsg("pgraft: frozen for term " UINT64_FORMAT ", WAL ends at %X/%X of timeline %u%s", term,
 						LSN_FORMAT_ARGS(report->end_lsn),
 						report->n_entries > 0 ? report->entries[report->n_entries - 1].timeline : 1,
-						report->incomplete ? " (of data that is gone)" : ""));
+						tick->role.incomplete ? " (of data that is gone)" : ""));
 }
 
 /* The status message of a standby.  An overridden primary_conninfo takes precedence. */
@@ -311,6 +325,7 @@ pgraft_step_follow(PgraftTick *tick, int32_t node_id, uint64_t term)
 	}
 	if (tick->role.following_term != term)
 	{
+		pgraft_wal_withdraw_give_up();
 		adopt_history(tick);
 		tick->followed_ms = pgraft_now_ms();
 	}

@@ -18,6 +18,7 @@
 #include "miscadmin.h"
 #include "storage/fd.h"
 
+#include "core/rejoin_file.h"
 #include "net/clock.h"
 #include "server/history.h"
 #include "server/wal_end.h"
@@ -32,6 +33,7 @@ typedef struct WalScan
 	int fd;		   /* of the segment that is open, -1 if none */
 	XLogSegNo segment;
 	TimeLineID timeline; /* of the newest segment that was opened */
+	XLogRecPtr furthest; /* page that was asked for */
 	PgraftCutRecord cut;
 } WalScan;
 
@@ -41,6 +43,31 @@ close_segment(WalScan *scan)
 	if (scan->fd >= 0)
 		close(scan->fd);
 	scan->fd = -1;
+}
+
+/* Returns -1 if there is no such file.  Any other failure must not pass for the end of WAL. */
+static int
+open_file(TimeLineID timeline, XLogSegNo segment)
+{
+	char path[MAXPGPATH];
+	int fd;
+
+	XLogFilePath(path, timeline, segment, wal_segment_size);
+	fd = open(path, O_RDONLY | O_CLOEXEC | PG_BINARY);
+	if (fd < 0 && errno != ENOENT)
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not open WAL segment \"%s\": %m", path));
+	return fd;
+}
+
+/* False if the file ends before the page does. */
+static bool
+read_block(int fd, char *buf, XLogRecPtr page)
+{
+	ssize_t size = pg_pread(fd, buf, XLOG_BLCKSZ, page % wal_segment_size);
+
+	if (size < 0)
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not read WAL at %X/%X: %m", LSN_FORMAT_ARGS(page)));
+	return size == XLOG_BLCKSZ;
 }
 
 static void
@@ -53,12 +80,10 @@ open_segment(WalScan *scan, XLogSegNo segment)
 	foreach (cell, scan->history)
 	{
 		const TimeLineHistoryEntry *entry = lfirst(cell);
-		char path[MAXPGPATH];
 
 		if (!XLogRecPtrIsInvalid(entry->begin) && segment < entry->begin / wal_segment_size)
 			continue;
-		XLogFilePath(path, entry->tli, segment, wal_segment_size);
-		scan->fd = open(path, O_RDONLY | O_CLOEXEC | PG_BINARY);
+		scan->fd = open_file(entry->tli, segment);
 		if (scan->fd >= 0)
 		{
 			scan->timeline = entry->tli;
@@ -86,7 +111,8 @@ read_page(XLogReaderState *reader, XLogRecPtr page, int wanted, XLogRecPtr recor
 
 	if (scan->fd < 0 || scan->segment != segment)
 		open_segment(scan, segment);
-	found = scan->fd >= 0 && pg_pread(scan->fd, buf, XLOG_BLCKSZ, page % wal_segment_size) == XLOG_BLCKSZ;
+	scan->furthest = Max(scan->furthest, page);
+	found = scan->fd >= 0 && read_block(scan->fd, buf, page);
 	if (page % wal_segment_size == 0 && record < page && !(found && is_page_of(buf, page)))
 		scan->cut = (PgraftCutRecord){.timeline = before, .page = page};
 	return found ? XLOG_BLCKSZ : -1;
@@ -106,7 +132,7 @@ continues_in(WalScan *scan, XLogSegNo segment)
 	TimeLineID before = scan->timeline;
 
 	open_segment(scan, segment);
-	return scan->fd >= 0 && scan->timeline >= before && pg_pread(scan->fd, block.data, XLOG_BLCKSZ, 0) == XLOG_BLCKSZ &&
+	return scan->fd >= 0 && scan->timeline >= before && read_block(scan->fd, block.data, segment * wal_segment_size) &&
 		   is_page_of(block.data, segment * wal_segment_size);
 }
 
@@ -174,8 +200,90 @@ read_records(XLogReaderState *reader, XLogRecPtr begin, XLogRecPtr *end)
 	return true;
 }
 
+/*
+ * The page's timeline decides, not the file's: RemoveNonParentXlogFiles() recycles a segment of an abandoned branch
+ * under the new timeline, often with the number that it had.
+ */
+static bool
+begins_segment(int fd, XLogSegNo segment, List *history)
+{
+	const XLogRecPtr begin = segment * wal_segment_size;
+	PGAlignedXLogBlock block;
+
+	return read_block(fd, block.data, begin) && is_page_of(block.data, begin) &&
+		   ((const XLogPageHeaderData *) block.data)->xlp_tli == tliOfPointInHistory(begin, history);
+}
+
+/*
+ * The last segment with WAL of this history after the one in which the scan has stopped, or 0.  Only the last segment
+ * can be torn, so there is one only if the scan has met damage.
+ */
+static XLogSegNo
+last_segment_behind(const WalScan *scan)
+{
+	const XLogSegNo stopped = scan->furthest / wal_segment_size;
+	DIR *directory = AllocateDir(XLOGDIR);
+	XLogSegNo last = 0;
+	struct dirent *file;
+
+	while ((file = ReadDir(directory, XLOGDIR)) != NULL)
+	{
+		TimeLineID timeline;
+		XLogSegNo segment;
+		int fd;
+
+		if (!IsXLogFileName(file->d_name))
+			continue;
+		XLogFromFileName(file->d_name, &timeline, &segment, wal_segment_size);
+		if (segment <= Max(stopped, last) || !tliInHistory(timeline, scan->history) ||
+			(fd = open_file(timeline, segment)) < 0)
+			continue;
+		if (begins_segment(fd, segment, scan->history))
+			last = segment;
+		close(fd);
+	}
+	FreeDir(directory);
+	return last;
+}
+
+/* Moves the end to where the WAL behind the damage ends, or to the end of its last segment if that is unreadable too. */
+static void
+look_behind_damage(WalScan *scan, XLogReaderState *reader, PgraftWalEnd *wal)
+{
+	const XLogSegNo last = last_segment_behind(scan);
+	const XLogRecPtr begin = last * wal_segment_size;
+	XLogRecPtr record;
+	char *error;
+
+	if (last == 0)
+		return;
+	if (access(PGRAFT_GIVE_UP_WAL_FILE, F_OK) == 0)
+	{
+		ereport(LOG,
+				errmsg("pgraft: giving up the WAL behind the damage at %X/%X, as " PGRAFT_GIVE_UP_WAL_FILE " allows",
+					   LSN_FORMAT_ARGS(wal->end)));
+		return;
+	}
+	wal->damage = wal->end;
+	wal->cut = (PgraftCutRecord){0};
+	wal->end = begin + wal_segment_size - 1;
+	record = XLogFindNextRecord(reader, begin);
+	if (XLogRecPtrIsInvalid(record))
+		return;
+	XLogBeginRead(reader, record);
+	while (XLogReadRecord(reader, &error) != NULL)
+		wal->end = reader->EndRecPtr;
+}
+
+void
+pgraft_wal_withdraw_give_up(void)
+{
+	if (access(PGRAFT_GIVE_UP_WAL_FILE, F_OK) == 0)
+		(void) durable_unlink(PGRAFT_GIVE_UP_WAL_FILE, ERROR);
+}
+
 bool
-pgraft_wal_end(bool trusted, XLogRecPtr *end, PgraftCutRecord *cut)
+pgraft_wal_end(bool trusted, bool whole, PgraftWalEnd *wal)
 {
 	static XLogRecPtr verified = InvalidXLogRecPtr; /* up to here; a standby's WAL only grows */
 	WalScan scan = {.history = readTimeLineHistory(pgraft_newest_timeline()), .fd = -1};
@@ -186,18 +294,20 @@ pgraft_wal_end(bool trusted, XLogRecPtr *end, PgraftCutRecord *cut)
 
 	if (reader == NULL)
 		ereport(ERROR, errcode(ERRCODE_OUT_OF_MEMORY), errmsg("out of memory"));
-	*end = verified = Max(verified, GetXLogReplayRecPtr(NULL));
-	if (trusted)
-		*end = near_end(&scan, reader, *end);
-	begin = record_before(reader, *end);
+	verified = Max(verified, GetXLogReplayRecPtr(NULL));
+	*wal = (PgraftWalEnd){.end = trusted ? near_end(&scan, reader, verified) : verified};
+	begin = record_before(reader, wal->end);
 	scan.cut = (PgraftCutRecord){0};
-	found = read_records(reader, begin, end);
+	scan.furthest = begin;
+	found = read_records(reader, begin, &wal->end);
+	wal->cut = scan.cut;
 	if (!trusted)
-		verified = *end;
+		verified = wal->end;
+	if (found && !trusted && whole)
+		look_behind_damage(&scan, reader, wal);
 	XLogReaderFree(reader);
 	close_segment(&scan);
 	list_free_deep(scan.history);
-	*cut = scan.cut;
 	return found;
 }
 

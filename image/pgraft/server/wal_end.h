@@ -19,6 +19,13 @@ typedef struct PgraftCutRecord
 	XLogRecPtr page; /* first page of the next segment; 0: no record is cut off */
 } PgraftCutRecord;
 
+typedef struct PgraftWalEnd
+{
+	XLogRecPtr end;
+	XLogRecPtr damage; /* where WAL stops being readable, if that is before end; otherwise 0 */
+	PgraftCutRecord cut;
+} PgraftWalEnd;
+
 /*
  * Finds the end of the last complete record on disk.  Reads from the replay position and, like recovery, takes each
  * segment from the newest timeline that has it.  Call only in recovery, after replay has begun, and while no WAL
@@ -26,9 +33,12 @@ typedef struct PgraftCutRecord
  *
  * The scan can take seconds after bulk writes, so each call reads briefly and returns false until the end is found.
  * With `trusted`, only the last segments are read.  Earlier damage then goes unnoticed, so no election may depend on
- * the result.
+ * the result.  Damage is looked for only in `whole` data: after a rewind, WAL has gaps until it is fetched.
  */
-extern bool pgraft_wal_end(bool trusted, XLogRecPtr *end, PgraftCutRecord *cut);
+extern bool pgraft_wal_end(bool trusted, bool whole, PgraftWalEnd *wal);
+
+/* Withdraws the operator's permission to give up WAL behind damage: it holds for one promotion or one primary. */
+extern void pgraft_wal_withdraw_give_up(void);
 
 /* Beginning of the oldest segment in pg_wal, of whatever timeline; 0 if there is none. */
 extern XLogRecPtr pgraft_wal_begin(void);

@@ -14,12 +14,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/rejoin_file.h"
 #include "net/files.h"
 #include "tools/before_start.h"
 #include "tools/layout.h"
@@ -146,6 +148,20 @@ remove_segment(const PgraftData *data, const char *name)
 	pgraft_wal_remove(data, status);
 }
 
+/* The rejoin file keeps this data from starting, and an operator who removes it has decided.  A clone drops this one. */
+static void
+allow_end_at_hole(const PgraftData *data)
+{
+	const char *wal = data->wal.directory;
+	char path[PATH_MAX];
+	int rc;
+
+	(void) snprintf(path, sizeof path, "%.*s/" PGRAFT_GIVE_UP_WAL_FILE, (int) (strrchr(wal, '/') - wal), wal);
+	rc = pgraft_write_durably(path, "", 0);
+	if (rc != 0)
+		pgraft_fail("could not write %s: %s; look at the volume's disk", path, strerror(rc));
+}
+
 /* Returns the end of the segment if it has to go with all before it, or 0. */
 static uint64_t
 judge_overwritten(const PgraftData *data, const char *name, uint64_t needed_from, const char *rejoin_file)
@@ -166,6 +182,7 @@ judge_overwritten(const PgraftData *data, const char *name, uint64_t needed_from
 			"and restart the container to give up all writes from that segment on",
 			name, rejoin_file);
 		pgraft_discard_with_hole(data, rejoin_file);
+		allow_end_at_hole(data);
 		return 0;
 	}
 	pgraft_note("removing %s and the WAL before it: it shared its file with a later segment, which has overwritten it; "

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { againstCheckpoints } from '../../support/checkpoints.js';
 import { eventually } from '../../support/eventually.js';
 import { docker } from '../../support/node-container.js';
 import { data, type Server, type ServerGroup } from './server-group.js';
@@ -8,12 +9,6 @@ type Place = 'primary' | 'first standby' | 'second standby';
 type Victim = (server: Server) => string | Promise<string>;
 
 const recovery = 20_000;
-
-/**
- * No checkpoint ends while this file exists: CheckPointLogicalRewriteHeap() cannot parse its name. A checkpointer that is
- * stopped by a signal instead may hold a buffer's lock, for which writes then wait.
- */
-const againstCheckpoints = `${data}/pg_logical/mappings/map-none`;
 
 /** How often PostgreSQL was started in this container. */
 const countStarts = (server: Server) => server.log().match(/starting PostgreSQL 17/g)?.length ?? 0;
@@ -133,14 +128,14 @@ export function survival(group: () => ServerGroup): void {
         for (const timeline of checkpoints) expect(timeline).toBeLessThan(promotion_timeline ?? 0);
       }
       // the next primary has replayed across the promotion
-      for (const each of group().servers) each.exec(['touch', againstCheckpoints]);
+      for (const each of group().servers) each.exec(['touch', `${data}/${againstCheckpoints}`]);
       docker(['kill', ...names]);
       docker(['start', ...names]);
       await group().write((await healthy(group(), recovery)).primary);
       now = await healthy(group(), 5_000);
       expectHistory(now, history, 1);
     }
-    for (const each of group().servers) each.exec(['rm', againstCheckpoints]);
+    for (const each of group().servers) each.exec(['rm', `${data}/${againstCheckpoints}`]);
     await writes('CHECKPOINT');
     await now.primary.query('DROP TABLE wide');
     await healthy(group(), 10_000);

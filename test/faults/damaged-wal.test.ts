@@ -1,0 +1,104 @@
+import { afterAll, describe, expect, it } from 'vitest';
+import { againstCheckpoints } from '../support/checkpoints.js';
+import { eventually } from '../support/eventually.js';
+import { application, FaultCluster, type FaultServer } from './fault-cluster.js';
+import { saveLogsOfFailed } from './saved-logs.js';
+import { kill, start } from './verbs/containers.js';
+import { whole } from './verify.js';
+
+const rows = 6;
+const permission = '17/main/pgraft.give_up_wal';
+const walDirectory = '17/main/pg_wal';
+
+describe('damage inside WAL is not taken for its end (R29):', () => {
+  let cluster: FaultCluster;
+  const formed: FaultCluster[] = [];
+
+  saveLogsOfFailed('damaged-wal', () => cluster);
+  afterAll(() => {
+    for (const each of formed) each.remove();
+  });
+
+  /** One row in each segment, which recovery needs. @returns the segment of the second row */
+  async function writeSegmentsAndKill(primary: FaultServer, ...others: FaultServer[]): Promise<string> {
+    const segments: string[] = [];
+    await primary.onVolume(`touch 17/main/${againstCheckpoints}`);
+    await primary.query('SELECT pg_switch_wal()');
+    for (let id = 1; id <= rows; id += 1) {
+      const insert = 'INSERT INTO kept VALUES ($1) RETURNING pg_walfile_name(pg_current_wal_insert_lsn()) AS segment';
+      const [row] = await primary.query<{ segment: string }>(insert, [id], application);
+      segments.push(row?.segment ?? '');
+      if (id < rows) await primary.query('SELECT pg_switch_wal()');
+    }
+    await kill(primary, ...others).inject();
+    await primary.onVolume(`rm 17/main/${againstCheckpoints}`);
+    return `${walDirectory}/${segments[1] ?? ''}`;
+  }
+
+  async function form(nodes: number): Promise<FaultServer> {
+    cluster = await FaultCluster.form(nodes);
+    formed.push(cluster);
+    await whole(cluster, 60_000);
+    const primary = await cluster.primary();
+    await primary.query('CREATE TABLE kept (id int)', [], application);
+    return primary;
+  }
+
+  const changeRecord = (segment: string) => `printf damaged | dd of=${segment} bs=1 seek=48 conv=notrunc status=none`;
+  const count = async (server: FaultServer) => (await server.query('SELECT id FROM kept', [], application)).length;
+  const says = async (server: FaultServer, text: string, since: Date) =>
+    eventually(
+      `${server.name} to say "${text}"`,
+      async () => (await server.log(since)).includes(text),
+      Boolean,
+      20_000,
+    );
+
+  it('a single server is not promoted until the segment is repaired', async () => {
+    const server = await form(1);
+    const segment = await writeSegmentsAndKill(server);
+    await server.onVolume(`cp -p ${segment} intact`);
+    for (const damage of [changeRecord(segment), `rm ${segment}`]) {
+      await server.onVolume(`cp -p intact ${segment}; ${damage}`);
+      const since = new Date();
+      await start(server);
+      await says(server, 'its WAL is damaged at', since);
+      await kill(server).inject();
+      expect(await server.log(since)).not.toContain('promotes');
+    }
+    await server.onVolume(`mv intact ${segment}`);
+    await start(server);
+    expect(await count(await cluster.primary())).toBe(rows);
+  });
+
+  it('a single server is promoted without the rest when it is told to, this once', async () => {
+    const server = await form(1);
+    const segment = await writeSegmentsAndKill(server);
+    await server.onVolume(`${changeRecord(segment)}; touch ${permission}`);
+    await start(server);
+    expect(await count(await cluster.primary())).toBe(1);
+    await server.onVolume(`test ! -e ${permission}`);
+  });
+
+  it('no server is promoted without the writes behind it, and the standby then fetches its WAL again', async () => {
+    const primary = await form(3);
+    const [witness, absent] = cluster.others(primary) as [FaultServer, FaultServer];
+    await kill(absent).inject();
+    const segment = await writeSegmentsAndKill(primary, witness);
+    await witness.onVolume(changeRecord(segment));
+    const since = new Date();
+    await start(witness);
+    await start(absent);
+    await says(witness, 'its WAL is damaged at', since);
+    await says(absent, 'frozen for term', since);
+    await start(primary);
+    await whole(cluster, 60_000);
+    for (const server of cluster.servers)
+      await eventually(
+        `all rows on ${server.name}`,
+        async () => count(server),
+        (seen) => seen === rows,
+        10_000,
+      );
+  });
+});
