@@ -6,6 +6,7 @@
 
 node_root="${PGRAFT_ROOT:-}"
 
+cgroup_dir="$node_root/sys/fs/cgroup"
 volume_dir="$node_root/var/lib/postgresql"
 version_dir="$volume_dir/17"
 data_dir="$version_dir/main"

@@ -3,6 +3,7 @@
 # Starts, stops and queries the local PostgreSQL. It runs in the background, so that the entry point's traps still run.
 
 postmaster_pid=''
+memory_kills_before=0
 stop_checkpoint_ms=5000 # timeout of the checkpoint before a stop
 transfer_ms=2000        # timeout of the leadership transfer before a stop
 fast_stop_ms=20000      # after this, a fast shutdown becomes an immediate one
@@ -19,6 +20,7 @@ start_postmaster() {
     {volume_lock}<&- &
   postmaster_pid=$!
   unlock_data
+  memory_kills_before="$(memory_kills)"
 }
 
 # request_stop: the SIGTERM trap. It signals PostgreSQL itself, because the main loop may be just about to wait for it.
@@ -93,19 +95,35 @@ stop_postmaster() {
   wait "$postmaster_pid" 2>/dev/null || true
 }
 
-# last_fatal_error: prints the last fatal message of the last run, ignoring those that only ended a session. For a bad
-# setting, it includes the line before, which names it.
+# last_fatal_error: prints the last fatal message of the last run, ignoring those that only ended a session or a stream.
+# For a bad setting, it includes the line before, which names it. A process that was killed says nothing, so the
+# postmaster's line about it counts.
 last_fatal_error() {
-  local line before='' complaint=''
+  local line before='' complaint='' killed=''
   while read -r line; do
     case "$line" in
       FATAL*'contains errors') complaint="$before; ${line#*: }" ;;
+      FATAL*' the primary server'* | FATAL*' WAL stream'* | FATAL*' walreceiver '*) ;;
+      LOG*' was terminated by signal 6'*) killed="${complaint:-${line#*: }}" ;; # a PANIC aborts
+      LOG*' was terminated by signal '*) killed="${line#*: }" ;;
       FATAL* | PANIC*) complaint="${line#*: }" ;;
     esac
     before="${line#*: }"
   done < <(tail -c "+$((log_mark + 1))" "$log_file" | tail -n 200 | sed -nE \
     -e 's/^[^]]*\[[0-9]+\] (LOG|FATAL|PANIC): +/\1: /p' -e 's/^[^]]*\[[0-9]+\] [^ ]+@[^ ]+ (PANIC): +/\1: /p')
-  printf '%s' "$complaint"
+  printf '%s' "${killed:-$complaint}"
+}
+
+# memory_kills: prints how many processes of this container the kernel has killed for lack of memory (cgroup v2 or v1).
+memory_kills() {
+  local file name count
+  for file in "$cgroup_dir/memory.events" "$cgroup_dir/memory/memory.oom_control"; do
+    [[ -r "$file" ]] || continue
+    while read -r name count; do
+      [[ "$name" != oom_kill ]] || { printf '%s' "$count" && return; }
+    done <"$file"
+  done
+  printf 0
 }
 
 # PGOPTIONS for our own sessions. They override anything set for the server, the role or the database. Clusters of older

@@ -194,6 +194,9 @@ describe_end() {
     complaint="$(last_fatal_error)"
     clock
   done
+  if (($(memory_kills) > memory_kills_before)); then
+    complaint+="${complaint:+; }out of memory: raise the setting memory, or find the statement in the lines before"
+  fi
   printf 'PostgreSQL ended with status %s after %s ms%s; it is started again as a standby' \
     "$child_status" "$1" "${complaint:+ ($complaint)}"
   if ((failures >= hopeless_failures)); then

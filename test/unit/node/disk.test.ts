@@ -107,6 +107,18 @@ describe('the message about a PostgreSQL that ended', () => {
     expect(complaint('LOG:  starting', `pgraft_replication@[unknown] ${refused}`, `app@app ${refused}`)).toBe('');
   });
 
+  it('is the process that was killed, not what a stream has ended with', () => {
+    const stream = 'FATAL:  could not connect to the primary server: Connection refused';
+    const killed = 'server process (PID 77) was terminated by signal 9: Killed';
+    expect(complaint(stream)).toBe('');
+    expect(complaint(stream, `LOG:  ${killed}`, 'FATAL:  the database system is in recovery mode')).toBe(killed);
+  });
+
+  it('is the panic, not the abort that follows it', () => {
+    const aborted = 'LOG:  startup process (PID 77) was terminated by signal 6: Aborted';
+    expect(complaint('PANIC:  WAL contains references to invalid pages', aborted)).toMatch(/^WAL contains/);
+  });
+
   it('is the panic of a session, which ends the server', () => {
     const panic = 'could not write to file "pg_wal/000000010000000000000001": Read-only file system';
     expect(complaint(`app@app PANIC:  ${panic}`, 'replication@[unknown] FATAL:  in recovery mode')).toBe(panic);

@@ -100,6 +100,15 @@ describe('restarts', () => {
     expect(node.call(statements).stdout).toContain('after 12 ms (no room); it is started again');
   });
 
+  it.each(['memory.events', 'memory/memory.oom_control'])('name the lack of memory, when %s counts a kill', (file) => {
+    node.write('var/log/postgresql/postgresql-17-main.log', '');
+    node.write(`sys/fs/cgroup/${file}`, 'oom_kill_disable 0\noom_kill 3\n');
+    const end = (before: number) =>
+      node.call(`log_mark=0 child_status=137 memory_kills_before=${before}; describe_end 12`);
+    expect(end(2).stdout).toContain('(out of memory: raise the setting memory');
+    expect(end(3).stdout).not.toContain('memory');
+  });
+
   it('blame nothing when PostgreSQL complained about nothing', () => {
     node.write(
       'var/log/postgresql/postgresql-17-main.log',
