@@ -16,7 +16,7 @@ export function* crashPoints(): Generator<number> {
   for (let step = 1 + (seed % stride); ; step += stride) yield step;
 }
 
-/** @param survivor has just run to its end */
+/** @param survivor has just run to its end: any later command, even `state`, counts more steps */
 export function expectCrashedThroughout(survivor: NodeShell, crashes: number): void {
   const steps = Number(survivor.read('steps'));
   expect(steps).toBeGreaterThan(fewestSteps);

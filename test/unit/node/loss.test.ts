@@ -180,8 +180,8 @@ describe('S7: whatever it dies of, and whenever, a member that has lost', () => 
         if (node.started() === undefined) node.turn();
         node.expectAnew(rows, `dead before step ${crashAt}`);
       }
-      node.expectAnew(rows);
       expectCrashedThroughout(node, crashes);
+      node.expectAnew(rows);
     },
     crashDeadline,
   );
