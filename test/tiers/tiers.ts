@@ -33,7 +33,9 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     ),
   },
   usage: { long: inside('cluster', 'bad-input examples foreign-files package page pooler shared-defaults terminals') },
-  operations: { long: inside('faults', 'hardship operations running-cluster slow-replay spoilt-files verification') },
+  operations: {
+    long: inside('faults', 'hardship new-voter operations running-cluster slow-replay spoilt-files verification'),
+  },
   backups: { long: ['cluster/backups', 'faults/backups'] },
   upgrade: { long: ['cluster/upgrade-aged'] },
   'interrupted-deploys': { long: ['faults/interruption/campaign'] },
