@@ -118,9 +118,10 @@ describe('three members, of which one leads', () => {
     for (let round = 0; round < roundsToSplit; round += 1) {
       await pauseUntilBothCampaign();
       const { value, took } = await anotherLeader(4 * electionTimeout);
-      if (value.term !== term + 1) {
-        expect(value.term).toBe(term + 2);
-        expect(took).toBeLessThan(electionTimeout);
+      // the second attempt is timed at random, so it can be split too
+      const splits = value.term - term - 1;
+      if (splits !== 0) {
+        expect(took).toBeLessThan(splits * electionTimeout);
         return;
       }
       // one was faster and won the first election, so there was no split vote to measure
