@@ -11,8 +11,8 @@ const minutes = 60 * seconds;
 const cores = availableParallelism();
 /** Much of their time is the start of shells. */
 const forFunctions = Math.min(cores + 1, 8);
-/** Servers wait for each other as often as they work. More of them would only queue up at the one Docker engine. */
-const forServers = Math.min(cores + 1, 5);
+/** With more groups than cores, leaders lose their leases. More than five would only queue up at the one Docker engine. */
+const forServers = Math.min(cores, 5);
 /** Leaves a block of ports for a test's second cluster (test/support/cluster-project.ts). */
 const forClusters = Math.min(cores, 3);
 
