@@ -181,9 +181,10 @@ describe('a cluster of three that is written to:', () => {
   it('a standby that was away for two promotions within one segment of WAL streams again', async () => {
     const [standby] = cluster.others(primary) as [FaultServer];
     await during(kill(standby), async () => {
-      // without it each restart of another one stops writes, and ends with a promotion
-      for (const server of [primary, primary]) {
-        const before = (await (await cluster.primary()).status()).promotion_term ?? 0;
+      // always the primary of the moment: a standby may be back before the lease has run out
+      for (let round = 0; round < 2; round += 1) {
+        const server = await cluster.primary();
+        const before = (await server.status()).promotion_term ?? 0;
         await docker('restart', server.container);
         const promoted = async () => (await (await cluster.primary()).status()).promotion_term ?? 0;
         await eventually('another promotion', promoted, (term) => term > before, 30_000);
