@@ -95,6 +95,26 @@ describe('the archive after a promotion', () => {
     expect([archived, queued].filter((name) => !stored.includes(`${name}-`))).toEqual([]);
   });
 
+  it('is offered no segment that lies outside its timeline, then or at a checkpoint', async () => {
+    const next = await standby();
+    const primary = await cluster.primary();
+    const [{ name } = { name: '' }] = await primary.query<{ name: string }>(
+      'SELECT pg_walfile_name(pg_switch_wal()) AS name',
+    );
+    await writeWal(1);
+    const wal = '/var/lib/postgresql/17/main/pg_wal';
+    const oldest = (await next.exec('bash', '-c', `cd ${wal} && ls ????????????????????????`)).slice(0, 24);
+    const afterEnd = oldest.slice(0, 8) + name.slice(8);
+    const beforeBegin = name.slice(0, 8) + oldest.slice(8);
+    const files = [afterEnd, beforeBegin].map((each) => `${wal}/${each}`);
+    expect(await next.exec('find', wal, '-name', afterEnd, '-o', '-name', beforeBegin)).toBe('');
+    await next.exec('truncate', '--size=4M', ...files);
+    await promote(next);
+    const statuses = await next.exec('ls', `${wal}/archive_status`);
+    expect(statuses.split('\n')).toEqual(expect.arrayContaining([`${afterEnd}.done`, `${beforeBegin}.done`]));
+    await store.catchUp();
+  });
+
   it('has a recorded gap if the new primary was cloned while the store was away', async () => {
     const before = await gaps();
     await store.goAway();

@@ -53,14 +53,15 @@ is_complete_in(List *history, TimeLineID timeline, XLogSegNo segment)
 		const TimeLineHistoryEntry *entry = lfirst(cell);
 
 		if (entry->tli == timeline)
-			return (segment + 1) * wal_segment_size <= entry->end;
+			return segment >= entry->begin / wal_segment_size && (segment + 1) * wal_segment_size <= entry->end;
 	}
 	return false;
 }
 
 /*
  * The only way to learn whether the archive has a segment is to submit it again.  WAL outside the history is skipped:
- * it is no longer needed, and may differ from what the old primary archived under the same name.
+ * it is no longer needed, and may differ from what the old primary archived under the same name.  It needs a status,
+ * or XLogArchiveCheckDone() would queue it before it is recycled.
  */
 static void
 settle_file(const char *name, List *history, TimeLineID current)
@@ -80,8 +81,10 @@ settle_file(const char *name, List *history, TimeLineID current)
 		return;
 	if (is_complete_in(history, timeline, segment))
 		offer(name);
+	else if (timeline < current)
+		XLogArchiveForceDone(name);
 	else
-		change_status(name, ".ready", ".done");
+		change_status(name, ".ready", ".done"); /* a later promotion may write a segment of this name */
 }
 
 /* pgBackRest accepts a segment twice.  A user's own command may refuse it forever, as PostgreSQL's manual advises. */
