@@ -99,3 +99,9 @@ pgraft_commits_waiting(void)
 {
 	return any_is(PGRAFT_COMMIT_WAITS);
 }
+
+bool
+pgraft_commit_is_held(ProcNumber process)
+{
+	return pg_atomic_read_u32(&pgraft_shared->processes[process].commit) == (uint32) PGRAFT_COMMIT_WAITS;
+}

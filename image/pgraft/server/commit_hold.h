@@ -10,6 +10,8 @@
 
 #include <stdbool.h>
 
+#include "storage/procnumber.h"
+
 /* Call before a commit is checked.  Waits, interruptibly, while commits are held, then marks it as under way. */
 extern void pgraft_commit_begin(void);
 
@@ -25,5 +27,6 @@ extern bool pgraft_commits_under_way(void);
 
 /* Is any process still waiting, or yet to report to its client that the commit failed? */
 extern bool pgraft_commits_waiting(void);
+extern bool pgraft_commit_is_held(ProcNumber process);
 
 #endif

@@ -9,17 +9,23 @@
  */
 #include "postgres.h"
 
+#include <signal.h>
+
 #include "access/xlog.h"
 #include "replication/message.h"
 
 #include "net/clock.h"
 #include "server/commit_hold.h"
+#include "server/file_creators.h"
 #include "server/member_stream.h"
 #include "server/role_steps.h"
 #include "server/settings.h"
 #include "server/wal_hold.h"
 
 #define PREPARE_MS 2000
+
+/* How long commits wait for transactions with new files to abort. */
+#define ABORT_MS 500
 
 void
 pgraft_switchover_end(void)
@@ -48,14 +54,23 @@ begin_switchover(PgraftSwitchover *switchover, int32_t to)
 	switchover->to = to;
 	switchover->stage = PGRAFT_SWITCHOVER_DRAIN;
 	switchover->since_ms = pgraft_now_ms();
+	switchover->end = GetFlushRecPtr(NULL);
 	pgraft_commits_hold();
 	ereport(LOG, errmsg("pgraft: leadership is being transferred to node %d: commits wait meanwhile", to));
+}
+
+/* Spares the sessions while the candidate lags, since the switchover may yet be aborted. */
+static bool
+awaits_aborts(const PgraftSwitchover *switchover, const char *name)
+{
+	return pgraft_now_ms() - switchover->since_ms < ABORT_MS &&
+		   pgraft_signal_file_creators(pgraft_stream_flushed(name) >= switchover->end ? SIGTERM : 0);
 }
 
 static void
 drain(PgraftSwitchover *switchover, const char *name)
 {
-	if (pgraft_commits_under_way())
+	if (pgraft_commits_under_way() || awaits_aborts(switchover, name))
 		return;
 
 	/* Asynchronous commits may still be only in the WAL buffers.  Flushing a later record flushes them too. */

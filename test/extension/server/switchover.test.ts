@@ -144,6 +144,25 @@ describe('pgraft_transfer_leadership() under a write load', () => {
     expect((await target.query('SELECT entry FROM gate')).rows).toEqual([{ entry: 1 }]);
   });
 
+  it('leaves no file of a table that was being created on any server', async () => {
+    const { primary, standbys } = await serving(group, 30_000);
+    const [target] = standbys as [Server];
+    const session = await RecordedSession.open(primary);
+    await session.simple('BEGIN; CREATE TABLE unfinished AS SELECT generate_series(1, 1000)');
+    const path = await primary.value(
+      `SELECT 'base/' || database || '/' || max(relation) FROM pg_locks
+       WHERE mode = 'AccessExclusiveLock' AND locktype = 'relation' GROUP BY database`,
+    );
+    const hasFile = async () =>
+      group.each((each) => each.value('SELECT (pg_stat_file($1, true)).size IS NOT NULL', [path]));
+    const size = 'SELECT (pg_stat_file($1)).size::int';
+    expect(await primary.value(size, [path])).toBeGreaterThan(0);
+    expect(await primary.value(transfer, [target.id])).toBe(true);
+    await serving(group, 30_000);
+    await eventually('the file to be gone', hasFile, (seen) => !seen.includes(true), 10_000);
+    await session.end();
+  });
+
   it('is given up when the server that is named does not get the newest WAL, and no commit fails', async () => {
     await begin();
     await goesOn();
