@@ -124,16 +124,25 @@ pgraft_replay_has_begun(void)
 	return !XLogRecPtrIsInvalid(GetXLogReplayRecPtr(NULL));
 }
 
-/* Does WAL continue in segment, the one after the open one?  A file of an older timeline is an abandoned branch. */
+/*
+ * The page's timeline decides, not the file's: RemoveNonParentXlogFiles() recycles a segment of an abandoned branch
+ * under the new timeline, often with the number that it had.
+ */
+static bool
+begins_segment(int fd, XLogSegNo segment, List *history)
+{
+	const XLogRecPtr begin = segment * wal_segment_size;
+	PGAlignedXLogBlock block;
+
+	return read_block(fd, block.data, begin) && is_page_of(block.data, begin) &&
+		   ((const XLogPageHeaderData *) block.data)->xlp_tli == tliOfPointInHistory(begin, history);
+}
+
 static bool
 continues_in(WalScan *scan, XLogSegNo segment)
 {
-	PGAlignedXLogBlock block;
-	TimeLineID before = scan->timeline;
-
 	open_segment(scan, segment);
-	return scan->fd >= 0 && scan->timeline >= before && read_block(scan->fd, block.data, segment * wal_segment_size) &&
-		   is_page_of(block.data, segment * wal_segment_size);
+	return scan->fd >= 0 && begins_segment(scan->fd, segment, scan->history);
 }
 
 /*
@@ -200,18 +209,17 @@ read_records(XLogReaderState *reader, XLogRecPtr begin, XLogRecPtr *end)
 	return true;
 }
 
-/*
- * The page's timeline decides, not the file's: RemoveNonParentXlogFiles() recycles a segment of an abandoned branch
- * under the new timeline, often with the number that it had.
- */
+/* Reads pg_wal up to its next segment.  False if there is none left. */
 static bool
-begins_segment(int fd, XLogSegNo segment, List *history)
+next_segment(DIR *directory, TimeLineID *timeline, XLogSegNo *segment)
 {
-	const XLogRecPtr begin = segment * wal_segment_size;
-	PGAlignedXLogBlock block;
+	struct dirent *file;
 
-	return read_block(fd, block.data, begin) && is_page_of(block.data, begin) &&
-		   ((const XLogPageHeaderData *) block.data)->xlp_tli == tliOfPointInHistory(begin, history);
+	while ((file = ReadDir(directory, XLOGDIR)) != NULL && !IsXLogFileName(file->d_name))
+		continue;
+	if (file != NULL)
+		XLogFromFileName(file->d_name, timeline, segment, wal_segment_size);
+	return file != NULL;
 }
 
 /*
@@ -224,17 +232,13 @@ last_segment_behind(const WalScan *scan)
 	const XLogSegNo stopped = scan->furthest / wal_segment_size;
 	DIR *directory = AllocateDir(XLOGDIR);
 	XLogSegNo last = 0;
-	struct dirent *file;
+	TimeLineID timeline;
+	XLogSegNo segment;
 
-	while ((file = ReadDir(directory, XLOGDIR)) != NULL)
+	while (next_segment(directory, &timeline, &segment))
 	{
-		TimeLineID timeline;
-		XLogSegNo segment;
 		int fd;
 
-		if (!IsXLogFileName(file->d_name))
-			continue;
-		XLogFromFileName(file->d_name, &timeline, &segment, wal_segment_size);
 		if (segment <= Max(stopped, last) || !tliInHistory(timeline, scan->history) ||
 			(fd = open_file(timeline, segment)) < 0)
 			continue;
@@ -333,19 +337,12 @@ pgraft_wal_begin(void)
 	List *history = readTimeLineHistory(GetWALInsertionTimeLine());
 	DIR *directory = AllocateDir(XLOGDIR);
 	XLogSegNo oldest = 0;
-	struct dirent *file;
+	TimeLineID timeline;
+	XLogSegNo segment;
 
-	while ((file = ReadDir(directory, XLOGDIR)) != NULL)
-	{
-		TimeLineID timeline;
-		XLogSegNo segment;
-
-		if (!IsXLogFileName(file->d_name))
-			continue;
-		XLogFromFileName(file->d_name, &timeline, &segment, wal_segment_size);
+	while (next_segment(directory, &timeline, &segment))
 		if ((oldest == 0 || segment < oldest) && timeline == timeline_of(history, segment))
 			oldest = segment;
-	}
 	FreeDir(directory);
 	list_free_deep(history);
 	return oldest * wal_segment_size;
