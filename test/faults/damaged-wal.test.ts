@@ -3,6 +3,7 @@ import { againstCheckpoints } from '../support/checkpoints.js';
 import { eventually } from '../support/eventually.js';
 import { application, FaultCluster, type FaultServer } from './fault-cluster.js';
 import { saveLogsOfFailed } from './saved-logs.js';
+import { says } from './says.js';
 import { kill, start } from './verbs/containers.js';
 import { whole } from './verify.js';
 
@@ -12,11 +13,11 @@ const walDirectory = '17/main/pg_wal';
 
 describe('damage inside WAL is not taken for its end (R29):', () => {
   let cluster: FaultCluster;
-  const formed: FaultCluster[] = [];
+  let isFormed = false;
 
   saveLogsOfFailed('damaged-wal', () => cluster);
   afterAll(() => {
-    for (const each of formed) each.remove();
+    cluster.remove();
   });
 
   /** One row in each segment, which recovery needs. @returns the segment of the second row */
@@ -36,8 +37,9 @@ describe('damage inside WAL is not taken for its end (R29):', () => {
   }
 
   async function form(nodes: number): Promise<FaultServer> {
+    if (isFormed) cluster.remove();
     cluster = await FaultCluster.form(nodes);
-    formed.push(cluster);
+    isFormed = true;
     await whole(cluster, 60_000);
     const primary = await cluster.primary();
     await primary.query('CREATE TABLE kept (id int)', [], application);
@@ -46,13 +48,6 @@ describe('damage inside WAL is not taken for its end (R29):', () => {
 
   const changeRecord = (segment: string) => `printf damaged | dd of=${segment} bs=1 seek=48 conv=notrunc status=none`;
   const count = async (server: FaultServer) => (await server.query('SELECT id FROM kept', [], application)).length;
-  const says = async (server: FaultServer, text: string, since: Date) =>
-    eventually(
-      `${server.name} to say "${text}"`,
-      async () => (await server.log(since)).includes(text),
-      Boolean,
-      20_000,
-    );
 
   it('a single server is not promoted until the segment is repaired', async () => {
     const server = await form(1);
@@ -82,14 +77,14 @@ describe('damage inside WAL is not taken for its end (R29):', () => {
 
   it('no server is promoted without the writes behind it, and the standby then fetches its WAL again', async () => {
     const primary = await form(3);
-    const [witness, absent] = cluster.others(primary) as [FaultServer, FaultServer];
+    const [damaged, absent] = cluster.others(primary) as [FaultServer, FaultServer];
     await kill(absent).inject();
-    const segment = await writeSegmentsAndKill(primary, witness);
-    await witness.onVolume(changeRecord(segment));
+    const segment = await writeSegmentsAndKill(primary, damaged);
+    await damaged.onVolume(changeRecord(segment));
     const since = new Date();
-    await start(witness);
+    await start(damaged);
     await start(absent);
-    await says(witness, 'its WAL is damaged at', since);
+    await says(damaged, 'its WAL is damaged at', since);
     await says(absent, 'frozen for term', since);
     await start(primary);
     await whole(cluster, 60_000);

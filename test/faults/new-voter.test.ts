@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { eventually } from '../support/eventually.js';
 import { application, FaultCluster, type FaultServer } from './fault-cluster.js';
 import { saveLogsOfFailed } from './saved-logs.js';
+import { says } from './says.js';
 import { kill, start } from './verbs/containers.js';
 import { blockStreaming } from './verbs/network.js';
 import { whole } from './verify.js';
@@ -26,8 +27,6 @@ async function commitIndex(server: FaultServer): Promise<number | undefined> {
 it('a leader is elected after a server has died just as it became a voter', async () => {
   const leader = await cluster.primary();
   const [newcomer] = cluster.others(leader) as [FaultServer];
-  const says = async (text: string, since: Date) =>
-    eventually(`the leader to say "${text}"`, async () => (await leader.log(since)).includes(text), Boolean, deadline);
   // it gets its vote only once it has the leader's WAL (R13)
   const withoutWal = blockStreaming(newcomer);
   await withoutWal.inject();
@@ -39,12 +38,12 @@ it('a leader is elected after a server has died just as it became a voter', asyn
   const since = new Date();
   const address = [newcomer.id, newcomer.container, newcomer.node.raftPort];
   const adding = leader.query('SELECT pgraft_add_node($1, $2, $3)', address, undefined, 2 * deadline).catch(String);
-  await says('gets the Raft log', since);
+  await says(leader, 'gets the Raft log', since);
   const indexes = async () => Promise.all([leader, newcomer].map(commitIndex));
   await eventually('it to have that log', indexes, ([one, other]) => one === other, deadline);
   await newcomer.exec('pkill', '-STOP', '-f', 'postgres: .*pgraft consensus');
   await withoutWal.heal();
-  await says('is no longer the primary', since);
+  await says(leader, 'is no longer the primary', since);
   await adding;
   await kill(newcomer).inject();
   await start(newcomer);
