@@ -13,7 +13,7 @@ data_dir="$version_dir/main"
 new_data_dir="$version_dir/main.new"      # under construction; never started
 restored_dir="$version_dir/main.restored" # from a backup, for initialize
 old_data_dir="$version_dir/main.old"      # exists only while a clone replaces it
-kept_wal_dir="$version_dir/main.wal"      # this server's own WAL during a rewind
+kept_wal_dir="$version_dir/main.wal"      # left by an interrupted rewind of an earlier image
 raft_dir="$volume_dir/pgraft"
 cluster_dir="$volume_dir/cluster"
 

@@ -138,7 +138,6 @@ finish_rejoin() {
   discard_overrides
   set_rejoin state 'done'
   remove_directory "$old_data_dir"
-  remove_directory "$kept_wal_dir"
   note "the data is whole again, taken from ${rejoin[host]}:${rejoin[port]}, primary of term ${rejoin[term]}"
 }
 

@@ -15,11 +15,10 @@ PGRAFT_VERSION := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" pgraft.con
 PG_CPPFLAGS = -I. -DPGRAFT_VERSION='"$(PGRAFT_VERSION)"' $(shell pkg-config --cflags raft libuv)
 PG_CFLAGS = -std=gnu11 -Wall -Wextra -Werror -Wno-declaration-after-statement -Wno-unused-parameter
 SHLIB_LINK = $(shell pkg-config --libs raft libuv)
-PROGRAMS = pgraft-voter pgraft-data pgraft-own-wal pgraft-renumber-timelines
-REWIND_LIBRARY = pgraft_rewind_without_wal.so
+PROGRAMS = pgraft-voter pgraft-data
 OWNED_SETTINGS = server/owned_settings_list.h
 PAGE = net/health/page_text.h
-EXTRA_CLEAN = $(OWNED_SETTINGS) $(PAGE) $(PROGRAMS) $(REWIND_LIBRARY) $(VOTER_OBJS) $(TOOLS_OBJS) $(wildcard rewind/*.o)
+EXTRA_CLEAN = $(OWNED_SETTINGS) $(PAGE) $(PROGRAMS) $(VOTER_OBJS) $(TOOLS_OBJS)
 
 # No LLVM bitcode: the image has no JIT.
 override with_llvm = no
@@ -28,26 +27,19 @@ PG_CONFIG = pg_config
 PGXS := $(shell $(PG_CONFIG) --pgxs)
 include $(PGXS)
 
-# server/ and rewind/ depend on PostgreSQL's internals: with another major version they may compile, yet lose data.
+# server/ and tools/ depend on PostgreSQL's internals: with another major version they may compile, yet lose data.
 ifneq ($(MAJORVERSION),17)
-$(error pgraft is written for PostgreSQL 17, and $(PG_CONFIG) is that of $(MAJORVERSION). Compare with the new version: how a commit is answered (server/reply_hold.c), how WAL is held and where it ends (server/wal_hold.c, server/wal_end.c), and the formats that rewind/ reads. Then change this check)
+$(error pgraft is written for PostgreSQL 17, and $(PG_CONFIG) is that of $(MAJORVERSION). Compare with the new version: how a commit is answered (server/reply_hold.c), how WAL is held and where it ends (server/wal_hold.c, server/wal_end.c), and the formats that tools/ reads. Then change this check)
 endif
 
-all: $(PROGRAMS) $(REWIND_LIBRARY)
+all: $(PROGRAMS)
 
 pgraft-voter: $(MEMBER_OBJS) $(VOTER_OBJS)
 # Compiling layout.o checks the file offsets that pgraft-data relies on.
 pgraft-data: $(DATA_OBJS) | tools/layout.o
-pgraft-own-wal: rewind/own_wal.o
-pgraft-renumber-timelines: rewind/renumber_timelines.o
 
 $(PROGRAMS):
 	$(CC) $(CFLAGS) $^ $(LDFLAGS) $(SHLIB_LINK) -L$(shell $(PG_CONFIG) --pkglibdir) -lpgcommon -lpgport -lcrypto -o $@
-
-rewind/without_wal.o: override CPPFLAGS += -I$(shell $(PG_CONFIG) --includedir)
-
-$(REWIND_LIBRARY): rewind/without_wal.o
-	$(CC) $(CFLAGS) -shared $^ $(LDFLAGS) -ldl -o $@
 
 server/refused_statements.o: $(OWNED_SETTINGS)
 
@@ -70,8 +62,7 @@ voter/crypto.o: server/crypto.c
 install: install-programs
 
 .PHONY: install-programs
-install-programs: $(PROGRAMS) $(REWIND_LIBRARY)
-	$(MKDIR_P) '$(DESTDIR)$(bindir)' '$(DESTDIR)$(pkglibdir)' '$(DESTDIR)$(datadir)'
+install-programs: $(PROGRAMS)
+	$(MKDIR_P) '$(DESTDIR)$(bindir)' '$(DESTDIR)$(datadir)'
 	$(INSTALL_PROGRAM) $(PROGRAMS) '$(DESTDIR)$(bindir)'
-	$(INSTALL_SHLIB) $(REWIND_LIBRARY) '$(DESTDIR)$(pkglibdir)'
 	$(INSTALL_DATA) server/owned_settings '$(DESTDIR)$(datadir)/pgraft_owned_settings'

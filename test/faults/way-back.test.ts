@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../support/eventually.js';
+import { docker } from '../support/shell.js';
 import { application, FaultCluster, type FaultServer } from './fault-cluster.js';
 import { saveLogsOfFailed } from './saved-logs.js';
 import { kill, start } from './verbs/containers.js';
@@ -9,6 +10,20 @@ import { writeAlone } from './write-alone.js';
 
 /** Hexadecimal digits of a segment's name that are its timeline. */
 const ofTimeline = 8;
+
+/**
+ * pg_rewind lists the primary's segments when it begins, so it lacks those that are written while it runs. On this
+ * server it gets only the first of the primary's timeline.
+ */
+async function copyLessWal(server: FaultServer): Promise<void> {
+  const wrapper = `#!/bin/bash -e
+    /tmp/rewind/pg_rewind "$@"
+    cd "$2/pg_wal" && all=(????????????????????????) && newest=("\${all[-1]:0:${ofTimeline}}"????????????????)
+    rm "\${newest[@]:1}"`;
+  const install =
+    'mkdir /tmp/rewind && p=$(type -P pg_rewind) && mv "$p" /tmp/rewind && echo "$1" >"$p" && chmod +x "$p"';
+  await docker('exec', '--user', 'root', server.container, 'bash', '-c', install, '-', wrapper);
+}
 
 describe('after a failover', () => {
   let cluster: FaultCluster;
@@ -100,6 +115,7 @@ describe('after a failover', () => {
 
   it('R3: a server whose data was taken from a primary that died with the rest of it is copied anew, by itself', async () => {
     const old = await cluster.primary();
+    await copyLessWal(old);
     await writeAlone(old);
     await kill(old).inject();
     const source = await cluster.primary();
@@ -110,6 +126,15 @@ describe('after a failover', () => {
     await eventually('its data to be rewound', said, (log) => log.includes('the data is whole again'), 30_000);
     await kill(source).inject();
     await eventually('a copy', said, (log) => log.split('the data is whole again').length === 3, 60_000);
+    await docker(
+      'exec',
+      '--user',
+      'root',
+      old.container,
+      'bash',
+      '-c',
+      'mv /tmp/rewind/pg_rewind "$(type -P pg_rewind)"',
+    );
     await start(source);
     await whole(cluster, 60_000);
     expect(await said()).toContain("its data cannot follow the primary's history");

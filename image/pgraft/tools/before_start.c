@@ -158,15 +158,19 @@ pgraft_discard_with_hole(const PgraftData *data, const char *rejoin_file)
 
 /* ---- segments of two timelines ---- */
 
-/* Returns the start of the last complete record in the segment of lsn. */
+/*
+ * Returns where the complete records in the segment of fork end, but at most fork.  A rewind leaves this server's own
+ * records after it in the parent's file.
+ */
 static uint64_t
-last_record(const PgraftData *data, uint32_t timeline, uint64_t lsn)
+end_before(const PgraftData *data, uint32_t timeline, uint64_t fork)
 {
-	const uint64_t begin = lsn - lsn % data->wal.segment_size;
+	const uint64_t begin = fork - fork % data->wal.segment_size;
 	const PgraftWalRange range = {
 		.timeline = timeline, .from = begin, .limit = begin + data->wal.segment_size, .enough = UINT64_MAX};
+	const uint64_t end = pgraft_wal_records(&data->wal, range).end;
 
-	return pgraft_wal_records(&data->wal, range).last;
+	return end < fork ? end : fork;
 }
 
 /* Does the segment of lsn have a record that starts at or after lsn? */
@@ -208,7 +212,7 @@ pgraft_remove_partial_segments(const PgraftData *data)
 		if (reaches(data, entry->timeline, entry->fork_lsn))
 			break;
 		if (!has_segment(data, entry->parent, entry->fork_lsn, older) ||
-			last_record(data, entry->parent, entry->fork_lsn) <= last_record(data, entry->timeline, entry->fork_lsn))
+			end_before(data, entry->parent, entry->fork_lsn) <= end_before(data, entry->timeline, entry->fork_lsn))
 			continue;
 		pgraft_note("removing %s: %s, of the timeline before, has more of what came before the fork", newer, older);
 		pgraft_wal_remove(data, newer);

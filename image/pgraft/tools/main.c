@@ -21,7 +21,7 @@
 #include "tools/data_directory.h"
 #include "tools/linked_wal.h"
 #include "tools/log.h"
-#include "tools/new_numbers.h"
+#include "tools/rewind_checks.h"
 #include "tools/timeline_files.h"
 
 static PgraftData data;
@@ -46,23 +46,34 @@ check(char **arguments)
 }
 
 static void
-timeline(char **arguments)
-{
-	read_data(arguments[0]);
-	printf("%" PRIu32 "\n", pgraft_data_newest_timeline(&data));
-}
-
-static void
 first_timeline(char **arguments)
 {
 	pgraft_begin_first_timeline(arguments[0]);
 }
 
 static void
-new_numbers(char **arguments)
+expect_ancestor(char **arguments)
 {
 	read_data(arguments[0]);
-	pgraft_print_new_numbers(&data, arguments[1]);
+	pgraft_expect_ancestor(&data, arguments[1]);
+}
+
+static uint64_t
+lsn_of(const char *text)
+{
+	const char *rest = text;
+	uint64_t lsn = 0;
+
+	if (!pgraft_take_lsn(&rest, &lsn) || *rest != '\0')
+		pgraft_fail("\"%s\" is not a WAL position; give one such as 0/3000148", text);
+	return lsn;
+}
+
+static void
+expect_wal(char **arguments)
+{
+	read_data(arguments[0]);
+	pgraft_expect_wal(&data, lsn_of(arguments[1]), lsn_of(arguments[2]));
 }
 
 static void
@@ -288,11 +299,12 @@ static const Command commands[] = {
 	{"check", 1, false, check, "check <data directory>: prints what is wrong with its promotion history"},
 	{"prepare", 2, false, prepare,
 	 "prepare <data directory> <rejoin file>: before a start: removes WAL and histories that are not this data's"},
-	{"timeline", 1, false, timeline, "timeline <data directory>: prints that of its newest promotion"},
 	{"first-timeline", 1, false, first_timeline,
 	 "first-timeline <data directory>: of a backup, for another cluster; pg_resetwal has to follow"},
-	{"new-numbers", 2, false, new_numbers,
-	 "new-numbers <data directory> <primary's pgraft.chain>: prints <timeline>=<new number> where both use the same"},
+	{"expect-ancestor", 2, false, expect_ancestor,
+	 "expect-ancestor <data directory> <primary's pgraft.chain>: fails if the data has an abandoned promotion"},
+	{"expect-wal", 3, false, expect_wal,
+	 "expect-wal <data directory> <start of replay> <fork>: fails if rewound data lacks a segment between them"},
 	{"term", 2, false, term, "term <data directory> <Raft directory>: prints the highest term that is known here"},
 	{"position", 3, false, position,
 	 "position <data directory> <Raft directory> <whole|incomplete|doubtful|none>: prints how far the data goes"},

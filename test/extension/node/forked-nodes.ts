@@ -11,12 +11,16 @@ const rejoinFile = 'pgraft/rejoin';
 const passfile = '/var/lib/postgresql/cluster/replication.pgpass';
 const plain = "shared_preload_libraries = ''\nshared_buffers = '32MB'";
 
+const createSlot = "SELECT pg_create_physical_replication_slot('pgraft_node_1')";
+
 export const source = new NodeContainer('source', 2, { settings: plain });
 export const target = new NodeContainer('target', 1, { settings: plain });
 
-/** The last is the target's own. */
-const ownPromotions = ['2 1 0/0 1 2', '3 7 0/0 2 1'];
+/** The source's promotion history. Its last entry is the fork, and the one before is the target's promotion. */
+const promotions: string[] = [];
+let ownPromotions: readonly string[] = [];
 
+let lastTerm = 0;
 let rows = 0;
 
 /** Write a row that no standby confirms; says what it wrote. */
@@ -27,9 +31,12 @@ function insert(node: NodeContainer): string {
   return row;
 }
 
-function promote(node: NodeContainer, ...chain: readonly string[]): void {
+/** @param history gets the promotion, with a term that no other has */
+function promote(node: NodeContainer, history: string[]): void {
   node.sql('SELECT pg_promote()');
-  node.exec(['sh', '-c', `cat >${dataDir}/pgraft.chain`], `${chain.join('\n')}\n`);
+  lastTerm += 1;
+  history.push(`${history.length + 2} ${lastTerm} 0/0 ${history.length + 1} ${node === source ? 2 : 1}`);
+  node.exec(['sh', '-c', `cat >${dataDir}/pgraft.chain`], `${history.join('\n')}\n`);
 }
 
 export async function setUpSource(): Promise<void> {
@@ -38,20 +45,17 @@ export async function setUpSource(): Promise<void> {
   source.configure();
   source.exec(['pgraft-node', 'initialize']);
   await source.reaches({ phase: 'running' }, 60_000);
-  promote(source, '2 1 0/0 1 2');
+  promote(source, promotions);
   source.sql('SET synchronous_commit = local; DROP EXTENSION pgraft; CREATE TABLE t (row text)');
-  source.sql("SELECT pg_create_physical_replication_slot('pgraft_node_1')"); // as a primary has one for each member
+  source.sql(createSlot); // as a primary has one for each member
   answerAs({});
 }
 
-/** Promotes the source again, onto the same timeline number as the target. @returns a row of the source */
-export async function repeatNumber(): Promise<string> {
+/** Kills its postmaster; the entry point starts it again in recovery. */
+async function demoteSource(): Promise<void> {
   const logged = source.log().length;
-  const postmaster = source.exec(['head', '-n1', `${dataDir}/postmaster.pid`]).trim();
-  source.exec(['kill', '-KILL', postmaster]);
+  source.exec(['kill', '-KILL', postmasterOf(source)]);
   await source.logs('database system is ready to accept read-only connections', logged, 30_000);
-  promote(source, '2 1 0/0 1 2', '3 8 0/0 2 2');
-  return insert(source);
 }
 
 /** What the source says about itself. */
@@ -62,85 +66,76 @@ export function answerAs({ term = 1, writable = true }): void {
     LANGUAGE sql AS $$ SELECT 2, 'primary', ${writable}, ${term}, 2, ${term} $$`);
 }
 
-/** The template for targets: the volume after the first clone, usable while the source keeps the WAL since. */
-const cloned = `${target.volume}-cloned`;
-let isCloned = false;
-
-/** Copies a volume into a new one. */
-function copyVolume(from: string, to: string): void {
-  const volumes = ['--volume', `${from}:/from:ro`, '--volume', `${to}:/to`];
-  docker(['run', '--rm', '--user', 'root', ...volumes, '--entrypoint', 'cp', image, '-a', '/from/.', '/to']);
+interface Fork {
+  /** What the target does as the primary before the fork. */
+  readonly meanwhile?: () => Promise<void>;
+  /** The source never hears of the target's promotion, and gives its own the same timeline number. */
+  readonly abandoned?: boolean;
 }
 
-async function clone(): Promise<void> {
-  if (isCloned) copyVolume(cloned, target.volume);
+/** A new target becomes the primary, and goes on writing after the source has taken over again. */
+export async function fork({ meanwhile, abandoned = false }: Fork = {}): Promise<{ lost: string; kept: string }> {
   target.create();
-  if (!isCloned) {
-    await target.reaches({ phase: 'waiting' });
-    target.configure();
-    target.exec(['pgraft-node', 'clone', source.hostname, '5432']);
-  }
+  await target.reaches({ phase: 'waiting' });
+  target.configure();
+  target.exec(['pgraft-node', 'clone', source.hostname, '5432']);
   await target.reaches({ phase: 'running' }, 60_000);
-}
-
-/** The next target is cloned, and later ones are copies of it. */
-export function forgetClone(): void {
-  isCloned = false;
-  docker(['volume', 'rm', '--force', cloned]);
-}
-
-/** A target of its own for each test, on a timeline that begins where it was cloned, or has streamed to `meanwhile`. */
-export async function fork(meanwhile?: () => Promise<void>): Promise<{ readonly lost: string; readonly kept: string }> {
-  await clone();
-  if (!isCloned) {
-    docker(['stop', target.hostname]);
-    copyVolume(target.volume, cloned);
-    isCloned = true;
-    docker(['start', target.hostname]);
-    await target.reaches({ phase: 'running' }, 60_000);
-  }
-  if (meanwhile !== undefined) await stream(meanwhile);
-  promote(target, ...ownPromotions);
-  // the source's own timeline goes on from 2: the target's 3 is the fork
+  await demoteSource();
+  await catchUp(target, source);
+  const history = abandoned ? [...promotions] : promotions;
+  promote(target, history);
+  ownPromotions = history.slice(-2);
+  await meanwhile?.();
+  if (!abandoned) await catchUp(source, target);
+  promote(source, promotions);
   return { lost: insert(target), kept: insert(source) };
 }
 
-/** The target follows the source until it has all that the source wrote meanwhile. */
-async function stream(meanwhile: () => Promise<void>): Promise<void> {
+/** Streams until it has replayed all that the other has, and no longer. */
+async function catchUp(standby: NodeContainer, other: NodeContainer): Promise<void> {
   const follow = (conninfo: string) => {
-    target.sql(`ALTER SYSTEM SET primary_conninfo = '${conninfo}'`);
-    target.sql('SELECT pg_reload_conf()');
+    standby.sql(`ALTER SYSTEM SET primary_conninfo = '${conninfo}'`);
+    standby.sql('SELECT pg_reload_conf()');
   };
-  follow(`host=${source.hostname} user=pgraft_replication passfile=${passfile}`);
-  await meanwhile();
-  const end = source.sql('SELECT pg_current_wal_flush_lsn()');
-  await eventually(
-    `the target to replay ${end}`,
-    () => target.sql(`SELECT pg_last_wal_replay_lsn() >= '${end}'`),
-    (replayed) => replayed === 't',
-    30_000,
+  const holds = async (node: NodeContainer, condition: string) =>
+    eventually(
+      condition,
+      () => node.sql(`SELECT ${condition}`),
+      (answer) => answer === 't',
+      30_000,
+    );
+  // A standby asks for a primary only once it has replayed all of its own WAL.
+  await holds(
+    other,
+    "NOT pg_is_in_recovery() OR EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'RecoveryRetrieveRetryInterval')",
   );
+  follow(`host=${other.hostname} user=pgraft_replication passfile=${passfile}`);
+  await holds(standby, `pg_last_wal_replay_lsn() >= '${other.sql(endOfWal)}'`);
   follow('');
+  standby.sql('ALTER SYSTEM RESET primary_conninfo');
+  await holds(standby, 'NOT EXISTS (SELECT FROM pg_stat_wal_receiver)');
 }
 
-/** A slow checkpoint on the source: its record lies several segments after its redo point. */
+/** A slow checkpoint on the target: its record lies several segments after its redo point. */
 export async function longCheckpoint(): Promise<void> {
-  source.sql('SET synchronous_commit = local; CREATE TABLE pages AS SELECT generate_series(1, 5000)');
+  target.sql(
+    'SET synchronous_commit = local; DROP TABLE IF EXISTS pages; CREATE TABLE pages AS SELECT generate_series(1, 5000)',
+  );
   const ended = mustRun('docker', [
-    ...['exec', source.hostname, 'psql', '-XAtq', '-U', 'postgres'],
+    ...['exec', target.hostname, 'psql', '-XAtq', '-U', 'postgres'],
     ...['-c', "SELECT pg_backup_start('spread')", '-c', 'SELECT lsn FROM pg_backup_stop(false)'],
   ]);
   const begun = `SELECT count(*) FROM pg_stat_activity
     WHERE backend_type = 'checkpointer' AND wait_event = 'CheckpointWriteDelay'`;
   await eventually(
     'the checkpoint to begin',
-    () => source.sql(begun),
+    () => target.sql(begun),
     (count) => count === '1',
     30_000,
   );
   for (let segment = 0; segment < 3; segment += 1) {
-    insert(source);
-    source.sql('SELECT pg_switch_wal()');
+    insert(target);
+    target.sql('SELECT pg_switch_wal()');
   }
   await ended;
 }
@@ -149,6 +144,14 @@ export async function longCheckpoint(): Promise<void> {
 export function keepWal(size: string): void {
   source.sql(`ALTER SYSTEM SET wal_keep_size = '${size}'`);
   source.sql('SELECT pg_reload_conf()');
+}
+
+/** The source recycles all segments before the one that it writes. */
+export function recycleWal(): void {
+  keepWal('0');
+  source.sql('SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots');
+  source.sql(createSlot);
+  source.sql('CHECKPOINT');
 }
 
 const rights = ['CONNECT ON DATABASE postgres', 'USAGE ON SCHEMA public'];
@@ -213,12 +216,12 @@ export function request(how: 'rewind' | 'clone', more: Readonly<Record<string, s
 export const rejoinSays = (key: string): string =>
   target.exec(['sh', '-c', `sed -n 's/^${key} //p' ${rejoinFile} 2>/dev/null || echo none`]).trim();
 
-const postmaster = () => target.exec(['head', '-n1', `${dataDir}/postmaster.pid`]).trim();
+const postmasterOf = (node: NodeContainer) => node.exec(['head', '-n1', `${dataDir}/postmaster.pid`]).trim();
 
 /** End PostgreSQL, and wait until the entry point says `then`. */
 export async function stopPostmaster(signal: 'INT' | 'KILL', then = 'PostgreSQL was stopped'): Promise<void> {
   const logged = target.log().length;
-  target.exec(['kill', `-${signal}`, postmaster()]);
+  target.exec(['kill', `-${signal}`, postmasterOf(target)]);
   await target.logs(then, logged, 30_000);
 }
 
@@ -252,7 +255,7 @@ async function followWhenStarted(): Promise<void> {
     30_000,
   );
   target.exec(['sh', '-c', 'cat >>pgraft/role.conf'], `primary_conninfo = '${conninfo}'\n`);
-  target.exec(['kill', '-HUP', postmaster()]);
+  target.exec(['kill', '-HUP', postmasterOf(target)]);
 }
 
 /** It runs as a standby with the source's rows, the old position stays, and nothing is left over. */

@@ -12,24 +12,26 @@ beforeAll(async () => {
   await forked.setUpSource();
 });
 afterAll(() => {
-  forked.forgetClone();
   source.dispose();
   tearDown();
-});
-beforeEach(async () => {
-  forked.answerAs({});
-  forked.keepWal('256MB');
-  ({ lost } = await forked.fork());
-  incarnation = target.exec(['cat', `${dataDir}/pgraft.incarnation`]);
 });
 afterEach(() => {
   target.dispose();
 });
 
+async function fork(how?: Parameters<typeof forked.fork>[0]): Promise<void> {
+  forked.answerAs({});
+  forked.keepWal('256MB');
+  ({ lost } = await forked.fork(how));
+  incarnation = target.exec(['cat', `${dataDir}/pgraft.incarnation`]);
+}
+
 /** Its log since it was created. */
 const has = (text: string): boolean => target.log().includes(text);
 
 describe('R19: data that has forked is rewound', () => {
+  beforeEach(async () => fork());
+
   it.each(['INT', 'KILL'] as const)('after the end of its primary by SIG%s', async (signal) => {
     forked.request('rewind');
     await forked.stopPostmaster(signal);
@@ -39,13 +41,12 @@ describe('R19: data that has forked is rewound', () => {
     expect(has('automatic recovery in progress')).toBe(signal === 'KILL');
   });
 
-  it('R27: and the segment in which its abandoned timeline began is left with one name', async () => {
+  it('R27: and no segment is left with two names', async () => {
     forked.request('rewind');
     await forked.stopPostmaster('KILL');
     await forked.expectRejoined(incarnation);
     expect(forked.rejoinSays('how')).toBe('rewind');
-    const linkedOrAbandoned = ['-type', 'f', '(', '-links', '+1', '-o', '-regex', '.*/00000003[0-9A-F]+', ')'];
-    expect(target.exec(['find', `${dataDir}/pg_wal`, ...linkedOrAbandoned])).toBe('');
+    expect(target.exec(['find', `${dataDir}/pg_wal`, '-type', 'f', '-links', '+1'])).toBe('');
     expect(has('a file of its own')).toBe(false);
   });
 
@@ -55,23 +56,6 @@ describe('R19: data that has forked is rewound', () => {
     await forked.expectRejoined(incarnation);
     expect(has('before the end of WAL')).toBe(true);
     expect(forked.rejoinSays('how')).toBe('clone');
-  });
-
-  it('though the primary has recycled the WAL that replay begins with', async () => {
-    target.dispose();
-    await forked.fork(forked.longCheckpoint);
-    forked.keepWal('0');
-    forked.forgetClone();
-    incarnation = target.exec(['cat', `${dataDir}/pgraft.incarnation`]);
-    forked.request('rewind');
-    await forked.stopPostmaster('KILL');
-    await forked.expectRejoined(incarnation);
-    expect(has('pg_rewind: Done!')).toBe(true);
-    expect(forked.rejoinSays('how')).toBe('rewind');
-    const label = target.exec(['cat', `${dataDir}/backup_label.old`]);
-    const [begin = '', record = ''] = [...label.matchAll(/LOCATION: ([^ \n]+)/g)].map(([, lsn]) => lsn);
-    const size = 'pg_size_bytes(current_setting($$wal_segment_size$$))';
-    expect(target.sql(`SELECT '${record}'::pg_lsn - '${begin}' > 2 * ${size}`)).toBe('t');
   });
 
   it('when it ran as a standby on its own history again', async () => {
@@ -119,6 +103,8 @@ describe('R19: data that has forked is rewound', () => {
 });
 
 describe('docker stop of a primary', () => {
+  beforeEach(async () => fork());
+
   it('makes a checkpoint first, which the others still get', () => {
     docker(['stop', target.hostname]);
     expect(target.log()).toMatch(
@@ -128,6 +114,8 @@ describe('docker stop of a primary', () => {
 });
 
 describe('data that cannot follow is cloned', () => {
+  beforeEach(async () => fork());
+
   it('and exchanged when the copy is whole', async () => {
     forked.request('clone');
     await forked.stopPostmaster('INT');
@@ -163,6 +151,8 @@ describe('data that cannot follow is cloned', () => {
 });
 
 describe('R7: without a confirmed primary', () => {
+  beforeEach(async () => fork());
+
   it.each([
     ['an older term', { term: 0 }],
     ['no lease', { writable: false }],
@@ -200,6 +190,8 @@ describe('R7: without a confirmed primary', () => {
 });
 
 describe('a data directory of another cluster', () => {
+  beforeEach(async () => fork());
+
   it('is refused, and not overwritten', async () => {
     forked.request('clone');
     forked.whileAway('echo 42 >cluster/system_identifier');
@@ -210,18 +202,42 @@ describe('a data directory of another cluster', () => {
   });
 });
 
-/** The source has another timeline from here on. */
+describe('data that has forked after a checkpoint of several segments', () => {
+  beforeEach(async () => {
+    await fork({ meanwhile: forked.longCheckpoint });
+    forked.request('rewind');
+  });
+
+  it('is rewound while the primary has those segments', async () => {
+    source.sql('CHECKPOINT');
+    await forked.stopPostmaster('KILL');
+    await forked.expectRejoined(incarnation);
+    expect(forked.rejoinSays('how')).toBe('rewind');
+    const label = target.exec(['cat', `${dataDir}/backup_label.old`]);
+    const [begin = '', record = ''] = [...label.matchAll(/LOCATION: ([^ \n]+)/g)].map(([, lsn]) => lsn);
+    const size = 'pg_size_bytes(current_setting($$wal_segment_size$$))';
+    expect(target.sql(`SELECT '${record}'::pg_lsn - '${begin}' > 2 * ${size}`)).toBe('t');
+  });
+
+  it('is cloned once the primary has recycled them, although pg_rewind succeeds', async () => {
+    forked.recycleWal();
+    await forked.stopPostmaster('KILL');
+    await forked.expectRejoined(incarnation);
+    expect(target.log()).toMatch(/pg_rewind: Done![^]*replay needs segment/);
+    expect(forked.rejoinSays('how')).toBe('clone');
+  });
+});
+
 describe("R1: data whose newest timeline has the number of the primary's", () => {
-  it('is rewound to where the two have parted', async () => {
-    const kept = await forked.repeatNumber();
+  it('is cloned', async () => {
+    await fork({ abandoned: true });
     const timelines = [source, target].map((node) => node.sql('SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)'));
-    expect(timelines).toEqual(['00000003', '00000003']);
+    expect(timelines[1]).toBe(timelines[0]);
     forked.request('rewind');
     await forked.stopPostmaster('KILL');
     await forked.expectRejoined(incarnation);
-    expect(has('pg_rewind: Done!')).toBe(true);
-    expect(forked.rejoinSays('how')).toBe('rewind');
-    expect(forked.rowsOf(target)).toContain(kept);
+    expect(has("is not in the primary's history")).toBe(true);
+    expect(forked.rejoinSays('how')).toBe('clone');
     expect(forked.rowsOf(target)).not.toContain(lost);
   });
 });

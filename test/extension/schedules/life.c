@@ -235,8 +235,8 @@ choose_primary(Server *s)
 }
 
 /*
- * Returns the fork that pg_rewind would find: the end of the last timeline that both histories begin alike.  This
- * server's diverged timelines have been renumbered by then.
+ * Returns the fork that pg_rewind would find: the end of the last timeline that both histories begin alike.  The entry
+ * point clones data with an abandoned promotion, which gives the same WAL.
  */
 static int
 rewind_point(const Server *s, const Server *p)

@@ -21,9 +21,9 @@ function run(options: Parameters<RejoiningNode['run']>[0] = {}): string {
 }
 
 /** The new data is in place, as a standby of the same incarnation, and nothing else is left. */
-function expectDone(end = '0/4000100'): void {
+function expectDone(): void {
   expect(node.started()).toBe('new');
-  expect(node.rejoin()).toMatchObject({ state: 'done', end });
+  expect(node.rejoin()).toMatchObject({ state: 'done', end: '0/4000100' });
   expect(node.read(`${data}/pgraft.incarnation`)).toBe(`${incarnation}\n`);
   for (const left of ['main.old', 'main.new', 'main.wal']) expect(node.has(`${volume}/17/${left}`), left).toBe(false);
 }
@@ -73,7 +73,6 @@ describe('a rewind', () => {
       expectDone();
       expect(node.ran).toEqual(['recovery', 'pg_rewind']);
       expect(node.rejoin()).toMatchObject({ how: 'rewind', term: '8', host: 'host3' });
-      expect(node.read('checkpoint')).toBe('asked\nasked\n');
     });
 
     it('is never started once it was recovered, though no primary answers', () => {
@@ -183,50 +182,36 @@ describe('a rewind', () => {
     expect(node.ran).toEqual(['pg_basebackup']);
   });
 
-  it.each([
-    ['has', '0'],
-    ['has not', '1'],
-  ])('waits for the primary to make a checkpoint, and goes on when it %s made one', (_, status) => {
-    node.write('checkpoint.status', status);
-    node.primary('host2');
-    run();
-    expectDone();
-    expect(node.read('checkpoint')).toBe('asked\n');
-    expect(node.ran).toEqual(['recovery', 'pg_rewind']);
-  });
+  describe('of data that has gone through promotions', () => {
+    const common = '2 1 0/3000148 1 1\n3 6 0/4000000 2 1\n';
+    const abandoning = '2 1 0/3000148 1 1\n3 7 0/4000000 2 2\n';
 
-  describe('R1: of data with a timeline whose number the primary has given to another promotion', () => {
     beforeEach(() => {
-      node.write(`${data}/pgraft.chain`, '2 1 0/3000148 1 1\n3 6 0/4000000 2 1\n');
-      node.write('primary.chain', '2 1 0/3000148 1 1\n3 7 0/4000000 2 2\n');
+      node.write(`${data}/pgraft.chain`, common);
+      node.write('primary.chain', `${common}4 7 0/4000100 3 2\n`);
       node.primary('host2');
     });
 
-    it('gives it an unused number first', () => {
+    it('is made if the primary has gone through them too', () => {
       run();
       expectDone();
-      expect(node.renumbered).toEqual(['3=4']);
       expect(node.ran).toEqual(['recovery', 'pg_rewind']);
     });
 
-    it('leaves it as it is where the numbers tell them apart', () => {
-      node.write('primary.chain', '2 1 0/3000148 1 1\n4 7 0/4000000 2 2\n');
+    it('R1: becomes a clone, beside the intact data, if one was abandoned', () => {
+      node.write('primary.chain', abandoning);
       run();
       expectDone();
-      expect(node.renumbered).toEqual([]);
+      expect(node.ran).toEqual(['pg_basebackup']);
     });
 
-    it('gives it its own number back before pg_rewind is tried again', () => {
-      const program = node.read('bin/pg_rewind').replace(/^#!.*\n/, '');
-      node.program(
-        'pg_rewind',
-        `echo ran >>"$PGRAFT_ROOT/attempts"
-         [[ $(wc -l <"$PGRAFT_ROOT/attempts") -gt 1 ]] || { echo 'server closed the connection' >&2; exit 1; }
-         ${program}`,
-      );
+    it('R1: becomes a clone if a primary that takes over during the recovery has abandoned one', () => {
+      node.write('next.chain', abandoning);
+      const program = node.read('bin/postgres').replace(/^#!.*\n/, '');
+      node.program('postgres', `cp "$PGRAFT_ROOT/next.chain" "$PGRAFT_ROOT/primary.chain"\n${program}`);
       run();
       expectDone();
-      expect(node.renumbered).toEqual(['3=4', '4=3', '3=4']);
+      expect(node.ran).toEqual(['recovery', 'pg_basebackup']);
     });
 
     it('begins again, with the data as it was, when the primary does not tell its history', () => {
@@ -242,32 +227,11 @@ describe('a rewind', () => {
     });
   });
 
-  /** The arguments of pgraft-own-wal: segment size, start of replay, the fork, its timeline, the new timeline. */
-  const ownWal = () => node.read('own.wal').trim();
-
   it.each([
-    [16, '0/2000028', '0/6000100'],
-    [4, '1/FE400028', '1/FE800100'],
-  ])('gets its own WAL back, of segments of %i MB', (megabytes, start, fork) => {
-    node.write(`${data}/segment`, String(megabytes * 1024 * 1024));
-    node.write(`${data}/pgraft.chain`, '2 1 0/3000148 1 1\n3 6 0/4000000 2 1\n');
-    node.label(start, '0/4000060');
-    node.request('rewind', { end: fork });
-    node.write('recovered.to', fork);
-    node.write('rewind.fork', fork);
-    node.primary('host2');
-    run();
-    expectDone(fork);
-    expect(node.ran).toEqual(['recovery', 'pg_rewind']);
-    expect(ownWal()).toBe(`${megabytes * 1024 * 1024} ${start} ${fork} 1 3`);
-  });
-
-  it.each([
-    ['the WAL that replay begins with is gone', 'START WAL LOCATION: 0/2000028 (file 2)\n', '1'],
-    ['it does not say where replay begins', 'CHECKPOINT LOCATION: 0/4000060\n', '0'],
-  ])('becomes a clone when %s', (_, label, status) => {
-    node.write('own.wal.status', status);
-    node.write('label', label);
+    ['the WAL that replay begins with is gone', 'START WAL LOCATION: 0/2000028 (file 2)\n'],
+    ['it does not say where replay begins', 'CHECKPOINT LOCATION: 0/4000060\n'],
+  ])('becomes a clone when %s', (_, label) => {
+    node.write('copied/backup_label', label);
     node.primary('host2');
     run();
     expectDone();
@@ -457,7 +421,7 @@ describe('R7: the primary', () => {
     const program = node.read('bin/psql').replace(/^#!.*\n/, '');
     node.program(
       'psql',
-      `[[ "$*" != *pg_control_checkpoint* ]] || echo '8 3 ${ownSystem} 0/7000000' >"$PGRAFT_ROOT/primaries/host2"
+      `[[ "$*" != *pgraft.chain* ]] || { echo '8 3 ${ownSystem} 0/7000000' >"$PGRAFT_ROOT/primaries/host2"; exit; }
        ${program}`,
     );
     run();

@@ -4,6 +4,7 @@
  */
 import { dataProgram } from './data-program.js';
 import { NodeShell, type Result, secrets, volume } from './node-shell.js';
+import { controlFile, megabyte } from './wal.js';
 
 export const data = `${volume}/17/main`;
 export const rejoinFile = `${volume}/pgraft/rejoin`;
@@ -53,16 +54,17 @@ export class RejoiningNode extends NodeShell {
     this.write(`${data}/standby.signal`, '');
     this.write(`${data}/state`, 'in archive recovery');
     this.write(`${data}/system`, ownSystem);
-    this.write(`${data}/segment`, String(16 * 1024 * 1024));
     this.write(`${volume}/cluster/system_identifier`, `${ownSystem}\n`);
     this.write(`${volume}/pgraft/members`, '1 host1 5432\n2 host2 5432\n3 host3 5433\n');
     this.write(`${data}/pg_wal/000000010000000000000004`, 'of the fork');
     this.write('primary.chain', '2 1 0/3000148 1 1\n4 7 0/4000000 2 2\n');
-    this.write('checkpoint.status', '0');
+    this.write('copied/global/pg_control', controlFile(16 * megabyte, [1, 2]));
+    this.write('copied/pgraft.chain', '2 1 0/4000100 1 2\n');
+    this.write('copied/pg_wal/00000002.history', '1\t0/4000100\tno reason\n');
+    this.write('copied/pg_wal/000000020000000000000004', 'of the primary');
     this.label('0/4000028', '0/4000060');
     this.write('rewind.fork', '0/4000100');
     this.write('recovered.to', '0/4000100');
-    this.write('own.wal.status', '0');
     this.write('steps', '0');
     this.configure(secrets);
     this.#programs();
@@ -98,15 +100,10 @@ export class RejoiningNode extends NodeShell {
     this.write(`primaries/${host}`, `${term} ${node} ${system} ${flush}\n`);
   }
 
-  /** The timelines renumbered for pg_rewind, one line per call. */
-  get renumbered(): string[] {
-    return this.has('renumbered') ? this.read('renumbered').trim().split('\n') : [];
-  }
-
   /** What pg_rewind leaves: where replay begins, and the checkpoint's record. */
   label(start: string, checkpoint: string): void {
     this.write(
-      'label',
+      'copied/backup_label',
       `START WAL LOCATION: ${start} (file 1)\nCHECKPOINT LOCATION: ${checkpoint}\nBACKUP METHOD: pg_rewind\n`,
     );
   }
@@ -143,23 +140,16 @@ export class RejoiningNode extends NodeShell {
     this.program('pgraft-data', `${step}\nstep\nexec ${dataProgram} "$@"`);
     this.program(
       'psql',
-      `if [[ "$*" == *'pg_control_checkpoint'* ]]; then echo asked >>"$PGRAFT_ROOT/checkpoint"; exit "$(cat "$PGRAFT_ROOT/checkpoint.status")"; fi
-       if [[ "$*" == *pgraft.chain* ]]; then cat "$PGRAFT_ROOT/primary.chain"; exit; fi
+      `if [[ "$*" == *pgraft.chain* ]]; then cat "$PGRAFT_ROOT/primary.chain"; exit; fi
        [[ "$*" =~ host=\\'([^\\']+)\\' ]] && cat "$PGRAFT_ROOT/primaries/\${BASH_REMATCH[1]}" 2>/dev/null`,
     );
     this.program(
       'pg_controldata',
       `echo "Database system identifier:           $(cat "$1/system")"
-       echo "Database cluster state:               $(cat "$1/state")"
-       echo "Bytes per WAL segment:                $(cat "$1/segment")"`,
+       echo "Database cluster state:               $(cat "$1/state")"`,
     );
     this.program('postgres', this.#postgres());
     this.program('pg_rewind', this.#rewind());
-    this.program(
-      'pgraft-own-wal',
-      'echo "${*:3}" >"$PGRAFT_ROOT/own.wal"; exit "$(cat "$PGRAFT_ROOT/own.wal.status")"',
-    );
-    this.program('pgraft-renumber-timelines', `${step}\nstep\necho "\${*:2}" >>"$PGRAFT_ROOT/renumbered"`);
     this.program('pg_basebackup', this.#basebackup());
   }
 
@@ -192,7 +182,7 @@ export class RejoiningNode extends NodeShell {
       step
       echo new >"$target/rows"; printf 'in production' >"$target/state"
       step
-      cp "$PGRAFT_ROOT/label" "$target/backup_label"
+      cp -r "$PGRAFT_ROOT/copied/." "$target"
       /usr/bin/rm "$target/half"`;
   }
 

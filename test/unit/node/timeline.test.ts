@@ -128,6 +128,21 @@ describe('the segment of a fork that is there twice (R2)', () => {
     expect(node.has(older)).toBe(true);
   });
 
+  it("keeps the newer one although a rewind has left a record after the fork in the older one's last bytes", () => {
+    node.write(`${data}/pgraft.chain`, '2 1 0/3000148 1 1\n3 6 0/48FFFD8 2 1\n');
+    node.write(`${wal}/00000003.history`, '1\t0/3000148\tno reason\n2\t0/48FFFD8\tno reason\n');
+    // The new timeline's first record continues in the next segment.
+    for (const [timeline, size] of [
+      [2, 34],
+      [3, 50],
+    ] as const) {
+      const { files } = writeWal('0/48FFF00', [{ size: 0xd8 }, { size }], { timeline });
+      for (const [name, content] of Object.entries(files)) node.write(`${wal}/${name}`, content);
+    }
+    prepare();
+    expect(node.has(newer)).toBe(true);
+  });
+
   it('is left alone when it is there once', () => {
     records(newer, 3, 0);
     prepare();

@@ -1,0 +1,19 @@
+/*
+ * rewind_checks.h
+ *	  What pg_rewind takes for granted, and does not check (safety.md R1, R19).
+ */
+#ifndef PGRAFT_REWIND_CHECKS_H
+#define PGRAFT_REWIND_CHECKS_H
+
+#include "tools/data_directory.h"
+
+/*
+ * Before a rewind: fails unless the primary has gone through every promotion of this data.  primary_file has the
+ * primary's promotion history.
+ */
+extern void pgraft_expect_ancestor(const PgraftData *data, const char *primary_file);
+
+/* After a rewind: fails unless pg_wal has every segment from start to fork, each under the timeline that ends it. */
+extern void pgraft_expect_wal(const PgraftData *data, uint64_t start, uint64_t fork);
+
+#endif
