@@ -63,9 +63,11 @@ begin_rewind() {
 # checkpoint before it.
 #
 # The checkpoint that ends the recovery tells how far it got. Recovery stops early at damaged WAL, and does not enter a
-# timeline that pg_control does not name yet.
+# timeline that pg_control does not name yet. Without standby.signal it also ends without an error before pg_control's
+# minimum, as at a gap in the WAL that an earlier rewind has copied.
 recover_to_end() {
-  local output
+  local output minimum
+  minimum="$(control_value 'Minimum recovery ending location')"
   set_phase rejoining 'recovers from its own WAL, as pg_rewind needs it'
   write_configuration
   durable_remove "$data_dir/standby.signal" "$data_dir/recovery.signal"
@@ -81,6 +83,9 @@ recover_to_end() {
   own_end="${own_end:-$reached}" # pgraft/rejoin does not have the end of incomplete data
   if (($(lsn_number "$reached") < $(lsn_number "$own_end"))); then
     note "recovery ended at $reached, before the end of WAL at $own_end: clones instead"
+    set_rejoin how clone
+  elif (($(lsn_number "$reached") < $(lsn_number "$minimum"))); then
+    note "recovery ended at $reached, and pages have changes up to $minimum: clones instead"
     set_rejoin how clone
   fi
 }

@@ -100,7 +100,7 @@ make_report(PgraftTick *tick, uint64_t term)
 	PgraftWalEnd wal;
 	XLogRecPtr end;
 
-	if (!pgraft_wal_end(has_primary(tick, term), !tick->role.incomplete, &wal))
+	if (!pgraft_wal_end(has_primary(tick, term) && !tick->role.incomplete, !tick->role.incomplete, &wal))
 		return;
 	end = wal.end;
 	if (!XLogRecPtrIsInvalid(wal.damage))

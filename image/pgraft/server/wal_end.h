@@ -33,7 +33,8 @@ typedef struct PgraftWalEnd
  *
  * The scan can take seconds after bulk writes, so each call reads briefly and returns false until the end is found.
  * With `trusted`, only the last segments are read.  Earlier damage then goes unnoticed, so no election may depend on
- * the result.  Damage is looked for only in `whole` data: after a rewind, WAL has gaps until it is fetched.
+ * the result.  After a rewind WAL has gaps until it is fetched, so only `whole` data may be trusted, and only there is a
+ * gap reported as damage.
  */
 extern bool pgraft_wal_end(bool trusted, bool whole, PgraftWalEnd *wal);
 

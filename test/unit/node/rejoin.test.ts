@@ -146,6 +146,18 @@ describe('a rewind', () => {
   });
 
   it.each([
+    ['0/4000100', ['recovery', 'pg_rewind']],
+    ['0/4000108', ['recovery', 'pg_basebackup']],
+  ])('R19: of incomplete data whose pages go up to %s compares that with where its recovery ended', (minimum, ran) => {
+    node.request('rewind', { data: 'incomplete' });
+    node.write('minimum', minimum);
+    node.primary('host2');
+    run();
+    expectDone();
+    expect(node.ran).toEqual(ran);
+  });
+
+  it.each([
     ['fails', 'pg_rewind: fatal: no common ancestor', '1'],
     ['finds nothing to do', 'pg_rewind: no rewind required', '0'],
   ])('becomes a clone when pg_rewind %s', (_, says, status) => {

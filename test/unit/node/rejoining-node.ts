@@ -65,6 +65,7 @@ export class RejoiningNode extends NodeShell {
     this.label('0/4000028', '0/4000060');
     this.write('rewind.fork', '0/4000100');
     this.write('recovered.to', '0/4000100');
+    this.write('minimum', '0/0');
     this.write('steps', '0');
     this.configure(secrets);
     this.#programs();
@@ -146,7 +147,8 @@ export class RejoiningNode extends NodeShell {
     this.program(
       'pg_controldata',
       `echo "Database system identifier:           $(cat "$1/system")"
-       echo "Database cluster state:               $(cat "$1/state")"`,
+       echo "Database cluster state:               $(cat "$1/state")"
+       echo "Minimum recovery ending location:     $(cat "$PGRAFT_ROOT/minimum")"`,
     );
     this.program('postgres', this.#postgres());
     this.program('pg_rewind', this.#rewind());
