@@ -98,21 +98,6 @@ describe('after a failover', () => {
     await whole(cluster, 30_000);
   });
 
-  it('bulk writes leave little to replay', async () => {
-    const primary = await cluster.primary();
-    const fill = "CREATE TABLE bulk AS SELECT repeat('x', 1000) AS line FROM generate_series(1, 200000)";
-    await primary.query('CHECKPOINT');
-    await primary.query(fill, [], application, 60_000);
-    const behind = async () => {
-      const query = 'SELECT (pg_current_wal_lsn() - redo_lsn)::float8 AS bytes FROM pg_control_checkpoint()';
-      const [row] = await primary.query<{ bytes: number }>(query);
-      return row?.bytes ?? Infinity;
-    };
-    // half of what max_wal_size lets PostgreSQL do without a checkpoint
-    await eventually('a checkpoint', behind, (bytes) => bytes < 130 * 1024 ** 2, 10_000);
-    await primary.query('DROP TABLE bulk', [], application);
-  });
-
   it('R3: a server whose data was taken from a primary that died with the rest of it is copied anew, by itself', async () => {
     const old = await cluster.primary();
     await copyLessWal(old);

@@ -139,9 +139,8 @@ extern bool pgraft_step_barrier(PgraftTick *tick);
 extern bool pgraft_step_prepare_switchover(PgraftTick *tick);
 extern void pgraft_switchover_end(void);
 
-/* checkpoints.c: on the primary; on a standby. */
+/* checkpoints.c */
 extern void pgraft_step_checkpoint(PgraftTick *tick, uint64_t term);
-extern void pgraft_step_restartpoint(PgraftTick *tick);
 
 /* control_file.c: restarts a standby whose limits are below the primary's. */
 extern void pgraft_step_raise_limits(void);

@@ -332,7 +332,6 @@ pgraft_step_follow(PgraftTick *tick, int32_t node_id, uint64_t term)
 	else
 	{
 		finish_rejoin_if_complete(tick);
-		pgraft_step_restartpoint(tick);
 		pgraft_step_raise_limits();
 		pgraft_end_overdue_writers();
 		if (pgraft_now_ms() - tick->followed_ms > SLOTS_AFTER_MS)
