@@ -17,6 +17,7 @@ readonly wal_senders=20 # one per member, plus some for clones
 
 write_configuration() {
   make_private_directory "$configuration_dir"
+  write_sized_settings
   atomic_write "$configuration_dir/postgresql.conf" "$(postgresql_conf)"
   atomic_write "$configuration_dir/pg_hba.conf" "$(pg_hba_conf)"
   if [[ -e "$data_dir/PG_VERSION" ]]; then
@@ -44,6 +45,8 @@ postgresql_conf() {
   replication_settings
   log_settings
   pgraft_settings
+  setting include "$sized_buffers_file"
+  setting include "$sized_wal_file"
   printf '\n# from the cluster settings\n%s\n' "${PGRAFT_POSTGRES_SETTINGS:-}"
   setting include_if_exists "$settings_file"
   limit_settings
@@ -94,10 +97,6 @@ replication_settings() {
   setting restart_after_crash off # R8: every start goes through the entry point, in recovery
   setting max_wal_senders "$wal_senders"
   setting max_replication_slots 20
-  setting wal_keep_size 640MB # back to the start of the previous checkpoint, which a rewind may need
-  setting max_wal_size 512MB # bounds the replay after a crash (decision 0026)
-  setting min_wal_size 512MB
-  setting max_slot_wal_keep_size 4GB
   setting recovery_init_sync_method syncfs # after a crash: one call instead of thousands of fsyncs
   setting wal_sender_timeout 3s # R10
   setting wal_receiver_timeout 5s

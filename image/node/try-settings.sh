@@ -16,6 +16,7 @@ command_try_settings() {
     PGRAFT_SERVER_DATA="$data_dir" PGRAFT_ROOT="$(mktemp -d)" exec "$node_library/pgraft-node" try-settings
   fi
   owned_settings_file="${owned_settings_file#"$node_root"}" # use the image's list
+  cgroup_dir="${cgroup_dir#"$node_root"}"
   local reloadable libraries="${PGRAFT_PRELOAD_LIBRARIES:-}" at_start="${PGRAFT_POSTGRES_SETTINGS:-}" complaint='' verdict=''
   reloadable="$(settings_text)"
   require_environment
@@ -148,15 +149,10 @@ stop_trial() {
 
 # memory_of_container: prints the container's limit, or else the machine's memory, in MiB.
 memory_of_container() {
-  local limit='' kilobytes name
-  while read -r name kilobytes _; do
-    [[ "$name" != MemTotal: ]] || break
-  done </proc/meminfo
-  limit="$(cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes 2>/dev/null || true)"
-  if [[ "$limit" =~ ^[0-9]{1,15}$ ]] && ((limit / 1024 < kilobytes)); then
-    kilobytes=$((limit / 1024))
-  fi
-  printf '%s' $((kilobytes / 1024))
+  local limit machine
+  limit="$(memory_limit)"
+  machine="$(memory_of_machine)"
+  printf '%s' $((limit > 0 && limit < machine ? limit : machine))
 }
 
 # find_culprit: sets `culprit` to the library or setting without which the trial passes. Leaves it empty if no single

@@ -1,4 +1,5 @@
-/** Finds objects on running servers that would not survive the replacement of their containers. */
+/** Finds what on running servers would not survive the change of their containers. */
+import type { HookCluster } from '../../cluster/hook-input.js';
 import { UserError } from '../lib/errors.js';
 import type { ClusterObjects, Docker } from '../status/docker.js';
 import { asSuperuser } from '../status/sql.js';
@@ -31,17 +32,28 @@ const tablespaces: Obstacle = {
     '(ALTER TABLE ALL IN TABLESPACE ... SET TABLESPACE pg_default, in each database), then DROP TABLESPACE',
 };
 
+/** Docker lowers the limit of a running server, whose buffers follow only at its next start. @param memory MiB */
+const buffers = (memory: number): Obstacle => ({
+  query: `select current_setting(name) from pg_settings where name = 'shared_buffers' and sourcefile like '%/sized-%.conf'
+    and pg_size_bytes(current_setting(name)) > ${Math.floor((memory * 1024 ** 2 * 2) / 3)}`,
+  explain: (size) =>
+    `runs with shared_buffers = ${size}, with which memory = ${memory} MiB would get it killed; set shared_buffers ` +
+    `to '${Math.floor(memory / 4)}MB' in postgresSettings in the same deploy, which replaces the servers one by one`,
+});
+
 /** @throws UserError naming the server and the fix; no server was touched */
 export async function refuseObstacles(
   containers: ClusterObjects['containers'],
-  { environment, docker }: { readonly environment: readonly string[]; readonly docker: Docker },
+  { server: { environment, memory }, definitions }: Pick<HookCluster, 'server' | 'definitions'>,
+  docker: Docker,
 ): Promise<void> {
   const isLogical = environment.some((variable) => /wal_level = 'logical'/i.test(variable));
   const obstacles = isLogical ? [tablespaces] : [logicalSlots, tablespaces];
   const running = containers.filter(({ status }) => status === 'running');
   await Promise.all(
-    running.map(async ({ container }) => {
-      for (const { query, explain } of obstacles) {
+    running.map(async ({ container, node, definition }) => {
+      const isLimitedInPlace = memory > 0 && definition !== undefined && definition === definitions[node];
+      for (const { query, explain } of isLimitedInPlace ? [...obstacles, buffers(memory)] : obstacles) {
         const asked = [...asSuperuser, '--tuples-only', '--no-align', '--command', query];
         const { ok, stdout } = await docker.exec(container, asked, { deadline });
         const found = ok ? stdout.trim() : '';

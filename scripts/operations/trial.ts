@@ -27,7 +27,7 @@ const deadlines = { try: 300_000, login: 10_000, inspect: 10_000 };
 export async function trySettings(cluster: HookCluster, { $, docker }: TrialTools): Promise<void> {
   const { image, memory, environment } = cluster.server;
   const { containers, volumes } = await docker.objects(cluster.prefix);
-  await refuseObstacles(containers, { environment, docker });
+  await refuseObstacles(containers, cluster, docker);
   const input = cluster.reloadable === '' ? '' : `${cluster.reloadable}\n`;
   const present = cluster.nodes.filter(({ volume }) => volumes.includes(volume));
   // each server has certificates of its own

@@ -23,11 +23,19 @@ const perServerSettings = [
   // states that PostgreSQL shows as settings
   'in_hot_standby',
   'transaction_read_only',
+  // they follow from other settings
+  'shared_memory_size',
+  'shared_memory_size_in_huge_pages',
 ];
+
+// A server sizes these by its own memory and disk (image/node/sizing.sh), and PostgreSQL other buffers by those.
+const isAutomatic = `s.sourcefile like '%/sized-%.conf' or s.source = 'default' and s.name like '%\\_buffers' and s.context = 'postmaster'`;
 
 // For settings that our session overrides (sql.ts), read the value from the configuration files instead.
 const settings = `
-  select s.name, case when s.source = 'client' then coalesce(f.setting, s.boot_val) else concat(s.setting, s.unit) end as value
+  select s.name, case when s.source = 'client' then coalesce(f.setting, s.boot_val)
+                      when ${isAutomatic} then 'automatic'
+                      else concat(s.setting, s.unit) end as value
     from pg_settings s
     left join (select distinct on (name) name, setting from pg_file_settings where error is null order by name, seqno desc) f
       on s.source = 'client' and lower(f.name) = lower(s.name)

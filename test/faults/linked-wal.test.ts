@@ -22,7 +22,9 @@ afterAll(removeFormed);
 
 async function form(servers: number, settings = ''): Promise<FaultServer> {
   removeFormed();
-  cluster = await FaultCluster.form(servers, { settings: `shared_buffers = '32MB'\n${settings}` });
+  cluster = await FaultCluster.form(servers, {
+    settings: `shared_buffers = '32MB'\nmax_wal_size = '512MB'\n${settings}`,
+  });
   formed.push(cluster);
   await whole(cluster, deadline);
   const primary = await cluster.primary();

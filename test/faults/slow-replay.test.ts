@@ -26,7 +26,9 @@ async function slowDown(standby: FaultServer): Promise<void> {
 
 let cluster: FaultCluster;
 beforeAll(async () => {
-  cluster = await FaultCluster.form(3);
+  // WAL is recycled several times while clients are held back
+  const settings = "shared_buffers = '32MB'\nmax_wal_size = '96MB'\nwal_keep_size = '32MB'";
+  cluster = await FaultCluster.form(3, { settings });
   await whole(cluster, formDeadline);
 });
 saveLogsOfFailed('slow-replay', () => cluster);

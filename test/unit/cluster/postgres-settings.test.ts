@@ -7,6 +7,7 @@ import {
   declaredLimits,
   needsRestart,
   ownedPostgresSetting,
+  ownedSettings,
   postgresConfLines,
   refusedValue,
   splitPostgresSettings,
@@ -76,16 +77,18 @@ describe('PostgreSQL settings', () => {
       'jit',
       'log_line_prefix',
       'log_timezone',
-      'max_slot_wal_keep_size',
-      'max_wal_size',
-      'min_wal_size',
       'recovery_init_sync_method',
       'reserved_connections',
       'timezone',
-      'wal_keep_size',
       'wal_level',
       'wal_retrieve_retry_interval',
     ]);
+  });
+
+  it('that follow the memory and the disk are all mere defaults', () => {
+    const sized = namesIn('image/node/sizing.sh', /^ +setting ([a-z_.]+) /gm);
+    expect(sized).toHaveLength(5);
+    expect(ownedSettings.filter(({ name }) => sized.includes(name))).toEqual([]);
   });
 
   it.each(['work_mem', 'max_connections', 'pgraft.election_timeout', 'constructor'])('%s is the user’s', (name) => {

@@ -4,12 +4,16 @@ import { container, fakeDocker, ok } from '../fakes.js';
 
 /** Two servers, of which the second returns a row for a query on `catalogue`. */
 const tryWith = async (settings: string, catalogue: string, answer: string) =>
-  refuseObstacles([container(1), container(2)], {
-    environment: [`PGRAFT_POSTGRES_SETTINGS=${settings}`],
-    docker: fakeDocker([], (name, command) =>
+  refuseObstacles(
+    [container(1), container(2)],
+    {
+      server: { image: 'i:1', buildArguments: {}, memory: 0, environment: [`PGRAFT_POSTGRES_SETTINGS=${settings}`] },
+      definitions: {},
+    },
+    fakeDocker([], (name, command) =>
       ok(name === 'pgraft-replica1' && command.at(-1)?.includes(catalogue) ? `${answer}\n` : '\n'),
     ),
-  });
+  );
 
 describe('no server is replaced', () => {
   it('when one has a logical slot, with which it would not start', async () => {

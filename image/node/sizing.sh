@@ -1,0 +1,117 @@
+# shellcheck shell=bash
+#
+# Defaults that follow the memory and the disk (docs/settings.md). Sizes are in MiB.
+#
+# They are included before the cluster settings, which override them, as ALTER SYSTEM does. Status knows the files by
+# their names, and expects their values to differ between servers.
+
+readonly sized_buffers_file="$configuration_dir/sized-buffers.conf"
+readonly sized_wal_file="$configuration_dir/sized-wal.conf"
+
+write_sized_settings() {
+  atomic_write "$sized_buffers_file" "$(sized_buffers)"
+  local room
+  room="$(room_for_wal)" || room=0 # follow_disk corrects it
+  atomic_write "$sized_wal_file" "$(wal_limits "$room")"
+}
+
+sized_buffers() {
+  local megabytes=128 # PostgreSQL's own, which is what huge pages were reserved for
+  requires_huge_pages || megabytes="$(buffers_for "$(memory_limit)" "$(memory_of_machine)" "$(count_servers)")"
+  setting shared_buffers "${megabytes}MB"
+}
+
+# buffers_for <limit, or 0> <memory of the machine> <servers>: the limits may add up to more than the machine has.
+# Without a limit nothing says that the machine is meant for this cluster.
+buffers_for() {
+  if (($1 > 0)); then
+    clamp $(($1 / 4)) 16 $(($2 / 2 / $3))
+  else
+    clamp $(($2 / 4 / $3)) 128 1024
+  fi
+}
+
+requires_huge_pages() {
+  grep -Eiqs "^ *huge_pages[ =]+'?(on|true|yes|1)\b" - "$data_dir/postgresql.auto.conf" <<<"${PGRAFT_POSTGRES_SETTINGS:-}"
+}
+
+# memory_limit: prints the container's limit, or 0. It looks for cgroup v2 without and with a namespace, then for v1.
+memory_limit() {
+  local file limit own
+  own="$(sed -n 's/^0:://p' /proc/self/cgroup)"
+  for file in "$cgroup_dir$own/memory.max" "$cgroup_dir/memory.max" "$cgroup_dir/memory/memory.limit_in_bytes"; do
+    limit="$(read_line "$file")"
+    if [[ "$limit" =~ ^[0-9]{1,15}$ ]]; then # v1 says "none" with 19 digits
+      printf '%s' $((limit / 1048576))
+      return
+    fi
+  done
+  printf 0
+}
+
+memory_of_machine() {
+  local name kilobytes
+  while read -r name kilobytes _; do
+    [[ "$name" != MemTotal: ]] || break
+  done </proc/meminfo
+  printf '%s' $((kilobytes / 1024))
+}
+
+# count_servers: a server learns the members only once it runs.
+count_servers() {
+  local servers=()
+  [[ ! -r "$members_file" ]] || mapfile -t servers <"$members_file"
+  ((${#servers[@]} > 0)) || IFS=, read -ra servers <<<"$(read_line "$initial_cluster_file")"
+  printf '%s' $((${#servers[@]} > 0 ? ${#servers[@]} : 1))
+}
+
+# room_for_wal: what pg_wal has now, and this server's share of the free space. Every server is taken to be on the same
+# disk and to keep as much, so the result does not change as WAL grows. False if the disk cannot be asked.
+room_for_wal() {
+  local free used
+  free="$(df --output=avail -BM "$data_dir/pg_wal" 2>/dev/null)" || return 1
+  used="$(du --summarize -BM "$data_dir/pg_wal/" 2>/dev/null)" || true # a checkpoint removes files meanwhile
+  [[ "$used" == [0-9]* ]] || return 1
+  printf '%s' $((${used%%M*} + 10#${free//[^0-9]/} / $(count_servers)))
+}
+
+# wal_limits <room>: a slot is dropped only at a checkpoint, so pg_wal can reach max_slot_wal_keep_size plus
+# max_wal_size. That is at most 5/8 of the room. Powers of two keep the values steady.
+wal_limits() {
+  local half=256 cycle
+  while ((half * 4 <= $1)); do
+    half=$((half * 2))
+  done
+  cycle="$(clamp $((half / 4)) 64 2048)" # the upper bound limits the replay after a crash (decision 0026)
+  setting max_wal_size "${cycle}MB"
+  setting wal_keep_size "${cycle}MB"                            # back to the previous checkpoint, which a rewind may need
+  setting min_wal_size "$(clamp $((cycle / 16)) 32 "$cycle")MB" # small, because pg_rewind copies recycled segments too
+  setting max_slot_wal_keep_size "${half}MB"
+}
+
+# clamp <value> <least> <most>
+clamp() {
+  local value=$(($1 < $3 ? $1 : $3))
+  printf '%s' $((value > $2 ? value : $2))
+}
+
+# follow_disk: a child of the entry point, because the members and the free space change while PostgreSQL runs.
+follow_disk() {
+  trap - ERR EXIT TERM
+  open_idle_pipe
+  while true; do
+    tick 10
+    update_wal_limits || true # the next round tries again
+  done
+}
+
+update_wal_limits() {
+  local room limits
+  postgresql_runs && room="$(room_for_wal)" || return 0
+  limits="$(wal_limits "$room")"
+  [[ "$limits" != "$(<"$sized_wal_file")" ]] || return 0
+  # not atomic_write: a start may be writing the same file
+  printf '%s\n' "$limits" >"$sized_wal_file.next" && mv -fT "$sized_wal_file.next" "$sized_wal_file" || return 1
+  note "its share of the disk has room for $room MB of WAL: the default WAL limits follow"
+  signal_postmaster HUP
+}
