@@ -44,9 +44,19 @@ export function ownedPostgresSetting(name: string): string | undefined {
 
 /** Why the cluster cannot run with this value; undefined if no reason is known. PostgreSQL checks the rest. */
 export function refusedValue(name: string, value: string): string | undefined {
+  if (name === 'wal_sender_timeout' || name === 'wal_receiver_timeout') return refusedStreamTimeout(value);
   const allowed = ['replica', 'logical'];
   if (name !== 'wal_level' || allowed.includes(value.toLowerCase())) return undefined;
   return `standbys cannot stream with less than replica; choose ${allowed.join(' or ')}`;
+}
+
+const millisecondsOf: Readonly<Record<string, number>> = { ms: 1, s: 1_000, min: 60_000, h: 3_600_000, d: 86_400_000 };
+
+/** 0 is refused too: a standby cannot stream again until its dead stream has ended (safety.md R10). */
+function refusedStreamTimeout(value: string): string | undefined {
+  const [, amount, unit = 'ms'] = /^([1-9][\d.]*) *([a-z]+)?$/.exec(value.trim()) ?? [];
+  if (Number(amount) * (millisecondsOf[unit] ?? 0) >= 10_000) return undefined;
+  return 'a stream must outlast a slow disk, and end when its server is gone; choose 10s or more, such as 60s';
 }
 
 /** The settings open to users that PostgreSQL 17 reads only at startup (context postmaster). */

@@ -18,8 +18,8 @@ const settings = [
   'max_replication_slots = 20',
   'wal_keep_size = 256MB',
   'max_slot_wal_keep_size = 4GB',
-  'wal_sender_timeout = 3s',
-  'wal_receiver_timeout = 5s',
+  'wal_sender_timeout = 10s',
+  'wal_receiver_timeout = 10s',
   'wal_receiver_status_interval = 1s',
   "log_line_prefix = '%m [%p] %q%u@%d '",
 ];

@@ -98,8 +98,8 @@ replication_settings() {
   setting max_wal_senders "$wal_senders"
   setting max_replication_slots 20
   setting recovery_init_sync_method syncfs # after a crash: one call instead of thousands of fsyncs
-  setting wal_sender_timeout 3s # R10
-  setting wal_receiver_timeout 5s
+  setting wal_sender_timeout 10s # as long as a disk may stall (R25): a standby does not answer during an fsync
+  setting wal_receiver_timeout 10s
   setting wal_receiver_status_interval 1s
   setting wal_retrieve_retry_interval 200ms
   setting hot_standby_feedback off

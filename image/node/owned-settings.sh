@@ -41,7 +41,7 @@ discard_overrides() {
 }
 
 # set_owned_options: fills owned_options with the owned settings of postgresql.conf, as arguments for postgres. Editing
-# a file while the server runs cannot override those.
+# a file while the server runs cannot override those. The streams' timeouts are left out, because a deploy reloads them.
 set_owned_options() {
   local line name value
   load_owned_settings
@@ -50,7 +50,7 @@ set_owned_options() {
     [[ "$line" =~ ^([a-z_.]+)" = '"(.*)"'"$ ]] || continue
     name="${BASH_REMATCH[1]}"
     value="${BASH_REMATCH[2]//"''"/"'"}"
-    if is_owned "$name" && [[ "$name" != include* ]]; then
+    if is_owned "$name" && [[ "$name" != include* && "$name" != wal_*_timeout ]]; then
       owned_options+=(-c "$name=${value//\\\\/\\}")
     fi
   done <"$configuration_dir/postgresql.conf"

@@ -119,7 +119,7 @@ describe('a cluster of three that is written to:', () => {
       ...stopped,
       inject: async () => {
         await stopped.inject();
-        // within a moment: after three seconds the primary ends a stream that does not answer
+        // within a moment: after ten seconds the primary ends a stream that does not answer
         await primary.query("SELECT pg_logical_emit_message(true, 'bulk', repeat('x', 24 * 1024 * 1024))");
       },
     };

@@ -22,7 +22,7 @@ const parameters = {
   ...{ shared_buffers: '32MB', password_encryption: 'scram-sha-256', jit: 'off' },
   ...{ wal_level: 'replica', wal_log_hints: 'on', hot_standby_feedback: 'off' },
   ...{ max_wal_senders: 20, max_replication_slots: 20, wal_keep_size: '256MB', max_slot_wal_keep_size: '4GB' },
-  ...{ wal_sender_timeout: '3s', wal_receiver_timeout: '5s', wal_receiver_status_interval: '1s' },
+  ...{ wal_sender_timeout: '10s', wal_receiver_timeout: '10s', wal_receiver_status_interval: '1s' },
   wal_retrieve_retry_interval: '200ms',
 };
 

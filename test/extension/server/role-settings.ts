@@ -55,7 +55,7 @@ export function roleSettings(group: () => ServerGroup): void {
       ['ALTER SYSTEM SET max_connections = 300', 'postgresSettings'],
       ["ALTER SYSTEM SET shared_preload_libraries = 'pg_stat_statements'", 'preloadLibraries'],
       ["ALTER SYSTEM SET restore_command = 'cp /archive/%f %p'", 'nothing to set'],
-      ['ALTER DATABASE postgres SET wal_receiver_timeout = 0', 'nothing to set'],
+      ['ALTER DATABASE postgres SET wal_receiver_timeout = 0', 'postgresSettings'],
       ['ALTER ROLE ALL SET password_encryption = md5', 'nothing to set'],
     ])('%s', async (statement, hint) => {
       await expect(now.primary.query(statement)).rejects.toMatchObject({

@@ -107,15 +107,15 @@ it('a publisher that is busy for long is not taken for dead', async () => {
   const { primary } = await serving(group, 20_000);
   const sender = "'^postgres: walsender .* START_REPLICATION'";
   const worker = await primary.value("SELECT pid FROM pg_stat_subscription WHERE subname = 'fed'");
-  const silent = "SELECT now() - last_msg_receipt_time > '7s' FROM pg_stat_subscription WHERE pid = $1";
+  const silent = "SELECT now() - last_msg_receipt_time > '12s' FROM pg_stat_subscription WHERE pid = $1";
   primary.exec(['sh', '-c', `pkill -STOP -f ${sender}`]);
   try {
     // longer than wal_receiver_timeout, by the same worker
     await eventually(
-      'a silence of seven seconds',
+      'a silence of twelve seconds',
       () => primary.value(silent, [worker]),
       (is) => is === true,
-      15_000,
+      20_000,
     );
   } finally {
     primary.exec(['sh', '-c', `pkill -CONT -f ${sender}`]);

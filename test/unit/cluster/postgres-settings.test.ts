@@ -46,7 +46,7 @@ describe('PostgreSQL settings', () => {
       'synchronous_standby_names',
       'recovery_target_xid',
       'fsync',
-      'wal_sender_timeout',
+      'wal_receiver_status_interval',
     ],
     ...['include', 'include_dir', 'include_if_exists', 'pgraft.node_id', 'pgraft.key_file', 'pgraft.of_tomorrow'],
   ])('%s belongs to the cluster', (name) => {
@@ -81,7 +81,9 @@ describe('PostgreSQL settings', () => {
       'reserved_connections',
       'timezone',
       'wal_level',
+      'wal_receiver_timeout',
       'wal_retrieve_retry_interval',
+      'wal_sender_timeout',
     ]);
   });
 
@@ -103,6 +105,12 @@ describe('PostgreSQL settings', () => {
     expect(reloadableLines({ postgresSettings: { archive_library: 'basic_archive' } })).toBe(
       "archive_command = ''\narchive_library = 'basic_archive'",
     );
+  });
+
+  it.each(['wal_sender_timeout', 'wal_receiver_timeout'])('%s can be raised, but not lowered or turned off', (name) => {
+    for (const value of ['10s', '10000', '1.5 min', '1h']) expect(refusedValue(name, value)).toBeUndefined();
+    for (const value of ['9s', '60', '0', '-1', 'long', '20 years'])
+      expect(refusedValue(name, value)).toContain('choose 10s or more');
   });
 
   it('wal_level is replica or logical', () => {

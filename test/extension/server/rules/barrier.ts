@@ -10,7 +10,7 @@ const voter = 'SELECT voter FROM pgraft_get_nodes() WHERE node_id = $1';
 const heartbeats = 'SELECT heartbeats_sent FROM pgraft_get_cluster_status()';
 /**
  * As many as a leader of three sends in a second. A change without a barrier takes milliseconds. A stream with a
- * suspended receiver ends after three seconds (wal_sender_timeout), and the removal is then refused.
+ * suspended receiver ends after ten seconds (wal_sender_timeout), and the removal is then refused.
  */
 const manyHeartbeats = 25;
 const changeDeadline = 30_000;
