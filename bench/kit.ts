@@ -31,6 +31,8 @@ export interface Tools {
   readonly svg?: string;
   /** A revision of git to compare this checkout with. @default HEAD */
   readonly beside?: string;
+  /** Factor on the amount of data and work. @default 1 */
+  readonly size?: number;
   /** Aborted when the person interrupts. */
   readonly signal: AbortSignal;
   /** Beside the table of the results: what does not fit into it. */
@@ -38,7 +40,7 @@ export interface Tools {
 }
 
 /** Options that say nothing to most benchmarks. */
-export type Heeded = 'minutes' | 'svg' | 'beside';
+export type Heeded = 'minutes' | 'svg' | 'beside' | 'size';
 
 export interface Benchmark {
   readonly name: string;

@@ -20,6 +20,7 @@ const command = new Command('bench')
   .option('--minutes <m>', 'of false-failover: how long each case lasts; of idle: how long it looks', minutes)
   .option('--svg <file>', 'of timeline: where to write the picture')
   .option('--beside <revision>', 'of revisions and throughput: the revision to compare this checkout with')
+  .option('--size <factor>', 'of loads: how much data and work, where 1 is 2.5 million rows', size)
   .option('--json', 'print JSON with every value, not a table')
   .parse();
 const options = command.opts<{
@@ -29,13 +30,14 @@ const options = command.opts<{
   minutes?: number;
   svg?: string;
   beside?: string;
+  size?: number;
   json?: boolean;
 }>();
 
 await main(async () => {
   const chosen = chooseBenchmarks(benchmarks, command.args);
   checkCases(chosen, options.only);
-  const given = (['minutes', 'svg', 'beside'] as const).filter((option) => options[option] !== undefined);
+  const given = (['minutes', 'svg', 'beside', 'size'] as const).filter((option) => options[option] !== undefined);
   checkHeeded(chosen, given, benchmarks);
   if (options.list === true) {
     const width = Math.max(...chosen.map(({ name }) => name.length));
@@ -89,6 +91,12 @@ function positive(text: string): number {
 function minutes(text: string): number {
   const value = Number(text);
   if (!(value > 0 && value <= 24 * 60)) throw new InvalidArgumentError('it must be a number above 0, at most 1440');
+  return value;
+}
+
+function size(text: string): number {
+  const value = Number(text);
+  if (!(value > 0 && value <= 100)) throw new InvalidArgumentError('it must be a number above 0, at most 100');
   return value;
 }
 

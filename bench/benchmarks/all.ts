@@ -5,6 +5,7 @@ import { changing } from './changes.js';
 import { deploy, destroy, imageSize, noOp, plan, start } from './commands.js';
 import { falseFailover } from './false-failover.js';
 import { idle } from './idle.js';
+import { loads } from './loads.js';
 import { outage } from './outage.js';
 import { patroni } from './patroni.js';
 import { pooler } from './pooler.js';
@@ -33,6 +34,7 @@ export const benchmarks: readonly Benchmark[] = [
   falseFailover,
   sqlFunctions,
   throughput,
+  loads,
   backups,
   pooler,
   verify,
