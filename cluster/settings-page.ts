@@ -29,6 +29,32 @@ export function settingsPage(): string {
     '```console\n$ export PGRAFT_PACKAGES=postgresql-17-pgvector,postgresql-17-cron\n$ export PGRAFT_PRELOAD_LIBRARIES=pg_stat_statements,pg_cron\n$ export PGRAFT_POSTGRES_SETTINGS=\'{"cron.use_background_workers": "on"}\'\n$ npm start\n```',
     'That builds an image and replaces the servers one by one. pg_cron needs that setting, because it cannot connect without a password. A list replaces the default, so include `pg_stat_statements` to keep it; `[]` is the empty list. ' +
       'New clusters have the extension `pg_stat_statements` in the database `postgres`; in one that was made without it run `CREATE EXTENSION pg_stat_statements` there.',
+    '## Buffers and WAL',
+    'Each server sizes these settings by itself. A value in `postgresSettings` or from `ALTER SYSTEM` overrides that setting only.',
+    table(
+      ['setting', 'default', 'takes effect'],
+      [
+        [
+          '`shared_buffers`, with `memory`',
+          "a quarter of it; all servers together take at most half of the machine's memory",
+          'at the next start',
+        ],
+        [
+          '`shared_buffers`, without',
+          "a quarter of the machine's memory, divided by the servers: 128 MB to 1 GB",
+          'at the next start',
+        ],
+        ['`max_slot_wal_keep_size`', 'half of the room, rounded down to a power of two: 256 MB or more', 'within 10 s'],
+        ['`max_wal_size`, `wal_keep_size`', 'a quarter of that: 64 MB to 2 GB', 'within 10 s'],
+        ['`min_wal_size`', 'a sixteenth of `max_wal_size`: 32 MB or more', 'within 10 s'],
+      ],
+    ),
+    "The room is a server's `pg_wal` plus the free space of its disk, divided by the members. It is divided even if each server has a disk of its own. " +
+      'Three servers with 30 GB free get a `max_wal_size` of 1 GB, and keep up to 4 GB for a slot. The limits shrink as the disk fills.',
+    'A larger `max_wal_size` means fewer checkpoints and less WAL, but a longer replay after a crash. If you raise it, set `wal_keep_size` to the same ' +
+      'and `max_slot_wal_keep_size` to four times as much. Otherwise a former primary may be cloned instead of rewound ([decision 0026](decisions/0026-a-returning-server-has-little-to-replay.md)).',
+    'A deploy changes `memory` without a restart. It refuses a limit of which the running buffers would take more than two thirds: set `shared_buffers` in the same deploy. ' +
+      'With `huge_pages` set to `on`, `shared_buffers` is 128 MB unless you set it.',
     '## Shared memory',
     'A parallel hash join takes up to `work_mem` × `hash_mem_multiplier` for each process that works on it. A query that exceeds `sharedMemory` fails with ' +
       '"could not resize shared memory segment". A server that exceeds `memory` is killed, and another one takes over. With a limit on `memory` and a large `work_mem`, set `sharedMemory` to half of `memory`.',

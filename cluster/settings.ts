@@ -78,7 +78,7 @@ const schema = z.strictObject({
     .describe('Address of this machine that the ports are published on'),
   memory: wholeNumber(256, 1024 * 1024, 'the MiB of each server')
     .optional()
-    .describe('Memory limit of each server in MiB, 256 or more; without it there is none'),
+    .describe('Memory limit of each server in MiB, 256 or more; without it there is none. `shared_buffers` follows it'),
   sharedMemory: wholeNumber(64, 1024 * 1024, 'the MiB of each server')
     .default(8192)
     .describe(

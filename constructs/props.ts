@@ -93,7 +93,7 @@ export interface PgraftClusterProps {
    */
   readonly bindAddress?: string | undefined;
   /**
-   * Memory limit of each server in MiB, 256 or more.
+   * Memory limit of each server in MiB, 256 or more. `shared_buffers` follows it from a server's next start.
    * @default - none
    */
   readonly memory?: number | undefined;
