@@ -10,6 +10,7 @@ import { eventually } from '../../support/eventually.js';
 const script = fileURLToPath(new URL('../../../exporter/pgraft-exporter', import.meta.url));
 const deadline = 20_000;
 const programs = ['prometheus-postgres-exporter', 'prometheus-node-exporter', 'haproxy'];
+const stored = ['login.yml', 'haproxy.cfg', 'servers'];
 
 let root: string;
 let running: ChildProcess;
@@ -61,6 +62,31 @@ describe('the exporter', () => {
   it('ends when one of them has ended, so that Docker starts it again', async () => {
     process.kill(Number(readFileSync(join(root, 'haproxy.pid'), 'utf8')));
     expect(await ended).toBe(1);
+  });
+
+  it('syncs each file before the rename, and the directory after it', () => {
+    const body = `#!/bin/bash\necho "$1" $(cd "${home('')}" && ls -d *.new 2>/dev/null) >>"${root}/syncs"\n`;
+    writeFileSync(join(root, 'bin/sync'), body, { mode: 0o755 });
+    expect(call('configure', 'password=def', 'server=three').status).toBe(0);
+    expect(readFileSync(join(root, 'syncs'), 'utf8').trimEnd().split('\n')).toEqual(
+      stored.flatMap((name) => [`${home(name)}.new ${name}.new`, home('')]),
+    );
+  });
+
+  it.each(stored)('starts no program while %s is empty, as after a power cut, and says so', async (name) => {
+    running.kill('SIGTERM');
+    await ended;
+    for (const path of [home(name), join(root, 'started')]) writeFileSync(path, '');
+    const again = spawn('bash', [script, 'run'], { env: environment(), stdio: ['ignore', 'ignore', 'pipe'] });
+    running = again;
+    ended = new Promise((resolve) => running.once('exit', resolve));
+    let log = '';
+    again.stderr.on('data', (text) => (log += String(text)));
+    await eventually('its note', () => log.includes('is not configured'), Boolean, deadline);
+    expect(call('state')).toMatchObject({ status: 1, stderr: 'pgraft-exporter: it is not configured\n' });
+    expect(started()).toEqual([]);
+    expect(call('configure', 'password=def', 'server=three').status).toBe(0);
+    await eventually('its programs', started, (all) => all.length === programs.length, deadline);
   });
 
   it.each([

@@ -169,6 +169,34 @@ describe('a pooler that is not configured yet', () => {
   });
 });
 
+describe('the pooler and a power cut', () => {
+  const home = () => join(root, 'var/lib/pgraft-pooler');
+  const stored = ['users', 'pgpass', 'cluster'];
+
+  it('syncs what it is configured with before the rename and the directory after it, and nothing in a failover', async () => {
+    program('sync', `echo "$1" $(cd "${home()}" && ls -d users* pgpass* cluster* 2>/dev/null) >>"${root}/syncs.log"`);
+    await start('primary');
+    says('one', 'primary');
+    await seesState('target=one\nheld=no\n');
+    expect(linesOf('syncs.log').map((line) => line.replace(home(), '.'))).toEqual([
+      './users.new users.new',
+      '. users',
+      './pgpass.new pgpass.new users',
+      '. pgpass users',
+      './cluster.new cluster.new pgpass users',
+      '. cluster pgpass users',
+    ]);
+  });
+
+  it.each(stored)('says that it is not configured when %s is empty, and takes a new configuration', async (empty) => {
+    for (const name of stored) writeFileSync(join(home(), name), name === empty ? '' : 'one\n');
+    expect(order('state')).toMatchObject({ status: 1, stderr: 'pgraft-pooler: it is not configured\n' });
+    await start('primary');
+    says('two', 'primary');
+    await seesState('target=two\nheld=no\n');
+  });
+});
+
 describe('the pooler for reads', () => {
   it('leads to the standbys, to others while one is spared, and to the primary when there is none', async () => {
     await start('standby');
@@ -196,7 +224,7 @@ describe('the command line', () => {
     [['hold'], 'use: pgraft-pooler hold <seconds>'],
     [['leave'], "unknown command 'leave'"],
     [['release'], 'it does not run'],
-    [['state'], 'it leads nowhere yet'],
+    [['state'], 'it is not configured'],
   ])('refuses %j', (args, cause) => {
     const { status, stderr } = order(...args);
     expect(status).toBe(1);
