@@ -1,6 +1,7 @@
 /** The git-ignored .env, where setup records facts about this machine for the constructs and the scripts. */
-import { existsSync, realpathSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { replaceFile } from './durable.mjs';
 import { parseEnvText } from './env-syntax.mjs';
 import { SetupError } from './report.mjs';
 import { readTextFile } from './text-file.mjs';
@@ -25,8 +26,7 @@ export function updateEnvFile(root, values) {
   const path = join(root, '.env');
   // Keep a symlink and the mode: the file may hold other programs' passwords.
   const file = existsSync(path) ? realpathSync(path) : path;
-  writeFileSync(`${file}.new`, merged, { mode: existsSync(file) ? statSync(file).mode & 0o777 : 0o666 });
-  renameSync(`${file}.new`, file);
+  replaceFile(file, merged, existsSync(file) ? statSync(file).mode & 0o777 : undefined);
 }
 
 /** @param {string} root */

@@ -1,7 +1,9 @@
 /** Lock files. Each names the process that owns it, and is taken over when that process is dead. */
-import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { existsSync, linkSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { makeDirectory } from './durable.mjs';
 import { SetupError } from './report.mjs';
 
 const pollMilliseconds = 200;
@@ -10,6 +12,7 @@ const pollMilliseconds = 200;
  * @typedef {object} Owner
  * @property {number} pid
  * @property {string} started distinguishes this process from a later one with the same pid; empty if unknown
+ * @property {string} [boot] Linux's id of the boot that `started` counts from; older versions wrote none
  * @property {string} [what] the operation that it runs
  * @property {string} [outdir] where it synthesizes stacks to
  */
@@ -25,7 +28,7 @@ const pollMilliseconds = 200;
  * @returns {Promise<Result>}
  */
 export async function withLock(file, work, note, seconds = 1200) {
-  mkdirSync(dirname(file), { recursive: true });
+  makeDirectory(dirname(file));
   const mine = JSON.stringify(ownerOf(process.pid));
   await acquire(file, mine, note, seconds);
   try {
@@ -186,38 +189,58 @@ function parse(content) {
 
 /** @param {number} pid @returns {Owner} */
 export function ownerOf(pid) {
-  return { pid, started: startTime(pid) };
+  const boot = readProc('sys/kernel/random/boot_id')?.trim();
+  return { pid, started: startTime(pid) ?? '', ...(boot !== undefined && { boot }) };
 }
 
 /** @param {Owner | undefined} owner */
 export function isAlive(owner) {
   if (owner === undefined || !Number.isInteger(owner.pid)) return false;
+  const now = ownerOf(owner.pid);
+  if (owner.boot !== undefined && now.boot !== undefined && owner.boot !== now.boot) return false;
   try {
     process.kill(owner.pid, 0);
   } catch (error) {
-    // EPERM: it lives and belongs to another user
-    return /** @type {NodeJS.ErrnoException} */ (error).code === 'EPERM';
+    // EPERM: the pid belongs to another user
+    if (/** @type {NodeJS.ErrnoException} */ (error).code !== 'EPERM') return false;
+    // /proc hides that user's processes, so it may be the owner
+    if (startTime(owner.pid) === undefined) return true;
   }
-  return owner.started === startTime(owner.pid);
+  return owner.started === now.started;
 }
 
 /**
  * Start time in clock ticks since boot (field 22 of /proc/<pid>/stat; the name before it may contain anything). Empty
- * for a zombie, which is dead but often never reaped in a container.
+ * for a zombie, which is dead but often never reaped in a container. Undefined if the process is gone or hidden.
  *
  * @param {number} pid
  */
 function startTime(pid) {
-  const stat = readStat(pid);
+  if (!existsSync('/proc/self/stat')) return startTimeFromPs(pid);
+  const stat = readProc(`${pid}/stat`);
   const [state, ...fields] = stat?.slice(stat.lastIndexOf(')') + 2).split(' ') ?? [];
-  return state === 'Z' ? '' : (fields[18] ?? '');
+  return state === 'Z' ? '' : fields[18];
 }
 
-/** @param {number} pid */
-function readStat(pid) {
+/**
+ * For systems without /proc. It is a date, so it needs no id of the boot.
+ *
+ * @param {number} pid
+ */
+export function startTimeFromPs(pid) {
+  const env = { ...process.env, LC_ALL: 'C', TZ: 'UTC' };
   try {
-    return readFileSync(`/proc/${pid}/stat`, 'utf8');
+    return execFileSync('ps', ['-o', 'lstart=', '-p', String(pid)], { encoding: 'utf8', env, stdio: 'pipe' }).trim();
   } catch {
-    return undefined; // it has exited, or /proc hides other users' processes
+    return undefined;
+  }
+}
+
+/** @param {string} name */
+function readProc(name) {
+  try {
+    return readFileSync(`/proc/${name}`, 'utf8');
+  } catch {
+    return undefined;
   }
 }

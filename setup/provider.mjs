@@ -3,10 +3,11 @@
  * from provider/ and installed in Terraform's default plugin directory.
  */
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { programDirectory } from './directories.mjs';
+import { makeDirectory, renameDurably, replaceFile } from './durable.mjs';
 import { readEnvFile, updateEnvFile } from './env-file.mjs';
 import { registryReachable } from './registry.mjs';
 import { SetupError } from './report.mjs';
@@ -93,7 +94,7 @@ async function ensureEmbedded(root, note) {
   if (!upToDate) {
     note('building the embedded provider from provider/');
     await build(code, place.program);
-    writeFileSync(place.stamp, hash);
+    replaceFile(place.stamp, hash);
   }
   forgetOtherBuilds(root, `${hash} ${statSync(place.program).mtimeMs}`);
   return upToDate ? `version ${version} is up to date` : `version ${version} built`;
@@ -169,7 +170,7 @@ function requireGo() {
 /** @param {string} code @param {string} program */
 async function build(code, program) {
   requireGo();
-  mkdirSync(dirname(program), { recursive: true });
+  makeDirectory(dirname(program));
   // A plan may be running, so build outside the directory that Terraform checksums, then rename.
   const draft = join(dirname(dirname(program)), `build.${process.pid}`);
   try {
@@ -179,7 +180,7 @@ async function build(code, program) {
       fix: 'see that the Go module proxy of this machine works (`go env GOPROXY`), then run this again',
       env: { CGO_ENABLED: '0' },
     });
-    renameSync(draft, program);
+    renameDurably(draft, program);
   } finally {
     rmSync(draft, { force: true });
   }
@@ -195,10 +196,10 @@ export function forgetOtherBuilds(root, build) {
   const state = join(root, '.pgraft');
   const used = join(state, 'provider.build');
   if (readTextFile(used) === build) return;
-  mkdirSync(state, { recursive: true });
+  makeDirectory(state);
   forgetChecksums(join(root, 'cdktf.out'));
   for (const prefix of readdirSync(state)) forgetChecksums(join(state, prefix, 'cdktf.out'));
-  writeFileSync(used, build);
+  replaceFile(used, build);
 }
 
 /**

@@ -102,5 +102,5 @@ export function rememberSettings(prefix: string, settings: Partial<ClusterSettin
 }
 
 export function forgetSettings(prefix: string): void {
-  rmSync(rememberedSettingsPath(projectDirectory, prefix), { force: true });
+  removePrivateFile(rememberedSettingsPath(projectDirectory, prefix));
 }

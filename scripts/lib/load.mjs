@@ -3,23 +3,13 @@
  * startup time, so all commands are bundled together, and again only when a source changes.
  */
 import { createHash } from 'node:crypto';
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { printAsInstalled } from '../../setup/commands.mjs';
 import { isInstalled, programDirectory, projectDirectory } from '../../setup/directories.mjs';
+import { makeDirectory, renameDurably, replaceFile, syncPath } from '../../setup/durable.mjs';
 import { parseEnvText } from '../../setup/env-syntax.mjs';
 import { readTextFile } from '../../setup/text-file.mjs';
 
@@ -114,9 +104,9 @@ function installation() {
  */
 async function build(sources, compiled) {
   const esbuild = await import('esbuild');
-  mkdirSync(cache, { recursive: true });
+  makeDirectory(cache);
   // keep state and secrets out of the user's repository
-  if (isInstalled) writeFileSync(join(dirname(cache), '.gitignore'), '*\n');
+  if (isInstalled) replaceFile(join(dirname(cache), '.gitignore'), '*\n');
   removeOld();
   const temporary = mkdtempSync(join(cache, 'new-'));
   try {
@@ -138,7 +128,9 @@ async function build(sources, compiled) {
     });
     if (elsewhere.length > 0) throw new Error(`changes of ${elsewhere.join(', ')} would not be seen`);
     chmodSync(temporary, 0o755);
-    renameSync(temporary, compiled);
+    // a command that a power cut has emptied would do nothing, and exit with 0
+    for (const name of readdirSync(temporary, { recursive: true, encoding: 'utf8' })) syncPath(join(temporary, name));
+    renameDurably(temporary, compiled);
   } catch (error) {
     rmSync(temporary, { recursive: true, force: true });
     if (!existsSync(compiled)) throw error;

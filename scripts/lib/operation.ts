@@ -2,12 +2,12 @@
  * The operation lock: a checkout runs one deploy, switchover or other change of a cluster at a time. Conflicting
  * changes from other checkouts are refused by the servers themselves.
  */
-import { existsSync, mkdirSync, readlinkSync } from 'node:fs';
+import { existsSync, readlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { lockInfoPath, statePath } from '../../cluster/state-path.js';
 import { claimLock, holderOf, ownerOf, withLockOrFail } from '../../setup/lock.mjs';
 import { UserError } from './errors.js';
-import { clusterDirectory, projectDirectory } from './paths.js';
+import { clusterDirectory, makePrivateDirectory, projectDirectory } from './paths.js';
 import { ancestors, runningTerraform, type Describe, type ProcessFacts } from './processes.mjs';
 import { openRollingUpdateLock } from './rolling-update-lock.js';
 
@@ -23,7 +23,7 @@ export async function withOperation<T>(
   work: () => Promise<T>,
   directory = clusterDirectory(prefix),
 ): Promise<T> {
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  makePrivateDirectory(directory);
   return withLockOrFail(lockPath(directory), what, work, (owner) => underWay(prefix, owner));
 }
 
@@ -109,7 +109,7 @@ export function claimDeploy(prefix: string, place: LockPlace): 'deploy' | 'destr
   // a killed cdktf leaves its terraform running
   const left = (place.terraform ?? workingTerraform)().find((one) => one.directory?.startsWith(`${outdir}/`) === true);
   if (left !== undefined) throw underWay(prefix, { pid: left.pid, what: 'terraform, of a deploy that was killed,' });
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  makePrivateDirectory(directory);
   const other = claimLock(path, { ...ownerOf(cdktf.pid), what: `cdktf ${action}`, outdir });
   if (other !== undefined) throw underWay(prefix, other);
   return action === 'destroy' ? 'destroy' : 'deploy';

@@ -1,18 +1,8 @@
-import {
-  chmodSync,
-  closeSync,
-  existsSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { stateDirectory } from '../../cluster/state-path.js';
 import { projectDirectory } from '../../setup/directories.mjs';
+import { makeDirectory, replaceFile, syncPath } from '../../setup/durable.mjs';
 
 export { isInstalled, programDirectory, projectDirectory } from '../../setup/directories.mjs';
 
@@ -23,25 +13,22 @@ export function clusterDirectory(prefix: string): string {
 
 /** Write an owner-only file atomically and durably. Creates the directory, also owner-only, if it is missing. */
 export function writePrivateFile(path: string, text: string): void {
-  const directory = dirname(path);
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  makePrivateDirectory(dirname(path));
   removeStaleTemporaries(path);
-  const temporary = `${path}.${process.pid}.new`;
-  try {
-    writeFileSync(temporary, text, { mode: 0o600, flush: true });
-    chmodSync(temporary, 0o600);
-    renameSync(temporary, path);
-  } catch (error) {
-    rmSync(temporary, { force: true });
-    throw error;
-  }
-  syncDirectory(directory);
+  replaceFile(path, text, 0o600);
+}
+
+/** Create an owner-only directory durably, if it is missing. */
+export function makePrivateDirectory(path: string): void {
+  makeDirectory(path, 0o700);
 }
 
 /** Remove a file of writePrivateFile(), and any temporary file that a killed writer left. */
 export function removePrivateFile(path: string): void {
   removeStaleTemporaries(path);
+  if (!existsSync(path)) return;
   rmSync(path, { force: true });
+  syncPath(dirname(path));
 }
 
 /** Remove the temporary files of writers that have exited. */
@@ -60,14 +47,5 @@ function isRunning(pid: number): boolean {
     return process.kill(pid, 0);
   } catch (error) {
     return error instanceof Error && 'code' in error && error.code === 'EPERM';
-  }
-}
-
-function syncDirectory(path: string): void {
-  const directory = openSync(path, 'r');
-  try {
-    fsyncSync(directory);
-  } finally {
-    closeSync(directory);
   }
 }

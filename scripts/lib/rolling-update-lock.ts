@@ -6,16 +6,17 @@
  * Terraform process; a later run takes it over if that process is dead. A hook that fails records the failure in the
  * lock, which stops all waiting hooks.
  */
-import { mkdirSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { claimLock, isAlive, ownerOf, readLock } from '../../setup/lock.mjs';
-import { clusterDirectory, writePrivateFile } from './paths.js';
+import { clusterDirectory, makePrivateDirectory, writePrivateFile } from './paths.js';
 import { terraformOfRun } from './processes.mjs';
 
-/** A process, identified by its id and its start time. */
+/** A process, identified by its id, its start time and the machine's boot. */
 interface Owner {
   readonly pid: number;
   readonly started: string;
+  readonly boot?: string;
 }
 
 /** The content of the lock file. */
@@ -53,7 +54,7 @@ export function openRollingUpdateLock(
   directory = clusterDirectory(prefix),
 ): RollingUpdateLock {
   const path = join(directory, 'turn.json');
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  makePrivateDirectory(directory);
   const read = () => readLock(path) as LockHolder | undefined;
   return {
     take(step, limit) {

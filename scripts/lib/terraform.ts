@@ -1,5 +1,5 @@
 /** Applies the stacks with the user's Terraform. */
-import { mkdirSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { engineVariables } from '../../cluster/docker-engine.js';
 import { projectEnvironment, usualPrefix } from '../../cluster/load-settings.js';
@@ -10,7 +10,7 @@ import { oldestVersion } from '../../setup/requirements.mjs';
 import { hasColours } from './progress.js';
 import { UserError } from './errors.js';
 import { runToCompletion, type Ended } from './interruption.js';
-import { clusterDirectory, isInstalled, programDirectory, projectDirectory } from './paths.js';
+import { clusterDirectory, isInstalled, makePrivateDirectory, programDirectory, projectDirectory } from './paths.js';
 import type { Shell } from './shell.js';
 import { openTranscript } from './transcript.js';
 
@@ -117,7 +117,7 @@ export async function runStacks(
   output: (line: string) => void,
 ): Promise<StacksEnded> {
   const outdir = deployDirectory(settings.prefix);
-  mkdirSync(clusterDirectory(settings.prefix), { recursive: true, mode: 0o700 });
+  makePrivateDirectory(clusterDirectory(settings.prefix));
   if (settings.dockerProvider === 'embedded') forgetChecksums(outdir);
   const log = join(stateDirectory(settings.prefix), 'cdktf.log');
   const transcript = openTranscript(resolve(projectDirectory, log));

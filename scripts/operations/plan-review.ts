@@ -1,5 +1,4 @@
 /** Gathers the input of a plan review: Terraform's plan, the running cluster and any obstacles. Read-only. */
-import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { claimOutputDirectory } from '../../cluster/state-path.js';
 import { usualPrefix } from '../../cluster/load-settings.js';
@@ -12,7 +11,7 @@ import { isFirstDeployUnfinished } from '../lib/deploy-record.js';
 import { findObstacles } from '../lib/guards.js';
 import { refuseDuringDeploy } from '../lib/operation.js';
 import { expectOwnStates, otherClusters } from '../lib/terraform-state.js';
-import { clusterDirectory, isInstalled, projectDirectory } from '../lib/paths.js';
+import { clusterDirectory, isInstalled, makePrivateDirectory, projectDirectory } from '../lib/paths.js';
 import { $ } from '../lib/shell.js';
 import { findTerraform } from '../lib/terraform.js';
 import { planDirectory, planStack } from '../lib/terraform-plan.js';
@@ -117,7 +116,7 @@ function outputRemarks(prefix: string): string[] {
 }
 
 async function onePlanAtATime<T>(prefix: string, work: () => Promise<T>): Promise<T> {
-  mkdirSync(clusterDirectory(prefix), { recursive: true, mode: 0o700 });
+  makePrivateDirectory(clusterDirectory(prefix));
   return withLockOrFail(`${planDirectory(prefix)}.lock`, 'npm run plan', work, ({ pid }) => {
     return new UserError(
       `another npm run plan of cluster ${prefix} is under way (process ${pid}); run this again when that has ended`,

@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { isAlive, ownerOf, withLock } from '../../../setup/lock.mjs';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { isAlive, ownerOf, startTimeFromPs, withLock } from '../../../setup/lock.mjs';
 
 /** On a busy machine. */
 const patience = { timeout: 10_000 };
@@ -110,6 +110,34 @@ describe('the lock of setup.mjs', () => {
     expect(isAlive(ownerOf(process.pid))).toBe(true);
     expect(isAlive(ownerOf(await pidOfADeadProcess()))).toBe(false);
     expect(isAlive(undefined)).toBe(false);
+  });
+
+  test("counts an owner as dead whose pid has gone to another user's process", async () => {
+    const [owner, hidden] = [ownerOf(process.pid), ownerOf(await pidOfADeadProcess())];
+    const kill = vi.spyOn(process, 'kill').mockImplementation(() => {
+      throw Object.assign(new Error('kill EPERM'), { code: 'EPERM' });
+    });
+    onTestFinished(() => {
+      kill.mockRestore();
+    });
+    expect(isAlive(owner)).toBe(true);
+    expect(isAlive({ pid: owner.pid, started: 'long ago' })).toBe(false);
+    // where /proc hides that process, only the boot tells
+    expect(isAlive({ ...hidden, started: '1' })).toBe(true);
+    expect(isAlive({ ...hidden, started: '1', boot: 'the one before' })).toBe(false);
+  });
+
+  test('counts an owner of another boot as dead, whatever its pid and start time', () => {
+    const { pid, started } = ownerOf(process.pid);
+    expect(isAlive({ pid, started, boot: 'the one before' })).toBe(false);
+    // as an older version wrote it
+    expect(isAlive({ pid, started })).toBe(true);
+  });
+
+  test('has the start of a process from ps where there is no /proc', async () => {
+    const started = Date.parse(`${startTimeFromPs(process.pid) ?? ''} UTC`);
+    expect(Math.abs(Date.now() - process.uptime() * 1000 - started)).toBeLessThan(60_000);
+    expect(startTimeFromPs(await pidOfADeadProcess())).toBeUndefined();
   });
 
   test.runIf(process.platform === 'linux')('counts an owner as dead that nobody has reaped', async () => {

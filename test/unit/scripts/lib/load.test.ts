@@ -25,6 +25,7 @@ describe('scripts/lib/load.mjs', () => {
       'scripts/lib/load.mjs',
       'setup/commands.mjs',
       'setup/directories.mjs',
+      'setup/durable.mjs',
       'setup/env-syntax.mjs',
       'setup/text-file.mjs',
     ]) {
@@ -58,6 +59,20 @@ describe('scripts/lib/load.mjs', () => {
     expect(compiled).toHaveLength(1);
     expect(greeting()).toBe(said('hello'));
     expect(readdirSync(join(project, cache, 'pgraft-cluster'))).toEqual(compiled);
+  });
+
+  it('syncs what it has compiled before that gets its final name: an empty command would exit with 0', () => {
+    write(
+      'trace.cjs',
+      `const fs = require('node:fs');
+       const { fsyncSync } = fs;
+       fs.fsyncSync = (file) => { console.log(fs.readlinkSync('/proc/self/fd/' + file)); fsyncSync(file); };`,
+    );
+    const synced = execFileSync('node', ['--require', join(project, 'trace.cjs'), ...program], {
+      cwd: project,
+      encoding: 'utf8',
+    });
+    expect(synced).toMatch(/\/new-\w+\/scripts\/greet\.mjs\n[^]*\/new-\w+\n.*\/pgraft-cluster\n/);
   });
 
   it('loads main.ts for cdktf, and sees its changes', () => {
