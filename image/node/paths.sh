@@ -47,6 +47,7 @@ configuration_dir="$node_root/etc/postgresql/17/main"
 socket_dir="$node_root/var/run/postgresql"
 phase_file="$socket_dir/pgraft-node.phase"
 failure_file="$socket_dir/pgraft-node.failure"
+crashes_file="$socket_dir/pgraft-node.crashes"
 copy_output_file="$socket_dir/pgraft-node.copy"      # output of a running or failed pg_basebackup
 backups_file="$socket_dir/pgraft-node.backups"       # cached output of pgbackrest info
 backup_failure_file="$socket_dir/pgraft-node.backup" # why backups fail; removed when they work again

@@ -4,6 +4,7 @@
 
 postmaster_pid=''
 memory_kills_before=0
+crashes_kept=64
 stop_checkpoint_ms=5000 # timeout of the checkpoint before a stop
 transfer_ms=2000        # timeout of the leadership transfer before a stop
 fast_stop_ms=20000      # after this, a fast shutdown becomes an immediate one
@@ -124,6 +125,18 @@ memory_kills() {
     done <"$file"
   done
   printf 0
+}
+
+# record_crash <clock at the start>: keeps the last crashes for npm run status, which names the cause of failovers. A line
+# has the start and the end in Unix milliseconds, then `memory`, or the exit status and the error.
+record_crash() {
+  local cause=memory ended lines=()
+  (($(memory_kills) > memory_kills_before)) || cause="$child_status $(last_fatal_error)"
+  clock
+  ended=$((${EPOCHREALTIME//[!0-9]/} / 1000))
+  [[ ! -f "$crashes_file" ]] || mapfile -t lines <"$crashes_file"
+  ((${#lines[@]} < crashes_kept)) || lines=("${lines[@]:1}")
+  printf '%s\n' "${lines[@]}" "$((ended - (now - $1))) $ended $cause" >"$crashes_file" || true # the disk may be full
 }
 
 # PGOPTIONS for our own sessions. They override anything set for the server, the role or the database. Clusters of older

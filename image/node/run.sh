@@ -170,6 +170,7 @@ run_postgresql() {
     failures=0
   fi
   last_end="$(describe_end "$lived")"
+  record_crash "$started"
   last_reason=crashing
   note "$last_end"
   set_phase starting "$last_end" "$last_reason"

@@ -109,6 +109,27 @@ describe('restarts', () => {
     expect(end(3).stdout).not.toContain('memory');
   });
 
+  it('are recorded with their times and causes, the last 64 of them', () => {
+    const file = 'var/run/postgresql/pgraft-node.crashes';
+    node.write(file, '1 2 memory\n'.repeat(63));
+    node.write('var/log/postgresql/postgresql-17-main.log', '2026-11-22 02:14:06.583 UTC [2] FATAL:  no room\n');
+    node.write('sys/fs/cgroup/memory.events', 'oom_kill 3\n');
+    const before = Date.now();
+    for (const kills of [2, 3]) {
+      node.call(`log_mark=0 child_status=1 memory_kills_before=${kills}; clock; record_crash $((now - 60000))`);
+    }
+    const lines = node.read(file).trimEnd().split('\n');
+    expect(lines.map((line) => line.replace(/^\d+ \d+ /, ''))).toEqual([
+      ...Array<string>(63).fill('memory'),
+      '1 no room',
+    ]);
+    const [started = 0, ended = 0] = (lines.at(-1) ?? '').split(' ').map(Number);
+    expect(ended).toBeGreaterThanOrEqual(before);
+    expect(ended).toBeLessThanOrEqual(Date.now());
+    expect(ended - started).toBeGreaterThanOrEqual(60_000);
+    expect(ended - started).toBeLessThan(60_020 + Date.now() - before);
+  });
+
   it('blame nothing when PostgreSQL complained about nothing', () => {
     node.write(
       'var/log/postgresql/postgresql-17-main.log',
