@@ -49,6 +49,16 @@ groups:
             If {{ $labels.instance }} failed now, no other server would take over ({{ $labels.reason }}). npm run status says
             under Failover what is missing. Usually a server is down: bring it back before you do anything else to the cluster.
 
+      - alert: PgraftRepeatedFailovers
+        # each new primary has a new term; switchovers count too
+        expr: max by (cluster) (changes(pgraft_raft_term[30m])) >= 3
+        labels: { severity: warning }
+        annotations:
+          summary: Cluster {{ $labels.cluster }} has elected a leader {{ $value }} times in half an hour
+          description: >-
+            Unless these were your switchovers or deploys, the primary keeps failing, and clients lose their open transactions each time.
+            npm run status names the cause. A common one is a statement that exceeds the setting memory.
+
       - alert: PgraftStandbyLags
         expr: pgraft_standby_lag_bytes > 64 * 1024 * 1024
         for: 5m
@@ -141,6 +151,5 @@ groups:
         annotations:
           summary: PostgreSQL's metrics of {{ $labels.instance }} are missing
           description: >-
-            The server serves, but alerts about archiving, backups, disk and connections are blind. Where the exporter is stopped,
-            npm start starts it. Where it runs, docker logs {{ $labels.cluster }}-exporter has its error; remove that container, and
-            npm start makes it again with a new password.
+            The server serves, but alerts about archiving, backups, disk and connections are blind. npm start starts the exporter,
+            or configures it again with a new password; docker logs {{ $labels.cluster }}-exporter has its error.

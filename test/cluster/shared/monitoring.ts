@@ -3,8 +3,9 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterProject } from '../../support/cluster-project.js';
 import { eventually } from '../../support/eventually.js';
 import { namesAskedFor, namesPrinted } from '../../support/metric-names.js';
-import { expressions, monitoringDirectory } from '../../support/monitoring-files.js';
-import { docker, dockerLines, mustRun } from '../../support/shell.js';
+import { expressions } from '../../support/monitoring-files.js';
+import { promtool } from '../../support/promtool.js';
+import { docker, dockerLines } from '../../support/shell.js';
 import { common, haveRunning, names } from './common.js';
 
 export function monitoring(shared: () => ClusterProject): void {
@@ -43,21 +44,7 @@ export function monitoring(shared: () => ClusterProject): void {
     });
 
     it('has rules that Prometheus accepts', async () => {
-      const dockerfile =
-        'FROM debian:trixie-slim\nRUN apt-get update && apt-get install -y --no-install-recommends prometheus';
-      const image = 'pgraft-test-prometheus';
-      await mustRun('docker', ['build', '--quiet', '--tag', image, '-'], { input: dockerfile });
-      const volume = ['--volume', `${monitoringDirectory}:/monitoring:ro`];
-      const checked = await docker(
-        'run',
-        '--rm',
-        ...volume,
-        image,
-        'promtool',
-        'check',
-        'config',
-        '/monitoring/prometheus.yml',
-      );
+      const checked = await promtool('promtool check config /monitoring/prometheus.yml');
       expect(checked).toMatch(/SUCCESS: \d+ rules found/);
     });
 
