@@ -1,5 +1,5 @@
 /** Brings a cluster from any state to a healthy one. Shared by npm start and npx pgraft_cluster --init. */
-import { imageTag } from '../../cluster/image-tag.js';
+import { imageTag, type Companion } from '../../cluster/image-tag.js';
 import { reloadableLines } from '../../cluster/postgres-settings.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
 import { clusterTopology } from '../../cluster/topology.js';
@@ -11,7 +11,7 @@ import {
   openDeployRecord,
   openPauseNote,
 } from '../lib/deploy-record.js';
-import { askWhetherDockerAnswers } from '../lib/docker-command.js';
+import { askWhetherDockerAnswers, dockerRows } from '../lib/docker-command.js';
 import { InterruptedError, UserError } from '../lib/errors.js';
 import { findObstacles, findUnmanaged } from '../lib/guards.js';
 import { refuseDuringDeploy, refuseDuringOperation, withOperation } from '../lib/operation.js';
@@ -20,15 +20,16 @@ import { nestedReport, type Report } from '../lib/report.js';
 import { $ } from '../lib/shell.js';
 import { findTerraform, runStacks } from '../lib/terraform.js';
 import { containersOf, openDocker } from '../status/docker.js';
-import { verificationProblems } from '../status/verification-lines.js';
 import { askState } from '../status/node-state.js';
 import { withLive, type Live } from '../status/open.js';
 import { openWatch, readCluster } from '../status/read.js';
+import { readStatus } from '../status/read-status.js';
 import type { ClusterView } from '../status/view.js';
-import { withVerification } from '../verify/record.js';
 import { sendBackupSettings } from './backup-settings.js';
+import { configureExporter, configurePoolers } from './companions.js';
 import { offerSettings, sendSecrets } from './node-commands.js';
 import { endPause } from './pause.js';
+import { reachVerdict } from './reach-verdict.js';
 import { repairReplicationRole } from './replication-role.js';
 import { settle } from './settle.js';
 import { sweepKilledDeploy } from './sweep-killed.js';
@@ -43,7 +44,7 @@ export interface BringUpOptions {
 }
 
 /**
- * Creates what is missing, starts stopped containers, and waits until the cluster is healthy.
+ * Creates what is missing, starts stopped containers, and waits until npm run status would call the cluster healthy.
  *
  * @throws UserError when a preflight check fails (nothing was created) or a later step fails; InterruptedError
  */
@@ -121,12 +122,28 @@ async function bringUpLocked(
     if (view !== undefined) await endPause(live, view, openPauseNote(prefix));
     await repairRole(view, live, report);
     return report.step('the cluster is healthy', async (progress) => {
-      const settled = await withVerification(live, await settle(openWatch(live, live.clock), live.clock, progress));
-      const [problem] = verificationProblems(settled);
-      if (problem !== undefined) throw new UserError(`all servers run, but ${problem}`);
-      return settled;
+      const { clock } = live;
+      await settle(openWatch(live, clock), clock, progress);
+      return reachVerdict({
+        look: async () => readStatus(live),
+        repair: async (companion) => repairCompanion(companion, settings, { live, report }),
+        clock,
+        progress,
+      });
     });
   });
+}
+
+/** Terraform's hooks configure only new containers. */
+async function repairCompanion(
+  companion: Companion,
+  settings: ClusterSettings,
+  { live, report }: { readonly live: Live; readonly report: Report },
+): Promise<void> {
+  const configure = companion === 'pooler' ? configurePoolers : configureExporter;
+  const quiet = nestedReport(() => undefined);
+  await configure(clusterTopology(settings), live, quiet);
+  report.note(`the ${companion === 'pooler' ? 'poolers' : 'exporter'} did not work: configured again`);
 }
 
 async function repairRole(view: ClusterView | undefined, live: Live, report: Report): Promise<void> {
@@ -168,7 +185,15 @@ async function startStopped(prefix: string, report: Report): Promise<void> {
   }
   // a container that never started is left for Terraform to recreate, possibly with other settings
   const stopped = containers.filter(({ status }) => status === 'exited');
-  if (stopped.length === 0) return;
-  const names = stopped.map(({ container }) => container);
+  const stranded = stopped.filter(({ lostNetwork }) => lostNetwork).map(({ container }) => container);
+  if (stranded.length > 0) {
+    // Terraform recreates them with their volumes
+    await report.step(
+      `their network is gone, so they are recreated with their data: ${stranded.join(', ')}`,
+      async () => dockerRows($, ['container', 'rm', ...stranded], 'docker container rm'),
+    );
+  }
+  const names = stopped.map(({ container }) => container).filter((container) => !stranded.includes(container));
+  if (names.length === 0) return;
   await report.step(`started again: ${names.join(', ')}`, async () => docker.start(names));
 }

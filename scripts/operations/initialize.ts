@@ -6,9 +6,9 @@ import type { Progress } from '../lib/progress.js';
 import type { Report } from '../lib/report.js';
 import { healthSentence, problemsOf } from '../status/health.js';
 import { withLive } from '../status/open.js';
-import { readCluster } from '../status/read.js';
+import { readStatus } from '../status/read-status.js';
+import { brokenCompanions } from '../status/sidecars.js';
 import type { ClusterView } from '../status/view.js';
-import { withVerification } from '../verify/record.js';
 import { bringUp } from './bring-up.js';
 import { progressIn } from './deploy-lines.js';
 import { initLines, provenBy, type InitLine } from './init-page.js';
@@ -29,7 +29,7 @@ export async function initialize(settings: ClusterSettings, { progress, beforeDe
   if (present?.formed === true) {
     const { prefix, nodes } = settings;
     if (present.size !== nodes) throw new UserError(otherSize(prefix, present.size, nodes));
-    if (problemsOf(present.view).length === 0) {
+    if (problemsOf(present.view).length === 0 && brokenCompanions(present.view).length === 0) {
       progress.print(`cluster ${prefix} runs already (${healthSentence(present.view)}): nothing was changed`);
       return;
     }
@@ -54,9 +54,8 @@ interface Present {
 
 async function inspectCluster(settings: ClusterSettings): Promise<Present | undefined> {
   return withLive(settings, async (live) => {
-    const read = await readCluster(live);
-    if (read === undefined) return undefined;
-    const view = await withVerification(live, read);
+    const view = await readStatus(live);
+    if (view === undefined) return undefined;
     const formed = view.members.length > 0 || live.secrets?.formed === true;
     const known = view.members.length > 0 ? view.members.length : live.secrets?.members.length;
     return { view, formed, size: known === undefined || known === 0 ? view.nodes.length : known };

@@ -7,6 +7,7 @@ import {
   definitionLabel,
   exporterLabel,
   healthPortInside,
+  networkName,
   nodeLabel,
   poolerLabel,
   postgresPortInside,
@@ -38,6 +39,8 @@ export interface Container {
   readonly healthPort?: number | undefined;
   /** Networks that it is connected to. */
   readonly networks: readonly string[];
+  /** The cluster's network, or the one of that name that it was on, is gone. It cannot start then. @default false */
+  readonly lostNetwork?: boolean;
   /** Hash of the container definition, from its label; undefined if an older version created the container. */
   readonly definition?: string | undefined;
   /** The image tag and PGRAFT_ variables that the container was created with. */
@@ -55,7 +58,7 @@ export interface Endpoint {
 }
 
 /** A container that routes clients to the servers. */
-export interface Pooler extends Pick<Container, 'container' | 'status' | 'postgres'> {
+export interface Pooler extends Pick<Container, 'container' | 'status' | 'postgres' | 'lostNetwork'> {
   readonly leads: Leads;
   /** Pool size: server connections for each role and database. */
   readonly connections: number;
@@ -64,7 +67,9 @@ export interface Pooler extends Pick<Container, 'container' | 'status' | 'postgr
 }
 
 /** The container that exports the servers' metrics. */
-export interface Exporter extends Pick<Container, 'container' | 'status'> {
+export interface Exporter extends Pick<Container, 'container' | 'status' | 'lostNetwork'> {
+  /** Where this machine reaches it; undefined when not published. */
+  readonly host: string | undefined;
   /** Host port; undefined when not published. */
   readonly port: number | undefined;
 }
@@ -86,7 +91,7 @@ export function containersOf({
   containers,
   poolers = [],
   exporter,
-}: Omit<ClusterObjects, 'volumes' | 'networks'>): Pick<Container, 'container' | 'status'>[] {
+}: Omit<ClusterObjects, 'volumes' | 'networks'>): Pick<Container, 'container' | 'status' | 'lostNetwork'>[] {
   return [...containers, ...poolers, ...(exporter === undefined ? [] : [exporter])];
 }
 
@@ -126,9 +131,13 @@ export function openDocker($: Shell, { deadline = 10_000 }: { deadline?: number 
       const [containers, volumes, networks] = await Promise.all([
         names(['container', 'ls', '--all', '--quiet', '--no-trunc', ...filter]),
         names(['volume', 'ls', '--quiet', ...filter]),
-        names(['network', 'ls', '--format', '{{.Name}}', ...filter]),
+        // unfiltered, because a network without the label is not gone
+        names(['network', 'ls', '--no-trunc', '--format', `{{.Name}}\t{{.ID}}\t{{.Label "${clusterLabel}"}}`]),
       ]);
-      return { ...(await inspect(quick, containers, deadline)), volumes, networks };
+      const rows = networks.map((line) => line.split('\t'));
+      const ids = new Map(rows.map(([name = '', id = '']) => [name, id]));
+      const own = rows.filter(([, , cluster]) => cluster === prefix).map(([name = '']) => name);
+      return { ...(await inspect(quick, containers, { networks: ids, deadline })), volumes, networks: own };
     },
     async exec(container, command, { input = '', deadline: limit, onOutput }) {
       const args = ['exec', '--interactive', container, ...command];
@@ -170,13 +179,22 @@ const inspected = z.object({
   }),
   HostConfig: z.object({ PortBindings: z.record(z.string(), z.array(binding).nullable()).nullish() }),
   NetworkSettings: z.object({
-    Networks: z.record(z.string(), z.object({ IPAddress: z.string().optional() }).nullable()).nullish(),
+    Networks: z
+      .record(z.string(), z.object({ IPAddress: z.string().optional(), NetworkID: z.string().optional() }).nullable())
+      .nullish(),
   }),
 });
 
 type Containers = Pick<ClusterObjects, 'containers' | 'exporter'> & Required<Pick<ClusterObjects, 'poolers'>>;
 
-async function inspect($: Shell, ids: readonly string[], deadline: number): Promise<Containers> {
+/** The ids of the engine's networks, by name. */
+type NetworkIds = ReadonlyMap<string, string>;
+
+async function inspect(
+  $: Shell,
+  ids: readonly string[],
+  { networks, deadline }: { networks: NetworkIds; deadline: number },
+): Promise<Containers> {
   if (ids.length === 0) return { containers: [], poolers: [] };
   const output = await $`docker container inspect ${[...ids]}`;
   const outcome = outcomeOf(output, 'docker inspect', deadline);
@@ -184,29 +202,39 @@ async function inspect($: Shell, ids: readonly string[], deadline: number): Prom
   if (output.stdout.trim() === '' || engineProblem(outcome.problem) !== undefined) {
     dockerAnswer(outcome, 'docker container inspect');
   }
-  return readContainers(output.stdout);
+  return readContainers(output.stdout, networks);
 }
 
 /** Containers from the JSON of `docker container inspect`, servers in the order of their nodes. */
-export function readContainers(json: string): Containers {
+export function readContainers(json: string, networks: NetworkIds): Containers {
   const result = z.array(inspected).safeParse(JSON.parse(json));
   if (!result.success) {
     throw new UserError(`docker inspect answered in a form we do not know: ${z.prettifyError(result.error)}`);
   }
   const labelled = (label: string) => result.data.filter(({ Config }) => Config.Labels[label] !== undefined);
   const [poolers, exporters] = [labelled(poolerLabel), labelled(exporterLabel)];
-  const servers = result.data.filter((one) => !poolers.includes(one) && !exporters.includes(one)).map(container);
+  const servers = result.data.filter((one) => !poolers.includes(one) && !exporters.includes(one));
+  const lost = (one: z.infer<typeof inspected>) => hasLostNetwork(one, networks) && { lostNetwork: true };
   return {
-    containers: servers.sort((a, b) => a.node - b.node),
-    poolers: poolers.map(pooler),
-    exporter: exporters.map(exporter)[0],
+    containers: servers.map((one) => ({ ...container(one), ...lost(one) })).sort((a, b) => a.node - b.node),
+    poolers: poolers.map((one) => ({ ...pooler(one), ...lost(one) })),
+    exporter: exporters.map((one) => ({ ...exporter(one), ...lost(one) }))[0],
   };
+}
+
+/** Docker removes a network that no running container is on. A stopped one keeps its id, so a new network is no help. */
+function hasLostNetwork({ Config, State, NetworkSettings }: z.infer<typeof inspected>, networks: NetworkIds): boolean {
+  const name = networkName(Config.Labels[clusterLabel] ?? '');
+  const own = NetworkSettings.Networks?.[name]?.NetworkID ?? '';
+  if (own === '') return !networks.has(name);
+  return State.Status === 'exited' && own !== networks.get(name);
 }
 
 function exporter(one: z.infer<typeof inspected>): Exporter {
   const { container: name, status } = container(one);
   const published = publishedAt(one, exporterPortInside);
-  return { container: name, status, port: published && Number(published.HostPort) };
+  const { host, port } = published === undefined ? {} : endpoint(published.HostIp, Number(published.HostPort));
+  return { container: name, status, host, port };
 }
 
 function publishedAt({ HostConfig }: z.infer<typeof inspected>, port: number) {

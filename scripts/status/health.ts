@@ -18,7 +18,7 @@ export function problemsOf(view: ClusterView): string[] {
     ...verificationProblems(view),
     ...archivingProblems(view),
     ...backupProblems(view),
-    ...poolerProblems(view.poolers),
+    ...poolerProblems(view),
   ];
 }
 
@@ -89,6 +89,9 @@ function processProblem(view: ClusterView, node: NodeView): string | undefined {
   const { container, docker, postgres, raft, entryPoint } = node;
   const since = sincePhrase(view, node);
   if (docker.status === 'paused') return `the container is paused${since}; docker unpause ${container} brings it back`;
+  if (docker.lostNetwork === true) {
+    return `the container is ${docker.status}${since}, and its network was removed; npm start recreates both and keeps the data`;
+  }
   if (docker.status !== 'running') return `the container is ${docker.status}${since}${restartHint(node)}`;
   if (!docker.onNetwork) {
     const command = `docker network connect ${networkName(view.prefix)} ${container}`;

@@ -78,8 +78,14 @@ async function readServer(
   }
 }
 
-function dockerView(prefix: string, { status, health, since, networks }: Container): DockerView {
-  return { status, health, since, onNetwork: networks.includes(networkName(prefix)) };
+function dockerView(prefix: string, { status, health, since, networks, lostNetwork }: Container): DockerView {
+  return {
+    status,
+    health,
+    since,
+    onNetwork: networks.includes(networkName(prefix)),
+    ...(lostNetwork && { lostNetwork }),
+  };
 }
 
 /** Nodes of which only the volume is left. */

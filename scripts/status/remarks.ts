@@ -1,15 +1,17 @@
 /** Conditions that an operator should know about but that do not make the cluster unhealthy. Pure. */
 import { exporterRemarks } from './sidecars.js';
 import { pressureRemarks } from './pressure-remarks.js';
+import { failoverRemarks } from './recent-failovers.js';
 import { sizeText } from './format.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type SettingDifference } from './view.js';
 
 /** Report a standby that lags by at least this many bytes. */
 const notableLag = 16 * 1024 * 1024;
 
-/** Remarks on lagging standbys, backlogs, a changed password, a stopped exporter and settings that differ. */
+/** Remarks on failovers, lagging standbys, backlogs, a changed password, a broken exporter and settings that differ. */
 export function remarksOf(view: ClusterView): string[] {
   return [
+    ...failoverRemarks(view),
     ...lagRemarks(view),
     ...pressureRemarks(view),
     ...passwordRemarks(view),

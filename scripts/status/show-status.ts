@@ -1,27 +1,21 @@
 /** Prints the status page, once or continuously. */
 import { setTimeout } from 'node:timers/promises';
 import { messageOf, UserError } from '../lib/errors.js';
-import { withVerification } from '../verify/record.js';
 import { problemsOf } from './health.js';
-import { readBackups } from './backups.js';
-import { withLive, type Live } from './open.js';
+import { withLive } from './open.js';
 import { paintFor } from './format.js';
-import { readPoolers } from './sidecars.js';
-import { readPressures } from './pressure.js';
-import { readCluster } from './read.js';
+import { readStatus } from './read-status.js';
 import { openScreen } from './screen.js';
-import { readSettingDifferences } from './setting-differences.js';
 import { statusJson, statusPage } from './status-page.js';
-import { answeringServers, primaryOf, type ClusterView } from './view.js';
+import type { ClusterView } from './view.js';
 
 export interface Shown {
   readonly prefix: string;
   readonly dockerProvider: NonNullable<ClusterView['provider']>;
 }
 
-/** Milliseconds: the refresh interval of --watch, and the deadline for each detail query. */
+/** Milliseconds: the refresh interval of --watch. */
 const refreshEvery = 1_000;
-const detailsDeadline = 2_000;
 
 /** Prints the status. @returns the exit status: 0 healthy, 1 not healthy, 2 no cluster */
 export async function printStatus(shown: Shown, { json = false }: { json?: boolean } = {}): Promise<number> {
@@ -78,23 +72,6 @@ export async function watchStatus(shown: Shown): Promise<number> {
       return `${header()}\n\n${paint.bad(messageOf(error))}`;
     }
   }
-}
-
-async function readStatus(live: Live): Promise<ClusterView | undefined> {
-  const objects = await live.docker.objects(live.prefix);
-  const [read, poolers] = await Promise.all([
-    readCluster(live, { objects }),
-    readPoolers(live.docker, objects, detailsDeadline),
-  ]);
-  if (read === undefined) return undefined;
-  const view = { ...read, poolers, exporter: objects.exporter };
-  if (live.sql === undefined) return view;
-  const answering = answeringServers(view);
-  const primary = primaryOf(view)?.endpoint;
-  const differences = await readSettingDifferences(live.sql, answering, detailsDeadline);
-  const pressures = await readPressures(live.sql, answering, detailsDeadline);
-  const backups = primary === undefined ? undefined : await readBackups(live.sql, primary, detailsDeadline);
-  return withVerification(live, { ...view, differences, pressures, backups });
 }
 
 function header(): string {

@@ -109,7 +109,7 @@ const wrongPassword = '28P01';
 const refusals = [wrongPassword, '28000'];
 const tooManyConnections = '53300';
 /** Overrides PGSSLMODE and similar variables: the servers are on this machine. */
-const withoutTls = { ssl: false, sslnegotiation: 'postgres' } as const;
+export const withoutTls = { ssl: false, sslnegotiation: 'postgres' } as const;
 
 /**
  * Keeps one connection per server: wait loops poll many times a second, and each new connection costs the server a

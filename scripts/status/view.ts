@@ -1,9 +1,10 @@
 /** ClusterView, a snapshot of a running cluster as plain values, and lookups in it. */
 import type { BackupsView } from './backups.js';
 import type { NodeAnswer } from './node-state.js';
-import type { Endpoint, Exporter } from './docker.js';
-import type { PoolerView } from './sidecars.js';
+import type { Endpoint } from './docker.js';
+import type { ExporterView, PoolerView } from './sidecars.js';
 import type { Pressure } from './pressure.js';
+import type { Failover } from './recent-failovers.js';
 import type { Verification } from '../verify/result.js';
 import { cut } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
@@ -26,7 +27,9 @@ export interface ClusterView {
   readonly backups?: BackupsView | undefined;
   /** Undefined if there are no poolers or they were not read. */
   readonly poolers?: readonly PoolerView[] | undefined;
-  readonly exporter?: Exporter | undefined;
+  readonly exporter?: ExporterView | undefined;
+  /** Those of the last day, oldest first; undefined if not read. */
+  readonly failovers?: readonly Failover[] | undefined;
   /** The last result of npm run verify; null if there is none, undefined if it was not read. */
   readonly verification?: Verification | null | undefined;
 }
@@ -59,6 +62,8 @@ export interface DockerView {
   readonly since: string | undefined;
   /** Connected to the cluster's network. */
   readonly onNetwork: boolean;
+  /** See Container. @default false */
+  readonly lostNetwork?: boolean;
 }
 
 export type PostgresView =

@@ -29,7 +29,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   deploys: {
     long: inside(
       'cluster',
-      'adopt broken-bootstrap changes hooks interruption shared-cluster two-clusters update-postgres',
+      'adopt alerts broken-bootstrap changes hooks interruption shared-cluster two-clusters update-postgres verdict',
     ),
   },
   usage: { long: inside('cluster', 'bad-input examples foreign-files package page pooler shared-defaults terminals') },

@@ -14,6 +14,7 @@ import { fakeCluster } from '../fake-cluster.js';
 import { container, failed, fakeDocker, healthyView, state, stateLines, withNode } from '../fakes.js';
 
 describe('readContainers', () => {
+  const networks = new Map([['pgraft-network', 'new']]);
   const inspected = (changes: object) =>
     JSON.stringify([
       {
@@ -34,7 +35,7 @@ describe('readContainers', () => {
     ]);
 
   it('reads what docker inspect prints', () => {
-    expect(readContainers(inspected({})).containers).toEqual([
+    expect(readContainers(inspected({}), networks).containers).toEqual([
       container(2, { id: 'abc', postgres: { host: '127.0.0.1', port: 5433 } }),
     ]);
   });
@@ -46,20 +47,32 @@ describe('readContainers', () => {
     ['::', '::1'],
   ])('reaches what is published on %j at %s', (HostIp, host) => {
     const HostConfig = { PortBindings: { '5432/tcp': [{ HostIp, HostPort: '5433' }] } };
-    expect(readContainers(inspected({ HostConfig })).containers[0]?.postgres).toEqual({ host, port: 5433 });
+    expect(readContainers(inspected({ HostConfig }), networks).containers[0]?.postgres).toEqual({ host, port: 5433 });
   });
 
   it('has a stopped container since it stopped, without a health', () => {
     const State = { Status: 'exited', ExitCode: 137, StartedAt: 'then', FinishedAt: 'now' };
-    expect(readContainers(inspected({ State })).containers[0]).toMatchObject({
+    expect(readContainers(inspected({ State }), networks).containers[0]).toMatchObject({
       status: 'exited',
       since: 'now',
       health: undefined,
     });
   });
 
+  it.each([
+    ['exited', 'new', networks, undefined],
+    ['exited', 'old', networks, true],
+    ['exited', 'old', new Map<string, string>(), true],
+    ['running', undefined, networks, undefined],
+    ['running', undefined, new Map<string, string>(), true],
+  ])('tells whether a container has lost its network: %s on %s (%#)', (Status, NetworkID, existing, lost) => {
+    const State = { Status, StartedAt: 'then', FinishedAt: 'now' };
+    const NetworkSettings = { Networks: NetworkID === undefined ? {} : { 'pgraft-network': { NetworkID } } };
+    expect(readContainers(inspected({ State, NetworkSettings }), existing).containers[0]?.lostNetwork).toBe(lost);
+  });
+
   it('says so when docker answers in another form', () => {
-    expect(() => readContainers(inspected({ State: {} }))).toThrow('in a form we do not know');
+    expect(() => readContainers(inspected({ State: {} }), networks)).toThrow('in a form we do not know');
   });
 });
 

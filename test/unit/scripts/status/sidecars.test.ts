@@ -1,9 +1,12 @@
-import { describe, expect, it } from 'vitest';
+import { once } from 'node:events';
+import { createServer as createHttpServer } from 'node:http';
+import { createServer, type AddressInfo, type Server } from 'node:net';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Outcome } from '../../../../scripts/lib/shell.js';
-import { containersOf, readContainers, type Pooler } from '../../../../scripts/status/docker.js';
+import { containersOf, readContainers, type Exporter, type Pooler } from '../../../../scripts/status/docker.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { remarksOf } from '../../../../scripts/status/remarks.js';
-import { exporterLine, poolerLines, readPoolers } from '../../../../scripts/status/sidecars.js';
+import { exporterLine, poolerLines, readExporter, readPoolers } from '../../../../scripts/status/sidecars.js';
 import { failed, fakeDocker, healthyView, ok } from '../fakes.js';
 
 const pooler = (changes: Partial<Pooler> = {}): Pooler => ({
@@ -24,17 +27,32 @@ async function read(poolers: readonly Pooler[], answer: Outcome) {
   );
 }
 
+const repair = (container: string) => `npm start configures it again, and docker logs ${container} tells more`;
+
+async function listen(server: Server) {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
+}
+
+/** Answers a startup packet with one message of PostgreSQL's protocol. */
+function poolerThatSends(type: string, body: string): Server {
+  const header = Buffer.from(`${type}\0\0\0${String.fromCharCode(body.length + 4)}`);
+  return createServer((socket) => socket.once('data', () => socket.write(Buffer.concat([header, Buffer.from(body)]))));
+}
+
 describe('the poolers on the status page', () => {
   it('are not there when there are none', async () => {
     expect(await read([], ok())).toBeUndefined();
   });
 
   it('say where they lead', async () => {
-    const reads = pooler({ container: 'pgraft-ro', leads: 'standby', postgres: { host: '127.0.0.1', port: 6433 } });
-    const views = await read([pooler(), reads], ok('target=pgraft-replica1 pgraft-replica2\nheld=no\n'));
+    const postgres = await listen(poolerThatSends('R', '\0\0\0\x0aSCRAM-SHA-256\0\0'));
+    const reads = pooler({ container: 'pgraft-ro', leads: 'standby', postgres });
+    const views = await read([pooler({ postgres }), reads], ok('target=pgraft-replica1 pgraft-replica2\nheld=no\n'));
     expect(poolerLines(views ?? [])).toEqual([
-      'pgraft-rw : port 6432 for writes, leads to pgraft-replica1, pgraft-replica2',
-      'pgraft-ro : port 6433 for reads, leads to pgraft-replica1, pgraft-replica2',
+      `pgraft-rw : port ${postgres.port} for writes, leads to pgraft-replica1, pgraft-replica2`,
+      `pgraft-ro : port ${postgres.port} for reads, leads to pgraft-replica1, pgraft-replica2`,
     ]);
     expect(problemsOf({ ...healthyView(3), poolers: views })).toEqual([]);
   });
@@ -46,24 +64,62 @@ describe('the poolers on the status page', () => {
 
   it.each([
     [pooler({ status: 'exited' }), ok(), 'pgraft-rw: the container is exited; npm start starts it'],
-    [pooler(), failed('it does not run'), 'pgraft-rw: it does not run; see docker logs pgraft-rw'],
+    [pooler(), failed('it does not run'), `pgraft-rw: it does not run; ${repair('pgraft-rw')}`],
+    [pooler({ status: 'paused' }), ok(), 'pgraft-rw: the container is paused; docker unpause pgraft-rw brings it back'],
+    [pooler(), ok('target=\nheld=no\n'), `pgraft-rw: it finds no server; ${repair('pgraft-rw')}`],
   ])('make a cluster unhealthy when nobody gets in', async (one, answer, problem) => {
     expect(problemsOf({ ...healthyView(3), poolers: await read([one], answer) })).toEqual([problem]);
   });
-});
 
-const exporter = { container: 'pgraft-exporter', status: 'running', port: 9187 };
-
-describe('the exporter on the status page', () => {
-  it('says where Prometheus finds it', () => {
-    expect(exporterLine(exporter)).toBe('pgraft-exporter : port 9187, metrics for Prometheus');
-    expect(remarksOf({ ...healthyView(3), exporter })).toEqual([]);
+  it.each([
+    ['no lookup', () => poolerThatSends('E', 'SFATAL\0Mno lookup\0\0')],
+    ['the pooler did not answer within 1000 ms', () => createServer((socket) => socket.resume())],
+  ])('make it unhealthy when they know the primary and let nobody log in: %s', async (why, server) => {
+    const poolers = await read([pooler({ postgres: await listen(server()) })], ok('target=pgraft-primary\nheld=no\n'));
+    const problem = `pgraft-rw: clients cannot log in: ${why}; ${repair('pgraft-rw')}`;
+    expect(problemsOf({ ...healthyView(3), poolers })).toEqual([problem]);
   });
 
-  it('is worth a remark when it does not run: the cluster is healthy without it', () => {
-    const view = { ...healthyView(3), exporter: { ...exporter, status: 'exited' } };
-    expect(problemsOf(view)).toEqual([]);
-    expect(remarksOf(view)).toEqual(['pgraft-exporter: the container is exited; npm start starts it']);
+  it('are not tried while they hold clients', async () => {
+    const postgres = await listen(createServer((socket) => socket.destroy()));
+    const poolers = await read([pooler({ postgres })], ok('target=pgraft-primary\nheld=yes\n'));
+    expect(problemsOf({ ...healthyView(3), poolers })).toEqual([]);
+  });
+});
+
+const exporter = { container: 'pgraft-exporter', status: 'running', host: '127.0.0.1', port: 9187 };
+
+describe('the exporter on the status page', () => {
+  const answering = (status: number, body: string) =>
+    createHttpServer((request, response) => {
+      response.writeHead(request.url === '/probe?target=pgraft-primary' ? status : 500).end(body);
+    });
+  async function statusWith(changes: Partial<Exporter>) {
+    const read = await readExporter({ exporter: { ...exporter, ...changes } }, healthyView(3));
+    const view = { ...healthyView(3), exporter: read };
+    return { line: read && exporterLine(read), remarks: remarksOf(view), problems: problemsOf(view) };
+  }
+
+  it('says where Prometheus finds it', async () => {
+    const { port } = await listen(answering(200, '# HELP pg_up\npg_up 1\n'));
+    const line = `pgraft-exporter : port ${port}, metrics for Prometheus`;
+    expect(await statusWith({ port })).toEqual({ line, remarks: [], problems: [] });
+  });
+
+  it('is worth a remark when it does not run: the cluster is healthy without it', async () => {
+    const remarks = ['pgraft-exporter: the container is exited; npm start starts it'];
+    expect(await statusWith({ status: 'exited' })).toMatchObject({ remarks, problems: [] });
+  });
+
+  it.each([
+    ['it cannot log in to pgraft-primary', () => answering(200, 'pg_up 0\n')],
+    ['/probe?target=pgraft-primary is answered with status 404', () => answering(404, '')],
+    ['socket hang up', () => createServer((socket) => socket.once('data', () => socket.end()))],
+  ])('is not listed as working when it runs and gives no metrics: %s', async (why, server) => {
+    const { port } = await listen(server());
+    const problem = `Prometheus gets no metrics: ${why}; ${repair('pgraft-exporter')}`;
+    const [line, remarks] = [`pgraft-exporter : port ${port}, ${problem}`, [`pgraft-exporter: ${problem}`]];
+    expect(await statusWith({ port })).toEqual({ line, remarks, problems: [] });
   });
 });
 
@@ -82,6 +138,7 @@ describe('what docker inspect says', () => {
         inspected('pgraft-exporter', 'pgraft.exporter', 9187),
         inspected('pgraft-primary', 'pgraft.node', 5432),
       ]),
+      new Map([['pgraft-network', 'id']]),
     );
     expect(found.exporter).toEqual(exporter);
     expect(containersOf(found).map(({ container }) => container)).toEqual(['pgraft-primary', 'pgraft-exporter']);

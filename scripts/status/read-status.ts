@@ -1,0 +1,38 @@
+/** Reads everything that the verdict on a cluster depends on. Each command that gives one calls this, so they agree. */
+import { withVerification } from '../verify/record.js';
+import { readBackups } from './backups.js';
+import type { Live } from './open.js';
+import { readPressures } from './pressure.js';
+import { readCluster } from './read.js';
+import { readFailovers } from './recent-failovers.js';
+import { readSettingDifferences } from './setting-differences.js';
+import { readExporter, readPoolers } from './sidecars.js';
+import { answeringServers, primaryOf, type ClusterView } from './view.js';
+
+/** Milliseconds for each detail query. */
+const detailsDeadline = 2_000;
+
+/**
+ * The view for problemsOf() and the status page.
+ *
+ * @returns undefined when there is no cluster
+ * @throws UserError when the Docker engine does not answer
+ */
+export async function readStatus(live: Live): Promise<ClusterView | undefined> {
+  const { docker, sql } = live;
+  const objects = await docker.objects(live.prefix);
+  const [view, poolers] = await Promise.all([
+    readCluster(live, { objects }),
+    readPoolers(docker, objects, detailsDeadline),
+  ]);
+  if (view === undefined) return undefined;
+  const exporter = await readExporter(objects, view);
+  if (sql === undefined) return { ...view, poolers, exporter };
+  const answering = answeringServers(view);
+  const primary = primaryOf(view)?.endpoint;
+  const differences = await readSettingDifferences(sql, answering, detailsDeadline);
+  const pressures = await readPressures(sql, answering, detailsDeadline);
+  const backups = primary === undefined ? undefined : await readBackups(sql, primary, detailsDeadline);
+  const failovers = await readFailovers({ docker, sql }, view, detailsDeadline);
+  return withVerification(live, { ...view, poolers, exporter, differences, pressures, backups, failovers });
+}
