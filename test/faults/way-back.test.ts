@@ -37,7 +37,7 @@ describe('after a failover', () => {
     cluster.remove();
   });
 
-  it('the new primary has a checkpoint of its own soon, from which others can be rewound', async () => {
+  it('the new primary forces no checkpoint, and the old one is rewound before it has one of its own', async () => {
     const primary = await cluster.primary();
     // so much to write that PostgreSQL would take minutes for it
     await primary.query(
@@ -45,16 +45,20 @@ describe('after a failover', () => {
       [],
       application,
     );
+    await writeAlone(primary);
     await kill(primary).inject();
     const successor = await cluster.primary();
-    const look = async () =>
-      successor.query<{ own: boolean }>(
-        `SELECT lpad(to_hex(timeline_id), ${ofTimeline}, '0') = lower(left(pg_walfile_name(pg_current_wal_lsn()), ${ofTimeline})) AS own
-         FROM pg_control_checkpoint()`,
-      );
-    await eventually('a checkpoint on the new timeline', look, ([row]) => row?.own === true, 15_000);
+    const since = new Date();
     await start(primary);
     await whole(cluster, 30_000);
+    expect(await primary.log(since)).toContain('rewinding from last common checkpoint');
+    expect(await primary.log(since)).not.toContain('clones instead');
+    expect(await primary.query('SELECT count(*)::int FROM changed', [], application)).toEqual([{ count: 20_000 }]);
+    const checkpoint = await successor.query<{ own: boolean }>(
+      `SELECT lpad(to_hex(timeline_id), ${ofTimeline}, '0') = lower(left(pg_walfile_name(pg_current_wal_lsn()), ${ofTimeline})) AS own
+         FROM pg_control_checkpoint()`,
+    );
+    expect(checkpoint).toEqual([{ own: false }]);
   });
 
   it('R26: the new primary gives no number to a relation that the old one may have given, and lost', async () => {

@@ -368,7 +368,6 @@ pgraft_step_serve(PgraftTick *tick, uint64_t term)
 	open_commits(term, &conf);
 	pgraft_keep_way_in();
 	keep_wal_for_others(tick, term);
-	pgraft_step_checkpoint(tick, term);
 	if (tick->fork_unsaved)
 		pgraft_history_save(&tick->history);
 	tick->fork_unsaved = false;

@@ -74,9 +74,6 @@ typedef struct PgraftTick
 	bool slow_retry;			   /* disk nearly full: a restarted stream would fail again */
 	int64_t slot_failed_ms;		   /* last failure to create a slot; 0: none */
 	uint64 kept_wal_term;		   /* promotion for which WAL was reserved for absent members */
-	uint64 serving_term;		   /* promotion under which this server serves */
-	bool checkpoint_owed;		   /* no checkpoint since the promotion; rewinds need one */
-	int64_t checkpoint_ms;		   /* earliest time for our next checkpoint */
 	PgraftAction due;			   /* the policy's action, ignoring any stall */
 	int64_t stalled_ms;			   /* time without progress as a leader that cannot commit */
 	int64_t unconfirmed_ms;		   /* primary: PgraftConfirmations.missing_ms */
@@ -138,9 +135,6 @@ extern bool pgraft_step_barrier(PgraftTick *tick);
 /* switchover.c: the first returns true if it needs another tick soon; the second releases commits and streams. */
 extern bool pgraft_step_prepare_switchover(PgraftTick *tick);
 extern void pgraft_switchover_end(void);
-
-/* checkpoints.c */
-extern void pgraft_step_checkpoint(PgraftTick *tick, uint64_t term);
 
 /* control_file.c: restarts a standby whose limits are below the primary's. */
 extern void pgraft_step_raise_limits(void);

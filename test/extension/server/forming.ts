@@ -22,7 +22,7 @@ export function forming(group: () => ServerGroup): void {
         ...{ role: 'primary', writable: true, synchronous_in_force: true },
       });
       expect(await group().primary.value('SELECT pg_is_in_recovery()')).toBe(false);
-      expect(await group().primary.value('SELECT timeline_id FROM pg_control_checkpoint()')).toBe(2);
+      expect(await group().primary.value('SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)')).toBe('00000002');
     });
 
     it('the others follow it as standbys that accept no commits', async () => {
