@@ -18,6 +18,7 @@ typedef struct PgraftServerFacts
 {
 	bool present; /* false: pgraft-voter runs instead, and the other fields are unknown */
 	bool running; /* accepts sessions, at least read-only ones */
+	bool removed; /* refuses applications, because it is no longer a member */
 	bool in_recovery;
 	PgraftServerRole role;
 	bool writable; /* would accept a commit now: it holds the lease, and the commit gate is open */

@@ -16,6 +16,8 @@ pgraft_state_of_server(const PgraftServerFacts *server)
 {
 	if (!server->present)
 		return "stopped";
+	if (server->removed)
+		return "removed";
 	return server->running ? "running" : "starting";
 }
 

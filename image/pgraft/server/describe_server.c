@@ -12,6 +12,7 @@
 
 #include "server/describe_server.h"
 #include "server/gate.h"
+#include "server/removal.h"
 #include "server/shared.h"
 
 static int64_t
@@ -25,7 +26,8 @@ describe_recovery(PgraftServerFacts *server)
 {
 	TimestampTz newest = GetLatestXTime();
 
-	server->running = HotStandbyActive();
+	server->removed = pgraft_is_removed();
+	server->running = HotStandbyActive() && !server->removed;
 	server->replayed_lsn = GetXLogReplayRecPtr(NULL);
 	server->written_lsn = Max(GetWalRcvFlushRecPtr(NULL, NULL), server->replayed_lsn);
 	server->replayed_at_ms = newest == 0 ? 0 : unix_ms(newest);

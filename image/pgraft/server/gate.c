@@ -30,6 +30,7 @@
 #include "server/confirm.h"
 #include "server/gate.h"
 #include "server/login_hold.h"
+#include "server/removal.h"
 #include "server/reply_hold.h"
 #include "server/shared.h"
 #include "server/stream.h"
@@ -196,7 +197,7 @@ process_utility(PlannedStmt *statement, const char *query, bool read_only, Proce
 	}
 }
 
-/* Local sessions are not delayed: they are administrators, who want to see the server as it is. */
+/* Local sessions are not delayed or refused: they are administrators, who want to see the server as it is. */
 static bool
 is_remote(const Port *port)
 {
@@ -210,6 +211,8 @@ check_login(Port *port, int status)
 		previous_authentication_hook(port, status);
 	if (pgraft_shared == NULL || status != STATUS_OK)
 		return;
+	if (is_remote(port))
+		pgraft_removal_admit(port);
 	if (am_walsender)
 		pgraft_stream_admit(port);
 	else if (is_remote(port))

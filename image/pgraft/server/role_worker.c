@@ -22,6 +22,7 @@
 #include "core/server_role.h"
 #include "server/event_queue.h"
 #include "server/login_hold.h"
+#include "server/removal.h"
 #include "server/role_steps.h"
 #include "server/settings.h"
 #include "server/shared.h"
@@ -264,6 +265,7 @@ pgraft_role_main(Datum arg)
 		pgraft_watch_disk_space(&tick);
 		decision = pgraft_role_decide(&tick);
 		pgraft_logins_tick(&tick, decision.action);
+		pgraft_removal_tick();
 		log_change(&tick, decision);
 		act(&tick, decision);
 		pgraft_report_stall(&tick);

@@ -76,6 +76,7 @@ startup_shared(void)
 			pg_atomic_init_u64(&pgraft_shared->processes[i].sync, 0);
 			pg_atomic_init_u64(&pgraft_shared->processes[i].member, 0);
 			pg_atomic_init_u32(&pgraft_shared->processes[i].commit, PGRAFT_COMMIT_NONE);
+			pg_atomic_init_u32(&pgraft_shared->processes[i].application, 0);
 		}
 		pg_atomic_init_u64(&pgraft_shared->startup_conninfo, 0);
 		pg_atomic_init_u32(&pgraft_shared->streams_ended, 0);

@@ -53,9 +53,10 @@ typedef enum PgraftCommitStage
 /* What each process publishes about itself; 0: nothing. */
 typedef struct PgraftProcess
 {
-	pg_atomic_uint64 sync;	 /* walsender: hash of the synchronous_standby_names that it applies (R12) */
-	pg_atomic_uint64 member; /* walsender: hash of the name under which it confirms (R10) */
-	pg_atomic_uint32 commit; /* PgraftCommitStage */
+	pg_atomic_uint64 sync;		  /* walsender: hash of the synchronous_standby_names that it applies (R12) */
+	pg_atomic_uint64 member;	  /* walsender: hash of the name under which it confirms (R10) */
+	pg_atomic_uint32 commit;	  /* PgraftCommitStage */
+	pg_atomic_uint32 application; /* session of an application: its pid (removal.h) */
 } PgraftProcess;
 
 /* State of a request to the leader (mailbox.h). */

@@ -15,6 +15,7 @@
 #include "net/clock.h"
 #include "server/conflicts.h"
 #include "server/member_stream.h"
+#include "server/removal.h"
 #include "server/role_steps.h"
 #include "server/segment_file.h"
 #include "server/settings.h"
@@ -75,7 +76,7 @@ damage_message(const PgraftTick *tick)
 void
 pgraft_step_wait(PgraftTick *tick)
 {
-	pgraft_refuse_commits(tick, damage_message(tick));
+	pgraft_refuse_commits(tick, pgraft_is_removed() ? PGRAFT_REMOVED_MESSAGE : damage_message(tick));
 	pgraft_stand_alone(tick);
 
 	/* This server was removed.  Its slots would pin WAL for former peers (R10). */

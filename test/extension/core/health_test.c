@@ -67,6 +67,15 @@ TEST(without_postgresql_only_the_process_is_alive)
 	CHECK_INT(ask("/elsewhere"), 404);
 }
 
+TEST(a_removed_server_says_so)
+{
+	view_server(2);
+	view.server.running = false;
+	view.server.removed = true;
+	CHECK_INT(ask("/health"), 503);
+	CHECK(strstr(response_bytes, "\"state\":\"removed\"") != NULL);
+}
+
 TEST(a_server_that_lets_no_client_in_yet_answers_all_the_same)
 {
 	view_server(2);

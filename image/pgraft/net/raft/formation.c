@@ -225,6 +225,13 @@ pgraft_formation_clear(const PgraftFormation *f)
 	return rc == 0 ? pgraft_remove_durably(f->removed_path) : rc;
 }
 
+/* `removed` is read first, because clear() removes it last. */
+bool
+pgraft_formation_is_former_member(const PgraftFormation *f)
+{
+	return pgraft_file_exists(f->removed_path) || (!pgraft_file_exists(f->formed_path) && pgraft_formation_consumed(f));
+}
+
 bool
 pgraft_formation_recovery(const PgraftFormation *f, uint64_t *term, char *err, size_t err_size)
 {

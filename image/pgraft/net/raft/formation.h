@@ -69,6 +69,9 @@ extern bool pgraft_formation_consumed(const PgraftFormation *f);
 extern int pgraft_formation_discard(const PgraftFormation *f);
 extern int pgraft_formation_clear(const PgraftFormation *f);
 
+/* Has this server been a member, and is it none now? Other processes may ask too. */
+extern bool pgraft_formation_is_former_member(const PgraftFormation *f);
+
 /* The term in `recover`, 0 if there is no such file.  false, with err filled, if it cannot be read. */
 extern bool pgraft_formation_recovery(const PgraftFormation *f, uint64_t *term, char *err, size_t err_size);
 extern int pgraft_formation_recovered(const PgraftFormation *f);

@@ -1,0 +1,86 @@
+/*
+ * removal.c
+ *	  See removal.h.
+ *
+ * While Raft does not run, its files decide.  So the refusal holds from the first login after a restart, and a worker
+ * that merely restarts causes none.  A session marks itself before it checks, and the role worker checks before it reads
+ * the marks, so no session escapes both.
+ */
+#include "postgres.h"
+
+#include <signal.h>
+
+#include "miscadmin.h"
+#include "storage/ipc.h"
+#include "storage/proc.h"
+#include "utils/acl.h"
+
+#include "net/raft/formation.h"
+#include "server/removal.h"
+#include "server/settings.h"
+#include "server/shared.h"
+
+static bool
+raft_runs(void)
+{
+	bool runs;
+
+	LWLockAcquire(pgraft_shared->lock, LW_SHARED);
+	runs = pgraft_shared->raft.role != PGRAFT_RAFT_UNAVAILABLE;
+	LWLockRelease(pgraft_shared->lock);
+	return runs;
+}
+
+bool
+pgraft_is_removed(void)
+{
+	PgraftFormation files;
+
+	return !raft_runs() && pgraft_formation_init(&files, pgraft_data_dir) && pgraft_formation_is_former_member(&files);
+}
+
+static bool
+is_application(const Port *port)
+{
+	if (strcmp(port->user_name, pgraft_replication_user) == 0)
+		return false;
+	return strcmp(port->database_name, "postgres") != 0 || !superuser_arg(get_role_oid(port->user_name, true));
+}
+
+static void
+unmark_session(int code, Datum arg)
+{
+	pg_atomic_write_u32(&pgraft_shared->processes[MyProcNumber].application, 0);
+}
+
+void
+pgraft_removal_admit(const Port *port)
+{
+	if (!is_application(port))
+		return;
+	on_shmem_exit(unmark_session, (Datum) 0);
+	pg_atomic_exchange_u32(&pgraft_shared->processes[MyProcNumber].application, (uint32) MyProcPid);
+
+	/* With this code, libpq goes on to the next host of its list. */
+	if (pgraft_is_removed())
+		ereport(FATAL, errcode(ERRCODE_CANNOT_CONNECT_NOW), errmsg(PGRAFT_REMOVED_MESSAGE),
+				errdetail("It was removed or has lost its Raft state, so its data is not kept up to date."),
+				errhint("Connect to another server. SELECT pgraft_add_node() on a member adds this one again."));
+}
+
+void
+pgraft_removal_tick(void)
+{
+	int ended = 0;
+
+	if (!pgraft_is_removed())
+		return;
+	for (int i = 0; i < pgraft_process_slots(); i++)
+	{
+		const pid_t pid = (pid_t) pg_atomic_exchange_u32(&pgraft_shared->processes[i].application, 0);
+
+		ended += pid != 0 && kill(pid, SIGTERM) == 0;
+	}
+	if (ended > 0)
+		ereport(LOG, errmsg("pgraft: " PGRAFT_REMOVED_MESSAGE "; sessions of applications ended: %d", ended));
+}
