@@ -4,7 +4,7 @@
  *
  * net/ relies on more than libraft's documented interface, so another version could compile and still misbehave. Before
  * upgrading, check the wire format (transport/raft_message.c, raft_payload.c), the fields of struct raft, and the
- * libraft bugs that raft/io_messages.c and raft/io_storage.c work around.
+ * libraft bugs that raft/io_messages.c, raft/io_storage.c and raft/truncation.c work around.
  */
 #ifndef PGRAFT_LIBRAFT_H
 #define PGRAFT_LIBRAFT_H

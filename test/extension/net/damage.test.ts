@@ -64,6 +64,10 @@ const harmless: readonly (readonly [string, string])[] = [
   ['the older metadata file is gone', 'rm -f "$(older)"'],
   ['the newest line of what it has promised was not written whole', 'flip promised 5'],
   ['the other line was not', 'flip promised 110'],
+  [
+    'a truncation of the log has left a shorter segment beside the original',
+    'f=$(ls raft/0000000000000002-*); cp "$f" raft/0000000000000002-0000000000000002',
+  ],
   ['its term has become a newer one', 'put 9 "$(newest)" 17'],
 ];
 

@@ -11,6 +11,7 @@
 #include "net/raft/formation.h"
 #include "net/raft/log.h"
 #include "net/raft/raft_node.h"
+#include "net/raft/truncation.h"
 
 #define WAS_FORMED \
 	"this server was a member of a Raft group before, so that it must not form one by itself: it waits to be added " \
@@ -145,6 +146,8 @@ resume(void)
 	pgraft_expect("use up the formation token", pgraft_formation_consume(&files));
 	if (!kept)
 		begin_promises();
+	pgraft_expect("repair an interrupted truncation of the Raft log",
+				  pgraft_repair_truncation(files.raft_dir, pgraft_raft_layer()->promises.kept.last));
 	init_raft();
 	run_raft();
 	if (!kept)
