@@ -111,10 +111,19 @@ dial_connected(uv_connect_t *connect, int status)
 		uv_close((uv_handle_t *) c->tcp, cached_address_closed);
 }
 
+/* A longer election timeout is how users declare a slow network, so the time for one round trip grows with it. */
+static int64_t
+connect_timeout_ms(const PgraftTransport *t)
+{
+	const int64_t scaled = (int64_t) t->config.silence_ms * 3 / 10;
+
+	return scaled > PGRAFT_MIN_CONNECT_TIMEOUT_MS ? scaled : PGRAFT_MIN_CONNECT_TIMEOUT_MS;
+}
+
 static void
 connect_to(PgraftConnection *c, const struct sockaddr *address)
 {
-	c->deadline_ms = pgraft_now_ms() + PGRAFT_CONNECT_TIMEOUT_MS;
+	c->deadline_ms = pgraft_now_ms() + connect_timeout_ms(c->t);
 	if (pgraft_connection_open(c) != 0 || uv_tcp_connect(&c->connect, c->tcp, address, dial_connected) != 0)
 		pgraft_connection_abort(c);
 }

@@ -16,7 +16,7 @@
 #define PGRAFT_GREETING_TIMEOUT_MS 2000
 
 /* Short, because the kernel resends a lost SYN only after 1, 3 and 7 s, long after the peer may be back. */
-#define PGRAFT_CONNECT_TIMEOUT_MS 300
+#define PGRAFT_MIN_CONNECT_TIMEOUT_MS 300
 
 /* A lookup of a name that no longer exists can take many seconds. */
 #define PGRAFT_RESOLVE_TIMEOUT_MS 500

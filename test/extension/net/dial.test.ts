@@ -1,0 +1,4 @@
+/** How long a member waits for a connection. */
+import { tellLibraftProgram } from './libraft-program.js';
+
+tellLibraftProgram('dial_test');
