@@ -26,7 +26,7 @@ request() {
   durable_write "$request_file" "$wanted"$'\n'
 }
 
-# initialize_data: a step of the main loop. One fsync at the end is enough: the data is not used before the rename.
+# initialize_data: a step of the main loop. First data needs only one fsync at the end, because a retry makes it again.
 initialize_data() {
   local new_id
   begin_new_data
@@ -46,16 +46,16 @@ make_first_data() {
     --auth-local peer --auth-host scram-sha-256 >/dev/null ||
     fail "initdb failed; see the lines above it in the log"
   # template1 first: the role pgraft_replication is made there
-  single_user template1 < <(first_statements) || fail "making the roles and the database app failed; see the log"
-  single_user postgres < <(postgres_statements) ||
+  single_user template1 -c fsync=off < <(first_statements) || fail "making the roles and the database app failed; see the log"
+  single_user postgres -c fsync=off < <(postgres_statements) ||
     fail "making the extension pgraft and the rights of pgraft_replication failed in database postgres; see the log"
 }
 
-# single_user <database>: runs statements from standard input, one per line, in single-user mode. Stops at the first
-# error. A failed statement is never logged, because it may contain a password.
+# single_user <database> [options]: runs statements from standard input, one per line, in single-user mode. Stops at the
+# first error. A failed statement is never logged, because it may contain a password.
 single_user() {
-  postgres --single -F -D "$new_data_dir" -c exit_on_error=on -c log_min_error_statement=panic -c log_checkpoints=off \
-    -c jit=off "$1" >/dev/null
+  postgres --single -D "$new_data_dir" -c exit_on_error=on -c log_min_error_statement=panic -c log_checkpoints=off \
+    -c jit=off "${@:2}" "$1" >/dev/null
 }
 
 # The database app is copied from template1 while that has the extension; databases that users create do not get it. In

@@ -169,9 +169,10 @@ stop_restored() {
   pg_resetwal --wal-segsize "$(new_segment_size)" --pgdata "$new_data_dir" >/dev/null || fail "the restored data gets no WAL of its own; see the line before"
 }
 
-# set_new_passwords: gives the restored data the passwords of the new cluster.
+# set_new_passwords: gives the restored data the passwords of the new cluster. A retry after a power cut uses the same
+# files, so they are changed with fsync.
 set_new_passwords() {
-  single_user postgres < <(new_passwords) || fail "the restored data does not take the new passwords; see the log"
+  single_user postgres -c fsync=on < <(new_passwords) || fail "the restored data does not take the new passwords; see the log"
 }
 
 new_passwords() {
