@@ -25,6 +25,7 @@
 #include "server/shared.h"
 #include "server/subscriptions.h"
 #include "server/wal_receiver.h"
+#include "server/way_in.h"
 
 PG_MODULE_MAGIC;
 
@@ -108,4 +109,5 @@ _PG_init(void)
 	pgraft_wal_receiver_preload();
 	register_worker("pgraft consensus", "pgraft_consensus_main");
 	register_worker("pgraft role", "pgraft_role_main");
+	pgraft_way_in_install();
 }

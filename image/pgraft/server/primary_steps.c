@@ -32,7 +32,6 @@
 #include "server/sync_setting.h"
 #include "server/wal_end.h"
 #include "server/wal_hold.h"
-#include "server/way_in.h"
 
 #define TRANSFER_RETRY_MS 500
 #define SLOTS_RETRY_MS	  1000
@@ -366,7 +365,6 @@ pgraft_step_serve(PgraftTick *tick, uint64_t term)
 	if (!tick->role.sync_in_force)
 		return;
 	open_commits(term, &conf);
-	pgraft_keep_way_in();
 	keep_wal_for_others(tick, term);
 	if (tick->fork_unsaved)
 		pgraft_history_save(&tick->history);

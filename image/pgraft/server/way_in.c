@@ -6,10 +6,14 @@
  * locks the standbys out.  That goes unnoticed until a standby reconnects, and then it cannot report the problem.  So
  * the primary checks every few seconds, and writes only what is missing.  The worker exits after each check, because a
  * permanent session would prevent using database postgres as a template.
+ *
+ * The worker is registered at startup, so it keeps its slot of max_worker_processes between checks, however many workers
+ * other extensions start.  The postmaster starts it again only after an exit with status 1.
  */
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "common/string.h"
 #include "executor/spi.h"
 #include "libpq/crypt.h"
 #include "libpq/scram.h"
@@ -17,20 +21,25 @@
 #include "postmaster/bgworker.h"
 #include "storage/fd.h"
 #include "storage/ipc.h"
+#include "storage/latch.h"
 #include "tcop/tcopprot.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
-#include "utils/memutils.h"
 #include "utils/snapmgr.h"
+#include "utils/wait_event.h"
 
-#include "net/clock.h"
+#include "server/gate.h"
 #include "server/settings.h"
 #include "server/way_in.h"
 
 PGDLLEXPORT void pgraft_way_in_main(Datum arg) pg_attribute_noreturn();
 
-#define POLL_MS		  10000
-#define PASSWORD_SIZE 1024
+#define WORKER_NAME		"pgraft way in"
+#define CHECK_SECONDS	10
+#define COMMITS_POLL_MS 100
+#define PASSWORD_SIZE	1024
+
+static emit_log_hook_type previous_log_hook;
 
 /* Overrides any server-wide or per-database defaults. */
 static const char *const session_settings[][2] = {
@@ -47,37 +56,47 @@ static const char *const session_settings[][2] = {
 	{"scram_iterations", "1"},
 };
 
-void
-pgraft_keep_way_in(void)
+/* The postmaster would log each regular exit.  A check that fails has logged its own error. */
+static void
+hide_regular_exit(ErrorData *report)
 {
-	static int64_t checked_ms;
-	static BackgroundWorkerHandle *last;
+	if (!IsUnderPostmaster && report->message_id != NULL &&
+		strcmp(report->message_id, "%s (PID %d) exited with exit code %d") == 0 &&
+		strstr(report->message, WORKER_NAME) != NULL && pg_str_endswith(report->message, " 1"))
+		report->output_to_server = false;
+	else if (previous_log_hook)
+		previous_log_hook(report);
+}
+
+void
+pgraft_way_in_install(void)
+{
 	BackgroundWorker worker = {
-		.bgw_name = "pgraft way in",
-		.bgw_type = "pgraft way in",
+		.bgw_name = WORKER_NAME,
+		.bgw_type = WORKER_NAME,
 		.bgw_library_name = "pgraft",
 		.bgw_function_name = "pgraft_way_in_main",
 		.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION,
 		.bgw_start_time = BgWorkerStart_RecoveryFinished,
-		.bgw_restart_time = BGW_NEVER_RESTART,
+		.bgw_restart_time = CHECK_SECONDS,
 	};
-	int64_t now = pgraft_now_ms();
-	MemoryContext caller;
-	pid_t pid;
 
-	if (checked_ms != 0 && now - checked_ms < POLL_MS)
-		return;
-	checked_ms = now;
-	if (last != NULL && GetBackgroundWorkerPid(last, &pid) != BGWH_STOPPED)
-		return;
-	if (last != NULL)
-		pfree(last);
-	last = NULL;
-	caller = MemoryContextSwitchTo(TopMemoryContext);
+	RegisterBackgroundWorker(&worker);
+	previous_log_hook = emit_log_hook;
+	emit_log_hook = hide_regular_exit;
+}
 
-	/* If no worker slot is free, the next check tries again. */
-	(void) RegisterDynamicBackgroundWorker(&worker, &last);
-	MemoryContextSwitchTo(caller);
+static void
+await_open_commits(void)
+{
+	const uint32 wait_event = WaitEventExtensionNew("PgraftWayIn");
+
+	while (!pgraft_commits_open())
+	{
+		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, COMMITS_POLL_MS, wait_event);
+		ResetLatch(MyLatch);
+		CHECK_FOR_INTERRUPTS();
+	}
 }
 
 /* Reads the SQL script that is installed with the extension. */
@@ -138,7 +157,6 @@ execute(const char *statements)
 		elog(ERROR, "SPI_execute returned %s", SPI_result_code_string(result));
 }
 
-/* Does nothing if the passfile is damaged or missing: npm start provisions it again. */
 static void
 set_password(void)
 {
@@ -147,7 +165,13 @@ set_password(void)
 	char *secret;
 
 	if (!read_password(password, sizeof password))
+	{
+		ereport(WARNING,
+				errmsg("pgraft: the password of role %s cannot be checked: \"%s\" is missing or damaged",
+					   pgraft_replication_user, pgraft_replication_passfile),
+				errhint("npm start sends the secrets again."));
 		return;
+	}
 	secret = get_role_password(pgraft_replication_user, &detail);
 	if (secret != NULL && get_password_type(secret) == PASSWORD_TYPE_SCRAM_SHA_256 &&
 		scram_verify_plain_password(pgraft_replication_user, password, secret))
@@ -163,6 +187,7 @@ pgraft_way_in_main(Datum arg)
 {
 	pqsignal(SIGTERM, die);
 	BackgroundWorkerUnblockSignals();
+	await_open_commits();
 	BackgroundWorkerInitializeConnection("postgres", NULL, BGWORKER_BYPASS_ALLOWCONN);
 	for (size_t i = 0; i < lengthof(session_settings); i++)
 		SetConfigOption(session_settings[i][0], session_settings[i][1], PGC_SUSET, PGC_S_SESSION);
@@ -175,5 +200,5 @@ pgraft_way_in_main(Datum arg)
 	SPI_finish();
 	PopActiveSnapshot();
 	CommitTransactionCommand();
-	proc_exit(0);
+	proc_exit(1);
 }

@@ -5,7 +5,7 @@
 #ifndef PGRAFT_WAY_IN_H
 #define PGRAFT_WAY_IN_H
 
-/* Role worker, on each tick while commits are accepted.  Starts the repair worker every few seconds. */
-extern void pgraft_keep_way_in(void);
+/* From _PG_init.  Registers the worker that checks and repairs it every few seconds. */
+extern void pgraft_way_in_install(void);
 
 #endif
