@@ -16,7 +16,6 @@
 #include "core/text_parts.h"
 
 #define HISTORY_FIELDS "timeline term fork_lsn parent_timeline node_id"
-#define FIRST_TIMELINE 1
 
 #define CHECK_LABEL		  "# " HISTORY_FIELDS ", crc32 "
 #define FIRST_LINE_LENGTH (sizeof CHECK_LABEL "00000000\n" - 1)
@@ -180,7 +179,7 @@ pgraft_timeline_history_format(const PgraftPromotion *entries, int n, char *buf,
 {
 	PgraftText text;
 
-	if (n < 1 || entries[0].parent != FIRST_TIMELINE)
+	if (n < 1 || entries[0].parent != PGRAFT_FIRST_TIMELINE)
 		return 0;
 	pgraft_text_begin(&text, buf, size);
 	for (int i = 0; i < n; i++)

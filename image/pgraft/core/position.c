@@ -72,6 +72,13 @@ entries_agree(const PgraftPromotion *a, const PgraftPromotion *b)
 		   (a->fork_lsn == b->fork_lsn || a->fork_lsn == 0 || b->fork_lsn == 0);
 }
 
+/* The length does not tell whether entries were dropped: a full history gets shorter when it loses unused ones. */
+static bool
+have_same_origin(const PgraftPromotion *history, int n_history, const PgraftPromotion *primary, int n_primary)
+{
+	return n_primary == 0 || primary[0].parent == (n_history > 0 ? history[0].parent : PGRAFT_FIRST_TIMELINE);
+}
+
 /*
  * Aligns the two histories at their first common term, and sets *i and *j to the indexes where they diverge.  Returns
  * false if one has dropped its oldest entries and they cannot be aligned.
@@ -80,7 +87,8 @@ static bool
 find_divergence(const PgraftPromotion *history, int n_history, const PgraftPromotion *primary, int n_primary, int *i,
 				int *j)
 {
-	bool complete = n_history < PGRAFT_MAX_PROMOTIONS && n_primary < PGRAFT_MAX_PROMOTIONS;
+	bool complete = n_history < PGRAFT_MAX_PROMOTIONS && n_primary < PGRAFT_MAX_PROMOTIONS &&
+					have_same_origin(history, n_history, primary, n_primary);
 	int a = 0;
 	int b = 0;
 

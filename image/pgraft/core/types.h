@@ -25,6 +25,7 @@
 #define PGRAFT_GROUP_SIZE		33	/* the Raft group's random id: 16 bytes in hex, and the NUL */
 #define PGRAFT_MAX_PROMOTIONS	512 /* newest kept */
 #define PGRAFT_MAX_EVENTS		128 /* newest kept */
+#define PGRAFT_FIRST_TIMELINE	1	/* of all new data */
 
 /* A member's attributes in the Raft log.  Its address and role are in libraft's configuration. */
 typedef struct PgraftMember

@@ -71,7 +71,7 @@ discard(const PgraftData *data, const char *name, void *context)
 	uint64_t fork;
 
 	if (timeline == 0 || pgraft_timeline_promotion(data, timeline) != NULL ||
-		pgraft_wal_segments_of(data, name, false) == 0)
+		pgraft_timeline_is_forgotten(data, timeline) || pgraft_wal_segments_of(data, name, false) == 0)
 		return true;
 	if (!may_be_replayed(data, timeline))
 	{

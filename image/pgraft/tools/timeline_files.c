@@ -19,6 +19,9 @@
 #include "tools/log.h"
 #include "tools/wal_directory.h"
 
+#define FILE_NAME_SIZE (TIMELINE_DIGITS + sizeof HISTORY_ENDING)
+#define MAX_FILE_SIZE  (1024 * 1024)
+
 static bool
 take_step(const char *line, PgraftTimelineSwitch *step)
 {
@@ -70,7 +73,7 @@ pgraft_timeline_of_file(const char *name)
 PgraftTimelineFile
 pgraft_timeline_file_read(const PgraftData *data, const char *name)
 {
-	static char text[1024 * 1024];
+	static char text[MAX_FILE_SIZE];
 	char path[PATH_MAX + 256];
 	PgraftTimelineFile history = {.timeline = pgraft_timeline_of_file(name)};
 	int rc;
@@ -99,12 +102,21 @@ pgraft_timeline_promotion(const PgraftData *data, uint32_t timeline)
 	return bsearch(&timeline, data->entries, (size_t) data->n_entries, sizeof data->entries[0], compare_timeline);
 }
 
+bool
+pgraft_timeline_is_forgotten(const PgraftData *data, uint32_t timeline)
+{
+	return data->n_entries > 0 && timeline > PGRAFT_FIRST_TIMELINE && timeline <= data->entries[0].parent;
+}
+
 /* Is the file's timeline in the promotion history, and does every line agree with that history? */
 static bool
 is_confirmed(const PgraftData *data, const PgraftTimelineFile *history)
 {
 	uint32_t timeline = history->timeline;
 
+	/* Recovery looks for the newest timeline by counting up from the one in pg_control. */
+	if (pgraft_timeline_is_forgotten(data, timeline))
+		return timeline >= data->timeline && history->n > 0;
 	if (pgraft_timeline_promotion(data, timeline) == NULL)
 		return false;
 	for (int i = history->n - 1; i >= 0; i--)
@@ -135,23 +147,71 @@ remove_unconfirmed(const PgraftData *data, const char *name, void *removed)
 	return true;
 }
 
-/* Skips fsync: a clone may lack hundreds of files, and lost ones are rewritten before the next start. */
+static void
+name_file(const PgraftData *data, uint32_t timeline, char name[FILE_NAME_SIZE], char path[PATH_MAX + 256])
+{
+	(void) snprintf(name, FILE_NAME_SIZE, "%08" PRIX32 HISTORY_ENDING, timeline);
+	pgraft_wal_path(data, name, path);
+}
+
+/* Reads the newest file that there is.  The caller frees steps. */
+static PgraftTimelineFile
+read_newest(const PgraftData *data)
+{
+	for (int i = data->n_entries - 1; i >= 0; i--)
+	{
+		char name[FILE_NAME_SIZE];
+		char path[PATH_MAX + 256];
+
+		name_file(data, data->entries[i].timeline, name, path);
+		if (pgraft_file_exists(path))
+			return pgraft_timeline_file_read(data, name);
+	}
+	return (PgraftTimelineFile){0};
+}
+
+/* A timeline's file is the beginning of that of a later one.  Returns 0 if `later` does not reach the entry. */
+static size_t
+format_from_later(const PgraftTimelineFile *later, const PgraftPromotion *entry, char *buf, size_t size)
+{
+	PgraftText text;
+
+	if (later->timeline <= entry->timeline)
+		return 0;
+	pgraft_text_begin(&text, buf, size);
+	for (int i = 0; i < later->n && later->steps[i].timeline <= entry->parent; i++)
+		pgraft_text_add(&text, "%" PRIu32 "\t" PGRAFT_LSN_FORMAT "\tpromotion\n", later->steps[i].timeline,
+						PGRAFT_LSN_ARGS(later->steps[i].lsn));
+	return text.failed ? 0 : text.used;
+}
+
+/*
+ * A clone has only the newest file, and a standby of this server will ask for each one after its own timeline.  Once the
+ * promotion history has dropped entries, the first lines can come only from that newest file.
+ *
+ * Skips fsync: a clone may lack hundreds of files, and lost ones are rewritten before the next start.
+ */
 static void
 write_missing(const PgraftData *data)
 {
-	static char text[PGRAFT_MAX_PROMOTIONS * 80];
+	static char text[MAX_FILE_SIZE];
+	const bool is_shortened = data->n_entries > 0 && data->entries[0].parent != PGRAFT_FIRST_TIMELINE;
+	PgraftTimelineFile newest = is_shortened ? read_newest(data) : (PgraftTimelineFile){0};
 	int written = 0;
 
 	for (int n = 1; n <= data->n_entries; n++)
 	{
-		const size_t size = pgraft_timeline_history_format(data->entries, n, text, sizeof text);
-		char name[TIMELINE_DIGITS + sizeof HISTORY_ENDING];
+		char name[FILE_NAME_SIZE];
 		char path[PATH_MAX + 256];
+		size_t size;
 		int rc;
 
-		(void) snprintf(name, sizeof name, "%08" PRIX32 HISTORY_ENDING, data->entries[n - 1].timeline);
-		pgraft_wal_path(data, name, path);
-		if (size == 0 || pgraft_file_exists(path))
+		name_file(data, data->entries[n - 1].timeline, name, path);
+		if (pgraft_file_exists(path))
+			continue;
+		size = is_shortened ? format_from_later(&newest, &data->entries[n - 1], text, sizeof text)
+							: pgraft_timeline_history_format(data->entries, n, text, sizeof text);
+		if (size == 0)
 			continue;
 		rc = pgraft_write_unsynced(path, text, size);
 		if (rc != 0)
@@ -162,6 +222,7 @@ write_missing(const PgraftData *data)
 		}
 		written++;
 	}
+	free(newest.steps);
 	if (written > 0)
 		pgraft_note("%d missing history files are written again, from the promotion history", written);
 }

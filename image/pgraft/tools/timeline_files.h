@@ -30,6 +30,9 @@ extern PgraftTimelineFile pgraft_timeline_file_read(const PgraftData *data, cons
 /* Returns the history entry that began this timeline, or NULL. */
 extern const PgraftPromotion *pgraft_timeline_promotion(const PgraftData *data, uint32_t timeline);
 
+/* Is the timeline older than the oldest entry that the promotion history still has? */
+extern bool pgraft_timeline_is_forgotten(const PgraftData *data, uint32_t timeline);
+
 /* Removes the history files of timelines that this data was never on, and writes the missing ones. */
 extern void pgraft_repair_timeline_files(const PgraftData *data);
 

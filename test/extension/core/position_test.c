@@ -160,6 +160,14 @@ TEST(where_two_long_histories_parted_cannot_be_determined_once_both_have_dropped
 			  PGRAFT_FIT_CLONE);
 }
 
+TEST(histories_that_have_dropped_entries_are_aligned_also_when_neither_is_full)
+{
+	CHECK_INT(pgraft_entries_in_common(primary, 2, primary + 1, 2), 2);
+	CHECK_INT(pgraft_history_fit(primary, 2, 0x300, primary + 1, 2), PGRAFT_FIT_FOLLOW);
+	CHECK_INT(pgraft_history_fit(primary + 1, 2, 0x400, primary, 3), PGRAFT_FIT_FOLLOW);
+	CHECK_INT(pgraft_history_fit(NULL, 0, 0x150, primary + 1, 2), PGRAFT_FIT_CLONE);
+}
+
 TEST(a_next_entry_that_leaves_another_timeline_is_cloned)
 {
 	PgraftPromotion other[] = {primary[0], history_entry(3, 2, 3, 1, 0x200)};

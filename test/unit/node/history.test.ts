@@ -89,6 +89,13 @@ describe('a history file that is missing', () => {
     kept(['9 7 1/A0000028 8 3'], {});
     expect(historyOf('00000009')).toBeUndefined();
   });
+
+  it('is taken from a later file once the promotion history has dropped its oldest entries', () => {
+    const chain = ['3 4 0/5000000 2 2', '4 5 0/6000000 3 1', '5 6 0/7000000 4 1'];
+    kept(chain, { '00000004': ['1\t0/3000148', '2\t0/5000000', '3\t0/6000000'] });
+    expect(historyOf('00000003')).toBe('1\t0/3000148\tpromotion\n2\t0/5000000\tpromotion\n');
+    expect([historyOf('00000002'), historyOf('00000005')]).toEqual([undefined, undefined]);
+  });
 });
 
 describe('pgraft.chain', () => {

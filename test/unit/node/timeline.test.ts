@@ -91,6 +91,19 @@ describe('a timeline that was promoted by hand (R17)', () => {
     expect(node.has(`${wal}/000000030000000000000005`)).toBe(true);
   });
 
+  it.each([
+    { replayed: 2, fileStays: true },
+    { replayed: 3, fileStays: false },
+  ])('is none when the promotion history has dropped it, with replay on timeline $replayed', (given) => {
+    node.write(`${data}/pgraft.chain`, '3 6 0/4800000 2 1\n');
+    node.write(`${wal}/000000020000000000000003`, '');
+    control(2, given.replayed);
+    prepare();
+    expect(node.has(rejoin)).toBe(false);
+    expect(node.has(`${wal}/000000020000000000000003`)).toBe(true);
+    expect(node.has(`${wal}/00000002.history`)).toBe(given.fileStays);
+  });
+
   it('is none when the chain knows it', () => {
     node.write(`${wal}/000000030000000000000004`, '');
     prepare();
