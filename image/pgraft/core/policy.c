@@ -9,13 +9,16 @@
 
 #define FIRST_NODE 1 /* promotes first, so that the documented example holds */
 
-/* The time after which a stalled leader gives up, and how often that time may double. */
+/* The time after which a stalled leader gives up, and how often failures of any kind may double it. */
 #define STALL_TIMEOUT_MS 3000
 #define MAX_DOUBLINGS	 4
 
+/* Centuries: this only keeps the shift defined. */
+#define MAX_SHIFT 32
+
 /*
  * How long a primary waits for a confirmation.  Its first one may take longer, because a standby connects only after it
- * has replayed its own WAL.  The last applies once every voter has tried in vain.
+ * has replayed its own WAL.  The last applies once every voter has failed as the primary.
  */
 #define UNCONFIRMED_MS		   10000
 #define NEVER_CONFIRMED_MS	   60000
@@ -215,11 +218,31 @@ failed_promotions(const PgraftView *view, int most)
 	return failed;
 }
 
-/* The cause of a stall may affect every server, and each attempt ends a server's sessions.  So the timeout doubles. */
+/* Counts the promotions since the last record that were given up before they ended. */
+static int
+timed_out_promotions(const PgraftView *view)
+{
+	const PgraftState *state = view->state;
+	int count = 0;
+
+	for (int i = state->n_promotions - 1; i >= 0 && state->promotions[i].timeline == 0 && count < MAX_SHIFT; i--)
+		count +=
+			state->promotions[i].term < view->current_term && pgraft_leader_gave_up(state, state->promotions[i].term);
+	return count;
+}
+
+/*
+ * The cause of a stall may affect every server, and each attempt ends a server's sessions.  So the timeout doubles.  A
+ * step of a promotion may take any time without visible progress, so timeouts double it without a limit.  Other failures
+ * do not: a few quick crashes must not make a leader wait for days.
+ */
 static int64_t
 stall_timeout(const PgraftView *view)
 {
-	return (int64_t) STALL_TIMEOUT_MS << failed_promotions(view, MAX_DOUBLINGS);
+	const int failed = failed_promotions(view, MAX_DOUBLINGS);
+	const int timed_out = timed_out_promotions(view);
+
+	return (int64_t) STALL_TIMEOUT_MS << (timed_out > failed ? timed_out : failed);
 }
 
 /* Is a the better next leader?  Promotable data ranks first, then the position. */
@@ -287,7 +310,7 @@ give_up_if_stalled(const PgraftView *view, PgraftDecision due)
 	return other != 0 ? decision(PGRAFT_GIVE_UP, other, view->current_term) : due;
 }
 
-/* A report stands for its whole term, so only a stream shows that incomplete data has been completed. */
+/* A report is valid for its whole term, so only a stream shows that incomplete data has been completed. */
 static bool
 is_sound_standby(const PgraftView *view, const PgraftVoter *voter)
 {
@@ -306,9 +329,9 @@ last_promotion_term(const PgraftState *state, int32_t node_id)
 	return 0;
 }
 
-/* The sound standby whose last promotion is the oldest, so that each gets a turn.  0 unless they are a majority. */
+/* The sound standby whose last promotion is the oldest, so that each one is tried.  0 unless they are a majority. */
 static int32_t
-next_in_turn(const PgraftView *view)
+least_recently_promoted(const PgraftView *view)
 {
 	int32_t next = 0;
 	int sound = 0;
@@ -329,7 +352,7 @@ next_in_turn(const PgraftView *view)
 bool
 pgraft_standbys_could_take_over(const PgraftView *view)
 {
-	return next_in_turn(view) != 0;
+	return least_recently_promoted(view) != 0;
 }
 
 static int64_t
@@ -349,7 +372,7 @@ give_up_if_unconfirmed(const PgraftView *view, PgraftDecision due)
 	if (due.action != PGRAFT_SERVE || !view->state->failover_enabled ||
 		view->confirmations.missing_ms < confirmation_timeout(view))
 		return due;
-	other = next_in_turn(view);
+	other = least_recently_promoted(view);
 	return other != 0 ? decision(PGRAFT_GIVE_UP, other, view->current_term) : due;
 }
 

@@ -136,13 +136,14 @@ pgraft_apply_recovered(PgraftState *state, const PgraftEntry *entry)
 	return true;
 }
 
+/* Intents without a record may have displaced it from the promotions.  The history always ends with it. */
 const PgraftPromotion *
 pgraft_state_last_record(const PgraftState *state)
 {
 	for (int i = state->n_promotions - 1; i >= 0; i--)
 		if (state->promotions[i].timeline != 0)
 			return &state->promotions[i];
-	return NULL;
+	return state->n_history > 0 ? &state->history[state->n_history - 1] : NULL;
 }
 
 const PgraftPromotion *

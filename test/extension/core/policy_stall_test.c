@@ -25,15 +25,6 @@ awaiting_promotion(void)
 	return promoting(leader(2, 2), 2, true);
 }
 
-static void
-give_up(int32_t node_id, uint64_t term)
-{
-	PgraftEntry entry = {.type = PGRAFT_ENTRY_EVENT, .term = term, .node_id = node_id};
-
-	entry.u.event.type = PGRAFT_EVENT_GAVE_UP;
-	CHECK(pgraft_state_apply(&state, &entry));
-}
-
 TEST(R25_a_promotion_that_makes_no_progress_gives_up_for_another_server)
 {
 	CHECK_DECISION(stalled(awaiting_promotion(), PATIENCE_MS - 1), PGRAFT_AWAIT_PROMOTION, 2, 2);
@@ -120,7 +111,50 @@ TEST(a_promotion_that_was_recorded_and_given_up_came_to_nothing_too)
 	CHECK_DECISION(stalled(promoting(leader(1, 4), 4, false), PATIENCE_MS), PGRAFT_GIVE_UP, 2, 4);
 }
 
-TEST(the_patience_has_an_end)
+TEST(a_promotion_step_of_an_hour_gets_its_time_in_the_end)
+{
+	const int64_t hour_ms = 3600 * 1000;
+	uint64_t term = 2;
+
+	after_first_promotion();
+	for (int64_t timeout_ms = PATIENCE_MS; timeout_ms <= hour_ms; timeout_ms *= 2, term++)
+	{
+		CHECK(apply_intent(&state, term, 2));
+		CHECK_DECISION(stalled(promoting(leader(2, term), term, true), timeout_ms), PGRAFT_GIVE_UP, 1, term);
+		give_up(2, term);
+		CHECK_DECISION(stalled(promoting(leader(2, term), term, true), timeout_ms), PGRAFT_GIVE_UP, 1, term);
+	}
+	CHECK(apply_intent(&state, term, 2));
+	CHECK_DECISION(stalled(promoting(leader(2, term), term, true), hour_ms), PGRAFT_AWAIT_PROMOTION, 2, term);
+
+	/* Once promoted, a primary whose disk hangs does not wait that long. */
+	CHECK(apply_record(&state, (PgraftPromotion[]){history_entry(term, 2, 3, 2, 0x5000)}, 1));
+	CHECK_DECISION(stalled(promoting(leader(2, term), term, false), 16 * PATIENCE_MS), PGRAFT_GIVE_UP, 1, term);
+}
+
+TEST(the_timeout_does_not_overflow)
+{
+	after_first_promotion();
+	for (uint64_t term = 2; term < 100; term++)
+	{
+		CHECK(apply_intent(&state, term, 2));
+		give_up(2, term);
+	}
+	CHECK_DECISION(stalled(leader(2, 100), INT32_MAX), PGRAFT_COMMIT_INTENT, 2, 100);
+}
+
+TEST(any_voter_is_promoted_after_more_failed_promotions_than_the_state_keeps)
+{
+	const uint64_t term = PGRAFT_MAX_PROMOTIONS + 2;
+
+	after_first_promotion();
+	for (uint64_t failed = 2; failed < term; failed++)
+		CHECK(apply_intent(&state, failed, 2));
+	CHECK(pgraft_may_campaign(&state, 2));
+	CHECK_DECISION(leader(2, term), PGRAFT_COMMIT_INTENT, 2, term);
+}
+
+TEST(promotions_that_crashed_raise_the_timeout_to_48_seconds_at_most)
 {
 	after_first_promotion();
 	for (uint64_t term = 2; term < 40; term++)

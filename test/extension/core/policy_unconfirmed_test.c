@@ -30,12 +30,9 @@ never_confirmed(int32_t self, uint64_t term, int64_t ms)
 }
 
 static void
-pass_on(int32_t from, uint64_t term, int32_t to)
+give_up_for(int32_t from, uint64_t term, int32_t to)
 {
-	PgraftEntry entry = {.type = PGRAFT_ENTRY_EVENT, .term = term, .node_id = from};
-
-	entry.u.event.type = PGRAFT_EVENT_GAVE_UP;
-	CHECK(pgraft_state_apply(&state, &entry));
+	give_up(from, term);
 	CHECK(apply_promotion(&state, term + 1, to, (uint32_t) term + 2));
 }
 
@@ -73,13 +70,13 @@ TEST(R28_a_standby_that_was_incomplete_and_has_streamed_since_is_sound)
 	CHECK_DECISION(view, PGRAFT_GIVE_UP, 2, 1);
 }
 
-TEST(R28_each_voter_gets_one_turn_and_then_the_last_one_waits_long)
+TEST(R28_each_voter_is_tried_once_and_then_the_last_one_waits_long)
 {
 	after_first_promotion();
-	pass_on(1, 1, 2);
+	give_up_for(1, 1, 2);
 	CHECK_DECISION(never_confirmed(2, 2, FIRST_PATIENCE_MS - 1), PGRAFT_SERVE, 2, 2);
 	CHECK_DECISION(never_confirmed(2, 2, FIRST_PATIENCE_MS), PGRAFT_GIVE_UP, 3, 2);
-	pass_on(2, 2, 3);
+	give_up_for(2, 2, 3);
 	CHECK_DECISION(never_confirmed(3, 3, LONG_PATIENCE_MS - 1), PGRAFT_SERVE, 3, 3);
 	CHECK_DECISION(never_confirmed(3, 3, LONG_PATIENCE_MS), PGRAFT_GIVE_UP, 1, 3);
 }
@@ -89,8 +86,8 @@ TEST(R28_a_primary_that_has_had_confirmations_does_not_wait_long_for_its_predece
 	PgraftView view = unconfirmed(3, 3, PATIENCE_MS);
 
 	after_first_promotion();
-	pass_on(1, 1, 2);
-	pass_on(2, 2, 3);
+	give_up_for(1, 1, 2);
+	give_up_for(2, 2, 3);
 	CHECK_DECISION(view, PGRAFT_GIVE_UP, 1, 3);
 }
 

@@ -56,6 +56,15 @@ after_first_promotion(void)
 	CHECK(apply_promotion(&state, 1, 1, 2));
 }
 
+static inline void
+give_up(int32_t node_id, uint64_t term)
+{
+	PgraftEntry entry = {.type = PGRAFT_ENTRY_EVENT, .term = term, .node_id = node_id};
+
+	entry.u.event.type = PGRAFT_EVENT_GAVE_UP;
+	CHECK(pgraft_state_apply(&state, &entry));
+}
+
 #define CHECK_DECISION(the_view, the_action, the_node, the_term) \
 	do \
 	{ \
