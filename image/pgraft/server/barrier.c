@@ -10,28 +10,32 @@
 
 #include "access/xlog.h"
 
+#include "core/majority.h"
 #include "server/member_stream.h"
 #include "server/role_steps.h"
 #include "server/settings.h"
 
-static bool
-has_flushed(const PgraftTick *tick, int32_t node_id, XLogRecPtr end)
+static XLogRecPtr
+flushed_by(const PgraftTick *tick, int32_t node_id)
 {
 	char name[NAMEDATALEN];
 
 	if (node_id == pgraft_node_id)
-		return GetFlushRecPtr(NULL) >= end;
-	return pgraft_stream_name(&tick->state, node_id, name, sizeof name) && pgraft_stream_flushed(name) >= end;
+		return GetFlushRecPtr(NULL);
+	return pgraft_stream_name(&tick->state, node_id, name, sizeof name) ? pgraft_stream_flushed(name)
+																		: InvalidXLogRecPtr;
 }
 
+/* Has a majority of the voters flushed the barrier's WAL, and the new member too? */
 static bool
-majority_has_flushed(const PgraftTick *tick, XLogRecPtr end)
+is_reached(const PgraftTick *tick)
 {
-	int count = 0;
+	XLogRecPtr positions[PGRAFT_MAX_NODES];
 
 	for (int i = 0; i < tick->n_voters; i++)
-		count += has_flushed(tick, tick->voters[i].node_id, end);
-	return count > tick->n_voters / 2;
+		positions[i] = flushed_by(tick, tick->voters[i].node_id);
+	return pgraft_reached_by_majority(positions, tick->n_voters) >= tick->barrier_end &&
+		   (tick->barrier.node_id == 0 || flushed_by(tick, tick->barrier.node_id) >= tick->barrier_end);
 }
 
 static bool
@@ -56,8 +60,7 @@ pgraft_step_barrier(PgraftTick *tick)
 		tick->barrier_ticket = barrier->ticket;
 		tick->barrier_end = GetFlushRecPtr(NULL);
 	}
-	if (!majority_has_flushed(tick, tick->barrier_end) ||
-		(barrier->node_id != 0 && !has_flushed(tick, barrier->node_id, tick->barrier_end)))
+	if (!is_reached(tick))
 		return true;
 	tick->barrier_reached = barrier->ticket;
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);

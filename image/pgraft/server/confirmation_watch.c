@@ -8,6 +8,7 @@
 
 #include "access/xlog.h"
 
+#include "core/majority.h"
 #include "net/clock.h"
 #include "server/member_stream.h"
 #include "server/role_steps.h"
@@ -42,19 +43,11 @@ read_streams(const PgraftTick *tick)
 static XLogRecPtr
 flushed_by_majority(const PgraftTick *tick)
 {
-	XLogRecPtr best = InvalidXLogRecPtr;
+	XLogRecPtr positions[PGRAFT_MAX_NODES];
 
 	for (int i = 0; i < tick->n_voters; i++)
-	{
-		const XLogRecPtr position = flushed[tick->voters[i].node_id];
-		int count = 0;
-
-		for (int j = 0; j < tick->n_voters; j++)
-			count += flushed[tick->voters[j].node_id] >= position;
-		if (count > tick->n_voters / 2)
-			best = Max(best, position);
-	}
-	return best;
+		positions[i] = flushed[tick->voters[i].node_id];
+	return pgraft_reached_by_majority(positions, tick->n_voters);
 }
 
 void

@@ -89,7 +89,7 @@ pgraft_raft_init(uv_loop_t *loop, const char *directory, struct raft_uv_transpor
 
 /* A follower could be sent the stale snapshot, so the next entry replaces it.  That resets the threshold (log.c). */
 static void
-mend_stale_snapshot(void)
+replace_stale_snapshot(void)
 {
 	bool stale;
 	int rc = pgraft_settle_snapshot_members(&raft, &stale);
@@ -107,7 +107,7 @@ pgraft_raft_start(void)
 	raft_set_heartbeat_timeout(&raft, TICK_MS);
 	if (raft_start(&raft) != 0)
 		pgraft_fatal("start Raft", raft_errmsg(&raft));
-	mend_stale_snapshot();
+	replace_stale_snapshot();
 	raft_set_heartbeat_timeout(&raft, MIN_IDLE_MS);
 	running = true;
 }
