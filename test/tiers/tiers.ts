@@ -23,7 +23,8 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     long: [
       ...inside('extension/node', 'image lifecycle packages refusal rejoin try-settings'),
       ...inside('extension/server', 'bad-input disk-space health held-up subscription'),
-      ...inside('extension/net', 'membership presence'),
+      ...inside('extension/net', 'dial membership presence truncation'),
+      ...inside('faults', 'partial-majority removed-server short-history worker-slots'),
     ],
   },
   deploys: {
