@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 #
 # The main loop waits until the disk is writable. Otherwise a full or read-only disk would put PostgreSQL, or its
-# container, into a restart loop.
+# container, into a restart loop. A clone leaves a reserve free, because the primary may be on the same disk.
 
 # await_writable: if the disk is not writable, shows the reason in `state`, pauses and returns false.
 await_writable() {
@@ -55,4 +55,19 @@ remedy_for() {
     'Read-only file system') printf "see the kernel's log for the reason; after a repair and remount, run docker restart" ;;
     *) printf 'repair its disk, or the permissions of the directory' ;;
   esac
+}
+
+readonly megabyte=$((1024 * 1024))
+
+# measure_room: sets free_bytes and reserve_bytes for the disk of the data. The reserve is a twentieth of the disk, from
+# 128 to 512 MB: well above the 48 MB at which a primary gives up (R21), and more than is copied between two checks.
+measure_room() {
+  local directory="$version_dir" figures available total block
+  [[ -d "$directory" ]] || directory="$volume_dir"
+  figures="$(stat --file-system --format '%a %b %S' "$directory")" || fail "the free space of $directory is unknown; look at its disk"
+  read -r available total block <<<"$figures"
+  free_bytes=$((available * block))
+  reserve_bytes=$((total * block / 20))
+  ((reserve_bytes >= 128 * megabyte)) || reserve_bytes=$((128 * megabyte))
+  ((reserve_bytes <= 512 * megabyte)) || reserve_bytes=$((512 * megabyte))
 }

@@ -28,6 +28,8 @@ reinit_step() {
     await_any_primary || return 0
     expect_own_cluster
     term="$primary_term" node="$primary_node"
+    remove_directory "$new_data_dir" # of an interrupted attempt
+    expect_room "$primary_host" "$primary_port"
     set_phase cloning "$(copying "$primary_host" "$primary_port"), primary of term $term ($loss_reason)" copying
     begin_reinit
     copy_data "$primary_host" "$primary_port"
@@ -88,13 +90,15 @@ finish_reinit() {
 
 # command_reinit: asks the main loop for a reinit, unless that would do more harm than the damaged data.
 command_reinit() {
-  local foreign
+  local foreign lack
   has_intact_secrets || fail "this node has no secrets, or damaged ones; run npm start, which sends them again"
   has_data || fail "there is no data in $data_dir: it is copied by itself, once a primary answers"
   foreign="$(foreign_data)"
   [[ -z "$foreign" ]] || fail "the data in $data_dir is of another cluster (system identifier $foreign); put the own data back, or move it away"
   expect_no_primary_here
   expect_majority_of_others
+  lack="$(lack_of_room "$primary_host" "$primary_port")" || exit 1
+  [[ -z "$lack" ]] || fail "$lack; nothing was changed"
   ask_loop "$reinit_file" 'asked for'
 }
 

@@ -145,13 +145,15 @@ finish_rejoin() {
 # exists from the first rename until the new data is in place.
 rejoin_by_clone() {
   local term="${rejoin[term]}" node="${rejoin[node]}"
-  set_phase rejoining "$(copying "${rejoin[host]}" "${rejoin[port]}"), primary of term $term" copying
   remove_directory "$new_data_dir"
-  if [[ "${rejoin[state]}" == working && "$(copy_problem)" == *'No space left on device'* ]]; then
+  if [[ "${rejoin[state]}" == working ]] && has_data &&
+    [[ "$(copy_problem)" == *'No space left on device'* || -n "$(lack_of_room "${rejoin[host]}" "${rejoin[port]}")" ]]; then
     note "there is no space for a copy: removing the unusable data of an interrupted rewind first"
     remove_directory "$data_dir"
     make_private_directory "$data_dir" # exchange_data renames it
   fi
+  expect_room "${rejoin[host]}" "${rejoin[port]}"
+  set_phase rejoining "$(copying "${rejoin[host]}" "${rejoin[port]}"), primary of term $term" copying
   copy_data "${rejoin[host]}" "${rejoin[port]}" "pgraft_node_$PGRAFT_NODE_ID"
   aim_at_primary # confirm it again just before the exchange (R7)
   [[ -n "$aimed" ]] || return 0

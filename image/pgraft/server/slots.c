@@ -8,11 +8,19 @@
 #include "replication/walsender.h"
 #include "replication/walsender_private.h"
 #include "storage/spin.h"
+#include "utils/timestamp.h"
 #include "utils/wait_event.h"
 
 #include "server/slots.h"
 
 #define PREFIX "pgraft_node_"
+
+/* With the prefix, because a primary of an earlier version then drops the slot instead of keeping it for ever. */
+#define CLONE_SUFFIX "_clone"
+
+/* Time from creating a clone's slot to using it, and from the end of the copy until its server is heard as a member. */
+#define CLONE_BEGINS_MS 10000
+#define CLONE_JOINS_MS	(30 * 60 * 1000)
 
 void
 pgraft_slot_name(int32_t node_id, char *buf, size_t size)
@@ -20,8 +28,26 @@ pgraft_slot_name(int32_t node_id, char *buf, size_t size)
 	snprintf(buf, size, PREFIX "%d", node_id);
 }
 
+typedef struct OwnSlot
+{
+	NameData name;
+	int32_t clone_of; /* node id; 0: a member's slot */
+	bool active;
+	bool invalidated;
+	TimestampTz inactive_since;
+} OwnSlot;
+
+static int32_t
+clone_of(const char *name)
+{
+	char *rest;
+	const long node_id = strtol(name + strlen(PREFIX), &rest, 10);
+
+	return strcmp(rest, CLONE_SUFFIX) == 0 ? (int32_t) node_id : 0;
+}
+
 static bool
-next_own_slot(int *from, NameData *name, bool *active)
+next_own_slot(int *from, OwnSlot *own)
 {
 	bool found = false;
 
@@ -32,9 +58,12 @@ next_own_slot(int *from, NameData *name, bool *active)
 
 		if (!slot->in_use || strncmp(NameStr(slot->data.name), PREFIX, strlen(PREFIX)) != 0)
 			continue;
-		*name = slot->data.name;
+		own->name = slot->data.name;
+		own->clone_of = clone_of(NameStr(own->name));
 		SpinLockAcquire(&slot->mutex);
-		*active = slot->active_pid != 0;
+		own->active = slot->active_pid != 0;
+		own->invalidated = slot->data.invalidated != RS_INVAL_NONE;
+		own->inactive_since = slot->inactive_since;
 		SpinLockRelease(&slot->mutex);
 		found = true;
 	}
@@ -59,13 +88,12 @@ is_of(const char *slot, const int32_t *node_ids, int n)
 void
 pgraft_slots_drop_except(const int32_t *node_ids, int n)
 {
-	NameData name;
-	bool active;
+	OwnSlot slot;
 	int from = 0;
 
-	while (next_own_slot(&from, &name, &active))
-		if (!active && !is_of(NameStr(name), node_ids, n))
-			ReplicationSlotDrop(NameStr(name), true);
+	while (next_own_slot(&from, &slot))
+		if (!slot.active && slot.clone_of == 0 && !is_of(NameStr(slot.name), node_ids, n))
+			ReplicationSlotDrop(NameStr(slot.name), true);
 }
 
 void
@@ -232,4 +260,36 @@ pgraft_slot_lag(int32_t node_id, uint64_t flushed)
 			return flushed > confirmed ? (int64_t) (flushed - confirmed) : 0;
 	}
 	return -1;
+}
+
+static bool
+is_reachable(const PgraftRaftStatus *raft, int32_t node_id)
+{
+	for (int i = 0; i < raft->n_peers; i++)
+		if (raft->peers[i].node_id == node_id)
+			return raft->peers[i].reachable;
+	return false;
+}
+
+/* A member's own slot retains its WAL from its first reply on, which is also when it has a lag. */
+static bool
+clone_needs(const OwnSlot *slot, const PgraftRaftStatus *raft)
+{
+	const int patience = raft == NULL ? CLONE_BEGINS_MS : CLONE_JOINS_MS;
+
+	if (slot->invalidated || pgraft_slot_lag(slot->clone_of, 0) >= 0)
+		return false;
+	return (raft != NULL && is_reachable(raft, slot->clone_of)) ||
+		   !TimestampDifferenceExceeds(slot->inactive_since, GetCurrentTimestamp(), patience);
+}
+
+void
+pgraft_slots_drop_of_clones(const PgraftRaftStatus *raft)
+{
+	OwnSlot slot;
+	int from = 0;
+
+	while (next_own_slot(&from, &slot))
+		if (!slot.active && slot.clone_of != 0 && !clone_needs(&slot, raft))
+			ReplicationSlotDrop(NameStr(slot.name), true);
 }

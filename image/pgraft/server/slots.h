@@ -3,6 +3,9 @@
  *	  One physical replication slot per other member (safety.md R10).
  *
  * A slot has only one active user, so no member can confirm twice.
+ *
+ * A server that copies the data without being a member, or to become a new one, creates a clone's slot on its source
+ * (image/node/clone.sh).  That retains the WAL that is written until the server has replayed its copy and streams.
  */
 #ifndef PGRAFT_SLOTS_H
 #define PGRAFT_SLOTS_H
@@ -11,15 +14,20 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "net/status.h"
+
 #define PGRAFT_SLOT_NAME_SIZE 32
 
 extern void pgraft_slot_name(int32_t node_id, char *buf, size_t size);
 
-/* Drops our inactive slots.  Slots from a previous run would pin WAL until the disk is full. */
+/* Drops the members' inactive slots.  Slots from a previous run would pin WAL until the disk is full. */
 extern void pgraft_slots_drop_all(void);
 
 /* The same, but keeps the slots of these members. */
 extern void pgraft_slots_drop_except(const int32_t *node_ids, int n);
+
+/* Drops the slots of clones that stream, or were abandoned.  raft is NULL on a standby, which no clone streams from. */
+extern void pgraft_slots_drop_of_clones(const PgraftRaftStatus *raft);
 
 /* Creates the missing slots, without reserving WAL.  On failure, such as a full disk, logs why and returns false. */
 extern bool pgraft_slots_create(const int32_t *node_ids, int n);

@@ -86,6 +86,7 @@ drop_slots_of_others(const PgraftTick *tick)
 	for (int i = 0; i < tick->raft.n_peers; i++)
 		ids[i] = tick->raft.peers[i].node_id;
 	pgraft_slots_drop_except(ids, tick->raft.n_peers);
+	pgraft_slots_drop_of_clones(&tick->raft);
 }
 
 void

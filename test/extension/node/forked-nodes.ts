@@ -80,6 +80,7 @@ export async function fork({ meanwhile, abandoned = false }: Fork = {}): Promise
   target.configure();
   target.exec(['pgraft-node', 'clone', source.hostname, '5432']);
   await target.reaches({ phase: 'running' }, 60_000);
+  source.sql("SELECT pg_drop_replication_slot('pgraft_node_1_clone')"); // as a primary does
   await demoteSource();
   await catchUp(target, source);
   const history = abandoned ? [...promotions] : promotions;

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { eventually } from '../../support/eventually.js';
 import { chosen } from '../sanitized/image.js';
 import { raftState, type ServerGroup } from './server-group.js';
 
@@ -59,6 +60,9 @@ export function forming(group: () => ServerGroup): void {
     });
 
     it('R10: each standby streams from a slot of its own, which a second stream cannot use', async () => {
+      const ofClones = () =>
+        group().primary.value("SELECT count(*) FROM pg_replication_slots WHERE slot_name ~ '_clone$'");
+      await eventually("the clones' slots to be dropped", ofClones, (count) => count === 0, 5_000);
       const slots = 'SELECT slot_name::text, active FROM pg_replication_slots ORDER BY 1';
       expect((await group().primary.query(slots)).rows).toEqual([
         { slot_name: 'pgraft_node_2', active: true },

@@ -197,7 +197,7 @@ export class RejoiningNode extends NodeShell {
       echo half >"$target/half"
       step
       echo 17 >"$target/PG_VERSION"; echo x >"$target/global/pg_control"; echo new >"$target/rows"
-      printf 'in production' >"$target/state"; cat "$PGRAFT_ROOT/${data}/../../cluster/system_identifier" >"$target/system"
+      printf 'in production' >"$target/state"; cat "$PGRAFT_ROOT/${volume}/cluster/system_identifier" >"$target/system"
       echo 00000000000000000000000000000002 >"$target/pgraft.incarnation"
       [[ ! -e "$PGRAFT_ROOT/after.copy" ]] || cp "$PGRAFT_ROOT/after.copy" "$PGRAFT_ROOT/primaries/host2"
       step
