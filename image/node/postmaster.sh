@@ -15,6 +15,9 @@ start_postmaster() {
   ((!lowering)) || hot_standby=off # with it PostgreSQL would refuse lowered values (limits.sh)
   stop_voter
   set_owned_options
+  if has_in_place_tablespace; then
+    owned_options+=(-c allow_in_place_tablespaces=on)
+  fi
   log_mark="$(stat -c %s "$log_file" 2>/dev/null || echo 0)"
   postgres -D "$data_dir" -c config_file="$configuration_dir/postgresql.conf" "${owned_options[@]}" \
     -c hot_standby="$hot_standby" \
@@ -22,6 +25,16 @@ start_postmaster() {
   postmaster_pid=$!
   unlock_data
   memory_kills_before="$(memory_kills)"
+}
+
+# has_in_place_tablespace: a session may allow itself one. Recovery then panics unless the server allows it too, and
+# would do so in every clone.
+has_in_place_tablespace() {
+  local entry
+  for entry in "$data_dir/pg_tblspc/"[0-9]*; do
+    [[ -L "$entry" || ! -d "$entry" ]] || return 0
+  done
+  return 1
 }
 
 # request_stop: the SIGTERM trap. It signals PostgreSQL itself, because the main loop may be just about to wait for it.
