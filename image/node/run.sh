@@ -129,14 +129,14 @@ handle_request() {
 }
 
 short_life_ms=2000 # a failed start ends sooner; a server deposed or killed between two failovers lives longer
-failures=0         # consecutive postmasters that lived shorter than that
+failures=0         # consecutive postmasters that lived shorter than that, or whose replay crashed
 hopeless_failures=3
 absence_ms=800 # pgraft-voter takes over during pauses at least this long
 last_end=''    # the message for the last postmaster's exit
 last_reason='' # the matching reason, for `state`
 
 run_postgresql() {
-  local started lived
+  local started lived crashed=0
   prepare
   if rejoin_pending; then
     unlock_data
@@ -164,7 +164,10 @@ run_postgresql() {
     ((lived >= short_life_ms)) || volume_checked=yes
     return
   fi
-  if ((lived < short_life_ms)); then
+  if replay_crashed; then
+    crashed=1
+  fi
+  if ((crashed || lived < short_life_ms)); then
     failures=$((failures + 1))
   else
     failures=0
@@ -174,7 +177,11 @@ run_postgresql() {
   last_reason=crashing
   note "$last_end"
   set_phase starting "$last_end" "$last_reason"
-  pause_before_start "$(restart_delay "$failures")"
+  if ((crashed && replay_crashes >= hopeless_failures)); then
+    repair_replay
+  else
+    pause_before_start "$(restart_delay "$failures")"
+  fi
 }
 
 # pause_before_start <ms>: a stopped or killed server is back quickly. One that keeps failing needs pgraft-voter to vote

@@ -8,17 +8,18 @@ voter_pid=''
 voter_pid_file="$socket_dir/pgraft-voter.pid"
 voter_position_file="$socket_dir/pgraft-voter.position"
 
-# start_voter: the voter runs in the background until stop_voter, or until it has no Raft state to vote with.
+# start_voter [rejoin file]: the voter runs in the background until stop_voter, or until it has no Raft state to vote
+# with. With the file, it asks the primary for a clone (repair.sh).
 start_voter() {
   if [[ ! -e "$formed_file" ]] || { [[ -n "$voter_pid" ]] && is_alive "$voter_pid"; }; then
     return
   fi
-  run_voter &
+  run_voter "$@" &
   voter_pid=$!
   printf '%s\n' "$voter_pid" >"$voter_pid_file"
 }
 
-# run_voter: replaces this process with pgraft-voter.
+# run_voter [rejoin file]: replaces this process with pgraft-voter.
 run_voter() {
   local position="$rejoin_file"
   trap - ERR
@@ -26,7 +27,7 @@ run_voter() {
     position="$voter_position_file"
     write_voter_position || rm -f "$position"
   fi
-  exec pgraft-voter "$raft_dir" "${secret_files[raft_key]}" "$(own_system_identifier)" "$position"
+  exec pgraft-voter "$raft_dir" "${secret_files[raft_key]}" "$(own_system_identifier)" "$position" "$@"
 }
 
 # stop_voter: takes milliseconds, or up to half a second if the voter has to transfer leadership.

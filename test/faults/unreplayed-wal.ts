@@ -74,6 +74,8 @@ export async function rewindUnreplayedWal(containers: readonly string[]): Promis
     'BEGIN; INSERT INTO later SELECT generate_series(1, 1000); SELECT pg_switch_wal(); ROLLBACK',
   );
   await becomesTrue(lagging, `pg_last_wal_receive_lsn() >= '${alone}'`);
+  // A broken stream would have ended the pause.
+  await becomesTrue(lagging, `pg_last_wal_replay_lsn() < '${common}'`);
   await docker('kill', lagging, primary);
 
   const successor = await primaryOf(others);

@@ -43,7 +43,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'interrupted-operations': { long: inside('faults/interruption', 'at-once operations docker-operations') },
   'docker-away': { long: ['faults/interruption/docker'] },
   'killed-deploys': { long: ['faults/kills'] },
-  damage: { long: ['faults/damage'] },
+  damage: { long: inside('faults', 'damage standby') },
   disk: { long: ['faults/disk'] },
   large: { long: ['faults/large'] },
   'crash-steps': { deeper: inside('unit/node', 'rejoin loss last-resort') },

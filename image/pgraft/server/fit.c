@@ -55,7 +55,7 @@ pgraft_compute_fit(PgraftTick *tick)
 		tick->fit = pgraft_history_fit(tick->history.entries, tick->history.n, tick->wal_end, tick->state.history,
 									   tick->state.n_history);
 		tick->wal_is_gone = pgraft_wal_is_gone(tick, last->term, tick->wal_end);
-		if (tick->wal_is_gone || has_orphaned_pages(tick))
+		if (tick->wal_is_gone || tick->stuck_term == last->term || has_orphaned_pages(tick))
 			tick->fit = PGRAFT_FIT_CLONE;
 		tick->fit_term = last->term;
 	}

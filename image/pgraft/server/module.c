@@ -20,6 +20,7 @@
 
 #include "server/gate.h"
 #include "server/refused_statements.h"
+#include "server/replay_waits.h"
 #include "server/role_settings.h"
 #include "server/settings.h"
 #include "server/shared.h"
@@ -104,6 +105,7 @@ _PG_init(void)
 	pgraft_shared_request();
 	pgraft_gate_install();
 	pgraft_role_settings_guard();
+	pgraft_replay_waits_install();
 	pgraft_refuse_statements();
 	pgraft_subscriptions_guard();
 	pgraft_wal_receiver_preload();

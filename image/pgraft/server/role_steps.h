@@ -10,6 +10,7 @@
 
 #include "access/xlogdefs.h"
 
+#include "core/standstill.h"
 #include "server/history.h"
 #include "server/rejoin.h"
 #include "server/shared.h"
@@ -81,6 +82,9 @@ typedef struct PgraftTick
 	int64_t cause_ms;			   /* last refresh of cause */
 	uint64_t gave_up_term;		   /* newest term in which this server gave up leadership */
 	int64_t gave_up_ms;
+	PgraftStandstillWatch watch;		/* of a following standby */
+	char standstill[PGRAFT_VALUE_SIZE]; /* why its replication stands still; "": it does not */
+	uint64_t stuck_term;				/* promotion that it can follow only after a clone; 0: none */
 } PgraftTick;
 
 /* role_view.c */
@@ -101,6 +105,15 @@ extern int pgraft_stand_alone(PgraftTick *tick);
 
 /* Closes the commit gate and publishes the reason.  A new reason is also logged. */
 extern void pgraft_refuse_commits(PgraftTick *tick, const char *message);
+
+/*
+ * standby_watch.c: call on each tick of a following standby, with a primary_end of 0 while the primary is unreachable.
+ * Sets tick->standstill.  Returns true, and sets tick->stuck_term, if the standby is to be cloned.
+ */
+extern bool pgraft_watch_standby(PgraftTick *tick, uint64_t term, XLogRecPtr primary_end);
+
+/* Call on each tick of a primary, or of a complete standby that streams.  After a while its clones are forgotten. */
+extern void pgraft_note_data_works(void);
 
 /* shutdown_steps.c */
 extern void pgraft_step_rejoin(PgraftTick *tick, int32_t node_id, uint64_t term);

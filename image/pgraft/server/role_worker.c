@@ -134,6 +134,7 @@ act(PgraftTick *tick, PgraftDecision decision)
 			break;
 		case PGRAFT_SERVE:
 			pgraft_step_serve(tick, decision.term);
+			pgraft_note_data_works();
 			break;
 		case PGRAFT_GIVE_UP:
 			pgraft_step_give_up(tick, decision.node_id, decision.term);
@@ -181,7 +182,7 @@ sleep_ms(const PgraftTick *tick, PgraftDecision decision)
 		case PGRAFT_FENCE:
 			return tick->stopping ? IDLE_WAIT_MS : BUSY_WAIT_MS;
 		case PGRAFT_FOLLOW:
-			return tick->role.incomplete || tick->role.following_term != decision.term ? WATCH_WAIT_MS : IDLE_WAIT_MS;
+			return tick->busy || tick->role.following_term != decision.term ? WATCH_WAIT_MS : IDLE_WAIT_MS;
 		case PGRAFT_EXPECT:
 		case PGRAFT_REJOIN:
 		case PGRAFT_TRANSFER:

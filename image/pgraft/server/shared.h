@@ -98,6 +98,14 @@ typedef struct PgraftLag
 	int64_t lag_bytes; /* WAL that it has not flushed yet; -1 while it is incomplete */
 } PgraftLag;
 
+/* WAL receivers that ended with an error of their own (wal_receiver.h). */
+typedef struct PgraftStreamFailures
+{
+	uint32 count;
+	bool wal_missing;			  /* the last error: the primary cannot read the WAL that was asked for */
+	char last[PGRAFT_VALUE_SIZE]; /* the first line of its message, in ASCII */
+} PgraftStreamFailures;
+
 typedef struct PgraftShared
 {
 	LWLock *lock;
@@ -131,6 +139,9 @@ typedef struct PgraftShared
 	PgraftLag lags[PGRAFT_MAX_NODES]; /* of the streaming standbys, as of the last tick */
 	PgraftReport report;			  /* our position, for the term we are frozen for or follow */
 
+	/* written by the WAL receiver */
+	PgraftStreamFailures stream_failures;
+
 	/* written by backends */
 	uint64 form_requested;
 
@@ -157,6 +168,8 @@ typedef struct PgraftShared
 	pg_atomic_uint32 startup_generation;   /* generation that the startup process has read (R5) */
 	pg_atomic_uint32 startup_proc;		   /* its ProcNumber + 1, 0 while unknown */
 	pg_atomic_uint64 startup_conninfo;	   /* hash of the primary_conninfo that it applies */
+	pg_atomic_uint64 receiver_conninfo;	   /* hash of the one with which the last WAL receiver connected */
+	pg_atomic_uint32 delay_suspended;	   /* the startup process ignores recovery_min_apply_delay (replay_waits.h) */
 	pg_atomic_uint32 streams_ended;		   /* counts WAL receivers that ended without our request */
 	pg_atomic_uint32 stopped_receiver;	   /* pid of the last one that the role worker stopped */
 	pg_atomic_uint32 commit_releases;	   /* how often the checkpointer read an empty synchronous setting */

@@ -100,6 +100,8 @@ may_stop(PgraftTick *tick, uint64_t term)
 static const char *
 reason_to_rejoin(const PgraftTick *tick)
 {
+	if (tick->stuck_term == tick->fit_term)
+		return tick->standstill;
 	if (tick->fit != PGRAFT_FIT_CLONE)
 		return "it has WAL that the primary never had: it has to be rewound";
 	return tick->wal_is_gone ? "the primary no longer has the WAL that it lacks: it has to be cloned again"

@@ -16,6 +16,7 @@
 #include "server/conflicts.h"
 #include "server/member_stream.h"
 #include "server/removal.h"
+#include "server/replay_waits.h"
 #include "server/role_steps.h"
 #include "server/segment_file.h"
 #include "server/settings.h"
@@ -57,6 +58,7 @@ pgraft_stand_alone(PgraftTick *tick)
 	PgraftRoleConf conf;
 
 	tick->role.following_term = 0;
+	tick->busy = false;
 	memset(&conf, 0, sizeof conf);
 	strlcpy(conf.synchronous_standby_names, PGRAFT_NOBODY, sizeof conf.synchronous_standby_names);
 	return pgraft_role_conf_apply(&conf);
@@ -97,6 +99,7 @@ has_primary(const PgraftTick *tick, uint64_t term)
 static void
 make_report(PgraftTick *tick, uint64_t term)
 {
+	const bool stuck = tick->stuck_term == term;
 	PgraftReport *report = &tick->report;
 	PgraftWalEnd wal;
 	XLogRecPtr end;
@@ -110,8 +113,16 @@ make_report(PgraftTick *tick, uint64_t term)
 		pgraft_segment_end_record(wal.cut.timeline, wal.cut.page);
 	pgraft_history_settle(&tick->history, pgraft_newest_timeline());
 
-	/* Replaced data is on the primary's newest timeline, although its WAL has not been received yet. */
-	if (!tick->role.incomplete && pgraft_entries_in_use(tick->history.entries, tick->history.n, end) < tick->history.n)
+	/* It has confirmed what it received, even if that cannot be read now. */
+	if (stuck)
+		end = Max(end, GetWalRcvFlushRecPtr(NULL, NULL));
+
+	/*
+	 * Replaced data is on the primary's newest timeline, although its WAL has not been received yet.  A stuck standby
+	 * would forget in the restart that it needs a clone.
+	 */
+	if (!tick->role.incomplete && !stuck &&
+		pgraft_entries_in_use(tick->history.entries, tick->history.n, end) < tick->history.n)
 	{
 		pgraft_step_drop_unused_entries(tick, end);
 		return;
@@ -269,10 +280,36 @@ has_fallen_behind(const PgraftTick *tick, uint64_t term)
 		   pgraft_wal_is_gone(tick, term, Max(tick->wal_end, known_position()));
 }
 
+/* The end of the primary's WAL, or 0 while that server is not heard. */
+static XLogRecPtr
+primary_end(const PgraftTick *tick, uint64_t term)
+{
+	const PgraftHeartbeat *heartbeat = &tick->raft.heartbeat;
+
+	return tick->raft.quorum && heartbeat->promotion_term == term ? heartbeat->flush_lsn : InvalidXLogRecPtr;
+}
+
+/* Without a primary there is nothing to confirm, so replay may wait. */
+static void
+hurry_unless_confirming(PgraftTick *tick, uint64_t term)
+{
+	const bool confirms = !tick->role.incomplete && pgraft_wal_receiver_is_current();
+
+	tick->busy = !confirms;
+	if (confirms || XLogRecPtrIsInvalid(primary_end(tick, term)))
+		pgraft_replay_allow_delay();
+	else
+		pgraft_replay_hurry();
+	if (confirms && tick->standstill[0] == '\0')
+		pgraft_note_data_works();
+}
+
 /* A standby's status message, apart from bad settings; empty if all is well. */
 static const char *
 standby_message(const PgraftTick *tick)
 {
+	if (tick->standstill[0] != '\0')
+		return tick->standstill;
 	if (tick->role.incomplete)
 		return "its data is being completed";
 	if (tick->role.low_on_disk)
@@ -317,7 +354,9 @@ pgraft_step_follow(PgraftTick *tick, int32_t node_id, uint64_t term)
 
 	if (!update_rejoin_goal(tick, node_id, term))
 		return;
-	if (has_fallen_behind(tick, term))
+	if (tick->role.following_term != term)
+		memset(&tick->watch, 0, sizeof tick->watch);
+	if (has_fallen_behind(tick, term) || pgraft_watch_standby(tick, term, primary_end(tick, term)))
 	{
 		/* Read its position again first: it may have confirmed more since. */
 		tick->role.frozen_term = 0;
@@ -339,6 +378,7 @@ pgraft_step_follow(PgraftTick *tick, int32_t node_id, uint64_t term)
 		{
 			pgraft_make_slots(tick);
 			pgraft_keep_wal_like_primary(tick);
+			pgraft_slots_drop_of_clones(NULL);
 		}
 	}
 	if (!follow_conf(tick, node_id, term, &conf))
@@ -347,6 +387,7 @@ pgraft_step_follow(PgraftTick *tick, int32_t node_id, uint64_t term)
 		return;
 	}
 	generation = pgraft_role_conf_apply(&conf);
+	hurry_unless_confirming(tick, term);
 	pgraft_refuse_commits(tick, obstacle(generation, standby_message(tick)));
 	tick->role.following_term = term;
 }

@@ -6,14 +6,17 @@
 
 #include <signal.h>
 
+#include "access/xlog_internal.h"
 #include "fmgr.h"
 #include "miscadmin.h"
 #include "replication/walreceiver.h"
+#include "storage/proc.h"
 #include "storage/spin.h"
 #include "utils/wait_event.h"
 
 #include "net/clock.h"
 #include "server/recycled_segments.h"
+#include "server/role_settings.h"
 #include "server/segment_file.h"
 #include "server/shared.h"
 #include "server/stream.h"
@@ -29,6 +32,8 @@ static walrcv_connect_fn plain_connect;
 static walrcv_startstreaming_fn plain_startstreaming;
 static walrcv_receive_fn plain_receive;
 static walrcv_disconnect_fn plain_disconnect;
+
+static emit_log_hook_type emit_log_before;
 
 static bool
 follows(uint64 term)
@@ -63,9 +68,12 @@ static WalReceiverConn *
 connect_to_followed(const char *conninfo, bool replication, bool logical, bool must_use_password, const char *appname,
 					char **err)
 {
-	WalReceiverConn *conn = plain_connect(conninfo, replication, logical, must_use_password, appname, err);
 	uint64 term = pgraft_followed_term(conninfo);
+	WalReceiverConn *conn;
 
+	if (MyBackendType == B_WAL_RECEIVER)
+		pg_atomic_write_u64(&pgraft_shared->receiver_conninfo, pgraft_value_hash(conninfo));
+	conn = plain_connect(conninfo, replication, logical, must_use_password, appname, err);
 	if (conn == NULL || MyBackendType != B_WAL_RECEIVER || term == 0 || await_following(term))
 		return conn;
 	plain_disconnect(conn);
@@ -110,9 +118,78 @@ disconnect(WalReceiverConn *conn)
 	pgraft_wake_consensus();
 }
 
+static bool
+names_segment(const char *text)
+{
+	for (; *text != '\0'; text++)
+		if (strspn(text, "0123456789ABCDEF") == XLOG_FNAME_LEN)
+			return true;
+	return false;
+}
+
+/* The primary's error reaches us only as text, in any language.  All of its errors in reading WAL name the segment. */
+static void
+note_failure(const ErrorData *error)
+{
+	PgraftStreamFailures *failures = &pgraft_shared->stream_failures;
+	const bool from_stream = strcmp(error->message_id, "could not receive data from WAL stream: %s") == 0;
+
+	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
+	failures->count++;
+	failures->wal_missing = from_stream && names_segment(error->message);
+	strlcpy(failures->last, error->message, sizeof failures->last);
+	failures->last[strcspn(failures->last, "\n")] = '\0';
+	for (char *c = failures->last; *c != '\0'; c++)
+		if (*c < ' ' || *c > '~')
+			*c = ' ';
+	LWLockRelease(pgraft_shared->lock);
+}
+
+/* Every error ends a WAL receiver.  One that was told to stop has not failed. */
+static void
+emit_log(ErrorData *error)
+{
+	if (MyBackendType == B_WAL_RECEIVER && MyProc != NULL && error->elevel == FATAL && error->message_id != NULL &&
+		error->sqlerrcode != ERRCODE_ADMIN_SHUTDOWN)
+		note_failure(error);
+	if (emit_log_before)
+		emit_log_before(error);
+}
+
+PgraftStreamFailures
+pgraft_wal_receiver_failures(void)
+{
+	PgraftStreamFailures failures;
+
+	LWLockAcquire(pgraft_shared->lock, LW_SHARED);
+	failures = pgraft_shared->stream_failures;
+	LWLockRelease(pgraft_shared->lock);
+	return failures;
+}
+
+int64_t
+pgraft_wal_receiver_requested(void)
+{
+	pg_time_t requested;
+
+	SpinLockAcquire(&WalRcv->mutex);
+	requested = WalRcv->startTime;
+	SpinLockRelease(&WalRcv->mutex);
+	return requested;
+}
+
+bool
+pgraft_wal_receiver_is_current(void)
+{
+	return WalRcvStreaming() && pg_atomic_read_u64(&pgraft_shared->receiver_conninfo) ==
+									pg_atomic_read_u64(&pgraft_shared->wanted[PGRAFT_GUARDED_CONNINFO]);
+}
+
 void
 pgraft_wal_receiver_preload(void)
 {
+	emit_log_before = emit_log_hook;
+	emit_log_hook = emit_log;
 	load_file("libpqwalreceiver", false);
 	receiver_functions = *WalReceiverFunctions;
 	plain_connect = receiver_functions.walrcv_connect;

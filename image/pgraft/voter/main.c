@@ -2,7 +2,9 @@
  * main.c
  *	  pgraft-voter: this server's Raft member while PostgreSQL is stopped, being rewound or cloned, or fails to start.
  *
- *	  pgraft-voter <Raft directory> <key file> <system identifier> [file with the last known position]
+ *	  pgraft-voter <Raft directory> <key file> <system identifier> [file with the last known position [rejoin file]]
+ *
+ * With a rejoin file that does not exist yet, the voter asks the primary for a clone and then writes that file.
  *
  * The entry point (image/node/voter.sh) starts it, and stops it before starting PostgreSQL, whose consensus worker
  * continues with the same files.  The process that holds the lock on the Raft directory is the member.  SIGTERM stops
@@ -201,12 +203,14 @@ main(int argc, char **argv)
 	static uv_signal_t stop;
 	static uv_signal_t reload;
 	PgraftReport position;
+	const char *rejoin_file = argc > 5 ? argv[5] : NULL;
+	bool granted;
 	uv_loop_t loop;
 
-	if (argc < 4 || argc > 5)
+	if (argc < 4 || argc > 6)
 	{
 		fprintf(stderr, "usage: pgraft-voter <Raft directory> <key file> <system identifier> [file with the last "
-						"known position]\n");
+						"known position [rejoin file]]\n");
 		return 2;
 	}
 	arguments = argv;
@@ -226,7 +230,13 @@ main(int argc, char **argv)
 	watch_signal(&loop, &stop, SIGTERM, on_sigterm);
 	watch_signal(&loop, &reload, SIGHUP, on_sighup);
 	pgraft_consensus_start(&loop, &config);
-	pgraft_voter_begin(&loop, config.self.node_id, read_position(argv[4], &position) ? &position : NULL);
+
+	/* The voter may have restarted itself since it wrote the file. */
+	granted = rejoin_file != NULL && pgraft_file_exists(rejoin_file);
+	pgraft_voter_begin(&loop, config.self.node_id,
+					   read_position(granted ? rejoin_file : argv[4], &position) ? &position : NULL);
+	if (rejoin_file != NULL && !granted)
+		pgraft_voter_ask_for_clone(rejoin_file);
 	voter_log_line("votes while PostgreSQL is away");
 	uv_run(&loop, UV_RUN_DEFAULT);
 

@@ -8,9 +8,14 @@
 #include <string.h>
 
 #include "core/policy.h"
+#include "core/rejoin_file.h"
 #include "net/clock.h"
+#include "net/files.h"
 
 #define TRANSFER_RETRY_MS 500
+
+/* Of two voters that ask at the same moment, the primary may name first one and then the other. */
+#define GRANT_SETTLES_MS 1500
 
 static PgraftRaftStatus status;
 static PgraftState state;
@@ -19,6 +24,8 @@ static bool position_known;
 static int32_t self;
 static int64_t transferred_ms;
 static int32_t requested_candidate; /* the candidate of a requested transfer; 0: none */
+static const char *request_file;	/* while it asks for a clone */
+static int64_t unnamed_ms;			/* when the primary last did not name this server */
 
 static void
 voter_publish_status(const PgraftRaftStatus *published)
@@ -90,10 +97,50 @@ pgraft_voter_hooks(PgraftConsensusHooks *hooks)
 static void
 report(void)
 {
-	if (!position_known || position.term == status.term)
+	if (!position_known)
 		return;
 	position.term = status.term;
 	pgraft_consensus_report(&position);
+}
+
+static bool
+write_request(void)
+{
+	const PgraftRejoin rejoin = {.clone = true,
+								 .state = PGRAFT_REJOIN_REQUESTED,
+								 .term = status.term,
+								 .until_lsn = status.heartbeat.flush_lsn,
+								 .old = position};
+	char text[PGRAFT_REJOIN_TEXT_SIZE];
+	const size_t size = pgraft_rejoin_format(&rejoin, text, sizeof text);
+
+	return size != 0 && pgraft_write_durably(request_file, text, size) == 0;
+}
+
+/*
+ * The primary takes a voter that wants to rejoin for one that has begun, and may name it in place of another.  So this
+ * one asks only while no other server is named.
+ */
+static void
+ask_for_clone(void)
+{
+	const PgraftHeartbeat *heartbeat = &status.heartbeat;
+	const bool has_primary = status.quorum && heartbeat->promotion_term == status.term && heartbeat->flush_lsn != 0;
+	const int64_t now = pgraft_now_ms();
+
+	position.wants_rejoin = has_primary && (heartbeat->rejoin_node == 0 || heartbeat->rejoin_node == self);
+	if (has_primary && heartbeat->rejoin_node == self && now - unnamed_ms < GRANT_SETTLES_MS)
+		return;
+	unnamed_ms = now;
+	if (has_primary && heartbeat->rejoin_node == self && write_request())
+		request_file = NULL;
+}
+
+void
+pgraft_voter_ask_for_clone(const char *rejoin_file)
+{
+	request_file = position_known ? rejoin_file : NULL;
+	unnamed_ms = pgraft_now_ms();
 }
 
 static int
@@ -171,6 +218,8 @@ tick(uv_prepare_t *handle)
 	(void) handle;
 	if (status.role == PGRAFT_RAFT_UNAVAILABLE || status.term == 0)
 		return;
+	if (request_file != NULL)
+		ask_for_clone();
 	report();
 	if (status.role == PGRAFT_RAFT_LEADER)
 		transfer_leadership();
@@ -185,7 +234,6 @@ pgraft_voter_begin(uv_loop_t *loop, int32_t node_id, const PgraftReport *known)
 	position_known = known != NULL;
 	if (position_known)
 		position = *known;
-	position.term = 0; /* not reported yet */
 	uv_prepare_init(loop, &handle);
 	uv_prepare_start(&handle, tick);
 }

@@ -17,4 +17,10 @@ extern void pgraft_voter_hooks(PgraftConsensusHooks *hooks);
 /* Call after the member has started.  known is the last known position; with NULL the member only votes. */
 extern void pgraft_voter_begin(uv_loop_t *loop, int32_t node_id, const PgraftReport *known);
 
+/*
+ * Asks the primary for permission to discard the data (R23), and writes the request for a clone to rejoin_file once it
+ * is granted.  Does nothing without a last known position.
+ */
+extern void pgraft_voter_ask_for_clone(const char *rejoin_file);
+
 #endif

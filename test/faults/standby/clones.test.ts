@@ -1,0 +1,60 @@
+import { describe, expect, it } from 'vitest';
+import { during } from '../fault.js';
+import { fillDisk } from '../verbs/disk.js';
+import { blockStreaming } from '../verbs/network.js';
+import { killProcess } from '../verbs/processes.js';
+import { whole } from '../verify.js';
+import { becomesTrue, logs, ownCluster, replaced, setOn, writeSegment } from './own-cluster.js';
+
+const megabyte = 1024 * 1024;
+const three = ownCluster('clones', { disk: 2_048 });
+
+describe('a clone', () => {
+  it('waits for room and says so, also if the data is larger than it seems', async () => {
+    const { cluster, primary, one } = three();
+    await during(fillDisk(cluster, one, 140 * megabyte), async () => {
+      const refusal = /no room for a copy .* 128 MB must stay free, .* nothing was changed/;
+      await expect(one.exec('pgraft-node', 'reinit')).rejects.toThrow(refusal);
+    });
+
+    // pg_basebackup copies it, and no estimate counts it
+    await primary.onVolume('fallocate --length 400M 17/main/ballast; chown postgres 17/main/ballast');
+    await during(fillDisk(cluster, one, 400 * megabyte), async () => {
+      await one.query('SELECT pg_promote(false)');
+      await logs(one, 'before it fills the disk', 40_000);
+      await one.node.reaches({ message: /^no room for a copy .* make room on its disk; the copy begins as soon/ });
+      expect(one.node.attempt(['pgrep', 'pg_basebackup']).stdout).toBe('');
+      expect(await one.log()).not.toContain('No space left on device');
+      await primary.onVolume('rm 17/main/ballast');
+    });
+    await whole(cluster, 60_000);
+  });
+
+  it('of a server that is no member finds the WAL that was written until it streams', async () => {
+    const { cluster, primary, one } = three();
+    await blockStreaming(one).inject();
+    await one.exec('bash', '-c', 'echo asked for >cluster/copy_anew');
+    await killProcess(one, 'postmaster').inject();
+    await one.node.reaches({ phase: 'waiting', reason: 'searching' });
+    await primary.query('SELECT pgraft_remove_node($1)', [one.id], undefined, 30_000);
+    // the copy is made by a child of the main loop, which would start PostgreSQL right after it
+    const loop = await one.exec('pgrep', '--oldest', '--full', '^bash .*pgraft-node run');
+    await one.exec('kill', '-STOP', loop);
+    await blockStreaming(one).heal();
+    await logs(one, 'the data is a new copy', 30_000);
+
+    await setOn(primary, 'wal_keep_size', '0');
+    for (let id = 1; id <= 8; id += 1) {
+      await writeSegment(primary, id);
+      await primary.query('CHECKPOINT');
+    }
+    await one.exec('kill', '-CONT', loop);
+    await one.node.reaches({ phase: 'running' });
+    const member = [one.id, one.container, one.node.raftPort];
+    await primary.query('SELECT pgraft_add_node($1, $2, $3)', member, undefined, 60_000);
+    await whole(cluster, 60_000);
+    expect(await one.log()).not.toContain(replaced);
+    await becomesTrue(one, '(SELECT count(*) = 8 FROM note)');
+    await becomesTrue(primary, '(SELECT bool_and(active) FROM pg_replication_slots)');
+  });
+});

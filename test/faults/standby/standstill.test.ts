@@ -1,0 +1,67 @@
+import { describe, expect, it } from 'vitest';
+import { statusPage } from '../../../scripts/status/status-page.js';
+import { eventually } from '../../support/eventually.js';
+import type { FaultServer } from '../fault-cluster.js';
+import { openScripts } from '../scripts-on.js';
+import { blockStreaming } from '../verbs/network.js';
+import { terminateProcess } from '../verbs/processes.js';
+import { whole } from '../verify.js';
+import { becomesTrue, logs, ownCluster, replaced, writeSegment } from './own-cluster.js';
+
+/** The minute, and time to act. */
+const deadline = 80_000;
+const three = ownCluster('standstill');
+
+async function cutStream(standby: FaultServer): Promise<void> {
+  await blockStreaming(standby).inject();
+  await terminateProcess(standby, 'WAL receiver or sender');
+  await becomesTrue(standby, "NOT EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming')");
+}
+
+describe('a standby whose replication stands still for a minute', () => {
+  it("is cloned if the primary's WAL is damaged there, or missing", async () => {
+    const { cluster, primary, one, other } = three();
+    // or leadership would move (R28)
+    await primary.query("SELECT pgraft_set_config('failover_enabled', 'false')");
+    await cutStream(one);
+    await writeSegment(primary, 1);
+    const damaged = await writeSegment(primary, 2);
+    await writeSegment(primary, 3);
+    await becomesTrue(other, 'EXISTS (SELECT FROM note WHERE id = 3)');
+    await cutStream(other);
+    await writeSegment(primary, 4);
+    const missing = await writeSegment(primary, 5);
+    await writeSegment(primary, 6);
+    await primary.onVolume(`printf damaged | dd of=${damaged} bs=1 seek=48 conv=notrunc status=none; rm ${missing}`);
+    await blockStreaming(one, other).heal();
+
+    for (const standby of [one, other]) await logs(standby, replaced, deadline);
+    await whole(cluster, 30_000);
+    expect(await one.log()).toMatch(/has stood at \S+ for a minute \(replay finds no valid WAL.*has to be cloned/);
+    expect(await other.log()).toMatch(/has stood at \S+ for a minute \(.*has already been removed.*has to be cloned/);
+    for (const standby of [one, other]) await becomesTrue(standby, '(SELECT count(*) = 6 FROM note)');
+  });
+
+  it('says why and is not cloned if its port is blocked, and a pause with a working stream goes on', async () => {
+    const { cluster, primary, one, other } = three();
+    await other.query('SELECT pg_wal_replay_pause()');
+    await primary.query('INSERT INTO note VALUES (1)');
+    await cutStream(one);
+    await primary.query('INSERT INTO note VALUES (2)');
+    const scripts = openScripts(cluster);
+    try {
+      await logs(one, 'replication has stood at', deadline);
+      const says = new RegExp(`${one.container}: replication has stood at \\S+ for a minute \\(could not connect`);
+      const page = async () => statusPage(await scripts.view());
+      await eventually('status to say why', page, (seen) => says.test(seen), 10_000);
+    } finally {
+      scripts.close();
+    }
+    await blockStreaming(one).heal();
+    await becomesTrue(one, 'EXISTS (SELECT FROM note WHERE id = 2)');
+    await becomesTrue(one, '(SELECT message IS NULL FROM pgraft_get_cluster_status())');
+    expect(await one.log()).not.toContain('has to be cloned');
+    expect(await other.log()).not.toContain('has stood at');
+    expect(await other.query('SELECT pg_get_wal_replay_pause_state() AS state')).toEqual([{ state: 'paused' }]);
+  });
+});

@@ -1,0 +1,129 @@
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { volume } from './node-shell.js';
+import { data, rejoinFile, RejoiningNode } from './rejoining-node.js';
+import { succeeds } from './succeeds.js';
+
+vi.setConfig({ testTimeout: 60_000 });
+
+const megabyte = 1024 * 1024;
+const clones = `${volume}/pgraft/clones`;
+
+let node: RejoiningNode;
+beforeEach(() => {
+  node = new RejoiningNode();
+  node.primary('host2');
+});
+afterEach(() => {
+  node.dispose();
+});
+
+/** Puts statements before those of a fake program. */
+function before(program: string, statements: string): void {
+  node.program(program, `${statements}\n${node.read(`bin/${program}`).replace(/^#!.*\n/, '')}`);
+}
+
+describe('a clone of 1000 MB on a disk of 100 GB', () => {
+  beforeEach(() => {
+    before('psql', `[[ "$*" != *pg_tablespace_size* ]] || exec echo ${1000 * megabyte}`);
+    node.program(
+      'stat',
+      `[[ "$1" == --file-system ]] || exec /usr/bin/stat "$@"
+       echo "$(cat "$PGRAFT_ROOT/free") 102400 ${megabyte}"`,
+    );
+  });
+
+  it.each<[string, () => void]>([
+    [
+      'of a rejoin',
+      () => {
+        node.request('clone');
+      },
+    ],
+    [
+      'of a reinit',
+      () => {
+        node.write(`${volume}/cluster/copy_anew`, 'asked for\n');
+      },
+    ],
+    [
+      'of a new server',
+      () => {
+        for (const path of [data, `${volume}/pgraft/incarnation`]) node.remove(path);
+        node.write(`${volume}/cluster/request`, 'clone host2 5432\n');
+      },
+    ],
+  ])('%s waits for room, and says how much', (_, given) => {
+    given();
+    const hadData = node.has(`${data}/pgraft.incarnation`);
+    node.write('free', '1611');
+    expect(node.run({ until: 'no room' }).stdout).toContain(
+      'host2:5432 (it needs 1100 MB, 512 MB must stay free, and 1611 MB are free): make room on its disk',
+    );
+    expect(node.ran).toEqual([]);
+    expect(node.has(`${data}/pgraft.incarnation`)).toBe(hadData);
+    node.write('free', '1612');
+    succeeds(node.run());
+    expect(node.started()).toBe('new');
+  });
+
+  it('is stopped and removed when others fill the disk meanwhile, and the old data stays', () => {
+    node.request('clone');
+    node.write('free', '2000');
+    before(
+      'pg_basebackup',
+      'mkdir "$2"; echo 511 >"$PGRAFT_ROOT/less"; /usr/bin/mv "$PGRAFT_ROOT"/{less,free}; sleep 60',
+    );
+    expect(node.run({ until: 'failed' }).stdout).toContain('stopped with 511 MB free, before it fills the disk');
+    expect(node.has(`${volume}/17/main.new`)).toBe(false);
+    expect(node.read(`${data}/rows`)).toBe('old\n');
+  });
+});
+
+it('a second clone in a row is reported', () => {
+  node.request('clone');
+  expect(node.run().stderr).not.toContain('in a row');
+  node.request('clone', { data: 'incomplete' });
+  expect(node.run().stderr).toMatch(/clone 2 in a row .*max_slot_wal_keep_size/);
+});
+
+describe('a start of incomplete data that fails after a long time', () => {
+  const exited = 'exited with exit code 1';
+
+  /** @returns the delays between four starts, or `clone` once one is requested */
+  function startFourTimes(fatal: string, end = exited, checkpoint = '0/1'): string {
+    node.request('rewind', { state: 'done' });
+    before('pg_controldata', `echo "Latest checkpoint location: ${checkpoint}"`);
+    node.program(
+      'postgres',
+      `printf '2026-11-22 02:14:06.583 UTC [2] %s\\n' 'FATAL:  ${fatal}' 'LOG:  startup process (PID 3) ${end}' \\
+         >>"$PGRAFT_ROOT/var/log/postgresql/postgresql-17-main.log"; exit 1`,
+    );
+    const statements = `short_life_ms=0; exec {volume_lock}<"$volume_dir"; : >>"$log_file"
+      pause_before_start() { printf '%s ' "$1"; }
+      for _ in 1 2 3 4; do run_postgresql; if rejoin_pending; then printf clone; break; fi; done`;
+    const address = '0.0.0.0:7001';
+    const environment = { PGRAFT_NODE_ID: '1', PGRAFT_NAME: 'primary' };
+    const addresses = { PGRAFT_LISTEN_ADDRESS: address, PGRAFT_ADVERTISE_ADDRESS: address };
+    return node.call(statements, [], { ...environment, ...addresses }).stdout.trim();
+  }
+
+  it.each([exited, 'was terminated by signal 6: Aborted'])('asks for a clone if replay %s three times', (end) => {
+    expect(startFourTimes('invalid page', end)).toBe('100 200 clone');
+    expect(node.rejoin()).toMatchObject({ how: 'clone', state: 'requested', data: 'incomplete', end: '0/4000100' });
+  });
+
+  it.each<[string, Parameters<typeof startFourTimes>]>([
+    ['the disk is full', ['could not extend file: No space left on device']],
+    ['replay is killed', ['none', 'was terminated by signal 9: Killed']],
+    ['replay gets further each time', ['invalid page', exited, '0/$$']],
+  ])('asks for none if %s', (_, failure) => {
+    expect(startFourTimes(...failure)).toMatch(/^(\d+ ?){4}$/);
+  });
+
+  it('asks for none after three clones in a row, and names the command', () => {
+    node.write(clones, '3\n');
+    expect(startFourTimes('invalid page')).toBe('100 200 400 800');
+    expect(node.read(rejoinFile)).toContain('state done');
+    expect(node.state()['message']).toMatch(/3 clones in a row have not helped: .*invalid page.*pgraft-node reinit/);
+  });
+});
