@@ -3,7 +3,7 @@
  * device of it, and a volume of Docker's on that.
  */
 import { execFileSync } from 'node:child_process';
-import { readdirSync, rmSync } from 'node:fs';
+import { readdirSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../scripts/lib/errors.js';
@@ -14,12 +14,23 @@ const owner = '999:999';
 const suffix = '.disk';
 const deadline = 30_000;
 
+export interface Disk {
+  /** Such as /dev/loop3. */
+  readonly device: string;
+  /** Its backing file, without symbolic links. */
+  readonly file: string;
+}
+
+/** By volume. */
+const made = new Map<string, Disk>();
+
 /** @throws Error where there are no loop devices, or not for this user */
 export function makeDisk(volume: string, megabytes: number): void {
   const file = fileOf(volume);
   command('truncate', '--size', `${megabytes}M`, file);
   command('mkfs.ext4', '-q', '-m', '0', '-E', `root_owner=${owner}`, file);
   const device = command('losetup', '--find', '--show', file);
+  made.set(volume, { device, file: realpathSync(file) });
   docker([
     'volume',
     'create',
@@ -31,6 +42,11 @@ export function makeDisk(volume: string, megabytes: number): void {
     'o=errors=remount-ro',
     volume,
   ]);
+}
+
+/** Undefined unless this very process has made it, and has not removed it. */
+export function ownDisk(volume: string): Disk | undefined {
+  return made.get(volume);
 }
 
 /** The loop device below a volume. @throws Error when it has none */
@@ -48,6 +64,7 @@ export function repairDisk(volume: string): void {
 
 /** What is below the volumes whose name `isGone`; the volumes themselves have to be removed before. */
 export function removeDisks(isGone: (volume: string) => boolean): void {
+  for (const volume of [...made.keys()].filter(isGone)) made.delete(volume);
   const files = readdirSync(tmpdir()).filter((name) => name.endsWith(suffix) && isGone(name.slice(0, -suffix.length)));
   for (const file of files.map((name) => join(tmpdir(), name))) {
     for (const device of devicesOf(file)) detach(device, file);
@@ -89,6 +106,6 @@ function devicesOf(file: string): string[] {
   return devices.split('\n').filter((line) => line !== '');
 }
 
-function command(program: string, ...args: string[]): string {
+export function command(program: string, ...args: string[]): string {
   return execFileSync(program, args, { encoding: 'utf8', timeout: deadline, stdio: 'pipe' }).trim();
 }

@@ -1,51 +1,87 @@
-/** npm run test:faults: the fixed fault tests; with --minutes or --round, faults at random from a seed; with --kills, kills under bulk writes. */
+/** npm run test:faults: the fixed fault tests; with a goal such as --minutes, faults at random from a seed; with --kills, kills under bulk writes. */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { main, waitForExit } from '../../scripts/lib/command.js';
 import { UserError } from '../../scripts/lib/errors.js';
 import { projectDirectory } from '../../scripts/lib/paths.js';
 import { killUnderBulkWrites } from './bulk/kills.js';
 import { summary } from './bulk/report.js';
 import { roundsOf } from './bulk/schedule.js';
-import { campaign } from './campaign/campaign.js';
+import { campaign, type CampaignOptions } from './campaign/campaign.js';
+import { mixes } from './campaign/mixes.js';
+import { mutantImage, mutantNames, mutants, type MutantName } from './campaign/mutants.js';
+import type { Mix } from './campaign/schedule.js';
+import type { Goals } from './campaign/totals.js';
 
 const command = new Command('test:faults')
   .description('Run the fixed fault tests, or break a cluster of its own at random and look for lost rows.')
   .argument('[filter...]', 'only the fixed tests whose file has this in its name')
-  .option('--minutes <m>', 'break at random for so many minutes', minutes)
   .option('--seed <s>', 'the seed of the schedule; the same seed gives the same rounds (default: a new one)', seed)
-  .option('--round <r>', 'play only this round of the schedule', roundNumber)
-  .option('--backups', 'of --minutes and --round: archive WAL, and restore each cluster in the end')
+  .optionsGroup('A campaign of random faults, until all the goals that are given are reached:')
+  .option('--minutes <m>', 'so many minutes', minutes)
+  .option('--rounds <n>', 'so many rounds', count)
+  .option('--promotions <n>', 'so many promotions', count)
+  .option('--wal <gigabytes>', 'so much WAL', gigabytes)
+  .option('--power-cuts <n>', 'so many power cuts', count)
+  .option('--round <r>', 'begin with this round of the schedule; without a goal, play only that one', roundNumber)
+  .optionsGroup('Of a campaign:')
+  .addOption(
+    new Option(
+      '--mix <mix>',
+      'which faults (default: power for --power-cuts, failovers for --promotions, else all)',
+    ).choices(mixes),
+  )
+  .option('--servers <n>', 'one cluster of 1, 3 or 5 servers (default: a new one every 16 rounds, of each size)', size)
+  .option('--backups', 'archive WAL, and restore it every 16 rounds and in the end')
+  .addOption(
+    new Option('--mutant <name...>', 'take a safety rule out, and succeed if that is found').choices(mutantNames),
+  )
+  .option('--seeds <n>', 'of --mutant: try so many seeds, from --seed on', count)
+  .optionsGroup('Kills under bulk writes:')
   .option('--kills <n>', 'kill the primary so often while 50 MB of WAL and more are written a second', count)
   .option('--gigabytes <n>', 'of --kills: how much data the servers have', gigabytes)
   .option('--rate <n>', 'of --kills: megabytes of WAL a second at most', count)
   .option('--at-once', 'of --kills: kill the next one while others are down or rejoining')
   .parse();
-const options = command.opts<{
-  minutes?: number;
-  seed?: number;
-  round?: number;
-  backups?: boolean;
-  kills?: number;
-  gigabytes?: number;
-  rate?: number;
-  atOnce?: boolean;
-}>();
+const options = command.opts<
+  Goals & {
+    seed?: number;
+    round?: number;
+    mix?: Mix;
+    servers?: number;
+    backups?: boolean;
+    mutant?: MutantName[];
+    seeds?: number;
+    kills?: number;
+    gigabytes?: number;
+    rate?: number;
+    atOnce?: boolean;
+  }
+>();
 
 await main(async () => {
+  const isAnyGiven = (...names: (keyof typeof options)[]) => names.some((name) => options[name] !== undefined);
+  const atRandom = isAnyGiven('minutes', 'rounds', 'promotions', 'wal', 'powerCuts', 'round');
+  if (!atRandom && isAnyGiven('mix', 'servers', 'backups', 'mutant')) {
+    throw new UserError(
+      '--mix, --servers, --backups and --mutant are of a campaign: give it a goal, such as --minutes',
+    );
+  }
+  if (options.seeds !== undefined && options.mutant === undefined) {
+    throw new UserError('--seeds is of --mutant: say which');
+  }
   if (options.kills !== undefined) {
-    if (options.minutes !== undefined || options.round !== undefined || command.args.length > 0) {
-      throw new UserError('--kills is a run of its own: leave out --minutes, --round and the names of fixed tests');
+    if (atRandom || command.args.length > 0) {
+      throw new UserError(
+        '--kills is a run of its own: leave out the goals of a campaign and the names of fixed tests',
+      );
     }
     return killAgainAndAgain(options.kills);
   }
-  if ([options.gigabytes, options.rate, options.atOnce].some((option) => option !== undefined)) {
+  if (isAnyGiven('gigabytes', 'rate', 'atOnce')) {
     throw new UserError('--gigabytes, --rate and --at-once are of --kills: say how many');
   }
-  const atRandom = options.minutes !== undefined || options.round !== undefined;
-  if (!atRandom && options.backups === true)
-    throw new UserError('--backups is of --minutes and --round: say for how long, or which round');
   if (!atRandom && options.seed !== undefined) {
     throw new UserError(
       `--seed ${options.seed} alone: say for how long with --minutes, which round with --round, or how many --kills`,
@@ -53,10 +89,11 @@ await main(async () => {
   }
   if (atRandom && command.args.length > 0) {
     throw new UserError(
-      `"${command.args.join(' ')}" chooses among the fixed tests; leave it out, or --minutes and --round`,
+      `"${command.args.join(' ')}" chooses among the fixed tests; leave it out, or the goals of the campaign`,
     );
   }
-  return atRandom ? breakAtRandom() : runFixed(command.args);
+  if (!atRandom) return runFixed(command.args);
+  return options.mutant === undefined ? breakAtRandom() : findMutants(options.mutant);
 });
 
 /** Aborted when the person interrupts. */
@@ -90,27 +127,54 @@ async function killAgainAndAgain(kills: number): Promise<number> {
   return late.length + result.lost.length === 0 ? 0 : 1;
 }
 
-async function breakAtRandom(): Promise<number> {
-  const signal = interruptible();
-  const chosen = options.seed ?? Date.now() % 2 ** 31;
-  const { round } = options;
-  const end = performance.now() + (options.minutes ?? 0) * 60_000;
-  console.log(`seed ${chosen}`);
+/** Play the campaign that the options ask for, and print its summary. */
+async function playCampaign(chosen: Pick<CampaignOptions, 'seed' | 'mix' | 'servers' | 'mutant' | 'signal'>) {
+  console.log(`seed ${chosen.seed}`);
   const totals = await campaign({
-    seed: chosen,
-    first: round ?? 1,
-    backups: options.backups === true,
-    goesOn: (number) => (round === undefined ? performance.now() < end : number === round),
-    signal,
+    ...chosen,
+    goals: options,
+    first: options.round,
+    backups: options.backups,
     tell: (line) => {
       console.log(line);
     },
   });
-  const { rounds, faults, acknowledged, lost, stale, stuck, broken } = totals;
-  console.log(`seed ${chosen}: ${rounds} rounds, ${acknowledged} acknowledged rows`);
-  console.log(`${faults} faults, ${lost} lost, ${stale} stale, ${stuck} stuck, ${broken} broken sessions`);
+  console.log([`seed ${chosen.seed}:`, ...totals.summary].join('\n'));
+  return totals;
+}
+
+async function breakAtRandom(): Promise<number> {
+  const signal = interruptible();
+  const { seed = Date.now() % 2 ** 31, servers, powerCuts, promotions } = options;
+  const { mix = powerCuts !== undefined ? 'power' : promotions !== undefined ? 'failovers' : 'all' } = options;
+  const { findings } = await playCampaign({ seed, mix, servers, signal });
   if (signal.aborted) return 130;
-  return lost + stale + stuck + broken === 0 ? 0 : 1;
+  return findings.length === 0 ? 0 : 1;
+}
+
+/** @returns 0 if each was found with every seed */
+async function findMutants(names: readonly MutantName[]): Promise<number> {
+  const signal = interruptible();
+  const { seed: first = Date.now() % 2 ** 31, seeds = 1 } = options;
+  const lines: string[] = [];
+  let missed = 0;
+  for (const name of names) {
+    const mutant = { name, image: await mutantImage(name) };
+    const { mix = mutants[name].mix, servers = mutants[name].servers } = options;
+    let found = 0;
+    for (let tried = 0; tried < seeds; tried += 1) {
+      const seed = (first + tried) % 2 ** 31;
+      const { findings, rounds } = await playCampaign({ seed, mix, servers, mutant, signal });
+      if (signal.aborted) return 130;
+      const [finding] = findings;
+      if (finding !== undefined) found += 1;
+      lines.push(`  seed ${seed}, round ${rounds}: ${finding ? `${finding.kind}: ${finding.text}` : 'nothing'}`);
+    }
+    lines.push(`${name} was found with ${found} of ${seeds} seeds`);
+    missed += seeds - found;
+  }
+  console.log(lines.join('\n'));
+  return missed === 0 ? 0 : 1;
 }
 
 async function runFixed(filters: readonly string[]): Promise<number> {
@@ -134,6 +198,11 @@ function seed(text: string): number {
 
 function count(text: string): number {
   if (!/^[1-9]\d{0,2}$/.test(text)) throw new InvalidArgumentError('it must be a whole number from 1 to 999');
+  return Number(text);
+}
+
+function size(text: string): number {
+  if (!/^[135]$/.test(text)) throw new InvalidArgumentError('it must be 1, 3 or 5');
   return Number(text);
 }
 

@@ -14,9 +14,9 @@ const deadline = 300_000;
 const data = '/var/lib/postgresql/17/main.restored';
 
 /** The socket is the only way in. */
-const ask = (statement: string) => `
+const ask = `
   pg_ctl --silent --wait --log /tmp/log --pgdata ${data} --options "-c listen_addresses= -c shared_preload_libraries=" start >&2
-  psql -XAt --host /var/run/postgresql --username postgres --dbname app --command "${statement}"`;
+  psql -XAt --host /var/run/postgresql --username postgres --dbname app --set ON_ERROR_STOP=1`;
 
 export class Store {
   readonly #archive: Archive = { name: 'archive', encryption: randomBytes(16).toString('hex') };
@@ -79,23 +79,21 @@ export class Store {
 
   /** Rows of table `writes` at that moment. */
   async rowsAt(moment: RecoveryTarget): Promise<Range[]> {
+    const [present] = await this.answersAt<[Range[]]>(moment, [rangesQuery]);
+    return present;
+  }
+
+  /** The rows of each query, in the database app of one restore to that moment. */
+  async answersAt<Answers extends unknown[][]>(
+    moment: RecoveryTarget,
+    queries: { readonly [Index in keyof Answers]: string },
+  ): Promise<Answers> {
+    const input = queries.map((query) => `SELECT coalesce(jsonb_agg(q), '[]') FROM (${query}) AS q;\n`).join('');
     return this.#restored(moment, async (volume) => {
-      const options = [
-        '--rm',
-        '--network',
-        'none',
-        '--volume',
-        `${volume}:/var/lib/postgresql`,
-        '--entrypoint',
-        'bash',
-      ];
-      const script = ask(rangesQuery.replaceAll('\n', ' '));
-      const read = await mustRun('docker', ['run', ...options, ensureImage(), '-ec', script], { deadline });
-      return read.stdout
-        .split('\n')
-        .filter((line) => line !== '')
-        .map((line) => line.split('|').map(Number))
-        .map(([first = 0, last = 0, rows = 0]) => ({ first, last, rows }));
+      const options = ['--rm', '--interactive', '--network', 'none', '--volume', `${volume}:/var/lib/postgresql`];
+      const args = ['run', ...options, '--entrypoint', 'bash', ensureImage(), '-ec', ask];
+      const lines = (await mustRun('docker', args, { input, deadline })).stdout.trim().split('\n');
+      return JSON.parse(`[${lines.join(',')}]`) as Answers;
     });
   }
 
@@ -120,15 +118,7 @@ export class Store {
   /** A sentence for each row that a restore to now lacks, or has twice. */
   async missing(acknowledged: readonly Acknowledged[]): Promise<string[]> {
     await this.catchUp();
-    const present = await this.rowsAt({ kind: 'latest' });
-    return [
-      ...findLost(acknowledged, present).map(
-        ({ id, server }) => `the backup misses row ${id}, acknowledged by node ${server}`,
-      ),
-      ...findDuplicated(present).map(
-        ({ first, last, rows }) => `the backup has ${rows} rows for ids ${first} to ${last}`,
-      ),
-    ];
+    return missingInBackup(acknowledged, await this.rowsAt({ kind: 'latest' }));
   }
 
   async #inVolume(script: string): Promise<void> {
@@ -145,4 +135,16 @@ export class Store {
       script,
     );
   }
+}
+
+/** A sentence for each row that is not `present`, or twice. */
+export function missingInBackup(acknowledged: readonly Acknowledged[], present: readonly Range[]): string[] {
+  return [
+    ...findLost(acknowledged, present).map(
+      ({ id, server }) => `the backup misses row ${id}, acknowledged by node ${server}`,
+    ),
+    ...findDuplicated(present).map(
+      ({ first, last, rows }) => `the backup has ${rows} rows for ids ${first} to ${last}`,
+    ),
+  ];
 }

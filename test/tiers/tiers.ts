@@ -48,8 +48,16 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   large: { long: ['faults/large'] },
   'crash-steps': { deeper: inside('unit/node', 'rejoin loss last-resort') },
   repeats: { deeper: ['extension/schedules', 'faults/membership', 'faults/strangers'] },
-  'random-faults': {
-    script: { small: 'test:faults -- --minutes 1 --backups', full: 'test:faults -- --minutes 45 --backups' },
+  'random-faults': campaign('--backups'),
+  'three-servers': campaign('--servers 3 --backups'),
+  'five-servers': campaign('--servers 5 --backups'),
+  promotions: campaign('--mix failovers --servers 3 --backups'),
+  'power-cuts': campaign('--mix power --backups'),
+  mutants: {
+    script: {
+      small: 'test:faults -- --mutant linked-wal --rounds 1',
+      full: 'test:faults -- --mutant linked-wal unreplayed-wal no-sync --minutes 15',
+    },
   },
   'bulk-kills': {
     script: {
@@ -59,6 +67,10 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   },
   fuzz: { script: { small: 'fuzz -- --iterations 1000', full: 'fuzz -- --iterations 100000 --minutes 6' } },
 };
+
+function campaign(options: string): NightlyPart {
+  return { script: { small: `test:faults -- --minutes 1 ${options}`, full: `test:faults -- --minutes 45 ${options}` } };
+}
 
 const ending = /(\.test\.ts|_test\.c)$/;
 

@@ -1,233 +1,200 @@
-/** Faults at random for some minutes, under load, with a look at every acknowledged row after each round. */
+/** Faults at random on aged clusters under load. Every server is judged after each round, and audited after each block of rounds. */
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import prettyMs from 'pretty-ms';
 import { messageOf, UserError } from '../../../scripts/lib/errors.js';
 import { ensureImage } from '../../support/image.js';
-import { WriteLoad } from '../../support/write-load.js';
-import { application, FaultCluster, type FaultServer } from '../fault-cluster.js';
 import { whyNoDisks } from '../disks.js';
-import { Store } from '../store.js';
-import { canPartition } from '../verbs/network.js';
-import { goesOn, verify, whole, type Verdict } from '../verify.js';
-import { Publisher } from './publisher.js';
-import { play, type Abilities, type Outcome } from './round.js';
-import { blockLength, describeRound, roundOf, type Round } from './schedule.js';
-import { brokenSessions } from './session-tables.js';
-import { beginSideLoad, prepareSideLoads } from './side-loads.js';
+import { filesAfterPowerCut } from '../power.js';
+import { goesOn } from '../verify.js';
+import { audit, judgeClients, judgeLogs, judgeServers, recoveryDeadline, unlessStuck } from './judge.js';
+import { play, type Outcome } from './round.js';
+import { blockLength, describeRound, roundOf, type Round, type Schedule } from './schedule.js';
+import { beginSideLoad } from './side-loads.js';
+import { closeStage, countAge, openStage, renewLoad, type Stage } from './stage.js';
+import { Totals, type Finding, type Goals } from './totals.js';
 
-export interface CampaignOptions {
-  readonly seed: number;
-  /** The first round, counted from 1. */
-  readonly first: number;
-  /** Whether to begin round `number`. */
-  readonly goesOn: (number: number) => boolean;
+export interface CampaignOptions extends Schedule {
+  readonly goals: Goals;
+  /** The first round, counted from 1. @default 1 */
+  readonly first?: number | undefined;
+  /** WAL is archived, and each audit restores it. @default false */
+  readonly backups?: boolean | undefined;
+  /** Servers that are meant to fail: the campaign ends at its first finding. @default - those of this checkout */
+  readonly mutant?: { readonly name: string; readonly image: string } | undefined;
   readonly signal: AbortSignal;
   readonly tell: (line: string) => void;
-  /** WAL is archived, and each cluster is restored in the end: nothing may be missing there either. @default false */
-  readonly backups?: boolean;
 }
 
-export interface Totals {
-  rounds: number;
-  faults: number;
-  acknowledged: number;
-  lost: number;
-  stale: number;
-  stuck: number;
-  /** Statements whose session ended though nothing was broken. */
-  broken: number;
-}
+/** Milliseconds for a second look at a cluster that was waited for in vain already. */
+const lastLook = 5_000;
 
-const formDeadline = 90_000;
-/** A cluster that is copied whole beside bulk writes needs a minute on two cores. */
-const recoveryDeadline = 120_000;
-/** Milliseconds between two rows of a client: the machine shall be busy, not saturated. */
-const pace = 5;
-/** Megabytes of each server's disk: for its data twice, as a clone needs it, and for all WAL that a primary keeps. */
-const disk = 8_192;
-
-interface Stage {
-  readonly cluster: FaultCluster;
-  readonly load: WriteLoad;
-  readonly publisher: Publisher;
-  readonly able: Abilities;
-  readonly store: Store | undefined;
-}
-
+/** @throws UserError when power cuts are asked for, and this machine cannot make them */
 export async function campaign(options: CampaignOptions): Promise<Totals> {
-  const { seed, first, goesOn, signal, tell } = options;
-  const withoutDisks = whyNoDisks(ensureImage());
-  if (withoutDisks !== undefined)
-    tell(`no disk is filled, since this machine makes none for a server: ${withoutDisks}`);
-  const totals: Totals = { rounds: 0, faults: 0, acknowledged: 0, lost: 0, stale: 0, stuck: 0, broken: 0 };
-  let stage: Stage | undefined;
-  const leave = async () => {
-    if (stage === undefined) return;
-    totals.acknowledged += stage.load.acknowledged;
-    const { cluster, load, publisher, store } = stage;
-    stage = undefined;
+  return new Campaign(options).run();
+}
+
+class Campaign {
+  readonly #totals = new Totals();
+  readonly #begun = performance.now();
+
+  constructor(private readonly options: CampaignOptions) {}
+
+  async run(): Promise<Totals> {
+    const { first = 1, backups = false, mutant, tell } = this.options;
+    const disks = await this.#hasDisks();
+    const totals = this.#totals;
+    while (!this.#isOver()) {
+      const { nodes } = roundOf(this.options, first + totals.rounds);
+      const stage = await openStage({ nodes, disks, backups, image: mutant?.image });
+      totals.clusters += 1;
+      try {
+        tell(`an aged cluster after ${this.#time}: ${stage.cluster.names.join(' ')}`);
+        if (!stage.able.partitions) this.#lacks('no packets can be lost, so servers are disconnected instead');
+        while (await this.#goesOnAfter(stage, roundOf(this.options, first + totals.rounds)));
+      } finally {
+        await closeStage(stage, totals);
+      }
+    }
+    return totals;
+  }
+
+  get #time(): string {
+    return prettyMs(performance.now() - this.#begun);
+  }
+
+  #isOver(): boolean {
+    const { goals, signal } = this.options;
+    if (signal.aborted || this.#hasFoundMutant()) return true;
+    return this.#totals.rounds > 0 && this.#totals.reach(goals, (performance.now() - this.#begun) / 60_000);
+  }
+
+  async #hasDisks(): Promise<boolean> {
+    const why = whyNoDisks(ensureImage());
+    if (why !== undefined) {
+      this.#lacks(`servers get no disks of their own (${why}), so none is filled`);
+      return false;
+    }
+    const files = await filesAfterPowerCut();
+    if (files.synced === 'text' && files.unsynced === '') return true;
+    throw new Error(`a power cut has to keep a synced file and to empty an unsynced one: ${JSON.stringify(files)}`);
+  }
+
+  #lacks(what: string): void {
+    const { goals, mix, tell } = this.options;
+    if (goals.powerCuts !== undefined || mix === 'power') {
+      throw new UserError(`no power can be cut: on this machine ${what}; run it as root where the Docker engine runs`);
+    }
+    tell(`on this machine ${what}, and kills stand in for power cuts`);
+  }
+
+  /** Play a round. @returns whether the next one is played on the same cluster */
+  async #goesOnAfter(stage: Stage, round: Round): Promise<boolean> {
+    const { servers, mix, signal, tell } = this.options;
+    const totals = this.#totals;
+    const endsBlock = round.number % blockLength === 0;
+    const found: Finding[] = [];
+    // a cluster that only ends sessions goes on as before; whatever else is broken would fail every round to come
+    const isSound = () => found.every(({ kind }) => kind === 'broken');
+    const isInterrupted = () => signal.aborted;
+    const then = async (step: () => Promise<Finding[]>) => {
+      if (isSound() && !isInterrupted()) found.push(...(await unlessStuck(step)));
+    };
+    tell(describeRound(round));
+    totals.rounds += 1;
     try {
-      if (store === undefined || signal.aborted) return;
-      const missing = await store.missing(load.acknowledgedWrites());
-      totals.lost += missing.length;
-      tell(`  restored: ${missing.length} of ${load.acknowledged} acknowledged rows are missing`);
-      for (const line of missing.slice(0, 10)) tell(`  ${line}`);
+      await then(async () => this.#playBesideLoads(stage, round));
+      if (isInterrupted()) return false;
+      found.push(...(await judgeServers(stage, isSound() ? recoveryDeadline : lastLook)));
+      await then(async () => countAge(stage, totals).then(() => []));
+      const isLast = this.#isOver() || (endsBlock && servers === undefined);
+      const isAudited = endsBlock || isLast;
+      if (mix === 'all' || isAudited) await then(async () => judgeClients(stage));
+      if (isAudited) await then(async () => audit(stage, totals));
+      if (isAudited || !isSound()) found.push(...(await judgeLogs(stage, totals)));
+      if (isAudited && !isLast) await then(async () => this.#beginBlock(stage));
+      // an interruption skips checks, so the round must not be reported as whole
+      if (found.length === 0 && isInterrupted()) return false;
+      await this.#report(stage, round, found, isAudited);
+      return isSound() && !isLast && !this.#hasFoundMutant();
+    } catch (error) {
+      await this.#keepEvidence(stage, round, messageOf(error));
+      throw error;
+    }
+  }
+
+  #hasFoundMutant(): boolean {
+    return this.options.mutant !== undefined && this.#totals.findings.length > 0;
+  }
+
+  /** @throws UserError when the cluster could not be healed, or not be written to while the round's clients were there */
+  async #playBesideLoads(stage: Stage, round: Round): Promise<Finding[]> {
+    const { signal, tell } = this.options;
+    const { cluster, load } = stage;
+    const report = ({ what, at, missed, cut }: Outcome) => {
+      tell(`  ${String(at).padStart(5)} ms  ${what}${missed === undefined ? '' : `: came too late (${missed})`}`);
+      if (missed === undefined) this.#totals.faults += 1;
+      if (cut === undefined) return;
+      stage.cuts.push(cut);
+      this.#totals.powerCuts.push({ all: cut.servers.length === round.nodes, during: cut.during });
+    };
+    const loads = round.loads.map((name) => beginSideLoad(cluster, name));
+    try {
+      await play(round, { ...stage, signal, report });
+      if (!signal.aborted) await goesOn(load, recoveryDeadline);
+      return [];
     } finally {
-      await Promise.all([load.end(), publisher.remove()]).finally(() => {
-        cluster.remove();
-      });
+      await Promise.all(loads.map(async (one) => one.end()));
     }
-  };
-  try {
-    for (let number = first; goesOn(number) && !signal.aborted; number += 1) {
-      const round = roundOf(seed, number);
-      if ((number - 1) % blockLength === 0) await leave();
-      stage ??= await open(round.nodes, { disks: withoutDisks === undefined, backups: options.backups === true }, tell);
-      tell(describeRound(round));
-      const clean = await playAndVerify(stage, round, totals, options);
-      totals.rounds += 1;
-      // what is broken for good would fail every round to come
-      if (!clean) await leave();
+  }
+
+  async #beginBlock(stage: Stage): Promise<Finding[]> {
+    await stage.store?.backUp();
+    await renewLoad(stage, this.#totals);
+    return [];
+  }
+
+  async #report(stage: Stage, round: Round, found: readonly Finding[], isAudited: boolean): Promise<void> {
+    const { tell } = this.options;
+    const totals = this.#totals;
+    const isNews =
+      found.some(({ kind }) => kind !== 'broken') || !totals.findings.some(({ kind }) => kind === 'broken');
+    for (const finding of found) totals.findings.push(finding);
+    if (found.length === 0) {
+      tell(`  ${isAudited ? 'whole and audited' : 'whole'}; ${this.#time}, ${totals.progress}`);
+      return;
     }
-  } finally {
-    await leave();
+    const lines = found.map(({ kind, text }) => `${kind}: ${text}`);
+    for (const line of lines.slice(0, 10)) tell(`  ${line}`);
+    if (isNews) await this.#keepEvidence(stage, round, lines.join('\n'));
   }
-  return totals;
-}
 
-async function open(
-  nodes: number,
-  { disks, backups }: { readonly disks: boolean; readonly backups: boolean },
-  tell: (line: string) => void,
-): Promise<Stage> {
-  const cluster = await FaultCluster.form(nodes, { disk: disks ? disk : undefined });
-  let load: WriteLoad | undefined;
-  try {
-    const took = await whole(cluster, formDeadline);
-    tell(`a cluster of ${nodes} servers is whole, ${took} ms after its bootstrap: ${cluster.names.join(' ')}`);
-    const { endpoints } = cluster;
-    load = await WriteLoad.begin({ endpoints, login: application, loyal: true, pace });
-    await prepareSideLoads(cluster);
-    const publisher = await Publisher.open(cluster, ensureImage());
-    const partitions = await canPartition(cluster.servers[0] as FaultServer);
-    if (!partitions) tell('this machine cannot lose packets of a container: servers are disconnected instead');
-    const store = backups ? await Store.open(cluster) : undefined;
-    return { cluster, load, publisher, able: { partitions, disks }, store };
-  } catch (error) {
-    await load?.end();
-    cluster.remove();
-    throw error;
+  /** Everything that may explain a failure, in a directory that is named. */
+  async #keepEvidence({ cluster, load, cuts }: Stage, round: Round, findings: string): Promise<void> {
+    const { seed, mix, servers, first, backups, mutant, tell } = this.options;
+    const directory = mkdtempSync(join(tmpdir(), `pgraft-faults-seed-${seed}-round-${round.number}-`));
+    const keep = (name: string, text: string) => {
+      writeFileSync(join(directory, name), text);
+    };
+    const outages = cuts.map((cut) => ({ ...cut, servers: cut.servers.map(({ name }) => name) }));
+    keep('findings.txt', `seed ${seed}\n${describeRound(round)}\n${findings}\n`);
+    keep('round.json', JSON.stringify(round, undefined, 2));
+    keep('power-cuts.json', JSON.stringify(outages, undefined, 2));
+    keep('writes.json', `[\n${load.writes.map((write) => JSON.stringify(write)).join(',\n')}\n]\n`);
+    keep('statuses.json', JSON.stringify(await cluster.statuses(), undefined, 2));
+    await cluster.saveLogs(directory);
+    const again = Object.entries({
+      seed,
+      mix,
+      servers,
+      mutant: mutant?.name,
+      round: first,
+      rounds: this.#totals.rounds,
+    })
+      .flatMap(([name, value]) => (value === undefined ? [] : [`--${name} ${value}`]))
+      .concat(backups === true ? ['--backups'] : []);
+    tell(`  seed ${seed}, round ${round.number}; logs of all servers and all writes: ${directory}`);
+    tell(`  again: npm run test:faults -- ${again.join(' ')}`);
   }
-}
-
-/** @returns whether the cluster is whole, nothing is lost, and every session was served */
-async function playAndVerify(
-  stage: Stage,
-  round: Round,
-  totals: Totals,
-  { seed, signal, tell }: CampaignOptions,
-): Promise<boolean> {
-  const { cluster, load } = stage;
-  const before = load.acknowledged;
-  const report = ({ what, at, missed }: Outcome) => {
-    tell(`  ${String(at).padStart(5)} ms  ${what}${missed === undefined ? '' : `: came too late (${missed})`}`);
-    if (missed === undefined) totals.faults += 1;
-  };
-  let verdict: RoundVerdict;
-  try {
-    const unhealed = await playBesideLoads(stage, round, { signal, report });
-    if (signal.aborted) return true;
-    verdict = await judge(stage, unhealed);
-  } catch (error) {
-    await keepEvidence(cluster, load, round, seed, messageOf(error), tell);
-    throw error;
-  }
-  const { lost, stale, stuck, took, broken } = verdict;
-  totals.lost += lost.length;
-  totals.stale += stale.length;
-  totals.stuck += stuck === undefined ? 0 : 1;
-  totals.broken += broken.length;
-  const findings = [
-    ...(stuck === undefined ? [] : [`stuck: ${stuck}`]),
-    ...lost.map((sentence) => `lost: ${sentence}`),
-    ...stale.map(({ write, newer }) => `stale: ${JSON.stringify({ write, newer })}`),
-    ...broken.map((sentence) => `broken session: ${sentence}`),
-  ];
-  if (findings.length === 0) {
-    tell(
-      `  whole after ${took} ms; ${load.acknowledged - before} rows acknowledged, none of ${load.acknowledged} lost`,
-    );
-    return true;
-  }
-  for (const line of findings.slice(0, 10)) tell(`  ${line}`);
-  const endsSessionsOnly = findings.length === broken.length;
-  // which goes on as before, and would leave the same evidence after every round
-  if (!endsSessionsOnly || totals.broken === broken.length) {
-    await keepEvidence(cluster, load, round, seed, findings.join('\n'), tell);
-  }
-  return endsSessionsOnly;
-}
-
-/** @returns why the cluster could not be healed, or not be written to while the round's clients were there */
-async function playBesideLoads(
-  { cluster, load, able }: Stage,
-  round: Round,
-  { signal, report }: { signal: AbortSignal; report: (outcome: Outcome) => void },
-): Promise<string | undefined> {
-  const loads = round.loads.map((name) => beginSideLoad(cluster, name));
-  try {
-    await play(cluster, round, { able, signal, report });
-    if (!signal.aborted) await goesOn(load, recoveryDeadline);
-    return undefined;
-  } catch (error) {
-    return waitedInVain(error);
-  } finally {
-    await Promise.all(loads.map(async (one) => one.end()));
-  }
-}
-
-interface RoundVerdict extends Verdict {
-  /** Statements whose session ended though nothing was broken; a sentence each. */
-  readonly broken: readonly string[];
-}
-
-async function judge({ cluster, load, publisher }: Stage, unhealed: string | undefined): Promise<RoundVerdict> {
-  const verdict = await verify(cluster, load, recoveryDeadline);
-  const stuck = unhealed ?? verdict.stuck;
-  if (stuck !== undefined) return { ...verdict, stuck, broken: [] };
-  try {
-    const lost = [...verdict.lost, ...(await publisher.damageIn(cluster, recoveryDeadline))];
-    return { ...verdict, lost, broken: await brokenSessions(cluster) };
-  } catch (error) {
-    return { ...verdict, stuck: waitedInVain(error), broken: [] };
-  }
-}
-
-/** What the cluster keeps from being made whole is a finding, everything else a defect of this test. */
-function waitedInVain(error: unknown): string {
-  if (error instanceof UserError) return error.message;
-  throw error;
-}
-
-/** Everything that may explain a failure, in a directory that is named. */
-async function keepEvidence(
-  cluster: FaultCluster,
-  load: WriteLoad,
-  round: Round,
-  seed: number,
-  findings: string,
-  tell: (line: string) => void,
-): Promise<void> {
-  const directory = mkdtempSync(join(tmpdir(), `pgraft-faults-seed-${seed}-round-${round.number}-`));
-  const keep = (name: string, text: string) => {
-    writeFileSync(join(directory, name), text);
-  };
-  keep('findings.txt', `seed ${seed}\n${describeRound(round)}\n${findings}\n`);
-  keep('round.json', JSON.stringify(round, undefined, 2));
-  keep('writes.json', `[\n${load.writes.map((write) => JSON.stringify(write)).join(',\n')}\n]\n`);
-  keep('statuses.json', JSON.stringify(await cluster.statuses(), undefined, 2));
-  await cluster.saveLogs(directory);
-  tell(`  seed ${seed}, round ${round.number}; logs of all servers and all writes: ${directory}`);
-  tell(`  again: npm run test:faults -- --seed ${seed} --round ${round.number}`);
 }

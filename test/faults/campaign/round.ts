@@ -8,17 +8,30 @@ import { kill, pause, restart, stop } from '../verbs/containers.js';
 import { fillDisk } from '../verbs/disk.js';
 import { lose } from '../verbs/losses.js';
 import { saturate } from '../verbs/machine.js';
-import { removeAndAdd } from '../verbs/membership.js';
-import { disconnect, partition } from '../verbs/network.js';
+import { removeAndAdd, switchover } from '../verbs/membership.js';
+import { blockPostgres, blockRaft, disconnect, loseLargePackets, partition, split } from '../verbs/network.js';
+import { powerCut } from '../verbs/power.js';
 import { killProcess, NoSuchProcessError, stopProcess } from '../verbs/processes.js';
-import type { Act, Round, Step } from './schedule.js';
+import { pauseReplay } from '../verbs/replay.js';
+import { burst } from './ageing.js';
+import type { Outage } from './alarms.js';
+import type { Ledger } from './ledger.js';
+import { occasionOf } from './occasions.js';
+import type { Act, Cut, OccasionName, Round, Step } from './schedule.js';
 
 export interface Outcome {
   readonly what: string;
-  /** Milliseconds after the round's begin. */
+  /** Milliseconds after the round's burst. */
   readonly at: number;
   /** Why nothing broke; undefined for a fault that counts. */
   readonly missed: string | undefined;
+  readonly cut?: PowerCut;
+}
+
+export interface PowerCut extends Outage {
+  readonly servers: readonly FaultServer[];
+  /** What was under way at that moment, if the cut was aimed and hit. */
+  readonly during: OccasionName | undefined;
 }
 
 /** Milliseconds for which all servers are broken. */
@@ -42,11 +55,13 @@ interface Planned {
 export interface Abilities {
   /** Whether packets can be lost here; else a server is disconnected. */
   readonly partitions: boolean;
-  /** Whether the servers have disks of their own; else none is filled. */
+  /** Whether the servers have disks of their own; else none is filled, and a kill stands in for a power cut. */
   readonly disks: boolean;
 }
 
-interface Stage {
+interface Setting {
+  readonly cluster: FaultCluster;
+  readonly ledger: Ledger;
   readonly able: Abilities;
   /** Hears of each fault when it is there. */
   readonly report: (outcome: Outcome) => void;
@@ -55,34 +70,65 @@ interface Stage {
 }
 
 /** @throws UserError when the cluster keeps a fault from being healed */
-export async function play(cluster: FaultCluster, round: Round, { able, report, signal }: Stage): Promise<void> {
+export async function play(round: Round, setting: Setting): Promise<void> {
+  const { cluster, ledger, able, signal } = setting;
   const primary = await cluster.primary();
   const ordered = [primary, ...cluster.others(primary)];
+  const lag = round.lag && pauseReplay(ordered[round.lag.position] as FaultServer);
+  await lag?.inject();
+  const written = burst(cluster, ledger, round.burst);
+  await together([
+    written.then(async () => breakAndHeal(possible(round, able), ordered, setting)),
+    written.then(async () => wait(round.lag?.lasts ?? 0, signal)).finally(async () => lag?.heal()),
+  ]);
+}
+
+async function wait(milliseconds: number, signal: AbortSignal): Promise<void> {
+  await sleep(milliseconds, undefined, { signal }).catch(() => undefined);
+}
+
+async function breakAndHeal(round: Round, ordered: readonly FaultServer[], setting: Setting): Promise<void> {
+  const { cluster, report, signal } = setting;
   const start = performance.now();
-  const pause = async (milliseconds: number) => sleep(milliseconds, undefined, { signal }).catch(() => undefined);
+  const tell = (what: string, more: Partial<Outcome> = {}) => {
+    report({ what, at: Math.round(performance.now() - start), missed: undefined, ...more });
+  };
   const run = async ({ fault, server, at, lasts }: Planned) => {
-    await pause(at);
+    await wait(at, signal);
     if (signal.aborted) return;
-    const tell = (missed?: string) => {
-      report({ what: fault.what, at: Math.round(performance.now() - start), missed });
-    };
     await during(fault, async () => {
-      tell();
-      await pause(lasts);
+      tell(fault.what);
+      await wait(lasts, signal);
     }).catch(async (error: unknown) => {
       if (!(await isNoTarget(error, server))) throw error;
       // after the whole command, and all that it printed
-      tell(messageOf(error).split('; ').at(-1));
+      tell(fault.what, { missed: messageOf(error).split('; ').at(-1) });
     });
   };
-  const { machine, losses, others } = plan(cluster, possible(round, able), ordered);
-  const strike = (what: string) => {
-    report({ what, at: Math.round(performance.now() - start), missed: undefined });
+  const cutPower = async ({ at, lasts, aim }: Cut) => {
+    const servers = round.victims.map((position) => ordered[position] as FaultServer);
+    const occasion = aim && occasionOf(aim.during, cluster, ordered[aim.subject] as FaultServer, ordered);
+    let from = new Date();
+    let hit: OccasionName | undefined;
+    const fault = powerCut(cluster, servers, async (pathOn) => {
+      await occasion?.begin(pathOn);
+      await wait(at, signal);
+      hit = occasion?.isUnderWay(pathOn) === true ? aim?.during : undefined;
+      from = new Date();
+    });
+    await during(fault, async () => {
+      const cut = { servers, during: hit, from, until: new Date() };
+      tell(hit === undefined ? fault.what : `${fault.what} during ${hit}`, { cut });
+      await wait(lasts, signal);
+    });
+    await occasion?.finish?.();
   };
+  const { machine, losses, others } = plan(cluster, round, ordered);
   const servers = async () => {
     await together(losses.map(run));
     await together(others.map(run));
-    if (round.strikes.length > 0) await (await strikeAll(cluster, round.strikes, { signal, report: strike })).started;
+    if (round.cut !== undefined) await cutPower(round.cut);
+    if (round.strikes.length > 0) await (await strikeAll(cluster, round.strikes, { signal, report: tell })).started;
   };
   await together([...machine.map(run), servers()]);
 }
@@ -100,13 +146,18 @@ async function isNoTarget(error: unknown, server: FaultServer | undefined): Prom
   return server !== undefined && (await server.containerState()) !== 'running';
 }
 
+const losePackets: readonly Act['verb'][] = ['partition', 'blockPostgres', 'blockRaft', 'loseLargePackets'];
+
 function possible(round: Round, { partitions, disks }: Abilities): Round {
   const steps = round.steps
     .filter(({ act }) => disks || act.verb !== 'fillDisk')
     .map((step): Step => {
-      return partitions || step.act.verb !== 'partition' ? step : { ...step, act: { verb: 'disconnect' } };
+      return partitions || !losePackets.includes(step.act.verb) ? step : { ...step, act: { verb: 'disconnect' } };
     });
-  return { ...round, steps };
+  const { cut, split } = round;
+  // a rewind is brought about by a partition
+  const power = cut === undefined || (disks && partitions) ? {} : ({ cut: undefined, all: 'kill' } as const);
+  return { ...round, steps, split: partitions ? split : undefined, ...power };
 }
 
 interface Plan {
@@ -124,9 +175,10 @@ function plan(cluster: FaultCluster, round: Round, ordered: readonly FaultServer
     const server = victim(step.victim);
     return { fault: faultOf(cluster, server, step.act, ordered), server, at: step.at, lasts: step.lasts };
   });
+  const servers = victims.map((_, index) => victim(index));
+  if (round.split !== undefined) others.push({ ...round.split, fault: split(cluster, servers), server: undefined });
   if (all !== undefined) {
     const verbs = { kill, stop, pause, disconnect: (...servers: FaultServer[]) => disconnect(cluster, ...servers) };
-    const servers = victims.map((_, index) => victim(index));
     others.push({ fault: verbs[all](...servers), server: undefined, at: 0, lasts: allBroken });
   }
   const server = victim(0);
@@ -151,6 +203,14 @@ function faultOf(cluster: FaultCluster, server: FaultServer, act: Act, ordered: 
       return disconnect(cluster, server);
     case 'fillDisk':
       return fillDisk(cluster, server);
+    case 'switchover':
+      return switchover(server);
+    case 'blockPostgres':
+      return blockPostgres(cluster, server);
+    case 'blockRaft':
+      return blockRaft(cluster, server);
+    case 'loseLargePackets':
+      return loseLargePackets(cluster, server);
     case 'removeAndAdd':
       return removeAndAdd(cluster, server, ordered[act.asked] ?? server);
     case 'killProcess':

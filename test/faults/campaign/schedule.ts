@@ -1,15 +1,17 @@
 /** What happens in each round of a campaign: a function of the seed alone, so that the seed replays it. Pure. */
 import fc from 'fast-check';
-import { losses, type Loss } from '../verbs/losses.js';
-import { atOnce, describeStrike, type Strike } from '../bulk/schedule.js';
-import { processNames, type ProcessName } from '../verbs/processes.js';
+import { describeStrike, type Strike } from '../bulk/schedule.js';
+import type { Loss } from '../verbs/losses.js';
+import type { ProcessName } from '../verbs/processes.js';
+import { roundArbitrary } from './mixes.js';
 
 /** A fault of one server; `victim` is an index into the round's victims. */
 export type Step = Victimized & Timed;
 
 /** One of the verbs, and what it needs beyond its server. */
 export type Act =
-  | { readonly verb: 'kill' | 'stop' | 'restart' | 'pause' | 'disconnect' | 'fillDisk' }
+  | { readonly verb: 'kill' | 'stop' | 'restart' | 'pause' | 'disconnect' | 'fillDisk' | 'switchover' }
+  | { readonly verb: 'blockPostgres' | 'blockRaft' | 'loseLargePackets' }
   | { readonly verb: 'killProcess' | 'stopProcess'; readonly process: ProcessName }
   | {
       readonly verb: 'partition';
@@ -25,69 +27,102 @@ interface Victimized {
 }
 
 interface Timed {
-  /** Milliseconds after the round's begin, or after its loss was healed, and until it is healed. */
+  /** Milliseconds after the round's burst, or after its loss was healed, and until it is healed. */
   readonly at: number;
   readonly lasts: number;
 }
 
-/** What other clients do beside those that write small rows, whose acknowledgements are compared. */
-export const sideLoads = ['bulk writes', 'reports', 'stopped readers', 'base backups', 'session tables'] as const;
+export type SideLoadName =
+  'bulk writes' | 'reports' | 'stopped readers' | 'base backups' | 'session tables' | 'checkpoints' | 'Raft entries';
 
-export type SideLoadName = (typeof sideLoads)[number];
+export type OccasionName = 'a clone' | 'a rewind' | 'a roll' | 'a removal' | 'an addition';
+
+/** Which faults are drawn: every kind, mostly those that depose the primary, or power cuts alone. */
+export type Mix = 'all' | 'failovers' | 'power';
+
+/** What is written before the faults of a round. */
+export interface Burst {
+  /** Of WAL, about. */
+  readonly megabytes: number;
+  readonly rows: 'narrow' | 'wide';
+  /** Of the Raft log. */
+  readonly entries: number;
+  readonly checkpoint: boolean;
+}
+
+export interface Cut extends Timed {
+  /** An operation on the server at position `subject`; `at` counts from its begin. */
+  readonly aim: { readonly during: OccasionName; readonly subject: number } | undefined;
+}
 
 export interface Round {
   readonly number: number;
   /** Servers of the cluster. */
   readonly nodes: number;
+  /** What other clients do beside those whose writes are judged. */
   readonly loads: readonly SideLoadName[];
+  readonly burst: Burst;
+  /** A standby whose replay is paused from before the burst until `lasts` milliseconds after it. */
+  readonly lag: { readonly position: number; readonly lasts: number } | undefined;
   /** Who breaks, by position: 0 is the primary as the round begins, 1 the first of the others, and so on. */
   readonly victims: readonly number[];
   readonly steps: readonly Step[];
   /** Before the steps, what the only victim loses for good: it is no whole server until the others have added it anew. */
   readonly loss: (Timed & { readonly what: Loss }) | undefined;
+  /** Beside the steps, the victims reach only each other. */
+  readonly split: Timed | undefined;
   /** Milliseconds for which all cores are saturated from the round's begin; 0 for not. */
   readonly saturated: number;
   /** Instead of steps, something that breaks every server; they start in the order of `victims`. */
   readonly all: 'kill' | 'stop' | 'pause' | 'disconnect' | undefined;
+  /** Instead of steps, the victims lose their power. They may be a majority. */
+  readonly cut: Cut | undefined;
   /** Instead of steps, kills in quick succession, of whoever is the primary then. */
   readonly strikes: readonly Strike[];
 }
 
-/** Rounds on one cluster, before another one takes its place. */
-export const blockLength = 8;
-/** Each of these blocks has five servers, the others three. */
-const largeEvery = 4;
-/** Above every timeout of the cluster. */
-const longest = 5_000;
-
-/** How many servers the cluster of round `number`, counted from 1, has. */
-export function nodesOf(number: number): number {
-  const block = Math.floor((number - 1) / blockLength);
-  return block % largeEvery === largeEvery - 1 ? 5 : 3;
+export interface Schedule {
+  readonly seed: number;
+  readonly mix: Mix;
+  /** Of one cluster for all rounds. @default - a new cluster for each block, of three, five or one */
+  readonly servers?: number | undefined;
 }
 
-/** A round has a generator of its own, so that it can be replayed alone. */
-export function roundOf(seed: number, number: number): Round {
-  const [plan] = fc.sample(fc.noBias(roundArbitrary(nodesOf(number))), { seed: mix(seed, number), numRuns: 1 });
+/** Rounds between two audits. */
+export const blockLength = 16;
+const nodesOfBlocks = [3, 5, 3, 1];
+
+/** A round has a generator of its own, so that it can be replayed alone. @param number counted from 1 */
+export function roundOf({ seed, mix, servers }: Schedule, number: number): Round {
+  const nodes = servers ?? nodesOfBlocks[Math.floor((number - 1) / blockLength) % nodesOfBlocks.length] ?? 3;
+  const [plan] = fc.sample(fc.noBias(roundArbitrary(mix, nodes, number)), { seed: spread(seed, number), numRuns: 1 });
   if (plan === undefined) throw new Error(`seed ${seed} gave no round ${number}`);
-  return { number, nodes: nodesOf(number), ...plan };
+  return { number, nodes, ...plan };
 }
 
 /** One line, for the report. */
-export function describeRound({ number, nodes, loads, victims, steps, loss, saturated, all, strikes }: Round): string {
+export function describeRound(round: Round): string {
+  const { number, nodes, loads, burst, lag, victims, steps, loss, split, saturated, all, cut, strikes } = round;
   const victim = (index: number) => who(victims[index] ?? 0);
+  const everyVictim = victims.map(who).join(', ');
   const when = ({ at, lasts }: Timed) => `at ${at} ms${lasts > 0 ? ` for ${lasts} ms` : ''}`;
-  const parts = steps.map((step) => {
-    const { verb } = step.act;
-    const more = moreOf(step.act, victims[step.victim]);
-    return `${verb}${more} of ${victim(step.victim)} ${when(step)}${loss === undefined ? '' : ' after that'}`;
-  });
-  if (loss !== undefined) parts.unshift(`loss of the ${loss.what} of ${victim(0)} ${when(loss)}`);
-  if (all !== undefined) parts.push(`${all} all, started in the order ${victims.map(who).join(', ')}`);
+  const parts = [`${burst.megabytes} MB of ${burst.rows} rows${burst.checkpoint ? ' and a checkpoint' : ''}`];
+  if (lag !== undefined) parts.push(`replay of ${who(lag.position)} paused until ${lag.lasts} ms`);
+  if (loss !== undefined) parts.push(`loss of the ${loss.what} of ${victim(0)} ${when(loss)}`);
+  if (split !== undefined) parts.push(`split of ${everyVictim} ${when(split)}`);
+  for (const step of steps) {
+    const what = `${step.act.verb}${moreOf(step.act, victims[step.victim])}`;
+    parts.push(`${what} of ${victim(step.victim)} ${when(step)}${loss === undefined ? '' : ' after that'}`);
+  }
+  if (all !== undefined) parts.push(`${all} all, started in the order ${everyVictim}`);
+  if (cut !== undefined) {
+    const aim = cut.aim === undefined ? '' : `, during ${cut.aim.during} of ${who(cut.aim.subject)}`;
+    parts.push(`power cut of ${victims.length === nodes ? 'all' : everyVictim} ${when(cut)}${aim}`);
+  }
   parts.push(...strikes.map(describeStrike));
   if (saturated > 0) parts.push(`all cores saturated for ${saturated} ms`);
   const beside = loads.length === 0 ? '' : `, beside ${loads.join(', ')}`;
-  return `round ${number}, ${nodes} servers${beside}: ${parts.join('; ')}`;
+  return `round ${number}, ${nodes} ${nodes === 1 ? 'server' : 'servers'}${beside}: ${parts.join('; ')}`;
 }
 
 function who(position: number): string {
@@ -101,97 +136,8 @@ function moreOf(act: Act, victim: number | undefined): string {
   return ` ${act.direction} ${act.peer === undefined || act.peer === victim ? 'all' : who(act.peer)}`;
 }
 
-const times = {
-  at: fc.integer({ min: 0, max: 1_500 }),
-  lasts: fc.oneof(fc.constant(300), fc.integer({ min: 0, max: longest }), fc.constant(longest)),
-};
-
-function roundArbitrary(nodes: number): fc.Arbitrary<Omit<Round, 'number' | 'nodes'>> {
-  const minority = Math.floor((nodes - 1) / 2);
-  const positions = Array.from({ length: nodes }, (_, index) => index);
-  // the primary is where it hurts: half of the rounds begin with it
-  const order = fc
-    .tuple(fc.boolean(), fc.shuffledSubarray(positions, { minLength: nodes }))
-    .map(([primaryFirst, all]) => {
-      return primaryFirst ? [0, ...all.filter((position) => position !== 0)] : all;
-    });
-  const saturated = fc.oneof(
-    { weight: 5, arbitrary: fc.constant(0) },
-    { weight: 1, arbitrary: fc.integer({ min: 1_000, max: longest }) },
-  );
-  const none = fc.constant(undefined);
-  const loads = fc.subarray([...sideLoads]);
-  const strikes = fc.constant([]);
-  const some = fc.record({
-    loads,
-    victims: order.map((all) => all.slice(0, minority)),
-    steps: fc.array(stepArbitrary(minority, positions), { minLength: 1, maxLength: 3 }),
-    loss: none,
-    saturated,
-    all: none,
-    strikes,
-  });
-  const lossy = fc.record({
-    loads,
-    victims: order.map((all) => all.slice(0, 1)),
-    steps: fc.array(stepArbitrary(1, positions), { maxLength: 2 }),
-    loss: fc.record({ what: fc.constantFrom(...losses), ...times }),
-    saturated,
-    all: none,
-    strikes,
-  });
-  const everyone = fc.record({
-    loads,
-    victims: order,
-    steps: fc.constant([]),
-    loss: none,
-    saturated,
-    all: fc.constantFrom('kill' as const, 'stop' as const, 'pause' as const, 'disconnect' as const),
-    strikes,
-  });
-  const quick = fc.record({
-    loads,
-    victims: fc.constant([]),
-    steps: fc.constant([]),
-    loss: none,
-    saturated,
-    all: none,
-    strikes: atOnce,
-  });
-  return fc.oneof(
-    { weight: 5, arbitrary: some },
-    { weight: 2, arbitrary: lossy },
-    { weight: 1, arbitrary: everyone },
-    { weight: 2, arbitrary: quick },
-  );
-}
-
-function stepArbitrary(minority: number, positions: readonly number[]): fc.Arbitrary<Step> {
-  const process = fc.constantFrom(...processNames);
-  const act: fc.Arbitrary<Act> = fc.oneof(
-    fc.record({ verb: fc.constantFrom('kill' as const, 'stop' as const, 'restart' as const) }),
-    fc.record({ verb: fc.constantFrom('pause' as const, 'disconnect' as const) }),
-    fc.record({ verb: fc.constant('fillDisk' as const) }),
-    fc.record({ verb: fc.constant('removeAndAdd' as const), asked: fc.constantFrom(...positions) }),
-    fc.record({ verb: fc.constantFrom('killProcess' as const), process }),
-    fc.record({ verb: fc.constantFrom('stopProcess' as const), process }),
-    fc.record({
-      verb: fc.constant('partition' as const),
-      direction: fc.constantFrom('to' as const, 'from' as const, 'to and from' as const),
-      peer: fc.option(fc.constantFrom(...positions), { nil: undefined, freq: 2 }),
-    }),
-  );
-  return fc
-    .record({ victim: fc.nat(minority - 1), act, ...times })
-    .map((step) => (healsByItself(step.act) ? { ...step, lasts: 0 } : step));
-}
-
-function healsByItself({ verb }: Act): boolean {
-  return verb === 'restart' || verb === 'killProcess';
-}
-
 /** Seeds of neighbouring rounds must not be neighbours: their first values would be alike. */
-function mix(seed: number, number: number): number {
+function spread(seed: number, number: number): number {
   let hash = Math.imul(seed ^ 0x9e3779b9, 0x85ebca6b) ^ Math.imul(number, 0xc2b2ae35);
   hash = Math.imul(hash ^ (hash >>> 15), 0x27d4eb2f);
   return hash ^ (hash >>> 13);

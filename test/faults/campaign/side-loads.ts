@@ -4,8 +4,9 @@ import { BulkLoad } from '../../support/bulk-load.js';
 import { connectPrimary, openSession, type Session } from '../../support/primary-connection.js';
 import { SessionLoop } from '../../support/session-loop.js';
 import { docker } from '../../support/shell.js';
-import { application, type FaultCluster, type FaultServer } from '../fault-cluster.js';
+import { application, superuser, type FaultCluster, type FaultServer } from '../fault-cluster.js';
 import { inTurn } from '../turns.js';
+import { raftEntry } from './ageing.js';
 import type { SideLoadName } from './schedule.js';
 import { useSessionTables } from './session-tables.js';
 
@@ -46,7 +47,22 @@ export function beginSideLoad(cluster: FaultCluster, name: SideLoadName): SideLo
         work: async ({ client }) => useSessionTables(client),
         pause: 100,
       });
+    case 'checkpoints':
+      return asSuperuser(endpoints, 'CHECKPOINT', 500);
+    case 'Raft entries':
+      return asSuperuser(endpoints, raftEntry, 50);
   }
+}
+
+/** @param pause milliseconds between two of these statements on the primary */
+function asSuperuser(endpoints: readonly Endpoint[], statement: string, pause: number): SideLoad {
+  return new SessionLoop({
+    open: async (first) => connectPrimary(endpoints, superuser, { patience, first }),
+    work: async ({ client }) => {
+      await client.query(statement);
+    },
+    pause,
+  });
 }
 
 /** `work` in a session on each server, while that is a standby. */

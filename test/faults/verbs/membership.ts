@@ -3,6 +3,7 @@ import { messageOf } from '../../../scripts/lib/errors.js';
 import { eventually } from '../../support/eventually.js';
 import type { FaultCluster, FaultServer } from '../fault-cluster.js';
 import type { Fault } from '../fault.js';
+import { NoSuchProcessError } from './processes.js';
 
 /** What the primary shows of a server. */
 type Membership = 'none' | 'spare' | 'voter';
@@ -17,6 +18,18 @@ export function removeAndAdd(cluster: FaultCluster, server: FaultServer, first: 
     what: `pgraft_remove_node(${server.id}) of ${server.name}, asked of ${first.name}`,
     inject: async () => removeMember(cluster, server, first),
     heal: async () => addMember(cluster, server),
+  };
+}
+
+/** Asked once, since a refusal is right while another fault is there. */
+export function switchover(server: FaultServer): Fault {
+  return {
+    what: `pgraft_transfer_leadership() of ${server.name}`,
+    inject: async () => {
+      const answer = await call(server, 'SELECT pgraft_transfer_leadership()', []);
+      if (answer !== 'done') throw new NoSuchProcessError(answer);
+    },
+    heal: async () => Promise.resolve(),
   };
 }
 

@@ -1,4 +1,5 @@
 /** Faults of the network: servers cut off altogether, or packets lost in one direction. */
+import { isIPv4 } from 'node:net';
 import { docker, dockerLines, mustRun, run } from '../../support/shell.js';
 import type { FaultCluster, FaultServer } from '../fault-cluster.js';
 import type { Fault, Victim } from '../fault.js';
@@ -40,6 +41,31 @@ export function partition(cluster: FaultCluster, server: FaultServer, direction:
     },
     heal: async () => removeRules(server),
   };
+}
+
+/** These servers still reach each other and their clients, and none of the other servers. */
+export function split(cluster: FaultCluster, servers: readonly FaultServer[]): Fault {
+  const rest = cluster.servers.filter((server) => !servers.includes(server));
+  return {
+    what: `split ${servers.map(({ name }) => name).join(' ')} from the others`,
+    inject: async () => {
+      const address = (await Promise.all(rest.map(async (other) => addressOf(cluster, other)))).join(',');
+      // Outgoing packets first. Otherwise all commits would wait, with their WAL already on the other side.
+      for (const rule of [...rules('to', { address }), ...rules('from', { address })]) {
+        for (const server of servers) await iptables(server, rule);
+      }
+    },
+    heal: async () => {
+      for (const server of servers) await removeRules(server);
+    },
+  };
+}
+
+/** No other server reaches this one's Raft port. Connections that it opens itself still work. */
+export function blockRaft(cluster: FaultCluster, server: FaultServer): Fault {
+  const port = String(server.node.raftPort);
+  const rule = (address: string) => ['-A', 'INPUT', '--source', address, '-p', 'tcp', '--dport', port, '-j', 'DROP'];
+  return toOthers(cluster, server, `block the Raft port of ${server.name}`, rule);
 }
 
 /** These servers cannot open a connection to another one's PostgreSQL; Raft still works. */
@@ -138,9 +164,12 @@ async function othersOn(network: string): Promise<Far> {
   return { address, gateway };
 }
 
-async function addressOf(cluster: FaultCluster, { container }: FaultServer): Promise<string> {
-  const format = `{{(index .NetworkSettings.Networks "${cluster.network}").IPAddress}}`;
-  return docker('inspect', '--format', format, container);
+/** @throws NoSuchProcessError when it is down or disconnected */
+async function addressOf(cluster: FaultCluster, { name, container }: FaultServer): Promise<string> {
+  const format = `{{with index .NetworkSettings.Networks "${cluster.network}"}}{{.IPAddress}}{{end}}`;
+  const address = await docker('inspect', '--format', format, container);
+  if (!isIPv4(address)) throw new NoSuchProcessError(`${name} has no address now`);
+  return address;
 }
 
 /** In the container's network; the image needs no iptables, this machine does. */

@@ -1,23 +1,30 @@
 import { describe, expect, it } from 'vitest';
 import { losses } from '../../faults/verbs/losses.js';
-import { blockLength, describeRound, roundOf, sideLoads } from '../../faults/campaign/schedule.js';
+import { mixes, sideLoads } from '../../faults/campaign/mixes.js';
+import { blockLength, describeRound, roundOf, type Mix } from '../../faults/campaign/schedule.js';
 
 const numbers = Array.from({ length: 4 * blockLength }, (_, index) => index + 1);
-const rounds = (seed: number) => numbers.map((number) => roundOf(seed, number));
+const rounds = (seed: number) => numbers.map((number) => roundOf({ seed, mix: 'all' }, number));
+const roundsOn = (servers: number, mix: Mix, length: number) =>
+  Array.from({ length }, (_, index) => roundOf({ seed: 1, mix, servers }, index + 1));
 
 describe('the rounds of a fault campaign', () => {
   it('are the same for the same seed, each also alone, and others for another seed', () => {
     expect(rounds(7)).toEqual(rounds(7));
-    expect(roundOf(7, 12)).toEqual(rounds(7)[11]);
+    expect(roundOf({ seed: 7, mix: 'all' }, 12)).toEqual(rounds(7)[11]);
     expect(rounds(8)).not.toEqual(rounds(7));
   });
 
-  it('break a minority, or all servers', () => {
-    for (const { nodes, victims, steps, loss, all, strikes } of [1, 2, 3, 4].flatMap(rounds)) {
+  it('break a minority, or all servers, unless they cut the power', () => {
+    for (const { nodes, victims, steps, loss, split, all, cut, strikes } of [1, 2, 3, 4].flatMap(rounds)) {
       expect(new Set(victims).size).toBe(victims.length);
       expect(Math.max(-1, ...victims)).toBeLessThan(nodes);
       if (strikes.length > 0) {
         expect([...victims, ...steps]).toEqual([]);
+        continue;
+      }
+      if (cut !== undefined) {
+        expect({ steps, loss, split }).toEqual({ steps: [] });
         continue;
       }
       if (all !== undefined) {
@@ -25,8 +32,8 @@ describe('the rounds of a fault campaign', () => {
         expect(loss).toBeUndefined();
         continue;
       }
-      expect(victims.length).toBeLessThan(nodes / 2);
-      if (loss === undefined) expect(steps.length).toBeGreaterThan(0);
+      expect(victims.length).toBeLessThanOrEqual(Math.max(1, (nodes - 1) / 2));
+      if (loss === undefined && split === undefined) expect(steps.length).toBeGreaterThan(0);
       for (const { victim } of steps) expect(victim).toBeLessThan(victims.length);
     }
   });
@@ -38,7 +45,7 @@ describe('the rounds of a fault campaign', () => {
   });
 
   it('ask any server of the cluster for a removal', () => {
-    const all = [1, 2, 3, 4, 5, 6, 7, 8].flatMap(rounds);
+    const all = [3, 5].flatMap((servers) => roundsOn(servers, 'all', 300));
     const changes = all.flatMap(({ nodes, steps }) => steps.map(({ act }) => ({ nodes, act })));
     const asked = changes.flatMap(({ nodes, act }) =>
       act.verb === 'removeAndAdd' ? [{ nodes, asked: act.asked }] : [],
@@ -47,20 +54,48 @@ describe('the rounds of a fault campaign', () => {
     expect(new Set(asked.map(({ asked: position }) => position))).toEqual(new Set([0, 1, 2, 3, 4]));
   });
 
-  it('use every verb, every loss and every load, and a cluster of five in every fourth block', () => {
+  it('use every verb, every loss and every load, and clusters of three, five and one', () => {
     const all = [1, 2, 3, 4].flatMap(rounds);
     const verbs = new Set(all.flatMap(({ steps }) => steps.map(({ act }) => act.verb)));
     expect([...verbs].sort()).toEqual([
-      ...['disconnect', 'fillDisk', 'kill', 'killProcess', 'partition', 'pause', 'removeAndAdd', 'restart', 'stop'],
-      'stopProcess',
+      ...['blockPostgres', 'blockRaft', 'disconnect', 'fillDisk', 'kill', 'killProcess', 'loseLargePackets'],
+      ...['partition', 'pause', 'removeAndAdd', 'restart', 'stop', 'stopProcess', 'switchover'],
     ]);
     expect(new Set(all.flatMap(({ loss }) => loss?.what ?? []))).toEqual(new Set(losses));
     expect(new Set(all.flatMap(({ loads }) => loads))).toEqual(new Set(sideLoads));
-    expect(rounds(1).map(({ nodes }) => nodes)).toEqual(numbers.map((number) => (number > 3 * blockLength ? 5 : 3)));
+    expect(rounds(1).map(({ nodes }) => nodes)).toEqual(
+      [3, 5, 3, 1].flatMap((nodes) => Array<number>(blockLength).fill(nodes)),
+    );
+  });
+
+  it('ask nothing of a single server that takes another', () => {
+    for (const { lag, loss, split, strikes, steps, cut } of mixes.flatMap((mix) => roundsOn(1, mix, 100))) {
+      expect({ lag, loss, split, strikes }).toEqual({ strikes: [] });
+      expect([undefined, 'a roll']).toContain(cut?.aim?.during);
+      for (const { act } of steps) expect(act.verb).not.toMatch(/partition|block|lose|remove|switchover/);
+    }
+  });
+
+  it('cut the power of all servers in a third of the cuts, else of one or several, and aim at every operation', () => {
+    const cuts = roundsOn(3, 'power', 300);
+    const of = (servers: number) => cuts.filter(({ cut, victims }) => cut !== undefined && victims.length === servers);
+    expect([of(3).length, of(1).length + of(2).length]).toEqual([100, 200]);
+    for (const servers of [1, 2, 3]) {
+      expect(new Set(of(servers).map(({ cut }) => cut?.aim?.during))).toEqual(
+        new Set([undefined, 'a clone', 'a rewind', 'a roll', 'a removal', 'an addition']),
+      );
+    }
+  });
+
+  it('often give a standby whose replay lags WAL that the majority lacks (R19)', () => {
+    const forked = roundsOn(5, 'all', 200).filter(
+      ({ split, lag, victims }) => split !== undefined && lag !== undefined && victims.includes(lag.position),
+    );
+    expect(forked.length).toBeGreaterThan(15);
   });
 
   it('read as a line each', () => {
     for (const round of rounds(1))
-      expect(describeRound(round)).toMatch(/^round \d+, [35] servers(, beside [a-z, ]+)?: \S.*$/);
+      expect(describeRound(round)).toMatch(/^round \d+, (1 server|[35] servers)(, beside [Ra-z, ]+)?: \S.*$/);
   });
 });

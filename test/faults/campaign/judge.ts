@@ -1,0 +1,134 @@
+/** What has to hold after each round, and the longer audit after each block of rounds. */
+import { messageOf, UserError } from '../../../scripts/lib/errors.js';
+import { sentenceOf } from '../../../scripts/verify/result.js';
+import { eventually } from '../../support/eventually.js';
+import { everyStandbyReplayed, missingOn } from '../../support/missing-rows.js';
+import { rangesQuery, type Range } from '../../support/write-record.js';
+import { application, superuser, type FaultServer } from '../fault-cluster.js';
+import { missingInBackup, type Store } from '../store.js';
+import { openCheckout, runVerify } from '../verification/run-verify.js';
+import { verify, whole } from '../verify.js';
+import { alarmsIn, recycledIn } from './alarms.js';
+import type { Content } from './ledger.js';
+import { onPrimary } from './on-primary.js';
+import { brokenSessions } from './session-tables.js';
+import type { Stage } from './stage.js';
+import { findings, type Finding, type Totals } from './totals.js';
+
+/** A cluster that is copied whole beside bulk writes needs a minute on two cores. */
+export const recoveryDeadline = 120_000;
+const queryDeadline = 30_000;
+/** Of `npm run verify`, which gives up at an election, and a busy machine makes those. */
+const verifyAttempts = 3;
+
+/** What the cluster keeps from being made whole is a finding, everything else a defect of this test. */
+export async function unlessStuck(work: () => Promise<Finding[]>): Promise<Finding[]> {
+  try {
+    return await work();
+  } catch (error) {
+    if (error instanceof UserError) return findings('stuck', [error.message]);
+    throw error;
+  }
+}
+
+/** Every server serves again, and has the acknowledged rows, balances that add up, and the tables that were left alone. */
+export async function judgeServers(stage: Stage, deadline = recoveryDeadline): Promise<Finding[]> {
+  const { cluster, load } = stage;
+  const { lost, stale, stuck } = await verify(cluster, load, deadline);
+  const outdated = stale.map((one) => JSON.stringify(one));
+  const found = [...findings('lost', lost), ...findings('stale', outdated)];
+  if (stuck !== undefined) return [...findings('stuck', [stuck]), ...found];
+  const ledgers = await unlessStuck(async () => {
+    const primary = await cluster.primary(deadline);
+    // The primary is last: reading sets hint bits, which sends its pages to the standbys.
+    const standbys = await Promise.all(cluster.others(primary).map(async (server) => judgeLedger(stage, server)));
+    return [...standbys.flat(), ...(await judgeLedger(stage, primary))];
+  });
+  return [...found, ...ledgers];
+}
+
+async function judgeLedger({ ledger }: Stage, server: FaultServer): Promise<Finding[]> {
+  const read = async () => server.query<Content>(ledger.query, [], application, queryDeadline);
+  const contents = await eventually(`the tables of ${server.name}`, read, () => true, recoveryDeadline);
+  const wrong = ledger.wrongIn(contents).map((sentence) => `${server.name} ${sentence}`);
+  return findings('differing', wrong);
+}
+
+/** The subscription has every row once, and sessions with tables of their own are served. It takes some seconds after a failover. */
+export async function judgeClients({ cluster, publisher }: Stage): Promise<Finding[]> {
+  return unlessStuck(async () => [
+    ...findings('lost', await publisher.damageIn(cluster, recoveryDeadline)),
+    ...findings('broken', await brokenSessions(cluster)),
+  ]);
+}
+
+/** What the servers have logged since the last call. */
+export async function judgeLogs(stage: Stage, totals: Totals): Promise<Finding[]> {
+  const since = stage.logsRead;
+  stage.logsRead = new Date();
+  const found: Finding[] = [];
+  for (const server of stage.cluster.servers) {
+    const log = await server.log(since);
+    totals.recycled += recycledIn(log);
+    const outages = stage.cuts.filter(({ servers }) => servers.includes(server));
+    const lines = alarmsIn(log, outages).map((line) => `${server.name}: ${line}`);
+    found.push(...findings('alarm', lines));
+  }
+  return found;
+}
+
+/** Ends the load, and judges its last rows, the result of `npm run verify`, and a restore of the backups. */
+export async function audit(stage: Stage, totals: Totals): Promise<Finding[]> {
+  const { cluster, load, store } = stage;
+  await load.end();
+  return unlessStuck(async () => {
+    const primary = await cluster.primary(recoveryDeadline);
+    await everyStandbyReplayed(primary, cluster.others(primary), recoveryDeadline);
+    const acknowledged = load.acknowledgedWrites();
+    const missing = cluster.servers.map(async (server) => missingOn(server, acknowledged, load, application));
+    const lost = findings('lost', (await Promise.all(missing)).flat());
+    const [verified, restored] = await Promise.all([
+      unlessStuck(async () => judgeByVerify(stage, totals)),
+      store === undefined ? [] : judgeRestore(stage, store, totals),
+    ]);
+    return [...lost, ...verified, ...restored];
+  });
+}
+
+async function judgeByVerify({ cluster }: Stage, totals: Totals): Promise<Finding[]> {
+  const term = async () => (await (await cluster.primary(recoveryDeadline)).status()).current_term;
+  const scripts = openCheckout(cluster);
+  try {
+    for (let attempt = 1; ; attempt += 1) {
+      await whole(cluster, recoveryDeadline);
+      const before = await term();
+      const result = await runVerify(scripts).catch(messageOf);
+      if (typeof result !== 'string' && (result.status === 0 || result.findings.length > 0)) {
+        totals.verifications += 1;
+        return findings('differing', result.findings.map(sentenceOf));
+      }
+      if (attempt < verifyAttempts && (await term()) !== before) continue;
+      const why = typeof result === 'string' ? result : result.gaps.map(sentenceOf).join('; ');
+      return findings('stuck', [`npm run verify is incomplete: ${why}`]);
+    }
+  } finally {
+    scripts.close();
+  }
+}
+
+/** It replays all WAL since the audit before, unless the cluster has recorded a gap: a full disk drops WAL that waits (docs/backups.md). */
+async function judgeRestore({ cluster, load, ledger }: Stage, store: Store, totals: Totals): Promise<Finding[]> {
+  try {
+    await store.catchUp(recoveryDeadline);
+    const gaps = await onPrimary(cluster, ['DELETE FROM pgraft_archive_gaps RETURNING since'], superuser);
+    totals.archiveGaps += gaps.length;
+    if (gaps.length > 0) await store.backUp();
+    const queries = [rangesQuery, ledger.query] as const;
+    const [present, contents] = await store.answersAt<[Range[], Content[]]>({ kind: 'latest' }, queries);
+    totals.restores += 1;
+    const wrong = ledger.wrongIn(contents).map((sentence) => `the backup ${sentence}`);
+    return [...findings('lost', missingInBackup(load.acknowledgedWrites(), present)), ...findings('differing', wrong)];
+  } catch (error) {
+    return findings('stuck', [`the backups cannot be restored: ${messageOf(error)}`]);
+  }
+}

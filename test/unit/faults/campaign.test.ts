@@ -1,0 +1,48 @@
+import { describe, expect, it } from 'vitest';
+import { alarmsIn, recycledIn } from '../../faults/campaign/alarms.js';
+import { mutantNames, mutatedFiles } from '../../faults/campaign/mutants.js';
+import { Totals } from '../../faults/campaign/totals.js';
+
+const at = (second: number, text: string) => `2026-01-01T00:00:0${second}.123456789Z ${text}`;
+
+describe("a server's log in a campaign", () => {
+  it.each([
+    'LOG:  pgraft: its WAL is damaged at 0/5000028 and goes on to 0/9000000, so it cannot be promoted',
+    'pgraft-node: its Raft state is lost: its files are damaged: short read',
+    'PANIC:  could not locate a valid checkpoint record',
+    'LOG:  startup process (PID 41) was terminated by signal 11: Segmentation fault',
+  ])('must not say "%s"', (text) => {
+    expect(alarmsIn([at(1, 'LOG:  redo starts'), at(2, text)].join('\n'), [])).toEqual([at(2, text)]);
+  });
+
+  it('may tell of a kill and of a full disk', () => {
+    const lines = ['was terminated by signal 9: Killed', 'PANIC:  could not write to file: No space left on device'];
+    expect(alarmsIn(lines.map((text) => at(1, text)).join('\n'), [])).toEqual([]);
+  });
+
+  it('may say anything between a power cut and the end of its processes, and only then', () => {
+    const lines = [1, 3, 5].map((second) => at(second, 'PANIC:  could not fdatasync file: Input/output error'));
+    const outage = { from: new Date('2026-01-01T00:00:02Z'), until: new Date('2026-01-01T00:00:04Z') };
+    expect(alarmsIn(lines.join('\n'), [outage])).toEqual([lines[0], lines[2]]);
+  });
+
+  it('tells how many segments were recycled', () => {
+    const line = (count: number) =>
+      `checkpoint complete: 0 WAL file(s) added, 3 removed, ${count} recycled; write=0.1 s`;
+    expect(recycledIn([line(8), line(11)].join('\n'))).toBe(19);
+  });
+});
+
+describe('a campaign', () => {
+  it('goes on until it has reached every goal', () => {
+    const totals = Object.assign(new Totals(), { promotions: 600, walBytes: 29 * 1024 ** 3 });
+    expect(totals.reach({ promotions: 600 }, 1)).toBe(true);
+    expect(totals.reach({ promotions: 600, wal: 30 }, 1)).toBe(false);
+    expect(totals.reach({ powerCuts: 1 }, 1)).toBe(false);
+    expect([44, 45].map((minutes) => totals.reach({ minutes: 45 }, minutes))).toEqual([false, true]);
+  });
+
+  it.each(mutantNames)('can make the mutant %s of the present sources', (name) => {
+    expect(mutatedFiles(name).size).toBeGreaterThan(0);
+  });
+});
