@@ -125,7 +125,8 @@ async function bringUpLocked(
       const { clock } = live;
       await settle(openWatch(live, clock), clock, progress);
       return reachVerdict({
-        look: async () => readStatus(live),
+        // in new sessions, as status does: ours have loaded PL/pgSQL on the primary, whose settings would seem to differ
+        look: async () => withLive(settings, readStatus),
         repair: async (companion) => repairCompanion(companion, settings, { live, report }),
         clock,
         progress,

@@ -30,7 +30,10 @@ describe('npm run status and npm start on a cluster with poolers and an exporter
     await expectServing();
     expect(stdout).toMatch(/-rw : port \d+ for writes, leads to /);
     expect(stdout).toMatch(/-exporter : port \d+, metrics for Prometheus/);
-    expect((await status()).status).toBe(0);
+    const after = await status();
+    expect(after.status).toBe(0);
+    const verdictIn = (page: string) => page.match(/^(Cluster is|-) .*/gm);
+    expect(verdictIn(stdout)).toEqual(verdictIn(after.stdout));
   }
 
   async function expectAllNamed(): Promise<void> {
