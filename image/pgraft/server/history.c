@@ -5,9 +5,6 @@
 #include "postgres.h"
 
 #include "access/timeline.h"
-#include "access/xlog.h"
-#include "access/xlog_internal.h"
-#include "access/xlogarchive.h"
 #include "access/xlogrecovery.h"
 #include "miscadmin.h"
 
@@ -60,31 +57,6 @@ pgraft_history_save(const PgraftHistory *history)
 		errno = rc;
 		ereport(ERROR, errcode_for_file_access(), errmsg("could not write \"%s\": %m", history_path()));
 	}
-}
-
-void
-pgraft_history_write_timeline_files(const PgraftHistory *history)
-{
-	char *text;
-
-	/* Let PostgreSQL fetch the primary's file: that one is archived, and the archive may refuse different content. */
-	if (XLogArchiveMode == ARCHIVE_MODE_ALWAYS)
-		return;
-	text = palloc(PGRAFT_HISTORY_TEXT_SIZE);
-	for (int n = history->n; n > 0; n--)
-	{
-		const TimeLineID timeline = history->entries[n - 1].timeline;
-		const size_t size = pgraft_timeline_history_format(history->entries, n, text, PGRAFT_HISTORY_TEXT_SIZE);
-		char path[MAXPGPATH];
-		char name[MAXFNAMELEN];
-
-		TLHistoryFilePath(path, timeline);
-		if (size == 0 || pgraft_file_exists(path) || pgraft_write_unsynced(path, text, size) != 0)
-			break;
-		TLHistoryFileName(name, timeline);
-		XLogArchiveForceDone(name);
-	}
-	pfree(text);
 }
 
 void

@@ -19,12 +19,6 @@ extern void pgraft_history_load(PgraftHistory *history);
 /* Writes the file durably.  ERROR on failure. */
 extern void pgraft_history_save(const PgraftHistory *history);
 
-/*
- * Writes the timeline history files that this server is about to need, which saves the WAL receiver a fetch and several
- * fsyncs.  Not durable: tools/timeline_files.c rewrites them from the promotion history before each start.
- */
-extern void pgraft_history_write_timeline_files(const PgraftHistory *history);
-
 /* Copies the newest entries into the report, as many as fit. */
 extern void pgraft_history_report(const PgraftHistory *history, PgraftReport *report);
 

@@ -190,7 +190,6 @@ adopt_history(PgraftTick *tick)
 	memcpy(tick->history.entries, tick->state.history, sizeof(PgraftPromotion) * n);
 	tick->history.n = n;
 	pgraft_history_save(&tick->history);
-	pgraft_history_write_timeline_files(&tick->history);
 }
 
 /* An incomplete standby streams under a name that no commit waits for (R3). */
