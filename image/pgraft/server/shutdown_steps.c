@@ -116,6 +116,14 @@ pgraft_step_rejoin(PgraftTick *tick, int32_t node_id, uint64_t term)
 
 	if (tick->stopping)
 		return;
+
+	/* Elections will rely on the stored position (R3), and the quick search may have stopped at damage (R29). */
+	if (tick->fit == PGRAFT_FIT_CLONE && !tick->role.incomplete && !tick->reads_all_wal)
+	{
+		tick->reads_all_wal = true;
+		tick->role.frozen_term = 0;
+		return;
+	}
 	pgraft_refuse_commits(tick, reason_to_rejoin(tick));
 	pgraft_stand_alone(tick);
 	if (!may_stop(tick, term))

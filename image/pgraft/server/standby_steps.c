@@ -100,11 +100,12 @@ static void
 make_report(PgraftTick *tick, uint64_t term)
 {
 	const bool stuck = tick->stuck_term == term;
+	const bool trusted = has_primary(tick, term) && !tick->role.incomplete && !tick->reads_all_wal;
 	PgraftReport *report = &tick->report;
 	PgraftWalEnd wal;
 	XLogRecPtr end;
 
-	if (!pgraft_wal_end(has_primary(tick, term) && !tick->role.incomplete, !tick->role.incomplete, &wal))
+	if (!pgraft_wal_end(trusted, !tick->role.incomplete, &wal))
 		return;
 	end = wal.end;
 	if (!XLogRecPtrIsInvalid(wal.damage))

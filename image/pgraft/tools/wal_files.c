@@ -9,7 +9,9 @@
 #include "tools/wal_files.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -112,7 +114,21 @@ open_segment(Reader *reader, uint64_t segment)
 	pgraft_segment_name(reader->files, reader->range.timeline, segment * reader->files->segment_size, name);
 	(void) snprintf(path, sizeof path, "%s/%s", reader->files->directory, name);
 	reader->fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (reader->fd < 0 && errno != ENOENT)
+		pgraft_fail("could not open %s: %s; look at the volume's disk", path, strerror(errno));
 	reader->segment = segment;
+}
+
+/* Returns false if the file ends before the page does.  An error must not pass for the end of WAL (safety.md R29). */
+static bool
+read_page(Reader *reader, uint64_t at)
+{
+	const ssize_t size = pread(reader->fd, reader->page, WAL_PAGE_SIZE, (off_t) (at % reader->files->segment_size));
+
+	if (size < 0)
+		pgraft_fail("could not read WAL at " PGRAFT_LSN_FORMAT " in %s: %s; look at the volume's disk",
+					PGRAFT_LSN_ARGS(at), reader->files->directory, strerror(errno));
+	return size == (ssize_t) WAL_PAGE_SIZE;
 }
 
 /* Returns false if the page is missing or its header does not match. */
@@ -128,10 +144,8 @@ load_page(Reader *reader, uint64_t at)
 		return false;
 	if (reader->fd < 0 || reader->segment != at / size)
 		open_segment(reader, at / size);
-	if (reader->fd < 0 ||
-		pread(reader->fd, reader->page, WAL_PAGE_SIZE, (off_t) (at % size)) != (ssize_t) WAL_PAGE_SIZE ||
-		get(reader->page, 2) != PAGE_MAGIC || get(reader->page + PAGE_POSITION, 8) != at ||
-		(at % size == 0) != (header_size(reader) == LONG_HEADER_SIZE))
+	if (reader->fd < 0 || !read_page(reader, at) || get(reader->page, 2) != PAGE_MAGIC ||
+		get(reader->page + PAGE_POSITION, 8) != at || (at % size == 0) != (header_size(reader) == LONG_HEADER_SIZE))
 		return false;
 	reader->at = at;
 	return true;

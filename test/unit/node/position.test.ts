@@ -48,6 +48,19 @@ describe('the end of a record', () => {
   });
 });
 
+describe('R29: a segment', () => {
+  it.each([
+    ['opened', 'ln -s', 'could not open'],
+    ['read', 'mkdir -p', 'could not read WAL at 0/1100000'],
+  ])('that cannot be %s gives no position, rather than the end of the one before', (_, make, said) => {
+    wal('0/1000028', [54]);
+    const path = `"$data_dir/pg_wal/${segmentName(1, 0x1100000)}"`;
+    const { status, stdout, stderr } = node.call(`${make} ${path} ${path}; pgraft-data report "$data_dir"`);
+    expect({ status, stdout }).toEqual({ status: 1, stdout: '' });
+    expect(stderr).toContain(said);
+  });
+});
+
 describe('R1, R2: the position of data', () => {
   it('is in the newest timeline that there is WAL of, with the term of its promotion', () => {
     node.write(`${data}/pgraft.chain`, '2 1 0/1000148 1 1\n3 6 0/2000000 2 1\n');
