@@ -511,3 +511,27 @@ TEST(a_configuration_after_the_snapshot_stays_pending)
 	CHECK_INT(follower->configuration_uncommitted_index, 3);
 	end();
 }
+
+static const char *address_used;
+
+static int
+note_address(struct raft_io *io, struct raft_io_send *req, const struct raft_message *message, raft_io_send_cb cb)
+{
+	address_used = message->server_address;
+	return 0;
+}
+
+TEST(a_snapshot_goes_to_the_address_that_its_member_has_when_it_is_sent)
+{
+	struct raft_message message = {.type = RAFT_INSTALL_SNAPSHOT, .server_id = SENDER, .server_address = "freed"};
+	struct raft_io_send req;
+
+	begin();
+	layer.original.send = note_address;
+	must(follower->io->send(follower->io, &req, &message, NULL));
+	CHECK_TEXT(address_used, follower->configuration.servers[SENDER - 1].address);
+
+	message.server_id = N_SERVERS + 1;
+	CHECK_INT(follower->io->send(follower->io, &req, &message, NULL), RAFT_NOCONNECTION);
+	end();
+}

@@ -8,6 +8,31 @@
 #include "net/raft/io_private.h"
 #include "net/transport/raft_message.h"
 
+static struct raft_server *
+entry_of(const struct raft *raft, raft_id id)
+{
+	for (unsigned i = 0; i < raft->configuration.n; i++)
+		if (raft->configuration.servers[i].id == id)
+			return &raft->configuration.servers[i];
+	return NULL;
+}
+
+/*
+ * libraft takes the address before it reads the snapshot from the disk, and a change of the members meanwhile frees it
+ * (legacyLoadSnapshotCb).
+ */
+static int
+send_snapshot(struct raft_io *io, struct raft_io_send *req, struct raft_message message, raft_io_send_cb cb)
+{
+	const struct raft_server *server = entry_of(io->data, message.server_id);
+
+	if (server == NULL)
+		return RAFT_NOCONNECTION;
+	message.server_address = server->address;
+	pgraft_io_layer->counters.snapshots_sent++;
+	return pgraft_io_layer->original.send(io, req, &message, cb);
+}
+
 static int
 send_message(struct raft_io *io, struct raft_io_send *req, const struct raft_message *message, raft_io_send_cb cb)
 {
@@ -16,7 +41,7 @@ send_message(struct raft_io *io, struct raft_io_send *req, const struct raft_mes
 	if (message->type == RAFT_APPEND_ENTRIES && message->append_entries.n_entries == 0)
 		pgraft_io_layer->counters.heartbeats_sent++;
 	if (message->type == RAFT_INSTALL_SNAPSHOT)
-		pgraft_io_layer->counters.snapshots_sent++;
+		return send_snapshot(io, req, *message, cb);
 	return pgraft_io_layer->original.send(io, req, message, cb);
 }
 
@@ -46,15 +71,6 @@ is_overlapping_snapshot(const struct raft_message *message)
 	return message->type == RAFT_INSTALL_SNAPSHOT && pgraft_io_layer->snapshot_stored != NULL;
 }
 
-static struct raft_server *
-own_entry(const struct raft *raft)
-{
-	for (unsigned i = 0; i < raft->configuration.n; i++)
-		if (raft->configuration.servers[i].id == raft->id)
-			return &raft->configuration.servers[i];
-	return NULL;
-}
-
 /*
  * Raft has a server answer a vote request whatever its own configuration says, but libraft denies the vote.  A leader
  * that has appended "this server votes" needs that vote, even if the entry never arrived here.  Only the candidate's
@@ -63,7 +79,7 @@ own_entry(const struct raft *raft)
 static void
 receive_vote_request(struct raft_io *io, struct raft_message *message)
 {
-	struct raft_server *self = own_entry(io->data);
+	struct raft_server *self = entry_of(io->data, pgraft_io_layer->self);
 	const bool is_standby = self != NULL && self->role == RAFT_STANDBY;
 
 	if (is_standby)
