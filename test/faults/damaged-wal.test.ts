@@ -5,6 +5,7 @@ import { application, FaultCluster, type FaultServer } from './fault-cluster.js'
 import { saveLogsOfFailed } from './saved-logs.js';
 import { says } from './says.js';
 import { kill, start } from './verbs/containers.js';
+import { pauseReplay } from './verbs/replay.js';
 import { whole } from './verify.js';
 
 const rows = 6;
@@ -46,7 +47,8 @@ describe('damage inside WAL is not taken for its end (R29):', () => {
     return primary;
   }
 
-  const changeRecord = (segment: string) => `printf damaged | dd of=${segment} bs=1 seek=48 conv=notrunc status=none`;
+  const changeRecord = (segment: string, offset = 48) =>
+    `printf damaged | dd of=${segment} bs=1 seek=${offset} conv=notrunc status=none`;
   const count = async (server: FaultServer) => (await server.query('SELECT id FROM kept', [], application)).length;
 
   it('a single server is not promoted until the segment is repaired', async () => {
@@ -95,5 +97,24 @@ describe('damage inside WAL is not taken for its end (R29):', () => {
         (seen) => seen === rows,
         10_000,
       );
+  });
+
+  it('nor without writes that a running standby has confirmed in its last segment', async () => {
+    const primary = await form(3);
+    const [damaged, absent] = cluster.others(primary) as [FaultServer, FaultServer];
+    await kill(absent).inject();
+    await pauseReplay(damaged).inject();
+    const many = 5_000;
+    await primary.query('SELECT pg_switch_wal()');
+    await primary.query('INSERT INTO kept SELECT generate_series(1, $1::int)', [many], application);
+    const [last] = await primary.query<{ name: string }>('SELECT pg_walfile_name(pg_current_wal_lsn()) AS name');
+    await damaged.onVolume(changeRecord(`${walDirectory}/${last?.name ?? ''}`, 100_000));
+    const since = new Date();
+    await kill(primary).inject();
+    await start(absent);
+    await says(damaged, 'its WAL is damaged at', since);
+    await start(primary);
+    await whole(cluster, 60_000);
+    expect(await count(await cluster.primary())).toBe(many);
   });
 });

@@ -20,6 +20,12 @@ pgraft_wal_is_damaged(const PgraftTick *tick)
 }
 
 bool
+pgraft_streamed_wal_is_damaged(const PgraftTick *tick)
+{
+	return tick->damage_was_streamed && pgraft_wal_is_damaged(tick);
+}
+
+bool
 pgraft_wal_is_gone(const PgraftTick *tick, uint64_t term, XLogRecPtr position)
 {
 	const PgraftHeartbeat *heartbeat = &tick->raft.heartbeat;
@@ -55,7 +61,8 @@ pgraft_compute_fit(PgraftTick *tick)
 		tick->fit = pgraft_history_fit(tick->history.entries, tick->history.n, tick->wal_end, tick->state.history,
 									   tick->state.n_history);
 		tick->wal_is_gone = pgraft_wal_is_gone(tick, last->term, tick->wal_end);
-		if (tick->wal_is_gone || tick->stuck_term == last->term || has_orphaned_pages(tick))
+		if (tick->wal_is_gone || tick->stuck_term == last->term || has_orphaned_pages(tick) ||
+			pgraft_streamed_wal_is_damaged(tick))
 			tick->fit = PGRAFT_FIT_CLONE;
 		tick->fit_term = last->term;
 	}

@@ -56,6 +56,7 @@ typedef struct PgraftTick
 	int64_t complete_ms;	   /* when the new data became complete; 0: not yet */
 	XLogRecPtr wal_end;		   /* at the last freeze; 0: none by this worker */
 	XLogRecPtr wal_damage;	   /* the last PgraftWalEnd.damage that was found */
+	bool damage_was_streamed;  /* and its PgraftWalEnd.streamed */
 	int64_t tidied_ms;		   /* last cleanup of streams and slots (upkeep.c) */
 	bool proposal_settled;	   /* no proposal of ours is under way */
 	int64_t asked_transfer_ms; /* last request for a transfer */
@@ -171,6 +172,9 @@ extern PgraftFit pgraft_compute_fit(PgraftTick *tick);
 
 /* R29: a freeze has found damage inside WAL, and that part has not been fetched and replayed again. */
 extern bool pgraft_wal_is_damaged(const PgraftTick *tick);
+
+/* Replay would reread such WAL at once, fail, and stop each new stream before that has replaced it. */
+extern bool pgraft_streamed_wal_is_damaged(const PgraftTick *tick);
 
 /* Has the primary of term removed the segment at which streaming would start: position's, or the damaged one? */
 extern bool pgraft_wal_is_gone(const PgraftTick *tick, uint64_t term, XLogRecPtr position);

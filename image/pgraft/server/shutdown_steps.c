@@ -102,6 +102,8 @@ reason_to_rejoin(const PgraftTick *tick)
 {
 	if (tick->stuck_term == tick->fit_term)
 		return tick->standstill;
+	if (pgraft_streamed_wal_is_damaged(tick))
+		return "WAL that it has received is damaged: it has to be cloned again";
 	if (tick->fit != PGRAFT_FIT_CLONE)
 		return "it has WAL that the primary never had: it has to be rewound";
 	return tick->wal_is_gone ? "the primary no longer has the WAL that it lacks: it has to be cloned again"

@@ -109,7 +109,10 @@ make_report(PgraftTick *tick, uint64_t term)
 		return;
 	end = wal.end;
 	if (!XLogRecPtrIsInvalid(wal.damage))
+	{
 		tick->wal_damage = wal.damage;
+		tick->damage_was_streamed = wal.streamed;
+	}
 	if (!XLogRecPtrIsInvalid(wal.cut.page))
 		pgraft_segment_end_record(wal.cut.timeline, wal.cut.page);
 	pgraft_history_settle(&tick->history, pgraft_newest_timeline());

@@ -16,6 +16,7 @@
 #include "access/xlogreader.h"
 #include "access/xlogrecovery.h"
 #include "miscadmin.h"
+#include "replication/walreceiver.h"
 #include "storage/fd.h"
 
 #include "core/rejoin_file.h"
@@ -250,16 +251,32 @@ last_segment_behind(const WalScan *scan)
 	return last;
 }
 
+/*
+ * The WAL receiver's flush position, if it lies behind the page at which the scan has stopped, or 0.  Only the same
+ * segment counts: a request for a stream sets that position to the start of a segment without any WAL.
+ */
+static XLogRecPtr
+flushed_behind(const WalScan *scan)
+{
+	TimeLineID timeline;
+	const XLogRecPtr flushed = GetWalRcvFlushRecPtr(NULL, &timeline);
+
+	if (timeline != scan->timeline || flushed / wal_segment_size != scan->furthest / wal_segment_size)
+		return InvalidXLogRecPtr;
+	return flushed / XLOG_BLCKSZ > scan->furthest / XLOG_BLCKSZ ? flushed : InvalidXLogRecPtr;
+}
+
 /* Moves the end to where the WAL behind the damage ends, or to the end of its last segment if that is unreadable too. */
 static void
 look_behind_damage(WalScan *scan, XLogReaderState *reader, PgraftWalEnd *wal)
 {
 	const XLogSegNo last = last_segment_behind(scan);
 	const XLogRecPtr begin = last * wal_segment_size;
+	const XLogRecPtr flushed = flushed_behind(scan);
 	XLogRecPtr record;
 	char *error;
 
-	if (last == 0)
+	if (last == 0 && XLogRecPtrIsInvalid(flushed))
 		return;
 	if (access(PGRAFT_GIVE_UP_WAL_FILE, F_OK) == 0)
 	{
@@ -270,6 +287,12 @@ look_behind_damage(WalScan *scan, XLogReaderState *reader, PgraftWalEnd *wal)
 	}
 	wal->damage = wal->end;
 	wal->cut = (PgraftCutRecord){0};
+	if (last == 0)
+	{
+		wal->end = flushed;
+		wal->streamed = true;
+		return;
+	}
 	wal->end = begin + wal_segment_size - 1;
 	record = XLogFindNextRecord(reader, begin);
 	if (XLogRecPtrIsInvalid(record))

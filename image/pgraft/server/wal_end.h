@@ -23,6 +23,7 @@ typedef struct PgraftWalEnd
 {
 	XLogRecPtr end;
 	XLogRecPtr damage; /* where WAL stops being readable, if that is before end; otherwise 0 */
+	bool streamed;	   /* the damage lies in the last segment that was streamed since the start */
 	PgraftCutRecord cut;
 } PgraftWalEnd;
 
