@@ -29,7 +29,7 @@ const command = new Command('test:faults')
   .addOption(
     new Option(
       '--mix <mix>',
-      'which faults (default: power for --power-cuts, failovers for --promotions, else all)',
+      'which faults (default: power for --power-cuts, failovers for --promotions, old-age for both, else all)',
     ).choices(mixes),
   )
   .option('--servers <n>', 'one cluster of 1, 3 or 5 servers (default: a new one every 16 rounds, of each size)', size)
@@ -143,10 +143,14 @@ async function playCampaign(chosen: Pick<CampaignOptions, 'seed' | 'mix' | 'serv
   return totals;
 }
 
+function mixFor({ powerCuts, promotions }: Goals): Mix {
+  if (promotions === undefined) return powerCuts === undefined ? 'all' : 'power';
+  return powerCuts === undefined ? 'failovers' : 'old-age';
+}
+
 async function breakAtRandom(): Promise<number> {
   const signal = interruptible();
-  const { seed = Date.now() % 2 ** 31, servers, powerCuts, promotions } = options;
-  const { mix = powerCuts !== undefined ? 'power' : promotions !== undefined ? 'failovers' : 'all' } = options;
+  const { seed = Date.now() % 2 ** 31, servers, mix = mixFor(options) } = options;
   const { findings } = await playCampaign({ seed, mix, servers, signal });
   if (signal.aborted) return 130;
   return findings.length === 0 ? 0 : 1;

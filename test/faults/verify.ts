@@ -16,6 +16,9 @@ export interface Verdict {
   readonly took: number;
 }
 
+/** Milliseconds between logins where nothing is timed. Without a pause they take a third of the machine from the servers. */
+export const unhurried = 400;
+
 const streamsQuery = `
   SELECT count(*)::int AS streams FROM pg_stat_replication
   WHERE state = 'streaming' AND sync_state = 'quorum' AND usename = 'pgraft_replication'`;
@@ -70,12 +73,22 @@ export async function whole(cluster: FaultCluster, deadline: number, longestPaus
   return Math.round(performance.now() - start);
 }
 
-/** Look at every server once all serve again. The load goes on meanwhile. @param deadline milliseconds for each wait */
-export async function verify(cluster: FaultCluster, load: WriteLoad, deadline: number): Promise<Verdict> {
+/**
+ * Look at every server once all serve again. The load goes on meanwhile.
+ *
+ * @param deadline milliseconds for each wait
+ * @param longestPause as for `whole`
+ */
+export async function verify(
+  cluster: FaultCluster,
+  load: WriteLoad,
+  deadline: number,
+  longestPause = closely,
+): Promise<Verdict> {
   const start = performance.now();
   let stuck: string | undefined;
   try {
-    await whole(cluster, deadline);
+    await whole(cluster, deadline, longestPause);
     await goesOn(load, deadline);
   } catch (error) {
     stuck = messageOf(error);

@@ -17,6 +17,8 @@ export interface WriteLoadOptions {
   readonly patience?: Patience;
   /** Milliseconds from one row of a client to its next, at least. @default 0, as fast as the server answers */
   readonly pace?: number;
+  /** Milliseconds from an error until a client looks for the primary again. @default 20 */
+  readonly retry?: number;
   /**
    * Statement that writes row $1 of client $2, sent at $3, and returns `server`, `promotion` and `started` as float8.
    *
@@ -26,7 +28,6 @@ export interface WriteLoadOptions {
 }
 
 const loyalPace = 100;
-const retryPace = 20;
 /** Longer than any fault lasts, so that a session opened before it is still there afterwards. */
 const loyalPatience: Patience = { connect: 15_000, statement: 15_000 };
 
@@ -80,7 +81,7 @@ export class WriteLoad {
     } finally {
       session.destroy();
     }
-    return new WriteLoad({ clients: 4, loyal: false, pace: 0, insert: pgraftInsert, ...options, patience });
+    return new WriteLoad({ clients: 4, loyal: false, pace: 0, retry: 20, insert: pgraftInsert, ...options, patience });
   }
 
   /** As when a server is taken out of a connection pooler: clients leave it after what is under way, and do not come back. */
@@ -120,7 +121,7 @@ export class WriteLoad {
 
   /** As the documented connection string makes clients do it. */
   async #roam(client: number): Promise<void> {
-    const { endpoints, login, patience, pace } = this.options;
+    const { endpoints, login, patience, pace, retry } = this.options;
     let first = client;
     let session: Session | undefined;
     while (await this.#goesOn()) {
@@ -136,7 +137,7 @@ export class WriteLoad {
         session?.destroy();
         session = undefined;
         first += 1;
-        await this.#pause(retryPace);
+        await this.#pause(retry);
       }
     }
     session?.destroy();

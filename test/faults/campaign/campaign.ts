@@ -83,7 +83,7 @@ class Campaign {
 
   #lacks(what: string): void {
     const { goals, mix, tell } = this.options;
-    if (goals.powerCuts !== undefined || mix === 'power') {
+    if (goals.powerCuts !== undefined || mix === 'power' || mix === 'old-age') {
       throw new UserError(`no power can be cut: on this machine ${what}; run it as root where the Docker engine runs`);
     }
     tell(`on this machine ${what}, and kills stand in for power cuts`);

@@ -7,7 +7,7 @@ import { rangesQuery, type Range } from '../../support/write-record.js';
 import { application, superuser, type FaultServer } from '../fault-cluster.js';
 import { missingInBackup, type Store } from '../store.js';
 import { openCheckout, runVerify } from '../verification/run-verify.js';
-import { verify, whole } from '../verify.js';
+import { unhurried, verify, whole } from '../verify.js';
 import { alarmsIn, recycledIn } from './alarms.js';
 import type { Content } from './ledger.js';
 import { onPrimary } from './on-primary.js';
@@ -34,7 +34,7 @@ export async function unlessStuck(work: () => Promise<Finding[]>): Promise<Findi
 /** Every server serves again, and has the acknowledged rows, balances that add up, and the tables that were left alone. */
 export async function judgeServers(stage: Stage, deadline = recoveryDeadline): Promise<Finding[]> {
   const { cluster, load } = stage;
-  const { lost, stale, stuck } = await verify(cluster, load, deadline);
+  const { lost, stale, stuck } = await verify(cluster, load, deadline, unhurried);
   const outdated = stale.map((one) => JSON.stringify(one));
   const found = [...findings('lost', lost), ...findings('stale', outdated)];
   if (stuck !== undefined) return [...findings('stuck', [stuck]), ...found];

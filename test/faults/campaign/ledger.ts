@@ -6,6 +6,7 @@ import type pg from 'pg';
 import { connectPrimary, type Session } from '../../support/primary-connection.js';
 import { SessionLoop } from '../../support/session-loop.js';
 import { application, type FaultCluster } from '../fault-cluster.js';
+import { unhurried } from '../verify.js';
 import { onPrimary } from './on-primary.js';
 
 const accounts = 10_000;
@@ -69,6 +70,7 @@ export class Ledger {
       open: async (first) => ledger.#connect(first),
       work: async (session) => ledger.#book(session),
       pause: pace,
+      retry: unhurried,
     });
     return ledger;
   }

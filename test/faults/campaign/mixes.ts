@@ -5,7 +5,7 @@ import { losses } from '../verbs/losses.js';
 import { processNames } from '../verbs/processes.js';
 import type { Act, Burst, Cut, Mix, OccasionName, Round, SideLoadName, Step } from './schedule.js';
 
-export const mixes: readonly Mix[] = ['all', 'failovers', 'power'];
+export const mixes: readonly Mix[] = ['all', 'failovers', 'power', 'old-age'];
 
 export const sideLoads: readonly SideLoadName[] = [
   'bulk writes',
@@ -43,6 +43,10 @@ const sometimes = <T>(arbitrary: fc.Arbitrary<T>, weight: number, otherwise: T, 
 
 /** @param number of the round */
 export function roundArbitrary(mix: Mix, nodes: number, number: number): fc.Arbitrary<Omit<Round, 'number' | 'nodes'>> {
+  if (mix === 'old-age') {
+    // half of its power rounds are of all servers, because some failovers are power cuts of the primary alone
+    return number % 2 === 1 ? roundArbitrary('failovers', nodes, number) : roundArbitrary('power', nodes, number % 4);
+  }
   // side loads and busy cores make a round several times as long
   const rarity = mix === 'all' ? 1 : 5;
   const loads = fc.tuple(...sideLoads.map((name) => sometimes<SideLoadName[]>(fc.constant([name]), 2, [], 3 * rarity)));
@@ -58,7 +62,7 @@ export function roundArbitrary(mix: Mix, nodes: number, number: number): fc.Arbi
   );
 }
 
-function faultsOf(mix: Mix, nodes: number, number: number): fc.Arbitrary<Faults> {
+function faultsOf(mix: Exclude<Mix, 'old-age'>, nodes: number, number: number): fc.Arbitrary<Faults> {
   const weighted = (...kinds: [number, fc.Arbitrary<Partial<Faults>>][]) =>
     fc.oneof(...kinds.map(([weight, arbitrary]) => ({ weight, arbitrary }))).map((some) => ({ ...noFaults, ...some }));
   const withOthers = nodes > 1 ? 1 : 0;

@@ -8,7 +8,7 @@ import { restart } from '../verbs/containers.js';
 import { addMember, removeMember } from '../verbs/membership.js';
 import { partition } from '../verbs/network.js';
 import type { PathOn } from '../verbs/power.js';
-import { whole } from '../verify.js';
+import { unhurried, whole } from '../verify.js';
 import type { OccasionName } from './schedule.js';
 
 export interface Occasion {
@@ -79,7 +79,7 @@ function roll(cluster: FaultCluster, last: FaultServer, ordered: readonly FaultS
   const inOrder = [...ordered.slice(1), ...ordered.slice(0, 1)];
   const replace = async (server: FaultServer) => {
     await restart(server).inject();
-    await whole(cluster, deadline);
+    await whole(cluster, deadline, unhurried);
   };
   const before = async () => {
     for (const server of inOrder.slice(0, inOrder.indexOf(last))) await replace(server);
@@ -89,7 +89,7 @@ function roll(cluster: FaultCluster, last: FaultServer, ordered: readonly FaultS
     await restart(last)
       .inject()
       .catch(() => undefined);
-    await whole(cluster, deadline);
+    await whole(cluster, deadline, unhurried);
   };
   return inBackground(before, interrupted);
 }

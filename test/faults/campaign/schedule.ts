@@ -37,8 +37,8 @@ export type SideLoadName =
 
 export type OccasionName = 'a clone' | 'a rewind' | 'a roll' | 'a removal' | 'an addition';
 
-/** Which faults are drawn: every kind, mostly those that depose the primary, or power cuts alone. */
-export type Mix = 'all' | 'failovers' | 'power';
+/** Which faults are drawn: every kind, mostly those that depose the primary, power cuts alone, or the last two in turn. */
+export type Mix = 'all' | 'failovers' | 'power' | 'old-age';
 
 /** What is written before the faults of a round. */
 export interface Burst {

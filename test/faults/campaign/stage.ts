@@ -5,7 +5,7 @@ import { WriteLoad } from '../../support/write-load.js';
 import { application, FaultCluster, superuser, type FaultServer } from '../fault-cluster.js';
 import { Store } from '../store.js';
 import { canPartition } from '../verbs/network.js';
-import { whole } from '../verify.js';
+import { unhurried, whole } from '../verify.js';
 import { age, smallLimits } from './ageing.js';
 import { Ledger } from './ledger.js';
 import { onPrimary } from './on-primary.js';
@@ -104,7 +104,7 @@ export async function closeStage({ cluster, load, ledger, publisher }: Stage, to
 }
 
 async function beginLoad({ endpoints }: FaultCluster): Promise<WriteLoad> {
-  const begin = async () => WriteLoad.begin({ endpoints, login: application, loyal: true, pace });
+  const begin = async () => WriteLoad.begin({ endpoints, login: application, loyal: true, pace, retry: unhurried });
   return eventually('a new table for the load', begin, () => true, formDeadline);
 }
 

@@ -87,6 +87,14 @@ describe('the rounds of a fault campaign', () => {
     }
   });
 
+  it('age one cluster by failovers and power cuts in turn, at least a third of the cuts of all servers', () => {
+    const all = roundsOn(3, 'old-age', 300);
+    const cuts = all.filter(({ cut }) => cut !== undefined);
+    expect(all.length - cuts.length).toBeGreaterThan(100);
+    expect(cuts.length).toBeGreaterThanOrEqual(150);
+    expect(cuts.filter(({ victims }) => victims.length === 3).length).toBeGreaterThanOrEqual(cuts.length / 3);
+  });
+
   it('often give a standby whose replay lags WAL that the majority lacks (R19)', () => {
     const forked = roundsOn(5, 'all', 200).filter(
       ({ split, lag, victims }) => split !== undefined && lag !== undefined && victims.includes(lag.position),
