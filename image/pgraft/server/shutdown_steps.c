@@ -134,6 +134,13 @@ pgraft_step_rejoin(PgraftTick *tick, int32_t node_id, uint64_t term)
 	rejoin.clone = tick->fit == PGRAFT_FIT_CLONE;
 	rejoin.state = PGRAFT_REJOIN_REQUESTED;
 	rejoin.incomplete = tick->role.incomplete;
+
+	/* A start of this data would take the damage for the end (R29), so the request must not be dropped. */
+	if (pgraft_streamed_wal_is_damaged(tick))
+	{
+		rejoin.state = PGRAFT_REJOIN_WORKING;
+		rejoin.incomplete = true;
+	}
 	rejoin.term = term;
 	rejoin.until_lsn = heartbeat->flush_lsn;
 	rejoin.old = tick->report;
