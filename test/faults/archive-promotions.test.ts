@@ -115,6 +115,19 @@ describe('the archive after a promotion', () => {
     await store.catchUp();
   });
 
+  it('is sent only those history files that it lacks', async () => {
+    const next = await standby();
+    const [kept, removed] = ['00000002.history', '00000003.history'];
+    const timeOf = async (name: string) => next.exec('find', '/var/lib/pgbackrest', '-name', name, '-printf', '%T@');
+    const before = await timeOf(kept);
+    await next.exec('find', '/var/lib/pgbackrest', '-name', removed, '-delete');
+    await promote(next);
+    await store.catchUp();
+    expect(before).toMatch(/^\d/);
+    expect(await timeOf(kept)).toBe(before);
+    expect(await timeOf(removed)).toMatch(/^\d/);
+  });
+
   it('has a recorded gap if the new primary was cloned while the store was away', async () => {
     const before = await gaps();
     await store.goAway();
