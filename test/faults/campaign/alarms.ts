@@ -10,6 +10,8 @@ const alarm =
   /\b(is|are|has) damaged\b|PANIC:|checksum verification failed|invalid page|recovery needs it|terminated by signal (4|7|11)\b|Assertion .* failed/;
 /** PostgreSQL's answer to a disk that the campaign has filled. */
 const fullDisk = /No space left on device/;
+/** A client or the entry point repeats, later or on another server, what PostgreSQL said while its power was cut. */
+const quotedOutage = /(pgraft-node|pg_basebackup|pg_rewind|ERROR|FATAL): .*PANIC: .*Input\/output error/;
 
 /** @param log of `docker logs --timestamps` */
 export function alarmsIn(log: string, outages: readonly Outage[]): string[] {
@@ -17,7 +19,9 @@ export function alarmsIn(log: string, outages: readonly Outage[]): string[] {
     const at = new Date(line.slice(0, line.indexOf(' ')));
     return outages.some(({ from, until }) => from <= at && at <= until);
   };
-  return log.split('\n').filter((line) => alarm.test(line) && !fullDisk.test(line) && !isInOutage(line));
+  return log
+    .split('\n')
+    .filter((line) => alarm.test(line) && !fullDisk.test(line) && !quotedOutage.test(line) && !isInOutage(line));
 }
 
 /** The number of segments that checkpoints and restartpoints have recycled. */

@@ -95,8 +95,8 @@ class Campaign {
     const totals = this.#totals;
     const endsBlock = round.number % blockLength === 0;
     const found: Finding[] = [];
-    // a cluster that only ends sessions goes on as before; whatever else is broken would fail every round to come
-    const isSound = () => found.every(({ kind }) => kind === 'broken');
+    // a cluster that only ends sessions or has logged an alarm goes on as before; whatever else is broken would fail every round to come
+    const isSound = () => found.every(({ kind }) => kind === 'broken' || kind === 'alarm');
     const isInterrupted = () => signal.aborted;
     const then = async (step: () => Promise<Finding[]>) => {
       if (isSound() && !isInterrupted()) found.push(...(await unlessStuck(step)));

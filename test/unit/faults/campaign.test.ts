@@ -26,6 +26,12 @@ describe("a server's log in a campaign", () => {
     expect(alarmsIn(lines.join('\n'), [outage])).toEqual([lines[0], lines[2]]);
   });
 
+  it('may quote what a server said while it had no disk, but not say so itself', () => {
+    const panic = 'PANIC:  could not fsync file "pg_replslot/clone.tmp": Input/output error';
+    const lines = [at(1, `pgraft-node: copies the data of db:5432, again (${panic})`), at(2, `[115] ${panic}`)];
+    expect(alarmsIn(lines.join('\n'), [])).toEqual([lines[1]]);
+  });
+
   it('tells how many segments were recycled', () => {
     const line = (count: number) =>
       `checkpoint complete: 0 WAL file(s) added, 3 removed, ${count} recycled; write=0.1 s`;
