@@ -9,6 +9,8 @@ import { pauseReplay } from './verbs/replay.js';
 import { whole } from './verify.js';
 
 const rows = 6;
+/** Rows of about 300 kB of WAL. */
+const many = 5_000;
 const permission = '17/main/pgraft.give_up_wal';
 const walDirectory = '17/main/pg_wal';
 
@@ -35,6 +37,16 @@ describe('damage inside WAL is not taken for its end (R29):', () => {
     await kill(primary, ...others).inject();
     await primary.onVolume(`rm 17/main/${againstCheckpoints}`);
     return `${walDirectory}/${segments[1] ?? ''}`;
+  }
+
+  /** Rows in one segment, which only `standby` confirms, and does not replay. @returns a command that damages them */
+  async function writeUnreplayed(primary: FaultServer, standby: FaultServer, absent: FaultServer): Promise<string> {
+    await kill(absent).inject();
+    await pauseReplay(standby).inject();
+    await primary.query('SELECT pg_switch_wal()');
+    await primary.query('INSERT INTO kept SELECT generate_series(1, $1::int)', [many], application);
+    const [last] = await primary.query<{ name: string }>('SELECT pg_walfile_name(pg_current_wal_lsn()) AS name');
+    return changeRecord(`${walDirectory}/${last?.name ?? ''}`, 100_000);
   }
 
   async function form(nodes: number): Promise<FaultServer> {
@@ -102,17 +114,30 @@ describe('damage inside WAL is not taken for its end (R29):', () => {
   it('nor without writes that a running standby has confirmed in its last segment', async () => {
     const primary = await form(3);
     const [damaged, absent] = cluster.others(primary) as [FaultServer, FaultServer];
-    await kill(absent).inject();
-    await pauseReplay(damaged).inject();
-    const many = 5_000;
-    await primary.query('SELECT pg_switch_wal()');
-    await primary.query('INSERT INTO kept SELECT generate_series(1, $1::int)', [many], application);
-    const [last] = await primary.query<{ name: string }>('SELECT pg_walfile_name(pg_current_wal_lsn()) AS name');
-    await damaged.onVolume(changeRecord(`${walDirectory}/${last?.name ?? ''}`, 100_000));
+    await damaged.onVolume(await writeUnreplayed(primary, damaged, absent));
     const since = new Date();
     await kill(primary).inject();
     await start(absent);
     await says(damaged, 'its WAL is damaged at', since);
+    await start(primary);
+    await whole(cluster, 60_000);
+    expect(await count(await cluster.primary())).toBe(many);
+  });
+
+  it('a promotion is not recorded if WAL has turned bad since the server reported it', async () => {
+    const primary = await form(3);
+    const [damaged, absent] = cluster.others(primary) as [FaultServer, FaultServer];
+    // holds the promotion back after the reports
+    await primary.query("SELECT pgraft_set_config('failover_enabled', 'false')");
+    const damage = await writeUnreplayed(primary, damaged, absent);
+    const since = new Date();
+    await kill(primary).inject();
+    await start(absent);
+    await says(damaged, 'frozen for term', since);
+    await damaged.onVolume(damage);
+    const allow = async () => damaged.query("SELECT pgraft_set_config('failover_enabled', 'true')");
+    await eventually('failover to be allowed', allow, () => true, 30_000);
+    await says(damaged, 'before the end of its WAL', since);
     await start(primary);
     await whole(cluster, 60_000);
     expect(await count(await cluster.primary())).toBe(many);

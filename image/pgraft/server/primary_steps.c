@@ -273,6 +273,11 @@ pgraft_step_commit_record(PgraftTick *tick, uint64_t term)
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 				errmsg("the promotion history does not end with the promotion of term " UINT64_FORMAT, term));
 	correct_own_entry(tick, GetWALInsertionTimeLine());
+	if (own_entry(tick)->fork_lsn < tick->wal_end)
+	{
+		pgraft_step_discard_short(tick, own_entry(tick)->fork_lsn);
+		return;
+	}
 	pgraft_segment_keep_parent(own_entry(tick)->timeline);
 	pgraft_wal_withdraw_give_up();
 	skip_object_ids();

@@ -123,6 +123,9 @@ extern void pgraft_step_drop_unused_entries(PgraftTick *tick, XLogRecPtr end);
 extern void pgraft_step_fence(PgraftTick *tick);
 extern void pgraft_step_discard(PgraftTick *tick);
 
+/* R29: this server's promotion has forked before the position with which it was chosen. */
+extern void pgraft_step_discard_short(PgraftTick *tick, XLogRecPtr fork);
+
 /* stalled_leader.c: puts the cause of a lasting stall into role.message; gives up leadership. */
 extern void pgraft_report_stall(PgraftTick *tick);
 extern void pgraft_step_give_up(PgraftTick *tick, int32_t node_id, uint64_t term);

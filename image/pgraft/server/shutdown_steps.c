@@ -169,26 +169,42 @@ end_of_history(const PgraftHistory *history, TimeLineID timeline)
 	return end;
 }
 
+/* Stops for a clone from any primary, and never starts this data again.  old is its last known position (R3). */
+static void
+discard(PgraftTick *tick, const PgraftReport *old)
+{
+	const PgraftRejoin rejoin = {.clone = true, .state = PGRAFT_REJOIN_WORKING, .incomplete = true, .old = *old};
+
+	pgraft_rejoin_save(&rejoin);
+	stop_postmaster(tick, SIGQUIT, tick->role.message);
+}
+
 /* R17: after a manual promotion.  Nothing was committed, but pages may hold changes that no other server has. */
 void
 pgraft_step_discard(PgraftTick *tick)
 {
-	PgraftRejoin rejoin;
+	PgraftReport old = {0};
 
 	pgraft_refuse_commits(tick, "it was promoted by hand: its data has to be cloned again");
 	if (tick->stopping)
 		return;
-	memset(&rejoin, 0, sizeof rejoin);
-	rejoin.clone = true;
-	rejoin.state = PGRAFT_REJOIN_WORKING;
-	rejoin.incomplete = true;
 	if (tick->role.incomplete)
-		rejoin.old = tick->former.old;
+		old = tick->former.old;
 	else
 	{
-		rejoin.old.end_lsn = end_of_history(&tick->history, GetWALInsertionTimeLine());
-		pgraft_history_report(&tick->history, &rejoin.old);
+		old.end_lsn = end_of_history(&tick->history, GetWALInsertionTimeLine());
+		pgraft_history_report(&tick->history, &old);
 	}
-	pgraft_rejoin_save(&rejoin);
-	stop_postmaster(tick, SIGQUIT, tick->role.message);
+	discard(tick, &old);
+}
+
+void
+pgraft_step_discard_short(PgraftTick *tick, XLogRecPtr fork)
+{
+	pgraft_refuse_commits(tick,
+						  psprintf("its recovery ended at %X/%X, before the end of its WAL at %X/%X: its data has "
+								   "to be cloned again (R29 in docs/safety.md)",
+								   LSN_FORMAT_ARGS(fork), LSN_FORMAT_ARGS(tick->wal_end)));
+	if (!tick->stopping)
+		discard(tick, &tick->report);
 }
