@@ -87,13 +87,16 @@ function sizeReason(view: ClusterView): string | undefined {
 function readinessReason(view: ClusterView, primary: NodeView): string | undefined {
   const voters = votersOf(view).length;
   const standbys = others(view, primary);
-  const ready = standbys.filter(isReady);
+  // What keeps a standby from streaming now, such as a refused login, would keep it from confirming the next primary's
+  // commits too. If commits wait already, confirmationReason() reports it.
+  const commitsWait = confirmationReason(view, primary) !== undefined;
+  const ready = standbys.filter((node) => isReady(node) && (commitsWait || streamOf(primary, node) !== undefined));
   const needed = majority(voters);
   // If even all standbys are too few, sizeReason() reports it.
   if (ready.length >= needed || voters - 1 < needed) return undefined;
   const missing = describeProblems(
     view,
-    standbys.filter((node) => !isReady(node)),
+    standbys.filter((node) => !ready.includes(node)),
   );
   return `without ${primary.container} ${ready.length} of ${voters} voters would be ready, and ${needed} must be; ${missing}`;
 }

@@ -45,8 +45,8 @@ describe('failover is safe', () => {
     expect(failoverSentence(withStream(stopped(healthyView(5), 5), 'replica4', undefined))).toBe('yes');
   });
 
-  it('with one standby that does not stream, while another confirms and both can vote', () => {
-    expect(failoverSentence(withStream(healthyView(3), 'replica2', undefined))).toBe('yes');
+  it('with one standby that catches up, while another confirms and both can vote', () => {
+    expect(failoverSentence(withStream(healthyView(3), 'replica2', { state: 'catchup' }))).toBe('yes');
   });
 
   it('but takes as long as a standby needs to replay what it has received', () => {
@@ -89,6 +89,11 @@ describe('failover is not safe', () => {
       'when the next loss takes the majority',
       withStream(stopped(healthyView(3), 3), 'replica2', undefined),
       `without pgraft-primary 1 of 3 voters would be ready, and 2 must be; ${bringBack}`,
+    ],
+    [
+      'while a standby that would have to confirm the next commits does not stream',
+      withStream(healthyView(3), 'replica2', undefined),
+      'without pgraft-primary 1 of 3 voters would be ready, and 2 must be; pgraft-replica2: does not stream from pgraft-primary',
     ],
     [
       'while a standby makes its data anew',
