@@ -42,6 +42,28 @@ describe('a standby whose replication stands still for a minute', () => {
     for (const standby of [one, other]) await becomesTrue(standby, '(SELECT count(*) = 6 FROM note)');
   });
 
+  it('gets all rows after two promotions in one segment, from a primary that was cloned since', async () => {
+    const { cluster, primary, one: away, other } = three();
+    const handOver = async (from: FaultServer, to: FaultServer, id: number) => {
+      await becomesTrue(from, "EXISTS (SELECT FROM pg_stat_replication WHERE sync_state = 'quorum')", 60_000);
+      await from.query('SELECT pgraft_transfer_leadership($1)', [to.id]);
+      await becomesTrue(to, '(SELECT writable FROM pgraft_get_cluster_status())');
+      await to.query('INSERT INTO note VALUES ($1)', [id], undefined, 30_000);
+    };
+    await writeSegment(primary, 1);
+    await becomesTrue(away, 'EXISTS (SELECT FROM note)');
+    await cutStream(away);
+    await handOver(primary, other, 2);
+    await handOver(other, primary, 3);
+    await other.query('SELECT pg_promote(false)');
+    await logs(other, 'the new data is complete', 60_000);
+    await handOver(primary, other, 4);
+    await blockStreaming(away).heal();
+
+    await whole(cluster, deadline + 30_000);
+    await becomesTrue(away, '(SELECT count(*) = 4 FROM note)');
+  });
+
   it('says why and is not cloned if its port is blocked, and a pause with a working stream goes on', async () => {
     const { cluster, primary, one, other } = three();
     await other.query('SELECT pg_wal_replay_pause()');

@@ -141,6 +141,16 @@ describe('the segment of a fork that is there twice (R2)', () => {
     expect(node.has(older)).toBe(true);
   });
 
+  it('loses the newer one that is a recycled file, which an abandoned promotion has renamed', () => {
+    const [recycled = Buffer.alloc(0)] = Object.values(
+      writeWal('0/1000000', [{ size: 0x90000 }], { timeline: 1 }).files,
+    );
+    node.write(newer, recycled);
+    records(older, 2, 0x487ff80);
+    prepare();
+    expect([node.has(newer), node.has(older)]).toEqual([false, true]);
+  });
+
   it("keeps the newer one although a rewind has left a record after the fork in the older one's last bytes", () => {
     node.write(`${data}/pgraft.chain`, '2 1 0/3000148 1 1\n3 6 0/48FFFD8 2 1\n');
     node.write(`${wal}/00000003.history`, '1\t0/3000148\tno reason\n2\t0/48FFFD8\tno reason\n');
