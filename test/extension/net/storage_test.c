@@ -2,6 +2,7 @@
  * storage_test.c
  *	  The writes that the io layer passes on to libraft's files. A fake raft_uv counts them.
  */
+#include <setjmp.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -113,4 +114,64 @@ TEST(elections_are_counted_when_this_member_votes_for_itself)
 	grant(6, 3);
 	grant(7, 1);
 	CHECK_INT(layer.counters.elections, 1);
+}
+
+static jmp_buf stopped;
+static char last_words[256];
+
+static void
+stop(const char *message)
+{
+	strncpy(last_words, message, sizeof last_words - 1);
+	longjmp(stopped, 1);
+}
+
+static int
+fail_to_append(struct raft_io *unused, struct raft_io_append *req, const struct raft_entry entries[], unsigned n,
+			   raft_io_append_cb done)
+{
+	done(req, RAFT_IOERR);
+	return 0;
+}
+
+static int
+fail_to_read(struct raft_io *unused, struct raft_io_snapshot_get *req, raft_io_snapshot_get_cb done)
+{
+	done(req, NULL, RAFT_IOERR);
+	return 0;
+}
+
+static void
+ignore_append(struct raft_io_append *req, int status)
+{
+}
+
+static void
+ignore_snapshot(struct raft_io_snapshot_get *req, struct raft_snapshot *snapshot, int status)
+{
+}
+
+TEST(a_failed_append_stops_the_member)
+{
+	static struct raft_io_append req;
+	static struct raft_entry entry;
+
+	begin(5, 1);
+	layer.fatal = stop;
+	layer.original.append = fail_to_append;
+	if (setjmp(stopped) == 0)
+		io.append(&io, &req, &entry, 1, ignore_append);
+	CHECK_TEXT(last_words, "could not append to the Raft log: I/O error ()");
+}
+
+TEST(a_snapshot_that_cannot_be_read_stops_the_member)
+{
+	static struct raft_io_snapshot_get req;
+
+	begin(5, 1);
+	layer.fatal = stop;
+	layer.original.snapshot_get = fail_to_read;
+	if (setjmp(stopped) == 0)
+		io.snapshot_get(&io, &req, ignore_snapshot);
+	CHECK_TEXT(last_words, "could not read a Raft snapshot: I/O error ()");
 }

@@ -119,6 +119,10 @@ appended(struct raft_io_append *req, int status)
 	if (status == 0 && a->last > pgraft_io_layer->promises.kept.last)
 		promise_last(a->last);
 	raft_free(a);
+
+	/* libraft would ignore a failure, and acknowledge the next write across the hole. */
+	if (status != 0 && status != RAFT_CANCELED)
+		die("append to the Raft log", status, &pgraft_io_layer->original);
 	done(req, status);
 }
 
@@ -210,6 +214,40 @@ snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io_snapshot_put 
 	rc = pgraft_io_layer->original.snapshot_put(io, trailing, req, snapshot, snapshot_stored);
 	if (rc != 0)
 		die("write a Raft snapshot", rc, io);
+	return rc;
+}
+
+typedef struct SnapshotRead
+{
+	struct raft_io_snapshot_get own;
+	struct raft_io_snapshot_get *req;
+	raft_io_snapshot_get_cb done;
+} SnapshotRead;
+
+/* After a failure libraft would free fields of its message that it has never set. */
+static void
+snapshot_read(struct raft_io_snapshot_get *own, struct raft_snapshot *snapshot, int status)
+{
+	const SnapshotRead read = *(SnapshotRead *) own->data;
+
+	raft_free(own->data);
+	if (status != 0)
+		die("read a Raft snapshot", status, &pgraft_io_layer->original);
+	read.done(read.req, snapshot, status);
+}
+
+static int
+snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *req, raft_io_snapshot_get_cb cb)
+{
+	SnapshotRead *read = raft_malloc(sizeof *read);
+	int rc;
+
+	if (read == NULL)
+		return RAFT_NOMEM;
+	*read = (SnapshotRead){.own.data = read, .req = req, .done = cb};
+	rc = pgraft_io_layer->original.snapshot_get(io, &read->own, snapshot_read);
+	if (rc != 0)
+		raft_free(read);
 	return rc;
 }
 
@@ -341,4 +379,5 @@ pgraft_io_wrap_storage(struct raft_io *io)
 	io->append = io_append;
 	io->truncate = truncate_log;
 	io->snapshot_put = snapshot_put;
+	io->snapshot_get = snapshot_get;
 }
