@@ -23,7 +23,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     long: [
       ...inside('extension/node', 'image lifecycle packages refusal rejoin try-settings'),
       ...inside('extension/server', 'bad-input disk-space health held-up subscription'),
-      ...inside('extension/net', 'dial membership presence truncation'),
+      ...inside('extension/net', 'dial membership presence snapshots truncation'),
       ...inside('faults', 'partial-majority removed-server short-history worker-slots'),
     ],
   },

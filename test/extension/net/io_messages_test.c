@@ -513,11 +513,13 @@ TEST(a_configuration_after_the_snapshot_stays_pending)
 }
 
 static const char *address_used;
+static raft_term term_used;
 
 static int
-note_address(struct raft_io *io, struct raft_io_send *req, const struct raft_message *message, raft_io_send_cb cb)
+note_snapshot(struct raft_io *io, struct raft_io_send *req, const struct raft_message *message, raft_io_send_cb cb)
 {
 	address_used = message->server_address;
+	term_used = message->install_snapshot.last_term;
 	return 0;
 }
 
@@ -527,11 +529,29 @@ TEST(a_snapshot_goes_to_the_address_that_its_member_has_when_it_is_sent)
 	struct raft_io_send req;
 
 	begin();
-	layer.original.send = note_address;
+	layer.original.send = note_snapshot;
+	message.install_snapshot.last_index = 1;
 	must(follower->io->send(follower->io, &req, &message, NULL));
 	CHECK_TEXT(address_used, follower->configuration.servers[SENDER - 1].address);
 
 	message.server_id = N_SERVERS + 1;
+	CHECK_INT(follower->io->send(follower->io, &req, &message, NULL), RAFT_NOCONNECTION);
+	end();
+}
+
+TEST(a_snapshot_goes_with_the_term_of_its_last_entry)
+{
+	struct raft_message message = {.type = RAFT_INSTALL_SNAPSHOT, .server_id = SENDER};
+	struct raft_io_send req;
+
+	begin();
+	hear_snapshot(2, 9, 2);
+	layer.original.send = note_snapshot;
+	message.install_snapshot = (struct raft_install_snapshot){.last_index = 9, .last_term = 1};
+	must(follower->io->send(follower->io, &req, &message, NULL));
+	CHECK_INT(term_used, 2);
+
+	message.install_snapshot.last_index = 8;
 	CHECK_INT(follower->io->send(follower->io, &req, &message, NULL), RAFT_NOCONNECTION);
 	end();
 }

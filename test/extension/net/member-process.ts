@@ -22,7 +22,7 @@ export function openContainer(container: string, program: string): void {
 }
 
 function compile(program: string): string {
-  const sources = [program, 'hanging_resolver'].map((name) => `/tests/net/${name}.c`);
+  const sources = [program, 'hanging_resolver', 'slow_disk'].map((name) => `/tests/net/${name}.c`);
   return `gcc $CFLAGS -I/tests/core ${sources.join(' ')} /objects/*.o $(pkg-config --cflags --libs raft libuv) -o /tmp/${program}`;
 }
 

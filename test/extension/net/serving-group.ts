@@ -75,20 +75,33 @@ export class ServingGroup {
   private constructor(
     private readonly container: string,
     private readonly formedBy: number,
+    private readonly environment: readonly string[],
   ) {}
 
-  /** Compile with the sanitizers; members 1 to formedBy form the group. */
-  static create(formedBy: number): ServingGroup {
+  /**
+   * Compile with the sanitizers; members 1 to formedBy form the group.
+   *
+   * @param environment of each, such as SNAPSHOTS_OFTEN=yes (serving_member.c)
+   */
+  static create(formedBy: number, environment: readonly string[] = []): ServingGroup {
     const container = `pgserving-${process.pid}-${formedBy}`;
     openContainer(container, 'serving_member');
-    return new ServingGroup(container, formedBy);
+    return new ServingGroup(container, formedBy, environment);
   }
 
   /** With the data that it has. */
   async start(id: number): Promise<ServingMember> {
     const incarnation = this.incarnation(id);
     const formedBy = id <= this.formedBy && incarnation === id ? this.formedBy : 0;
-    const command = ['/tmp/serving_member', `${id}`, `/tmp/data${id}`, `${formedBy}`, `${incarnation}`];
+    const command = [
+      'env',
+      ...this.environment,
+      '/tmp/serving_member',
+      `${id}`,
+      `/tmp/data${id}`,
+      `${formedBy}`,
+      `${incarnation}`,
+    ];
     const member = await new ServingMember(this.container, id, command, deadline).begun();
     this.members.set(id, member);
     return member;

@@ -28,7 +28,7 @@
 #include "member_process.h"
 
 #define ROLE_TURN_MS 10
-#define MAX_TICKETS	 64
+#define MAX_TICKETS	 1024
 
 static PgraftRaftStatus status;
 static uint64_t promoting_term;
@@ -243,8 +243,8 @@ configure(PgraftConsensusConfig *config, char **args)
 	configure_loopback(config, atoi(args[3]));
 	config->election_timeout_ms = 500;
 	config->heartbeat_interval_ms = 50;
-	config->snapshot_threshold = 1024;
-	config->trailing_entries = 4096;
+	config->snapshot_threshold = getenv("SNAPSHOTS_OFTEN") != NULL ? 16 : 1024;
+	config->trailing_entries = getenv("SNAPSHOTS_OFTEN") != NULL ? 16 : 4096;
 	config->system_identifier = 7;
 	config->hooks = (PgraftConsensusHooks){
 		.log = log_line,

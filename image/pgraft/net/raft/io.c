@@ -18,17 +18,20 @@ entry_of(const struct raft *raft, raft_id id)
 }
 
 /*
- * libraft takes the address before it reads the snapshot from the disk, and a change of the members meanwhile frees it
- * (legacyLoadSnapshotCb).
+ * libraft takes the address and the term before it reads the snapshot from the disk (legacyLoadSnapshotCb). A change of
+ * the members meanwhile frees that address. A newer snapshot would go out with the older one's term: the follower would
+ * then accept no entry after it, and understate its log in elections.
  */
 static int
 send_snapshot(struct raft_io *io, struct raft_io_send *req, struct raft_message message, raft_io_send_cb cb)
 {
 	const struct raft_server *server = entry_of(io->data, message.server_id);
+	const raft_term term = pgraft_io_term_at(io->data, message.install_snapshot.last_index);
 
-	if (server == NULL)
+	if (server == NULL || term == 0)
 		return RAFT_NOCONNECTION;
 	message.server_address = server->address;
+	message.install_snapshot.last_term = term;
 	pgraft_io_layer->counters.snapshots_sent++;
 	return pgraft_io_layer->original.send(io, req, &message, cb);
 }

@@ -7,9 +7,8 @@
  */
 #include "net/raft/io_private.h"
 
-/* The term of an entry according to libraft; 0 if the index is outside its log. */
-static raft_term
-term_at(const struct raft *raft, raft_index index)
+raft_term
+pgraft_io_term_at(const struct raft *raft, raft_index index)
 {
 	const struct raft_trail *trail = &raft->trail;
 	const unsigned n = trail->size == 0 ? 0 : (trail->back + trail->size - trail->front) % trail->size;
@@ -28,7 +27,7 @@ term_at(const struct raft *raft, raft_index index)
 static bool
 contradicts_committed(const struct raft *raft, raft_index index, raft_term term)
 {
-	const raft_term committed = index <= raft->commit_index ? term_at(raft, index) : 0;
+	const raft_term committed = index <= raft->commit_index ? pgraft_io_term_at(raft, index) : 0;
 
 	return committed != 0 && committed != term;
 }
@@ -37,7 +36,8 @@ contradicts_committed(const struct raft *raft, raft_index index, raft_term term)
 static bool
 begins_before_log(const struct raft *raft, const struct raft_append_entries *append)
 {
-	return append->n_entries > 0 && append->prev_log_index == 0 && raft->trail.offset > 0 && term_at(raft, 1) == 0;
+	return append->n_entries > 0 && append->prev_log_index == 0 && raft->trail.offset > 0 &&
+		   pgraft_io_term_at(raft, 1) == 0;
 }
 
 static bool
@@ -65,7 +65,7 @@ resends_in_flight_entry(const struct raft *raft, const struct raft_append_entrie
 		const raft_index index = append->prev_log_index + 1 + i;
 		const raft_term term = append->entries[i].term;
 
-		diverged = diverged || term_at(raft, index) != term;
+		diverged = diverged || pgraft_io_term_at(raft, index) != term;
 		if (diverged && pgraft_io_is_being_written(index, term))
 			return true;
 	}

@@ -13,6 +13,9 @@ extern PgraftIo *pgraft_io_layer;
 /* Replaces the functions that read and write the log, the term, the vote and snapshots. */
 extern void pgraft_io_wrap_storage(struct raft_io *io);
 
+/* The term of an entry according to libraft; 0 if the index is outside its log. */
+extern raft_term pgraft_io_term_at(const struct raft *raft, raft_index index);
+
 /* Is a write of this entry in flight? The entry may have been truncated since. */
 extern bool pgraft_io_is_being_written(raft_index index, raft_term term);
 
