@@ -150,9 +150,11 @@ data_damage() {
 }
 
 # newest_commits_damage <output of pg_controldata>: recovery would treat a missing pg_xact file as one without commits.
-# Only the newest file is checked, because replay may have removed older ones.
+# Only the newest file is checked, because replay may have removed older ones. A copy has pg_control from its end, and
+# gets the pages that were added meanwhile by replay.
 newest_commits_damage() {
   local newest segment path later size=0
+  [[ ! -e "$data_dir/backup_label" ]] || return 0
   [[ "$1" =~ NextXID:\ *[0-9]+:([0-9]+) ]] || return 0
   newest=$((BASH_REMATCH[1] - 1))
   ((newest >= 3)) || return 0

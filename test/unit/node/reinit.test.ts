@@ -189,6 +189,13 @@ describe("a server's own data that is damaged", () => {
     expect(node.started()).toBe('new');
   });
 
+  it('is not taken for damaged while replay has yet to add the pages of pg_xact that came during its copy', () => {
+    commits(8_192);
+    node.write(`${data}/backup_label`, 'START WAL LOCATION: 0/3000028\n');
+    expect(node.run().status).toBe(0);
+    expect(node.started()).toBe('old');
+  });
+
   it('is not taken for damaged where pg_xact is as it should be', () => {
     commits(16_384);
     expect(node.run().status).toBe(0);
