@@ -150,8 +150,8 @@ rejoin_by_clone() {
     [[ "$(copy_problem)" == *'No space left on device'* || -n "$(lack_of_room "${rejoin[host]}" "${rejoin[port]}")" ]]; then
     note "there is no space for a copy: removing the unusable data of an interrupted rewind first"
     remove_directory "$data_dir"
-    make_private_directory "$data_dir" # exchange_data renames it
   fi
+  make_private_directory "$data_dir" # exchange_data renames it
   expect_room "${rejoin[host]}" "${rejoin[port]}"
   set_phase rejoining "$(copying "${rejoin[host]}" "${rejoin[port]}"), primary of term $term" copying
   copy_data "${rejoin[host]}" "${rejoin[port]}" "pgraft_node_$PGRAFT_NODE_ID"

@@ -274,6 +274,15 @@ describe('a rewind', () => {
     expectDone();
     expect(node.ran).toEqual(['pg_basebackup']);
   });
+
+  it('that was interrupted again just after it had made room ends with one copy', () => {
+    node.request('clone', { state: 'working' });
+    node.remove(data);
+    node.primary('host2');
+    run();
+    expectDone();
+    expect(node.ran).toEqual(['pg_basebackup']);
+  });
 });
 
 describe('R3: what the role worker finds in the file afterwards', () => {
