@@ -6,6 +6,7 @@ import prettyMs from 'pretty-ms';
 import { messageOf, UserError } from '../../../scripts/lib/errors.js';
 import { ensureImage } from '../../support/image.js';
 import { whyNoDisks } from '../disks.js';
+import type { FaultCluster } from '../fault-cluster.js';
 import { filesAfterPowerCut } from '../power.js';
 import { goesOn } from '../verify.js';
 import { audit, judgeClients, judgeLogs, judgeServers, recoveryDeadline, unlessStuck } from './judge.js';
@@ -42,13 +43,14 @@ class Campaign {
   constructor(private readonly options: CampaignOptions) {}
 
   async run(): Promise<Totals> {
-    const { first = 1, backups = false, mutant, tell } = this.options;
+    const { first = 1, tell } = this.options;
     const disks = await this.#hasDisks();
     const totals = this.#totals;
     while (!this.#isOver()) {
       const { nodes } = roundOf(this.options, first + totals.rounds);
-      const stage = await openStage({ nodes, disks, backups, image: mutant?.image });
+      const stage = await this.#open(nodes, disks);
       totals.clusters += 1;
+      if (stage === undefined) break;
       try {
         tell(`an aged cluster after ${this.#time}: ${stage.cluster.names.join(' ')}`);
         if (!stage.able.partitions) this.#lacks('no packets can be lost, so servers are disconnected instead');
@@ -58,6 +60,24 @@ class Campaign {
       }
     }
     return totals;
+  }
+
+  /** @returns undefined after a finding: the cluster got stuck without any fault */
+  async #open(nodes: number, disks: boolean): Promise<Stage | undefined> {
+    const { seed, backups = false, mutant, tell } = this.options;
+    const failed = async (cluster: FaultCluster) => {
+      const directory = mkdtempSync(join(tmpdir(), `pgraft-faults-seed-${seed}-ageing-`));
+      await cluster.saveLogs(directory);
+      tell(`  seed ${seed}, before the first fault; logs of all servers: ${directory}`);
+    };
+    try {
+      return await openStage({ nodes, disks, backups, image: mutant?.image, failed });
+    } catch (error) {
+      if (!(error instanceof UserError)) throw error;
+      tell(`  stuck: ${error.message}`);
+      this.#totals.findings.push({ kind: 'stuck', text: error.message });
+      return undefined;
+    }
   }
 
   get #time(): string {

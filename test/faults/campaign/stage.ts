@@ -19,6 +19,8 @@ export interface StageOptions {
   readonly disks: boolean;
   readonly backups: boolean;
   readonly image: string | undefined;
+  /** Gets a cluster that could not be aged, before it is removed. */
+  readonly failed: (cluster: FaultCluster) => Promise<void>;
 }
 
 export interface Stage {
@@ -55,7 +57,7 @@ const ageQuery = `
          (lsn - '0/0')::float8 AS "walBytes", snapshot_index::float8 AS snapshot
   FROM pg_current_wal_lsn() AS lsn, pgraft_log_get_stats()`;
 
-export async function openStage({ nodes, disks, backups, image }: StageOptions): Promise<Stage> {
+export async function openStage({ nodes, disks, backups, image, failed }: StageOptions): Promise<Stage> {
   const logsRead = new Date();
   const cluster = await FaultCluster.form(nodes, { disk: disks ? disk : undefined, settings: smallLimits, image });
   let ledger: Ledger | undefined;
@@ -72,7 +74,7 @@ export async function openStage({ nodes, disks, backups, image }: StageOptions):
     const able = { partitions: await canPartition(cluster.servers[0] as FaultServer), disks };
     return { cluster, ledger, publisher, store, able, cuts: [], logsRead, age: young, load: await beginLoad(cluster) };
   } catch (error) {
-    await Promise.allSettled([ledger?.end(), publisher?.remove()]);
+    await Promise.allSettled([ledger?.end(), publisher?.remove(), failed(cluster)]);
     cluster.remove();
     throw error;
   }
