@@ -52,8 +52,10 @@ apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **result)
 static int
 snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *n_bufs)
 {
-	*n_bufs = 0;
-	return RAFT_NOMEM;
+	*bufs = raft_malloc(sizeof **bufs);
+	**bufs = (struct raft_buffer){.base = raft_calloc(1, 8), .len = 8};
+	*n_bufs = 1;
+	return 0;
 }
 
 static int
@@ -133,6 +135,7 @@ typedef struct Append
 	raft_index commit;
 	raft_term entries[4]; /* the terms of its entries; 0: no more */
 	bool changes;		  /* the second of them is a configuration */
+	bool begins_with_change;
 } Append;
 
 static void
@@ -169,9 +172,9 @@ hear_append(Append said)
 													 .type = RAFT_COMMAND,
 													 .buf = {.base = batch + 8 * i, .len = 8},
 													 .batch = batch};
-		if (said.changes)
+		if (said.changes || said.begins_with_change)
 		{
-			struct raft_entry *entry = &append->entries[1];
+			struct raft_entry *entry = &append->entries[said.changes ? 1 : 0];
 
 			put_configuration(entry);
 			change = entry->buf;
@@ -553,5 +556,39 @@ TEST(a_snapshot_goes_with_the_term_of_its_last_entry)
 
 	message.install_snapshot.last_index = 8;
 	CHECK_INT(follower->io->send(follower->io, &req, &message, NULL), RAFT_NOCONNECTION);
+	end();
+}
+
+TEST(a_configuration_is_rolled_back_to_the_one_before_it_although_that_was_pending)
+{
+	const Append next = {.term = 2, .after = 2, .after_term = 2, .entries = {2}, .begins_with_change = true};
+
+	begin();
+	hear_append((Append){.term = 2, .after = 1, .after_term = 1, .entries = {2}, .begins_with_change = true});
+	hear_append(next);
+	hear_append(next);
+	CHECK_INT(follower->configuration_uncommitted_index, 3);
+	hear_append((Append){.term = 3, .after = 2, .after_term = 2, .entries = {3}});
+	CHECK_INT(follower->configuration_uncommitted_index, 0);
+	CHECK_INT(follower->configuration_committed_index, 2);
+	end();
+}
+
+TEST(a_truncation_waits_until_this_server_has_written_its_own_snapshot)
+{
+	const Append conflicting = {.term = 3, .after = 3, .after_term = 2, .commit = 3, .entries = {3}};
+
+	begin();
+	hear_append((Append){.term = 2, .after = 1, .after_term = 1, .entries = {2, 2, 2}});
+	raft_set_snapshot_threshold(follower, 2);
+	skip_disk_wait = true;
+	hear_append((Append){.term = 2, .after = 4, .after_term = 2, .commit = 3});
+	hear_append((Append){.term = 2, .after = 4, .after_term = 2, .commit = 3});
+	CHECK(layer.snapshot_stored != NULL);
+	skip_disk_wait = false;
+	hear_append(conflicting);
+	check_state(2, 4, 3);
+	hear_append(conflicting);
+	check_state(3, 4, 3);
 	end();
 }

@@ -27,6 +27,7 @@ static char directory[64];
 static int removals_left = -1;
 static uv_loop_t loop;
 static struct raft_io io;
+static raft_index start; /* of the loaded log */
 
 /* Replaces the C library's function. */
 int
@@ -50,7 +51,6 @@ load(void)
 	static struct raft_uv_transport transport = {.version = 1};
 	struct raft_snapshot *snapshot;
 	struct raft_entry *entries;
-	raft_index start;
 	raft_term term;
 	raft_id vote;
 	size_t n;
@@ -178,5 +178,62 @@ TEST(an_intact_log_keeps_every_entry_also_when_the_promise_is_behind)
 	for (uint64_t promised_last = 0; promised_last <= LOG_END; promised_last++)
 		CHECK_INT(pgraft_repair_truncation(directory, promised_last), 0);
 	CHECK_INT(log_end(), LOG_END);
+	remove_log();
+}
+
+static void
+installed(struct raft_io_snapshot_put *request, int status)
+{
+	expect(status);
+	uv_stop(&loop);
+}
+
+static void
+install_snapshot(int index)
+{
+	static uint64_t payload;
+	static struct raft_buffer data = {&payload, sizeof payload};
+	static struct raft_snapshot snapshot = {.term = 2, .configuration_index = 1, .bufs = &data, .n_bufs = 1};
+	static struct raft_io_snapshot_put request;
+
+	snapshot.index = (raft_index) index;
+	expect(raft_configuration_add(&snapshot.configuration, 1, "127.0.0.1:7001", RAFT_VOTER));
+	expect(io.snapshot_put(&io, 0, &request, &snapshot, installed));
+	uv_run(&loop, UV_RUN_DEFAULT);
+}
+
+static void
+tidy_and_append(int n)
+{
+	expect(pgraft_remove_segments_before(directory, start));
+	append(n);
+}
+
+/* Returns the end of the log after an interrupted installation at 20, a start that appends one entry, and a restart. */
+static int
+end_after_installation(void (*first_start)(int), int removals)
+{
+	int end;
+
+	make_log();
+	CHECK_INT(with_log(install_snapshot, 20, removals), INTERRUPTED);
+	CHECK_INT(with_log(first_start, 1, -1), 20);
+	end = log_end();
+	remove_log();
+	return end;
+}
+
+TEST(entries_after_a_snapshot_whose_installation_was_interrupted_survive_a_restart)
+{
+	CHECK(end_after_installation(append, 0) != 21);
+	for (int removals = 0; removals < 4; removals++)
+		CHECK_INT(end_after_installation(tidy_and_append, removals), 21);
+}
+
+TEST(the_segments_of_the_loaded_log_are_not_removed)
+{
+	make_log();
+	CHECK_INT(with_log(tidy_and_append, 1, -1), LOG_END);
+	CHECK_INT(log_end(), LOG_END + 1);
 	remove_log();
 }

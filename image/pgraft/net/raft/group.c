@@ -150,6 +150,8 @@ resume(void)
 				  pgraft_repair_truncation(files.raft_dir, pgraft_raft_layer()->promises.kept.last));
 	init_raft();
 	run_raft();
+	pgraft_expect("remove the segments that a Raft snapshot has replaced",
+				  pgraft_remove_segments_before(files.raft_dir, pgraft_raft_layer()->loaded_start));
 	if (!kept)
 		pgraft_expect("record that promises are kept", pgraft_formation_commit(&files, &formed));
 }

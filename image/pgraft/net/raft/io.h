@@ -29,6 +29,7 @@ typedef struct PgraftIo
 	raft_id stored_vote;
 	PgraftPromises promises;		 /* if open, libraft's files are checked against them */
 	struct PgraftAppend *appends;	 /* writes in flight */
+	raft_index loaded_start;		 /* the first entry that the log had, or would have had, when it was loaded */
 	raft_index log_end;				 /* the last entry, including writes in flight */
 	raft_index snapshot_end;		 /* index of the snapshot being written if it replaces the log, or 0 */
 	bool (*pass_tick)(void);		 /* should libraft get this tick? */

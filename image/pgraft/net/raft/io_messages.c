@@ -6,6 +6,7 @@
  * without assertions, so it runs on after other invariants are broken.
  */
 #include "net/raft/io_private.h"
+#include "net/transport/raft_message.h"
 
 raft_term
 pgraft_io_term_at(const struct raft *raft, raft_index index)
@@ -72,10 +73,28 @@ resends_in_flight_entry(const struct raft *raft, const struct raft_append_entrie
 	return false;
 }
 
+/*
+ * libraft loses a truncation that it asks for while it writes a snapshot (UvBarrier). The old entries would stay on
+ * disk, and the next start would number the new ones after them. The leader resends them.
+ */
+static bool
+truncates_during_snapshot(const struct raft *raft, const struct raft_append_entries *append)
+{
+	for (unsigned i = 0; i < append->n_entries && pgraft_io_layer->snapshot_stored != NULL; i++)
+	{
+		const raft_term term = pgraft_io_term_at(raft, append->prev_log_index + 1 + i);
+
+		if (term != 0 && term != append->entries[i].term)
+			return true;
+	}
+	return false;
+}
+
 static bool
 is_harmful_append(const struct raft *raft, const struct raft_append_entries *append)
 {
-	return contradicts_log(raft, append) || resends_in_flight_entry(raft, append);
+	return contradicts_log(raft, append) || resends_in_flight_entry(raft, append) ||
+		   truncates_during_snapshot(raft, append);
 }
 
 /* A term has only one leader. */
@@ -128,6 +147,27 @@ end_before_next_configuration(struct raft_append_entries *append)
 			append->n_entries = i;
 }
 
+/*
+ * libraft forgets a pending configuration when the next one arrives, and a rollback would then go back by two. The next
+ * one proves it committed (safety.md R14), so pass on only that news. The leader resends the entries.
+ */
+static void
+commit_pending_configuration(const struct raft *raft, struct raft_message *message)
+{
+	const raft_index pending = raft->configuration_uncommitted_index;
+	struct raft_append_entries *append = &message->append_entries;
+	struct raft_message entries = *message;
+
+	if (pending <= raft->commit_index || pending > append->prev_log_index || append->n_entries == 0 ||
+		append->entries[0].type != RAFT_CHANGE)
+		return;
+	pgraft_raft_message_drop(&entries);
+	append->entries = NULL;
+	append->n_entries = 0;
+	if (append->leader_commit < pending)
+		append->leader_commit = pending;
+}
+
 /* If a message ends before the commit index, libraft would move the commit index back to that end. */
 static void
 keep_commit_index(const struct raft *raft, struct raft_append_entries *append)
@@ -155,6 +195,7 @@ pgraft_io_adapt(const struct raft *raft, struct raft_message *message)
 		take_newer_term_from_pre_vote(raft, &message->request_vote);
 	if (message->type != RAFT_APPEND_ENTRIES)
 		return;
+	commit_pending_configuration(raft, message);
 	end_before_next_configuration(&message->append_entries);
 	keep_commit_index(raft, &message->append_entries);
 }

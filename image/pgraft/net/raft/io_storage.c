@@ -354,7 +354,10 @@ load(struct raft_io *io, raft_term *term, raft_id *voted_for, struct raft_snapsh
 	int rc = pgraft_io_layer->original.load(io, term, voted_for, snapshot, start_index, entries, n_entries);
 
 	if (rc == 0)
+	{
 		expect_beginning(*snapshot, *start_index, *entries, *n_entries);
+		pgraft_io_layer->loaded_start = *start_index;
+	}
 	trust(io, rc,
 		  &(PgraftPromise){.term = *term, .vote = *voted_for, .last = rc == 0 ? *start_index + *n_entries - 1 : 0});
 	if (rc == 0 && pgraft_io_layer->joining && *term == 0)

@@ -78,8 +78,18 @@ repair(const char *directory, struct dirent *const *files, int n, uint64_t promi
 	return rc;
 }
 
-int
-pgraft_repair_truncation(const char *directory, uint64_t promised_last)
+static int
+remove_before(const char *directory, struct dirent *const *files, int n, uint64_t start)
+{
+	int rc = 0;
+
+	for (int i = 0; i < n && rc == 0 && segment_of(files[i]).last < start; i++)
+		rc = remove_segment(directory, files[i]);
+	return rc;
+}
+
+static int
+with_segments(const char *directory, int (*work)(const char *, struct dirent *const *, int, uint64_t), uint64_t index)
 {
 	struct dirent **files;
 	const int n = scandir(directory, &files, is_segment, alphasort);
@@ -87,9 +97,21 @@ pgraft_repair_truncation(const char *directory, uint64_t promised_last)
 
 	if (n < 0)
 		return errno;
-	rc = repair(directory, files, n, promised_last);
+	rc = work(directory, files, n, index);
 	for (int i = 0; i < n; i++)
 		free(files[i]);
 	free(files);
 	return rc;
+}
+
+int
+pgraft_repair_truncation(const char *directory, uint64_t promised_last)
+{
+	return with_segments(directory, repair, promised_last);
+}
+
+int
+pgraft_remove_segments_before(const char *directory, uint64_t start)
+{
+	return with_segments(directory, remove_before, start);
 }

@@ -16,4 +16,11 @@
  */
 extern int pgraft_repair_truncation(const char *directory, uint64_t promised_last);
 
+/*
+ * Call after libraft has loaded the directory, with the first index of its log.  A crash during the installation of a
+ * snapshot leaves the segments that it replaces.  libraft ignores them at first, but once it has written further entries
+ * it numbers those after them.  Returns 0 or an errno.
+ */
+extern int pgraft_remove_segments_before(const char *directory, uint64_t start);
+
 #endif
