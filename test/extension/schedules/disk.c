@@ -117,6 +117,13 @@ pgraft_io_is_being_written(raft_index index, raft_term term)
 	return false;
 }
 
+/* The model's servers take none (fsm.c). */
+bool
+pgraft_io_is_writing_snapshot(void)
+{
+	return false;
+}
+
 static void
 tick_if_joined(struct raft_io *io)
 {

@@ -131,7 +131,7 @@ export const mutants: readonly Mutant[] = [
     file: messages,
     from: 'if (append->entries[i].type == RAFT_CHANGE)',
     to: 'if (append->entries == NULL)',
-    seed: 12361,
+    seed: 25601,
   },
   {
     name: 'R25: a leader that gets no further stays the leader',
@@ -141,5 +141,5 @@ export const mutants: readonly Mutant[] = [
     hanging: true,
     seed: 1,
   },
-  { name: 'R13: no WAL barrier', define: 'MUTANT_NO_WAL_BARRIER', mustLose: true, seed: 46801 },
+  { name: 'R13: no WAL barrier', define: 'MUTANT_NO_WAL_BARRIER', mustLose: true, seed: 81101 },
 ];

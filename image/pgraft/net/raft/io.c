@@ -71,7 +71,7 @@ is_for_libraft(struct raft_io *io, const struct raft_message *message)
 static bool
 is_overlapping_snapshot(const struct raft_message *message)
 {
-	return message->type == RAFT_INSTALL_SNAPSHOT && pgraft_io_layer->snapshot_stored != NULL;
+	return message->type == RAFT_INSTALL_SNAPSHOT && pgraft_io_is_writing_snapshot();
 }
 
 /*

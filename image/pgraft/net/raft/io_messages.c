@@ -80,7 +80,7 @@ resends_in_flight_entry(const struct raft *raft, const struct raft_append_entrie
 static bool
 truncates_during_snapshot(const struct raft *raft, const struct raft_append_entries *append)
 {
-	for (unsigned i = 0; i < append->n_entries && pgraft_io_layer->snapshot_stored != NULL; i++)
+	for (unsigned i = 0; i < append->n_entries && pgraft_io_is_writing_snapshot(); i++)
 	{
 		const raft_term term = pgraft_io_term_at(raft, append->prev_log_index + 1 + i);
 

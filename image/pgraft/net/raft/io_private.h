@@ -19,6 +19,9 @@ extern raft_term pgraft_io_term_at(const struct raft *raft, raft_index index);
 /* Is a write of this entry in flight? The entry may have been truncated since. */
 extern bool pgraft_io_is_being_written(raft_index index, raft_term term);
 
+/* Is a snapshot being written, this server's own or the leader's? */
+extern bool pgraft_io_is_writing_snapshot(void);
+
 /*
  * Would this message crash libraft or undo a commit? Dropping it is safe: a correct server either never sends it or
  * resends it.

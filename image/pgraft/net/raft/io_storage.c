@@ -160,6 +160,12 @@ pgraft_io_is_being_written(raft_index index, raft_term term)
 	return false;
 }
 
+bool
+pgraft_io_is_writing_snapshot(void)
+{
+	return pgraft_io_layer->snapshot_stored != NULL;
+}
+
 /* Lowers the promise before the log is truncated, also for writes in flight. */
 static void
 promise_no_more_than(raft_index last)
