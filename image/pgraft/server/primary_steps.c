@@ -273,7 +273,7 @@ pgraft_step_commit_record(PgraftTick *tick, uint64_t term)
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 				errmsg("the promotion history does not end with the promotion of term " UINT64_FORMAT, term));
 	correct_own_entry(tick, GetWALInsertionTimeLine());
-	if (own_entry(tick)->fork_lsn < tick->wal_end)
+	if (own_entry(tick)->fork_lsn < tick->report.end_lsn)
 	{
 		pgraft_step_discard_short(tick, own_entry(tick)->fork_lsn);
 		return;
