@@ -45,7 +45,7 @@ export class Store {
 
   async backUp(): Promise<void> {
     const primary = await this.cluster.primary();
-    await primary.exec('pgraft-node', 'backup');
+    await mustRun('docker', ['exec', primary.container, 'pgraft-node', 'backup'], { deadline });
     if (readInfo(await primary.exec('pgraft-node', 'backups')).made.length === 0) throw new Error('there is no backup');
   }
 

@@ -10,6 +10,7 @@ import type { FaultCluster } from '../fault-cluster.js';
 import { filesAfterPowerCut } from '../power.js';
 import { goesOn } from '../verify.js';
 import { audit, judgeClients, judgeLogs, judgeServers, recoveryDeadline, unlessStuck } from './judge.js';
+import { despiteFailovers } from './own-failovers.js';
 import { play, type Outcome } from './round.js';
 import { blockLength, describeRound, roundOf, type Round, type Schedule } from './schedule.js';
 import { beginSideLoad } from './side-loads.js';
@@ -170,7 +171,7 @@ class Campaign {
   }
 
   async #beginBlock(stage: Stage): Promise<Finding[]> {
-    await stage.store?.backUp();
+    await despiteFailovers(stage.cluster, async () => stage.store?.backUp());
     await renewLoad(stage, this.#totals);
     return [];
   }

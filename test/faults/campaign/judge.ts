@@ -11,6 +11,7 @@ import { unhurried, verify, whole } from '../verify.js';
 import { alarmsIn, recycledIn } from './alarms.js';
 import type { Content } from './ledger.js';
 import { onPrimary } from './on-primary.js';
+import { despiteFailovers } from './own-failovers.js';
 import { brokenSessions } from './session-tables.js';
 import type { Stage } from './stage.js';
 import { findings, type Finding, type Totals } from './totals.js';
@@ -34,7 +35,10 @@ export async function unlessStuck(work: () => Promise<Finding[]>): Promise<Findi
 /** Every server serves again, and has the acknowledged rows, balances that add up, and the tables that were left alone. */
 export async function judgeServers(stage: Stage, deadline = recoveryDeadline): Promise<Finding[]> {
   const { cluster, load } = stage;
-  const { lost, stale, stuck } = await verify(cluster, load, deadline, unhurried);
+  const first = await verify(cluster, load, deadline, unhurried);
+  // it was whole in time, and then a query failed
+  const isUnread = first.stuck !== undefined && first.took < deadline && first.lost.length === 0;
+  const { lost, stale, stuck } = isUnread ? await verify(cluster, load, deadline, unhurried) : first;
   const outdated = stale.map((one) => JSON.stringify(one));
   const found = [...findings('lost', lost), ...findings('stale', outdated)];
   if (stuck !== undefined) return [...findings('stuck', [stuck]), ...found];
@@ -58,7 +62,7 @@ async function judgeLedger({ ledger }: Stage, server: FaultServer): Promise<Find
 export async function judgeClients({ cluster, publisher }: Stage): Promise<Finding[]> {
   return unlessStuck(async () => [
     ...findings('lost', await publisher.damageIn(cluster, recoveryDeadline)),
-    ...findings('broken', await brokenSessions(cluster)),
+    ...findings('broken', await despiteFailovers(cluster, async () => brokenSessions(cluster))),
   ]);
 }
 
@@ -82,11 +86,13 @@ export async function audit(stage: Stage, totals: Totals): Promise<Finding[]> {
   const { cluster, load, store } = stage;
   await load.end();
   return unlessStuck(async () => {
-    const primary = await cluster.primary(recoveryDeadline);
-    await everyStandbyReplayed(primary, cluster.others(primary), recoveryDeadline);
-    const acknowledged = load.acknowledgedWrites();
-    const missing = cluster.servers.map(async (server) => missingOn(server, acknowledged, load, application));
-    const lost = findings('lost', (await Promise.all(missing)).flat());
+    const lost = await despiteFailovers(cluster, async () => {
+      const primary = await cluster.primary(recoveryDeadline);
+      await everyStandbyReplayed(primary, cluster.others(primary), recoveryDeadline);
+      const acknowledged = load.acknowledgedWrites();
+      const missing = cluster.servers.map(async (server) => missingOn(server, acknowledged, load, application));
+      return findings('lost', (await Promise.all(missing)).flat());
+    });
     const [verified, restored] = await Promise.all([
       unlessStuck(async () => judgeByVerify(stage, totals)),
       store === undefined ? [] : judgeRestore(stage, store, totals),
@@ -119,10 +125,13 @@ async function judgeByVerify({ cluster }: Stage, totals: Totals): Promise<Findin
 /** It replays all WAL since the audit before, unless the cluster has recorded a gap: a full disk drops WAL that waits (docs/backups.md). */
 async function judgeRestore({ cluster, load, ledger }: Stage, store: Store, totals: Totals): Promise<Finding[]> {
   try {
-    await store.catchUp(recoveryDeadline);
-    const gaps = await onPrimary(cluster, ['DELETE FROM pgraft_archive_gaps RETURNING since'], superuser);
+    await despiteFailovers(cluster, async () => store.catchUp(recoveryDeadline));
+    const gaps = await onPrimary(cluster, ['SELECT since FROM pgraft_archive_gaps'], superuser);
     totals.archiveGaps += gaps.length;
-    if (gaps.length > 0) await store.backUp();
+    if (gaps.length > 0) {
+      await onPrimary(cluster, ['DELETE FROM pgraft_archive_gaps'], superuser);
+      await despiteFailovers(cluster, async () => store.backUp());
+    }
     const queries = [rangesQuery, ledger.query] as const;
     const [present, contents] = await store.answersAt<[Range[], Content[]]>({ kind: 'latest' }, queries);
     totals.restores += 1;

@@ -8,7 +8,8 @@ import { NoSuchProcessError } from './processes.js';
 /** What the primary shows of a server. */
 type Membership = 'none' | 'spare' | 'voter';
 
-const deadline = 60_000;
+/** It may include a power cut of all servers, and a clone of the one that is added. */
+const deadline = 120_000;
 /** Of one call: it waits for the newcomer, for WAL on a majority, or for a hand-over. */
 const callDeadline = 30_000;
 
@@ -66,14 +67,14 @@ async function settle(
     const seen = await membershipOf(cluster, server);
     // a spare becomes a voter without being asked for again
     const isToAsk = wanted === 'none' ? seen !== 'none' : seen === 'none';
-    if (isToAsk) answer = await ask(await cluster.primary());
+    if (isToAsk) answer = await ask(await cluster.primary(deadline));
     return { seen, answer };
   };
   await eventually(what, look, ({ seen }) => seen === wanted, deadline);
 }
 
 async function membershipOf(cluster: FaultCluster, { id }: FaultServer): Promise<Membership> {
-  const primary = await cluster.primary();
+  const primary = await cluster.primary(deadline);
   const [row] = await primary.query<{ voter: boolean }>('SELECT voter FROM pgraft_get_nodes() WHERE node_id = $1', [
     id,
   ]);

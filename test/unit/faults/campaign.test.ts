@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { alarmsIn, recycledIn } from '../../faults/campaign/alarms.js';
 import { mutantNames, mutatedFiles } from '../../faults/campaign/mutants.js';
+import { despiteFailovers } from '../../faults/campaign/own-failovers.js';
 import { Totals } from '../../faults/campaign/totals.js';
+import type { Status } from '../../faults/fault-cluster.js';
 
 const at = (second: number, text: string) => `2026-01-01T00:00:0${second}.123456789Z ${text}`;
 
@@ -50,5 +52,20 @@ describe('a campaign', () => {
 
   it.each(mutantNames)('can make the mutant %s of the present sources', (name) => {
     expect(mutatedFiles(name).size).toBeGreaterThan(0);
+  });
+});
+
+describe('a check that throws', () => {
+  /** @returns how often a check ran that always throws, if a promotion comes with each of its first `failovers` runs */
+  async function runsWith(failovers: number): Promise<number> {
+    let runs = 0;
+    const status = () => ({ writable: true, promotion_term: Math.min(runs, failovers) }) as Status;
+    const check = async () => Promise.reject(new Error(`run ${++runs}`));
+    await expect(despiteFailovers({ statuses: async () => Promise.resolve([status()]) }, check)).rejects.toThrow('run');
+    return runs;
+  }
+
+  it('is repeated only after a failover, and at most twice', async () => {
+    expect([await runsWith(0), await runsWith(1), await runsWith(9)]).toEqual([1, 2, 3]);
   });
 });
