@@ -153,10 +153,39 @@ data_damage() {
 # Only the newest file is checked, because replay may have removed older ones. A copy has pg_control from its end, and
 # gets the pages that were added meanwhile by replay.
 newest_commits_damage() {
-  local newest segment path later size=0
+  local next
   [[ ! -e "$data_dir/backup_label" ]] || return 0
   [[ "$1" =~ NextXID:\ *[0-9]+:([0-9]+) ]] || return 0
-  newest=$((BASH_REMATCH[1] - 1))
+  next="${BASH_REMATCH[1]}"
+  [[ -n "$(commits_damage "$next")" ]] || return 0
+  # On a standby, NextXID follows each replayed checkpoint, while pg_xact is synced only by a restartpoint. Replay adds
+  # the later pages again.
+  if [[ "$(checkpoint_record "$1")" =~ ' xid '[0-9]+:([0-9]+) ]]; then
+    next="${BASH_REMATCH[1]}"
+  fi
+  commits_damage "$next"
+}
+
+# checkpoint_record <output of pg_controldata>: prints the record at which recovery begins, if it can be read. After a
+# fork in its segment, it may be in the file of a later timeline only.
+checkpoint_record() {
+  local lsn bytes segment file
+  [[ "$1" =~ 'Latest checkpoint location:'\ *($lsn_pattern) ]] || return 0
+  lsn="${BASH_REMATCH[1]}"
+  [[ "$1" =~ 'Bytes per WAL segment:'\ *([0-9]+) ]] || return 0
+  bytes="${BASH_REMATCH[1]}"
+  printf -v segment '%08X%08X' "$((16#${lsn%/*}))" "$((16#${lsn#*/} / bytes))"
+  for file in "$data_dir/pg_wal/"????????"$segment"; do
+    [[ -f "$file" ]] || continue
+    LC_ALL=C pg_waldump --path "$data_dir/pg_wal" --timeline "0x${file: -24:8}" --start "$lsn" --limit 1 2>/dev/null |
+      grep 'desc: CHECKPOINT_' && break
+  done
+  return 0
+}
+
+# commits_damage <next transaction id>: names the file of pg_xact that lacks the transaction before it.
+commits_damage() {
+  local newest=$(($1 - 1)) segment path later size=0
   ((newest >= 3)) || return 0
   printf -v segment '%04X' $((newest >> 20)) # 2 bits per transaction, 8 kB per page, 32 pages per file
   path="$data_dir/pg_xact/$segment"

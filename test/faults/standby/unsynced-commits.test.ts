@@ -1,0 +1,24 @@
+import { expect, it } from 'vitest';
+import { during } from '../fault.js';
+import { powerCut } from '../verbs/power.js';
+import { whole } from '../verify.js';
+import { becomesTrue, ownCluster } from './own-cluster.js';
+
+const servers = ownCluster('unsynced-commits', { disk: 2_048 });
+/** Of transactions in a page of pg_xact. */
+const page = 32_768;
+
+it('a standby starts after a power cut, although pg_control counts transactions that pg_xact does not have yet', async () => {
+  const { cluster, primary, one } = servers();
+  const each = 'BEGIN INSERT INTO note VALUES (id); EXCEPTION WHEN division_by_zero THEN END';
+  await primary.query(`DO $$ BEGIN FOR id IN 1..${page} LOOP ${each}; END LOOP; END $$`, [], undefined, 60_000);
+  await primary.query('CREATE TABLE dropped ()');
+  await primary.query('CHECKPOINT', [], undefined, 60_000);
+  // replaying this writes pg_control
+  await primary.query('DROP TABLE dropped');
+  await becomesTrue(one, `(SELECT split_part(next_xid, ':', 2)::int > ${page} FROM pg_control_checkpoint())`);
+  await during(powerCut(cluster, [one]), async () => Promise.resolve());
+
+  await whole(cluster, 60_000);
+  expect(await one.query('SELECT count(*)::int FROM note')).toEqual([{ count: page }]);
+});
