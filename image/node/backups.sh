@@ -180,9 +180,19 @@ take_backup() {
   local output start=--start-fast
   [[ "$2" == fast ]] || start=--no-start-fast
   open_archive
+  checkpoint_after_promotion
   output="$(nice -n 19 pgbackrest --stanza=pgraft --type="$1" "$start" backup 2>&1 </dev/null)" || fail "the backup failed: $(store_problem "$output")"
   rm -f "$backup_failure_file"
   cache_backups
+}
+
+# checkpoint_after_promotion: pgBackRest refuses a server whose pg_control names an older timeline, as it does until the
+# first checkpoint after a promotion has ended. That one is spread over minutes.
+checkpoint_after_promotion() {
+  local behind="SELECT timeline_id <> ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int FROM pg_control_checkpoint()"
+  if [[ "$(local_query "$behind")" == t ]]; then
+    local_query 'SET statement_timeout = 0; CHECKPOINT' >/dev/null || fail "the backup failed: no checkpoint could be made; see the log"
+  fi
 }
 
 # cache_backups: caches the list of backups, because the status must not wait for a remote store. If the store cannot be

@@ -63,6 +63,16 @@ describe('the archive after a promotion', () => {
     expect(await gaps()).toBe(0);
   });
 
+  it('takes a backup while the first checkpoint of a new primary is under way', async () => {
+    await (await cluster.primary()).query('CREATE TABLE unsaved AS SELECT generate_series(1, 200000)');
+    const promoted = await standby();
+    await promote(promoted);
+    const isBehind = `SELECT lpad(upper(to_hex(timeline_id)), 8, '0') < left(pg_walfile_name(pg_current_wal_lsn()), 8) AS is
+      FROM pg_control_checkpoint()`;
+    expect(await promoted.query(isBehind)).toEqual([{ is: true }]);
+    await store.backUp();
+  });
+
   /** Leaves a segment on `server` as if the stream had broken just after its switch record. @returns its name */
   async function switchWithoutPadding(server: FaultServer): Promise<string> {
     await writeWal(1);
