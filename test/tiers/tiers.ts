@@ -24,7 +24,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
       ...inside('extension/node', 'image lifecycle packages refusal rejoin try-settings'),
       ...inside('extension/server', 'bad-input disk-space health held-up subscription'),
       ...inside('extension/net', 'dial membership presence snapshots truncation'),
-      ...inside('faults', 'partial-majority removed-server short-history worker-slots'),
+      ...inside('faults', 'held-wal partial-majority removed-server short-history worker-slots'),
     ],
   },
   deploys: {

@@ -20,6 +20,7 @@
 #include "server/mailbox.h"
 #include "server/settings.h"
 #include "server/shared.h"
+#include "server/switchover_watch.h"
 
 static uint64 proposal_taken;
 static uint64 barrier_reported;
@@ -91,6 +92,7 @@ publish_status(const PgraftRaftStatus *status)
 		pgraft_note_leadership(&before, status);
 	pgraft_log_leadership(&before, status);
 	pgraft_mailboxes_applied(status);
+	pgraft_watch_switchover();
 	if (wake)
 		wake_role_worker();
 }

@@ -10,6 +10,7 @@
 #include "storage/proc.h"
 #include "utils/wait_event.h"
 
+#include "net/clock.h"
 #include "server/commit_hold.h"
 #include "server/gate.h"
 #include "server/shared.h"
@@ -26,7 +27,7 @@ enter(PgraftCommitStage stage)
 static bool
 are_held(void)
 {
-	return pg_atomic_read_u32(&pgraft_shared->commits_held) != 0;
+	return pg_atomic_read_u64(&pgraft_shared->commits_held_ms) != 0;
 }
 
 static void
@@ -68,13 +69,21 @@ pgraft_commit_end(void)
 void
 pgraft_commits_hold(void)
 {
-	pg_atomic_exchange_u32(&pgraft_shared->commits_held, 1);
+	pg_atomic_exchange_u64(&pgraft_shared->commits_held_ms, (uint64) pgraft_now_ms());
+}
+
+int64_t
+pgraft_commits_held_ms(void)
+{
+	const int64_t since = (int64_t) pg_atomic_read_u64(&pgraft_shared->commits_held_ms);
+
+	return since == 0 ? 0 : pgraft_now_ms() - since;
 }
 
 void
 pgraft_commits_release(void)
 {
-	if (pg_atomic_exchange_u32(&pgraft_shared->commits_held, 0) != 0)
+	if (pg_atomic_exchange_u64(&pgraft_shared->commits_held_ms, 0) != 0)
 		ConditionVariableBroadcast(&pgraft_shared->commits_released);
 }
 

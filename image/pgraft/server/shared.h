@@ -159,7 +159,7 @@ typedef struct PgraftShared
 	/* without the lock */
 	ConditionVariable request_settled;
 	pg_atomic_uint32 commits_open;
-	pg_atomic_uint32 commits_held; /* new commits wait, during a switchover */
+	pg_atomic_uint64 commits_held_ms; /* since when new commits wait for a switchover; 0: they do not */
 	ConditionVariable commits_released;
 	ConditionVariable state_changed;	   /* state or role changed (stream.c, wal_receiver.c) */
 	pg_atomic_uint64 logins_held_until_ms; /* CLOCK_BOOTTIME (login_hold.h) */

@@ -11,7 +11,6 @@
 #include "replication/walsender.h"
 #include "replication/walsender_private.h"
 #include "storage/proc.h"
-#include "storage/procarray.h"
 #include "storage/spin.h"
 
 #include "net/files.h"
@@ -90,13 +89,26 @@ pgraft_role_conf_apply(const PgraftRoleConf *conf)
 }
 
 /*
+ * BackendPidGetProc() without ProcArrayLock, which the role worker must not wait for while it holds WAL: a login keeps
+ * it until it gets XidGenLock, and the checkpointer keeps that one until its WAL record is inserted.
+ */
+static PGPROC *
+find_process(pid_t pid)
+{
+	for (ProcNumber i = 0; pid != 0 && i < pgraft_process_slots(); i++)
+		if (GetPGProcByNumber(i)->pid == pid)
+			return GetPGProcByNumber(i);
+	return NULL;
+}
+
+/*
  * Ignores streams of non-members.  They confirm nothing (stream.c), and do not reload while decoding a long
  * transaction.
  */
 static bool
 applies(pid_t pid, uint64 wanted)
 {
-	PGPROC *proc = BackendPidGetProc(pid);
+	PGPROC *proc = find_process(pid);
 	PgraftProcess *process;
 
 	if (proc == NULL)
@@ -139,7 +151,7 @@ straggler(uint64 wanted)
 const PGPROC *
 pgraft_sync_straggler(void)
 {
-	return BackendPidGetProc(straggler(pg_atomic_read_u64(&pgraft_shared->wanted[PGRAFT_GUARDED_SYNC])));
+	return find_process(straggler(pg_atomic_read_u64(&pgraft_shared->wanted[PGRAFT_GUARDED_SYNC])));
 }
 
 /*

@@ -4,7 +4,7 @@
  *
  * PostgreSQL writes and flushes WAL under WALWriteLock, and writes a data page only after its WAL.  While we hold the
  * lock, no unflushed change reaches the disk.  A server stopped then, without a shutdown checkpoint, ends exactly at
- * the flush position.
+ * the flush position.  Meanwhile we must take no lock that another process may hold while it inserts WAL.
  *
  * There is one exception.  WAL is written in full pages, so the last page may contain records past the flush position.
  * We zero those in the file.  If the server continues, its next write of that page restores them.
