@@ -167,18 +167,21 @@ newest_commits_damage() {
 }
 
 # checkpoint_record <output of pg_controldata>: prints the record at which recovery begins, if it can be read. After a
-# fork in its segment, it may be in the file of a later timeline only.
+# fork in its segment, it may be in the file of a later timeline only. The files are named, because pg_waldump would
+# otherwise take the segment size from any file, which may be an empty one.
 checkpoint_record() {
-  local lsn bytes segment file
+  local lsn bytes file names=() position files
   [[ "$1" =~ 'Latest checkpoint location:'\ *($lsn_pattern) ]] || return 0
   lsn="${BASH_REMATCH[1]}"
   [[ "$1" =~ 'Bytes per WAL segment:'\ *([0-9]+) ]] || return 0
   bytes="${BASH_REMATCH[1]}"
-  printf -v segment '%08X%08X' "$((16#${lsn%/*}))" "$((16#${lsn#*/} / bytes))"
-  for file in "$data_dir/pg_wal/"????????"$segment"; do
-    [[ -f "$file" ]] || continue
-    LC_ALL=C pg_waldump --path "$data_dir/pg_wal" --timeline "0x${file: -24:8}" --start "$lsn" --limit 1 2>/dev/null |
-      grep 'desc: CHECKPOINT_' && break
+  for position in "$(lsn_number "$lsn")" "$(($(lsn_number "$lsn") + bytes))"; do
+    names+=("$(printf '%08X%08X' $((position >> 32)) $(((position & 0xFFFFFFFF) / bytes)))")
+  done
+  for file in "$data_dir/pg_wal/"????????"${names[0]}"; do
+    files=("$file")
+    [[ ! -f "${file:0:-16}${names[1]}" ]] || files+=("${file:0:-16}${names[1]}") # the record may continue there
+    LC_ALL=C pg_waldump --start "$lsn" --limit 1 "${files[@]}" 2>/dev/null | grep 'desc: CHECKPOINT_' && break
   done
   return 0
 }
