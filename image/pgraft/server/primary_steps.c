@@ -97,12 +97,6 @@ pgraft_make_slots(PgraftTick *tick)
 	int32_t ids[PGRAFT_MAX_NODES];
 	int64_t now = pgraft_now_ms();
 
-	/*
-	 * Creating a slot takes a lock that a session may hold until its WAL is written.  Also, a failed attempt releases
-	 * all locks of this process, including WALWriteLock.
-	 */
-	if (pgraft_wal_is_held())
-		return;
 	if (tick->slot_failed_ms != 0 && now - tick->slot_failed_ms < SLOTS_RETRY_MS)
 		return;
 	tick->slot_failed_ms = pgraft_slots_create(ids, other_members(&tick->raft, ids)) ? 0 : now;
@@ -351,6 +345,13 @@ pgraft_step_serve(PgraftTick *tick, uint64_t term)
 	if (tick->raft.n_peers == 0)
 	{
 		pgraft_wal_release();
+		return;
+	}
+
+	/* The other steps wait for locks and reloads of processes that may in turn wait for WAL. */
+	if (pgraft_wal_is_held())
+	{
+		tick->busy = pgraft_step_prepare_switchover(tick);
 		return;
 	}
 	pgraft_make_slots(tick);

@@ -13,7 +13,6 @@
 #include "server/settings.h"
 #include "server/slots.h"
 #include "server/wal_end.h"
-#include "server/wal_hold.h"
 
 #define TIDY_MS 1000
 
@@ -99,8 +98,7 @@ pgraft_step_upkeep(PgraftTick *tick)
 		return;
 	tick->tidied_ms = now;
 	end_streams_of_others(tick);
-	if (!pgraft_wal_is_held())
-		drop_slots_of_others(tick);
+	drop_slots_of_others(tick);
 
 	/* So that a standby that has been away for too long knows that it has to be cloned. */
 	tick->role.oldest_lsn = pgraft_wal_begin();
