@@ -7,7 +7,7 @@ export interface Outage {
 }
 
 const alarm =
-  /\b(is|are|has) damaged\b|PANIC:|checksum verification failed|invalid page|recovery needs it|terminated by signal (4|7|11)\b|Assertion .* failed/;
+  /\b(is|are|has) damaged\b|PANIC:|checksum verification failed|invalid page|recovery needs it|hangs in a switchover|terminated by signal (4|7|11)\b|Assertion .* failed/;
 /** PostgreSQL's answer to a disk that the campaign has filled. */
 const fullDisk = /No space left on device/;
 /** A client or the entry point repeats, later or on another server, what PostgreSQL said while its power was cut. */
