@@ -9,7 +9,7 @@ import { missingInBackup, type Store } from '../store.js';
 import { openCheckout, runVerify } from '../verification/run-verify.js';
 import { unhurried, verify, whole } from '../verify.js';
 import { alarmsIn, recycledIn } from './alarms.js';
-import type { Content } from './ledger.js';
+import type { Content, LedgerCheck } from './ledger.js';
 import { onPrimary } from './on-primary.js';
 import { despiteFailovers } from './own-failovers.js';
 import { brokenSessions } from './session-tables.js';
@@ -42,16 +42,19 @@ export async function judgeServers(stage: Stage, deadline = recoveryDeadline): P
   const outdated = stale.map((one) => JSON.stringify(one));
   const found = [...findings('lost', lost), ...findings('stale', outdated)];
   if (stuck !== undefined) return [...findings('stuck', [stuck]), ...found];
-  const ledgers = await unlessStuck(async () => {
-    const primary = await cluster.primary(deadline);
-    // The primary is last: reading sets hint bits, which sends its pages to the standbys.
-    const standbys = await Promise.all(cluster.others(primary).map(async (server) => judgeLedger(stage, server)));
-    return [...standbys.flat(), ...(await judgeLedger(stage, primary))];
-  });
-  return [...found, ...ledgers];
+  return [...found, ...(await judgeLedgers(stage, stage.ledger.check(false), deadline))];
 }
 
-async function judgeLedger({ ledger }: Stage, server: FaultServer): Promise<Finding[]> {
+async function judgeLedgers({ cluster }: Stage, check: LedgerCheck, deadline: number): Promise<Finding[]> {
+  return unlessStuck(async () => {
+    const primary = await cluster.primary(deadline);
+    // The primary is last: reading sets hint bits, which sends its pages to the standbys.
+    const standbys = await Promise.all(cluster.others(primary).map(async (server) => judgeLedger(check, server)));
+    return [...standbys.flat(), ...(await judgeLedger(check, primary))];
+  });
+}
+
+async function judgeLedger(ledger: LedgerCheck, server: FaultServer): Promise<Finding[]> {
   const read = async () => server.query<Content>(ledger.query, [], application, queryDeadline);
   const contents = await eventually(`the tables of ${server.name}`, read, () => true, recoveryDeadline);
   const wrong = ledger.wrongIn(contents).map((sentence) => `${server.name} ${sentence}`);
@@ -93,11 +96,12 @@ export async function audit(stage: Stage, totals: Totals): Promise<Finding[]> {
       const missing = cluster.servers.map(async (server) => missingOn(server, acknowledged, load, application));
       return findings('lost', (await Promise.all(missing)).flat());
     });
+    const differing = await judgeLedgers(stage, stage.ledger.check(true), recoveryDeadline);
     const [verified, restored] = await Promise.all([
       unlessStuck(async () => judgeByVerify(stage, totals)),
       store === undefined ? [] : judgeRestore(stage, store, totals),
     ]);
-    return [...lost, ...verified, ...restored];
+    return [...lost, ...differing, ...verified, ...restored];
   });
 }
 
@@ -132,10 +136,11 @@ async function judgeRestore({ cluster, load, ledger }: Stage, store: Store, tota
       await onPrimary(cluster, ['DELETE FROM pgraft_archive_gaps'], superuser);
       await despiteFailovers(cluster, async () => store.backUp());
     }
-    const queries = [rangesQuery, ledger.query] as const;
+    const check = ledger.check(true);
+    const queries = [rangesQuery, check.query] as const;
     const [present, contents] = await store.answersAt<[Range[], Content[]]>({ kind: 'latest' }, queries);
     totals.restores += 1;
-    const wrong = ledger.wrongIn(contents).map((sentence) => `the backup ${sentence}`);
+    const wrong = check.wrongIn(contents).map((sentence) => `the backup ${sentence}`);
     return [...findings('lost', missingInBackup(load.acknowledgedWrites(), present)), ...findings('differing', wrong)];
   } catch (error) {
     return findings('stuck', [`the backups cannot be restored: ${messageOf(error)}`]);

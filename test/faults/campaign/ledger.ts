@@ -48,11 +48,18 @@ export interface Content extends pg.QueryResultRow {
   readonly content: string;
 }
 
+export interface LedgerCheck {
+  readonly query: string;
+  /** A sentence for each table that does not hold what it has to, from the rows of `query`. */
+  readonly wrongIn: (found: readonly Content[]) => string[];
+}
+
 export class Ledger {
   /** Acknowledged ones. */
   transfers = 0;
   /** The content of each table that is left alone. */
   readonly #untouched = new Map<string, string>();
+  readonly #archived = new Map<string, string>();
   #restocked = 0;
   #loop: SessionLoop | undefined;
 
@@ -75,17 +82,17 @@ export class Ledger {
     return ledger;
   }
 
-  /** The query whose rows `wrongIn` judges. */
-  get query(): string {
-    return [balances, ...[...this.#untouched.keys()].map(contentQuery)].join(' UNION ALL ');
-  }
-
-  /** A sentence for each table that does not hold what it has to. */
-  wrongIn(found: readonly Content[]): string[] {
-    return [['account', balanced] as const, ...this.#untouched].flatMap(([table, expected]) => {
-      const content = found.find(({ name }) => name === table)?.content ?? 'nothing';
-      return content === expected ? [] : [`has in table ${table} ${content}, instead of ${expected}`];
-    });
+  /** @param withArchived these grow to millions of rows, and keep their evidence until an audit reads them */
+  check(withArchived: boolean): LedgerCheck {
+    const tables = [...this.#untouched, ...(withArchived ? this.#archived : [])];
+    return {
+      query: [balances, ...tables.map(([table]) => contentQuery(table))].join(' UNION ALL '),
+      wrongIn: (found) =>
+        [['account', balanced] as const, ...tables].flatMap(([table, expected]) => {
+          const content = found.find(({ name }) => name === table)?.content ?? 'nothing';
+          return content === expected ? [] : [`has in table ${table} ${content}, instead of ${expected}`];
+        }),
+    };
   }
 
   /** Replace every row of the shelf that was left alone for the longest time. */
@@ -104,10 +111,10 @@ export class Ledger {
 
   /** Keep a table with a column `id` under another name, and hold all servers to its present content from now on. */
   async archive(table: string): Promise<void> {
-    const name = `${table}_${this.#untouched.size}`;
+    const name = `${table}_${this.#archived.size}`;
     const rename = `ALTER TABLE IF EXISTS ${table} RENAME TO ${name}`;
     const [row] = await onPrimary<Content>(this.cluster, [rename, contentQuery(name)]);
-    this.#untouched.set(name, row?.content ?? '');
+    this.#archived.set(name, row?.content ?? '');
   }
 
   async end(): Promise<void> {
