@@ -110,8 +110,16 @@ describe('pgraft-voter', () => {
     const first = await otherLeader();
     await takePlace();
     group.signal('KILL', [first]);
-    const next = await leader();
-    expect(next.id).not.toBe(id);
+    const [last] = living().filter((member) => member !== first);
+    if (last === undefined) throw new Error('nobody is left');
+    const { term } = await last.shows(
+      'another leader',
+      (status) => status.quorum && [id, last.id].includes(status.leader),
+      10_000,
+    );
+    // as a server does in each term: the voter may win the election, and passes leadership only to one that has reported
+    last.tell(`report ${term} 20480 0`);
+    expect(await leader()).toBe(last);
   });
 
   it('is elected where nobody else can be, and transfers leadership to a server that can be promoted', async () => {
