@@ -111,7 +111,7 @@ describe('pgraft-voter', () => {
     await takePlace();
     group.signal('KILL', [first]);
     const [last] = living().filter((member) => member !== first);
-    if (last === undefined) throw new Error('nobody is left');
+    if (last === undefined) throw new Error('no member is left');
     const { term } = await last.shows(
       'another leader',
       (status) => status.quorum && [id, last.id].includes(status.leader),
