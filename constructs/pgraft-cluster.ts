@@ -1,8 +1,8 @@
 /** The public construct, for use in any stack. */
-import { relative, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import type { TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
-import { imageContext, imageTag, latestImage } from '../cluster/image-tag.js';
+import { imageTag } from '../cluster/image-tag.js';
 import { checkSettings, SettingsError } from '../cluster/settings.js';
 import {
   clusterLabel,
@@ -13,7 +13,7 @@ import {
   type ClusterTopology,
   type TargetSession,
 } from '../cluster/topology.js';
-import { declareResource, stackOf, terraformLiteral } from './resource.js';
+import { declareResource, stackOf } from './resource.js';
 import type { PgraftCredentials, PgraftServer } from '../index.js';
 import { programDirectory, projectDirectory } from '../setup/directories.mjs';
 import { hookCluster } from '../cluster/container-definition.js';
@@ -132,23 +132,16 @@ export class PgraftCluster extends Construct {
 
   /**
    * The image is declared last: if the servers depended on it, Terraform would remove them all before a rebuild. The
-   * trials have already built it, so this build comes from the cache.
+   * trials have built it. A `build` block would do so again, because the provider's builder has a cache of its own.
    */
-  #declareImage({ cluster, program, stack, named }: HookContext, join: TerraformResource): void {
-    const { image, buildArguments } = cluster.server;
+  #declareImage({ cluster, named }: HookContext, join: TerraformResource): void {
     declareResource(this, 'image', {
       type: 'docker_image',
       name: named('node'),
       attributes: {
-        name: image,
+        name: cluster.server.image,
         // other clusters on this machine may use it, and a rollback needs no build
         keep_locally: true,
-        build: {
-          context: terraformLiteral(relative(stack, imageContext(program))),
-          dockerfile: 'Dockerfile',
-          tag: [latestImage],
-          ...(Object.keys(buildArguments).length > 0 && { build_args: buildArguments }),
-        },
       },
       dependsOn: [join],
     });
