@@ -26,6 +26,7 @@ import { openWatch, readCluster } from '../status/read.js';
 import { readStatus } from '../status/read-status.js';
 import type { ClusterView } from '../status/view.js';
 import { sendBackupSettings } from './backup-settings.js';
+import { rebuildDeployedImage } from './build-image.js';
 import { configureExporter, configurePoolers } from './companions.js';
 import { offerSettings, sendSecrets } from './node-commands.js';
 import { endPause } from './pause.js';
@@ -95,6 +96,7 @@ async function bringUpLocked(
   const { prefix } = settings;
   beforeDeploy?.();
   await startStopped(prefix, report);
+  await rebuildDeployedImage(settings, { $, report });
   // a replaced server may need the replication role to rejoin
   await withLive(settings, async (live) => repairRole(await readCluster(live), live, report));
   changeRecord(prefix, { unfinished: true });

@@ -1,12 +1,23 @@
 /** Builds the images with the docker command and reports progress. */
+import { hookCluster } from '../../cluster/container-definition.js';
 import type { HookCluster } from '../../cluster/hook-input.js';
-import { companionContext, companionTag, imageContext, latestImage, type Companion } from '../../cluster/image-tag.js';
+import {
+  companionContext,
+  companionTag,
+  imageContext,
+  imageTag,
+  latestImage,
+  type Companion,
+} from '../../cluster/image-tag.js';
+import type { ClusterSettings } from '../../cluster/settings.js';
+import { statePath } from '../../cluster/state-path.js';
 import { hasImage } from '../lib/capacity.js';
 import { engineProblem } from '../lib/docker-command.js';
 import { UserError } from '../lib/errors.js';
-import { programDirectory } from '../lib/paths.js';
+import { programDirectory, projectDirectory } from '../lib/paths.js';
 import type { Report } from '../lib/report.js';
 import { outcomeOf, type Shell } from '../lib/shell.js';
+import { deployedObjects } from '../lib/terraform-state.js';
 
 const limit = 1_200_000;
 /** How many lines of a failed build are shown. */
@@ -27,6 +38,13 @@ export async function buildImage({ image, buildArguments }: HookCluster['server'
     { image, context: imageContext(programDirectory), options: ['--tag', latestImage, ...values] },
     tools,
   );
+}
+
+/** No hook runs when only the tag of the deployed image was removed, and the provider would try to pull the image. */
+export async function rebuildDeployedImage(settings: ClusterSettings, tools: BuildTools): Promise<void> {
+  const image = imageTag(programDirectory, settings.packages, settings.postgresRelease);
+  const deployed = await deployedObjects(statePath(projectDirectory, settings.prefix));
+  if (deployed.some(({ name }) => name === image)) await buildImage(hookCluster(settings, image).server, tools);
 }
 
 /** Like buildImage, for the pooler or the exporter. */

@@ -100,6 +100,13 @@ describe('the embedded provider', () => {
     expect(await bench.plan()).toEqual([]);
   });
 
+  test('takes the image from the engine when its build block goes, and touches no container', async () => {
+    const without = ['-var', 'build=false'];
+    expect(await bench.plan(...without)).toEqual([{ address: 'docker_image.node', actions: replace }]);
+    await bench.apply(...without);
+    expect(await bench.plan(...without)).toEqual([]);
+  });
+
   test('leaves nothing but the kept image after a destroy', async () => {
     await bench.terraform('destroy', '-auto-approve');
 

@@ -69,11 +69,9 @@ describe('the cluster stack with default settings', () => {
 
   it('runs the image as plain text, which is built before: Terraform would remove every server that depends on a changed one', () => {
     const [built] = Object.values(resources(cluster, 'docker_image'));
-    expect(built).toMatchObject({
-      keep_locally: true,
-      build: { context: '../../../image', dockerfile: 'Dockerfile', tag: ['postgres-pgraft:17'] },
-      depends_on: ['terraform_data.join'],
-    });
+    expect(built).toMatchObject({ keep_locally: true, depends_on: ['terraform_data.join'] });
+    // the provider would build it a second time
+    expect(built).not.toHaveProperty('build');
     for (const container of Object.values(containers)) expect(container['image']).toBe(built?.['name']);
   });
 
@@ -122,13 +120,14 @@ describe('the cluster stack', () => {
 
   it('adds packages to the image, and without any leaves it what it is', () => {
     const [plain] = Object.values(resources(synthesize(), 'docker_image'));
-    expect(plain?.['build']).not.toHaveProperty('build_args');
+    expect(synthesize().text).not.toContain('PACKAGES');
     const cluster = synthesize({ packages: ['postgresql-17-pgvector', 'postgresql-17-cron'] });
     const [built] = Object.values(resources(cluster, 'docker_image'));
     expect(built).toMatchObject({
       name: expect.stringMatching(new RegExp(`^${String(plain?.['name'])}-[0-9a-f]{8}$`)) as string,
-      build: { build_args: { PACKAGES: 'postgresql-17-cron postgresql-17-pgvector' } },
     });
+    // the hooks build it
+    expect(cluster.text).toMatch(/PACKAGES\W+postgresql-17-cron postgresql-17-pgvector\W/);
     expect(resources(cluster, 'docker_container')['replica1']).toMatchObject({ image: built?.['name'] });
   });
 

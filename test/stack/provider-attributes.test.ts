@@ -18,6 +18,9 @@ const metaArguments = new Set(['//', 'depends_on', 'lifecycle', 'provider', 'pro
 /** What containers of an application need beside that, see examples/. */
 const ofApplications = ['docker_container.volumes.read_only'];
 
+/** What the stacks of the released versions set, which use the same installed provider. */
+const ofReleased = ['build_args', 'context', 'dockerfile', 'tag'].map((name) => `docker_image.build.${name}`);
+
 /** Every attribute that some setting makes the stack set. */
 const set = settingsOfEveryKind()
   .flatMap((context) => attributesOf(synthesize(context)))
@@ -63,7 +66,7 @@ describe('the table of the embedded provider', () => {
     expect(set.filter((name) => !listed.includes(name))).toEqual([]);
   });
 
-  it('has no attribute that neither the stack nor an example sets', () => {
-    expect(listed.filter((name) => !set.includes(name))).toEqual(ofApplications);
+  it('has no attribute that neither the stack, nor a released one, nor an example sets', () => {
+    expect(listed.filter((name) => !set.includes(name))).toEqual([...ofApplications, ...ofReleased]);
   });
 });

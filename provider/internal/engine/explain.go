@@ -23,7 +23,7 @@ var fixes = []struct{ part, fix string }{
 	{"is already in use by container", "Remove that container if it is not needed (`docker rm -f <name>`), or choose another prefix in the settings."},
 	{"non-overlapping", removeNetworks},
 	{"address pools have been fully subnetted", removeNetworks}, // the same, since Docker 27
-	{"no such image", "Build the image first: deploy the stack that declares it."},
+	{"no such image", "Build the image first, or pull it (`docker pull`): the embedded provider pulls nothing."},
 	{"no space left", "Free disk space where Docker keeps its data (`docker system df`)."},
 	{"has active endpoints", "Disconnect or remove the containers that are still on this network (`docker network inspect <name>`)."},
 	{"volume is in use", "Remove the container that still uses this volume (`docker ps -a --filter volume=<name>`)."},

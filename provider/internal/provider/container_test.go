@@ -163,7 +163,7 @@ func TestMissingImageIsAClearErrorAndNothingIsPulled(t *testing.T) {
 	config := with(required["docker_container"], "image", "pgprov-no-such-image:1")
 	config["name"] = prefix + "imageless"
 	state, errors := h.apply("docker_container", nil, config)
-	expectError(t, errors, `Cannot create container "pgprov-imageless"`, "No such image: pgprov-no-such-image:1", "deploy the stack that declares it")
+	expectError(t, errors, `Cannot create container "pgprov-imageless"`, "No such image: pgprov-no-such-image:1", "pulls nothing")
 	if state != nil {
 		t.Errorf("state %v, want none", state)
 	}

@@ -2,6 +2,7 @@ package provider
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	cerrdefs "github.com/containerd/errdefs"
@@ -47,7 +48,7 @@ func (r *imageResource) Metadata(_ context.Context, _ resource.MetadataRequest, 
 
 func (r *imageResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		Description: "An image built on the engine.",
+		Description: "An image that is on the engine, or is built there.",
 		Attributes: map[string]schema.Attribute{
 			"id":           computedString("The image's id followed by its name."),
 			"name":         requiredName("The name of the image, with its tag."),
@@ -61,9 +62,9 @@ func (r *imageResource) Schema(_ context.Context, _ resource.SchemaRequest, resp
 
 func buildBlock() schema.Block {
 	return schema.SetNestedBlock{
-		Description:   "How to build the image. The embedded provider only builds: `docker pull` an image that is to be pulled.",
+		Description:   "How to build the image. Without it the image must be on the engine: the embedded provider pulls nothing.",
 		PlanModifiers: []planmodifier.Set{setplanmodifier.RequiresReplace()},
-		Validators:    []validator.Set{setvalidator.IsRequired(), setvalidator.SizeAtMost(1)},
+		Validators:    []validator.Set{setvalidator.SizeAtMost(1)},
 		NestedObject: schema.NestedBlockObject{
 			Attributes: map[string]schema.Attribute{
 				"context": schema.StringAttribute{Required: true, Description: "The build context, a directory."},
@@ -101,7 +102,11 @@ func (r *imageResource) Create(ctx context.Context, req resource.CreateRequest, 
 			return
 		}
 	}
-	if _, err := r.refresh(ctx, &plan); err != nil {
+	exists, err := r.refresh(ctx, &plan)
+	if err == nil && !exists {
+		err = errors.New("no such image on the engine")
+	}
+	if err != nil {
 		fail(&resp.Diagnostics, "read", "image", name, err)
 		return
 	}

@@ -145,6 +145,23 @@ func TestImageIsBuiltWithoutIgnoredFilesAndKept(t *testing.T) {
 	docker(t, "image", "inspect", prefix+"built:1") // keep_locally: it is still there
 }
 
+func TestImageWithoutBuildMustBeOnTheEngine(t *testing.T) {
+	h := onEngine(t)
+	config := values{"name": prefix + "taken:1", "keep_locally": true}
+	state, errors := h.apply("docker_image", nil, config)
+	expectError(t, errors, `Cannot read image "pgprov-taken:1"`, "no such image", "pulls nothing")
+	if state != nil {
+		t.Errorf("state %v, want none", state)
+	}
+
+	docker(t, "tag", "debian:trixie-slim", prefix+"taken:1")
+	t.Cleanup(func() { docker(t, "rmi", prefix+"taken:1") })
+	state = h.create("docker_image", config)
+	if id := docker(t, "image", "inspect", "-f", "{{.Id}}", "debian:trixie-slim"); state["image_id"] != id {
+		t.Errorf("image_id %v, want %s", state["image_id"], id)
+	}
+}
+
 func TestImageIsRemovedUnlessKept(t *testing.T) {
 	h := onEngine(t)
 	directory := buildContext(t, map[string]string{"Dockerfile": "FROM debian:trixie-slim\nLABEL pgprov=removed\n"})

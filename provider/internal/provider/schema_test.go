@@ -14,7 +14,7 @@ var label = []values{{"label": "a", "value": "1"}}
 var required = map[string]values{
 	"docker_network":   {"name": "a"},
 	"docker_volume":    {"name": "a"},
-	"docker_image":     {"name": "a:1", "build": []values{{"context": "."}}},
+	"docker_image":     {"name": "a:1"},
 	"docker_container": {"name": "a", "image": "a:1", "must_run": false},
 }
 
@@ -202,7 +202,6 @@ func TestBadValuesAreRefused(t *testing.T) {
 		{"docker_container", "ports", port(5432, 65536), "between 1 and 65535"},
 		{"docker_container", "must_run", true, "set must_run = false"},
 		{"docker_container", "must_run", nil, "set must_run = false"},
-		{"docker_image", "build", nil, "build"},
 		{"docker_image", "build", []values{{"context": "."}, {"context": ".."}}, "at most 1"},
 	} {
 		t.Run(row.kind+"."+row.name, func(t *testing.T) {

@@ -17,6 +17,11 @@ variable "memory" {
   default = 64
 }
 
+# The released versions declare a build block; this one does not.
+variable "build" {
+  default = true
+}
+
 locals {
   servers = { pgstack-one = 17400, pgstack-two = 17402 }
 }
@@ -24,10 +29,13 @@ locals {
 resource "docker_image" "node" {
   name         = "pgstack-terraform:1"
   keep_locally = true
-  build {
-    context    = "${path.module}/context"
-    dockerfile = "Dockerfile"
-    tag        = ["pgstack-terraform:latest"]
+  dynamic "build" {
+    for_each = var.build ? [1] : []
+    content {
+      context    = "${path.module}/context"
+      dockerfile = "Dockerfile"
+      tag        = ["pgstack-terraform:latest"]
+    }
   }
 }
 
