@@ -119,5 +119,6 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
     ...(settings.backup !== undefined && { backup: settings.backup }),
     limits: declaredLimits(settings.postgresSettings),
     shrinkBelowMajority: settings.shrinkBelowMajority,
+    protectData: settings.protectData,
   };
 }

@@ -112,6 +112,8 @@ const cluster = z.strictObject({
   limits: z.record(z.string(), z.string()),
   /** This deploy may remove the volumes of a majority. */
   shrinkBelowMajority: z.boolean(),
+  /** The volumes are to be protected once this deploy is done. */
+  protectData: z.boolean(),
 });
 
 /** The input of any hook; `hook` tells which. */

@@ -10,6 +10,7 @@ const topology = {
   reloadable: "work_mem = '8MB'",
   limits: { max_connections: '50' },
   shrinkBelowMajority: false,
+  protectData: false,
 };
 const environment = (input: unknown, cluster: unknown = topology) => ({
   [hookInputVariable]: typeof input === 'string' ? input : JSON.stringify(input),

@@ -203,7 +203,16 @@ export function declared(nodes: number, changes: Partial<HookCluster> = {}, defi
   const topology = clusterTopology(props);
   const server = { image: 'i:1', buildArguments: {}, memory: 0, environment: [] };
   const definitions = Object.fromEntries(topology.nodes.map(({ id }) => [String(id), definition]));
-  return { ...topology, definitions, server, reloadable: '', limits: {}, shrinkBelowMajority: false, ...changes };
+  return {
+    ...topology,
+    definitions,
+    server,
+    reloadable: '',
+    limits: {},
+    shrinkBelowMajority: false,
+    protectData: false,
+    ...changes,
+  };
 }
 
 export type FakeLock = RollingUpdateLock & { current: LockHolder | undefined; readonly log: string[] };

@@ -12,6 +12,7 @@ const cluster: HookCluster = {
   reloadable: "work_mem = '8MB'",
   limits: {},
   shrinkBelowMajority: false,
+  protectData: false,
 };
 
 /** A fake docker command with the given result; `asked` receives its arguments. */

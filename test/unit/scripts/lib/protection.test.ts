@@ -1,0 +1,35 @@
+import { describe, expect, it } from 'vitest';
+import { protectedPorts, readProtection } from '../../../../scripts/lib/protection.js';
+import type { Shell } from '../../../../scripts/lib/shell.js';
+
+/** A docker whose `ps` prints `rows`, or fails with `stderr`. */
+function listing(rows: readonly string[], stderr = ''): Shell {
+  const output = { exitCode: stderr === '' ? 0 : 1, signal: null, stderr, duration: 1, stdout: rows.join('\n') };
+  return (() => async () => Promise.resolve(output)) as unknown as Shell;
+}
+
+describe('the protection of a cluster', () => {
+  it('has every volume once, whether its holder runs or not', async () => {
+    const rows = [
+      'c\texited\tshop\tshop-replica1-data\t5432,7001',
+      'a\trunning\tshop\tshop-primary-data\t5432,7001',
+      'b\trunning\tshop\tshop-primary-data\t5432,7001',
+    ];
+    const { held, holders } = await readProtection('shop', listing(rows));
+    expect(held).toEqual(['shop-primary-data', 'shop-replica1-data']);
+    expect(holders.map(({ running }) => running)).toEqual([false, true, true]);
+  });
+
+  it('is not taken for absent when Docker does not answer', async () => {
+    const away = listing([], 'Cannot connect to the Docker daemon');
+    await expect(readProtection('shop', away)).rejects.toThrow('Docker does not answer');
+  });
+
+  it('claims the ports of all its holders', async () => {
+    const rows = ['a\trunning\tshop\tv\t5432,7001', 'b\trunning\tshop\tv\t5440,7001', 'c\texited\taudit\tw\t6000'];
+    expect(Object.fromEntries(await protectedPorts(listing(rows)))).toEqual({
+      shop: [5432, 7001, 5440],
+      audit: [6000],
+    });
+  });
+});
