@@ -1,0 +1,192 @@
+/** A user's own app with the installed package: a test rewrites its main file, and the real Terraform applies it. */
+import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { removeAbandonedObjects, removeObjectsWith } from './docker-objects.js';
+import { ensureImage } from './image.js';
+import { unpackedProject, userEnvironment } from './packed-project.js';
+import { releasePorts, takePorts } from './ports.js';
+import { docker, dockerLines, mustRun, run, type Ended } from './shell.js';
+
+const repository = join(import.meta.dirname, '..', '..');
+const terraformProgram = process.env['TERRAFORM_BINARY_NAME'] ?? 'terraform';
+const mostServers = 5;
+let opened = 0;
+
+export interface AppOptions {
+  /** @default platform */
+  readonly stack?: string;
+  /** Arguments of the default provider, by Terraform's names. @default - none */
+  readonly provider?: Readonly<Record<string, string>>;
+}
+
+export class OwnApp {
+  #stack = 'platform';
+  readonly #initialized = new Set<string>();
+  readonly #taken: number[] = [];
+
+  private constructor(
+    readonly directory: string,
+    /** A prefix of this app's own. close() removes every Docker object whose name has it, so extend it for more. */
+    readonly prefix: string,
+    readonly env: Record<string, string | undefined>,
+  ) {}
+
+  /** An app with the package of this checkout and no main file yet. */
+  static async open(): Promise<OwnApp> {
+    await removeAbandonedObjects();
+    ensureImage();
+    const prefix = `pgtest-${process.pid}-${++opened}app`;
+    const directory = await unpackedProject(prefix);
+    const config = { language: 'typescript', app: 'node main.js', projectId: prefix, sendCrashReports: 'false' };
+    writeFileSync(join(directory, 'cdktf.json'), JSON.stringify(config));
+    return new OwnApp(directory, prefix, userEnvironment(directory));
+  }
+
+  /** The first of `count` consecutive free ports, which are this app's until it is closed. */
+  async takePorts(count = mostServers): Promise<number> {
+    for (let first = 17700; first + count <= 17900; first += count) {
+      const ports = await takePorts(first, first + count - 1, count).catch(() => undefined);
+      if (ports === undefined) continue;
+      this.#taken.push(...ports);
+      return first;
+    }
+    throw new Error(`no ${count} consecutive free ports from 17700 to 17899; end other tests`);
+  }
+
+  /** The port props of one more cluster of up to five servers. */
+  async clusterPorts(): Promise<{ postgresPort: number; raftPort: number }> {
+    return { postgresPort: await this.takePorts(), raftPort: await this.takePorts() };
+  }
+
+  /** Run `work` with the package of a released commit installed, then install that of this checkout again. */
+  async withRelease(revision: string, work: () => Promise<void>): Promise<void> {
+    const installed = join(this.directory, 'node_modules', 'pgraft-cluster');
+    const [aside, archive] = [join(this.directory, 'current'), join(this.directory, 'release.tar')];
+    await mustRun('git', ['archive', '--output', archive, revision, ':!test', ':!docs'], { cwd: repository });
+    renameSync(installed, aside);
+    try {
+      mkdirSync(installed);
+      await mustRun('tar', ['--extract', '--file', archive, '--directory', installed]);
+      await work();
+    } finally {
+      rmSync(installed, { recursive: true, force: true });
+      renameSync(aside, installed);
+    }
+  }
+
+  /** Write the main file. `body` is JavaScript that has `stack`, `cdktf`, `Construct` and `PgraftCluster`. */
+  write(body: string, { stack = 'platform', provider = {} }: AppOptions = {}): void {
+    this.#stack = stack;
+    const source = `import cdktf from 'cdktf';
+      import { Construct } from 'constructs';
+      import { PgraftCluster } from 'pgraft-cluster';
+      const app = new cdktf.App({ stackTraces: false, skipValidation: true });
+      const stack = new cdktf.TerraformStack(app, '${stack}');
+      const docker = new cdktf.TerraformProvider(stack, 'docker', {
+        terraformResourceType: 'docker',
+        terraformProviderSource: 'kreuzwerker/docker',
+        terraformGeneratorMetadata: { providerName: 'docker', providerVersion: '>= 3.6.2, <= 3.9.0' },
+      });
+      for (const [name, value] of Object.entries(${JSON.stringify(provider)})) docker.addOverride(name, value);
+      ${body}
+      // a released version would have the provider build the image a second time, which takes minutes
+      for (const one of stack.node.findAll())
+        if (one.terraformResourceType === 'docker_image') one.addOverride('build', undefined);
+      app.synth();`;
+    writeFileSync(join(this.directory, 'main.js'), source);
+  }
+
+  /** Write a main file with one cluster. */
+  declare(id: string, props: object, options?: AppOptions): void {
+    this.write(`new PgraftCluster(stack, '${id}', ${JSON.stringify(props)});`, options);
+  }
+
+  /** What `cdktf deploy` does, without the seconds that it takes to begin. A refused synthesis is its result, too. */
+  async deploy(): Promise<Ended> {
+    return this.terraform('apply', '-auto-approve', '-input=false');
+  }
+
+  /** @throws Error with the output when the deploy fails */
+  async mustDeploy(): Promise<Ended> {
+    return succeeded(await this.deploy());
+  }
+
+  async destroy(): Promise<Ended> {
+    return this.terraform('destroy', '-auto-approve', '-input=false');
+  }
+
+  /** Plan, and write the JSON of the plan to plan.json. @returns the result of the plan, or of a refused synthesis */
+  async plan(): Promise<Ended> {
+    const planned = await this.terraform('plan', '-input=false', '-out=tfplan');
+    if (planned.status !== 0) return planned;
+    const shown = succeeded(await this.#inStack('show', '-json', 'tfplan'));
+    writeFileSync(join(this.directory, 'plan.json'), shown.stdout);
+    return planned;
+  }
+
+  /** Plan, then run `pgraft-cluster plan --from`. @throws Error when there is no plan */
+  async review(...args: string[]): Promise<Ended> {
+    succeeded(await this.plan());
+    return this.command(['plan', '--from', 'plan.json', ...args]);
+  }
+
+  /** Synthesize, then run Terraform in the stack's directory. */
+  async terraform(...args: string[]): Promise<Ended> {
+    const synthesized = await run('node', ['main.js'], { cwd: this.directory, env: this.env });
+    if (synthesized.status !== 0) return synthesized;
+    if (!this.#initialized.has(this.#stack)) succeeded(await this.#inStack('init', '-input=false'));
+    this.#initialized.add(this.#stack);
+    return this.#inStack(...args);
+  }
+
+  async #inStack(...args: string[]): Promise<Ended> {
+    const cwd = join(this.directory, 'cdktf.out', 'stacks', this.#stack);
+    return run(terraformProgram, args, { cwd, env: this.env });
+  }
+
+  /** The real `npx cdktf`. */
+  async cdktf(...args: string[]): Promise<Ended> {
+    return run('node_modules/.bin/cdktf', args, { cwd: this.directory, env: this.env });
+  }
+
+  /** `npx pgraft-cluster`, for cluster `prefix`. */
+  async command(args: readonly string[], prefix = this.prefix): Promise<Ended> {
+    const program = join('node_modules', 'pgraft-cluster', 'pgraft_cluster.mjs');
+    return run('node', [program, ...args], { cwd: this.directory, env: { ...this.env, PGRAFT_PREFIX: prefix } });
+  }
+
+  /** Run `text` in database `app` of the primary. One row a line. @throws Error when no server is the primary */
+  async sql(text: string, prefix = this.prefix): Promise<string> {
+    const psql = ['psql', '-U', 'postgres', '-d', 'app', '-XAt', '-v', 'ON_ERROR_STOP=1', '-c'];
+    for (const server of await dockerLines('ps', ...serversOf(prefix), '--format', '{{.Names}}')) {
+      const { stdout } = await run('docker', ['exec', server, ...psql, 'select pg_is_in_recovery()']);
+      if (stdout.trim() === 'f') return docker('exec', server, ...psql, text);
+    }
+    throw new Error(`no server of ${prefix} is the primary`);
+  }
+
+  /** The id of each server's container, by name. */
+  async servers(prefix = this.prefix): Promise<Record<string, string>> {
+    const lines = await dockerLines('ps', '--all', ...serversOf(prefix), '--format', '{{.Names}} {{.ID}}');
+    return Object.fromEntries(lines.map((line) => line.split(' ') as [string, string]));
+  }
+
+  /** Remove the app and its Docker objects, also after a failed test. */
+  async close(): Promise<void> {
+    try {
+      await removeObjectsWith(`name=${this.prefix}`);
+    } finally {
+      releasePorts(this.#taken);
+      rmSync(this.directory, { recursive: true, force: true });
+    }
+  }
+}
+
+function serversOf(prefix: string): string[] {
+  return ['--filter', `label=pgraft.cluster=${prefix}`, '--filter', 'label=pgraft.node'];
+}
+
+function succeeded(ended: Ended): Ended {
+  if (ended.status !== 0) throw new Error(`the command ended with status ${ended.status}:\n${ended.output}`);
+  return ended;
+}
