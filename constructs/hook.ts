@@ -1,7 +1,7 @@
 /** A hook: a `terraform_data` resource whose creation or destruction runs one of scripts/hooks. */
 import { realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import type { ITerraformDependable, LocalExecProvisioner, TerraformResource } from 'cdktf';
+import type { ITerraformDependable, LocalExecProvisioner, TerraformResource, TerraformResourceLifecycle } from 'cdktf';
 import type { Construct } from 'constructs';
 import { type HookCluster, hookClusterVariable, type HookInput, hookInputVariable } from '../cluster/hook-input.js';
 import { declareResource, stackOf, terraformLiteral } from './resource.js';
@@ -34,6 +34,7 @@ export interface HookProps {
   /** The resource is replaced, and so the hook runs, when one of these changes. @default - never */
   readonly triggers?: Readonly<Record<string, string>>;
   readonly dependsOn: readonly ITerraformDependable[];
+  readonly lifecycle?: TerraformResourceLifecycle;
 }
 
 /** Declare the hook `props.input.hook`; its address is `terraform_data.<hook><slot>`, which plans and logs show. */
@@ -44,6 +45,7 @@ export function declareHook(scope: Construct, props: HookProps): TerraformResour
     name: context.named('node' in input ? `${input.hook}${input.node}` : input.hook),
     attributes: { input, triggers_replace: props.triggers },
     dependsOn: props.dependsOn,
+    ...(props.lifecycle && { lifecycle: props.lifecycle }),
     provisioners: [
       provisioner(props, command(props)),
       ...(props.onDestroy === undefined

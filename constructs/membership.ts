@@ -1,5 +1,5 @@
 /** The cluster-wide hooks: `Join` makes the declared servers members, and `Teardown` announces a full destroy. */
-import type { TerraformResource } from 'cdktf';
+import type { TerraformResource, TerraformResourceLifecycle } from 'cdktf';
 import { Construct } from 'constructs';
 import { declareHook, type HookContext } from './hook.js';
 import type { NodeHooks } from './node-hooks.js';
@@ -43,6 +43,23 @@ export class Membership extends Construct {
       input: { hook: 'teardown', prefix },
       when: 'destroy',
       dependsOn: [],
+      lifecycle: keepingPrefix(prefix),
     });
   }
+}
+
+/**
+ * Fails the plan if the state has another cluster under this one's names: after a `moved` block, or in a copied state.
+ * Terraform would replace its volumes, and no hook would form the new cluster.
+ */
+function keepingPrefix(prefix: string): TerraformResourceLifecycle {
+  const deployed = '${self.input.prefix}';
+  const errorMessage =
+    `The state has cluster ${deployed} where cluster ${prefix} is declared, and a deploy would delete its data. ` +
+    `Set the prefix back to ${deployed} and deploy; change it in a later deploy. ` +
+    'If this is the state of another cluster, put the right one in its place.';
+  return {
+    ignoreChanges: ['input'],
+    postcondition: [{ condition: `\${self.input.prefix == "${prefix}"}`, errorMessage }],
+  };
 }

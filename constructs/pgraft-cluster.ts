@@ -17,6 +17,7 @@ import { declareResource, stackOf } from './resource.js';
 import type { PgraftCredentials, PgraftServer } from '../index.js';
 import { programDirectory, projectDirectory } from '../setup/directories.mjs';
 import { hookCluster } from '../cluster/container-definition.js';
+import { declareMoves, namesOf, unnamed } from './addresses.js';
 import { Credentials } from './credentials.js';
 import { declareHook, realPath, stackDirectory, type HookContext } from './hook.js';
 import { Membership } from './membership.js';
@@ -35,6 +36,8 @@ export interface Place {
   readonly program?: string;
   /** Attempt at the cluster's first deploy. @default 1 */
   readonly attempt?: number;
+  /** The stack and its state have this cluster only, so its resources keep their short names. @default false */
+  readonly standalone?: boolean;
 }
 
 /**
@@ -54,18 +57,20 @@ export class PgraftCluster extends Construct {
 
   constructor(scope: Construct, id: string, { home, ...props }: PgraftClusterProps = {}) {
     super(scope, id);
-    const { root = projectDirectory, program = programDirectory, attempt = 1 } = this.#place();
+    const { root = projectDirectory, program = programDirectory, attempt = 1, standalone = false } = this.#place();
     const settings = checkSettings({ ...(id !== unnamed && { prefix: id }), ...props }, `PgraftCluster ${id}`);
     const image = imageTag(program, settings.packages, settings.postgresRelease);
     this.#topology = clusterTopology(settings);
     this.#refuseOverlap(id);
+    const neighbours = this.#others().filter((other) => stackOf(other) === stackOf(this));
+    if (!standalone) declareMoves(this, settings.prefix, neighbours);
     const context: HookContext = {
       cluster: hookCluster(settings, image),
       root: realPath(resolve(root)),
       program: realPath(resolve(program)),
       stack: stackDirectory(this),
       home,
-      named: namesIn(this),
+      named: standalone ? (name) => name : namesOf(settings.prefix),
     };
     const guard = this.#declareGuard(context, attempt);
     const network = declareResource(this, 'network', {
@@ -151,10 +156,7 @@ export class PgraftCluster extends Construct {
   #refuseOverlap(id: string): void {
     const { prefix } = this.#topology;
     const ports = (topology: ClusterTopology) => hostPorts(topology).map(({ port }) => port);
-    const others = this.node.root.node
-      .findAll()
-      .filter((one): one is PgraftCluster => one instanceof PgraftCluster && one !== this);
-    const mistakes = others.flatMap((one) => {
+    const mistakes = this.#others().flatMap((one) => {
       const { node } = one;
       const other = one.#topology;
       if (other.prefix === prefix)
@@ -168,21 +170,14 @@ export class PgraftCluster extends Construct {
     if (mistakes.length > 0) throw new SettingsError(mistakes);
   }
 
+  /** The app's other clusters so far. */
+  #others(): PgraftCluster[] {
+    return this.node.root.node
+      .findAll()
+      .filter((one): one is PgraftCluster => one instanceof PgraftCluster && one !== this);
+  }
+
   #place(): Place {
     return (this.node.tryGetContext(placeKey) as Place | undefined) ?? {};
   }
-}
-
-/** By CDK convention, this id is omitted from resource names. */
-const unnamed = 'Default';
-
-/** Terraform resource names such as `primary`, prefixed with the construct's path in its stack. */
-function namesIn(cluster: Construct): (name: string) => string {
-  const { scopes } = cluster.node;
-  const path = scopes.slice(scopes.indexOf(stackOf(cluster)) + 1).map(({ node }) => node.id);
-  const own = path
-    .filter((id) => id !== unnamed)
-    .join('_')
-    .replaceAll(/[^\w-]/g, '_');
-  return (name) => (own === '' ? name : `${own}_${name}`);
 }

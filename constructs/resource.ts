@@ -14,7 +14,7 @@ import type {
 import type * as cdktf from 'cdktf';
 import type { Construct } from 'constructs';
 
-type Core = Pick<typeof cdktf, 'TerraformResource' | 'TerraformStack'>;
+type Core = typeof cdktf;
 
 export interface ResourceProps {
   /** Such as `docker_container`. */
@@ -31,7 +31,7 @@ export interface ResourceProps {
 export function declareResource(scope: Construct, id: string, props: ResourceProps): TerraformResource {
   const { type, name, attributes, dependsOn, lifecycle, provisioners } = props;
   const [provider = ''] = type.split('_');
-  const resource = new (enclosingStack(scope).core.TerraformResource)(scope, id, {
+  const resource = new (coreOf(scope).TerraformResource)(scope, id, {
     terraformResourceType: type,
     // makes cdktf reject a stack that lacks the provider; the `terraform` provider is built in
     ...(provider !== 'terraform' && { terraformGeneratorMetadata: { providerName: provider } }),
@@ -44,6 +44,13 @@ export function declareResource(scope: Construct, id: string, props: ResourcePro
   return resource;
 }
 
+/** Declare top-level blocks that depend on the finished stack. `produce` runs during synthesis, and may throw. */
+export function declareLate(scope: Construct, id: string, produce: () => object): void {
+  const element = new (coreOf(scope).TerraformElement)(scope, id);
+  element.toTerraform = produce;
+  element.toHclTerraform = produce;
+}
+
 /** An app's packages may resolve from this package, from the working directory or from the app's main file. */
 const places = [import.meta.url, join(process.cwd(), 'package.json'), process.argv[1]].filter(
   (place) => place !== undefined,
@@ -52,6 +59,11 @@ const places = [import.meta.url, join(process.cwd(), 'package.json'), process.ar
 /** The stack that contains `scope`. @throws Error when there is none */
 export function stackOf(scope: Construct): TerraformStack {
   return enclosingStack(scope).stack;
+}
+
+/** The library of the stack that contains `scope`. */
+export function coreOf(scope: Construct): Core {
+  return enclosingStack(scope).core;
 }
 
 function enclosingStack(scope: Construct): { readonly core: Core; readonly stack: TerraformStack } {

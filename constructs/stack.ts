@@ -21,7 +21,7 @@ import { PgraftCluster, placeKey, type Place } from './pgraft-cluster.js';
 export function declareStack(app: App, settings: ClusterSettings, root: string, program?: string): void {
   const stack = new TerraformStack(app, stackId);
   const attempt = currentAttempt(readRecord(recordPath(root, settings.prefix)).firstDeploy);
-  const place: Place = { root, attempt, ...(program !== undefined && { program }) };
+  const place: Place = { root, attempt, standalone: true, ...(program !== undefined && { program }) };
   stack.node.setContext(placeKey, place);
   declareTerraform(stack, settings, root);
   const cluster = new PgraftCluster(stack, 'Default', settings);

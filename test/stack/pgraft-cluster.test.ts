@@ -36,10 +36,10 @@ describe('PgraftCluster', () => {
     const shop = new declared(stack, 'shop-db', { nodes: 1 });
     const audit = new PgraftCluster(stack, 'audit-db', { nodes: 1, postgresPort: 6001, raftPort: 8001 });
     const { resource } = synthesized();
-    expect(Object.keys(resource['docker_container'] ?? {})).toEqual(['audit-db_primary', 'shop-db_primary']);
+    expect(Object.keys(resource['docker_container'] ?? {})).toEqual(['audit-db-primary', 'shop-db-primary']);
     expect(resource['docker_network']).toMatchObject({
-      'shop-db_network': { name: shop.network },
-      'audit-db_network': { name: audit.network },
+      'shop-db-network': { name: shop.network },
+      'audit-db-network': { name: audit.network },
     });
     expect(shop.servers).toMatchObject([{ container: 'shop-db-primary', port: 5432 }]);
     expect(audit.url()).toContain('app@127.0.0.1:6001/app?');
@@ -51,10 +51,10 @@ describe('PgraftCluster', () => {
     new declared(stack, 'audit-db', { nodes: 1, postgresPort: 6001, raftPort: 8001 });
     expect(shop.credentials).toBe(shop.credentials);
     const { resource } = synthesized();
-    expect(resource['docker_volume']).toMatchObject({ 'shop-db_credentials': { name: shop.credentials.volume } });
-    expect(resource['docker_volume']).not.toHaveProperty('audit-db_credentials');
-    expect(resource['terraform_data']?.['shop-db_credentials']).toMatchObject({
-      depends_on: ['terraform_data.shop-db_join', 'docker_volume.shop-db_credentials'],
+    expect(resource['docker_volume']).toMatchObject({ 'shop-db-credentials': { name: shop.credentials.volume } });
+    expect(resource['docker_volume']).not.toHaveProperty('audit-db-credentials');
+    expect(resource['terraform_data']?.['shop-db-credentials']).toMatchObject({
+      depends_on: ['terraform_data.shop-db-join', 'docker_volume.shop-db-credentials'],
     });
   });
 

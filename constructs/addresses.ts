@@ -1,0 +1,92 @@
+/**
+ * The Terraform names of a cluster's resources. They follow its prefix, so renaming or moving the construct changes
+ * nothing. Version 0.1.0 derived them from the construct's path; `moved` blocks lead from there (decision 0030).
+ */
+import type { Construct } from 'constructs';
+import { SettingsError } from '../cluster/settings.js';
+import { deployedNames } from './local-state.js';
+import { coreOf, declareLate, stackOf } from './resource.js';
+
+/** By CDK convention, this id is omitted from resource names. */
+export const unnamed = 'Default';
+
+/** Maps a short name such as `primary` to its name in a user's stack. Every prefix is a valid Terraform name. */
+export function namesOf(prefix: string): (name: string) => string {
+  return (name) => `${prefix}-${name}`;
+}
+
+/** What version 0.1.0 put before each short name: the construct's path in its stack. */
+function formerStem(cluster: Construct): string {
+  const { scopes } = cluster.node;
+  const path = scopes.slice(scopes.indexOf(stackOf(cluster)) + 1).map(({ node }) => node.id);
+  const own = path.filter((id) => id !== unnamed).join('_');
+  return own === '' ? '' : `${own.replaceAll(/[^\w-]/g, '_')}_`;
+}
+
+/**
+ * Declare a `moved` block for each resource that the cluster declares by the time of synthesis. A resource that the same
+ * deploy deletes keeps its former name, by which the state orders it after its Leave hook.
+ *
+ * @param earlier the clusters that were declared before this one in its stack
+ */
+export function declareMoves(cluster: Construct, prefix: string, earlier: readonly Construct[]): void {
+  const stem = formerStem(cluster);
+  // version 0.1.0 cannot have deployed an invalid name, nor two clusters under one
+  const isPossible = !/^[\d-]/.test(stem) && !earlier.some((other) => formerStem(other) === stem);
+  const current = namesOf(prefix)('');
+  declareLate(cluster, 'moves', () => {
+    refuseHiddenCluster(cluster, prefix, isPossible ? [current, stem] : [current]);
+    const own = resourcesIn(cluster).filter(({ name }) => name.startsWith(current));
+    const all = resourcesIn(stackOf(cluster));
+    refuseSharedAddresses(own, all);
+    const declared = new Set(all.map(({ address }) => address));
+    const moved = own
+      .map(({ type, name, address }) => ({ from: `${type}.${stem}${name.slice(current.length)}`, to: address }))
+      // the former name now belongs to a resource of the user's
+      .filter(({ from }) => !declared.has(from));
+    return isPossible ? { moved } : {};
+  });
+}
+
+interface Declared {
+  readonly type: string;
+  readonly name: string;
+  readonly address: string;
+  readonly path: string;
+}
+
+function resourcesIn(scope: Construct): Declared[] {
+  const { TerraformResource } = coreOf(scope);
+  return scope.node
+    .findAll()
+    .filter((one) => TerraformResource.isTerraformResource(one))
+    .map(({ terraformResourceType: type, friendlyUniqueId: name, node: { path } }) => {
+      return { type, name, address: `${type}.${name}`, path };
+    });
+}
+
+/** cdktf would silently merge two resources with one address. */
+function refuseSharedAddresses(own: readonly Declared[], all: readonly Declared[]): void {
+  const mistakes = own.flatMap(({ address, path }) =>
+    all
+      .filter((other) => other.address === address && other.path !== path)
+      .map(
+        (other) =>
+          `${other.path} has the address ${address}, which belongs to ${path}; give it another id, and if it is ` +
+          'deployed, follow that with terraform state mv',
+      ),
+  );
+  if (mistakes.length > 0) throw new SettingsError(mistakes);
+}
+
+/** Terraform would delete a cluster that is in the state under names which no `moved` block mentions. */
+function refuseHiddenCluster(cluster: Construct, prefix: string, known: readonly string[]): void {
+  const hidden = deployedNames(cluster, prefix).find(({ stem }) => !known.includes(stem));
+  if (hidden === undefined) return;
+  const place = hidden.stem === '' ? unnamed : hidden.stem.slice(0, -1).replaceAll('_', '/');
+  throw new SettingsError([
+    `PgraftCluster ${cluster.node.path}: an older version deployed cluster ${prefix} at ${stackOf(cluster).node.path}/${place} ` +
+      `(terraform_data.${hidden.stem}teardown in ${hidden.state}), and a deploy from another place would delete its data; ` +
+      'put the construct back there, deploy, and then move or rename it',
+  ]);
+}

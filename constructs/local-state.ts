@@ -1,0 +1,66 @@
+/** Reads a stack's state during synthesis. That is possible only with the local backend. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import type { Construct } from 'constructs';
+import { z } from 'zod';
+import { stackDirectory } from './hook.js';
+import { coreOf, stackOf } from './resource.js';
+
+const localBackend = z.object({
+  terraform: z.object({
+    backend: z.object({ local: z.object({ path: z.string(), workspace_dir: z.string().optional() }) }),
+  }),
+});
+const state = z.object({ resources: z.array(z.unknown()) });
+const teardown = z.object({
+  // a stack that is used as a module has its state elsewhere
+  module: z.undefined().optional(),
+  type: z.literal('terraform_data'),
+  name: z.string().endsWith('teardown'),
+  instances: z.tuple([
+    z.object({
+      attributes: z.object({
+        input: z.object({ value: z.object({ hook: z.literal('teardown'), prefix: z.string() }) }),
+      }),
+    }),
+  ]),
+});
+
+export interface DeployedNames {
+  /** The state's file. */
+  readonly state: string;
+  /** What the names of the cluster's resources begin with. */
+  readonly stem: string;
+}
+
+/** Where cluster `prefix` is in the states of the stack that contains `scope`. Terraform reports a damaged state. */
+export function deployedNames(scope: Construct, prefix: string): DeployedNames[] {
+  return stateFiles(scope).flatMap((file) =>
+    (state.safeParse(readJson(file)).data?.resources ?? [])
+      .flatMap((resource) => teardown.safeParse(resource).data ?? [])
+      .filter(({ instances: [{ attributes }] }) => attributes.input.value.prefix === prefix)
+      .map(({ name }) => ({ state: file, stem: name.slice(0, -'teardown'.length) })),
+  );
+}
+
+/** The files of all workspaces, because one may be selected after synthesis. */
+function stateFiles(scope: Construct): string[] {
+  const { TerraformBackend } = coreOf(scope);
+  const backend = stackOf(scope)
+    .node.findAll()
+    .find((one) => TerraformBackend.isBackend(one));
+  const local = localBackend.safeParse(backend?.toTerraform()).data?.terraform.backend.local;
+  if (local === undefined) return [];
+  const directory = stackDirectory(scope);
+  const workspaces = resolve(directory, local.workspace_dir ?? 'terraform.tfstate.d');
+  const others = existsSync(workspaces) ? readdirSync(workspaces) : [];
+  return [resolve(directory, local.path), ...others.map((name) => join(workspaces, name, 'terraform.tfstate'))];
+}
+
+function readJson(file: string): unknown {
+  try {
+    return JSON.parse(readFileSync(file, 'utf8'));
+  } catch {
+    return undefined;
+  }
+}

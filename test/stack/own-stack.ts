@@ -1,0 +1,34 @@
+/** A user's stack in a directory of its own, and what Terraform would get of it. */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DockerProvider } from '@cdktf/provider-docker/lib/provider/index.js';
+import { App, TerraformStack } from 'cdktf';
+import type { Template } from './synthesize.js';
+
+export interface OwnTemplate extends Template {
+  readonly moved?: readonly { readonly from: string; readonly to: string }[];
+}
+
+/** @param declare gets the stack, and the directory in which Terraform would run. Without a provider, one is added. */
+export function synthesizeOwn(declare: (stack: TerraformStack, directory: string) => unknown): OwnTemplate {
+  const outdir = mkdtempSync(join(tmpdir(), 'pgraft-own-'));
+  try {
+    const app = new App({ outdir, stackTraces: false, skipValidation: true });
+    const stack = new TerraformStack(app, 'platform');
+    const directory = join(outdir, 'stacks', 'platform');
+    declare(stack, directory);
+    if (stack.allProviders().length === 0) new DockerProvider(stack, 'docker');
+    app.synth();
+    const text = readFileSync(join(directory, 'cdk.tf.json'), 'utf8');
+    return { ...(JSON.parse(text) as Omit<OwnTemplate, 'text'>), text };
+  } finally {
+    rmSync(outdir, { recursive: true });
+  }
+}
+
+export function addressesIn({ resource }: Template): string[] {
+  return Object.entries(resource)
+    .flatMap(([type, named]) => Object.keys(named).map((name) => `${type}.${name}`))
+    .sort();
+}
