@@ -1,13 +1,31 @@
-import { $ as zx, type ProcessOutput } from 'zx/core';
+import { $ as zx, kill, type ProcessOutput } from 'zx/core';
 import { UserError } from './errors.js';
 
 // When its input is a socket, as Node's pipes are, bash assumes a remote login and reads ~/.bashrc, which may be slow
 // or block. It does not do so as a nested shell.
 if (!(Number(process.env['SHLVL']) >= 1)) process.env['SHLVL'] = '1';
 
-/** zx without output or exceptions: callers check the result. */
-export const $ = zx({ nothrow: true, quiet: true });
+/** zx without output or exceptions: callers check the result. A command that timed out never has exit code 0. */
+export const $ = zx({ nothrow: true, quiet: true, kill: killAtTimeout });
 export type Shell = typeof $;
+
+/**
+ * docker catches SIGTERM, and `docker exec` then exits with 0. So may a script whose child was killed, which is why the
+ * command is stopped before zx kills its descendants.
+ */
+async function killAtTimeout(pid: number | `${number}`): Promise<void> {
+  const send = (signal: NodeJS.Signals) => {
+    try {
+      process.kill(Number(pid), signal);
+    } catch {
+      // it has ended by itself
+    }
+  };
+  send('SIGSTOP');
+  await kill(pid, 'SIGKILL').catch(() => {
+    send('SIGKILL');
+  });
+}
 
 /** The result of a command. */
 export interface Outcome {
@@ -15,16 +33,18 @@ export interface Outcome {
   readonly stdout: string;
   /** Why it failed, on one line: its standard error, or that it took too long. */
   readonly problem: string;
+  /** It was stopped at its deadline, so the failure says nothing about what it was asked. @default false */
+  readonly timedOut?: true;
 }
 
 /** Milliseconds that zx's clock and its timer may differ by. */
 const rounding = 10;
 
-/** Interpret a zx result. Only the duration shows a timeout: docker catches SIGTERM, and `docker exec` then exits with 0. */
+/** Interpret a zx result. Only the duration tells a timeout from another signal. */
 export function outcomeOf(output: ProcessOutput, what: string, limit: number): Outcome {
   const { exitCode, signal, stdout, duration } = output;
   if (duration >= limit - rounding) {
-    return { ok: false, stdout, problem: `${what} took longer than ${limit} ms and was stopped` };
+    return { ok: false, stdout, problem: `${what} took longer than ${limit} ms and was stopped`, timedOut: true };
   }
   if (exitCode === 0 && signal === null) return { ok: true, stdout, problem: '' };
   if (signal !== null) return { ok: false, stdout, problem: `${what} was ended by ${signal}` };

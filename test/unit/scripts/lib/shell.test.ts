@@ -28,3 +28,14 @@ describe('outcomeOf', () => {
     expect({ ok, problem }).toEqual({ ok: false, problem: 'the command took longer than 500 ms and was stopped' });
   });
 });
+
+describe('a command that timed out', () => {
+  it.each([
+    ['ends with 0 on SIGTERM, as docker exec does', 'trap "exit 0" TERM; while :; do sleep 0.1; done'],
+    ['ends with 0 when its child is killed', 'sleep 60; exit 0'],
+    ['ignores SIGTERM', 'trap "" TERM; while :; do sleep 0.1; done'],
+  ])('is a failure for a caller that reads the result itself, if it %s', async (_, script) => {
+    const { ok, exitCode } = await $({ input: '' })({ timeout: 500 })`exec sh -c ${script}`;
+    expect({ ok, exitCode }).toEqual({ ok: false, exitCode: null });
+  });
+});
