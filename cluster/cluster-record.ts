@@ -21,7 +21,7 @@ const tried = z.strictObject({
   settings: z.string(),
   /** Why the trial failed, if it did. */
   problem: z.string().optional(),
-  /** The Terraform process whose trial failed. */
+  /** The Terraform process that made it. */
   run: z.object({ pid: z.int(), started: z.string() }).optional(),
 });
 

@@ -104,7 +104,7 @@ const restartOnly = new Set([
   'wal_level',
 ]);
 
-/** Likewise for common libraries. Those of other libraries stay pending until a restart (image/node/reload.sh). */
+/** Likewise for common libraries. For those of other libraries, a deploy restarts the servers at its end. */
 const restartOnlyOfLibraries = /^(cron\..*|pg_prewarm\.autoprewarm|pg_stat_statements\.max)$/;
 
 /** Whether a change of `name` takes effect only after a restart. */
@@ -130,7 +130,7 @@ export function splitPostgresSettings(settings: Readonly<Record<string, string>>
 }
 
 /** Bounds how long a write stays unarchived. It costs a WAL segment per minute, so it is set only with backups. */
-const withBackups = { archive_timeout: '1min' };
+export const withBackups: Readonly<Record<string, string>> = { archive_timeout: '1min' };
 
 /** The reloadable lines of postgresql.conf. */
 export function reloadableLines({
@@ -202,4 +202,30 @@ export function postgresConfLines(settings: Readonly<Record<string, string>>): s
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, value]) => `${name} = '${value.replaceAll('\\', '\\\\').replaceAll("'", "''")}'`)
     .join('\n');
+}
+
+/** The inverse of postgresConfLines(). */
+export function parseConfLines(lines: string): Record<string, string> {
+  return Object.fromEntries(
+    [...lines.matchAll(/^(\S+) = '(.*)'$/gm)].map(([, name = '', value = '']) => [
+      name,
+      value.replaceAll(/(['\\])\1/g, '$1'),
+    ]),
+  );
+}
+
+/** The settings that need a restart, from a server's variables (`NAME=value`). */
+export function restartSettingsIn(environment: readonly string[]): Record<string, string> {
+  return parseConfLines(variableIn(environment, 'PGRAFT_POSTGRES_SETTINGS'));
+}
+
+/** The libraries that a server with these variables preloads, beside pgraft. */
+export function librariesIn(environment: readonly string[]): string[] {
+  return variableIn(environment, 'PGRAFT_PRELOAD_LIBRARIES')
+    .split(',')
+    .filter((library) => library !== '');
+}
+
+function variableIn(environment: readonly string[], name: string): string {
+  return environment.find((variable) => variable.startsWith(`${name}=`))?.slice(name.length + 1) ?? '';
 }

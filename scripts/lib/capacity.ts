@@ -40,6 +40,8 @@ export interface Need {
   readonly image: boolean;
   /** Memory limit of each server in MiB. */
   readonly memoryLimit: number | undefined;
+  /** Servers that exist are to get that limit in place of another. @default false */
+  readonly changesLimit?: boolean;
 }
 
 const info = z.object({
@@ -64,7 +66,18 @@ export async function findShortages(
     ...missingOf(objects, topology),
     image: !isBuilt,
     memoryLimit: memory === 0 ? undefined : memory,
+    changesLimit: memory > 0 && (await limitsOf(objects, topology, $)).some((limit) => limit !== memory),
   });
+}
+
+/** The memory limits of the servers that exist, in MiB. */
+async function limitsOf(objects: readonly NamedObject[], { nodes }: ClusterTopology, $: Shell): Promise<number[]> {
+  const ids = objects
+    .filter(({ kind, name }) => kind === 'container' && nodes.some(({ container }) => container === name))
+    .map(({ id }) => id);
+  if (ids.length === 0) return [];
+  const rows = await dockerRows($, ['container', 'inspect', '--format', '{{.HostConfig.Memory}}', ...ids]);
+  return rows.map(([bytes]) => mebibytes(Number(bytes)));
 }
 
 /** Count the containers and volumes that do not exist yet. */
@@ -114,9 +127,9 @@ export function shortages(capacity: Capacity, need: Need): string[] {
 
 function shortagesOfMemory(
   { memory, limitsMemory = true, freeMemory }: Capacity,
-  { containers, memoryLimit }: Need,
+  { containers, memoryLimit, changesLimit = false }: Need,
 ): string[] {
-  if (containers === 0) return [];
+  if (containers === 0 && !changesLimit) return [];
   const found: string[] = [];
   if (memoryLimit !== undefined && !limitsMemory) {
     found.push(

@@ -46,18 +46,24 @@ export async function findObstacles(
   $: Shell,
   { sweepComes = false }: { sweepComes?: boolean } = {},
 ): Promise<string[]> {
-  const { prefix, bindAddress } = topology;
-  const [publishers, objects] = await Promise.all([listPublishers($), listObjects($)]);
-  const own = new Set(publishers.filter(({ cluster }) => cluster === prefix).flatMap(({ ports }) => ports));
-  const wanted = hostPorts(topology).map(({ port }) => port);
-  const toTry = wanted.filter((port) => !own.has(port));
-  const busy = await busyPorts(toTry, bindAddress, publishers, $);
+  const { prefix } = topology;
+  const [ports, objects] = await Promise.all([findPortObstacles(topology, $), listObjects($)]);
   // Terraform silently adopts an existing volume, which is safe only if our own unfinished deploy created it
   const unmanaged = (await unmanagedAmong(objects, prefix)).filter(
     ({ kind }) => kind !== 'volume' || !isDeployUnfinished(prefix),
   );
   const inTheWay = sweepComes ? [] : unmanaged;
-  return [...portObstacles(busy, topology), ...nameObstacles(objects, topology), ...unmanagedObstacles(inTheWay)];
+  return [...ports, ...nameObstacles(objects, topology), ...unmanagedObstacles(inTheWay)];
+}
+
+/** One message for each of the cluster's ports that something else listens on. */
+export async function findPortObstacles(topology: ClusterTopology, $: Shell): Promise<string[]> {
+  const { prefix, bindAddress } = topology;
+  const publishers = await listPublishers($);
+  const own = new Set(publishers.filter(({ cluster }) => cluster === prefix).flatMap(({ ports }) => ports));
+  const wanted = hostPorts(topology).map(({ port }) => port);
+  const toTry = wanted.filter((port) => !own.has(port));
+  return portObstacles(await busyPorts(toTry, bindAddress, publishers, $), topology);
 }
 
 /** Objects that are labelled for cluster `prefix` but missing from this checkout's Terraform state. */

@@ -1,5 +1,5 @@
 /**
- * Ensures that the image exists and PostgreSQL starts in it with the declared settings, before any server is touched.
+ * Builds the image and applies the rules of refusals.ts, once in each run of Terraform, before any server is touched.
  *
  * Terraform cannot express this order: it destroys dependent servers before it changes a resource (decision 0002). So
  * every hook that precedes a change to a server calls this. The first caller does the work, and the others wait.
@@ -19,39 +19,33 @@ import { $ } from '../lib/shell.js';
 import { openDocker } from '../status/docker.js';
 import { buildCompanionImage, buildImage } from './build-image.js';
 import { trialTitle } from './deploy-lines.js';
+import type { Findings } from './findings.js';
+import { checkData, checkHost, hasPassedTrial } from './refusals.js';
 import { repairLogins, trySettings, tryStore, type TrialTools } from './trial.js';
 
 const quiet = () => undefined;
 /** Seconds to wait for the first caller to build and try the image. */
 const patience = 3_600;
 
-/** @throws UserError when the build fails or PostgreSQL refuses the settings; no server was touched */
+/** @throws UserError when the build fails or a rule refuses the deploy; no server was touched */
 export async function expectTried(
   cluster: HookCluster,
   tools: TrialTools = { $, docker: openDocker($), report: openReport() },
 ): Promise<void> {
-  const { prefix, server } = cluster;
+  const { prefix } = cluster;
   const settings = trialHash(cluster);
   const run = ownerOfRun();
   await withLock(
     join(clusterDirectory(prefix), 'trial.lock'),
     async () => {
       const { tried } = readRecord(recordPath(projectDirectory, prefix));
-      if (tried?.settings === settings) {
-        const { problem, run: earlier } = tried;
-        if (problem !== undefined && earlier?.pid === run.pid && earlier.started === run.started)
-          throw new UserError(problem);
-        if (problem === undefined && (await hasImage(server.image, tools.$))) return;
+      if (tried?.settings === settings && tried.run?.pid === run.pid && tried.run.started === run.started) {
+        if (tried.problem !== undefined) throw new UserError(tried.problem);
+        return;
       }
       try {
-        await buildImage(server, tools);
-        // build now: clients are disconnected while a pooler is replaced, and must not wait for a build too
-        if (cluster.poolers !== undefined) await buildCompanionImage('pooler', tools);
-        if (cluster.exporter !== undefined) await buildCompanionImage('exporter', tools);
-        await tools.report.step(trialTitle, async () => trySettings(cluster, tools));
-        await tryStore(cluster, tools);
-        await repairLogins(cluster, tools);
-        changeRecord(prefix, { tried: { settings } });
+        await applyRules(cluster, tools);
+        changeRecord(prefix, { tried: { settings, run } });
       } catch (error) {
         changeRecord(prefix, { tried: { settings, problem: messageOf(error), run } });
         throw error;
@@ -60,4 +54,27 @@ export async function expectTried(
     quiet,
     patience,
   );
+}
+
+async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void> {
+  const { $, docker, report } = tools;
+  const expectNone = ({ refusals, unanswered, unchecked }: Findings) => {
+    const reasons = [...refusals, ...unanswered.map((problem) => `${problem}; deploy again`)];
+    if (reasons.length > 0) throw new UserError(`no server was changed: ${reasons.join('\n       ')}`);
+    for (const sentence of unchecked) report.note(`not checked: ${sentence}`);
+  };
+  expectNone(await checkHost(cluster, await docker.objects(cluster.prefix), tools));
+  if (!hasPassedTrial(cluster) || !(await hasImage(cluster.server.image, $))) {
+    await buildImage(cluster.server, tools);
+    // build now: clients are disconnected while a pooler is replaced, and must not wait for a build too
+    if (cluster.poolers !== undefined) await buildCompanionImage('pooler', tools);
+    if (cluster.exporter !== undefined) await buildCompanionImage('exporter', tools);
+    await report.step(trialTitle, async () => {
+      expectNone(await trySettings(cluster, tools));
+    });
+    expectNone(await tryStore(cluster, tools));
+    await repairLogins(cluster, tools);
+  }
+  // last, and never taken from an earlier deploy: the data changes, also during a build
+  expectNone(await checkData(cluster, await docker.objects(cluster.prefix), true, tools));
 }

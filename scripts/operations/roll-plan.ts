@@ -11,13 +11,20 @@ import { findNode, primaryOf, type ClusterView, type NodeView } from '../status/
  *
  * @throws UserError when another one is raised at the same time: no order fits both
  */
-export function isPrimaryFirst({ lowered, raised, primaryFirst, conflict }: ReturnType<typeof limitChanges>): boolean {
-  if (!conflict) return primaryFirst;
+export function isPrimaryFirst(changes: ReturnType<typeof limitChanges>): boolean {
+  const conflict = limitConflict(changes);
+  if (conflict !== undefined) throw new UserError(conflict);
+  return changes.primaryFirst;
+}
+
+/** Why no order of the servers fits these changes; undefined when one does. */
+export function limitConflict({ lowered, raised, conflict }: ReturnType<typeof limitChanges>): string | undefined {
+  if (!conflict) return undefined;
   const describe = (some: readonly LimitChange[]) =>
     some.map(({ name, from, to }) => `${name} ${from} -> ${to}`).join(', ');
-  throw new UserError(
+  return (
     `${describe(raised)} is raised, which must reach the standbys first, and ${describe(lowered)} is lowered, which must reach the ` +
-      'primary first; nothing was replaced: make the two changes in two deploys',
+    'primary first; make the two changes in two deploys'
   );
 }
 

@@ -5,15 +5,16 @@
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume } from '../../cluster/topology.js';
 import { archiveFor } from '../lib/archives.js';
-import { engineProblem } from '../lib/docker-command.js';
+import { dockerRows, engineProblem } from '../lib/docker-command.js';
 import { UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { dockerWithInput, outcomeOf, type Shell } from '../lib/shell.js';
 import type { Docker } from '../status/docker.js';
+import { volumeDirectory } from '../status/server-facts.js';
 import { asSuperuser } from '../status/sql.js';
 import { backupLines, runWithStore } from './backup-settings.js';
+import { merged, type Findings } from './findings.js';
 import { offerSettings } from './node-commands.js';
-import { refuseObstacles, volumeDirectory } from './obstacles.js';
 
 export interface TrialTools {
   readonly $: Shell;
@@ -21,13 +22,12 @@ export interface TrialTools {
   readonly report: Report;
 }
 
-const deadlines = { try: 300_000, login: 10_000, inspect: 10_000 };
+const deadlines = { try: 300_000, login: 10_000 };
 
-/** @throws UserError with PostgreSQL's error about the settings; no server was touched */
-export async function trySettings(cluster: HookCluster, { $, docker }: TrialTools): Promise<void> {
+/** Starts PostgreSQL in a container of its own, and changes nothing. @throws UserError when Docker does not answer */
+export async function trySettings(cluster: HookCluster, { $, docker }: Omit<TrialTools, 'report'>): Promise<Findings> {
   const { image, memory, environment } = cluster.server;
-  const { containers, volumes } = await docker.objects(cluster.prefix);
-  await refuseObstacles(containers, cluster, docker);
+  const { volumes } = await docker.objects(cluster.prefix);
   const input = cluster.reloadable === '' ? '' : `${cluster.reloadable}\n`;
   const present = cluster.nodes.filter(({ volume }) => volumes.includes(volume));
   // each server has certificates of its own
@@ -38,36 +38,39 @@ export async function trySettings(cluster: HookCluster, { $, docker }: TrialTool
     ...environment.flatMap((variable) => ['--env', variable]),
   ];
   const mounts = tried.length === 0 ? [[]] : tried.map(({ volume }) => ['--volume', `${volume}:${volumeDirectory}:ro`]);
-  for (const mount of mounts) await tryOnce([...options, ...mount, image, 'try-settings'], input, $);
+  for (const mount of mounts) {
+    const failure = await tryOnce([...options, ...mount, image, 'try-settings'], input, $);
+    if (failure !== undefined) return failure;
+  }
+  return merged();
 }
 
-/** Writes a file to the backup repository and reads it back. @throws UserError on failure; no server was touched */
-export async function tryStore({ prefix, backup, server }: HookCluster, { $, docker }: TrialTools): Promise<void> {
-  if (backup === undefined) return;
+/** Writes a file to the backup repository and reads it back. @throws UserError when Docker does not answer */
+export async function tryStore({ prefix, backup, server }: HookCluster, { $, docker }: TrialTools): Promise<Findings> {
+  if (backup === undefined) return merged();
   // a volume that does not exist yet will be writable, and a failed trial must leave none behind
-  if (backup.s3 === undefined && !(await hasVolume(backupsVolume(prefix), $))) return;
+  if (backup.s3 === undefined && !(await hasVolume(backupsVolume(prefix), $))) return merged();
   const { archive } = archiveFor(prefix, backup);
   // in a volume, the archive's own path would leave an empty directory
   const lines = backup.s3 === undefined ? [`repo1-path=${backupsDirectory}`] : backupLines(archive, backup);
   const options = await runWithStore(archive, { prefix, docker, access: 'rw' });
-  await tryOnce([...options, server.image, 'try-backups'], lines.join('\n'), $);
+  return (await tryOnce([...options, server.image, 'try-backups'], lines.join('\n'), $)) ?? merged();
 }
 
 async function hasVolume(name: string, $: Shell): Promise<boolean> {
-  return (
-    (await dockerWithInput(['volume', 'inspect', name], { $, input: '', limit: deadlines.inspect })).exitCode === 0
-  );
+  return (await dockerRows($, ['volume', 'ls', '--quiet', '--filter', `name=${name}`])).flat().includes(name);
 }
 
-async function tryOnce(args: readonly string[], input: string, $: Shell): Promise<void> {
+/** @returns undefined if it passes */
+async function tryOnce(args: readonly string[], input: string, $: Shell): Promise<Findings | undefined> {
   const limit = deadlines.try;
   const { ok, problem } = outcomeOf(await dockerWithInput(args, { $, input, limit }), 'docker run', limit);
-  if (ok) return;
+  if (ok) return undefined;
+  const unreachable = engineProblem(problem);
+  if (unreachable !== undefined) throw new UserError(unreachable);
   const [, complaint] = /(?:^|; )pgraft-node: (.*)$/.exec(problem) ?? [];
-  throw new UserError(
-    engineProblem(problem) ??
-      `no server was changed: ${complaint ?? `the settings could not be tried: ${problem}; see "docker info", then deploy again`}`,
-  );
+  if (complaint !== undefined) return merged({ refusals: [complaint] });
+  return merged({ unanswered: [`the settings could not be tried: ${problem}; see "docker info"`] });
 }
 
 /**

@@ -9,6 +9,7 @@ import {
   healthPortInside,
   networkName,
   nodeLabel,
+  packagesLabel,
   poolerLabel,
   postgresPortInside,
   releaseLabel,
@@ -48,6 +49,8 @@ export interface Container {
   readonly environment?: readonly string[] | undefined;
   /** The requested PostgreSQL release, from its label. */
   readonly release?: string | undefined;
+  /** The Debian packages that were added to its image, from its label. @default - none */
+  readonly packages?: readonly string[];
   /** Its image recovers to the end of WAL before a rewind. Older ones could skip changes. @default false */
   readonly rewindsSafely?: boolean;
 }
@@ -199,7 +202,7 @@ async function inspect(
   const output = await $`docker container inspect ${[...ids]}`;
   const outcome = outcomeOf(output, 'docker inspect', deadline);
   // If a container was removed meanwhile, docker fails but prints the others. If the engine is gone, it prints [].
-  if (output.stdout.trim() === '' || engineProblem(outcome.problem) !== undefined) {
+  if (outcome.timedOut === true || output.stdout.trim() === '' || engineProblem(outcome.problem) !== undefined) {
     dockerAnswer(outcome, 'docker container inspect');
   }
   return readContainers(output.stdout, networks);
@@ -270,6 +273,7 @@ function container(one: z.infer<typeof inspected>): Container {
     image: Config.Image,
     environment: Config.Env?.filter((variable) => variable.startsWith('PGRAFT_')),
     release: Config.Labels[releaseLabel],
+    ...(Config.Labels[packagesLabel] !== undefined && { packages: Config.Labels[packagesLabel].split(',') }),
     ...(Config.Labels[rewindLabel] !== undefined && { rewindsSafely: true }),
   };
 }

@@ -1,6 +1,6 @@
 /** Buffers and WAL limits of real servers, on disks of a known size. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { refuseObstacles } from '../../../scripts/operations/obstacles.js';
+import { findServerObstacles } from '../../../scripts/operations/obstacles.js';
 import { readSettingDifferences } from '../../../scripts/status/setting-differences.js';
 import { openSql } from '../../../scripts/status/sql.js';
 import { eventually } from '../../support/eventually.js';
@@ -118,12 +118,14 @@ describe('three servers without settings, on disks of 10 GB,', () => {
     const running = containers.filter(({ node }) => node === standby.id).map((one) => ({ ...one, definition: 'same' }));
     const deploy = async (memory: number, definition: string) => {
       const server = { image: '', buildArguments: {}, environment: [], memory };
-      return refuseObstacles(running, { server, definitions: { [standby.id]: definition } }, scripts.live.docker);
+      const declared = { server, definitions: { [standby.id]: definition }, reloadable: '', limits: {} };
+      const { refusals, unanswered } = await findServerObstacles(running, declared, scripts.live.docker);
+      return [...refusals, ...unanswered].join();
     };
     try {
-      await expect(deploy(256, 'same')).rejects.toThrow('runs with shared_buffers = 256MB');
-      await deploy(256, 'replaced');
-      await deploy(512, 'same');
+      expect(await deploy(256, 'same')).toContain('runs with shared_buffers = 256MB');
+      expect(await deploy(256, 'replaced')).toBe('');
+      expect(await deploy(512, 'same')).toBe('');
     } finally {
       scripts.close();
     }

@@ -65,6 +65,12 @@ describe('capacity for the servers', () => {
     expect(withImage).toContain('has 2815 MiB free, and 2816 MiB are needed: 2048 MiB to build the image, 256 MiB');
   });
 
+  it('is short when existing servers are to get a limit above total memory', () => {
+    const need = { containers: 0, volumes: 0, image: false, changesLimit: true };
+    expect(shortages(room, { ...need, memoryLimit: 8000 })).toEqual([]);
+    expect(shortages(room, { ...need, memoryLimit: 8001 })).toEqual([expect.stringContaining('memory = 8001 MiB')]);
+  });
+
   it('suffices for existing servers, even on a full machine', () => {
     const full = { ...room, freeMemory: 0, freeDisk: 0 };
     expect(shortages(full, { containers: 0, volumes: 0, image: false, memoryLimit: 9000 })).toEqual([]);

@@ -32,7 +32,6 @@ describe('settings are tried', () => {
     await trySettings(cluster, {
       $: shell({ exitCode: 0 }, asked),
       docker,
-      report: silentReport(),
     });
     expect(asked).toHaveLength(1);
     const line = asked[0]?.join(' ');
@@ -45,32 +44,25 @@ describe('settings are tried', () => {
   it('with the volume of every server, where each has certificates', async () => {
     const asked: string[][] = [];
     const docker = fakeDocker([], () => ok(), { volumes: ['pgraft-replica1-data', 'pgraft-primary-data'] });
-    const tools = { $: shell({ exitCode: 0 }, asked), docker, report: silentReport() };
+    const tools = { $: shell({ exitCode: 0 }, asked), docker };
     await trySettings({ ...cluster, reloadable: "ssl = 'on'" }, tools);
     const volumes = asked.map((line) => line[line.indexOf('--volume') + 1]?.split(':')[0]);
     expect(volumes).toEqual(['pgraft-primary-data', 'pgraft-replica1-data']);
   });
 
-  it('not at all while a server would not survive the change', async () => {
-    const asked: string[][] = [];
-    const docker = fakeDocker([container(1)], () => ok('debezium\n'));
-    const tools = { $: shell({ exitCode: 0 }, asked), docker, report: silentReport() };
-    await expect(trySettings(cluster, tools)).rejects.toThrow('(debezium)');
-    expect(asked).toEqual([]);
+  const tried = async (stderr: string) =>
+    trySettings(cluster, { $: shell({ exitCode: 1, stderr }), docker: fakeDocker([], () => ok()) });
+
+  it('and refused with the error of PostgreSQL', async () => {
+    const error = "PostgreSQL does not start with ssl = 'on': no";
+    expect(await tried(`pgraft-node: ${error}`)).toMatchObject({ refusals: [error], unanswered: [] });
   });
 
-  it.each([
-    [
-      "pgraft-node: PostgreSQL does not start with ssl = 'on': no",
-      "no server was changed: PostgreSQL does not start with ssl = 'on': no",
-    ],
-    [
-      'docker: no such image',
-      'no server was changed: the settings could not be tried: docker: no such image; see "docker info"',
-    ],
-  ])('and the deploy ends where docker says %j', async (stderr, message) => {
-    const tools = { $: shell({ exitCode: 1, stderr }), docker: fakeDocker([], () => ok()), report: silentReport() };
-    await expect(trySettings(cluster, tools)).rejects.toThrow(message);
+  it('and neither passed nor refused when the container fails', async () => {
+    expect(await tried('docker: no such image')).toMatchObject({
+      refusals: [],
+      unanswered: ['the settings could not be tried: docker: no such image; see "docker info"'],
+    });
   });
 });
 

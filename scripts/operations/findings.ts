@@ -1,0 +1,23 @@
+/** The result of a deploy's rules. */
+
+export interface Findings {
+  /** Why the deploy is refused: cause and fix. */
+  readonly refusals: readonly string[];
+  /** What cannot be checked, in sentences. A deploy goes on, because it may be the repair. */
+  readonly unchecked: readonly string[];
+  /** Checks that got no answer although one can be had. A deploy stops, and the next one asks again. */
+  readonly unanswered: readonly string[];
+}
+
+export function merged(...parts: readonly Partial<Findings>[]): Findings {
+  const all = (kind: keyof Findings) => [...new Set(parts.flatMap((part) => part[kind] ?? []))];
+  return { refusals: all('refusals'), unchecked: all('unchecked'), unanswered: all('unanswered') };
+}
+
+const shown = 5;
+
+/** `a, b, c, d, e and 7 more`. */
+export function someOf(items: readonly string[]): string {
+  const more = items.length > shown ? ` and ${items.length - shown} more` : '';
+  return `${items.slice(0, shown).join(', ')}${more}`;
+}

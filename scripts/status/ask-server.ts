@@ -1,0 +1,36 @@
+/** Asks a server's PostgreSQL from inside its container, which needs neither a password nor a published port. */
+import type { Docker } from './docker.js';
+import { asSuperuser, sessionOptions } from './sql.js';
+
+/** A server that is `down` is known to have no PostgreSQL to ask. Any other failure leaves its state unknown. */
+export type Answer<T> =
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly down: boolean; readonly problem: string };
+
+/** Begins a command that runs psql. The superuser must not call a function that a database's owner has put in public. */
+export const withSession = ['env', `PGOPTIONS=${sessionOptions} -c search_path=pg_catalog`, 'PGCLIENTENCODING=UTF8'];
+
+/** Milliseconds; on a busy machine `docker exec` alone takes seconds. */
+const deadline = 60_000;
+
+/** A server that is starting or crashing may refuse the script, and accept connections a moment later. */
+const attempts = 3;
+
+/** Runs a psql script, possibly more than once. @throws UserError only when Docker itself does not answer */
+export async function askServer(docker: Docker, container: string, script: string): Promise<Answer<string>> {
+  const psql = [...withSession, ...asSuperuser, '--quiet', '--tuples-only', '--no-align', '--set', 'ON_ERROR_STOP=1'];
+  for (let attempt = 1; ; attempt += 1) {
+    const { ok, stdout, problem, timedOut } = await docker.exec(container, psql, { input: script, deadline });
+    if (ok) return { ok, value: stdout };
+    const down = await isDown(docker, container);
+    if (timedOut === true) return { ok, down, problem: `it did not answer in ${deadline / 1000} s` };
+    if (down || attempt === attempts) return { ok, down, problem };
+  }
+}
+
+/** Whether PostgreSQL is stopped, starting or hung. False if that cannot be found out either. */
+async function isDown(docker: Docker, container: string): Promise<boolean> {
+  const { stdout, problem } = await docker.exec(container, ['pg_isready', '--timeout', '20'], { deadline });
+  return (
+    /no response|rejecting connections/.test(stdout) || /is not running|is restarting|No such container/.test(problem)
+  );
+}
