@@ -14,6 +14,7 @@ start_postmaster() {
   local hot_standby=on owned_options
   ((!lowering)) || hot_standby=off # with it PostgreSQL would refuse lowered values (limits.sh)
   stop_voter
+  rm -f "$archiving_file"
   set_owned_options
   if has_in_place_tablespace; then
     owned_options+=(-c allow_in_place_tablespaces=on)
@@ -54,6 +55,7 @@ request_stop() {
 step_down() {
   query_before_stop "$stop_checkpoint_ms" CHECKPOINT || # recovery begins here at the next start
     note "no checkpoint before the stop: the way back may take longer"
+  prepare_last_wal
   if query_before_stop "$transfer_ms" "$transfer_query"; then
     stop_signal=QUIT
     wait_gone "$postmaster_pid" 1000 || true

@@ -21,6 +21,7 @@ command_run() {
   while ((!stopping)); do
     run_iteration
   done
+  archive_last_wal
   note "node $PGRAFT_NAME has stopped"
 }
 
@@ -151,8 +152,10 @@ run_postgresql() {
   if ((stopping)); then
     set_phase stopping
     stop_postmaster
+    list_last_wal
     return
   fi
+  list_last_wal
   clock
   lived=$((now - started))
   if rejoin_pending; then
