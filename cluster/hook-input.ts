@@ -58,6 +58,8 @@ const hookInput = z.discriminatedUnion('hook', [
   clusterWide('pooler'),
   clusterWide('exporter-image'),
   clusterWide('exporter'),
+  clusterWide('protect').extend({ protected: z.enum(['yes', 'no']) }),
+  clusterWide('veto'),
   clusterWide('teardown'),
 ]);
 

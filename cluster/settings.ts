@@ -118,7 +118,9 @@ const schema = z.strictObject({
   protectData: z
     .boolean({ error: 'neither true nor false; choose one of them' })
     .default(false)
-    .describe('Refuse every plan that would delete the volume of a declared server'),
+    .describe(
+      'Keep the volumes from being deleted, by a destroy or by any edit but a shrink, until a deploy has turned this off. See [operate.md](operate.md#protect-the-data)',
+    ),
   shrinkBelowMajority: z
     .boolean({ error: 'neither true nor false; choose one of them' })
     .default(false)

@@ -28,7 +28,8 @@ export class Credentials extends Construct {
       type: 'docker_volume',
       name: context.named('credentials'),
       attributes: { name: this.volume },
-      dependsOn: [],
+      // Terraform would adopt the volume of a cluster that the guard has found to be another's, and a destroy delete it
+      dependsOn: [join],
     });
     const hook = declareHook(this, {
       context,

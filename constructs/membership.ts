@@ -7,6 +7,7 @@ import { terraformLiteral } from './resource.js';
 
 export interface MembershipProps {
   readonly context: HookContext;
+  readonly guard: TerraformResource;
   /** All nine slots. */
   readonly slots: readonly NodeHooks[];
 }
@@ -15,7 +16,7 @@ export class Membership extends Construct {
   readonly join: TerraformResource;
   readonly teardown: TerraformResource;
 
-  constructor(scope: Construct, id: string, { context, slots }: MembershipProps) {
+  constructor(scope: Construct, id: string, { context, guard, slots }: MembershipProps) {
     super(scope, id);
     const { prefix, nodes, reloadable, backup } = context.cluster;
     const checks = slots.flatMap((slot) => slot.check ?? []);
@@ -37,12 +38,12 @@ export class Membership extends Construct {
       },
       dependsOn: checks,
     });
-    // no dependencies, so that it is in the state even if the deploy is killed early
+    // It is in the state even if the deploy is killed early, but not if the guard found the cluster to be another's.
     this.teardown = declareHook(this, {
       context,
       input: { hook: 'teardown', prefix },
       when: 'destroy',
-      dependsOn: [],
+      dependsOn: [guard],
       lifecycle: keepingPrefix(prefix),
     });
   }

@@ -25,6 +25,7 @@ import { memorySwapOf, Node } from './node.js';
 import { Exporter, Poolers } from './companions.js';
 import { NodeHooks } from './node-hooks.js';
 import type { PgraftClusterProps } from './props.js';
+import { Protection } from './protection.js';
 
 /** The CDK context key under which main.ts and tests override the defaults of Place. */
 export const placeKey = 'pgraft-cluster';
@@ -92,11 +93,14 @@ export class PgraftCluster extends Construct {
     const slots = Array.from({ length: maximumNodes }, (_, index) => {
       return new NodeHooks(this, `slot${index + 1}`, { context, slot: index + 1, node: nodes[index] });
     });
-    const { join } = new Membership(this, 'membership', { context, slots });
+    const { join, teardown } = new Membership(this, 'membership', { context, guard, slots });
     this.#declareImage(context, join);
     const site = { context, settings, network, join };
     const poolers = settings.pooler && new Poolers(this, 'poolers', site, settings.pooler);
-    if (this.#topology.exporter !== undefined) new Exporter(this, 'exporter', site, this.#topology.exporter);
+    const exporter = this.#topology.exporter && new Exporter(this, 'exporter', site, this.#topology.exporter);
+    const shielded = [teardown, ...[poolers, exporter].flatMap((companions) => companions?.ready ?? [])];
+    const containers = nodes.map(({ container }) => container);
+    new Protection(this, 'protection', { context, join, containers, shielded });
     this.#declareCredentials = () => new Credentials(this, 'credentials', { context, join, poolers: poolers?.ready });
     this.fqn = join.fqn;
     this.network = this.#topology.network;

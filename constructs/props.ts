@@ -144,7 +144,8 @@ export interface PgraftClusterProps {
    */
   readonly exporter?: boolean | PgraftExporter | undefined;
   /**
-   * Refuse every plan that would delete the volume of a declared server.
+   * Keep the volumes from being deleted, by a destroy or by any edit but a shrink, until a deploy has turned this off.
+   * Deleting the construct then stops the servers, fails at the volumes and keeps the data.
    * @default false
    */
   readonly protectData?: boolean | undefined;

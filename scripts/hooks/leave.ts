@@ -1,10 +1,12 @@
-/** Leave runs before a server is deleted from a running cluster. It removes the member from the Raft group. */
+/** Leave runs before a server is deleted from a running cluster. It removes the member, then its volume's holder. */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { ownerOf } from '../../setup/lock.mjs';
 import { main } from '../lib/command.js';
 import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
+import { $ } from '../lib/shell.js';
 import { withDepartureTools } from '../operations/departure-tools.js';
 import { expectTried } from '../operations/expect-tried.js';
+import { releaseVolume } from '../operations/protect.js';
 import { removeMember } from '../operations/remove-member.js';
 
 await main(async () => {
@@ -13,5 +15,6 @@ await main(async () => {
   // this process owns the lock, because no later hook continues the removal
   const lock = openRollingUpdateLock(cluster.prefix, ownerOf(process.pid));
   await withDepartureTools(cluster, lock, async (tools) => removeMember(input, tools));
+  await releaseVolume(input.node, cluster, $);
   return 0;
 });

@@ -4,6 +4,7 @@ import { closeArchives } from '../lib/archives.js';
 import { main } from '../lib/command.js';
 import { changeRecord } from '../lib/deploy-record.js';
 import { ancestorTerraform, isTearingDown } from '../lib/processes.mjs';
+import { refuseWhileProtected } from '../lib/protection.js';
 import { forgetFormerState } from '../lib/terraform-state.js';
 import { removeSecrets, secretsPath } from '../lib/secrets.js';
 import { $ } from '../lib/shell.js';
@@ -16,6 +17,8 @@ await main(async () => {
     console.log('not a destroy of the whole cluster: the servers leave one by one');
     return 0;
   }
+  // Veto is missing until a deploy has run to its end
+  await refuseWhileProtected({ prefix, protectData: false }, $);
   // an unmanaged container would keep Terraform from removing its volume
   await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], $);
   await sweepBeforeTeardown(prefix, $);

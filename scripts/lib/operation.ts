@@ -3,12 +3,12 @@
  * changes from other checkouts are refused by the servers themselves.
  */
 import { existsSync, readlinkSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { lockInfoPath, statePath } from '../../cluster/state-path.js';
 import { claimLock, holderOf, ownerOf, withLockOrFail } from '../../setup/lock.mjs';
 import { UserError } from './errors.js';
 import { clusterDirectory, makePrivateDirectory, projectDirectory } from './paths.js';
-import { ancestors, runningTerraform, type Describe, type ProcessFacts } from './processes.mjs';
+import { actionOf, ancestors, runningTerraform, type Describe } from './processes.mjs';
 import { openRollingUpdateLock } from './rolling-update-lock.js';
 
 /**
@@ -144,11 +144,4 @@ export function underWay(
   return new UserError(
     `"${what}" is under way on cluster ${prefix} (process ${pid}): nothing was changed; run this again when that has ended`,
   );
-}
-
-/** The cdktf subcommand, such as `deploy`; undefined if the process is not cdktf. */
-export function actionOf({ command }: ProcessFacts): string | undefined {
-  const program = command.slice(0, 3).findIndex((part) => ['cdktf', 'cdktf.js'].includes(basename(part)));
-  if (program === -1) return undefined;
-  return command.slice(program + 1).find((part) => !part.startsWith('-'));
 }

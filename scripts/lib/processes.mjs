@@ -117,6 +117,17 @@ export function isDestroy(command, env = process.env) {
   return action === 'destroy' || (action === 'apply' && args.some((arg) => /^--?destroy(=true)?$/.test(arg)));
 }
 
+/**
+ * The cdktf subcommand, such as `deploy`; undefined if the process is not cdktf.
+ *
+ * @param {ProcessFacts} facts
+ */
+export function actionOf({ command }) {
+  const program = command.slice(0, 3).findIndex((part) => ['cdktf', 'cdktf.js'].includes(basename(part)));
+  if (program === -1) return undefined;
+  return command.slice(program + 1).find((part) => !part.startsWith('-'));
+}
+
 /** @returns {ProcessFacts[]} */
 function listProcesses() {
   if (!existsSync('/proc/self/stat')) return listFromPs();

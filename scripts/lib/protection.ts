@@ -1,8 +1,10 @@
 /**
  * Reads the protection of `protectData` from Docker. Each protected volume has a holder: an idle container that names
- * it, so that Docker refuses to delete it (decision 0030).
+ * it, so that Docker refuses to delete it (decision 0032).
  */
+import { clusterLabel } from '../../cluster/topology.js';
 import { dockerRows } from './docker-command.js';
+import { UserError } from './errors.js';
 import type { Shell } from './shell.js';
 
 /** A holder lacks the cluster's own label, so that nothing takes it for a server or a leftover. */
@@ -13,6 +15,9 @@ export const holderLabels = {
   /** The cluster's host ports, comma-separated. */
   ports: 'pgraft.ports',
 } as const;
+
+/** A file in each server's volume while the cluster is protected. It lets any checkout notice that holders are gone. */
+export const protectionMarker = '/var/lib/postgresql/cluster/protected';
 
 export interface Holder {
   readonly container: string;
@@ -44,6 +49,32 @@ export async function protectedPorts($: Shell): Promise<ReadonlyMap<string, read
   return byPrefix;
 }
 
+/**
+ * Call before a destroy.
+ *
+ * @throws UserError while volumes are held, and while `protectData` makes Terraform refuse to delete those that exist
+ */
+export async function refuseWhileProtected(
+  { prefix, protectData }: { readonly prefix: string; readonly protectData: boolean },
+  $: Shell,
+): Promise<void> {
+  const { held } = await readProtection(prefix, $);
+  const refusal = `cluster ${prefix} was not destroyed`;
+  if (protectData) {
+    const volumes = await dockerRows($, ['volume', 'ls', '--quiet', '--filter', `label=${clusterLabel}=${prefix}`]);
+    if (held.length + volumes.length === 0) return;
+    const deploy = held.length === 0 ? '' : ', deploy that';
+    throw new UserError(
+      `${refusal}: protectData is set. To delete its data, set it to false${deploy}, then destroy again`,
+    );
+  }
+  if (held.length === 0) return;
+  throw new UserError(
+    `${refusal}: it stays protected until a deploy has turned protectData off. To delete its data, deploy, then destroy again. ` +
+      `If it can no longer be deployed: docker rm --force $(docker ps --all --quiet --filter label=${holderLabels.prefix}=${prefix})`,
+  );
+}
+
 async function listHolders(label: string, $: Shell): Promise<Holder[]> {
   const labels = [holderLabels.prefix, holderLabels.volume, holderLabels.ports].map((name) => `{{.Label "${name}"}}`);
   const format = ['{{.Names}}', '{{.State}}', ...labels].join('\t');
@@ -53,6 +84,6 @@ async function listHolders(label: string, $: Shell): Promise<Holder[]> {
     prefix,
     volume,
     ports: (ports.match(/\d+/g) ?? []).map(Number),
-    running: state === 'running',
+    running: state === 'running' || state === 'paused',
   }));
 }

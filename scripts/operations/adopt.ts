@@ -14,6 +14,7 @@ import { dockerAnswer } from '../lib/docker-command.js';
 import { UserError } from '../lib/errors.js';
 import { findUnmanaged, listed } from '../lib/guards.js';
 import { projectDirectory, writePrivateFile } from '../lib/paths.js';
+import { readProtection } from '../lib/protection.js';
 import type { Report } from '../lib/report.js';
 import { secretsPath, writeSecrets, type Secrets } from '../lib/secrets.js';
 import { outcomeOf, type Shell } from '../lib/shell.js';
@@ -148,5 +149,6 @@ async function findPresent(prefix: string, containers: readonly Container[], $: 
       `the network of cluster ${prefix} is gone; there is only ${listed(objects)}; nothing was changed`,
     );
   }
-  return { objects: [...objects, ...images], containers };
+  const { held } = await readProtection(prefix, $);
+  return { objects: [...objects, ...images], containers, isProtected: held.length > 0 };
 }

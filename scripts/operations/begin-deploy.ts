@@ -24,6 +24,8 @@ export async function beginDeploy(settings: ClusterSettings, outdir: string, roo
   }
   const { expectOwnStates } = await import('../lib/terraform-state.js');
   await expectOwnStates(prefix);
+  const { refuseWhileProtected } = await import('../lib/protection.js');
+  await refuseWhileProtected(settings, $);
   const { refuseWhileAttached } = await import('../lib/attached.js');
   await refuseWhileAttached(prefix, $);
 }

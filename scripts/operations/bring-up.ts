@@ -1,4 +1,5 @@
 /** Brings a cluster from any state to a healthy one. Shared by npm start and npx pgraft_cluster --init. */
+import { hookCluster } from '../../cluster/container-definition.js';
 import { imageTag, type Companion } from '../../cluster/image-tag.js';
 import { reloadableLines } from '../../cluster/postgres-settings.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
@@ -30,6 +31,7 @@ import { rebuildDeployedImage } from './build-image.js';
 import { configureExporter, configurePoolers } from './companions.js';
 import { offerSettings, sendSecrets } from './node-commands.js';
 import { endPause } from './pause.js';
+import { applyProtection } from './protect.js';
 import { reachVerdict } from './reach-verdict.js';
 import { repairReplicationRole } from './replication-role.js';
 import { settle } from './settle.js';
@@ -126,6 +128,7 @@ async function bringUpLocked(
     return report.step('the cluster is healthy', async (progress) => {
       const { clock } = live;
       await settle(openWatch(live, clock), clock, progress);
+      await repairProtection(settings, live, report);
       return reachVerdict({
         // in new sessions, as status does: ours have loaded PL/pgSQL on the primary, whose settings would seem to differ
         look: async () => withLive(settings, readStatus),
@@ -135,6 +138,12 @@ async function bringUpLocked(
       });
     });
   });
+}
+
+/** Terraform does not know the holders, so it cannot miss one. */
+async function repairProtection(settings: ClusterSettings, { docker }: Live, report: Report): Promise<void> {
+  const image = imageTag(programDirectory, settings.packages, settings.postgresRelease);
+  await applyProtection(hookCluster(settings, image), { $, docker, report });
 }
 
 /** Terraform's hooks configure only new containers. */

@@ -51,6 +51,8 @@ export interface Present {
     readonly kind: NamedObject['kind'] | 'image';
   })[];
   readonly containers: readonly Container[];
+  /** Its volumes have holders. @default false */
+  readonly isProtected?: boolean;
 }
 
 /** @param planJson the plan of a stack without state @returns the state file's text, with existing objects only */
@@ -111,12 +113,14 @@ function hook({ address, change }: Planned, ids: ReadonlyMap<string, string>, pr
   const ofContainer = declared['hook'] === 'roll' || declared['hook'] === 'check';
   const id = present.containers.find(({ container }) => container === declared['container'])?.id ?? '';
   if (declared['hook'] === 'check' && id === '') return undefined;
-  const input = { ...declared, ...(ofContainer && { containerId: id }) };
+  const protection = declared['hook'] === 'protect' && { protected: present.isProtected === true ? 'yes' : 'no' };
+  const input = { ...declared, ...protection, ...(ofContainer && { containerId: id }) };
   const leaves = Array.from({ length: maximumNodes }, (_, index) => ids.get(`terraform_data.leave${index + 1}`) ?? '');
   const companions = companionNames[String(declared['hook'])];
   const known = after['triggers_replace'] as Values | null | undefined;
   const triggers = {
     ...known,
+    ...protection,
     ...(ofContainer && { container: id }),
     ...(declared['hook'] === 'join' && { leaves: leaves.join(',') }),
     ...(companions !== undefined && { containers: companionIds(String(declared['prefix']), companions, present) }),

@@ -135,7 +135,7 @@ function obstacleOf({ servers }: Survey): string | undefined {
     const volumes = bare.map(({ volume }) => volume ?? '').join(' ');
     return (
       `the container of ${list(bare)} is gone, its volume is not, and may have the newest data: npm start recreates the container; ` +
-      `if that data may go: docker volume rm ${volumes}`
+      `if that data may go: docker volume rm ${volumes} (with protectData, remove the container that holds it first)`
     );
   }
   const silent = servers.filter(({ status, found }) => status === 'running' && found === undefined);

@@ -7,6 +7,7 @@ import { InterruptedError, UserError } from '../lib/errors.js';
 import { findUnmanaged, listed, removalCommands, type NamedObject } from '../lib/guards.js';
 import { withOperation } from '../lib/operation.js';
 import type { Progress } from '../lib/progress.js';
+import { refuseWhileProtected } from '../lib/protection.js';
 import { removeSecrets, secretsPath } from '../lib/secrets.js';
 import { $ } from '../lib/shell.js';
 import { expectOwnStates } from '../lib/terraform-state.js';
@@ -25,7 +26,7 @@ export interface TakeDownOptions {
 
 /**
  * @returns the removed objects; undefined when the removal was not confirmed
- * @throws UserError when any object is left; InterruptedError
+ * @throws UserError when the cluster is protected, or any object is left; InterruptedError
  */
 export async function takeDown(
   settings: ClusterSettings,
@@ -33,6 +34,7 @@ export async function takeDown(
 ): Promise<readonly RemovedObject[] | undefined> {
   const program = await findTerraform($);
   const before = await objectsOf(settings.prefix);
+  await refuseWhileProtected(settings, $);
   await refuseWhileAttached(settings.prefix, $);
   if (confirmed !== undefined && !(await confirmed(before))) return undefined;
   return withOperation(settings.prefix, 'npm run destroy', async () => remove(settings, program, before, progress));

@@ -9,7 +9,7 @@ export interface PlannedCluster {
 
 /** Matches the addresses that a cluster declares. */
 const own =
-  /^(docker_container\.(primary|replica\d|rw|ro|exporter)|docker_volume\.(primary|replica\d)_data|docker_network\.network|docker_image\.node|terraform_data\.(guard|join|teardown|pooler|pooler-image|pooler-resume|exporter|exporter-image|(trial|leave|roll|check)\d))$/;
+  /^(docker_container\.(primary|replica\d|rw|ro|exporter)|docker_volume\.(primary|replica\d)_data|docker_network\.network|docker_image\.node|terraform_data\.(guard|join|protect|veto|teardown|pooler|pooler-image|pooler-resume|exporter|exporter-image|(trial|leave|roll|check)\d))$/;
 
 /** @throws UserError when `json` is not what `terraform show -json` prints of a plan */
 export function clustersIn(json: string): PlannedCluster[] {

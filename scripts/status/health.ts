@@ -4,6 +4,7 @@ import { networkName } from '../../cluster/topology.js';
 import { backupProblems } from './backup-lines.js';
 import { poolerProblems } from './sidecars.js';
 import { archivingProblems } from './pressure-remarks.js';
+import { protectionProblems } from './protection.js';
 import { sizeText } from './format.js';
 import { verificationProblems } from './verification-lines.js';
 import { findNode, leaderOf, newestTerm, primaryOf, streamOf, type ClusterView, type NodeView } from './view.js';
@@ -19,6 +20,7 @@ export function problemsOf(view: ClusterView): string[] {
     ...archivingProblems(view),
     ...backupProblems(view),
     ...poolerProblems(view),
+    ...protectionProblems(view),
   ];
 }
 

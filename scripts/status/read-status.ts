@@ -1,8 +1,10 @@
 /** Reads everything that the verdict on a cluster depends on. Each command that gives one calls this, so they agree. */
+import { $ } from '../lib/shell.js';
 import { withVerification } from '../verify/record.js';
 import { readBackups } from './backups.js';
 import type { Live } from './open.js';
 import { readPressures } from './pressure.js';
+import { readProtectionView } from './protection.js';
 import { readCluster } from './read.js';
 import { readFailovers } from './recent-failovers.js';
 import { readSettingDifferences } from './setting-differences.js';
@@ -27,12 +29,13 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
   ]);
   if (view === undefined) return undefined;
   const exporter = await readExporter(objects, view);
-  if (sql === undefined) return { ...view, poolers, exporter };
+  const protection = await readProtectionView(view, { $, sql, volumes: objects.volumes, deadline: detailsDeadline });
+  if (sql === undefined) return { ...view, poolers, exporter, protection };
   const answering = answeringServers(view);
   const primary = primaryOf(view)?.endpoint;
   const differences = await readSettingDifferences(sql, answering, detailsDeadline);
   const pressures = await readPressures(sql, answering, detailsDeadline);
   const backups = primary === undefined ? undefined : await readBackups(sql, primary, detailsDeadline);
   const failovers = await readFailovers({ docker, sql }, view, detailsDeadline);
-  return withVerification(live, { ...view, poolers, exporter, differences, pressures, backups, failovers });
+  return withVerification(live, { ...view, poolers, exporter, protection, differences, pressures, backups, failovers });
 }

@@ -4,6 +4,7 @@ import { failoverSafety, failoverSentence } from './failover.js';
 import { downSince, healthSentence, problemsOf, quorumOf } from './health.js';
 import { plain, sizeText, type Paint } from './format.js';
 import { exporterLine, poolerLines } from './sidecars.js';
+import { protectionLines } from './protection.js';
 import { isNotableLag, remarksOf } from './remarks.js';
 import { synchronousSentence, synchronousSetOf } from './synchronous-set.js';
 import { verificationLines } from './verification-lines.js';
@@ -157,6 +158,7 @@ function summaryLines(view: ClusterView, paint: Paint): string[] {
   return [
     `Quorum: ${up} of ${voters} voters answer, ${needed} needed`,
     `Provider: ${view.provider}`,
+    ...protectionLines(view),
     ...verificationLines(view),
     problems.length === 0 ? paint.good(sentence) : paint.bad(sentence),
     ...problems.map((problem) => paint.bad(`- ${problem}`)),

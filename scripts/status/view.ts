@@ -4,6 +4,7 @@ import type { NodeAnswer } from './node-state.js';
 import type { Endpoint } from './docker.js';
 import type { ExporterView, PoolerView } from './sidecars.js';
 import type { Pressure } from './pressure.js';
+import type { ProtectionView } from './protection.js';
 import type { Failover } from './recent-failovers.js';
 import type { Verification } from '../verify/result.js';
 import { cut } from '../lib/command-line.js';
@@ -28,6 +29,8 @@ export interface ClusterView {
   /** Undefined if there are no poolers or they were not read. */
   readonly poolers?: readonly PoolerView[] | undefined;
   readonly exporter?: ExporterView | undefined;
+  /** Undefined if the cluster is not protected, or that was not read. */
+  readonly protection?: ProtectionView | undefined;
   /** Those of the last day, oldest first; undefined if not read. */
   readonly failovers?: readonly Failover[] | undefined;
   /** The last result of npm run verify; null if there is none, undefined if it was not read. */

@@ -34,10 +34,10 @@ const numbers = (count: number, first = 1) => Array.from({ length: count }, (_, 
 describe('the hooks of three servers', () => {
   const hooks = hooksOf(3);
 
-  it('are all nine slots of leave and roll, a trial and a check for each server, guard, join and teardown', () => {
+  it('are all nine slots of leave and roll, a trial and a check for each server, and those of the whole cluster', () => {
     const slots = numbers(9).flatMap((i) => [`leave${i}`, `roll${i}`]);
     const servers = numbers(3).flatMap((i) => [`trial${i}`, `check${i}`]);
-    const expected = [...slots, ...servers, 'guard', 'join', 'teardown'];
+    const expected = [...slots, ...servers, 'guard', 'join', 'protect', 'veto', 'teardown'];
     expect(Object.keys(hooks).sort()).toEqual(expected.sort());
   });
 
@@ -129,10 +129,10 @@ describe('the hooks of three servers', () => {
     expect(hook(hooks, 'join').depends_on).toEqual(numbers(3).map((i) => `terraform_data.check${i}`));
   });
 
-  it('have a teardown that waits for nothing: a deploy that was killed early is torn down, too', () => {
-    expect(hook(hooks, 'teardown').depends_on).toEqual([]);
+  it('have a teardown that waits only for the guard: a killed deploy is torn down, and a refused one is not', () => {
+    expect(hook(hooks, 'teardown').depends_on).toEqual(['terraform_data.guard']);
     const waiting = Object.values(hooks).filter(({ depends_on: on }) => on?.includes('terraform_data.teardown'));
-    expect(waiting).toEqual([]);
+    expect(waiting).toEqual([hook(hooks, 'veto')]);
   });
 
   it('begin with the guard: the network and every trial, and so everything, come after it', () => {

@@ -1,4 +1,6 @@
 /** Containers, volumes and networks of tests, and what a test run that was killed has left of them. */
+import { clusterLabel } from '../../cluster/topology.js';
+import { holderLabels } from '../../scripts/lib/protection.js';
 import { eventually } from './eventually.js';
 import { dockerLines, run } from './shell.js';
 
@@ -16,8 +18,19 @@ export async function objectsWith(filter: string): Promise<string[]> {
   return lists.flat().sort();
 }
 
-/** Remove what has the label `filter`. @throws Error with what Docker said when it is still there a minute later */
+/** The containers that protect the volumes of cluster `prefix`, sorted. */
+export async function holdersOf(prefix: string): Promise<string[]> {
+  return objectsWith(`label=${holderLabels.prefix}=${prefix}`);
+}
+
+/**
+ * Remove what has the label `filter`; for a cluster's label, also its holders.
+ *
+ * @throws Error with what Docker said when it is still there a minute later
+ */
 export async function removeObjectsWith(filter: string): Promise<void> {
+  const holders = filter.replace(`label=${clusterLabel}=`, `label=${holderLabels.prefix}=`);
+  if (holders !== filter) await removeObjectsWith(holders);
   for (const { list, remove } of kinds)
     await removeListed(remove, async () => dockerLines(...list, '--filter', filter));
 }

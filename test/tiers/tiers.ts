@@ -30,14 +30,14 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   deploys: {
     long: inside(
       'cluster',
-      'adopt alerts broken-bootstrap changes hooks interruption shared-cluster two-clusters update-postgres verdict',
+      'adopt alerts broken-bootstrap changes hooks interruption protection-own-app shared-cluster two-clusters update-postgres verdict',
     ),
   },
   usage: { long: inside('cluster', 'bad-input examples foreign-files package page pooler shared-defaults terminals') },
   operations: {
     long: inside('faults', 'hardship new-voter operations running-cluster slow-replay spoilt-files verification'),
   },
-  backups: { long: ['cluster/backups', 'faults/backups'] },
+  backups: { long: ['cluster/backups', 'cluster/last-wal', 'faults/backups'] },
   upgrade: { long: ['cluster/upgrade-aged'] },
   'interrupted-deploys': { long: ['faults/interruption/campaign'] },
   'interrupted-operations': { long: inside('faults/interruption', 'at-once operations docker-operations') },

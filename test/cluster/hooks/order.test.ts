@@ -33,6 +33,12 @@ describe('Terraform calls the hooks in the order that membership needs:', () => 
     expect(await project.objects()).toEqual([]);
   });
 
+  it("and its destroy tears nothing down: the cluster may be another state's", async () => {
+    const outcome = await project.destroy();
+    expect(outcome.succeeded, outcome.output).toBe(true);
+    expect(outcome.hooks).toEqual([]);
+  });
+
   it('the first deploy passes the guard, tries the settings, checks every server, then joins them', async () => {
     const outcome = await project.deploy({ nodes: 3 });
     expect(outcome.succeeded, outcome.output).toBe(true);
@@ -42,6 +48,7 @@ describe('Terraform calls the hooks in the order that membership needs:', () => 
       'check3',
       'guard',
       'join',
+      'protect',
       'trial1',
       'trial2',
       'trial3',
@@ -134,7 +141,13 @@ describe('Terraform calls the hooks in the order that membership needs:', () => 
     expect(names(again.hooks)).toEqual(['roll1', 'check1']);
   });
 
-  it('destroy runs the teardown at once; broken off by a leave that fails, it stops there', async () => {
+  it('a veto that fails ends a destroy before any other hook', async () => {
+    const outcome = await project.destroy(['veto']);
+    expect(outcome.succeeded).toBe(false);
+    expect(names(outcome.hooks)).toEqual(['veto']);
+  });
+
+  it('destroy then runs the teardown at once; broken off by a leave that fails, it stops there', async () => {
     const outcome = await project.destroy(['leave2']);
     expect(outcome.succeeded).toBe(false);
     expect(names(outcome.hooks)).toContain('teardown');

@@ -6,12 +6,12 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { statePath } from '../../../../cluster/state-path.js';
 import {
-  actionOf,
   claimDeploy,
   refuseDuringDeploy,
   refuseDuringOperation,
   withOperation,
 } from '../../../../scripts/lib/operation.js';
+import { actionOf } from '../../../../scripts/lib/processes.mjs';
 import type { ProcessFacts } from '../../../../scripts/lib/processes.mjs';
 import { ownerOf } from '../../../../setup/lock.mjs';
 

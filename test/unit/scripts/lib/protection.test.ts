@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { protectedPorts, readProtection } from '../../../../scripts/lib/protection.js';
+import { protectedPorts, readProtection, refuseWhileProtected } from '../../../../scripts/lib/protection.js';
 import type { Shell } from '../../../../scripts/lib/shell.js';
 
 /** A docker whose `ps` prints `rows`, or fails with `stderr`. */
@@ -31,5 +31,23 @@ describe('the protection of a cluster', () => {
       shop: [5432, 7001, 5440],
       audit: [6000],
     });
+  });
+});
+
+describe('a destroy', () => {
+  const holder = 'a\texited\tshop\tshop-primary-data\t5432';
+  const destroy = async (protectData: boolean, rows: readonly string[]) =>
+    refuseWhileProtected({ prefix: 'shop', protectData }, listing(rows));
+
+  it('is refused while protectData is set', async () => {
+    await expect(destroy(true, [holder])).rejects.toThrow('set it to false, deploy that, then destroy again');
+  });
+
+  it('is refused until a deploy has turned it off', async () => {
+    await expect(destroy(false, [holder])).rejects.toThrow('until a deploy has turned protectData off');
+  });
+
+  it.each([true, false])('goes ahead when there is nothing to protect (protectData: %s)', async (protectData) => {
+    await expect(destroy(protectData, [])).resolves.toBeUndefined();
   });
 });

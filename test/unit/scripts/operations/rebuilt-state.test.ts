@@ -30,6 +30,7 @@ const plan = JSON.stringify({
     hook('check2', { hook: 'check', container: 'pgraft-replica1', node: 2 }, {}),
     hook('leave1', { hook: 'leave', container: 'pgraft-primary', node: 1 }, { present: 'yes' }),
     hook('join', { hook: 'join' }, { nodes: '1,2' }),
+    hook('protect', { hook: 'protect', protected: 'no' }, { protected: 'no' }),
     hook('teardown', { hook: 'teardown' }, undefined),
   ],
   configuration: {
@@ -111,6 +112,13 @@ describe('a rebuilt Terraform state', () => {
     expect(attributes('terraform_data.teardown')).toMatchObject({ triggers_replace: null });
     const roll = state.resources.find(({ name }) => name === 'roll1');
     expect(roll?.instances[0].dependencies).toEqual(['docker_container.primary', 'docker_volume.primary_data']);
+  });
+
+  it('records a protection that is not declared here, so that the next plan shows its end', () => {
+    expect(rebuilt({ isProtected: true }).attributes('terraform_data.protect')).toMatchObject({
+      input: { value: { protected: 'yes' } },
+      triggers_replace: { value: { protected: 'yes' } },
+    });
   });
 
   it('records the actual attributes of an outdated server, so that the next deploy replaces it', () => {

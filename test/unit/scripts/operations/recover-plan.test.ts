@@ -198,7 +198,7 @@ describe('planRecovery', () => {
     const bare = { ...server(2, 'missing'), volume: 'pgraft-replica1-data' };
     expect(reason(plan([server(1, member), bare, server(3, 'missing')], 1))).toBe(
       'the container of pgraft-replica1 is gone, its volume is not, and may have the newest data: npm start recreates the container; ' +
-        'if that data may go: docker volume rm pgraft-replica1-data',
+        'if that data may go: docker volume rm pgraft-replica1-data (with protectData, remove the container that holds it first)',
     );
   });
 

@@ -185,6 +185,8 @@ function resourcesOf(world: World): Resources {
     ['docker_image.node', imageOf(world)],
     ['terraform_data.guard', hook({ hook: 'guard', prefix })],
     ['terraform_data.teardown', hook({ hook: 'teardown', prefix })],
+    ['terraform_data.protect', hook({ hook: 'protect', prefix, protected: 'no' }, { protected: 'no' })],
+    ['terraform_data.veto', hook({ hook: 'veto', prefix })],
   ]);
   for (const id of ids) {
     const volume = `${prefix}-${nodeName(id)}-data`;

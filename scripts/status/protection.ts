@@ -1,0 +1,60 @@
+/** The protection of `protectData`, as npm run status reports it. */
+import { backupsVolume, volumeName } from '../../cluster/topology.js';
+import { protectionMarker, readProtection, type Holder } from '../lib/protection.js';
+import type { Shell } from '../lib/shell.js';
+import { readEach, type Sql } from './sql.js';
+import { answeringServers, type ClusterView } from './view.js';
+
+export interface ProtectionView {
+  /** The volumes that lack a running holder; empty when the protection is complete. */
+  readonly exposed: readonly string[];
+}
+
+export interface ProtectionSources {
+  readonly $: Shell;
+  readonly sql: Sql | undefined;
+  /** The cluster's volumes in Docker. */
+  readonly volumes: readonly string[];
+  /** Milliseconds for each server. */
+  readonly deadline: number;
+}
+
+const isMarked = 'select (pg_stat_file($1, true)).size is not null as marked';
+
+/** @returns undefined when neither a holder nor a server that answers says that the cluster is protected */
+export async function readProtectionView(
+  view: ClusterView,
+  { $, sql, volumes, deadline }: ProtectionSources,
+): Promise<ProtectionView | undefined> {
+  const [{ holders }, marks] = await Promise.all([
+    readProtection(view.prefix, $),
+    readEach(answeringServers(view), async ({ endpoint }) => {
+      const rows = await sql?.query(endpoint, isMarked, { values: [protectionMarker], deadline });
+      return rows?.[0]?.['marked'] === true;
+    }),
+  ]);
+  return holders.length > 0 || marks.includes(true) ? { exposed: exposedVolumes(view, volumes, holders) } : undefined;
+}
+
+/** A server that is being added or removed is not counted: its deploy is about to protect or delete the volume. */
+function exposedVolumes(view: ClusterView, volumes: readonly string[], holders: readonly Holder[]): string[] {
+  const { prefix, members, nodes } = view;
+  const ofMembers = (members.length > 0 ? members : nodes).map(({ id }) => volumeName(prefix, id));
+  return [...ofMembers.filter((volume) => volumes.includes(volume)), backupsVolume(prefix)].filter(
+    (volume) => !holders.some((holder) => holder.volume === volume && holder.running),
+  );
+}
+
+export function protectionLines({ protection }: ClusterView): string[] {
+  if (protection === undefined) return [];
+  return [`Data protection: ${protection.exposed.length === 0 ? 'on' : 'incomplete'}`];
+}
+
+/** Terraform does not know the holders, so a plain deploy sees nothing to repair. */
+export function protectionProblems({ prefix, protection }: ClusterView): string[] {
+  if (protection === undefined || protection.exposed.length === 0) return [];
+  return [
+    `protectData is set, but no running container protects ${protection.exposed.join(', ')}; npm start repairs that. ` +
+      `In a stack of your own: TF_CLI_ARGS_apply=-replace=terraform_data.${prefix}-protect npx cdktf deploy`,
+  ];
+}
