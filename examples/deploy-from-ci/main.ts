@@ -10,6 +10,6 @@ const app = new App();
 const stack = new TerraformStack(app, 'shop');
 new DockerProvider(stack, 'docker');
 new LocalBackend(stack, { path: `${home}/shop.tfstate` });
-new PgraftCluster(stack, 'shop-db', { home, nodes: 3, postgresPort: 5432, raftPort: 7001 });
+new PgraftCluster(stack, 'shop-db', { home, nodes: 3, postgresPort: 5432, raftPort: 7001, protectData: true });
 
 app.synth();

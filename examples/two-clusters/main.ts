@@ -1,4 +1,4 @@
-/** Two clusters in one stack. They need different ports; one that is removed here is removed with its data, and leaves the other alone. */
+/** Two clusters in one stack. They need different ports; removing one leaves the other alone, and deletes its data once a deploy has turned protectData off. */
 import { DockerProvider } from '@cdktf/provider-docker/lib/provider/index.js';
 import { App, TerraformOutput, TerraformStack } from 'cdktf';
 import { PgraftCluster } from 'pgraft-cluster';
@@ -12,11 +12,13 @@ const shop = new PgraftCluster(stack, 'shop-db', {
   postgresPort: 5432,
   raftPort: 7001,
   postgresSettings: { work_mem: '16MB' },
+  protectData: true,
 });
 const audit = new PgraftCluster(stack, 'audit-db', {
   nodes: 1,
   postgresPort: 5442,
   raftPort: 7011,
+  protectData: true,
 });
 
 new TerraformOutput(stack, 'shop', { value: shop.url() });

@@ -9,7 +9,7 @@ const app = new App();
 const stack = new TerraformStack(app, 'shop');
 new DockerProvider(stack, 'docker');
 
-const db = new PgraftCluster(stack, 'shop-db', { nodes: 3, postgresPort: 5432, raftPort: 7001 });
+const db = new PgraftCluster(stack, 'shop-db', { nodes: 3, postgresPort: 5432, raftPort: 7001, protectData: true });
 
 const source = new TerraformAsset(stack, 'web-source', { path: 'web', type: AssetType.DIRECTORY });
 const image = new Image(stack, 'web-image', {

@@ -61,6 +61,8 @@ function edit(checkout: string, change: (text: string) => string, file = 'main.t
   writeFileSync(path, changed);
 }
 
+const unprotected = (text: string) => text.replaceAll('protectData: true', 'protectData: false');
+
 const cdktf = async (cwd: string, action: 'deploy' | 'destroy') =>
   mustRun('npx', ['cdktf', action, '--auto-approve'], { cwd, env });
 
@@ -115,6 +117,8 @@ describe('web-application', () => {
     expect(password).toHaveLength(43);
     expect(readFileSync(join(checkout, 'terraform.shop.tfstate'), 'utf8')).not.toContain(password);
 
+    edit(checkout, unprotected);
+    await cdktf(checkout, 'deploy');
     await cdktf(checkout, 'destroy');
     expect(await left()).toEqual([]);
   });
@@ -138,6 +142,8 @@ describe('two-clusters', () => {
          app.synth();`,
       ),
     );
+    await terraform(checkout, 'apply');
+    edit(checkout, unprotected);
     const both = readFileSync(join(checkout, 'main.ts'), 'utf8');
     await terraform(checkout, 'apply');
     expect([await sql('shop-db', 'SHOW work_mem'), await sql('audit-db', 'SHOW work_mem')]).toEqual(['16MB', '4MB']);
@@ -236,6 +242,8 @@ describe('deploy-from-ci', () => {
     const kept = join(`${prefix}-shop-db`, 'secrets.json');
     expect(existsSync(join(project, 'databases', kept))).toBe(true);
     expect(existsSync(join(merged, '.pgraft', kept))).toBe(false);
+    edit(merged, unprotected);
+    await cdktf(merged, 'deploy');
     await cdktf(merged, 'destroy');
     expect(await left()).toEqual([]);
   });
