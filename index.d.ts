@@ -1,4 +1,4 @@
-/** The public types of index.mjs. */
+/** The public types of index.cjs. */
 import type { Construct } from 'constructs';
 import type { PgraftBackup, PgraftClusterProps, PgraftS3Store } from './constructs/props.js';
 
