@@ -13,11 +13,6 @@ export interface Transcript {
 const longest = { end: 40, error: 80 };
 /** Matches a Terraform error, or an error or failed step of our commands. */
 const beginsError = /^ *(│ .*)?Error: |\berror: |✗ /;
-/** A failure of the registry's provider with the containerd image store; fixed in Docker 27.5. */
-const cannotBuild = {
-  cause: /failed to read downloaded context/,
-  fix: 'Docker 24 to 27.4 refuses this build while its images are in the containerd image store: update Docker to 27.5 or newer, or turn that store off.',
-};
 /** Matches a line of a hook, and captures its resource and text. */
 const hookLine = /(terraform_data\.\w+) \(local-exec\): ?(.*)$/;
 
@@ -36,9 +31,7 @@ export function openTranscript(path: string): Transcript {
       if (errors.length > 0) return errors.join('\n');
       const first = lines.findIndex((line) => beginsError.test(line));
       const end = first === -1 ? lines.slice(-longest.end) : lines.slice(first, first + longest.error);
-      // Terraform breaks lines and draws a border
-      const isRefused = cannotBuild.cause.test(end.join(' ').replaceAll(/[│\s]+/g, ' '));
-      return [end.join('\n').trim(), ...(isRefused ? [cannotBuild.fix] : [])].join('\n');
+      return end.join('\n').trim();
     },
   };
 }

@@ -58,14 +58,6 @@ describe('a transcript', () => {
     expect(transcriptOf(...refused).excerpt()).toBe(refused.join('\n'));
   });
 
-  it('says what helps where the engine cannot build for the provider', () => {
-    const transcript = transcriptOf(
-      '│ Error: failed to read',
-      '│ downloaded context: failed to load cache key: invalid response status 403',
-    );
-    expect(transcript.excerpt()).toMatch(/\nDocker 24 to 27\.4 refuses this build .* update Docker to 27\.5 or newer/);
-  });
-
   it('quotes its last lines when no error is found', () => {
     const excerpt = transcriptOf(...Array.from({ length: 100 }, (_, index) => `line ${index}`)).excerpt();
     expect(excerpt.split('\n')).toHaveLength(40);
