@@ -1,11 +1,13 @@
 /** What `cdktf` runs: settings in, one stack out. */
+import { join } from 'node:path';
 import { App } from 'cdktf';
-import { loadSettings } from './cluster/load-settings.js';
+import { loadSettings, projectEnvironment } from './cluster/load-settings.js';
 import { SettingsError } from './cluster/settings.js';
 import { declareStack } from './constructs/stack.js';
-import { foreignState } from './cluster/state-path.js';
+import { foreignState, stackId } from './cluster/state-path.js';
 import { UserError } from './scripts/lib/errors.js';
 import { projectDirectory } from './scripts/lib/paths.js';
+import { offerProvider } from './scripts/lib/terraform-provider.js';
 import { beginDeploy } from './scripts/operations/begin-deploy.js';
 
 try {
@@ -17,6 +19,7 @@ try {
   await beginDeploy(settings, app.outdir, projectDirectory);
   declareStack(app, settings, projectDirectory);
   app.synth();
+  offerProvider(join(app.outdir, 'stacks', stackId), settings.dockerProvider, projectEnvironment(projectDirectory));
 } catch (error) {
   // a user's mistake gets a message, not a stack trace
   const mistakes =

@@ -6,9 +6,10 @@ import { isInstalled } from '../setup/directories.mjs';
 import { fileProblem } from '../setup/file-problem.mjs';
 import { readConfiguration } from './configuration-file.js';
 import { chosenEngine, unreachable } from './docker-engine.js';
+import { providerOfState } from '../setup/state-provider.mjs';
 import { readTextFile } from '../setup/text-file.mjs';
 import { type ClusterSettings, parseSettings, SettingsError, settingNames } from './settings.js';
-import { stateDirectory } from './state-path.js';
+import { stateDirectory, statePath } from './state-path.js';
 
 /** The file with the settings that commands have remembered for a cluster, keyed like the context of cdktf.json. */
 export function rememberedSettingsPath(root: string, prefix: string): string {
@@ -28,7 +29,10 @@ export function loadSettings(
 ): ClusterSettings {
   const problem = unreachable(chosenEngine(environment));
   if (problem !== undefined) throw new SettingsError([problem]);
-  return settingsOf(root, environment);
+  const settings = settingsOf(root, environment);
+  // a cluster keeps the provider that has made it: the other one would replace its resources
+  const deployed = providerOfState(statePath(root, settings.prefix));
+  return deployed === undefined ? settings : { ...settings, dockerProvider: deployed };
 }
 
 /** The prefix of the default cluster, ignoring the environment. */
@@ -47,7 +51,7 @@ function settingsOf(root: string, environment: Readonly<Record<string, string | 
 
 /**
  * The environment, with defaults from .env, where setup.mjs saves facts such as the name of the Terraform program and
- * flags for cdktf. DOCKER_* variables in .env are ignored, because the docker CLI would not see them.
+ * the origin of its provider. DOCKER_* variables in .env are ignored, because the docker CLI would not see them.
  */
 export function projectEnvironment(
   root: string,

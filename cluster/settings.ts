@@ -129,7 +129,7 @@ const schema = z.strictObject({
     .enum(['registry', 'embedded'], { error: 'no such provider; choose registry or embedded' })
     .default('registry')
     .describe(
-      "Where Terraform's Docker provider comes from: `registry`, or `embedded`, the one that setup.mjs builds where the registry cannot be reached",
+      'The Docker provider of a new cluster: `registry`, the real one, also from conda-forge; or `embedded`, the last resort of setup.mjs. An existing cluster keeps its provider',
     ),
 });
 

@@ -1,6 +1,4 @@
 /** The stack of main.ts: one cluster, a local state, the Docker provider, and outputs with the client addresses. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { DockerProvider, type DockerProviderConfig } from '@cdktf/provider-docker/lib/provider/index.js';
 import { LocalBackend, TerraformOutput, TerraformStack, type App } from 'cdktf';
 import { currentAttempt, readRecord, recordPath } from '../cluster/cluster-record.js';
@@ -8,8 +6,7 @@ import { chosenEngine } from '../cluster/docker-engine.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 import { stackId, statePath } from '../cluster/state-path.js';
 import { clusterTopology } from '../cluster/topology.js';
-import { programDirectory } from '../setup/directories.mjs';
-import { sourceAddress } from '../setup/provider.mjs';
+import { embeddedProvider } from '../setup/embedded.mjs';
 import { registryVersion } from '../setup/registry.mjs';
 import { oldestVersion } from '../setup/requirements.mjs';
 import { PgraftCluster, placeKey, type Place } from './pgraft-cluster.js';
@@ -62,13 +59,7 @@ function engineOfContext(): DockerProviderConfig {
 }
 
 function dockerProvider(choice: ClusterSettings['dockerProvider']): Readonly<Record<string, string>> {
-  return choice === 'registry'
-    ? { version: registryVersion }
-    : { source: sourceAddress(join(programDirectory, 'provider')), version: embeddedVersion() };
-}
-
-/** The version that provider/ builds and setup.mjs installs; all three read the same file. */
-function embeddedVersion(): string {
-  const text = readFileSync(join(programDirectory, 'provider', 'version.json'), 'utf8');
-  return (JSON.parse(text) as { version: string }).version;
+  if (choice === 'registry') return { version: registryVersion };
+  const { address, version } = embeddedProvider();
+  return { source: address, version };
 }

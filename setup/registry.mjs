@@ -11,9 +11,17 @@ import { withoutForeign } from './terraform.mjs';
 /** The version that the stacks require. The bindings ask for 3.6.2, which panics on `cpus`. */
 export const registryVersion = '3.9.0';
 
+export const registrySource = 'kreuzwerker/docker';
+
+/** What Terraform, and what OpenTofu, makes of that source. */
+export const registryAddresses = /** @type {const} */ ([
+  `registry.terraform.io/${registrySource}`,
+  `registry.opentofu.org/${registrySource}`,
+]);
+
 const seconds = 120;
 // Probe for this exact version, which a mirror may lack.
-const docker = { source: 'kreuzwerker/docker', version: registryVersion };
+const docker = { source: registrySource, version: registryVersion };
 const requirement = { terraform: { required_providers: { docker } } };
 
 /** No retries and a short timeout, because an unreachable registry is a normal result. */

@@ -9,6 +9,7 @@ const home = '/srv/databases';
 const app = new App();
 const stack = new TerraformStack(app, 'shop');
 new DockerProvider(stack, 'docker');
+stack.addOverride('terraform.required_providers.docker.version', '3.9.0');
 new LocalBackend(stack, { path: `${home}/shop.tfstate` });
 new PgraftCluster(stack, 'shop-db', { home, nodes: 3, postgresPort: 5432, raftPort: 7001, protectData: true });
 

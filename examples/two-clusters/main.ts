@@ -6,6 +6,7 @@ import { PgraftCluster } from 'pgraft-cluster';
 const app = new App();
 const stack = new TerraformStack(app, 'databases');
 new DockerProvider(stack, 'docker');
+stack.addOverride('terraform.required_providers.docker.version', '3.9.0');
 
 const shop = new PgraftCluster(stack, 'shop-db', {
   nodes: 3,

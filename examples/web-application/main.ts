@@ -8,6 +8,7 @@ import { PgraftCluster } from 'pgraft-cluster';
 const app = new App();
 const stack = new TerraformStack(app, 'shop');
 new DockerProvider(stack, 'docker');
+stack.addOverride('terraform.required_providers.docker.version', '3.9.0');
 
 const db = new PgraftCluster(stack, 'shop-db', { nodes: 3, postgresPort: 5432, raftPort: 7001, protectData: true });
 

@@ -35,8 +35,7 @@ describe('a running cluster whose Terraform state is lost', () => {
     expect(adopted.status, adopted.output).toBe(0);
     expect(adopted.stdout).toContain('**No change**');
 
-    const env = { CI: 'true', CDKTF_SKIP_PROVIDER_LOCK: 'true' };
-    const planned = await project.run('node_modules/.bin/cdktf', ['plan', 'cluster'], { env });
+    const planned = await project.cdktf('plan', 'cluster');
     expect(planned.status, planned.output).toBe(0);
     expect(planned.output).toContain('No changes. Your infrastructure matches the configuration.');
     expect(await servers()).toBe(before);

@@ -129,11 +129,7 @@ describe('bad input is refused before anything is created:', () => {
   it('cdktf deploy by hand with a memory limit above all memory', async () => {
     project.configure({ memory: 1048576 });
     try {
-      const deploy = "node_modules/.bin/cdktf deploy '*' --auto-approve";
-      // as docs/commands.md says for the first deploy
-      const ended = await project.run('sh', ['-c', `[ ! -f .env ] || { set -a; . ./.env; }; exec ${deploy}`], {
-        env: { CI: 'true' },
-      });
+      const ended = await project.cdktf('deploy', '*', '--auto-approve');
       expectRefusal(ended, ['nothing was created: memory = 1048576 MiB', 'choose a smaller PGRAFT_MEMORY']);
     } finally {
       project.configure({});

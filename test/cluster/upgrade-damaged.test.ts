@@ -37,6 +37,8 @@ describe(`a cluster of ${released} in which a rewound standby lacks acknowledged
   beforeAll(async () => {
     project = await ClusterProject.open({ nodes, postgresSettings });
     await project.checkOut(released);
+    // with the real provider that version builds its image twice, which upgrade-aged.test.ts has the time for
+    await project.useEmbeddedProvider();
     const started = await project.start({}, { deadline: 10 * minutes });
     expect(started.status, started.output).toBe(0);
     containers = Array.from({ length: nodes }, (_, index) => project.container(nodeName(index + 1)));

@@ -1,3 +1,5 @@
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../scripts/lib/clock.js';
 import { readSecrets } from '../../scripts/lib/secrets.js';
@@ -17,7 +19,7 @@ const minutes = 60_000;
 /** Milliseconds that writes wait in any roll, on a machine with much to do. */
 const ordinaryGap = 3_000;
 
-describe(`a cluster that ${released} has made:`, () => {
+describe(`a cluster that ${released} has made with the embedded provider:`, () => {
   let project: ClusterProject;
 
   const images = async () => {
@@ -28,6 +30,7 @@ describe(`a cluster that ${released} has made:`, () => {
   beforeAll(async () => {
     project = await ClusterProject.open({ nodes });
     await project.checkOut(released);
+    await project.useEmbeddedProvider();
     const started = await project.start({}, { deadline: 10 * minutes });
     expect(started.status, started.output).toBe(0);
   }, 12 * minutes);
@@ -65,9 +68,12 @@ describe(`a cluster that ${released} has made:`, () => {
         // a gap is only measured between two acknowledged writes
         await goesOn(load, minutes);
         project.checkOutThis();
+        // only its state says which provider it uses
+        rmSync(join(project.directory, '.env'), { force: true });
         const upgraded = await project.start({}, { deadline: 8 * minutes });
         expect(upgraded.status, upgraded.output).toBe(0);
         expect(upgraded.stdout).toContain('Cluster is healthy: 3 of 3 servers up');
+        expect(readFileSync(project.file('terraform.cluster.tfstate'), 'utf8')).not.toContain('kreuzwerker');
         await goesOn(load, minutes);
       } finally {
         await load.end();

@@ -10,6 +10,9 @@ import { dirname, join } from 'node:path';
 import { backupsVolume } from '../../cluster/topology.js';
 import { systemClock } from '../../scripts/lib/clock.js';
 import { found, notYet, waitUntil } from '../../scripts/lib/wait.js';
+import { linkMirror, originVariable } from '../../setup/conda.mjs';
+import { ensureEmbedded } from '../../setup/embedded.mjs';
+import { readEnvFile, updateEnvFile } from '../../setup/env-file.mjs';
 import { objectsWith, removeAbandonedObjects, removeObjectsWith } from './docker-objects.js';
 import { ensureImage } from './image.js';
 import { releasePorts, takeAll } from './ports.js';
@@ -85,6 +88,16 @@ export class ClusterProject {
     this.#removeSources();
     await mustRun('tar', ['--extract', '--file', archive, '--directory', this.directory]);
     rmSync(archive);
+    // the released versions know nothing of conda-forge; 19e392f has a stack for the image, and runs the cdktf CLI
+    for (const stack of ['cluster', 'image'])
+      linkMirror(join(this.directory, 'cdktf.out', 'stacks', stack), readEnvFile(this.directory)[originVariable]);
+    updateEnvFile(this.directory, { CDKTF_SKIP_PROVIDER_LOCK: 'true' });
+  }
+
+  /** Choose the embedded provider, as the released versions did without the registry. Its first build needs Go. */
+  async useEmbeddedProvider(): Promise<void> {
+    await ensureEmbedded(console.info);
+    updateEnvFile(this.directory, { PGRAFT_DOCKER_PROVIDER: 'embedded' });
   }
 
   /** Have the sources of this checkout here again, edited as they may be. */
@@ -149,7 +162,7 @@ export class ClusterProject {
 
   #environment(): NonNullable<RunOptions['env']> {
     const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('PGRAFT_'));
-    return { ...Object.fromEntries(inherited), NO_COLOR: '1', ...this.variables };
+    return { ...Object.fromEntries(inherited), NO_COLOR: '1', CHECKPOINT_DISABLE: '1', ...this.variables };
   }
 
   container(name: string): string {

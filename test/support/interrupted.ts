@@ -19,8 +19,8 @@ export const commands = {
   'npm run maintain': "npm run maintain -- replica2 -- sh -c 'echo the command runs; sleep 2'",
   'npm run drill': 'npm run drill',
   'npm run rotate-key': 'npm run rotate-key',
-  'cdktf deploy': 'sh -c "set -a; . ./.env; set +a; exec npx cdktf deploy \'*\' --auto-approve"',
-  'cdktf destroy': 'sh -c "set -a; . ./.env; set +a; exec npx cdktf destroy \'*\' --auto-approve"',
+  'cdktf deploy': "env CHECKPOINT_DISABLE=1 npx cdktf deploy '*' --auto-approve",
+  'cdktf destroy': "env CHECKPOINT_DISABLE=1 npx cdktf destroy '*' --auto-approve",
 } as const;
 
 export type CommandName = keyof typeof commands;

@@ -5,21 +5,21 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
-  readFileSync,
   realpathSync,
   rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { loadSettings } from '../../cluster/load-settings.js';
-import { pluginPlace, sourceAddress } from '../../setup/provider.mjs';
+import { loadSettings, projectEnvironment } from '../../cluster/load-settings.js';
+import { mirrorDirectory, originVariable } from '../../setup/conda.mjs';
+import { embeddedProvider } from '../../setup/embedded.mjs';
+import { pluginPlace } from '../../setup/plugins.mjs';
+import { registryAddresses, registryVersion } from '../../setup/registry.mjs';
 import { mustRun } from './shell.js';
 
 const repository = join(import.meta.dirname, '..', '..');
-/** What the bindings of CDKTF ask for. */
-const asked = { source: 'registry.terraform.io/kreuzwerker/docker', version: '3.6.2' };
 
 /** @returns its path */
 export async function unpackedProject(name: string): Promise<string> {
@@ -49,33 +49,31 @@ export function anotherCheckout(directory: string, name: string): string {
   return checkout;
 }
 
-/** What a shell of such a user has, beside what all have. A provider that was built here stands in a mirror, as it would on a machine without internet. */
+/** What a shell of such a user has, beside what all have. Without the registry, Terraform is given a mirror. */
 export function userEnvironment(directory: string): Record<string, string | undefined> {
   const inherited = Object.entries(process.env).filter(([name]) => !/^(PGRAFT_|npm_|NODE_ENV$|INIT_CWD$)/.test(name));
+  const mirror = loadSettings(repository).dockerProvider === 'embedded' ? embeddedAsReal(directory) : condaMirror();
+  const configuration = join(directory, 'terraform.rc');
+  if (mirror !== undefined)
+    writeFileSync(configuration, `provider_installation {\n  filesystem_mirror {\n    path = "${mirror}"\n  }\n}\n`);
   return {
     ...Object.fromEntries(inherited),
-    ...{ NO_COLOR: '1', CI: 'true', CHECKPOINT_DISABLE: '1' },
+    ...{ NO_COLOR: '1', CI: 'true', CHECKPOINT_DISABLE: '1', CDKTF_SKIP_PROVIDER_LOCK: 'true' },
     // Terraform locks no cache that several projects share
     CDKTF_DISABLE_PLUGIN_CACHE_ENV: 'true',
-    ...(loadSettings(repository).dockerProvider === 'embedded' && {
-      TF_CLI_CONFIG_FILE: mirror(directory),
-      CDKTF_SKIP_PROVIDER_LOCK: 'true',
-    }),
+    ...(mirror !== undefined && { TF_CLI_CONFIG_FILE: configuration }),
   };
 }
 
-function mirror(directory: string): string {
-  const code = join(repository, 'provider');
-  const { version } = JSON.parse(readFileSync(join(code, 'version.json'), 'utf8')) as { version: string };
-  const { program } = pluginPlace(homedir(), sourceAddress(code), version, process.platform, process.arch);
-  const target = program.split('/').at(-2) ?? '';
-  const place = join(directory, 'mirror', asked.source, asked.version, target);
-  mkdirSync(place, { recursive: true });
-  cpSync(program, join(place, `terraform-provider-docker_v${asked.version}`));
-  const file = join(directory, 'terraform.rc');
-  writeFileSync(
-    file,
-    `provider_installation {\n  filesystem_mirror {\n    path = "${join(directory, 'mirror')}"\n  }\n}\n`,
-  );
-  return file;
+/** Undefined unless setup has taken the provider from conda-forge. */
+export function condaMirror(): string | undefined {
+  return projectEnvironment(repository)[originVariable] === 'conda-forge' ? mirrorDirectory() : undefined;
+}
+
+/** A mirror that has the embedded provider under the real one's address, which is what apps ask for. */
+function embeddedAsReal(directory: string): string {
+  const mirror = join(directory, 'mirror');
+  for (const address of registryAddresses)
+    cpSync(embeddedProvider().place.program, pluginPlace(mirror, address, registryVersion).program);
+  return mirror;
 }

@@ -17,8 +17,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { imageTag } from '../../../cluster/image-tag.js';
-import { loadSettings } from '../../../cluster/load-settings.js';
+import { loadSettings, projectEnvironment } from '../../../cluster/load-settings.js';
 import { backupsVolume } from '../../../cluster/topology.js';
+import { offerProvider } from '../../../scripts/lib/terraform-provider.js';
 
 const run = promisify(execFile);
 const repository = join(import.meta.dirname, '..', '..', '..');
@@ -95,6 +96,7 @@ export class HookProject {
     const dockerProvider = loadSettings(repository).dockerProvider;
     const settings = { prefix, postgresPort: 17560, raftPort: 17580, dockerProvider, ...context };
     await this.execute('node', ['--import', 'tsx', 'main.ts'], this.directory, JSON.stringify(settings));
+    offerProvider(this.stack, dockerProvider, projectEnvironment(repository));
     if (!existsSync(join(this.stack, '.terraform'))) await this.terraform(['init', '-input=false', '-no-color']);
     return this.apply('apply', failing);
   }

@@ -17,9 +17,11 @@ import { runAndCut } from './cut.js';
 import { deployMoments, destroyMoments, pairs } from './moments.js';
 import { sample } from '../../support/sample.js';
 
-/** Docker, and what to do; by plain cdktf in the words of the provider. */
+/** Docker, and what to do. */
 const told =
   /(Docker does not answer|annot connect to the Docker daemon|failed to connect to the docker API|error during connect|o Docker engine answers|broke off the build)[^]*([Ss]tart Docker|whether Docker still runs)/;
+/** Plain cdktf passes on the words of the real provider, which has no advice. */
+const toldByProvider = /Error.*(annot connect to the Docker daemon|error during connect|Error pinging Docker server)/;
 const plain = (output: string) => output.replaceAll(/[│╷╵\s]+/g, ' ');
 /** A person does not wait longer for the end of what cannot go on. */
 const patience = 60_000;
@@ -35,10 +37,10 @@ const cutAt = async (name: CommandName, moment: Moment) => {
 };
 
 /** Ended with a word about it: at none of the moments is a command through with Docker. */
-function expectTold({ status, output, interrupted, took }: Run & { took: number }): void {
+function expectTold({ status, output, interrupted, took }: Run & { took: number }, name: CommandName): void {
   expect(interrupted, output).toBe(true);
   expect(status, output).toBe(1);
-  expect(plain(output)).toMatch(told);
+  expect(plain(output)).toMatch(name.startsWith('npm') ? told : new RegExp(`${told.source}|${toldByProvider.source}`));
   expect(output).not.toMatch(stackTrace);
   expect(took, output).toBeLessThan(patience);
 }
@@ -71,7 +73,7 @@ describe.each(pairs)('Docker stopped in $up and $down:', ({ up, down }) => {
   describe.each(rounds.map((round) => [describeMoment(round[0]), ...round] as const))('%s', (_, ofUp, ofDown) => {
     it(`of ${up}`, async () => {
       const broken = await cutAt(up, ofUp);
-      expectTold(broken);
+      expectTold(broken, up);
       const again = await runAtTerminal(project, up);
       expect(again.status, again.output).toBe(0);
       expect(await faultsOfCluster(project)).toEqual([]);
@@ -79,7 +81,7 @@ describe.each(pairs)('Docker stopped in $up and $down:', ({ up, down }) => {
 
     it(`of ${down}: ${describeMoment(ofDown)}`, async () => {
       const broken = await cutAt(down, ofDown);
-      expectTold(broken);
+      expectTold(broken, down);
       const again = await runAtTerminal(project, down);
       expect(again.status, again.output).toBe(0);
       expect(await faultsOfNothing(project)).toEqual([]);

@@ -1,9 +1,21 @@
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { loadSettings } from '../../../cluster/load-settings.js';
+import { mirrorDirectory, mirroredBuild } from '../../../setup/conda.mjs';
+import { sourceHash } from '../../../setup/embedded.mjs';
 import { readEnvFile, updateEnvFile } from '../../../setup/env-file.mjs';
-import { chooseProvider, forgetOtherBuilds, missingMirror, pluginPlace, sourceHash } from '../../../setup/provider.mjs';
+import { missingMirror, pluginPlace } from '../../../setup/plugins.mjs';
+import { ensureProvider, forgetOtherBuilds } from '../../../setup/provider.mjs';
+
+const real = 'registry.terraform.io/kreuzwerker/docker';
+const embedded = 'pgraft.local/embedded/docker';
+
+function writeState(path: string, address: string): void {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, JSON.stringify({ resources: [{ provider: `provider["${address}"]`, instances: [{}] }] }));
+}
 
 let directory: string;
 
@@ -16,77 +28,172 @@ afterEach(() => {
 });
 
 describe('where the Docker provider comes from', () => {
-  const context = (dockerProvider?: string) => {
-    writeFileSync(join(directory, 'cdktf.json'), JSON.stringify({ context: { dockerProvider } }));
-  };
   const inReach = async () => Promise.resolve({ reachable: true } as const);
   const outOfReach = async () => Promise.resolve({ reachable: false, why: 'no route' } as const);
   const notAsked = () => {
     throw new Error('the registry was asked');
   };
+  const context = (dockerProvider: string) => {
+    writeFileSync(join(directory, 'cdktf.json'), JSON.stringify({ context: { dockerProvider } }));
+  };
+  const home = () => join(directory, 'home');
+  const calls = () => join(directory, 'calls');
+  const install = `mkdir -p "$5/plugins" && echo real > "$5/plugins/terraform-provider-docker_v3.9.0"`;
+  /** Puts a stand-in for micromamba or conda on the PATH. */
+  const manager = (name: string, script = install) => {
+    const text = `#!/bin/sh\nPATH=/usr/bin:/bin\necho "$*" >> '${calls()}'\n${script}\n`;
+    writeFileSync(join(directory, name), text, { mode: 0o755 });
+  };
+  const deploy = (prefix: string, address: string) => {
+    writeState(join(directory, '.pgraft', prefix, 'terraform.cluster.tfstate'), address);
+  };
+  let notes: string[];
+  let builds: number;
+  const setUp = async (reachable: typeof inReach | typeof outOfReach, environment = {}) =>
+    ensureProvider(directory, (line) => notes.push(line), {
+      environment,
+      reachable,
+      embedded: async () => Promise.resolve({ done: 'built', build: String((builds += 1)) }),
+    });
+  const fromConda = { PGRAFT_DOCKER_PROVIDER: 'registry', TERRAFORM_PROVIDER_FROM: 'conda-forge' };
 
-  test('is what the network allows, and that is remembered', async () => {
-    context();
-    expect(await chooseProvider(directory, { environment: {}, reachable: inReach })).toMatchObject({
-      choice: 'registry',
-    });
-    expect(readEnvFile(directory)).toEqual({
-      PGRAFT_DOCKER_PROVIDER: 'registry',
-      CDKTF_SKIP_PROVIDER_LOCK: 'true',
-      CHECKPOINT_DISABLE: '1',
-    });
-    expect(await chooseProvider(directory, { environment: {}, reachable: notAsked })).toEqual({
-      choice: 'registry',
-      because: 'remembered in .env',
-    });
+  beforeEach(() => {
+    [notes, builds] = [[], 0];
+    vi.stubEnv('HOME', home()).stubEnv('PATH', directory).stubEnv('TF_CLI_CONFIG_FILE', '');
+  });
+  afterEach(() => {
+    vi.unstubAllEnvs();
   });
 
-  test('is the embedded one where the registry cannot be reached, with what cdktf then needs', async () => {
-    expect(await chooseProvider(directory, { environment: {}, reachable: outOfReach })).toEqual({
-      choice: 'embedded',
-      because: 'the registry cannot be reached: no route',
-    });
-    expect(readEnvFile(directory)).toEqual({
-      PGRAFT_DOCKER_PROVIDER: 'embedded',
-      CDKTF_SKIP_PROVIDER_LOCK: 'true',
-      CHECKPOINT_DISABLE: '1',
-    });
+  test('is the registry where it can be reached, and that is remembered', async () => {
+    manager('micromamba');
+    expect(await setUp(inReach)).toBe('from the registry (it can be reached, remembered in .env)');
+    expect(readEnvFile(directory)).toEqual({ PGRAFT_DOCKER_PROVIDER: 'registry', TERRAFORM_PROVIDER_FROM: 'registry' });
+    expect(await setUp(notAsked)).toBe('from the registry (remembered in .env)');
+    expect([builds, existsSync(calls())]).toEqual([0, false]);
   });
 
-  test.each(['registry', 'embedded'])(
-    'is %s when cdktf.json says so, which no remembered answer hides',
-    async (choice) => {
-      context(choice);
-      expect(await chooseProvider(directory, { environment: {}, reachable: notAsked })).toEqual({
-        choice,
-        because: 'chosen in cdktf.json',
-      });
-      expect(readEnvFile(directory)).not.toHaveProperty('PGRAFT_DOCKER_PROVIDER');
-    },
-  );
+  test.each(['micromamba', 'mamba', 'conda'])('is otherwise conda-forge, and no other channel, by %s', async (name) => {
+    manager(name);
+    expect(await setUp(outOfReach)).toBe('from conda-forge (the registry cannot be reached: no route)');
+    expect(await setUp(notAsked)).toBe('from conda-forge (remembered in .env)');
+    expect(readEnvFile(directory)).toEqual(fromConda);
+    expect(readFileSync(calls(), 'utf8')).toMatch(
+      /^create .* --override-channels --channel conda-forge terraform-provider-docker=3\.9\.0\n$/,
+    );
+    for (const host of ['registry.terraform.io', 'registry.opentofu.org']) {
+      const { program } = pluginPlace(mirrorDirectory(), `${host}/kreuzwerker/docker`, '3.9.0');
+      expect(readFileSync(program, 'utf8')).toBe('real\n');
+    }
+    // in plugins/ it would hide every other version from other projects
+    expect(readdirSync(join(home(), '.terraform.d'))).toEqual(['pgraft-mirror']);
+    expect(builds).toBe(0);
+  });
+
+  test('is conda-forge again after the home directory was wiped', async () => {
+    manager('micromamba');
+    await setUp(outOfReach);
+    rmSync(home(), { recursive: true });
+    expect(await setUp(outOfReach)).toMatch(/^from conda-forge/);
+    expect(mirroredBuild()).toBeDefined();
+  });
+
+  test.each([
+    ['there is no conda', undefined, 'none of micromamba, mamba, conda is on the PATH'],
+    ['conda fails', 'echo nothing provides it >&2; exit 1', 'nothing provides it'],
+    ['its package is empty', 'mkdir "$5"', 'has no provider'],
+  ])('is the embedded one, with a note, where %s', async (_, script, note) => {
+    if (script !== undefined) manager('conda', script);
+    expect(await setUp(outOfReach)).toBe('embedded (the registry cannot be reached: no route), built');
+    expect(notes.at(-1)).toContain(note);
+    expect(readEnvFile(directory)).toEqual({ PGRAFT_DOCKER_PROVIDER: 'embedded' });
+  });
+
+  test('is not conda-forge where the CLI configuration would hide its mirror', async () => {
+    manager('micromamba');
+    mkdirSync(home());
+    writeFileSync(join(home(), '.terraformrc'), 'provider_installation {\n  direct {}\n}\n');
+    expect(await setUp(outOfReach)).toMatch(/^embedded/);
+    expect(notes.at(-1)).toContain(`path = "${mirrorDirectory()}"`);
+  });
+
+  test('becomes the embedded one when the mirror cannot be installed again, unless a cluster needs it', async () => {
+    updateEnvFile(directory, fromConda);
+    deploy('shop', real);
+    await expect(setUp(outOfReach)).rejects.toThrow('the provider is no longer installed');
+    expect(readEnvFile(directory)).toEqual(fromConda);
+    rmSync(join(directory, '.pgraft'), { recursive: true });
+    expect(await setUp(outOfReach)).toMatch(/^embedded/);
+    expect(readEnvFile(directory)).toMatchObject({ PGRAFT_DOCKER_PROVIDER: 'embedded' });
+  });
+
+  test('stays the embedded one for a cluster that uses it, also when .env is gone', async () => {
+    deploy('shop', embedded);
+    expect(await setUp(notAsked)).toBe('embedded (a cluster here uses it), built');
+    expect(readEnvFile(directory)).toEqual({ PGRAFT_DOCKER_PROVIDER: 'embedded' });
+  });
+
+  test('is both where new clusters get another one than an old cluster has', async () => {
+    deploy('shop', embedded);
+    expect(await setUp(inReach, { PGRAFT_DOCKER_PROVIDER: 'registry' })).toMatch(/^from the registry/);
+    expect(builds).toBe(1);
+  });
+
+  test('is not claimed, and not replaced, where a cluster uses the real one and nothing can be reached', async () => {
+    deploy('shop', real);
+    expect(await setUp(outOfReach)).toBe('not checked, because the registry cannot be reached: no route');
+    expect([builds, readEnvFile(directory)]).toEqual([0, {}]);
+  });
+
+  test.each([
+    ['registry', 'from conda-forge'],
+    ['embedded', 'embedded (chosen in cdktf.json)'],
+  ])('is %s when cdktf.json says so, which no remembered answer hides', async (choice, said) => {
+    manager('micromamba');
+    context(choice);
+    expect(await setUp(outOfReach)).toContain(said);
+    expect(readEnvFile(directory)).not.toHaveProperty('PGRAFT_DOCKER_PROVIDER');
+  });
 
   test('says when an answer remembered before wins over cdktf.json', async () => {
     updateEnvFile(directory, { PGRAFT_DOCKER_PROVIDER: 'embedded' });
     context('registry');
-    expect(await chooseProvider(directory, { environment: {}, reachable: notAsked })).toEqual({
-      choice: 'embedded',
-      because: 'remembered in .env, which wins over registry in cdktf.json',
-    });
+    expect(await setUp(notAsked)).toBe('embedded (remembered in .env, which wins over registry in cdktf.json), built');
   });
 
   test('is the environment’s choice above all, unless that is empty', async () => {
     context('embedded');
-    const environment = { PGRAFT_DOCKER_PROVIDER: 'registry' };
-    expect((await chooseProvider(directory, { environment, reachable: notAsked })).choice).toBe('registry');
-    environment.PGRAFT_DOCKER_PROVIDER = '';
-    expect((await chooseProvider(directory, { environment, reachable: notAsked })).choice).toBe('embedded');
+    expect(await setUp(inReach, { PGRAFT_DOCKER_PROVIDER: 'registry' })).toMatch(/^from the registry/);
+    expect(await setUp(notAsked, { PGRAFT_DOCKER_PROVIDER: '' })).toMatch(/^embedded/);
   });
 
   test('is refused when there is no such provider', async () => {
     context('mine');
-    await expect(chooseProvider(directory, { environment: {}, reachable: notAsked })).rejects.toThrow(
+    await expect(setUp(notAsked)).rejects.toThrow(
       'dockerProvider is "mine" (chosen in cdktf.json); make it registry or embedded',
     );
+  });
+});
+
+describe('the provider in the settings', () => {
+  const state = () => join(directory, '.pgraft', 'pgraft', 'terraform.cluster.tfstate');
+  const given = (choice: string) => loadSettings(directory, { PGRAFT_DOCKER_PROVIDER: choice }).dockerProvider;
+
+  test.each([
+    [embedded, 'registry', 'embedded'],
+    [real, 'embedded', 'registry'],
+    ['registry.opentofu.org/kreuzwerker/docker', 'embedded', 'registry'],
+  ])('is that of the state: %s, though %s is chosen', (address, choice, kept) => {
+    writeState(state(), address);
+    expect(given(choice)).toBe(kept);
+  });
+
+  test('is that of the backup of a truncated state, and the chosen one after a destroy', () => {
+    writeState(`${state()}.backup`, embedded);
+    writeFileSync(state(), '{"resour');
+    expect(given('registry')).toBe('embedded');
+    writeFileSync(state(), '{"resources": []}');
+    expect(given('registry')).toBe('registry');
   });
 });
 
@@ -114,7 +221,7 @@ describe('Terraform’s checksums of the embedded provider', () => {
 
 describe('the embedded provider', () => {
   test('lies where Terraform looks by itself, its stamp outside of what Terraform checks', () => {
-    expect(pluginPlace('/home/me', 'pgraft.local/embedded/docker', '3.9.0', 'linux', 'x64')).toEqual({
+    expect(pluginPlace('/home/me/.terraform.d/plugins', embedded, '3.9.0', 'linux', 'x64')).toEqual({
       program:
         '/home/me/.terraform.d/plugins/pgraft.local/embedded/docker/3.9.0/linux_amd64/terraform-provider-docker_v3.9.0',
       stamp: '/home/me/.terraform.d/plugins/pgraft.local/embedded/docker/3.9.0/linux_amd64.source',
@@ -143,7 +250,8 @@ describe('the embedded provider', () => {
 });
 
 describe("Terraform's CLI configuration", () => {
-  const address = 'pgraft.local/embedded/docker';
+  const address = embedded;
+  const plugins = () => join(directory, '.terraform.d', 'plugins');
 
   test.each([
     ['there is no configuration', undefined],
@@ -155,13 +263,13 @@ describe("Terraform's CLI configuration", () => {
     ],
   ])('Terraform finds the embedded provider where %s', (_, text) => {
     if (text !== undefined) writeFileSync(join(directory, '.terraformrc'), text);
-    expect(missingMirror(address, { environment: {}, home: directory })).toBeUndefined();
+    expect(missingMirror(address, plugins(), { environment: {}, home: directory })).toBeUndefined();
   });
 
   test('what hides the embedded provider is named, with what to add', () => {
     const file = join(directory, 'company.tfrc');
     writeFileSync(file, 'provider_installation {\n  network_mirror {\n    url = "https://mirror.example/"\n  }\n}\n');
-    expect(missingMirror(address, { environment: { TF_CLI_CONFIG_FILE: file }, home: directory })).toBe(
+    expect(missingMirror(address, plugins(), { environment: { TF_CLI_CONFIG_FILE: file }, home: directory })).toBe(
       `Terraform will not find it, because of provider_installation in ${file}: add a filesystem_mirror block there, ` +
         `with path = "${directory}/.terraform.d/plugins" and include = ["${address}"]`,
     );

@@ -1,0 +1,110 @@
+/** Installs conda-forge's build of the real Docker provider, for machines that cannot reach Terraform's registry. */
+import {
+  chmodSync,
+  copyFileSync,
+  linkSync,
+  lstatSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readlinkSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+} from 'node:fs';
+import { homedir } from 'node:os';
+import { basename, dirname, join } from 'node:path';
+import { makeDirectory, renameDurably } from './durable.mjs';
+import { missingMirror, pluginPlace } from './plugins.mjs';
+import { registryAddresses, registrySource, registryVersion } from './registry.mjs';
+import { SetupError } from './report.mjs';
+import { run, which } from './subprocess.mjs';
+
+/** The variable of .env that remembers where the real provider comes from: `registry` or `conda-forge`. */
+export const originVariable = 'TERRAFORM_PROVIDER_FROM';
+
+const managers = ['micromamba', 'mamba', 'conda'];
+const spec = `terraform-provider-docker=${registryVersion}`;
+
+/**
+ * Not ~/.terraform.d/plugins: Terraform asks no registry for a provider that it finds there, so the user's other
+ * projects would lose every other version.
+ */
+export function mirrorDirectory() {
+  return join(homedir(), '.terraform.d', 'pgraft-mirror');
+}
+
+function programs() {
+  return registryAddresses.map((address) => pluginPlace(mirrorDirectory(), address, registryVersion).program);
+}
+
+/** Identifies the installed build; undefined if there is none. */
+export function mirroredBuild() {
+  const times = programs().map((program) => statSync(program, { throwIfNoEntry: false })?.mtimeMs);
+  return times.includes(undefined) ? undefined : times.join(' ');
+}
+
+/**
+ * @param {(line: string) => void} note
+ * @throws {SetupError} if the provider cannot be installed, or Terraform would not find it
+ */
+export async function ensureMirror(note) {
+  const hidden = missingMirror(`*/${registrySource}`, mirrorDirectory());
+  if (hidden !== undefined) throw new SetupError('it would be of no use', hidden);
+  if (mirroredBuild() !== undefined) return;
+  const manager = managers.find((name) => which(name) !== undefined);
+  if (manager === undefined)
+    throw new SetupError(`none of ${managers.join(', ')} is on the PATH`, 'install one of them');
+  note(`installing ${spec} from conda-forge with ${manager}`);
+  await install(manager);
+}
+
+/** @param {string} manager */
+async function install(manager) {
+  // The temporary directory is on the mirror's file system, for the renames, and outside what Terraform searches.
+  makeDirectory(dirname(mirrorDirectory()));
+  const temporary = mkdtempSync(`${mirrorDirectory()}.`);
+  try {
+    const prefix = join(temporary, 'environment');
+    const channel = ['--override-channels', '--channel', 'conda-forge'];
+    await run(manager, ['create', '--yes', '--quiet', '--prefix', prefix, ...channel, spec], {
+      seconds: 600,
+      fix: `see that ${manager} reaches conda-forge`,
+    });
+    // The package files it under hashicorp/docker, which is not the address that states have.
+    const found = readdirSync(prefix, { recursive: true, encoding: 'utf8' }).find(
+      (file) => basename(file) === `terraform-provider-docker_v${registryVersion}`,
+    );
+    if (found === undefined) throw new SetupError(`the package ${spec} has no provider`, 'report this');
+    // a copy, because the file is a hard link into the manager's cache
+    const copy = join(temporary, 'provider');
+    copyFileSync(join(prefix, found), copy);
+    chmodSync(copy, 0o755);
+    for (const [index, program] of programs().entries()) {
+      linkSync(copy, `${copy}${index}`);
+      makeDirectory(dirname(program));
+      renameDurably(`${copy}${index}`, program);
+    }
+  } finally {
+    rmSync(temporary, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Offer the mirror to one stack, or withdraw it. Terraform and OpenTofu search terraform.d/plugins in their working
+ * directory, without any variable or configuration.
+ *
+ * @param {string} stack the stack's directory
+ * @param {string | undefined} origin the value of `originVariable`
+ */
+export function linkMirror(stack, origin) {
+  const link = join(stack, 'terraform.d', 'plugins');
+  const wanted = origin === 'conda-forge' ? mirrorDirectory() : undefined;
+  const present = lstatSync(link, { throwIfNoEntry: false });
+  // a directory is the user's own
+  if (present !== undefined && (!present.isSymbolicLink() || readlinkSync(link) === wanted)) return;
+  rmSync(link, { force: true });
+  if (wanted === undefined) return;
+  mkdirSync(dirname(link), { recursive: true });
+  symlinkSync(wanted, link);
+}

@@ -1,0 +1,96 @@
+/** Builds the embedded Docker provider from provider/, and installs it in Terraform's default plugin directory. */
+import { createHash } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { programDirectory } from './directories.mjs';
+import { makeDirectory, renameDurably, replaceFile } from './durable.mjs';
+import { missingMirror, pluginPlace } from './plugins.mjs';
+import { SetupError } from './report.mjs';
+import { run, which } from './subprocess.mjs';
+import { readTextFile } from './text-file.mjs';
+
+/**
+ * @param {(line: string) => void} note
+ * @returns {Promise<{ done: string, build: string }>} `build` differs even among builds of the same sources
+ */
+export async function ensureEmbedded(note) {
+  const { code, version, address, plugins, place } = embeddedProvider();
+  const hidden = missingMirror(address, plugins);
+  if (hidden !== undefined) note(hidden);
+  const hash = sourceHash(code);
+  const upToDate = existsSync(place.program) && readTextFile(place.stamp) === hash;
+  if (!upToDate) {
+    requireGo();
+    note('building the embedded provider from provider/');
+    await build(code, place.program);
+    replaceFile(place.stamp, hash);
+  }
+  const done = upToDate ? `version ${version} is up to date` : `version ${version} built`;
+  return { done, build: `${hash} ${statSync(place.program).mtimeMs}` };
+}
+
+/** Its address is that of no other provider, so it hides nothing in the directory that all projects search. */
+export function embeddedProvider() {
+  const code = join(programDirectory, 'provider');
+  /** @type {{ version: string }} */
+  const { version } = JSON.parse(readFileSync(join(code, 'version.json'), 'utf8'));
+  const address = sourceAddress(code);
+  const plugins = join(homedir(), '.terraform.d', 'plugins');
+  return { code, version, address, plugins, place: pluginPlace(plugins, address, version) };
+}
+
+/**
+ * The provider's address in a Terraform configuration: the path of its Go module.
+ *
+ * @param {string} code
+ */
+function sourceAddress(code) {
+  const address = /^module (\S+)$/m.exec(readFileSync(join(code, 'go.mod'), 'utf8'))?.[1];
+  if (address === undefined) throw new SetupError('provider/go.mod names no module', 'check the project out again');
+  return address;
+}
+
+/**
+ * A hash over everything that the program is built from: names and contents, tests left out.
+ *
+ * @param {string} code the directory of the Go module
+ */
+export function sourceHash(code) {
+  const hash = createHash('sha256');
+  const files = readdirSync(code, { recursive: true, encoding: 'utf8' })
+    .map((file) => file.replaceAll('\\', '/'))
+    .filter((file) => /(^|\/)(go\.mod|go\.sum|version\.json|[^/]*\.go)$/.test(file) && !file.endsWith('_test.go'))
+    .sort();
+  for (const file of files) {
+    const content = readFileSync(join(code, file));
+    hash.update(`${file}\0${content.length}\0`).update(content);
+  }
+  return hash.digest('hex');
+}
+
+function requireGo() {
+  if (which('go') !== undefined) return;
+  throw new SetupError(
+    'the embedded Docker provider has to be built, and go is not on the PATH',
+    'install Go >= 1.25, or give this machine micromamba or a way to the Terraform registry, and remove PGRAFT_DOCKER_PROVIDER from .env',
+  );
+}
+
+/** @param {string} code @param {string} program */
+async function build(code, program) {
+  makeDirectory(dirname(program));
+  // A plan may be running, so build outside the directory that Terraform checksums, then rename.
+  const draft = join(dirname(dirname(program)), `build.${process.pid}`);
+  try {
+    await run('go', ['build', '-trimpath', '-buildvcs=false', '-ldflags=-s -w', '-o', draft, '.'], {
+      cwd: code,
+      seconds: 900,
+      fix: 'see that the Go module proxy of this machine works (`go env GOPROXY`), then run this again',
+      env: { CGO_ENABLED: '0' },
+    });
+    renameDurably(draft, program);
+  } finally {
+    rmSync(draft, { force: true });
+  }
+}

@@ -1,0 +1,41 @@
+/** Directories from which Terraform installs providers without a registry, which it calls filesystem mirrors. */
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { readTextFile } from './text-file.mjs';
+
+/**
+ * The path of the Docker provider in a mirror, and the path of its source hash. The hash is kept outside the directory
+ * that Terraform checksums.
+ *
+ * @param {string} mirror @param {string} address with the host @param {string} version
+ * @param {string} platform as Node names it @param {string} architecture
+ */
+export function pluginPlace(mirror, address, version, platform = process.platform, architecture = process.arch) {
+  const system = platform === 'win32' ? 'windows' : platform;
+  const target = `${system}_${architecture === 'x64' ? 'amd64' : architecture}`;
+  const directory = join(mirror, address, version);
+  return {
+    program: join(directory, target, `terraform-provider-docker_v${version}`),
+    stamp: join(directory, `${target}.source`),
+  };
+}
+
+/**
+ * Advice for a user whose Terraform CLI configuration hides a mirror of ours.
+ *
+ * @param {string} address of the provider, such as pgraft.local/embedded/docker
+ * @param {string} mirror a directory in ~/.terraform.d
+ * @param {{ environment?: Record<string, string | undefined>, home?: string }} machine
+ * @returns {string | undefined} undefined if the directory is not hidden
+ */
+export function missingMirror(address, mirror, { environment = process.env, home = homedir() } = {}) {
+  const path = environment['TF_CLI_CONFIG_FILE'] || join(home, '.terraformrc');
+  const text = readTextFile(path)?.replace(/^\s*(#|\/\/).*$/gm, '') ?? '';
+  const isNamed = text.includes(mirror.slice(mirror.lastIndexOf('.terraform.d')));
+  // A provider_installation block replaces all default directories.
+  if (!/^\s*provider_installation\s*\{/m.test(text) || isNamed) return undefined;
+  return (
+    `Terraform will not find it, because of provider_installation in ${path}: add a filesystem_mirror block there, ` +
+    `with path = "${mirror}" and include = ["${address}"]`
+  );
+}
