@@ -33,7 +33,12 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
       'adopt alerts broken-bootstrap changes hooks interruption protection-own-app shared-cluster two-clusters update-postgres verdict',
     ),
   },
-  usage: { long: inside('cluster', 'bad-input examples foreign-files package page pooler shared-defaults terminals') },
+  usage: {
+    long: inside(
+      'cluster',
+      'bad-input examples first-steps foreign-files package page pooler shared-defaults terminals',
+    ),
+  },
   operations: {
     long: inside('faults', 'hardship new-voter operations running-cluster slow-replay spoilt-files verification'),
   },
