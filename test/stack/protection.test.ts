@@ -41,7 +41,7 @@ describe('the hooks of protectData', () => {
 describe('an app with a protected cluster', () => {
   const repository = join(import.meta.dirname, '..', '..');
   const app = `const { App, TerraformStack } = require('${repository}/node_modules/cdktf');
-    import('${repository}/index.mjs').then(({ PgraftCluster }) => {
+    import('${repository}/index.cjs').then(({ PgraftCluster }) => {
       const app = new App({ skipValidation: true });
       new PgraftCluster(new TerraformStack(app, 'shop'), 'shop-db', { nodes: 1, protectData: true });
       app.synth();
