@@ -19,6 +19,9 @@ export const hookInputVariable = 'PGRAFT_HOOK_INPUT';
 /** Environment variable with the cluster as declared now. */
 export const hookClusterVariable = 'PGRAFT_HOOK_CLUSTER';
 
+/** Environment variable with which Guard in a user's stack learns of that stack. */
+export const hookStackVariable = 'PGRAFT_HOOK_STACK';
+
 const nodeId = z.int().min(1).max(maximumNodes);
 
 /** A slot whose node is not declared has no container: `containerId` is then the empty string. */
@@ -112,6 +115,8 @@ const cluster = z.strictObject({
   backup: backupSettings,
   /** The declared settings that must be at least as high on a standby as on the primary (R20). */
   limits: z.record(z.string(), z.string()),
+  /** The cluster is a construct in a user's stack. @default - it is standalone */
+  ownStack: z.literal(true).optional(),
   /** This deploy may remove the volumes of a majority. */
   shrinkBelowMajority: z.boolean(),
   /** The volumes are to be protected once this deploy is done. */
@@ -149,6 +154,18 @@ export function readHookCall<H extends HookName>(
     );
   }
   return { input: input as InputOf<H>, cluster: parse(hookClusterVariable, cluster, env) };
+}
+
+const stack = z.strictObject({
+  /** Where Terraform runs, absolute. */
+  directory: z.string(),
+  /** The clusters that the stack declares now. */
+  prefixes: z.array(z.string()),
+});
+
+/** Undefined in the standalone stack. */
+export function readHookStack(env: Readonly<Record<string, string | undefined>>): z.infer<typeof stack> | undefined {
+  return env[hookStackVariable] === undefined ? undefined : parse(hookStackVariable, stack, env);
 }
 
 function parse<T>(variable: string, schema: z.ZodType<T>, env: Readonly<Record<string, string | undefined>>): T {

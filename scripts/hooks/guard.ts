@@ -2,6 +2,7 @@
  * Guard runs before anything is created. It cleans up after a killed first deploy, and checks that ports and names are
  * free and that PostgreSQL accepts the settings.
  */
+import { chosenEngine, unreachable } from '../../cluster/docker-engine.js';
 import { readHookCall } from '../../cluster/hook-input.js';
 import { closeArchives } from '../lib/archives.js';
 import { findShortages } from '../lib/capacity.js';
@@ -12,14 +13,19 @@ import { findObstacles, listObjects } from '../lib/guards.js';
 import { removeSecrets, secretsPath } from '../lib/secrets.js';
 import { $ } from '../lib/shell.js';
 import { backUpState } from '../lib/terraform-state.js';
+import { awaitPorts, findDeletedClusters } from '../operations/deleted-clusters.js';
 import { expectTried } from '../operations/expect-tried.js';
 import { sweepFirstDeploy } from '../operations/sweep.js';
 
 await main(async () => {
   const { cluster } = readHookCall('guard', process.env);
+  const remote = unreachable(chosenEngine());
+  if (remote !== undefined) throw new UserError(`nothing was created: ${remote}`);
   await backUpState(cluster.prefix);
   await sweepFirstDeploy(cluster.prefix, ['container', 'network'], $);
-  const obstacles = await findObstacles(cluster, $);
+  const deleted = await findDeletedClusters(cluster, $);
+  const obstacles = await findObstacles(cluster, $, { deleted });
+  if (obstacles.length === 0) await awaitPorts(cluster, deleted, $);
   obstacles.push(...(await findShortages(cluster, cluster.server, $)));
   if (obstacles.length > 0) throw new UserError(`nothing was created: ${obstacles.join('\n       ')}`);
   // no hook runs when a cluster is deleted from its stack, so its secrets and archives may still be on record

@@ -1,11 +1,13 @@
 /** Checks before anything is created: the cluster's ports and Docker names must be free. */
 import { createServer } from 'node:net';
+import type { HookCluster } from '../../cluster/hook-input.js';
 import { statePath } from '../../cluster/state-path.js';
-import { variableOf } from '../../cluster/settings.js';
+import { variableOf, type ClusterSettings } from '../../cluster/settings.js';
 import { clusterLabel, hostPorts, type ClusterTopology } from '../../cluster/topology.js';
 import { isDeployUnfinished } from './deploy-record.js';
 import { dockerRows } from './docker-command.js';
 import { projectDirectory } from './paths.js';
+import { protectedPorts } from './protection.js';
 import type { Shell } from './shell.js';
 import { deployedIds } from './terraform-state.js';
 
@@ -34,36 +36,78 @@ export interface BusyPort {
   readonly holder: string | undefined;
 }
 
+/** A cluster to be created. The fixes differ for one in a user's stack, which reads no variables and has no `adopt`. */
+type Declared = ClusterTopology & Pick<HookCluster, 'ownStack'>;
+
+export interface ObstacleOptions {
+  /** Ignore the leftovers of a killed first deploy, because a sweep will remove them. */
+  readonly sweepComes?: boolean;
+  /** The prefixes of the clusters that the same deploy deletes. Their ports count as free, unless they are protected. */
+  readonly deleted?: readonly string[];
+}
+
 /**
  * One message for each obstacle to creating the missing parts of the cluster. Objects in its Terraform state are not
  * obstacles.
  *
- * @param sweepComes ignore the leftovers of a killed first deploy, because a sweep will remove them
  * @throws UserError when the Docker engine does not answer, or Terraform's state is damaged
  */
 export async function findObstacles(
-  topology: ClusterTopology,
+  topology: Declared,
   $: Shell,
-  { sweepComes = false }: { sweepComes?: boolean } = {},
+  { sweepComes = false, deleted = [] }: ObstacleOptions = {},
 ): Promise<string[]> {
   const { prefix } = topology;
-  const [ports, objects] = await Promise.all([findPortObstacles(topology, $), listObjects($)]);
+  const [busy, objects, reserved] = await Promise.all([
+    findPortObstacles(topology, $, deleted),
+    listObjects($),
+    protectedPorts($),
+  ]);
   // Terraform silently adopts an existing volume, which is safe only if our own unfinished deploy created it
   const unmanaged = (await unmanagedAmong(objects, prefix)).filter(
     ({ kind }) => kind !== 'volume' || !isDeployUnfinished(prefix),
   );
-  const inTheWay = sweepComes ? [] : unmanaged;
-  return [...ports, ...nameObstacles(objects, topology), ...unmanagedObstacles(inTheWay)];
+  const isNew = !objects.some(({ cluster }) => cluster === prefix);
+  return [
+    ...busy,
+    ...(isNew ? reservedObstacles(reserved, topology) : []),
+    ...nameObstacles(objects, topology),
+    ...unmanagedObstacles(sweepComes ? [] : unmanaged, topology),
+  ];
 }
 
-/** One message for each of the cluster's ports that something else listens on. */
-export async function findPortObstacles(topology: ClusterTopology, $: Shell): Promise<string[]> {
+/** One message for each of the cluster's ports that something else listens on. @param deleted see ObstacleOptions */
+export async function findPortObstacles(
+  topology: Declared,
+  $: Shell,
+  deleted: readonly string[] = [],
+): Promise<string[]> {
   const { prefix, bindAddress } = topology;
   const publishers = await listPublishers($);
-  const own = new Set(publishers.filter(({ cluster }) => cluster === prefix).flatMap(({ ports }) => ports));
-  const wanted = hostPorts(topology).map(({ port }) => port);
-  const toTry = wanted.filter((port) => !own.has(port));
+  const yielding = publishers.filter(({ cluster }) => cluster === prefix || deleted.includes(cluster));
+  const available = new Set(yielding.flatMap(({ ports }) => ports));
+  const toTry = hostPorts(topology).flatMap(({ port }) => (available.has(port) ? [] : [port]));
   return portObstacles(await busyPorts(toTry, bindAddress, publishers, $), topology);
+}
+
+/**
+ * One message for each protected cluster that has ports of this one. Its clients would write to an empty database, and
+ * it could not come back.
+ */
+export function reservedObstacles(reserved: ReadonlyMap<string, readonly number[]>, topology: Declared): string[] {
+  return [...reserved].flatMap(([other, ports]) => {
+    const shared = hostPorts(topology).filter(({ port }) => other !== topology.prefix && ports.includes(port));
+    if (shared.length === 0) return [];
+    const settings = new Set(shared.map(({ setting }) => settingName(setting, topology)));
+    return (
+      `cluster ${other} has protectData and keeps its ports (${shared.map(({ port }) => port).join(', ')}), also while it ` +
+      `has no servers; if the prefix was changed, set it back to ${other}, else choose other ports with ${[...settings].join(', ')}`
+    );
+  });
+}
+
+function settingName(key: keyof ClusterSettings, { ownStack }: Declared): string {
+  return ownStack ? `the prop ${key}` : variableOf(key);
 }
 
 /** Objects that are labelled for cluster `prefix` but missing from this checkout's Terraform state. */
@@ -77,23 +121,21 @@ async function unmanagedAmong(objects: readonly NamedObject[], prefix: string): 
 }
 
 /** One message for each busy port. */
-export function portObstacles(busy: readonly BusyPort[], topology: ClusterTopology): string[] {
+export function portObstacles(busy: readonly BusyPort[], topology: Declared): string[] {
   const wanted = hostPorts(topology);
   return busy.flatMap(({ port, holder }) => {
     const own = wanted.find((one) => one.port === port);
     if (own === undefined) return [];
     return (
       `port ${port} (${own.use} of ${own.container}) is in use${holder === undefined ? '' : ` by ${holder}`}; ` +
-      `stop that, or choose other ports with ${variableOf(own.setting)}`
+      `stop that, or choose other ports with ${settingName(own.setting, topology)}`
     );
   });
 }
 
 /** One message for each foreign object that has one of the cluster's names. */
-export function nameObstacles(
-  objects: readonly NamedObject[],
-  { prefix, network, nodes, poolers = [], exporter }: ClusterTopology,
-): string[] {
+export function nameObstacles(objects: readonly NamedObject[], topology: Declared): string[] {
+  const { prefix, network, nodes, poolers = [], exporter } = topology;
   const names = {
     network: [network],
     container: [...nodes, ...poolers, ...(exporter === undefined ? [] : [exporter])].map(({ container }) => container),
@@ -104,7 +146,7 @@ export function nameObstacles(
     .map(
       ({ kind, name }) =>
         `there is a ${kind} ${name} that does not belong to this cluster (it lacks the label ${clusterLabel}=${prefix}); ` +
-        `remove it with "docker ${kind} rm ${name}" if it may go, or choose another prefix with PGRAFT_PREFIX`,
+        `remove it with "docker ${kind} rm ${name}" if it may go, or choose another prefix with ${settingName('prefix', topology)}`,
     );
 }
 
@@ -112,15 +154,20 @@ export function nameObstacles(
  * The message for objects that have the cluster's label but are not in the state. A container or network would fail the
  * deploy halfway, and a volume would be adopted together with its data.
  */
-export function unmanagedObstacles(unmanaged: readonly NamedObject[]): string[] {
+export function unmanagedObstacles(
+  unmanaged: readonly NamedObject[],
+  { ownStack }: Pick<Declared, 'ownStack'> = {},
+): string[] {
   const [first] = unmanaged;
   if (first === undefined) return [];
+  const advice = ownStack
+    ? "state of this stack does not know that: it belongs to another stack, or this stack was renamed or has lost its state. Put the stack's " +
+      'name or its backend back, or move the state along (the default is the file terraform.<stack>.tfstate), choose another prefix'
+    : 'state of this checkout does not know that: it belongs to another checkout, or that state was lost. Work in that ' +
+      'checkout, take the cluster over into this one with npm run adopt, choose another prefix with PGRAFT_PREFIX';
   return [
     `${listed(unmanaged)} ${unmanaged.length === 1 ? 'is' : 'are'} labelled as part of cluster ${first.cluster}, and the Terraform ` +
-      'state of this checkout does not know that: it belongs to another checkout, or that state was lost. Work in that ' +
-      'checkout, take the cluster over into this one with npm run adopt, choose another prefix with PGRAFT_PREFIX, or, if it ' +
-      'may go with all its data, run: ' +
-      removalCommands(unmanaged).join(' && '),
+      `${advice}, or, if it may go with all its data, run: ${removalCommands(unmanaged).join(' && ')}`,
   ];
 }
 
@@ -155,7 +202,7 @@ const limit = 10_000;
 
 const labelColumn = `{{.Label "${clusterLabel}"}}`;
 
-async function listPublishers($: Shell): Promise<Publisher[]> {
+export async function listPublishers($: Shell): Promise<Publisher[]> {
   const rows = await dockerRows($, ['ps', '--format', `{{.Names}}\t${labelColumn}\t{{.Ports}}`]);
   return rows.map(([container = '', cluster = '', ports = '']) => ({
     container,

@@ -20,6 +20,8 @@ import { trySettings } from './trial.js';
 export interface RuleTools {
   readonly $: Shell;
   readonly docker: Docker;
+  /** The prefixes of the clusters that the same deploy deletes: Guard waits for their ports. @default - none */
+  readonly deleted?: readonly string[];
 }
 
 /**
@@ -51,10 +53,14 @@ export async function findRefusals(
 }
 
 /** Ports, memory and disk. These need no image. */
-export async function checkHost(cluster: HookCluster, objects: ClusterObjects, { $ }: RuleTools): Promise<Findings> {
+export async function checkHost(
+  cluster: HookCluster,
+  objects: ClusterObjects,
+  { $, deleted = [] }: RuleTools,
+): Promise<Findings> {
   const isNew = objects.containers.length + objects.volumes.length + objects.networks.length === 0;
   const [conflicts, shortages] = await Promise.all([
-    isNew ? findObstacles(cluster, $, { sweepComes: true }) : findBusyPorts(cluster, $),
+    isNew ? findObstacles(cluster, $, { sweepComes: true, deleted }) : findBusyPorts(cluster, $),
     findShortages(cluster, cluster.server, $),
   ]);
   return merged({ refusals: [...conflicts, ...portsOfOtherServers(cluster, objects), ...shortages] });

@@ -7,6 +7,7 @@ import {
   portObstacles,
   publishedPorts,
   removalCommands,
+  reservedObstacles,
   unmanagedObstacles,
 } from '../../../../scripts/lib/guards.js';
 
@@ -31,6 +32,20 @@ describe('portObstacles', () => {
     ).toEqual([
       'port 5433 (PostgreSQL of pgraft-replica1) is in use by container other-db; stop that, or choose other ports with PGRAFT_POSTGRES_PORT',
       'port 7003 (Raft of pgraft-replica2) is in use; stop that, or choose other ports with PGRAFT_RAFT_PORT',
+    ]);
+  });
+});
+
+describe('reservedObstacles', () => {
+  it('name each other protected cluster that has some of the ports, and the props of a construct', () => {
+    const reserved = new Map([
+      ['pgraft', [5432, 7001]],
+      ['old', [5433, 5434, 9000]],
+      ['apart', [6000]],
+    ]);
+    expect(reservedObstacles(reserved, { ...topology, ownStack: true })).toEqual([
+      'cluster old has protectData and keeps its ports (5433, 5434), also while it has no servers; if the prefix was changed, ' +
+        'set it back to old, else choose other ports with the prop postgresPort',
     ]);
   });
 });
@@ -67,6 +82,14 @@ describe('unmanagedObstacles', () => {
 
   it('are none where Terraform knows everything', () => {
     expect(unmanagedObstacles([])).toEqual([]);
+  });
+
+  it('advise adopt only for a standalone cluster', () => {
+    const unmanaged = [object('volume', 'pgraft-primary-data')];
+    expect(unmanagedObstacles(unmanaged)[0]).toContain('npm run adopt');
+    const [inStack] = unmanagedObstacles(unmanaged, { ownStack: true });
+    expect(inStack).toContain('this stack was renamed');
+    expect(inStack).not.toMatch(/adopt|PGRAFT_PREFIX/);
   });
 
   it('name labelled objects that are not in the state, their likely origin, and how to remove them', () => {
