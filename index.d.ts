@@ -1,8 +1,14 @@
 /** The public types of index.cjs. */
 import type { Construct } from 'constructs';
-import type { PgraftBackup, PgraftClusterProps, PgraftS3Store } from './constructs/props.js';
+import type {
+  PgraftBackup,
+  PgraftClusterProps,
+  PgraftDependency,
+  PgraftProvider,
+  PgraftS3Store,
+} from './constructs/props.js';
 
-export type { PgraftBackup, PgraftClusterProps, PgraftS3Store };
+export type { PgraftBackup, PgraftClusterProps, PgraftDependency, PgraftProvider, PgraftS3Store };
 
 export interface PgraftServer {
   /** Docker's name of the container, which is its host name on the cluster's network, too. */

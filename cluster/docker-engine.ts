@@ -1,14 +1,12 @@
 /** Finds the engine that the docker CLI uses, so that Terraform's provider, which follows DOCKER_HOST, uses it too. */
-import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { defaultHost } from '../setup/provider-engine.mjs';
 import { readTextFile } from '../setup/text-file.mjs';
 
 type Environment = Readonly<Record<string, string | undefined>>;
-
-const defaultHost = 'unix:///var/run/docker.sock';
 
 /** An engine chosen by DOCKER_HOST or a docker context. */
 export interface DockerEngine {
@@ -61,20 +59,6 @@ export function unreachable(engine: DockerEngine | undefined): string | undefine
     `the Docker engine ${engine.host} (${engine.source}) is on another machine, and the servers are reached at ports of this one; ` +
     'run this there, or choose an engine of this machine'
   );
-}
-
-/**
- * Whether the engine supports swap limits. Otherwise it drops the limit, and every deploy would set it again. Assumed
- * true if the engine does not answer, as in a plan without Docker.
- */
-export function limitsSwap(): boolean {
-  const question = ['info', '--format', '{{.SwapLimit}}'];
-  try {
-    const answer = execFileSync('docker', question, { stdio: ['ignore', 'pipe', 'ignore'], timeout: 10_000 });
-    return answer.toString().trim() !== 'false';
-  } catch {
-    return true;
-  }
 }
 
 function isRemote(host: string): boolean {

@@ -4,6 +4,7 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 import type { ITerraformDependable, LocalExecProvisioner, TerraformResource, TerraformResourceLifecycle } from 'cdktf';
 import type { Construct } from 'constructs';
 import { type HookCluster, hookClusterVariable, type HookInput, hookInputVariable } from '../cluster/hook-input.js';
+import { hookEngineVariable } from '../setup/provider-engine.mjs';
 import { declareResource, stackOf, terraformLiteral } from './resource.js';
 
 export interface HookContext {
@@ -17,6 +18,8 @@ export interface HookContext {
   readonly stack: string;
   /** PGRAFT_HOME, the directory of secrets and other local files. @default - taken from the environment */
   readonly home?: string | undefined;
+  /** A token for the provider's engine. @default - the standalone stack, whose provider follows the docker command */
+  readonly engine?: string | undefined;
   /** Maps a short name to this cluster's Terraform resource name. */
   readonly named: (name: string) => string;
 }
@@ -35,6 +38,8 @@ export interface HookProps {
   readonly triggers?: Readonly<Record<string, string>>;
   readonly dependsOn: readonly ITerraformDependable[];
   readonly lifecycle?: TerraformResourceLifecycle;
+  /** Variables besides those that every hook gets. */
+  readonly environment?: Readonly<Record<string, string>>;
 }
 
 /** Declare the hook `props.input.hook`; its address is `terraform_data.<hook><slot>`, which plans and logs show. */
@@ -88,6 +93,8 @@ function provisioner(props: HookProps, command: string): LocalExecProvisioner {
       [hookInputVariable]: '${jsonencode(self.input)}',
       [hookClusterVariable]: terraformLiteral(JSON.stringify(context.cluster)),
       ...(context.home !== undefined && { PGRAFT_HOME: terraformLiteral(context.home) }),
+      ...(context.engine !== undefined && { [hookEngineVariable]: context.engine }),
+      ...props.environment,
     },
   };
 }

@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Construct } from 'constructs';
 import { z } from 'zod';
+import type { HookName } from '../cluster/hook-input.js';
 import { stackDirectory } from './hook.js';
 import { coreOf, stackOf } from './resource.js';
 
@@ -12,16 +13,15 @@ const localBackend = z.object({
   }),
 });
 const state = z.object({ resources: z.array(z.unknown()) });
-const teardown = z.object({
+const hook = z.object({
   // a stack that is used as a module has its state elsewhere
   module: z.undefined().optional(),
   type: z.literal('terraform_data'),
-  name: z.string().endsWith('teardown'),
+  name: z.string(),
   instances: z.tuple([
     z.object({
-      attributes: z.object({
-        input: z.object({ value: z.object({ hook: z.literal('teardown'), prefix: z.string() }) }),
-      }),
+      status: z.string().optional(),
+      attributes: z.object({ input: z.object({ value: z.object({ hook: z.string(), prefix: z.string() }) }) }),
     }),
   ]),
 });
@@ -33,14 +33,29 @@ export interface DeployedNames {
   readonly stem: string;
 }
 
-/** Where cluster `prefix` is in the states of the stack that contains `scope`. Terraform reports a damaged state. */
+/** Where cluster `prefix` is in the states of the stack that contains `scope`. */
 export function deployedNames(scope: Construct, prefix: string): DeployedNames[] {
   return stateFiles(scope).flatMap((file) =>
-    (state.safeParse(readJson(file)).data?.resources ?? [])
-      .flatMap((resource) => teardown.safeParse(resource).data ?? [])
-      .filter(({ instances: [{ attributes }] }) => attributes.input.value.prefix === prefix)
-      .map(({ name }) => ({ state: file, stem: name.slice(0, -'teardown'.length) })),
+    hooksIn(file, prefix, 'teardown').map(({ name }) => ({ state: file, stem: name.slice(0, -'teardown'.length) })),
   );
+}
+
+/** Whether Guard of cluster `prefix` has succeeded in every workspace. False if that is not known. */
+export function hasPassedGuard(scope: Construct, prefix: string): boolean {
+  const files = stateFiles(scope);
+  const hasPassed = (file: string) =>
+    hooksIn(file, prefix, 'guard').some(({ instances: [{ status }] }) => status !== 'tainted');
+  return files.length > 0 && files.every(hasPassed);
+}
+
+/** A damaged state has none; Terraform reports it. */
+function hooksIn(file: string, prefix: string, kind: HookName): z.infer<typeof hook>[] {
+  return (state.safeParse(readJson(file)).data?.resources ?? [])
+    .flatMap((resource) => hook.safeParse(resource).data ?? [])
+    .filter(
+      ({ instances: [{ attributes }] }) =>
+        attributes.input.value.hook === kind && attributes.input.value.prefix === prefix,
+    );
 }
 
 /** The files of all workspaces, because one may be selected after synthesis. */
@@ -53,7 +68,9 @@ function stateFiles(scope: Construct): string[] {
   if (local === undefined) return [];
   const directory = stackDirectory(scope);
   const workspaces = resolve(directory, local.workspace_dir ?? 'terraform.tfstate.d');
-  const others = existsSync(workspaces) ? readdirSync(workspaces) : [];
+  // Terraform creates the workspace of this variable if it is missing
+  const named = [process.env['TF_WORKSPACE'] ?? ''].filter((name) => !['', 'default'].includes(name));
+  const others = [...(existsSync(workspaces) ? readdirSync(workspaces) : []), ...named];
   return [resolve(directory, local.path), ...others.map((name) => join(workspaces, name, 'terraform.tfstate'))];
 }
 

@@ -2,7 +2,6 @@
 import type { ITerraformDependable, TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
 import { containerDefinition, trialHash } from '../cluster/container-definition.js';
-import { limitsSwap } from '../cluster/docker-engine.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 import { declareResource, terraformLiteral } from './resource.js';
 import { backupsDirectory, backupsVolume, clusterLabel, type NodeSpec } from '../cluster/topology.js';
@@ -11,19 +10,15 @@ import { declareHook, type HookContext } from './hook.js';
 /** Where the volume is mounted: data, Raft state and secrets live there. */
 const home = '/var/lib/postgresql';
 
-/** Docker's value for "no limit". */
-const unlimited = -1;
-
-/** Docker's combined memory and swap limit for each server. Queries the engine, so call it once per cluster. */
-export function memorySwapOf({ memory }: ClusterSettings): number | undefined {
-  return memory === undefined || limitsSwap() ? memory : unlimited;
-}
+/**
+ * No limit of memory and swap together: the only value that every engine keeps. One without swap accounting replaces any
+ * other by this, which every plan would then change back. Docker's default, twice the memory, could not be outgrown in place.
+ */
+const unlimitedSwap = -1;
 
 export interface NodeProps {
   readonly spec: NodeSpec;
   readonly settings: ClusterSettings;
-  /** See memorySwapOf. */
-  readonly memorySwap: number | undefined;
   readonly context: HookContext;
   readonly network: TerraformResource;
   /** Nothing is created before it. */
@@ -36,7 +31,7 @@ export class Node extends Construct {
 
   constructor(scope: Construct, id: string, props: NodeProps) {
     super(scope, id);
-    const { spec, settings, memorySwap, context, network, guard } = props;
+    const { spec, settings, context, network, guard } = props;
     const { memory, prefix, protectData } = settings;
     this.spec = spec;
     const volume = declareResource(this, 'data', {
@@ -56,7 +51,7 @@ export class Node extends Construct {
         ...snakeCase(definition),
         env: definition.env.map(terraformLiteral),
         memory,
-        memory_swap: memorySwap,
+        memory_swap: memory === undefined ? undefined : unlimitedSwap,
         networks_advanced: [{ name: network.getStringAttribute('name'), aliases: [prefix] }],
         volumes: [
           { volume_name: volume.getStringAttribute('name'), container_path: home },

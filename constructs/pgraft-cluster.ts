@@ -1,9 +1,10 @@
 /** The public construct, for use in any stack. */
 import { resolve } from 'node:path';
-import type { TerraformResource } from 'cdktf';
+import type { ITerraformDependable, TerraformProvider, TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
+import { hookStackVariable } from '../cluster/hook-input.js';
 import { imageTag } from '../cluster/image-tag.js';
-import { checkSettings, SettingsError } from '../cluster/settings.js';
+import { SettingsError } from '../cluster/settings.js';
 import {
   clusterLabel,
   clusterTopology,
@@ -13,19 +14,22 @@ import {
   type ClusterTopology,
   type TargetSession,
 } from '../cluster/topology.js';
-import { declareResource, stackOf } from './resource.js';
+import { coreOf, declareResource, stackOf } from './resource.js';
 import type { PgraftCredentials, PgraftServer } from '../index.js';
 import { programDirectory, projectDirectory } from '../setup/directories.mjs';
 import { hookCluster } from '../cluster/container-definition.js';
-import { declareMoves, namesOf, unnamed } from './addresses.js';
+import { declareMoves, namesOf } from './addresses.js';
+import { checkProps } from './check-props.js';
 import { Credentials } from './credentials.js';
+import { limitDependencies } from './dependencies.js';
 import { declareHook, realPath, stackDirectory, type HookContext } from './hook.js';
 import { Membership } from './membership.js';
-import { memorySwapOf, Node } from './node.js';
+import { Node } from './node.js';
 import { Exporter, Poolers } from './companions.js';
 import { NodeHooks } from './node-hooks.js';
 import type { PgraftClusterProps } from './props.js';
 import { Protection } from './protection.js';
+import { useProvider } from './provider.js';
 
 /** The CDK context key under which main.ts and tests override the defaults of Place. */
 export const placeKey = 'pgraft-cluster';
@@ -56,24 +60,24 @@ export class PgraftCluster extends Construct {
   readonly #declareCredentials: () => Credentials;
   #credentials: Credentials | undefined;
 
-  constructor(scope: Construct, id: string, { home, ...props }: PgraftClusterProps = {}) {
+  constructor(scope: Construct, id: string, props: PgraftClusterProps = {}) {
     super(scope, id);
     const { root = projectDirectory, program = programDirectory, attempt = 1, standalone = false } = this.#place();
-    const settings = checkSettings({ ...(id !== unnamed && { prefix: id }), ...props }, `PgraftCluster ${id}`);
+    const settings = checkProps(this, props);
     const image = imageTag(program, settings.packages, settings.postgresRelease);
     this.#topology = clusterTopology(settings);
     this.#refuseOverlap(id);
-    const neighbours = this.#others().filter((other) => stackOf(other) === stackOf(this));
-    if (!standalone) declareMoves(this, settings.prefix, neighbours);
+    const directories = { root: realPath(resolve(root)), stack: stackDirectory(this) };
     const context: HookContext = {
-      cluster: hookCluster(settings, image),
-      root: realPath(resolve(root)),
+      cluster: { ...hookCluster(settings, image), ...(!standalone && { ownStack: true }) },
+      ...directories,
       program: realPath(resolve(program)),
-      stack: stackDirectory(this),
-      home,
+      home: props.home,
+      engine: standalone ? undefined : useProvider(this, props.provider as TerraformProvider | undefined, directories),
       named: standalone ? (name) => name : namesOf(settings.prefix),
     };
-    const guard = this.#declareGuard(context, attempt);
+    if (!standalone) declareMoves(this, settings.prefix, this.#neighbours());
+    const guard = this.#declareGuard(context, attempt, props.dependsOn ?? []);
     const network = declareResource(this, 'network', {
       type: 'docker_network',
       name: context.named('network'),
@@ -86,14 +90,14 @@ export class PgraftCluster extends Construct {
       // the engine may add options such as IPv6, and replacing the network would require removing all containers
       lifecycle: { ignoreChanges: 'all' },
     });
-    const memorySwap = memorySwapOf(settings);
     const nodes = this.#topology.nodes.map(
-      (spec) => new Node(this, spec.name, { spec, settings, memorySwap, context, network, guard }),
+      (spec) => new Node(this, spec.name, { spec, settings, context, network, guard }),
     );
     const slots = Array.from({ length: maximumNodes }, (_, index) => {
       return new NodeHooks(this, `slot${index + 1}`, { context, slot: index + 1, node: nodes[index] });
     });
     const { join, teardown } = new Membership(this, 'membership', { context, guard, slots });
+    limitDependencies(settings.prefix, guard, join);
     this.#declareImage(context, join);
     const site = { context, settings, network, join };
     const poolers = settings.pooler && new Poolers(this, 'poolers', site, settings.pooler);
@@ -127,7 +131,7 @@ export class PgraftCluster extends Construct {
    * dependents that are due for replacement, even with create_before_destroy. Replacing the guard together with the
    * servers would therefore remove all of them before creating the first new one.
    */
-  #declareGuard(context: HookContext, attempt: number): TerraformResource {
+  #declareGuard(context: HookContext, attempt: number, dependsOn: readonly ITerraformDependable[]): TerraformResource {
     return declareHook(this, {
       context,
       input: { hook: 'guard', prefix: context.cluster.prefix },
@@ -135,8 +139,18 @@ export class PgraftCluster extends Construct {
       // the guard is also destroyed last
       onDestroy: 'sweep',
       ...(attempt > 1 && { triggers: { attempt: String(attempt) } }),
-      dependsOn: [],
+      dependsOn,
+      ...(context.cluster.ownStack && { environment: { [hookStackVariable]: this.#describeStack() } }),
     });
+  }
+
+  /** A token, because further clusters may be declared after this one. */
+  #describeStack(): string {
+    const produce = () => {
+      const prefixes = [this, ...this.#neighbours()].map((cluster) => cluster.#topology.prefix);
+      return `\${jsonencode({ directory = abspath(path.root), prefixes = ${JSON.stringify(prefixes)} })}`;
+    };
+    return coreOf(this).Lazy.stringValue({ produce });
   }
 
   /**
@@ -179,6 +193,10 @@ export class PgraftCluster extends Construct {
     return this.node.root.node
       .findAll()
       .filter((one): one is PgraftCluster => one instanceof PgraftCluster && one !== this);
+  }
+
+  #neighbours(): PgraftCluster[] {
+    return this.#others().filter((other) => stackOf(other) === stackOf(this));
   }
 
   #place(): Place {

@@ -59,7 +59,21 @@ export interface PgraftExporter {
   readonly port?: number | undefined;
 }
 
-/** The props of `PgraftCluster`. docs/settings.md lists the same settings for cdktf.json. */
+/** A `DockerProvider`, of cdktf or cdktn. */
+export interface PgraftProvider {
+  readonly terraformResourceType: string;
+  readonly alias?: string | undefined;
+}
+
+/** A resource, data source, module or cluster, of cdktf or cdktn. */
+export interface PgraftDependency {
+  readonly fqn: string;
+}
+
+/**
+ * The props of `PgraftCluster`. docs/settings.md lists the same settings for cdktf.json. Their values must be known at
+ * synthesis, so none may be a token.
+ */
 export interface PgraftClusterProps {
   /**
    * Number of servers, 1 to 9.
@@ -68,7 +82,7 @@ export interface PgraftClusterProps {
   readonly nodes?: number | undefined;
   /**
    * Prefix of every Docker name, so that two clusters fit on one machine. Another prefix is another cluster.
-   * @default - the construct's id
+   * @default - the construct's id, in small letters: `ShopDb` gives `shop-db`
    */
   readonly prefix?: string | undefined;
   /**
@@ -154,4 +168,14 @@ export interface PgraftClusterProps {
    * @default false
    */
   readonly shrinkBelowMajority?: boolean | undefined;
+  /**
+   * The Docker provider of all the cluster's resources. Its engine has to be on the machine that deploys.
+   * @default - the stack's provider without an alias
+   */
+  readonly provider?: PgraftProvider | undefined;
+  /**
+   * No container, volume or network of the cluster is created before these.
+   * @default - none
+   */
+  readonly dependsOn?: readonly PgraftDependency[] | undefined;
 }

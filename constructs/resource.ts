@@ -16,6 +16,9 @@ import type { Construct } from 'constructs';
 
 type Core = typeof cdktf;
 
+/** The CDK context key of the address of the Docker provider that a cluster has chosen, such as `docker.prod`. */
+export const providerKey = 'pgraft-cluster:provider';
+
 export interface ResourceProps {
   /** Such as `docker_container`. */
   readonly type: string;
@@ -40,6 +43,8 @@ export function declareResource(scope: Construct, id: string, props: ResourcePro
     ...(provisioners && { provisioners: [...provisioners] }),
   });
   resource.overrideLogicalId(name);
+  const chosen: unknown = scope.node.tryGetContext(providerKey);
+  if (provider === 'docker' && chosen !== undefined) resource.addOverride('provider', chosen);
   for (const [key, value] of Object.entries(attributes)) if (value !== undefined) resource.addOverride(key, value);
   return resource;
 }

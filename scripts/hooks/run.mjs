@@ -4,6 +4,7 @@
  * This is plain JavaScript so that it starts fast: a teardown of nine servers starts eighteen Leave and Roll hooks in
  * parallel, and none has work to do. A hook's code is loaded only when it has work.
  */
+import { hookEngineVariable, providerVariables } from '../../setup/provider-engine.mjs';
 import { isTearingDown, runsUnder, terraformOfRun } from '../lib/processes.mjs';
 
 const [hook = '', caller] = process.argv.slice(2);
@@ -19,6 +20,7 @@ if (caller !== undefined && !runsUnder(Number(caller))) {
 } else if (ofOneServer.includes(hook) && isTearingDown(terraform)) {
   console.log('nothing to do: the cluster is torn down');
 } else {
+  Object.assign(process.env, providerVariables(process.env[hookEngineVariable]));
   const { load } = await import('../lib/load.mjs');
   await load(`scripts/hooks/${hook}.ts`);
 }

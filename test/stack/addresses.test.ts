@@ -1,12 +1,11 @@
 /** The addresses of a cluster in a user's stack, and the way there from those of version 0.1.0. */
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { Network } from '@cdktf/provider-docker/lib/network/index.js';
 import { HttpBackend, LocalBackend, type TerraformStack } from 'cdktf';
 import { Construct } from 'constructs';
 import { describe, expect, it } from 'vitest';
 import { PgraftCluster } from '../../constructs/pgraft-cluster.js';
-import { addressesIn, synthesizeOwn } from './own-stack.js';
+import { addressesIn, synthesizeOwn, writeState } from './own-stack.js';
 import { resources, synthesize } from './synthesize.js';
 
 const shop = { prefix: 'shop', nodes: 2 };
@@ -88,18 +87,14 @@ describe('moved blocks', () => {
 });
 
 describe('a construct that has moved since version 0.1.0 deployed it', () => {
-  function writeState(file: string, name: string, prefix = 'shop'): void {
-    const input = { value: { hook: 'teardown', prefix }, type: ['object', { hook: 'string', prefix: 'string' }] };
-    const teardown = { mode: 'managed', type: 'terraform_data', name, instances: [{ attributes: { input } }] };
-    mkdirSync(dirname(file), { recursive: true });
-    writeFileSync(file, JSON.stringify({ version: 4, resources: [teardown] }));
-  }
-  const withState = (file: string, name: string, prefix?: string) => () =>
-    synthesizeOwn((stack, directory) => {
-      at(stack, 'orders');
-      new LocalBackend(stack, { path: '../../own.tfstate' });
-      writeState(join(directory, file), name, prefix);
-    });
+  const withState =
+    (file: string, name: string, prefix = 'shop') =>
+    () =>
+      synthesizeOwn((stack, directory) => {
+        at(stack, 'orders');
+        new LocalBackend(stack, { path: '../../own.tfstate' });
+        writeState(join(directory, file), name, prefix);
+      });
 
   it.each(['../../own.tfstate', 'terraform.tfstate.d/live/terraform.tfstate'])('is refused by its state %s', (file) => {
     expect(withState(file, 'data_db_teardown')).toThrow(
@@ -119,7 +114,7 @@ describe('a construct that has moved since version 0.1.0 deployed it', () => {
     const template = synthesizeOwn((stack, directory) => {
       at(stack, 'orders');
       new HttpBackend(stack, { address: 'http://localhost/state' });
-      writeState(join(directory, 'terraform.tfstate.d/live/terraform.tfstate'), 'data_db_teardown');
+      writeState(join(directory, 'terraform.tfstate.d/live/terraform.tfstate'), 'data_db_teardown', 'shop');
     });
     expect(addressesIn(template)).toContain('terraform_data.shop-teardown');
   });

@@ -151,9 +151,9 @@ describe('the cluster stack', () => {
     expect(labels({ memory: 512 })).not.toEqual(labels({}));
   });
 
-  it('sets memory and swap together, or neither', () => {
+  it('sets the one swap limit that every engine keeps', () => {
     const limited = resources(synthesize({ memory: 512 }), 'docker_container')['primary'];
-    expect(limited).toMatchObject({ memory: 512, memory_swap: 512 });
+    expect(limited).toMatchObject({ memory: 512, memory_swap: -1 });
   });
 
   it('publishes on the address that the settings give', () => {

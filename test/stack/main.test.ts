@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -38,18 +38,12 @@ describe('main.ts', () => {
     expect(existsSync(join(outdir, 'manifest.json'))).toBe(false);
   });
 
-  it.each([
-    ['true', 512],
-    ['false', -1],
-  ])('limits swap where the engine does, so that no deploy has to set it again: %s', (answer, memory_swap) => {
-    const programs = join(outdir, 'programs');
+  it('asks no engine, also with a memory limit', () => {
+    const [programs, asked] = [join(outdir, 'programs'), join(outdir, 'asked')];
     mkdirSync(programs);
-    writeFileSync(join(programs, 'docker'), `#!/bin/sh\necho ${answer}\n`, { mode: 0o755 });
+    writeFileSync(join(programs, 'docker'), `#!/bin/sh\ntouch '${asked}'\n`, { mode: 0o755 });
     expect(run({ PGRAFT_MEMORY: '512', PATH: `${programs}:${process.env['PATH'] ?? ''}` }).status).toBe(0);
-    const stack = JSON.parse(readFileSync(join(outdir, 'stacks', 'cluster', 'cdk.tf.json'), 'utf8')) as {
-      resource: { docker_container: Record<string, object> };
-    };
-    expect(stack.resource.docker_container['primary']).toMatchObject({ memory: 512, memory_swap });
+    expect(existsSync(asked)).toBe(false);
   });
 
   describe('in a directory where Terraform worked before', () => {

@@ -1,7 +1,7 @@
 /** A user's stack in a directory of its own, and what Terraform would get of it. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { DockerProvider } from '@cdktf/provider-docker/lib/provider/index.js';
 import { App, TerraformStack } from 'cdktf';
 import type { Template } from './synthesize.js';
@@ -31,4 +31,18 @@ export function addressesIn({ resource }: Template): string[] {
   return Object.entries(resource)
     .flatMap(([type, named]) => Object.keys(named).map((name) => `${type}.${name}`))
     .sort();
+}
+
+/** A state with one hook of cluster `prefix`, as Terraform writes it. */
+export function writeState(file: string, name: string, prefix: string, instance: object = {}): void {
+  const hook = /[a-z]+$/.exec(name)?.[0];
+  const input = { value: { hook, prefix }, type: ['object', { hook: 'string', prefix: 'string' }] };
+  const resource = {
+    mode: 'managed',
+    type: 'terraform_data',
+    name,
+    instances: [{ ...instance, attributes: { input } }],
+  };
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, JSON.stringify({ version: 4, resources: [resource] }));
 }

@@ -74,7 +74,7 @@ describe('PgraftCluster', () => {
   });
 
   it('names every mistake at once, and where it is', () => {
-    const make = () => new PgraftCluster(stack, 'ShopDb', { nodes: 12, ...{ colour: 'red' } });
+    const make = () => new PgraftCluster(stack, 'ShopDb', { nodes: 12, prefix: 'ShopDb', ...{ colour: 'red' } });
     expect(make).toThrow(
       expect.objectContaining({
         mistakes: [

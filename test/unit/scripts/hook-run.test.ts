@@ -15,8 +15,8 @@ describe('scripts/hooks/run.mjs', () => {
     // a project without packages, in which no TypeScript hook can be loaded
     directory = mkdtempSync(join(tmpdir(), 'pgraft-hook-run-'));
     const kit = ['load.mjs', 'processes.mjs'].map((name) => join('scripts', 'lib', name));
-    const setup = ['commands.mjs', 'directories.mjs', 'durable.mjs', 'env-syntax.mjs', 'text-file.mjs'].map((name) =>
-      join('setup', name),
+    const setup = ['commands', 'directories', 'durable', 'env-syntax', 'provider-engine', 'text-file'].map((name) =>
+      join('setup', `${name}.mjs`),
     );
     for (const file of [run, ...kit, ...setup]) {
       mkdirSync(dirname(join(directory, file)), { recursive: true });

@@ -1,0 +1,102 @@
+/** The Docker provider of a cluster in a user's stack, and the engine that its hooks therefore have to reach. */
+import { isAbsolute, join, relative } from 'node:path';
+import type { TerraformProvider } from 'cdktf';
+import type { Construct } from 'constructs';
+import { unreachable } from '../cluster/docker-engine.js';
+import { SettingsError } from '../cluster/settings.js';
+import type { ProviderEngine } from '../setup/provider-engine.mjs';
+import type { HookContext } from './hook.js';
+import { coreOf, declareLate, providerKey, stackOf, terraformLiteral } from './resource.js';
+
+/** By Terraform's names. */
+type Arguments = Readonly<Record<string, unknown>>;
+
+/** Why `provider` cannot be the prop of that name; undefined if it can. */
+export function providerMistake(cluster: Construct, provider: unknown): string | undefined {
+  if (!coreOf(cluster).TerraformProvider.isTerraformProvider(provider) || !isDocker(provider))
+    return 'not a Docker provider; pass the DockerProvider itself';
+  if (stackOf(provider) === stackOf(cluster)) return undefined;
+  return `${provider.node.path} is in another stack; declare a provider in ${stackOf(cluster).node.path}`;
+}
+
+/**
+ * Have the cluster's Docker resources use `chosen`. Call it before the cluster has children.
+ *
+ * @param chosen @default - the stack's provider without an alias, which may be declared after the cluster
+ * @returns a token for the value of PGRAFT_HOOK_ENGINE
+ */
+export function useProvider(
+  cluster: Construct,
+  chosen: TerraformProvider | undefined,
+  directories: Pick<HookContext, 'root' | 'stack'>,
+): string {
+  const alias = chosen && argumentsOf(chosen)['alias'];
+  cluster.node.setContext(providerKey, typeof alias === 'string' ? `docker.${alias}` : undefined);
+  const engine = () => {
+    const provider = chosen ?? defaultProvider(cluster);
+    return provider === undefined ? {} : engineOf(provider, cluster, directories);
+  };
+  // cdktf would bury an error of the token under its own
+  declareLate(cluster, 'provider', () => {
+    engine();
+    return {};
+  });
+  return coreOf(cluster).Lazy.stringValue({ produce: () => terraformLiteral(JSON.stringify(engine())) });
+}
+
+/** Undefined if the stack has no Docker provider at all, which cdktf reports. */
+function defaultProvider(cluster: Construct): TerraformProvider | undefined {
+  const all = stackOf(cluster).allProviders().filter(isDocker);
+  const found = all.find((provider) => argumentsOf(provider)['alias'] === undefined);
+  if (found !== undefined || all.length === 0) return found;
+  throw new SettingsError([
+    `provider (PgraftCluster ${cluster.node.id}): not given, and every Docker provider of the stack has an alias; ` +
+      `pass one of them: ${all.map(({ node }) => node.path).join(', ')}`,
+  ]);
+}
+
+/** @throws SettingsError if hooks cannot reach the provider's engine */
+function engineOf(
+  provider: TerraformProvider,
+  cluster: Construct,
+  { root, stack }: Pick<HookContext, 'root' | 'stack'>,
+): ProviderEngine {
+  const given = argumentsOf(provider);
+  const source = `provider ${provider.node.path} of PgraftCluster ${cluster.node.id}`;
+  const text = (name: string, variable: string) => {
+    const value = given[name];
+    if (value === undefined) return undefined;
+    if (typeof value === 'string' && !coreOf(cluster).Token.isUnresolved(value) && !value.includes('${')) return value;
+    // a destroy provisioner may refer to nothing but its own resource
+    throw new SettingsError([
+      `${name} (${source}): known only when Terraform runs, and the cluster's hooks need it at synthesis; ` +
+        `pass a plain value, or leave it out and set ${variable}`,
+    ]);
+  };
+  const host = text('host', 'DOCKER_HOST');
+  const context = text('context', 'DOCKER_CONTEXT');
+  const certPath = text('cert_path', 'DOCKER_CERT_PATH');
+  const remote = host === undefined || context ? undefined : unreachable({ host, source });
+  if (remote !== undefined) throw new SettingsError([remote]);
+  if (given['cert_material'] !== undefined || given['key_material'] !== undefined) {
+    throw new SettingsError([
+      `cert_material, key_material (${source}): the cluster's hooks use the docker command, which reads them from files; ` +
+        'pass certPath, a directory with ca.pem, cert.pem and key.pem',
+    ]);
+  }
+  // the provider runs in the stack's directory, and the hooks in the project's
+  return {
+    host,
+    context,
+    certPath: !certPath || isAbsolute(certPath) ? certPath : relative(root, join(stack, certPath)),
+  };
+}
+
+function isDocker({ terraformResourceType }: TerraformProvider): boolean {
+  return terraformResourceType === 'docker';
+}
+
+/** The synthesized block also has the overrides, which are all that a provider without bindings has. */
+function argumentsOf(provider: TerraformProvider): Arguments {
+  return (provider.toTerraform() as { provider: { docker: [Arguments] } }).provider.docker[0];
+}
