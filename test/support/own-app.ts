@@ -1,11 +1,12 @@
 /** A user's own app with the installed package: a test rewrites its main file, and the real Terraform applies it. */
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { imageContext, imageTag } from '../../cluster/image-tag.js';
 import { removeAbandonedObjects, removeObjectsWith } from './docker-objects.js';
-import { ensureImage } from './image.js';
+import { buildImage, ensureImage } from './image.js';
 import { unpackedProject, userEnvironment } from './packed-project.js';
 import { releasePorts, takePorts } from './ports.js';
-import { docker, dockerLines, mustRun, run, type Ended } from './shell.js';
+import { docker, dockerLines, mustRun, run, type Ended, type RunOptions } from './shell.js';
 
 const repository = join(import.meta.dirname, '..', '..');
 const terraformProgram = process.env['TERRAFORM_BINARY_NAME'] ?? 'terraform';
@@ -67,6 +68,8 @@ export class OwnApp {
     try {
       mkdirSync(installed);
       await mustRun('tar', ['--extract', '--file', archive, '--directory', installed]);
+      // a build takes longer than a deploy may
+      buildImage(imageTag(installed), () => [imageContext(installed)]);
       await work();
     } finally {
       rmSync(installed, { recursive: true, force: true });
@@ -102,8 +105,8 @@ export class OwnApp {
   }
 
   /** What `cdktf deploy` does, without the seconds that it takes to begin. A refused synthesis is its result, too. */
-  async deploy(): Promise<Ended> {
-    return this.terraform('apply', '-auto-approve', '-input=false');
+  async deploy(printed?: RunOptions['printed']): Promise<Ended> {
+    return this.#afterSynthesis(['apply', '-auto-approve', '-input=false'], printed);
   }
 
   /** @throws Error with the output when the deploy fails */
@@ -119,7 +122,7 @@ export class OwnApp {
   async plan(): Promise<Ended> {
     const planned = await this.terraform('plan', '-input=false', '-out=tfplan');
     if (planned.status !== 0) return planned;
-    const shown = succeeded(await this.#inStack('show', '-json', 'tfplan'));
+    const shown = succeeded(await this.#inStack(['show', '-json', 'tfplan']));
     writeFileSync(join(this.directory, 'plan.json'), shown.stdout);
     return planned;
   }
@@ -132,16 +135,20 @@ export class OwnApp {
 
   /** Synthesize, then run Terraform in the stack's directory. */
   async terraform(...args: string[]): Promise<Ended> {
-    const synthesized = await run('node', ['main.js'], { cwd: this.directory, env: this.env });
-    if (synthesized.status !== 0) return synthesized;
-    if (!this.#initialized.has(this.#stack)) succeeded(await this.#inStack('init', '-input=false'));
-    this.#initialized.add(this.#stack);
-    return this.#inStack(...args);
+    return this.#afterSynthesis(args);
   }
 
-  async #inStack(...args: string[]): Promise<Ended> {
+  async #afterSynthesis(args: readonly string[], printed?: RunOptions['printed']): Promise<Ended> {
+    const synthesized = await run('node', ['main.js'], { cwd: this.directory, env: this.env });
+    if (synthesized.status !== 0) return synthesized;
+    if (!this.#initialized.has(this.#stack)) succeeded(await this.#inStack(['init', '-input=false']));
+    this.#initialized.add(this.#stack);
+    return this.#inStack(args, printed);
+  }
+
+  async #inStack(args: readonly string[], printed?: RunOptions['printed']): Promise<Ended> {
     const cwd = join(this.directory, 'cdktf.out', 'stacks', this.#stack);
-    return run(terraformProgram, args, { cwd, env: this.env });
+    return run(terraformProgram, args, { cwd, env: this.env, printed });
   }
 
   /** The real `npx cdktf`. */

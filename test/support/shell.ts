@@ -29,11 +29,13 @@ export interface RunOptions {
   readonly gid?: number;
   /** Hears the process as soon as there is one. */
   readonly started?: (pid: number) => void;
+  /** Hears its output as it comes. */
+  readonly printed?: ((text: string) => void) | undefined;
 }
 
 /** @throws Error when the command cannot be started, or is not done at the deadline; its output so far is in the message */
 export async function run(program: string, args: readonly string[], options: RunOptions = {}): Promise<Ended> {
-  const { cwd, env = process.env, deadline = 240_000, input = '', started, ...user } = options;
+  const { cwd, env = process.env, deadline = 240_000, input = '', started, printed, ...user } = options;
   const start = performance.now();
   // a group of its own: at the deadline its children go with it
   const child = spawn(program, args, {
@@ -48,7 +50,10 @@ export async function run(program: string, args: readonly string[], options: Run
   child.stdin.on('error', () => undefined).end(input);
   const chunks: { stream: 'stdout' | 'stderr'; text: string }[] = [];
   for (const stream of ['stdout', 'stderr'] as const) {
-    child[stream].setEncoding('utf8').on('data', (text: string) => chunks.push({ stream, text }));
+    child[stream].setEncoding('utf8').on('data', (text: string) => {
+      chunks.push({ stream, text });
+      printed?.(text);
+    });
   }
   const text = (wanted?: 'stdout' | 'stderr') =>
     stripVTControlCharacters(

@@ -43,7 +43,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     long: inside('faults', 'hardship new-voter operations running-cluster slow-replay spoilt-files verification'),
   },
   backups: { long: ['cluster/backups', 'cluster/last-wal', 'faults/backups'] },
-  upgrade: { long: ['cluster/upgrade-aged'] },
+  upgrade: { long: inside('cluster', 'upgrade-aged upgrade-construct') },
   'interrupted-deploys': { long: ['faults/interruption/campaign'] },
   'interrupted-operations': { long: inside('faults/interruption', 'at-once operations docker-operations') },
   'docker-away': { long: ['faults/interruption/docker'] },
