@@ -23,7 +23,10 @@ const endpoint = text('the host of the store, such as s3.eu-central-1.amazonaws.
   });
 
 const s3 = objectLike('{"bucket": "…", "endpoint": "…"}', {
-  bucket: text('the name of the bucket'),
+  // pgBackRest refuses these for every store, since it verifies certificates
+  bucket: text('the name of the bucket').refine((name) => !name.includes('.'), {
+    error: 'has a dot, and pgBackRest cannot use such a bucket over TLS; choose a bucket without dots in its name',
+  }),
   endpoint,
   region: text('the region of the bucket').default('us-east-1'),
   /** Within the bucket. */

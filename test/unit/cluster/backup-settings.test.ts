@@ -52,6 +52,7 @@ describe('the setting backup', () => {
       { s3: { bucket: 'b', endpoint: 'http://a.b' } },
       '= "http://a.b" (context of cdktf.json): not the host of an https store',
     ],
+    [{ s3: { bucket: 'my.backups', endpoint: 'a.b' } }, '= "my.backups" (context of cdktf.json): has a dot'],
     [{ s3: 'bucket' }, 'not an object; write {"bucket": "…", "endpoint": "…"}'],
     [{ when: '02:00' }, 'when'],
     ['daily', 'not an object; write {"schedule": "02:00"}, or true'],
