@@ -37,6 +37,18 @@ export default tseslint.config(
   },
   { files: ['**/*.cjs'], languageOptions: { globals: { __dirname: 'readonly' } } },
   {
+    files: ['scripts/**/*.{ts,mjs}', 'setup/**/*.mjs', 'cluster/**/*.ts', 'constructs/**/*.ts'],
+    ignores: ['scripts/lib/shell.ts'],
+    rules: {
+      'no-restricted-imports': [
+        'error',
+        {
+          patterns: [{ regex: '^zx(/|$)', message: "Use scripts/lib/shell.ts: zx's own $ lets a timeout end with 0." }],
+        },
+      ],
+    },
+  },
+  {
     files: ['**/*.mjs'],
     // checked with the types that their comments give
     plugins: { '@typescript-eslint': tseslint.plugin },

@@ -122,23 +122,33 @@ export async function currentBackupLines(cluster: BackedUpCluster, docker: Docke
 
 async function archiveInUse({ prefix, nodes }: BackedUpCluster, docker: Docker): Promise<Archive | undefined> {
   const containers = nodes.map(({ container }) => container);
-  await findArchive(prefix, containers, docker);
+  const silent = await findArchive(prefix, containers, docker);
+  // otherwise a new archive would be begun, or backups that are to be turned off would go on
+  if (silent.length > 0 && currentArchive(prefix) === undefined)
+    throw new UserError(
+      `${silent.join(', ')} did not tell within ${deadline / 1000} s where its backups go; run this again when it answers`,
+    );
   return currentArchive(prefix);
 }
 
-/** Takes the archive in use from the servers, if this machine's record is lost or is a copy from before it began. */
-export async function findArchive(prefix: string, containers: readonly string[], docker: Docker): Promise<void> {
+/**
+ * Takes the archive in use from the servers, if this machine's record is lost or is a copy from before it began.
+ *
+ * @returns the servers that did not answer in time
+ */
+export async function findArchive(prefix: string, containers: readonly string[], docker: Docker): Promise<string[]> {
   const answers = await Promise.all(
-    containers.map(async (container) =>
-      docker.exec(container, ['pgraft-node', 'secret', 'backup'], { deadline: 5_000 }),
-    ),
+    containers.map(async (container) => docker.exec(container, ['pgraft-node', 'secret', 'backup'], { deadline })),
   );
+  const silent = containers.filter((_, index) => answers[index]?.timedOut === true);
   const found = answers.flatMap(({ ok, stdout }) => (ok ? (archiveOf(stdout) ?? []) : []));
   const newest = found.sort((one, other) => one.name.localeCompare(other.name)).at(-1);
-  if (newest === undefined) return;
-  if (currentArchive(prefix) !== undefined && readArchives(prefix).some(({ name }) => name === newest.name)) return;
+  if (newest === undefined) return silent;
+  if (currentArchive(prefix) !== undefined && readArchives(prefix).some(({ name }) => name === newest.name))
+    return silent;
   closeArchives(prefix);
   keepArchive(prefix, newest);
+  return silent;
 }
 
 /** Docker's arguments for a temporary container that reaches the archive's store as the servers do. */

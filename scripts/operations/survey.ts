@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { majority } from '../../cluster/quorum.js';
 import { volumeName } from '../../cluster/topology.js';
+import { UserError } from '../lib/errors.js';
 import type { Docker } from '../status/docker.js';
 import { votersOf } from '../status/health.js';
 import { askState } from '../status/node-state.js';
@@ -96,7 +97,7 @@ export function readPosition(text: string): Position | undefined {
  * The containers that report that they accept writes. The query runs inside each container, so it does not depend on
  * published ports or passwords.
  *
- * @throws UserError when Docker does not answer
+ * @throws UserError when Docker does not answer, or a server does not in time
  */
 async function writableContainers(docker: Docker, containers: readonly string[]): Promise<string[]> {
   const query = 'select writable from pgraft_get_cluster_status()';
@@ -105,6 +106,10 @@ async function writableContainers(docker: Docker, containers: readonly string[])
     const answer = await docker.exec(container, ['env', `PGOPTIONS=${sessionOptions}`, ...psql], {
       deadline: deadlines.psql,
     });
+    if (answer.timedOut === true)
+      throw new UserError(
+        `whether ${container} accepts writes is not known: it did not answer in ${deadlines.psql / 1000} s; run this again, after "docker restart ${container}" if it hangs`,
+      );
     return answer.ok && answer.stdout.trim() === 't' ? [container] : [];
   });
   return (await Promise.all(asked)).flat();

@@ -2,6 +2,7 @@
 import { imageTag } from '../../cluster/image-tag.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
 import { baseImage } from '../../setup/docker.mjs';
+import { hasImage } from '../lib/capacity.js';
 import { rememberSettings } from '../lib/deploy-record.js';
 import { UserError } from '../lib/errors.js';
 import { programDirectory } from '../lib/paths.js';
@@ -14,7 +15,7 @@ export interface Releases {
   readonly newest: string;
 }
 
-const limits = { inspect: 30_000, lookup: 120_000 };
+const limits = { lookup: 120_000 };
 const variable = 'PGRAFT_POSTGRES_RELEASE';
 /** Without --error-on, a failed index download is only a warning, and the installed release looks like the newest. */
 const lookUp = 'apt-get update --quiet=2 --error-on=any >&2 && apt-cache policy postgresql-17';
@@ -41,9 +42,8 @@ export function readPolicy(text: string): { installed: string | undefined; newes
 /** The image of these settings, or its base image if it is not built yet. */
 async function imageForLookup({ packages, postgresRelease }: ClusterSettings, $: Shell): Promise<string> {
   const built = imageTag(programDirectory, packages, postgresRelease);
-  const quick = $({ timeout: limits.inspect, input: '' });
   for (const image of [built, baseImage]) {
-    if ((await quick`docker image inspect ${image}`).exitCode === 0) return image;
+    if (await hasImage(image, $)) return image;
   }
   throw new UserError(
     `Docker has neither ${built} nor ${baseImage}: npm start makes them, with the newest release; nothing was changed`,

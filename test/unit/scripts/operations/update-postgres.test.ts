@@ -30,8 +30,8 @@ function fakeDocker(images: readonly string[], printed: string | undefined) {
       stderr,
       duration: 1,
     });
-    const inspected = /^docker image inspect (.*)$/.exec(line)?.[1];
-    if (inspected !== undefined) return Promise.resolve(ended(images.includes(inspected) ? 0 : 1));
+    const inspected = /^docker image ls --quiet (.*)$/.exec(line)?.[1];
+    if (inspected !== undefined) return Promise.resolve(ended(0, images.includes(inspected) ? '0a1b\n' : ''));
     return Promise.resolve(printed === undefined ? ended(100, '', 'E: Failed to fetch InRelease') : ended(0, printed));
   };
   return { $: (() => run) as unknown as Shell, lines };
