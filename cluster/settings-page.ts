@@ -27,7 +27,7 @@ export function settingsPage(): string {
     'The contrib extensions of PostgreSQL are in the image: `CREATE EXTENSION` is all they need. Add others as Debian 13 packages. If one has to be ' +
       'loaded at startup, list its library too:',
     '```console\n$ export PGRAFT_PACKAGES=postgresql-17-pgvector,postgresql-17-cron\n$ export PGRAFT_PRELOAD_LIBRARIES=pg_stat_statements,pg_cron\n$ export PGRAFT_POSTGRES_SETTINGS=\'{"cron.use_background_workers": "on"}\'\n$ npm start\n```',
-    'That builds an image and replaces the servers one by one. pg_cron needs that setting, because it cannot connect without a password. A list replaces the default, so include `pg_stat_statements` to keep it; `[]` is the empty list. ' +
+    'That builds an image and replaces the servers one by one. pg_cron needs that setting, because it cannot connect without a password. A list replaces the default, so include `pg_stat_statements` to keep it; `[]` is the empty list. A deploy refuses to remove a package or a library that is [in use](operate.md#what-a-deploy-refuses). ' +
       'New clusters have the extension `pg_stat_statements` in the database `postgres`; in one that was made without it run `CREATE EXTENSION pg_stat_statements` there.',
     '## Buffers and WAL',
     'Each server sizes these settings by itself. A value in `postgresSettings` or from `ALTER SYSTEM` overrides that setting only.',
@@ -60,7 +60,7 @@ export function settingsPage(): string {
       '"could not resize shared memory segment". A server that exceeds `memory` is killed, and another one takes over. With a limit on `memory` and a large `work_mem`, set `sharedMemory` to half of `memory`.',
     '## Settings of PostgreSQL',
     '`postgresSettings` accepts every setting of PostgreSQL 17 except those that the cluster manages. Changing one that needs a restart ' +
-      '(`shared_buffers`, `max_connections`) replaces the servers one by one; all others are reloaded. To archive WAL with your own tool instead of ' +
+      '(`shared_buffers`, `max_connections`) replaces the servers one by one; all others are reloaded. For those that a library reads only at a start, the deploy restarts the servers. To archive WAL with your own tool instead of ' +
       "[backups](backups.md), set `archive_command`. If you also set `archive_mode` before the first deploy, segments have PostgreSQL's 16 MB instead of 4 ([decision 0020](decisions/0020-segments-of-four-megabytes.md)).",
     `Of the extension only ${tunableExtensionSettings.map((name) => `\`pgraft.${name}\``).join(', ')} can be set.`,
     "pgraft takes three of the `max_worker_processes` (8 by default), and PostgreSQL's launcher of logical replication one. Parallel queries, subscriptions and extensions share the other four, so raise the limit for pg_cron or TimescaleDB.",

@@ -1,6 +1,7 @@
 /** The cluster-wide hooks: `Join` makes the declared servers members, and `Teardown` announces a full destroy. */
 import type { TerraformResource, TerraformResourceLifecycle } from 'cdktf';
 import { Construct } from 'constructs';
+import { postgresConfLines, restartSettingsIn } from '../cluster/postgres-settings.js';
 import { declareHook, type HookContext } from './hook.js';
 import type { NodeHooks } from './node-hooks.js';
 import { terraformLiteral } from './resource.js';
@@ -19,6 +20,7 @@ export class Membership extends Construct {
   constructor(scope: Construct, id: string, { context, guard, slots }: MembershipProps) {
     super(scope, id);
     const { prefix, nodes, reloadable, backup } = context.cluster;
+    const restart = postgresConfLines(restartSettingsIn(context.cluster.server.environment));
     const checks = slots.flatMap((slot) => slot.check ?? []);
     const leaves = slots.map((slot) => slot.leave);
 
@@ -34,6 +36,8 @@ export class Membership extends Construct {
         leaves: leaves.map((leave) => leave.getStringAttribute('id')).join(','),
         // Join sends reloadable settings to the running servers
         settings: terraformLiteral(reloadable),
+        // and checks that these have come into force, which a lowered limit may fail to
+        ...(restart !== '' && { restart: terraformLiteral(restart) }),
         ...(backup !== undefined && { backup: terraformLiteral(JSON.stringify(backup)) }),
       },
       dependsOn: checks,

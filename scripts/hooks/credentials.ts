@@ -3,12 +3,12 @@ import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { UserError } from '../lib/errors.js';
 import { $ } from '../lib/shell.js';
-import { withLive } from '../status/open.js';
+import { withDeployedLive } from '../status/open.js';
 import { writeCredentials } from '../operations/write-credentials.js';
 
 await main(async () => {
   const { cluster } = readHookCall('credentials', process.env);
-  return withLive(cluster, async ({ secrets }) => {
+  return withDeployedLive(cluster, async ({ secrets }) => {
     if (secrets === undefined)
       throw new UserError(`no server of ${cluster.prefix} gives its secrets; start the servers, then deploy again`);
     await writeCredentials(cluster, secrets, $);

@@ -3,11 +3,11 @@ import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { openReport } from '../lib/report.js';
 import { configureExporter } from '../operations/companions.js';
-import { withLive } from '../status/open.js';
+import { withDeployedLive } from '../status/open.js';
 
 await main(async () => {
   const { cluster } = readHookCall('exporter', process.env);
-  return withLive(cluster, async (live) => {
+  return withDeployedLive(cluster, async (live) => {
     await configureExporter(cluster, live, openReport());
     return 0;
   });

@@ -1,17 +1,19 @@
-/** Join runs after all servers are created. It forms the cluster, or verifies that it has formed. */
+/** Join runs after all servers are created. It forms the cluster, or verifies that it has formed and runs as declared. */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { recordSource } from '../lib/archive-source.js';
 import { systemClock } from '../lib/clock.js';
 import { main } from '../lib/command.js';
-import { finishFirstDeploy } from '../lib/deploy-record.js';
+import { finishFirstDeploy, openPauseNote } from '../lib/deploy-record.js';
 import { openReport } from '../lib/report.js';
 import { readSecrets, secretsPath, writeSecrets } from '../lib/secrets.js';
 import { $ } from '../lib/shell.js';
 import { backUpState, forgetFormerState } from '../lib/terraform-state.js';
 import { sendBackupSettings } from '../operations/backup-settings.js';
 import { bootstrap } from '../operations/bootstrap.js';
+import { enforceSettings } from '../operations/enforce-settings.js';
 import { openDocker } from '../status/docker.js';
-import { openClusterSql, recoverFromServers } from '../status/open.js';
+import { openClusterSql, withLive } from '../status/open.js';
+import { recoverFromServers } from '../status/recover-secrets.js';
 
 await main(async () => {
   const { cluster } = readHookCall('join', process.env);
@@ -37,6 +39,7 @@ await main(async () => {
     },
   });
   await sendBackupSettings(cluster, { docker, report });
+  await withLive(cluster, async (live) => enforceSettings(cluster, { live, report, pause: openPauseNote(prefix) }));
   recordSource(cluster);
   return 0;
 });

@@ -62,11 +62,12 @@ export async function findShortages(
   $: Shell,
 ): Promise<string[]> {
   const [objects, isBuilt, capacity] = await Promise.all([listObjects($), hasImage(image, $), readCapacity($)]);
+  const isTooHigh = memory > capacity.memory || (memory > 0 && capacity.limitsMemory === false);
   return shortages(capacity, {
     ...missingOf(objects, topology),
     image: !isBuilt,
     memoryLimit: memory === 0 ? undefined : memory,
-    changesLimit: memory > 0 && (await limitsOf(objects, topology, $)).some((limit) => limit !== memory),
+    changesLimit: isTooHigh && (await limitsOf(objects, topology, $)).some((limit) => limit !== memory),
   });
 }
 

@@ -22,13 +22,14 @@ import { $ } from '../lib/shell.js';
 import { findTerraform, runStacks } from '../lib/terraform.js';
 import { containersOf, openDocker } from '../status/docker.js';
 import { askState } from '../status/node-state.js';
-import { withLive, type Live } from '../status/open.js';
+import { withDeployedLive, withLive, type Live } from '../status/open.js';
 import { openWatch, readCluster } from '../status/read.js';
 import { readStatus } from '../status/read-status.js';
 import type { ClusterView } from '../status/view.js';
 import { sendBackupSettings } from './backup-settings.js';
 import { rebuildDeployedImage } from './build-image.js';
 import { configureExporter, configurePoolers } from './companions.js';
+import { enforceSettings } from './enforce-settings.js';
 import { offerSettings, sendSecrets } from './node-commands.js';
 import { endPause } from './pause.js';
 import { applyProtection } from './protect.js';
@@ -82,8 +83,7 @@ async function preflight(settings: ClusterSettings, report: Report): Promise<str
     }
     const checking = findObstacles(clusterTopology(settings), $, { sweepComes });
     const [program, obstacles] = await Promise.all([findTerraform($), checking]);
-    const { memory = 0, packages, postgresRelease } = settings;
-    const image = imageTag(programDirectory, packages, postgresRelease);
+    const [image, memory] = [imageOf(settings), settings.memory ?? 0];
     obstacles.push(...(await findShortages(clusterTopology(settings), { image, memory }, $)));
     if (obstacles.length > 0) throw new UserError(`nothing was created: ${obstacles.join('\n       ')}`);
     return program;
@@ -100,7 +100,7 @@ async function bringUpLocked(
   await startStopped(prefix, report);
   await rebuildDeployedImage(settings, { $, report });
   // a replaced server may need the replication role to rejoin
-  await withLive(settings, async (live) => repairRole(await readCluster(live), live, report));
+  await withDeployedLive(settings, async (live) => repairRole(await readCluster(live), live, report));
   changeRecord(prefix, { unfinished: true });
   const { status, interruptedBy, cause, log } = await runStacks('deploy', settings, terraform, output);
   if (status !== 0 && interruptedBy !== undefined) {
@@ -125,17 +125,29 @@ async function bringUpLocked(
     // failover is still paused if a deploy was killed during the primary's in-place restart and then reverted
     if (view !== undefined) await endPause(live, view, openPauseNote(prefix));
     await repairRole(view, live, report);
-    return report.step('the cluster is healthy', async (progress) => {
-      const { clock } = live;
-      await settle(openWatch(live, clock), clock, progress);
-      await repairProtection(settings, live, report);
-      return reachVerdict({
-        // in new sessions, as status does: ours have loaded PL/pgSQL on the primary, whose settings would seem to differ
-        look: async () => withLive(settings, readStatus),
-        repair: async (companion) => repairCompanion(companion, settings, { live, report }),
-        clock,
-        progress,
-      });
+    const healthy = await awaitHealth(settings, live, report);
+    // the hook Join has done this only if the declaration has changed
+    const cluster = hookCluster(settings, imageOf(settings));
+    const hasRestarted = await enforceSettings(cluster, { live, report, pause: openPauseNote(prefix) });
+    return hasRestarted ? awaitHealth(settings, live, report) : healthy;
+  });
+}
+
+function imageOf({ packages, postgresRelease }: ClusterSettings): string {
+  return imageTag(programDirectory, packages, postgresRelease);
+}
+
+async function awaitHealth(settings: ClusterSettings, live: Live, report: Report): Promise<ClusterView> {
+  return report.step('the cluster is healthy', async (progress) => {
+    const { clock } = live;
+    await settle(openWatch(live, clock), clock, progress);
+    await repairProtection(settings, live, report);
+    return reachVerdict({
+      // in new sessions, as status does: ours have loaded PL/pgSQL on the primary, whose settings would seem to differ
+      look: async () => withLive(settings, readStatus),
+      repair: async (companion) => repairCompanion(companion, settings, { live, report }),
+      clock,
+      progress,
     });
   });
 }

@@ -19,6 +19,9 @@ type Entry = ServerFacts['files'][number];
 const isAlterSystem = (file: string) => file.endsWith('/postgresql.auto.conf');
 const isReloadable = (file: string) => file.endsWith('/cluster/settings.conf');
 
+/** Their values are looked up in the session's database, and may exist in others only. */
+const namingObjects = ['default_text_search_config', 'default_table_access_method'];
+
 export function declaredSettings({ server, reloadable }: Declared): Record<string, string> {
   return { ...restartSettingsIn(server.environment), ...parseConfLines(reloadable) };
 }
@@ -62,7 +65,7 @@ export function fileProblem(facts: ServerFacts, cluster: Declared): string | und
   const pending = pendingSettings(facts, cluster);
   const failed = Object.keys(declaredSettings(cluster)).flatMap((name) => {
     const entry = lastEntry(facts, name);
-    const isExplained = pending.includes(name) || isFixed(facts.running[name]?.source);
+    const isExplained = pending.includes(name) || namingObjects.includes(name) || isFixed(facts.running[name]?.source);
     return entry === undefined || entry.applied || isExplained ? [] : [entry];
   });
   if (failed.length === 0) return undefined;

@@ -17,6 +17,7 @@ import { openReport } from '../lib/report.js';
 import { ownerOfRun } from '../lib/rolling-update-lock.js';
 import { $ } from '../lib/shell.js';
 import { openDocker } from '../status/docker.js';
+import { restoreSecrets } from '../status/recover-secrets.js';
 import { buildCompanionImage, buildImage } from './build-image.js';
 import { trialTitle } from './deploy-lines.js';
 import type { Findings } from './findings.js';
@@ -75,6 +76,8 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
     expectNone(await tryStore(cluster, tools));
     await repairLogins(cluster, tools);
   }
+  // the hooks that follow need them, and would fail half-way
+  await restoreSecrets(docker, cluster.prefix);
   // last, and never taken from an earlier deploy: the data changes, also during a build
   expectNone(await checkData(cluster, await docker.objects(cluster.prefix), true, tools));
 }

@@ -32,7 +32,7 @@ export async function removeMember(input: InputOf<'leave'>, tools: DepartureTool
   }
   if (live.sql === undefined) {
     throw new UserError(
-      `${container} cannot leave: the superuser password is not known; run npm start, then deploy again`,
+      `${container} cannot leave: the secrets are neither in this directory nor on a server that runs; start the servers, then deploy again`,
     );
   }
   const first = existing(view, cluster.prefix);

@@ -52,7 +52,7 @@ export async function prepareReplacement(input: InputOf<'roll'>, tools: Departur
   if (moved !== undefined) throw new UserError(moved);
   if (live.sql === undefined) {
     throw new UserError(
-      `${container} cannot be replaced: the superuser password is not known; run npm start, then deploy again`,
+      `${container} cannot be replaced: the secrets are neither in this directory nor on a server that runs; start the servers, then deploy again`,
     );
   }
   const run = new Replacement(input, tools);

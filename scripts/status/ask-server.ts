@@ -6,8 +6,12 @@ import { asSuperuser, sessionOptions } from './sql.js';
 export type Answer<T> =
   { readonly ok: true; readonly value: T } | { readonly ok: false; readonly down: boolean; readonly problem: string };
 
-/** Begins a command that runs psql. The superuser must not call a function that a database's owner has put in public. */
-export const withSession = ['env', `PGOPTIONS=${sessionOptions} -c search_path=pg_catalog`, 'PGCLIENTENCODING=UTF8'];
+// The superuser must not call a function that a database's owner has put in public. A session that waits for a lock
+// would outlive a docker exec that timed out.
+const options = `${sessionOptions} -c search_path=pg_catalog -c lock_timeout=5s`;
+
+/** Begins a command that runs psql. */
+export const withSession = ['env', `PGOPTIONS=${options}`, 'PGCLIENTENCODING=UTF8'];
 
 /** Milliseconds; on a busy machine `docker exec` alone takes seconds. */
 const deadline = 60_000;

@@ -2,6 +2,7 @@
 import { withSession, type Answer } from './ask-server.js';
 import type { Docker } from './docker.js';
 import { volumeDirectory } from './server-facts.js';
+import type { ClusterView } from './view.js';
 
 /** The first two are locales, the others files. `library` is one that belongs to no extension. */
 const kinds = ['database', 'collation', 'control', 'extension', 'library'] as const;
@@ -136,4 +137,22 @@ export function parseDependencies(text: string): Dependencies {
 export function needsOf(dependencies: readonly Dependency[]): string[] {
   const byUser = new Map(dependencies.map((one) => [one.user, one]));
   return [...byUser.values()].map((one) => `${one.user} needs ${isLocale(one) ? 'the locale ' : ''}${one.target}`);
+}
+
+/** Status connects to this many databases at most, the oldest first. */
+const databasesOfStatus = 20;
+
+/** The libraries of extensions and the locales of databases that the server lacks; undefined without an answer. */
+export async function readMissing(docker: Docker, container: string, deadline: number): Promise<string[] | undefined> {
+  const answer = await readDependencies(docker, container, { deadline, databases: databasesOfStatus });
+  if (!answer.ok) return undefined;
+  return needsOf(
+    answer.value.found.filter(({ kind, present }) => !present && ['extension', 'database'].includes(kind)),
+  );
+}
+
+export function missingProblems({ missing = [] }: ClusterView): string[] {
+  return missing.map(
+    (need) => `${need}, which the image lacks; add its package to packages (PGRAFT_PACKAGES), and deploy`,
+  );
 }

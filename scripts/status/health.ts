@@ -1,6 +1,7 @@
 /** Finds and describes the problems that make a cluster unhealthy. Pure. */
 import { majority, quorumState, toleratedFailures } from '../../cluster/quorum.js';
 import { networkName } from '../../cluster/topology.js';
+import { missingProblems } from './dependencies.js';
 import { backupProblems } from './backup-lines.js';
 import { poolerProblems } from './sidecars.js';
 import { archivingProblems } from './pressure-remarks.js';
@@ -16,6 +17,7 @@ export function problemsOf(view: ClusterView): string[] {
   return [
     ...clusterProblems(view),
     ...view.nodes.flatMap((node) => nodeProblems(view, node)),
+    ...missingProblems(view),
     ...verificationProblems(view),
     ...archivingProblems(view),
     ...backupProblems(view),

@@ -1,11 +1,10 @@
 /** Opens the connections to a running cluster: Docker, and SQL as the superuser. */
 import { systemClock, type Clock } from '../lib/clock.js';
-import { UserError } from '../lib/errors.js';
-import { readSecrets, recoverSecrets, secretsPath, type Secrets } from '../lib/secrets.js';
+import { readSecrets, secretsPath, type Secrets } from '../lib/secrets.js';
 import { $ } from '../lib/shell.js';
 import { openDocker, type Docker, type Endpoint } from './docker.js';
-import { askState } from './node-state.js';
 import type { Sources } from './read.js';
+import { recoverFromServers, restoreSecrets, SecretsUnansweredError } from './recover-secrets.js';
 import { openSql, type SessionOptions, type Sql } from './sql.js';
 import type { ClusterView } from './view.js';
 
@@ -21,9 +20,18 @@ export interface Live extends Sources {
 /** @throws UserError when Docker does not answer, or the secrets file is damaged */
 export async function openLive(prefix: string, provider?: ClusterView['provider']): Promise<Live> {
   const docker = openDocker($);
-  const secrets = readSecrets(secretsPath(prefix)) ?? (await recoverFromServers(docker, prefix));
+  const secrets = readSecrets(secretsPath(prefix)) ?? (await borrowSecrets(docker, prefix));
   const sql = secrets === undefined ? undefined : openClusterSql(docker, prefix, secrets.superuser_password);
   return { prefix, provider, docker, sql, secrets, clock: systemClock, close: () => sql?.close() };
+}
+
+/** withLive() for a deploy, which needs the secrets. @throws UserError when running servers do not give them */
+export async function withDeployedLive<T>(
+  cluster: Parameters<typeof withLive>[0],
+  work: (live: Live) => Promise<T>,
+): Promise<T> {
+  await restoreSecrets(openDocker($), cluster.prefix);
+  return withLive(cluster, work);
 }
 
 /** Opens SQL access to a cluster. A server that rejects the password is reached through its container. */
@@ -48,25 +56,12 @@ export async function withLive<T>(
   }
 }
 
-/**
- * Reads the secrets from a configured server; undefined if no server provides them. Does not save them: only bootstrap
- * does, because the file implies that a cluster exists, even after a destroy.
- *
- * `formed` comes from the servers' state. `members` stays empty, because only the Raft group knows them.
- */
-export async function recoverFromServers(docker: Docker, prefix: string): Promise<Secrets | undefined> {
-  const { containers } = await docker.objects(prefix);
-  const running = containers.filter(({ status }) => status === 'running');
-  const answers = await Promise.all(
-    running.map(async ({ container }) => ({ container, answer: await askState(docker, container, deadline) })),
-  );
-  const formed = answers.some(({ answer }) => answer.asked && answer.state.formation === 'consumed');
-  const source = answers.find(({ answer }) => answer.asked && answer.state.configured === 'yes');
-  if (source === undefined) return undefined;
-  const ask = async (name: string) => {
-    const outcome = await docker.exec(source.container, ['pgraft-node', 'secret', name], { deadline });
-    if (!outcome.ok) throw new UserError(`${source.container}: ${outcome.problem}`);
-    return outcome.stdout;
-  };
-  return recoverSecrets(ask, { formed, members: [] });
+/** A command that only looks can do without the secrets. A deploy has called restoreSecrets(), which is patient. */
+async function borrowSecrets(docker: Docker, prefix: string): Promise<Secrets | undefined> {
+  try {
+    return await recoverFromServers(docker, prefix, { deadline });
+  } catch (error) {
+    if (error instanceof SecretsUnansweredError) return undefined;
+    throw error;
+  }
 }

@@ -2,7 +2,9 @@
 import { $ } from '../lib/shell.js';
 import { withVerification } from '../verify/record.js';
 import { readBackups } from './backups.js';
+import { readMissing } from './dependencies.js';
 import type { Live } from './open.js';
+import { readPendingSettings } from './pending-settings.js';
 import { readPressures } from './pressure.js';
 import { readProtectionView } from './protection.js';
 import { readCluster } from './read.js';
@@ -13,6 +15,8 @@ import { answeringServers, primaryOf, type ClusterView } from './view.js';
 
 /** Milliseconds for each detail query. */
 const detailsDeadline = 2_000;
+/** Milliseconds for a command that connects to each database. */
+const databasesDeadline = 10_000;
 
 /**
  * The view for problemsOf() and the status page.
@@ -36,6 +40,22 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
   const differences = await readSettingDifferences(sql, answering, detailsDeadline);
   const pressures = await readPressures(sql, answering, detailsDeadline);
   const backups = primary === undefined ? undefined : await readBackups(sql, primary, detailsDeadline);
-  const failovers = await readFailovers({ docker, sql }, view, detailsDeadline);
-  return withVerification(live, { ...view, poolers, exporter, protection, differences, pressures, backups, failovers });
+  const writer = primaryOf(view)?.container;
+  const [failovers, pendingSettings, missing] = await Promise.all([
+    readFailovers({ docker, sql }, view, detailsDeadline),
+    readPendingSettings(sql, answering, { containers: objects.containers, deadline: detailsDeadline }),
+    writer === undefined ? undefined : readMissing(docker, writer, databasesDeadline),
+  ]);
+  return withVerification(live, {
+    ...view,
+    poolers,
+    exporter,
+    protection,
+    differences,
+    pressures,
+    backups,
+    failovers,
+    pendingSettings,
+    missing,
+  });
 }

@@ -1,5 +1,6 @@
 /** Conditions that an operator should know about but that do not make the cluster unhealthy. Pure. */
 import { exporterRemarks } from './sidecars.js';
+import { pendingRemarks } from './pending-settings.js';
 import { pressureRemarks } from './pressure-remarks.js';
 import { failoverRemarks } from './recent-failovers.js';
 import { sizeText } from './format.js';
@@ -16,6 +17,7 @@ export function remarksOf(view: ClusterView): string[] {
     ...pressureRemarks(view),
     ...passwordRemarks(view),
     ...exporterRemarks(view),
+    ...pendingRemarks(view),
     ...(view.differences ?? []).map((difference) => settingRemark(view, difference)),
   ];
 }

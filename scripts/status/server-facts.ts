@@ -96,7 +96,6 @@ export async function readServerFacts(
   try {
     return { ok: true, value: schema.parse(JSON.parse(answer.value)) };
   } catch {
-    // docker exec ends with 0 when it loses the engine in the middle of an answer
-    return { ok: false, down: false, problem: 'its answer was incomplete' };
+    return { ok: false, down: false, problem: 'its answer could not be read' };
   }
 }

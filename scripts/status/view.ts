@@ -3,6 +3,7 @@ import type { BackupsView } from './backups.js';
 import type { NodeAnswer } from './node-state.js';
 import type { Endpoint } from './docker.js';
 import type { ExporterView, PoolerView } from './sidecars.js';
+import type { PendingSettings } from './pending-settings.js';
 import type { Pressure } from './pressure.js';
 import type { ProtectionView } from './protection.js';
 import type { Failover } from './recent-failovers.js';
@@ -22,6 +23,10 @@ export interface ClusterView {
   readonly members: readonly MemberView[];
   /** Settings that differ unexpectedly between servers; undefined if not read. */
   readonly differences?: readonly SettingDifference[];
+  /** Settings that wait for a restart; undefined if not read. */
+  readonly pendingSettings?: readonly PendingSettings[];
+  /** What the data needs and the primary's image lacks; undefined if not read. */
+  readonly missing?: readonly string[] | undefined;
   /** Backlogs on the servers that answer; undefined if not read. */
   readonly pressures?: readonly Pressure[];
   /** Undefined if backups are off or were not read. */

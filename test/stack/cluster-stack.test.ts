@@ -199,7 +199,10 @@ describe('the cluster stack', () => {
     const triggers = (template: typeof none, hook: string) =>
       resources(template, 'terraform_data')[hook]?.['triggers_replace'];
     expect(triggers(work, 'join')).not.toEqual(triggers(none, 'join'));
-    expect(triggers(shared, 'join')).toEqual(triggers(none, 'join'));
+    expect(triggers(shared, 'join')).toMatchObject({
+      settings: '',
+      restart: expect.stringContaining('shared_buffers') as string,
+    });
     for (const hook of ['leave1', 'roll1', 'check1']) expect(triggers(work, hook)).toEqual(triggers(none, hook));
   });
 

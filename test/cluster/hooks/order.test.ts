@@ -107,7 +107,7 @@ describe('Terraform calls the hooks in the order that membership needs:', () => 
   it('a changed container is rolled before it goes and checked after it came; nobody leaves', async () => {
     const outcome = await project.deploy({ nodes: 2, postgresSettings: { shared_buffers: '64MB' } });
     expect(outcome.succeeded, outcome.output).toBe(true);
-    expect(sorted(outcome.hooks)).toEqual(['check1', 'check2', 'roll1', 'roll2', 'trial1', 'trial2']);
+    expect(sorted(outcome.hooks)).toEqual(['check1', 'check2', 'join', 'roll1', 'roll2', 'trial1', 'trial2']);
     expect(run(outcome, 'roll1').running).toContain('primary');
     expect(run(outcome, 'check2').running).toContain('replica1');
     for (const slot of [1, 2]) expect(inOrder(outcome, [`roll${slot}`], [`check${slot}`])).toBe(true);
@@ -119,7 +119,7 @@ describe('Terraform calls the hooks in the order that membership needs:', () => 
     expect(sorted(failed.hooks)).toEqual(['check1', 'roll1', 'roll2', 'trial1']);
     const again = await project.deploy({ nodes: 2 });
     expect(again.succeeded, again.output).toBe(true);
-    expect(names(again.hooks)).toEqual(['roll2', 'trial2', 'check2']);
+    expect(names(again.hooks)).toEqual(['roll2', 'trial2', 'check2', 'join']);
   });
 
   it('a lost container is rolled while it is gone, made anew and checked', async () => {

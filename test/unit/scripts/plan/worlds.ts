@@ -220,9 +220,13 @@ function resourcesOf(world: World): Resources {
     }
   }
   const settings = postgresConfLines(splitPostgresSettings(world.postgresSettings).reloadable);
+  const restart = postgresConfLines(splitPostgresSettings(world.postgresSettings).restart);
   resources.set(
     'terraform_data.join',
-    hook({ hook: 'join', prefix }, { nodes: ids.join(','), leaves: ids.length, settings }),
+    hook(
+      { hook: 'join', prefix },
+      { nodes: ids.join(','), leaves: ids.length, settings, ...(restart !== '' && { restart }) },
+    ),
   );
   return resources;
 }

@@ -1,0 +1,105 @@
+/** Gets the secrets from the running servers, for a checkout that lacks them. */
+import { join } from 'node:path';
+import { withLock } from '../../setup/lock.mjs';
+import { systemClock, type Clock } from '../lib/clock.js';
+import { UserError } from '../lib/errors.js';
+import { clusterDirectory } from '../lib/paths.js';
+import { readSecrets, recoverSecrets, secretsPath, writeSecrets, type Secrets } from '../lib/secrets.js';
+import type { Docker } from './docker.js';
+import { readState } from './node-state.js';
+
+export interface Patience {
+  /** Milliseconds for each command in a container. */
+  readonly deadline: number;
+  /** Milliseconds for which servers that time out are asked again. @default 0 */
+  readonly retryFor?: number;
+}
+
+/** A deploy must not fail half-way because the machine is busy. */
+const ofDeploy: Patience = { deadline: 60_000, retryFor: 180_000 };
+
+/** Running servers may have the secrets, but did not answer in time. */
+export class SecretsUnansweredError extends UserError {}
+
+/**
+ * Reads the secrets from a configured server; undefined if no running server has them. Does not save them: the file
+ * implies that a cluster exists, even after a destroy.
+ *
+ * `formed` comes from the servers' state. `members` stays empty, because only the Raft group knows them.
+ *
+ * @throws SecretsUnansweredError; UserError when the servers have them and fail to give them
+ */
+export async function recoverFromServers(
+  docker: Docker,
+  prefix: string,
+  { deadline, retryFor = 0 }: Patience = ofDeploy,
+  clock: Clock = systemClock,
+): Promise<Secrets | undefined> {
+  const until = clock.now() + retryFor;
+  for (;;) {
+    try {
+      return await askServers(docker, prefix, deadline);
+    } catch (error) {
+      if (!(error instanceof SecretsUnansweredError) || clock.now() >= until) throw error;
+      await clock.sleep(1_000);
+    }
+  }
+}
+
+async function askServers(docker: Docker, prefix: string, deadline: number): Promise<Secrets | undefined> {
+  const { containers } = await docker.objects(prefix);
+  const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
+  const slow = new Set<string>();
+  const run = async (container: string, ...command: string[]) => {
+    const outcome = await docker.exec(container, ['pgraft-node', ...command], { deadline });
+    if (outcome.timedOut === true) slow.add(container);
+    return outcome;
+  };
+  const answers = await Promise.all(
+    running.map(async (container) => {
+      const { ok, stdout } = await run(container, 'state');
+      const answer = readState(stdout);
+      return ok && answer.asked ? [{ container, ...answer.state }] : [];
+    }),
+  );
+  const formed = answers.flat().some(({ formation }) => formation === 'consumed');
+  // a server that did not answer may be the one that knows that the group has formed
+  const sources = formed || slow.size === 0 ? answers.flat().filter(({ configured }) => configured === 'yes') : [];
+  let failure: UserError | undefined;
+  for (const { container } of sources) {
+    const ask = async (name: string) => {
+      const { ok, stdout, problem } = await run(container, 'secret', name);
+      if (!ok) throw new UserError(`${container}: ${problem}`);
+      return stdout;
+    };
+    try {
+      return await recoverSecrets(ask, { formed, members: [] });
+    } catch (error) {
+      if (!(error instanceof UserError)) throw error;
+      failure = error;
+    }
+  }
+  if (slow.size > 0)
+    throw new SecretsUnansweredError(
+      `the secrets are not in this directory, and ${[...slow].sort().join(', ')} did not give them within ${deadline / 1000} s; ` +
+        'run this again when the machine is less busy',
+    );
+  if (failure !== undefined) throw failure;
+  return undefined;
+}
+
+/**
+ * Saves the secrets of a formed cluster if they are missing here, so that the rest of a deploy need not ask again. Not
+ * for a destroy, which removes the file first.
+ *
+ * @throws UserError when running servers do not give them
+ */
+export async function restoreSecrets(docker: Docker, prefix: string): Promise<void> {
+  const path = secretsPath(prefix);
+  if (readSecrets(path) !== undefined) return;
+  const restore = async () => {
+    const secrets = readSecrets(path) === undefined ? await recoverFromServers(docker, prefix) : undefined;
+    if (secrets?.formed === true) writeSecrets(path, secrets);
+  };
+  await withLock(join(clusterDirectory(prefix), 'secrets.lock'), restore, () => undefined);
+}

@@ -1,0 +1,22 @@
+/** The rules of a deploy as plan review applies them, and the error of a deploy that broke one. */
+import { join } from 'node:path';
+import { hookCluster } from '../../cluster/container-definition.js';
+import { imageTag } from '../../cluster/image-tag.js';
+import { checkSettings } from '../../cluster/settings.js';
+import { $ } from '../../scripts/lib/shell.js';
+import { findRefusals } from '../../scripts/operations/refusals.js';
+import { openDocker } from '../../scripts/status/docker.js';
+import type { Ended } from './shell.js';
+
+/** @param props those of a PgraftCluster, with its prefix */
+export async function rulesFor(props: object): ReturnType<typeof findRefusals> {
+  const settings = checkSettings({ ...props }, 'the test');
+  const image = imageTag(join(import.meta.dirname, '..', '..'), settings.packages, settings.postgresRelease);
+  return findRefusals(hookCluster(settings, image), { $, docker: openDocker($) });
+}
+
+/** The output on one line, without Terraform's border. @throws Error unless the command ended with status 1 */
+export function failureOf({ status, output }: Ended): string {
+  if (status !== 1) throw new Error(`the command ended with status ${status}, not 1:\n${output}`);
+  return output.replaceAll('│', ' ').replaceAll(/\s+/g, ' ');
+}
