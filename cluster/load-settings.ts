@@ -67,6 +67,16 @@ function readEnvFile(root: string): Record<string, string> {
   return values;
 }
 
+/** Whether the project's cdktf.json names a user's own app instead of the standalone stack. */
+export function isOwnApp(root: string): boolean {
+  const path = join(root, 'cdktf.json');
+  return existsSync(path) && isForeign(readConfiguration(readFileSync(path), settingNames).app);
+}
+
+function isForeign(app: string | undefined): boolean {
+  return isInstalled && app !== undefined && !app.includes('pgraft-cluster/scripts/synth.mjs');
+}
+
 /** Empty if cdktf.json belongs to a user's own app, which has the settings in its code. */
 function readContext(path: string): Readonly<Record<string, unknown>> {
   if (!existsSync(path)) return {};
@@ -74,7 +84,7 @@ function readContext(path: string): Readonly<Record<string, unknown>> {
     orSettingsError(path, () => readFileSync(path)),
     settingNames,
   );
-  if (isInstalled && app !== undefined && !app.includes('pgraft-cluster/scripts/synth.mjs')) return {};
+  if (isForeign(app)) return {};
   if (mistakes.length > 0) throw new SettingsError(mistakes.map((mistake) => `cdktf.json, ${mistake}`));
   return context;
 }

@@ -1,17 +1,17 @@
 /** npm run plan: reviews the next deploy. Exit status: 0 no change, 2 changes, 3 dangerous changes, 1 error. */
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { loadSettings } from '../cluster/load-settings.js';
-import { SettingsError } from '../cluster/settings.js';
+import { isOwnApp, loadSettings } from '../cluster/load-settings.js';
+import { statePath } from '../cluster/state-path.js';
 import { readTextFile } from '../setup/text-file.mjs';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
-import { UserError } from './lib/errors.js';
+import { messageOf, UserError } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
 import { knownSecrets } from './lib/secrets.js';
 import { planReview, reviewsOf } from './operations/plan-review.js';
-import { errorMarkdown, reviewMarkdown, reviewText } from './plan/markdown.js';
-import { withoutSecrets } from './plan/redact.js';
+import { errorMarkdown, reviewMarkdown, reviewsMarkdown, reviewText } from './plan/markdown.js';
+import { withoutCredentials, withoutSecrets } from './plan/redact.js';
 import { exitStatusOf } from './plan/review.js';
 
 const command = openCommand('plan')
@@ -28,41 +28,60 @@ const command = openCommand('plan')
 const { json = false, markdown, from } = command.opts<{ json?: boolean; markdown?: string; from?: string }>();
 
 await main(async () => {
-  // npm runs scripts in the project directory, but the path is relative to the user's directory
-  const file = markdown === undefined ? undefined : resolve(process.env['INIT_CWD'] ?? '.', markdown);
-  if (from !== undefined) return reviewFile(from, file);
   try {
-    const settings = loadSettings(projectDirectory);
-    const { review, raw } = await planReview(settings);
-    const redact = redactorOf(settings.prefix);
-    if (file !== undefined) writeFileSync(file, redact(reviewMarkdown(review, raw)));
-    console.log(redact(json ? JSON.stringify(review, undefined, 2) : reviewText(review)));
-    return exitStatusOf(review.level);
+    return from === undefined ? await reviewStandalone() : await reviewFile(from);
   } catch (error) {
-    if (!(error instanceof UserError) && !(error instanceof SettingsError)) throw error;
     writeError(error);
     throw error;
   }
-
-  /** Writes the error to the outputs too, so that the comment of an earlier plan does not stay. */
-  function writeError(error: Error): void {
-    const cluster = prefixInUse();
-    const message = redactorOf(cluster)(error.message);
-    if (file !== undefined) writeFileSync(file, errorMarkdown(cluster, message));
-    if (json) console.log(JSON.stringify({ cluster, level: 'error', verdict: message }, undefined, 2));
-  }
 });
 
+async function reviewStandalone(): Promise<number> {
+  const settings = loadSettings(projectDirectory);
+  // such a project may also have a standalone cluster, which its state shows
+  if (isOwnApp(projectDirectory) && !existsSync(statePath(projectDirectory, settings.prefix))) {
+    throw new UserError(
+      'this project has a CDKTF app of its own, whose plan only Terraform can make. Run npx cdktf synth; in cdktf.out/stacks/<stack> ' +
+        'run terraform init && terraform plan -out=tfplan && terraform show -json tfplan > plan.json; then, here, ' +
+        'npx pgraft-cluster plan --from cdktf.out/stacks/<stack>/plan.json',
+    );
+  }
+  const { review, raw } = await planReview(settings);
+  const secrets = knownSecrets(settings.prefix);
+  writeComment(withoutSecrets(reviewMarkdown(review, raw), secrets));
+  console.log(withoutSecrets(json ? JSON.stringify(review, undefined, 2) : reviewText(review), secrets));
+  return exitStatusOf(review.level);
+}
+
 /** The worst verdict decides the exit status. */
-async function reviewFile(path: string, comment: string | undefined): Promise<number> {
-  const text = readTextFile(resolve(process.env['INIT_CWD'] ?? '.', path));
+async function reviewFile(path: string): Promise<number> {
+  const text = readTextFile(userPath(path));
   if (text === undefined) throw new UserError(`there is no file ${path}; write terraform show -json tfplan > ${path}`);
-  const reviews = await reviewsOf(text);
-  const redact = redactorOf(...reviews.map(({ cluster }) => cluster));
-  if (comment !== undefined)
-    writeFileSync(comment, redact(reviews.map((review) => reviewMarkdown(review, '')).join('\n\n')));
-  console.log(redact(json ? JSON.stringify(reviews, undefined, 2) : reviews.map(reviewText).join('\n\n')));
+  const { reviews, secrets } = await reviewsOf(text);
+  if (markdown !== undefined) writeComment(withoutSecrets(reviewsMarkdown(reviews), secrets));
+  const output = json ? JSON.stringify(reviews, undefined, 2) : reviews.map(reviewText).join('\n\n');
+  console.log(withoutSecrets(output, secrets));
   return Math.max(...reviews.map(({ level }) => exitStatusOf(level)));
+}
+
+/** Writes the error to the outputs too, so that the comment of an earlier plan does not stay. */
+function writeError(error: unknown): void {
+  const cluster = from === undefined ? prefixInUse() : undefined;
+  const message = withoutSecrets(messageOf(error), cluster === undefined ? [] : knownSecrets(cluster));
+  // a mistake in the settings quotes their values
+  writeComment(errorMarkdown(cluster, withoutCredentials(message)));
+  // with --from, programs get an array of reviews or nothing
+  if (json && from === undefined)
+    console.log(JSON.stringify({ cluster, level: 'error', verdict: message }, undefined, 2));
+}
+
+function writeComment(text: string): void {
+  if (markdown !== undefined) writeFileSync(userPath(markdown), text);
+}
+
+/** npm runs scripts in the project directory, but a path is relative to the user's directory. */
+function userPath(path: string): string {
+  return resolve(process.env['INIT_CWD'] ?? '.', path);
 }
 
 /** The cluster's prefix, even if the settings are invalid. */
@@ -72,10 +91,4 @@ function prefixInUse(): string {
   } catch {
     return process.env['PGRAFT_PREFIX'] ?? 'pgraft';
   }
-}
-
-/** @returns a function that redacts the secrets of these clusters */
-function redactorOf(...prefixes: string[]): (text: string) => string {
-  const secrets = prefixes.flatMap(knownSecrets);
-  return (text) => withoutSecrets(text, secrets);
 }

@@ -1,4 +1,5 @@
 /** What a deploy means for backups. Pure. */
+import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { scheduleText, type BackupSettings } from '../../cluster/backup-settings.js';
 import { count } from './format.js';
@@ -22,8 +23,11 @@ export function parseBackupSettings(text: unknown): BackupSettings | undefined {
 }
 
 /** Undefined if the backup settings do not change. */
-export function backupSentence({ before, after }: BackupChange): string | undefined {
-  if (JSON.stringify(before) === JSON.stringify(after)) return undefined;
+export function backupChange(before: BackupChange['before'], after: BackupChange['after']): BackupChange | undefined {
+  return isDeepStrictEqual(before, after) ? undefined : { before, after };
+}
+
+export function backupSentence({ before, after }: BackupChange): string {
   if (after === undefined) {
     return 'turned off. Existing backups stay, and moments up to the deploy can be restored; later ones cannot.';
   }
@@ -37,6 +41,52 @@ export function backupSentence({ before, after }: BackupChange): string | undefi
     `go to ${placeText(after)} instead of ${placeText(before)}, beginning with a full one: ${plan}. ` +
     `Older ones stay where they are, and can be restored. ${first}; moments between the deploy and its end cannot be restored.`
   );
+}
+
+/** One sentence for each way in which less can be restored afterwards. */
+export function lessBackup({ before, after }: BackupChange): string[] {
+  if (before === undefined) return [];
+  if (after === undefined) {
+    return [
+      `backup goes from on (${scheduleText(before)}, kept for ${count(before.days, 'day')}) to off: no later write can be restored.`,
+    ];
+  }
+  const found: string[] = [];
+  const note = (name: string, from: string | number, to: string | number, effect: string) =>
+    found.push(`${name} goes from ${from} to ${to}: ${effect}.`);
+  if (after.days < before.days) {
+    note('backup.days', before.days, after.days, 'the next backup deletes the ones that are no longer needed for that');
+  }
+  if (timesOf(after) < timesOf(before)) {
+    const effect = timesOf(after) === 0 ? 'no backup is made or expired by itself' : 'a restore has more WAL to replay';
+    note('backup.schedule', before.schedule, after.schedule, effect);
+  }
+  if (after.waiting < before.waiting) {
+    note(
+      'backup.waiting',
+      `${before.waiting} MiB`,
+      `${after.waiting} MiB`,
+      'WAL is dropped sooner while the store is away',
+    );
+  }
+  if (placeText(before) !== placeText(after)) {
+    note(
+      'The store',
+      placeText(before),
+      placeText(after),
+      'new writes cannot be restored until its first backup is made',
+    );
+  }
+  return found;
+}
+
+/** What stays of the backups of a cluster that is removed; undefined if it has none. */
+export function backupsLeft(backup: BackupSettings | undefined): string | undefined {
+  return backup && `stay in ${placeText(backup)}, and no more are made. A restore needs the keys in archives.json.`;
+}
+
+function timesOf({ schedule }: BackupSettings): number {
+  return schedule === 'never' ? 0 : new Set(schedule.split(',')).size;
 }
 
 function placeText({ s3 }: BackupSettings): string {

@@ -7,11 +7,35 @@ import { containers, count, list } from './format.js';
 
 export function blockersOf(input: ReviewInput, facts: Facts): Finding[] {
   return [
+    ...inheritedHooks(input),
+    ...stalledRoll(input),
     ...replacedVolumes(input.changes.nodes),
     ...removedMajority(input, facts),
     ...lostMajority(input.changes.nodes, facts),
     ...networkBlocker(input),
     ...raftPortBlocker(input.changes.nodes),
+  ];
+}
+
+function inheritedHooks({ prefix, mishap }: ReviewInput): Finding[] {
+  if (mishap !== 'inherited') return [];
+  return [
+    finding(
+      `Terraform gives the new prefix ${prefix} to the resources of the old one, so no hook forms the new cluster. Undo that ` +
+        'change, and upgrade pgraft-cluster first.',
+      'Its servers never start PostgreSQL.',
+    ),
+  ];
+}
+
+/** Terraform removes every server that is due before it changes a dependency, while the hooks let only one go. */
+function stalledRoll({ changes, upstream = [] }: ReviewInput): Finding[] {
+  if (upstream.length === 0 || changes.nodes.filter(({ action }) => action === 'replaced').length < 2) return [];
+  return [
+    finding(
+      `The cluster depends on ${list(upstream)}, which must not change in a deploy that replaces servers. Make the two changes in two deploys.`,
+      'It removes one server, waits in vain for its replacement, and fails.',
+    ),
   ];
 }
 

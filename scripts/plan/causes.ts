@@ -94,8 +94,10 @@ function attributeCauses(key: string, before: Attributes, after: Attributes): Ca
       return imageCauses(text(before[key]) ?? '', text(after[key]) ?? '');
     case 'shm_size':
       return [{ setting: 'sharedMemory', from: memory(before[key]), to: memory(after[key]) }];
-    case 'memory':
     case 'memory_swap':
+      // it comes and goes with the limit
+      return memory(before['memory']) === memory(after['memory']) ? [ownCode(key)] : [];
+    case 'memory':
       return [{ setting: 'memory', from: memory(before['memory']), to: memory(after['memory']) }];
     case 'env':
       return environmentCauses(variables(before[key]), variables(after[key]));

@@ -1,15 +1,17 @@
 /** Translates Terraform's plan into changes to the cluster's servers, volumes, network and addresses. Pure. */
+import type { BackupSettings } from '../../cluster/backup-settings.js';
 import { containerName, maximumNodes, nodeName, volumeName } from '../../cluster/topology.js';
-import { backupSentence, parseBackupSettings } from './backups.js';
+import { backupChange, parseBackupSettings, type BackupChange } from './backups.js';
 import { causesOf, postgresCauses, type Cause } from './causes.js';
-import { exporterSentence, poolersSentence } from './sidecars.js';
-import type { Attributes, ResourceChange, TerraformPlan } from './terraform-plan.js';
+import { cutOffBy, exporterSentence, poolersSentence } from './sidecars.js';
+import { field, type Attributes, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
 
 /**
  * - `restored`: the server was deployed, but its container is gone and will be recreated
  * - `updated`: the container changes in place and keeps running
+ * - `restarted`: the container stays, and is restarted for a setting
  */
-export type NodeAction = 'none' | 'added' | 'removed' | 'replaced' | 'updated' | 'restored';
+export type NodeAction = 'none' | 'added' | 'removed' | 'replaced' | 'updated' | 'restored' | 'restarted';
 /**
  * - `removed`, `replaced`: the plan deletes what is in the volume
  * - `lost`: the volume is gone already
@@ -40,7 +42,13 @@ export interface ClusterChanges {
   /** Settings that running servers apply with a reload. */
   readonly reloads: readonly Cause[];
   /** Undefined where nothing changes for backups. */
-  readonly backups: string | undefined;
+  readonly backups: BackupChange | undefined;
+  /** The reloadable and backup settings that the servers have are not known, so `reloads` and `backups` may lack some. */
+  readonly sentUnknown: boolean;
+  /** protectData before and after the deploy. */
+  readonly protection: { readonly before: boolean; readonly after: boolean };
+  /** Poolers and exporter that are removed or move to another port; one sentence each. */
+  readonly cutOff: readonly string[];
   /** Undefined where nothing changes for clients of the poolers. */
   readonly poolers: string | undefined;
   /** Undefined where nothing changes for Prometheus. */
@@ -51,15 +59,27 @@ export interface ClusterChanges {
   readonly addresses: { readonly from: string; readonly to: string } | undefined;
 }
 
+/** What the Join hook sends to the running servers. */
+export interface SentSettings {
+  /** Lines of postgresql.conf. */
+  readonly reloadable: string;
+  readonly backup: BackupSettings | undefined;
+}
+
 const imageAddress = 'docker_image.node';
 
-export function changesOf(prefix: string, plan: TerraformPlan): ClusterChanges {
-  const slots = Array.from({ length: maximumNodes }, (_, index) => index + 1).flatMap((id) => slot(prefix, id, plan));
+/** @param running what the servers have; needed only if the state does not tell, see sentInState() */
+export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSettings): ClusterChanges {
+  const slots = slotsOf(prefix, plan);
   const changed = [...plan.resources.values()].some(isChange);
   const deployed = slots.filter(({ before }) => before).map(({ node }) => node.id);
   const nodes = slots.map(({ node }) => node);
-  const reloads = reloadsOf(plan);
-  const backups = backupsOf(plan);
+  const from = sentInState(plan) ?? running;
+  const to = sentBy(plan.resources.get('terraform_data.join')?.after);
+  const sentUnknown = deployed.length > 0 && from === undefined;
+  const reloads = from === undefined || to === undefined ? [] : postgresCauses(from.reloadable, to.reloadable);
+  const backups = sentUnknown ? undefined : backupChange(from?.backup, to?.backup);
+  const protect = plan.resources.get('terraform_data.protect');
   const poolers = poolersSentence(plan);
   const exporter = exporterSentence(plan);
   // If hooks run without one of these changes, they belong to an interrupted deploy.
@@ -79,6 +99,12 @@ export function changesOf(prefix: string, plan: TerraformPlan): ClusterChanges {
     network: networkOf(plan),
     reloads,
     backups,
+    sentUnknown,
+    protection: {
+      before: field(protect?.before, 'protected') === 'yes',
+      after: field(protect?.after, 'protected') === 'yes',
+    },
+    cutOff: cutOffBy(plan),
     poolers,
     exporter,
     unfinished: explained ? [] : createHooks(plan),
@@ -94,7 +120,7 @@ function isChange(change: ResourceChange): boolean {
 
 /** Whether the server is out of service during the deploy, temporarily or permanently. */
 export function isTouched({ action }: NodeChange): boolean {
-  return action === 'replaced' || action === 'removed' || action === 'restored';
+  return action === 'replaced' || action === 'removed' || action === 'restored' || action === 'restarted';
 }
 
 export type NodesByAction = Readonly<Record<Exclude<NodeAction, 'none'>, readonly NodeChange[]>>;
@@ -107,6 +133,7 @@ export function byAction(nodes: readonly NodeChange[]): NodesByAction {
     replaced: of('replaced'),
     updated: of('updated'),
     restored: of('restored'),
+    restarted: of('restarted'),
   };
 }
 
@@ -118,7 +145,16 @@ interface Slot {
   readonly after: boolean;
 }
 
-function slot(prefix: string, id: number, plan: TerraformPlan): Slot[] {
+function slotsOf(prefix: string, plan: TerraformPlan): Slot[] {
+  const all = (byVolume: boolean) =>
+    Array.from({ length: maximumNodes }, (_, index) => slot(prefix, index + 1, plan, byVolume)).flat();
+  const slots = all(false);
+  // a protected cluster that was taken out of the code has left only its volumes
+  return slots.some(({ before, after }) => before && after) ? slots : all(true);
+}
+
+/** @param byVolume a volume alone makes a deployed server; otherwise it is that of an interrupted growth */
+function slot(prefix: string, id: number, plan: TerraformPlan, byVolume: boolean): Slot[] {
   const name = nodeName(id);
   const container = plan.resources.get(`docker_container.${name}`);
   const volume = plan.resources.get(`docker_volume.${name}_data`);
@@ -129,7 +165,7 @@ function slot(prefix: string, id: number, plan: TerraformPlan): Slot[] {
     container?.before !== undefined ||
     plan.gone.has(`docker_container.${name}`) ||
     field(leave?.before, 'present') === 'yes' ||
-    (!after && volume?.before !== undefined);
+    ((byVolume || !after) && volume?.before !== undefined);
   if (!before && !after) return [];
   const action = nodeAction(before, after, container);
   const node = {
@@ -186,6 +222,7 @@ function nodeCauses(action: NodeAction, container?: ResourceChange, volume?: Res
       return [...own, ...volumeCauses];
     }
     case 'none':
+    case 'restarted':
       return volumeCauses;
   }
 }
@@ -212,21 +249,16 @@ function networkOf({ resources, gone }: TerraformPlan): ClusterChanges['network'
   return network?.action === 'delete' ? 'removed' : 'kept';
 }
 
-/** The settings that the join hook sends to running servers. */
-function reloadsOf({ resources }: TerraformPlan): Cause[] {
+/** Undefined before the first deploy, and after one that failed: that leaves no Join hook, or a tainted one. */
+export function sentInState({ resources }: TerraformPlan): SentSettings | undefined {
   const join = resources.get('terraform_data.join');
-  const [from, to] = [join?.before, join?.after].map((attributes) => field(attributes, 'settings', 'triggers_replace'));
-  return typeof from === 'string' && typeof to === 'string' ? postgresCauses(from, to) : [];
+  return join?.reason === 'replace_because_tainted' ? undefined : sentBy(join?.before);
 }
 
-/** Describes the change in the backup settings, which the join hook also sends. */
-function backupsOf({ resources }: TerraformPlan): string | undefined {
-  const join = resources.get('terraform_data.join');
-  if (join?.after === undefined) return undefined;
-  const [before, after] = [join.before, join.after].map((attributes) =>
-    parseBackupSettings(field(attributes, 'backup', 'triggers_replace')),
-  );
-  return backupSentence({ before, after });
+function sentBy(join: Attributes | undefined): SentSettings | undefined {
+  const reloadable = field(join, 'settings', 'triggers_replace');
+  if (typeof reloadable !== 'string') return undefined;
+  return { reloadable, backup: parseBackupSettings(field(join, 'backup', 'triggers_replace')) };
 }
 
 function createHooks({ resources }: TerraformPlan): string[] {
@@ -239,10 +271,4 @@ function addressesOf({ outputs }: TerraformPlan): ClusterChanges['addresses'] {
   const change = outputs['read_write'];
   if (typeof change?.before !== 'string' || typeof change.after !== 'string') return undefined;
   return change.before === change.after ? undefined : { from: change.before, to: change.after };
-}
-
-/** A field of a hook's input or replacement triggers. */
-function field(attributes: Attributes | undefined, name: string, of: 'input' | 'triggers_replace' = 'input'): unknown {
-  const value = attributes?.[of];
-  return typeof value === 'object' && value !== null ? (value as Attributes)[name] : undefined;
 }

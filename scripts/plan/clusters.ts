@@ -1,40 +1,147 @@
-/** Finds the clusters in the plan of a user's stack, where addresses are prefixed with the construct's name. Pure. */
-import { readPlan, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
+/**
+ * Finds the clusters in the plan of a user's stack. A resource belongs to a cluster by its prefix and its Docker name.
+ * Its address says little: after an upgrade, one cluster has resources under old and new ones. Pure.
+ */
+import {
+  clusterLabel,
+  credentialsVolume,
+  maximumNodes,
+  networkName,
+  nodeName,
+  volumeName,
+} from '../../cluster/topology.js';
+import { field, readPlan, type Attributes, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
 
 export interface PlannedCluster {
   readonly prefix: string;
-  /** Only this cluster's resources, with the construct's name removed from their addresses. */
+  /** Only this cluster's resources, under the addresses that they have in the standalone stack. */
   readonly plan: TerraformPlan;
+  /**
+   * What the addresses do to the cluster, which its own plan no longer shows:
+   * - `readdressed`: its volumes are deleted at their old addresses and created at new ones
+   * - `inherited`: it takes over the hooks of another prefix, which therefore do not run
+   */
+  readonly mishap: 'readdressed' | 'inherited' | undefined;
+  /** The addresses of the resources that change and that the cluster depends on, directly or not. */
+  readonly upstream: readonly string[];
 }
 
-/** Matches the addresses that a cluster declares. */
-const own =
-  /^(docker_container\.(primary|replica\d|rw|ro|exporter)|docker_volume\.(primary|replica\d)_data|docker_network\.network|docker_image\.node|terraform_data\.(guard|join|protect|veto|teardown|pooler|pooler-image|pooler-resume|exporter|exporter-image|(trial|leave|roll|check)\d))$/;
+/** A resource's change, as far as it concerns one cluster. */
+interface Part {
+  /** Its address in the standalone stack. */
+  readonly address: string;
+  readonly change: ResourceChange;
+}
 
-/** @throws UserError when `json` is not what `terraform show -json` prints of a plan */
+/** @throws UserError when `json` is not what `terraform show -json` prints of a complete plan */
 export function clustersIn(json: string): PlannedCluster[] {
   const plan = readPlan(json);
-  return [...plan.resources.values()].flatMap((change) => {
-    const name = /^terraform_data\.(.*)teardown$/.exec(change.address)?.[1];
-    const prefix = prefixOf(change);
-    return name === undefined || prefix === undefined ? [] : [{ prefix, plan: partOf(plan, name) }];
+  const sides = [...plan.resources.values()].flatMap(({ before, after }) => [before, after]);
+  // the guard outlives a removal that has failed at the volumes
+  const anchors = sides.filter((side) => ['guard', 'teardown'].includes(String(field(side, 'hook'))));
+  const prefixes = anchors.map((side) => field(side, 'prefix')).filter((prefix) => typeof prefix === 'string');
+  return [...new Set(prefixes)].map((prefix) => clusterOf(prefix, plan));
+}
+
+function clusterOf(prefix: string, whole: TerraformPlan): PlannedCluster {
+  const named = [...whole.resources.values()].flatMap((change) => partOf(prefix, change) ?? []);
+  const parts = [...named, ...imagesOf(named, whole)];
+  const resources = new Map<string, ResourceChange>();
+  let mishap: PlannedCluster['mishap'];
+  for (const { address, change } of parts) {
+    const twin = resources.get(address);
+    if (twin !== undefined && address.endsWith('_data')) mishap = 'readdressed';
+    resources.set(address, { ...(twin === undefined ? change : joined(twin, change)), address });
+  }
+  const join = parts.find(({ address, change }) => address === 'terraform_data.join' && change.action === 'create');
+  if (join !== undefined && whole.resources.get(join.change.address)?.action === 'update') mishap = 'inherited';
+  const gone = parts.filter(({ change }) => whole.gone.has(change.address)).map(({ address }) => address);
+  const declared = parts.flatMap(({ address, change }) => {
+    const environment = whole.declared.get(change.address);
+    const isTakenOver = change.after === undefined && whole.resources.get(change.address)?.after !== undefined;
+    return environment === undefined || isTakenOver ? [] : [[address, environment] as const];
   });
-}
-
-function prefixOf({ before, after }: ResourceChange): string | undefined {
-  const input = (after ?? before)?.['input'];
-  if (typeof input !== 'object' || input === null || !('hook' in input) || input.hook !== 'teardown') return undefined;
-  return 'prefix' in input && typeof input.prefix === 'string' ? input.prefix : undefined;
-}
-
-function partOf({ resources, gone }: TerraformPlan, name: string): TerraformPlan {
-  const plain = (address: string) => {
-    const [type = '', rest = ''] = address.split('.');
-    const inner = rest.startsWith(name) ? `${type}.${rest.slice(name.length)}` : '';
-    return own.test(inner) ? [inner] : [];
+  const guard = parts.find(({ address, change }) => address === 'terraform_data.guard' && change.after !== undefined);
+  return {
+    prefix,
+    plan: { resources, gone: new Set(gone), declared: new Map(declared), dependencies: new Map(), outputs: {} },
+    mishap,
+    upstream: guard === undefined ? [] : changesUpstream(guard.change.address, whole),
   };
-  const changes = [...resources.values()].flatMap((change) =>
-    plain(change.address).map((address) => [address, { ...change, address }] as const),
-  );
-  return { resources: new Map(changes), gone: new Set([...gone].flatMap(plain)), outputs: {} };
+}
+
+function changesUpstream(address: string, { resources, dependencies }: TerraformPlan): string[] {
+  const blockOf = (reference: string) => (/^(data\.)?[^.]+\.[^.[]+/.exec(reference) ?? [reference])[0];
+  const reached = new Set((dependencies.get(address) ?? []).map(blockOf));
+  // the loop also visits what it adds
+  for (const block of reached) for (const next of dependencies.get(block) ?? []) reached.add(blockOf(next));
+  const changed = [...resources.values()].filter(({ action }) => action !== 'none' && action !== 'delete');
+  return changed.map((change) => change.address).filter((one) => reached.has(blockOf(one)));
+}
+
+/** A resource that changes its prefix is deleted from one cluster, and created in the other. */
+function partOf(prefix: string, change: ResourceChange): Part | undefined {
+  const [from, to] = [change.before, change.after].map((side) => addressOf(prefix, typeOf(change), side));
+  if (to === undefined) {
+    return from === undefined
+      ? undefined
+      : { address: from, change: { ...change, action: 'delete', after: undefined } };
+  }
+  return { address: to, change: from === undefined ? { ...change, action: 'create', before: undefined } : change };
+}
+
+/** Joins the deletion at one address and the creation at another. */
+function joined(one: ResourceChange, other: ResourceChange): ResourceChange {
+  const [deleted, created] = one.after === undefined ? [one, other] : [other, one];
+  return { ...created, action: created.after === undefined ? 'delete' : 'replace', before: deleted.before };
+}
+
+/** Undefined for what a user's data source reads, and for the resources of modules: the construct declares neither. */
+function typeOf({ address }: ResourceChange): string | undefined {
+  return /^(\w+)\.[^.]+$/.exec(address)?.[1];
+}
+
+/** Undefined if the resource is not one of cluster `prefix`. */
+function addressOf(prefix: string, type: string | undefined, side: Attributes | undefined): string | undefined {
+  if (side === undefined) return undefined;
+  const name = shortName(prefix, type, side);
+  return name === undefined ? undefined : `${type ?? ''}.${name}`;
+}
+
+function shortName(prefix: string, type: string | undefined, side: Attributes): string | undefined {
+  const name = side['name'];
+  switch (type ?? '') {
+    case 'terraform_data': {
+      const [hook, node] = [field(side, 'hook'), field(side, 'node')];
+      if (field(side, 'prefix') !== prefix || typeof hook !== 'string') return undefined;
+      return typeof node === 'number' ? `${hook}${node}` : hook;
+    }
+    case 'docker_container':
+      return typeof name === 'string' && isLabelled(side, prefix) ? name.slice(prefix.length + 1) : undefined;
+    case 'docker_network':
+      return name === networkName(prefix) ? 'network' : undefined;
+    case 'docker_volume': {
+      if (name === credentialsVolume(prefix)) return 'credentials';
+      const ids = Array.from({ length: maximumNodes }, (_, index) => index + 1);
+      const id = ids.find((one) => volumeName(prefix, one) === name);
+      return id === undefined ? undefined : `${nodeName(id)}_data`;
+    }
+    default:
+      return undefined;
+  }
+}
+
+function isLabelled({ labels }: Attributes, prefix: string): boolean {
+  const all = Array.isArray(labels) ? (labels as readonly Attributes[]) : [];
+  return all.some(({ label, value }) => label === clusterLabel && value === prefix);
+}
+
+/** Clusters share the name of their image, so it is found beside the guard. */
+function imagesOf(parts: readonly Part[], { resources }: TerraformPlan): Part[] {
+  return parts
+    .filter(({ address }) => address === 'terraform_data.guard')
+    .flatMap(({ change: guard }) => {
+      const image = resources.get(guard.address.replace(/terraform_data\.([^.]*)guard$/, 'docker_image.$1node'));
+      return image === undefined ? [] : [{ address: 'docker_image.node', change: image }];
+    });
 }

@@ -19,6 +19,13 @@ export function reviewMarkdown(review: Review, raw: string): string {
   return `${folded(truncate(head, maximumBytes / 2), raw)}\n`;
 }
 
+/** One comment for all the clusters of a stack. The worst come first, so that the size limit cuts off the harmless. */
+export function reviewsMarkdown(reviews: readonly Review[]): string {
+  const order = Object.keys(titles);
+  const sorted = reviews.toSorted((one, other) => order.indexOf(other.level) - order.indexOf(one.level));
+  return `${truncate(blocks(sorted.map((review) => reviewMarkdown(review, '').trimEnd())), maximumBytes - 500)}\n`;
+}
+
 /** The review alone, without the comment marker and the raw plan. */
 export function reviewText(review: Review): string {
   return blocks([
@@ -30,11 +37,12 @@ export function reviewText(review: Review): string {
   ]);
 }
 
-/** The comment to post when the review fails. */
-export function errorMarkdown(cluster: string, message: string): string {
+/** The comment to post when the review fails. @param cluster undefined if the plan did not tell */
+export function errorMarkdown(cluster: string | undefined, message: string): string {
   const text = truncate(message, maximumBytes / 2);
   const fence = fenceFor(text);
-  return `${blocks([markerOf(cluster), `## Plan for cluster \`${cluster}\``, '**Error**: there is no plan, so nothing is known of what a deploy would do.', `${fence}text\n${text}\n${fence}`])}\n`;
+  const title = cluster === undefined ? '## Plan' : `## Plan for cluster \`${cluster}\``;
+  return `${blocks([markerOf(cluster ?? 'unknown'), title, '**Error**: there is no plan, so nothing is known of what a deploy would do.', `${fence}text\n${text}\n${fence}`])}\n`;
 }
 
 const titles = { none: 'No change', safe: 'Safe', careful: 'Careful', dangerous: 'Dangerous' } as const;
@@ -66,8 +74,8 @@ function details(review: Review): string[] {
       ['server', 'what happens', 'data', 'because of'],
       nodes.map((node) => [
         code(node.container),
-        actions[node.action],
-        quorum.before === null ? 'new' : dataWords[node.data],
+        quorum.after === null ? 'is removed' : actions[node.action],
+        quorum.before === null && node.action !== 'removed' ? 'new' : dataWords[node.data],
         causesText(node),
       ]),
     ),
@@ -82,6 +90,7 @@ const actions: Readonly<Record<NodeChange['action'], string>> = {
   replaced: 'is replaced',
   updated: 'changes in place',
   restored: 'is recreated',
+  restarted: 'is restarted',
 };
 
 const dataWords: Readonly<Record<NodeChange['data'], string>> = {

@@ -34,11 +34,13 @@ const restartTime = 'some seconds (the checkpoint, the new container, the rejoin
 export function procedureOf(changes: ClusterChanges, facts: Facts): Procedure {
   const parts = partition(changes);
   const { first } = facts;
+  // clients notice no difference between the two
+  const cycled = { ...parts, replaced: [...parts.replaced, ...parts.restarted] };
   return {
-    atOnce: first ? 0 : maxUnavailable(parts, facts),
+    atOnce: first ? 0 : maxUnavailable(cycled, facts),
     steps: first ? firstSteps(changes) : stepsOf(parts, changes, facts),
-    ...leadershipOf(parts, facts),
-    ...writesOf(parts, facts),
+    ...leadershipOf(cycled, facts),
+    ...writesOf(cycled, facts),
   };
 }
 
@@ -69,7 +71,7 @@ function firstSteps({ nodes }: ClusterChanges): string[] {
 }
 
 function stepsOf(parts: Parts, { image, reloads }: ClusterChanges, { primary, unhealthy }: Facts): string[] {
-  const { added, removed, replaced, updated, restored, primaryFirst } = parts;
+  const { added, removed, replaced, updated, restored, restarted, primaryFirst } = parts;
   const steps: string[] = [];
   if (image !== undefined) steps.push(`the image ${image} is built; if that fails, nothing else is changed`);
   if (restored.length > 0)
@@ -92,6 +94,7 @@ function stepsOf(parts: Parts, { image, reloads }: ClusterChanges, { primary, un
   if (added.length > 0)
     steps.push(`${containers(added)}: made, then added one by one, each once it has copied the data`);
   if (reloads.length > 0) steps.push('every server reloads its settings; no container is touched for that');
+  if (restarted.length > 0) steps.push(`${containers(restarted)}: restarted, one at a time, for settings that need it`);
   return steps;
 }
 
@@ -139,17 +142,19 @@ function leadershipOf(
     };
   }
   if (going.length === 0) return { leadership: `${now} Leadership does not move.`, leadershipMoves: 'no' };
-  if (parts.primaryFirst) {
-    return {
-      leadership: `${now} Leadership stays: the server that leads restarts, and is promoted again.`,
-      leadershipMoves: 'no',
-    };
-  }
   if (voters.length === 1)
     return {
       leadership: `${now} No other server can take over; it is promoted again when it is back.`,
       leadershipMoves: 'no',
     };
+  const leaves = parts.removed.some(({ id }) => id === primary?.id);
+  // failover is paused only for that restart, and Terraform decides whether the others leave before it
+  if (!leaves && parts.replaced.length > 0 && (parts.primaryFirst || staying(parts, voters) === 1)) {
+    return {
+      leadership: `${now} The server that leads restarts, and is usually promoted again; another one may take over.`,
+      leadershipMoves: 'perhaps',
+    };
+  }
   const certain =
     primary !== undefined
       ? going.some(({ id }) => id === primary.id)
@@ -166,6 +171,11 @@ function leadershipOf(
   };
 }
 
+/** How many voters the deploy does not remove. */
+function staying({ removed }: Parts, voters: readonly number[]): number {
+  return voters.filter((id) => !removed.some((node) => node.id === id)).length;
+}
+
 /** Too many voters lost their data to elect a leader. */
 function isMajorityLost({ restored }: Parts, voters: readonly number[]): boolean {
   const lost = restored.filter(({ id, data }) => data === 'lost' && voters.includes(id));
@@ -179,7 +189,8 @@ function writesOf(parts: Parts, { first, voters, primary, up }: Facts): Writes {
   if (first) return unpromised('There is nothing to interrupt.');
   if (up !== undefined && primary === undefined) return unpromised('No server accepts writes now.');
   if (going.length === 0) return undisturbed;
-  if (parts.replaced.length > 0 && voters.length < 3) return interrupted(smallGap(voters.length, parts));
+  const left = staying(parts, voters);
+  if (parts.replaced.length > 0 && left < 3) return interrupted(smallGap(left, parts));
   if (parts.primaryFirst) {
     return interrupted(
       `Writes wait once, while the server that leads restarts: ${restartTime}. ${standbyGap(parts)}`.trim(),

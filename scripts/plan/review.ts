@@ -1,12 +1,15 @@
 /** Reviews a plan against the state of the running cluster. Pure. */
 import { majority, synchronousCount, toleratedFailures } from '../../cluster/quorum.js';
+import { backupSentence } from './backups.js';
 import type { Cause } from './causes.js';
 import { warningsOf } from './warnings.js';
 import type { NodeChange } from './changes.js';
 import { blockersOf } from './blockers.js';
 import { dataOf, headline, type DataReview } from './summary.js';
 import { procedureOf, type Procedure } from './procedure.js';
-import { factsOf, type Facts, type Finding, type ReviewInput } from './situation.js';
+import { withoutCredentials } from './redact.js';
+import { removalOf } from './removal.js';
+import { factsOf, type Facts, type Finding, type Outcome, type ReviewInput } from './situation.js';
 
 export type Level = 'none' | 'safe' | 'careful' | 'dangerous';
 
@@ -23,6 +26,7 @@ export interface Group {
 export interface Review {
   readonly cluster: string;
   readonly level: Level;
+  readonly outcome: Outcome;
   readonly verdict: string;
   readonly dangers: readonly string[];
   readonly cares: readonly string[];
@@ -47,29 +51,56 @@ export interface Review {
 export function review(input: ReviewInput): Review {
   const { prefix, changes, remarks } = input;
   const facts = factsOf(input);
-  const procedure = procedureOf(changes, facts);
-  const data = dataOf(changes);
-  const blockers = blockersOf(input, facts);
-  const warnings = changes.any ? warningsOf(input, facts, procedure) : [];
-  const ending = [...blockers, ...warnings].find((finding) => finding.ending !== undefined)?.ending;
-  const level = levelOf(changes.any, blockers, warnings);
+  const removal = removalOf(input, facts);
+  const { level, outcome, verdict, dangers, cares = [], nodes, procedure, backups } = removal ?? changeOf(input, facts);
+  const servers =
+    removal === undefined ? changes.declared.length : nodes.filter(({ action }) => action === 'none').length;
+  const stays = removal === undefined ? changes : undefined;
   return {
     cluster: prefix,
     level,
-    verdict: headline({ input, facts, data, procedure, level, ending }),
+    outcome,
+    verdict,
+    dangers,
+    cares,
+    remarks: [...remarks, ...(changes.any ? [] : idleRemarks(facts))],
+    quorum: { before: groupOf(facts.voters.length), up: facts.up ?? null, after: groupOf(servers) },
+    data: dataOf({ nodes }),
+    procedure,
+    addresses: stays?.addresses ?? null,
+    nodes,
+    reloads: stays?.reloads ?? [],
+    backups: backups ?? null,
+    poolers: stays?.poolers ?? null,
+    exporter: stays?.exporter ?? null,
+    unknown: unknownOf(input),
+  };
+}
+
+/** What a review says of a deploy, whether the cluster stays or goes. */
+export interface Judgement extends Pick<Review, 'level' | 'outcome' | 'verdict' | 'dangers' | 'nodes' | 'procedure'> {
+  readonly cares?: readonly string[];
+  readonly backups: string | undefined;
+}
+
+function changeOf(input: ReviewInput, facts: Facts): Judgement {
+  const { changes } = input;
+  const procedure = procedureOf(changes, facts);
+  const blockers = blockersOf(input, facts);
+  const warnings = changes.any ? warningsOf(input, facts, procedure) : [];
+  const findings = [...blockers, ...warnings];
+  const decisive =
+    findings.find(({ ending }) => ending !== undefined) ?? findings.find(({ outcome }) => outcome === 'unknown');
+  const level = levelOf(changes.any, blockers, warnings);
+  return {
+    level,
+    outcome: decisive?.outcome ?? 'succeeds',
+    verdict: headline({ input, facts, data: dataOf(changes), procedure, level, ending: decisive?.ending }),
     dangers: blockers.map(({ text }) => text),
     cares: warnings.map(({ text }) => text),
-    remarks: [...remarks, ...(changes.any ? [] : idleRemarks(facts))],
-    quorum: { before: groupOf(facts.voters.length), up: facts.up ?? null, after: groupOf(changes.declared.length) },
-    data,
-    procedure,
-    addresses: changes.addresses ?? null,
     nodes: changes.nodes,
-    reloads: changes.reloads,
-    backups: changes.backups ?? null,
-    poolers: changes.poolers ?? null,
-    exporter: changes.exporter ?? null,
-    unknown: unknownOf(input),
+    procedure,
+    backups: changes.backups && backupSentence(changes.backups),
   };
 }
 
@@ -102,11 +133,12 @@ function idleRemarks({ stopped, problems }: Facts): string[] {
     : [`The cluster is not healthy, and a deploy changes nothing about that: ${problems.join('; ')}.`];
 }
 
-function unknownOf({ situation, changes }: ReviewInput): string[] {
-  if (situation.kind !== 'unknown') return [];
+function unknownOf({ situation, changes, unchecked = [] }: ReviewInput): string[] {
+  const rest = unchecked.map(withoutCredentials);
+  if (situation.kind !== 'unknown') return rest;
   const what =
     changes.deployed.length === 0
       ? 'whether anything of the cluster exists, and whether its ports and names are free'
       : 'which servers are up, who leads, how far each standby is, and whether what was deployed is still there';
-  return [`The running cluster could not be read (${situation.problem}). So it is not known ${what}.`];
+  return [`The running cluster could not be read (${situation.problem}). So it is not known ${what}.`, ...rest];
 }

@@ -20,6 +20,20 @@ export function exporterSentence(plan: Pick<TerraformPlan, 'resources'>): string
   });
 }
 
+/** One sentence for each of them that its clients will no longer find where it is now. */
+export function cutOffBy({ resources }: Pick<TerraformPlan, 'resources'>): string[] {
+  const users = { rw: ['pooler', 'Clients'], exporter: ['exporter', 'Prometheus and its alerts'] } as const;
+  return Object.entries(users).flatMap(([name, [setting, who]]) => {
+    const change = resources.get(`docker_container.${name}`);
+    if (change?.before === undefined) return [];
+    const [from, to] = [portOf(change.before), portOf(change.after)];
+    // a stopped container publishes no port
+    if (change.after !== undefined && (from === undefined || from === to)) return [];
+    const values = `from ${from === undefined ? 'on' : `port ${from}`} to ${to === undefined ? 'off' : `port ${to}`}`;
+    return [`${setting} goes ${values}. ${who} are cut off${to === undefined ? '' : ' until they use the new port'}.`];
+  });
+}
+
 function sentence(
   { resources }: Pick<TerraformPlan, 'resources'>,
   names: readonly string[],

@@ -1,7 +1,8 @@
 /** The inputs and findings of a review, and the facts it derives from the running cluster. Pure. */
 import { problemOf, problemsOf, quorumOf, votersOf } from '../status/health.js';
 import { findNode, primaryOf, type ClusterView } from '../status/view.js';
-import type { ClusterChanges } from './changes.js';
+import type { ClusterChanges, NodeChange } from './changes.js';
+import type { PlannedCluster } from './clusters.js';
 import { releaseSetting } from './causes.js';
 
 /** `absent`: Docker answers, and nothing there belongs to the cluster. */
@@ -29,9 +30,30 @@ export interface ReviewInput {
   readonly others: readonly OtherCluster[];
   /** Ports and names already in use, which make a deploy refuse to create anything; one sentence each. */
   readonly obstacles: readonly string[];
+  /** What the hooks would refuse the declared cluster for, in their own words. @default - nothing */
+  readonly refusals?: readonly string[];
+  /** What could make the deploy fail and was not checked; one sentence each. @default - everything was checked */
+  readonly unchecked?: readonly string[];
+  /** The volumes that Docker refuses to delete. @default - not known, so the state is believed */
+  readonly held?: readonly string[] | undefined;
+  /** The plan deletes the cluster although the code declares it, as `terraform plan -destroy` does. @default false */
+  readonly destroys?: boolean;
+  readonly mishap?: PlannedCluster['mishap'];
+  readonly upstream?: PlannedCluster['upstream'];
+  /** The prefixes of the other clusters that the same plan creates, and of those that it removes. */
+  readonly created?: readonly string[];
+  readonly removed?: readonly string[];
   /** Other notes, such as that a deploy is in progress. */
   readonly remarks: readonly string[];
 }
+
+/**
+ * How the deploy ends:
+ * - `refused`: with an error, before it changes a server
+ * - `fails`: with an error, possibly halfway
+ * - `unknown`: something that decides it could not be checked
+ */
+export type Outcome = 'succeeds' | 'refused' | 'fails' | 'unknown';
 
 /** A warning or blocker to show before a plan is applied. */
 export interface Finding {
@@ -39,16 +61,27 @@ export interface Finding {
   readonly text: string;
   /** A sentence on how the deploy fails because of this finding, if it does. */
   readonly ending?: string | undefined;
+  readonly outcome: Outcome;
 }
 
-export const finding = (text: string, ending?: string): Finding => ({ text, ending });
+export const finding = (text: string, ending?: string): Finding => ({
+  text,
+  ending,
+  outcome: ending === undefined ? 'succeeds' : 'fails',
+});
 /** A finding that makes the deploy stop before it changes a server. */
-export const refused = (text: string): Finding =>
-  finding(text, 'As things stand, the deploy refuses it, and the servers stay as they are.');
+export const refused = (text: string): Finding => ({
+  text,
+  ending: 'As things stand, the deploy refuses it, and the servers stay as they are.',
+  outcome: 'refused',
+});
 
 /** A finding that makes the deploy wait for something that needs an operator. */
 export const stopsAt = (text: string): Finding =>
   finding(text, 'As things stand, the deploy cannot finish, and the existing servers stay as they are.');
+
+/** A finding that may make the deploy fail. */
+export const doubt = (text: string): Finding => ({ text, outcome: 'unknown' });
 
 /** The cluster before the deploy, as far as it is known. */
 export interface Facts {
@@ -101,6 +134,26 @@ export function withReleases(changes: ClusterChanges, situation: Situation): Clu
       cause.setting === releaseSetting && cause.from === undefined && cause.to !== from ? { ...cause, from } : cause,
     );
     return { ...node, causes };
+  });
+  return { ...changes, nodes };
+}
+
+/** A failed deploy may have taken the Protect hook out of the state, while the volumes are still held. */
+export function withHolders(changes: ClusterChanges, held: readonly string[] = []): ClusterChanges {
+  return held.length === 0 ? changes : { ...changes, protection: { ...changes.protection, before: true } };
+}
+
+/** Adds the servers that keep their containers and are restarted for a setting, which Terraform's plan does not show. */
+export function withRestarts(
+  changes: ClusterChanges,
+  restarts: readonly { readonly container: string; readonly settings: readonly string[] }[],
+): ClusterChanges {
+  const nodes = changes.nodes.map((node): NodeChange => {
+    const restart = restarts.find(({ container }) => container === node.container);
+    if (restart === undefined || (node.action !== 'none' && node.action !== 'updated')) return node;
+    const causes = restart.settings.map((name) => ({ setting: `postgresSettings.${name}` }));
+    const known = causes.map((cause) => changes.reloads.find(({ setting }) => setting === cause.setting) ?? cause);
+    return { ...node, action: 'restarted', causes: [...node.causes, ...known] };
   });
   return { ...changes, nodes };
 }

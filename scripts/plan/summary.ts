@@ -26,9 +26,10 @@ export function headline({ input, facts, data, procedure, level, ending }: Headl
   return `${changeClause(changes, facts, data)}; ${dataClause(data, facts)}, and ${writesClause(procedure, facts)}.`;
 }
 
-function first(prefix: string, { changes: { declared, deployed }, others }: ReviewInput): string {
+function first(prefix: string, { changes: { declared, deployed }, others, removed = [] }: ReviewInput): string {
   if (deployed.length > 0)
     return `resumes the first deploy of cluster ${prefix} (${count(declared.length, 'server')}), which did not end.`;
+  if (removed.length > 0) return `creates cluster ${prefix} with ${count(declared.length, 'server')} and no data.`;
   const beside = others.map((other) => other.prefix);
   const rest =
     beside.length === 0
@@ -38,8 +39,13 @@ function first(prefix: string, { changes: { declared, deployed }, others }: Revi
 }
 
 function changeClause(changes: ClusterChanges, { voters }: Facts, { replaced: emptied }: DataReview): string {
-  const { nodes, deployed, declared, reloads, image, unfinished } = changes;
-  const { added, removed, replaced, updated, restored } = byAction(nodes);
+  const { nodes, deployed, declared, backups, protection, image, unfinished } = changes;
+  const turnsBackups = backups !== undefined && (backups.before === undefined || backups.after === undefined);
+  // that setting comes and goes with the backups
+  const reloads = changes.reloads.filter(
+    ({ setting }) => !turnsBackups || setting !== 'postgresSettings.archive_timeout',
+  );
+  const { added, removed, replaced, updated, restored, restarted } = byAction(nodes);
   const parts: string[] = [];
   if (restored.length > 0) parts.push(`recreates ${containers(restored)}`);
   if (added.length > 0) parts.push(`grows from ${voters.length} to ${count(declared.length, 'server')}`);
@@ -49,12 +55,16 @@ function changeClause(changes: ClusterChanges, { voters }: Facts, { replaced: em
     const who = all && replaced.length > 1 ? `all ${replaced.length} servers` : containers(replaced);
     parts.push(`replaces ${who}${replaced.length > 1 ? ', one at a time' : ''}`);
   }
+  if (restarted.length > 0)
+    parts.push(`restarts ${containers(restarted)}${restarted.length > 1 ? ', one at a time' : ''}`);
   if (updated.length > 0) parts.push(`changes ${containers(updated)} in place`);
   if (reloads.length > 0)
     parts.push(
       `has the servers reload ${list(reloads.map(({ setting }) => setting.replace(/^postgresSettings\./, '')))}`,
     );
-  if (parts.length === 0 && changes.backups !== undefined) parts.push('changes the backup settings');
+  if (turnsBackups) parts.push(`turns backups ${backups.after === undefined ? 'off' : 'on'}`);
+  else if (backups !== undefined) parts.push('changes the backup settings');
+  if (protection.before !== protection.after) parts.push(`turns protectData ${protection.after ? 'on' : 'off'}`);
   if (parts.length === 0 && changes.poolers !== undefined) parts.push('changes the poolers');
   if (parts.length === 0 && changes.exporter !== undefined) parts.push('changes the exporter');
   if (parts.length === 0 && emptied.length > 0) parts.push(`recreates ${list(emptied)}`);

@@ -15,12 +15,24 @@ const resource = z.object({
   name: z.string(),
   change,
   action_reason: z.string().optional(),
+  deposed: z.string().optional(),
+});
+const provisioner = z.object({
+  expressions: z.object({ environment: z.object({ constant_value: z.record(z.string(), z.string()) }) }),
+});
+const block = z.object({
+  address: z.string(),
+  provisioners: z.array(z.unknown()).default([]),
+  depends_on: z.array(z.string()).default([]),
+  expressions: z.unknown().optional(),
 });
 const schema = z.object({
   format_version: z.string().regex(/^1\./),
   resource_changes: z.array(resource).default([]),
   resource_drift: z.array(resource).default([]),
   output_changes: z.record(z.string(), change).default({}),
+  configuration: z.object({ root_module: z.object({ resources: z.array(block).optional() }) }).optional(),
+  errored: z.boolean().default(false),
 });
 
 export type Attributes = Readonly<Record<string, unknown>>;
@@ -45,22 +57,57 @@ export interface TerraformPlan {
   readonly resources: ReadonlyMap<string, ResourceChange>;
   /** Addresses of resources that are in the state but missing from Docker. */
   readonly gone: ReadonlySet<string>;
+  /** Every resource in the configuration, by address, with the environment of its first provisioner. */
+  readonly declared: ReadonlyMap<string, Readonly<Record<string, string>>>;
+  /** What each resource in the configuration depends on or refers to, such as `docker_network.web.id` or `module.disk`. */
+  readonly dependencies: ReadonlyMap<string, readonly string[]>;
   readonly outputs: Readonly<Record<string, { readonly before: unknown; readonly after: unknown }>>;
 }
 
-/** @throws UserError when it is not a plan in the form that Terraform 1 writes */
+/** @throws UserError when it is not a complete plan in the form that Terraform 1 writes */
 export function readPlan(json: string): TerraformPlan {
   const result = schema.safeParse(parse(json));
   if (!result.success) {
     const cause = z.prettifyError(result.error).replaceAll('\n', ' ');
     throw new UserError(`terraform show -json answered in a form we do not know: ${cause}; use Terraform 1.9 or newer`);
   }
-  const { resource_changes: changes, resource_drift: drift, output_changes: outputs } = result.data;
+  const { resource_changes: changes, resource_drift: drift, output_changes: outputs, configuration } = result.data;
+  if (result.data.errored) {
+    throw new UserError(
+      'Terraform stopped this plan with an error, so it is incomplete and cannot be applied; see the output of terraform plan. ' +
+        'protectData causes such an error for a plan that would delete a volume',
+    );
+  }
+  const current = changes.filter(({ deposed }) => deposed === undefined);
+  const blocks = configuration?.root_module.resources ?? [];
   return {
-    resources: new Map(changes.map((item) => [item.address, resourceChange(item)])),
+    resources: new Map(current.map((item) => [item.address, resourceChange(item)])),
+    declared: new Map(blocks.map(({ address, provisioners }) => [address, environmentOf(provisioners[0])])),
+    dependencies: new Map(blocks.map((one) => [one.address, [...one.depends_on, ...referencesIn(one.expressions)]])),
     gone: new Set(drift.filter(({ change: { actions } }) => actions.includes('delete')).map(({ address }) => address)),
     outputs: Object.fromEntries(Object.entries(outputs).map(([name, { before, after }]) => [name, { before, after }])),
   };
+}
+
+/** A field of a hook's input or replacement triggers. */
+export function field(side: Attributes | undefined, name: string, of: 'input' | 'triggers_replace' = 'input'): unknown {
+  const value = side?.[of];
+  return typeof value === 'object' && value !== null ? (value as Attributes)[name] : undefined;
+}
+
+/** Terraform shows the strings of a JSON configuration unevaluated, so terraformLiteral() is undone here. */
+function environmentOf(first: unknown): Record<string, string> {
+  const written = provisioner.safeParse(first).data?.expressions.environment.constant_value ?? {};
+  return Object.fromEntries(
+    Object.entries(written).map(([name, text]) => [name, text.replaceAll(/([$%])\1\{/g, '$1{')]),
+  );
+}
+
+function referencesIn(expression: unknown): string[] {
+  if (typeof expression !== 'object' || expression === null) return [];
+  return Object.entries(expression).flatMap(([key, value]) =>
+    key === 'references' ? (z.array(z.string()).safeParse(value).data ?? []) : referencesIn(value),
+  );
 }
 
 /** Returns undefined for invalid JSON, which the schema then rejects. */

@@ -6,7 +6,9 @@ import type { ClusterView } from '../status/view.js';
 import { settingChanges } from './causes.js';
 import { isTouched, type ClusterChanges, type NodeChange } from './changes.js';
 import type { Procedure } from './procedure.js';
+import { withoutCredentials } from './redact.js';
 import {
+  doubt,
   refused,
   stopsAt,
   finding,
@@ -16,11 +18,14 @@ import {
   type ReviewInput,
 } from './situation.js';
 import { containers, count, list } from './format.js';
+import { weakenings } from './weakening.js';
 
 export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedure): Finding[] {
-  const { changes, obstacles } = input;
+  const { changes, obstacles, refusals = [] } = input;
   return [
+    ...refusals.map((refusal) => refused(`The deploy refuses: ${withoutCredentials(refusal)}.`)),
     ...obstacles.map((obstacle) => obstacleWarning(obstacle, facts.first)),
+    ...(facts.first ? [] : weakenings(changes).map((text) => finding(text))),
     ...healthWarnings(input, facts),
     ...verificationWarnings(input),
     ...(procedure.interrupts ? [finding(procedure.writes)] : []),
@@ -30,11 +35,30 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
       ...lossWarnings(changes.nodes, facts),
       ...addressWarnings(input),
     ].map((text) => finding(text)),
-    ...settingWarnings(changes.nodes),
+    ...settingWarnings(changes.nodes, refusals),
     ...(changes.network === 'lost'
       ? [finding("The cluster's network is gone and is recreated; servers that run are not on it.")]
       : []),
     ...otherWarnings(input).map((text) => finding(text)),
+    ...uncheckedWarnings(input, facts),
+  ];
+}
+
+/** Safe is a promise that the deploy succeeds, so it needs every check. */
+function uncheckedWarnings({ changes, situation, unchecked = [] }: ReviewInput, { first }: Facts): Finding[] {
+  const unread = situation.kind === 'unknown' && (first || !asksServers(changes));
+  return [
+    ...(changes.sentUnknown && !first
+      ? [
+          finding(
+            'An earlier deploy did not finish, and no server tells which backup and reloadable settings it has. ' +
+              'The declared ones replace them, and may be weaker.',
+          ),
+        ]
+      : []),
+    ...(unread || unchecked.length > 0
+      ? [doubt('The deploy may still fail: not everything could be checked (see "Not known").')]
+      : []),
   ];
 }
 
@@ -44,6 +68,7 @@ function obstacleWarning(obstacle: string, first: boolean): Finding {
     ? refused(`The deploy refuses: ${obstacle}.`)
     : finding(
         `In the way: ${obstacle}. npm start refuses that; plain cdktf deploy fails when that server's turn comes.`,
+        'As things stand, the deploy fails.',
       );
 }
 
@@ -53,7 +78,7 @@ function healthWarnings({ changes, situation }: ReviewInput, facts: Facts): Find
   if (first || situation.kind === 'absent' || !asksServers(changes)) return [];
   if (situation.kind === 'unknown') {
     return [
-      finding(
+      doubt(
         'It is not known whether the cluster is healthy; the deploy checks, and stops before it changes a server if it is not.',
       ),
     ];
@@ -203,17 +228,19 @@ function isAny(address: string | undefined): boolean {
   return address === '0.0.0.0' || address === '::';
 }
 
-function settingWarnings(nodes: readonly NodeChange[]): Finding[] {
+function settingWarnings(nodes: readonly NodeChange[], refusals: readonly string[]): Finding[] {
   const causes = nodes.flatMap((node) => node.causes);
   const { lowered, raised, conflict } = limitChanges(settingChanges(causes));
   const names = (limits: typeof lowered) => list([...new Set(limits.map(({ name }) => name))]);
-  const limits = conflict
-    ? [
-        refused(
-          `${names(lowered)} lowered and ${names(raised)} raised at once: the deploy refuses; make the two changes in two deploys.`,
-        ),
-      ]
-    : [];
+  // the rules find this too, but only with Docker
+  const limits =
+    conflict && refusals.length === 0
+      ? [
+          refused(
+            `${names(lowered)} lowered and ${names(raised)} raised at once: the deploy refuses; make the two changes in two deploys.`,
+          ),
+        ]
+      : [];
   const memory = causes.find(({ setting, from, to }) => setting === 'memory' && megabytes(to) < megabytes(from));
   const tight =
     memory === undefined
@@ -227,9 +254,15 @@ function megabytes(text: string | undefined): number {
   return Number.isNaN(number) ? Number.POSITIVE_INFINITY : number;
 }
 
-function otherWarnings({ prefix, changes, others }: ReviewInput): string[] {
-  if (changes.deployed.length > 0 || others.length === 0 || changes.declared.length === 0) return [];
-  return others.map((other) => otherWarning(prefix, other));
+function otherWarnings({ prefix, changes, others, removed = [] }: ReviewInput): string[] {
+  if (changes.deployed.length > 0) return [];
+  return [
+    ...others.map((other) => otherWarning(prefix, other)),
+    ...removed.map(
+      (other) =>
+        `This plan also removes cluster ${other}. Another prefix is another cluster: ${prefix} starts empty, with new passwords.`,
+    ),
+  ];
 }
 
 function otherWarning(prefix: string, { prefix: other, servers, volumes }: OtherCluster): string {

@@ -112,6 +112,27 @@ describe('npm run plan', () => {
     expect(stderr).toContain('terraform plan failed: Error: told to fail');
   });
 
+  it.each([
+    ['is missing', undefined, 'there is no file'],
+    ['has no cluster', '{"format_version": "1.2"}', 'there is no PgraftCluster'],
+    ['was stopped by an error', '{"format_version": "1.2", "errored": true}', 'Terraform stopped this plan'],
+  ])('ends with 1 where the plan of --from %s, and replaces the comment of an earlier plan', (_, text, cause) => {
+    const from = join(directory, 'own.json');
+    if (text !== undefined) writeFileSync(from, text);
+    writeFileSync(file(), '**Safe**');
+    const { status, stderr } = run(world, world, ['--from', from, '--markdown', file()]);
+    expect(status).toBe(1);
+    expect(stderr).toContain(cause);
+    expect(readFileSync(file(), 'utf8')).toMatch(new RegExp(`^<!-- pgraft-plan: [^]*\\*\\*Error[^]*${cause}`));
+  });
+
+  it('does not call the plan of --from Safe without Docker', () => {
+    const from = ['--from', join(directory, 'plan.json'), '--json'];
+    const { status, stdout } = run(world, { ...world, protectData: true }, from);
+    expect(status).toBe(2);
+    expect(JSON.parse(stdout)).toMatchObject([{ cluster: prefix, level: 'careful', outcome: 'unknown' }]);
+  });
+
   it('ends with 1 where a setting is wrong, and replaces the comment of an earlier plan', () => {
     const { status, stderr } = run(world, { ...world, nodes: 12 }, ['--markdown', file()]);
     expect(status).toBe(1);

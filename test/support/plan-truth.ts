@@ -50,6 +50,7 @@ function serverUntruths({ nodes }: Review, { before, after, events }: Happened):
     const truth = {
       none: same && old.runningSince === now.runningSince,
       updated: same && old.runningSince === now.runningSince,
+      restarted: same && now.runningSince !== undefined && old.runningSince !== now.runningSince,
       added: old === undefined && now?.runningSince !== undefined,
       removed: old !== undefined && now === undefined,
       replaced: old !== undefined && now?.runningSince !== undefined && !same,
@@ -90,7 +91,9 @@ function quorumUntruths({ quorum }: Review, { before, after }: Happened): string
     .map((one) => `voters ${one.when}: said ${one.said}, was ${one.was}`);
 }
 
-function leaderUntruths({ procedure }: Review, { before, after }: Happened): string[] {
+function leaderUntruths({ procedure, quorum }: Review, { before, after }: Happened): string[] {
+  // the cluster is removed
+  if (quorum.after === null) return [];
   const { leadershipMoves, leadership } = procedure;
   const moved = before.primary !== undefined && before.primary !== after.primary;
   const happened = `${before.primary ?? 'nobody'} in term ${before.promotion ?? 0}, then ${after.primary ?? 'nobody'} in term ${after.promotion ?? 0}`;

@@ -113,7 +113,10 @@ export function plan(shared: () => ClusterProject): void {
       await docker('stop', ...containers());
       const started = await comesTrue(project, byCdktf);
       const all = `${project.container('primary')}, ${project.container('replica1')} and ${project.container('replica2')}`;
-      expect(started.review.cares).toEqual([`The cluster is stopped: the deploy starts ${all}.`]);
+      expect(started.review.cares).toEqual([
+        `The cluster is stopped: the deploy starts ${all}.`,
+        expect.stringContaining('not everything could be checked'),
+      ]);
       expect((await project.npm('status')).status).toBe(0);
     });
 

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { backupSentence, parseBackupSettings } from '../../../../scripts/plan/backups.js';
+import { backupChange, backupSentence, parseBackupSettings } from '../../../../scripts/plan/backups.js';
 
 const here = { schedule: '02:00', days: 14, waiting: 3072 };
 const there = { ...here, s3: { bucket: 'backups', endpoint: 'store.example.org', region: 'r', path: '/team' } };
 
 describe('what a deploy means for backups', () => {
   it('is nothing where nothing changes', () => {
-    expect(backupSentence({ before: undefined, after: undefined })).toBeUndefined();
-    expect(backupSentence({ before: here, after: { ...here } })).toBeUndefined();
+    expect(backupChange(undefined, undefined)).toBeUndefined();
+    expect(backupChange(here, { ...here })).toBeUndefined();
   });
 
   it.each([

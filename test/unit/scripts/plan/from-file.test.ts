@@ -1,9 +1,11 @@
 import { afterEach, expect, it, vi } from 'vitest';
 
 vi.mock('../../../../scripts/lib/command.js', () => ({ main: async (work: () => Promise<number>) => work() }));
-vi.mock('../../../../scripts/lib/secrets.js', () => ({ knownSecrets: (prefix: string) => [`key-of-${prefix}`] }));
 vi.mock('../../../../scripts/operations/plan-review.js', () => ({
-  reviewsOf: () => ['shop', 'audit'].map((cluster) => ({ cluster, verdict: `sets key-of-${cluster}` })),
+  reviewsOf: () => ({
+    reviews: ['shop', 'audit'].map((cluster) => ({ cluster, verdict: `sets key-of-${cluster}` })),
+    secrets: ['key-of-shop', 'key-of-audit'],
+  }),
 }));
 
 const { argv } = process;

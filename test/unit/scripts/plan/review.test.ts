@@ -42,7 +42,7 @@ function judged({
     prefix: after.prefix,
     shrinkBelowMajority: false,
     firstUnfinished: false,
-    changes: changesOf(after.prefix, readPlan(plan)),
+    changes: changesOf(after.prefix, readPlan(plan), { reloadable: '', backup: undefined }),
     situation: situation ?? live(healthyView(before.nodes)),
     others: [],
     obstacles: [],
@@ -381,7 +381,7 @@ describe('the review of a plan', () => {
   it('of a first deploy without Docker', async () => {
     const result = judgedFirst(deployed, unreachable);
     await expect(reviewMarkdown(result, '')).toMatchFileSnapshot(golden('first deploy without Docker'));
-    expect(result.level).toBe('safe');
+    expect(result).toMatchObject({ level: 'careful', outcome: 'unknown' });
   });
 
   it('of a first deploy that was broken off', async () => {

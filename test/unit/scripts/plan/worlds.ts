@@ -2,9 +2,10 @@
  * Plans in the format of `terraform show -json` (format_version 1.2, as Terraform 1.11 writes it): what it would say of a cluster that was
  * deployed as one world and is declared as another. Addresses and attributes are those of the constructs and of the states that deploys leave.
  */
+import type { BackupSettings } from '../../../../cluster/backup-settings.js';
 import { definitionHash } from '../../../../cluster/container-definition.js';
 import { maximumNodes, nodeName } from '../../../../cluster/topology.js';
-import { postgresConfLines, splitPostgresSettings } from '../../../../cluster/postgres-settings.js';
+import { postgresConfLines, reloadableLines, splitPostgresSettings } from '../../../../cluster/postgres-settings.js';
 import { changesOf } from '../../../../scripts/plan/changes.js';
 import { review, type Review } from '../../../../scripts/plan/review.js';
 import { readPlan } from '../../../../scripts/plan/terraform-plan.js';
@@ -23,6 +24,8 @@ export interface World {
   readonly preloadLibraries: string;
   readonly packages: string;
   readonly postgresSettings: Readonly<Record<string, string>>;
+  readonly protectData?: boolean;
+  readonly backup?: BackupSettings;
   /** A label of the volumes that no version of ours has: changing it replaces them. */
   readonly volumeLabel?: string;
   /** Its containers are stopped, and so publish no ports. */
@@ -185,7 +188,6 @@ function resourcesOf(world: World): Resources {
     ['docker_image.node', imageOf(world)],
     ['terraform_data.guard', hook({ hook: 'guard', prefix })],
     ['terraform_data.teardown', hook({ hook: 'teardown', prefix })],
-    ['terraform_data.protect', hook({ hook: 'protect', prefix, protected: 'no' }, { protected: 'no' })],
     ['terraform_data.veto', hook({ hook: 'veto', prefix })],
   ]);
   for (const id of ids) {
@@ -219,15 +221,18 @@ function resourcesOf(world: World): Resources {
       );
     }
   }
-  const settings = postgresConfLines(splitPostgresSettings(world.postgresSettings).reloadable);
+  const settings = reloadableLines(world);
+  const backup = world.backup && { backup: JSON.stringify(world.backup) };
   const restart = postgresConfLines(splitPostgresSettings(world.postgresSettings).restart);
   resources.set(
     'terraform_data.join',
     hook(
       { hook: 'join', prefix },
-      { nodes: ids.join(','), leaves: ids.length, settings, ...(restart !== '' && { restart }) },
+      { nodes: ids.join(','), leaves: ids.length, settings, ...backup, ...(restart !== '' && { restart }) },
     ),
   );
+  const wanted = { protected: world.protectData === true ? 'yes' : 'no' };
+  resources.set('terraform_data.protect', hook({ hook: 'protect', prefix, ...wanted }, wanted));
   return resources;
 }
 
@@ -263,7 +268,7 @@ function container(world: World, id: number): Attributes {
     stop_timeout: 60,
     destroy_grace_seconds: 60,
     memory,
-    memory_swap: memory,
+    memory_swap: memory === null ? null : -1,
     shm_size: world.sharedMemory,
     log_driver: 'json-file',
     log_opts: { 'max-file': '3', 'max-size': '10m' },

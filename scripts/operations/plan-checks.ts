@@ -1,0 +1,84 @@
+/** Applies to a plan the rules of the hooks that it would run. Read-only. */
+import type { HookCluster } from '../../cluster/hook-input.js';
+import { companionTag } from '../../cluster/image-tag.js';
+import { hasImage } from '../lib/capacity.js';
+import { isFirstDeployUnfinished } from '../lib/deploy-record.js';
+import { UserError } from '../lib/errors.js';
+import { findObstacles } from '../lib/guards.js';
+import { programDirectory } from '../lib/paths.js';
+import { $ } from '../lib/shell.js';
+import type { ClusterChanges } from '../plan/changes.js';
+import type { TerraformPlan } from '../plan/terraform-plan.js';
+import { openDocker } from '../status/docker.js';
+import type { Restart } from './obstacles.js';
+import { findRefusals } from './refusals.js';
+
+export interface Checked {
+  readonly plan: TerraformPlan;
+  readonly changes: ClusterChanges;
+  /** Undefined if the plan does not tell. */
+  readonly cluster: HookCluster | undefined;
+  /** The plan is that of npm start, whose state is ours to read. */
+  readonly standalone: boolean;
+  /** The prefixes of the clusters that the same plan removes. */
+  readonly deleted: readonly string[];
+  readonly withDocker: boolean;
+}
+
+export interface Checks {
+  readonly obstacles: readonly string[];
+  readonly refusals: readonly string[];
+  readonly unchecked: readonly string[];
+  readonly restarts: readonly Restart[];
+}
+
+const nothing: Checks = { obstacles: [], refusals: [], unchecked: [], restarts: [] };
+
+export async function checkPlan(checked: Checked): Promise<Checks> {
+  const { changes, cluster, withDocker } = checked;
+  if (!changes.any || changes.declared.length === 0) return nothing;
+  const unchecked = (why: string) => ({
+    ...nothing,
+    unchecked: [`Whether the deploy accepts the settings, the packages, the ports and the machine: ${why}.`],
+  });
+  if (!withDocker) return unchecked('that takes Docker');
+  if (cluster === undefined) return unchecked('the plan was made with another version of pgraft-cluster, or from HCL');
+  try {
+    return await applyRules(cluster, checked);
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    return unchecked(error.message);
+  }
+}
+
+async function applyRules(cluster: HookCluster, { plan, standalone, deleted }: Checked): Promise<Checks> {
+  const changes = (pattern: RegExp) =>
+    [...plan.resources.values()].some(({ address, action }) => pattern.test(address) && action !== 'none');
+  const guards = changes(/^terraform_data\.guard$/);
+  // in a user's stack only the guard minds objects that the state lacks
+  const sweepComes = isFirstDeployUnfinished(cluster.prefix) || !(standalone || guards);
+  // first, because it binds the ports, and so do the rules
+  const obstacles = guards || createsContainers(plan) ? await findObstacles(cluster, $, { sweepComes, deleted }) : [];
+  const ruled = changes(/^terraform_data\.(guard|trial\d|join|roll\d|leave\d)$/)
+    ? await findRefusals(cluster, { $, docker: openDocker($), deleted })
+    : nothing;
+  const unbuilt: string[] = [];
+  for (const companion of ['pooler', 'exporter'] as const) {
+    const isNeeded = cluster[companion === 'pooler' ? 'poolers' : 'exporter'] !== undefined;
+    if (isNeeded && !(await hasImage(companionTag(companion, programDirectory), $))) {
+      unbuilt.push(`Whether the image of the ${companion} builds: it is not built yet.`);
+    }
+  }
+  return {
+    obstacles: obstacles.filter((obstacle) => !ruled.refusals.includes(obstacle)),
+    refusals: ruled.refusals,
+    unchecked: [...ruled.unchecked, ...unbuilt],
+    restarts: ruled.restarts,
+  };
+}
+
+function createsContainers({ resources }: TerraformPlan): boolean {
+  return [...resources.values()].some(
+    ({ address, action }) => address.startsWith('docker_container.') && (action === 'create' || action === 'replace'),
+  );
+}

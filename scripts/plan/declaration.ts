@@ -1,0 +1,42 @@
+/** Reads the declared cluster from the environment that a plan gives to the hooks. */
+import { z } from 'zod';
+import { hookClusterVariable, hookInputVariable, readHookCall, type HookCluster } from '../../cluster/hook-input.js';
+import { hookEngineVariable, providerVariables } from '../../setup/provider-engine.mjs';
+import type { TerraformPlan } from './terraform-plan.js';
+
+export interface Declaration {
+  /** Undefined if the hooks of the plan are those of another version, whose rules are not ours. */
+  readonly cluster: HookCluster | undefined;
+  readonly shrinkBelowMajority: boolean;
+  /** The environment that leads the hooks to the prop `home` and to the provider's engine. */
+  readonly variables: Readonly<Record<string, string>>;
+}
+
+/** What the hooks of every version get. */
+const common = z.object({ shrinkBelowMajority: z.boolean() });
+
+/** Undefined if the cluster is not in the code any more. */
+export function declarationOf(prefix: string, { declared }: TerraformPlan): Declaration | undefined {
+  const environment = declared.get('terraform_data.teardown');
+  if (environment === undefined) return undefined;
+  const text = environment[hookClusterVariable] ?? '';
+  const call = { [hookInputVariable]: JSON.stringify({ hook: 'teardown', prefix }), [hookClusterVariable]: text };
+  const home = environment['PGRAFT_HOME'];
+  const isCurrent = declared.has('terraform_data.protect');
+  return {
+    cluster: isCurrent ? orUndefined(() => readHookCall('teardown', call).cluster) : undefined,
+    shrinkBelowMajority: orUndefined(() => common.parse(JSON.parse(text)).shrinkBelowMajority) ?? false,
+    variables: {
+      ...providerVariables(environment[hookEngineVariable]),
+      ...(home !== undefined && { PGRAFT_HOME: home }),
+    },
+  };
+}
+
+function orUndefined<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,119 @@
+/** Safe means that the deploy succeeds and weakens nothing. */
+import { describe, expect, it } from 'vitest';
+import { changesOf, type SentSettings } from '../../../../scripts/plan/changes.js';
+import { reviewText } from '../../../../scripts/plan/markdown.js';
+import { review, type Review } from '../../../../scripts/plan/review.js';
+import { withHolders, withRestarts, type ReviewInput } from '../../../../scripts/plan/situation.js';
+import { readPlan } from '../../../../scripts/plan/terraform-plan.js';
+import { healthyView } from '../fakes.js';
+import { deployed, planOf, type World } from './worlds.js';
+
+const backup = { schedule: '02:00,14:00', days: 14, waiting: 3072 };
+const s3 = { bucket: 'backups', endpoint: 'store.example.org', region: 'r', path: '/' };
+const set = (postgresSettings: World['postgresSettings']) => ({ postgresSettings });
+
+function planned(before: Partial<World>, after: Partial<World>) {
+  return changesOf('pgraft', readPlan(planOf({ ...deployed, ...before }, { ...deployed, ...after })));
+}
+
+function judged(changes: ReviewInput['changes'], more: Partial<ReviewInput> = {}): Review {
+  return review({
+    ...{ prefix: 'pgraft', firstUnfinished: false, shrinkBelowMajority: false, others: [], obstacles: [], remarks: [] },
+    changes,
+    situation: { kind: 'live', view: healthyView(changes.deployed.length) },
+    ...more,
+  });
+}
+
+describe('a change that weakens the cluster', () => {
+  const rows: readonly [before: Partial<World>, after: Partial<World>, said: string][] = [
+    [{ backup }, {}, 'backup goes from on (made at 02:00, 14:00 UTC, kept for 14 days) to off'],
+    [{ backup }, { backup: { ...backup, days: 1 } }, 'backup.days goes from 14 to 1'],
+    [{ backup }, { backup: { ...backup, schedule: 'never' } }, 'backup.schedule goes from 02:00,14:00 to never'],
+    [{ backup }, { backup: { ...backup, schedule: '03:00' } }, 'backup.schedule goes from 02:00,14:00 to 03:00'],
+    [{ backup }, { backup: { ...backup, waiting: 64 } }, 'backup.waiting goes from 3072 MiB to 64 MiB'],
+    [{ backup }, { backup, ...set({ archive_timeout: '1h' }) }, 'archive_timeout goes from 1min to 1h'],
+    [{ backup }, { backup, ...set({ archive_timeout: '0' }) }, 'archive_timeout goes from 1min to 0'],
+    [{ protectData: true }, {}, 'protectData goes from true to false'],
+    [set({ archive_command: 'cp %p /a' }), {}, 'archive_command goes from cp %p /a to unset'],
+    [{}, set({ zero_damaged_pages: 'true' }), 'zero_damaged_pages goes from unset to true'],
+    [{}, set({ autovacuum: 'false' }), 'autovacuum goes from unset to false'],
+    [set({ ssl: 'on' }), {}, 'ssl goes from on to unset'],
+  ];
+
+  it.each(rows)('is Careful, with both values: %j to %j', (before, after, said) => {
+    expect(judged(planned(before, after))).toMatchObject({ level: 'careful', cares: [expect.stringContaining(said)] });
+  });
+
+  it.each(rows)('is Safe the other way round: to %j from %j', (after, before) => {
+    expect(judged(planned(before, after))).toMatchObject({ level: 'safe', outcome: 'succeeds' });
+  });
+
+  it('is any change of the store', () => {
+    const { cares } = judged(planned({ backup }, { backup: { ...backup, s3 } }));
+    expect(cares).toEqual([expect.stringContaining('from a volume of this machine to backups at store.example.org')]);
+  });
+
+  it('is named in the verdict', () => {
+    expect(judged(planned({ backup }, {})).verdict).toMatch(/^turns backups off;/);
+  });
+
+  it('is seen by the holders where the state has forgotten the protection', () => {
+    const changes = withHolders(planned({}, set({ work_mem: '8MB' })), ['pgraft-primary-data']);
+    expect(judged(changes).cares).toEqual([expect.stringContaining('protectData goes from true to false')]);
+  });
+});
+
+describe('after a failed deploy, which has taken the Join hook out of the state,', () => {
+  const sent = { reloadable: "archive_timeout = '1min'", backup };
+  const next = (after: Partial<World>, running?: SentSettings) => {
+    const plan = planOf({ ...deployed, backup }, { ...deployed, ...after }, { gone: ['terraform_data.join'] });
+    return judged(changesOf('pgraft', readPlan(plan), running));
+  };
+
+  it('the old code changes no backup setting', () => {
+    expect(next({ backup }, sent)).toMatchObject({ level: 'safe', backups: null, reloads: [] });
+    expect(next({ backup }, sent).verdict).toContain('resumes an unfinished deploy');
+  });
+
+  it('less backup is still seen', () => {
+    expect(next({ backup: { ...backup, days: 1 } }, sent).cares).toEqual([expect.stringContaining('from 14 to 1')]);
+  });
+
+  it('nothing is Safe if no server tells what it has', () => {
+    expect(next({})).toMatchObject({ level: 'careful', backups: null });
+  });
+});
+
+describe('what the rules of the hooks find', () => {
+  const changes = planned({}, set({ work_mem: '8MB' }));
+
+  it('is a refusal, without the secrets in it', () => {
+    const found = judged(changes, { refusals: ["app.api_key = 'k3y': invalid"] });
+    expect(found).toMatchObject({ level: 'careful', outcome: 'refused' });
+    expect(found.verdict).toContain('the deploy refuses it');
+    expect(JSON.stringify(found)).not.toContain('k3y');
+  });
+
+  it('is not Safe where something could not be checked', () => {
+    const found = judged(changes, { unchecked: ['Whether the image builds.'] });
+    expect(found).toMatchObject({ level: 'careful', outcome: 'unknown', unknown: ['Whether the image builds.'] });
+  });
+
+  it('may be a restart, which Terraform does not see', () => {
+    const one = planned({ nodes: 1 }, { nodes: 1, ...set({ 'timescaledb.max_background_workers': '32' }) });
+    const restart = { container: 'pgraft-primary', settings: ['timescaledb.max_background_workers'] };
+    const found = judged(withRestarts(one, [restart]));
+    expect(found).toMatchObject({
+      level: 'careful',
+      nodes: [{ action: 'restarted' }],
+      procedure: { interrupts: true },
+    });
+    expect(reviewText(found)).toContain('restarts pgraft-primary');
+  });
+});
+
+it('a lowered limit does not promise that leadership stays', () => {
+  const { procedure } = judged(planned({ nodes: 5 }, { nodes: 5, ...set({ max_connections: '50' }) }));
+  expect(procedure.leadershipMoves).toBe('perhaps');
+});
