@@ -10,17 +10,19 @@ const kept = ['dry_run', 'nodes'].filter((name) => {
   const value = process.env[`npm_config_${name}`] ?? '';
   return isRunByNpm('start') && value !== '' && value !== 'false';
 });
-const [argument, ...more] = [...process.argv.slice(2), ...kept.map((name) => `--${name.replace('_', '-')}`)];
+const given = process.argv.slice(2).filter((one) => !['-y', '--yes', '--auto-approve'].includes(one));
+const [argument, ...more] = [...given, ...kept.map((name) => `--${name.replace('_', '-')}`)];
 const help = more.length === 0 && (argument === '--help' || argument === '-h');
 
 if (help) {
   console.log(
-    'Usage: npm start\n\nBring the cluster up: create what is missing, start what was stopped, and show the status.',
+    'Usage: npm start [-- --yes]\n\nBring the cluster up: create what is missing, start what was stopped, and show the status.\n' +
+      'On a terminal it asks before a change that is not Safe; --yes (or -y, --auto-approve) does not ask.',
   );
 } else if (argument !== undefined) {
   const value = argument.length <= 63 ? argument : `${argument.slice(0, 63)}…`;
   console.error(
-    `error: npm start takes no argument, and was given ${JSON.stringify(value)}; change settings in cdktf.json or by PGRAFT_* variables`,
+    `error: npm start takes no argument but --yes, and was given ${JSON.stringify(value)}; change settings in cdktf.json or by PGRAFT_* variables`,
   );
   process.exitCode = 1;
 } else {

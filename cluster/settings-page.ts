@@ -20,14 +20,15 @@ export function settingsPage(): string {
     '# Settings',
     'Give settings in the `context` of cdktf.json or as environment variables. Later sources override earlier ones: the defaults, cdktf.json, the file .env, the settings that the cluster was created with ' +
       '(`npx pgraft_cluster --init`), the environment.',
+    'Put lasting settings into cdktf.json. A variable is for one command: a later deploy from a shell without it undoes the setting.',
     table(['context key', 'variable', 'default', 'description'], rows),
     'All mistakes are reported together, each with the value, its source, the cause and the fix, before anything is created or changed. ' +
       'An unknown context key or `PGRAFT_` variable is a mistake, too. `npm run plan` shows what a change would do to a running cluster: see [plan.md](plan.md).',
     '## Extensions',
     'The contrib extensions of PostgreSQL are in the image: `CREATE EXTENSION` is all they need. Add others as Debian 13 packages. If one has to be ' +
       'loaded at startup, list its library too:',
-    '```console\n$ export PGRAFT_PACKAGES=postgresql-17-pgvector,postgresql-17-cron\n$ export PGRAFT_PRELOAD_LIBRARIES=pg_stat_statements,pg_cron\n$ export PGRAFT_POSTGRES_SETTINGS=\'{"cron.use_background_workers": "on"}\'\n$ npm start\n```',
-    'That builds an image and replaces the servers one by one. pg_cron needs that setting, because it cannot connect without a password. A list replaces the default, so include `pg_stat_statements` to keep it; `[]` is the empty list. A deploy refuses to remove a package or a library that is [in use](operate.md#what-a-deploy-refuses). ' +
+    '```json\n{\n  "context": {\n    "packages": ["postgresql-17-pgvector", "postgresql-17-cron"],\n    "preloadLibraries": ["pg_stat_statements", "pg_cron"],\n    "postgresSettings": { "cron.use_background_workers": "on" }\n  }\n}\n```',
+    'With that in cdktf.json, `npm start` builds an image and replaces the servers one by one. pg_cron needs that setting, because it cannot connect without a password. A list replaces the default, so include `pg_stat_statements` to keep it; `[]` is the empty list. A deploy refuses to remove a package or a library that is [in use](operate.md#what-a-deploy-refuses). ' +
       'New clusters have the extension `pg_stat_statements` in the database `postgres`; in one that was made without it run `CREATE EXTENSION pg_stat_statements` there.',
     '## Buffers and WAL',
     'Each server sizes these settings by itself. A value in `postgresSettings` or from `ALTER SYSTEM` overrides that setting only.',

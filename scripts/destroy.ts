@@ -1,13 +1,13 @@
 /** npm run destroy: removes the cluster and all its resources, including the data. */
-import { createInterface } from 'node:readline/promises';
 import prettyMs from 'pretty-ms';
 import { loadSettings } from '../cluster/load-settings.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
-import { InterruptedError, UserError } from './lib/errors.js';
+import { UserError } from './lib/errors.js';
 import { listed } from './lib/guards.js';
 import { projectDirectory } from './lib/paths.js';
 import { openProgress } from './lib/progress.js';
+import { ask } from './lib/question.js';
 import { takeDown, type RemovedObject } from './operations/take-down.js';
 
 const command = openCommand('destroy')
@@ -48,18 +48,6 @@ async function confirmed(prefix: string, found: readonly RemovedObject[]): Promi
   console.log(
     `This removes cluster ${prefix} with all its data: ${found.length === 0 ? 'nothing found' : listed(found)}`,
   );
-  const terminal = createInterface({ input: process.stdin, output: process.stdout });
-  const given = terminal.question(`Type the name of the cluster (${prefix}) to go on: `);
-  // readline receives Ctrl-C as a key and not as a signal; Ctrl-D closes the input without an answer
-  const givenUp = new Promise<never>((_, reject) => {
-    const end = () => {
-      reject(new InterruptedError('SIGINT', 'interrupted: nothing was removed'));
-    };
-    terminal.once('SIGINT', end).once('close', end);
-  });
-  try {
-    return (await Promise.race([given, givenUp])).trim() === prefix;
-  } finally {
-    terminal.close();
-  }
+  const question = `Type the name of the cluster (${prefix}) to go on: `;
+  return (await ask(question, { output: process.stdout, interrupted: 'nothing was removed' })) === prefix;
 }

@@ -9,11 +9,17 @@ import { progressReport } from './lib/report.js';
 import { paintFor } from './status/format.js';
 import { statusPage } from './status/status-page.js';
 import { bringUp } from './operations/bring-up.js';
+import { confirmChange } from './operations/confirm-change.js';
 import { finishedIn, progressIn } from './operations/deploy-lines.js';
 
-openCommand('start')
+const command = openCommand('start')
   .description('Bring the cluster up: create what is missing, start what was stopped, and show the status.')
+  .option('-y, --yes', 'do not ask before a change that is not Safe')
+  .option('--auto-approve', 'the same as --yes')
   .parse();
+const { yes = false, autoApprove = false } = command.opts<{ yes?: boolean; autoApprove?: boolean }>();
+// the question goes to standard error, where it is seen although the output is redirected
+const asks = !yes && !autoApprove && process.stdin.isTTY && process.stderr.isTTY;
 
 await main(async () => {
   const begin = performance.now();
@@ -28,10 +34,11 @@ await main(async () => {
     const detail = progressIn(line);
     if (detail !== undefined) progress.detail(detail);
   };
-  const beforeDeploy = () => {
+  const confirm = async () => {
+    if (asks) await confirmChange(settings, progress);
     progress.working('Terraform creates what is missing, and the servers become one cluster');
   };
-  const view = await bringUp(settings, { report: progressReport(progress), beforeDeploy, output }).finally(() => {
+  const view = await bringUp(settings, { report: progressReport(progress), confirm, output }).finally(() => {
     progress.end();
   });
   console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);

@@ -43,6 +43,8 @@ export interface BringUpOptions {
   readonly report: Report;
   /** Called after the preflight checks have passed, before anything is created. */
   readonly beforeDeploy?: () => void;
+  /** Called when stopped servers run again, before anything is changed. Throws to stop there. */
+  readonly confirm?: () => Promise<void>;
   /** Receives each line that Terraform prints. */
   readonly output: (line: string) => void;
 }
@@ -93,7 +95,7 @@ async function preflight(settings: ClusterSettings, report: Report): Promise<str
 async function bringUpLocked(
   settings: ClusterSettings,
   terraform: string,
-  { report, beforeDeploy, output }: BringUpOptions,
+  { report, beforeDeploy, confirm, output }: BringUpOptions,
 ): Promise<ClusterView> {
   const { prefix } = settings;
   beforeDeploy?.();
@@ -101,6 +103,7 @@ async function bringUpLocked(
   await rebuildDeployedImage(settings, { $, report });
   // a replaced server may need the replication role to rejoin
   await withDeployedLive(settings, async (live) => repairRole(await readCluster(live), live, report));
+  await confirm?.();
   changeRecord(prefix, { unfinished: true });
   const { status, interruptedBy, cause, log } = await runStacks('deploy', settings, terraform, output);
   if (status !== 0 && interruptedBy !== undefined) {

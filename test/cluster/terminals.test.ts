@@ -133,6 +133,40 @@ describe('a cluster at all kinds of terminals:', () => {
     expect(ended.output).not.toContain('^[');
   });
 
+  it('npm start asks before a change that is not Safe, and the answer is no unless it is yes', async () => {
+    const vacuums = async () => project.sqlAtPrimary('show autovacuum');
+    const env = { PGRAFT_POSTGRES_SETTINGS: '{"autovacuum": "off"}' };
+    for (const [keys, status, value] of [
+      ['\r', 1, 'on'],
+      ['y\r', 0, 'off'],
+    ] as const) {
+      const terminal = openTerminal(start, { cwd: project.directory, columns: 200, rows, env });
+      try {
+        const shown = await terminal.until('the question', (output) => output.includes('[y/N]'), patience);
+        expect(shown).toContain('autovacuum goes from unset to off');
+        terminal.type(keys);
+        expect(await terminal.end(patience), terminal.output()).toBe(status);
+      } finally {
+        terminal.close();
+      }
+      expect(await vacuums()).toBe(value);
+    }
+    // the way back is Safe
+    const { status, output } = await atTerminal(start);
+    expect(status, output).toBe(0);
+    expect(await vacuums()).toBe('on');
+  });
+
+  it('and neither asks nor plans where nothing is declared differently, or with --yes', async () => {
+    const env = { PGRAFT_POSTGRES_SETTINGS: '{"autovacuum": "off"}' };
+    for (const command of [`${start} --yes`, start]) {
+      const { status, output } = await atTerminal(command, env);
+      expect(status, output).toBe(0);
+      expect(output).not.toContain('The change is reviewed');
+    }
+    expect(await project.sqlAtPrimary('show autovacuum')).toBe('off');
+  });
+
   it('npm run destroy in 40 columns asks for the name; another one, Ctrl-C or Ctrl-D removes nothing', async () => {
     const before = await project.objects();
     for (const [keys, status] of [

@@ -13,7 +13,7 @@ import { ctrlC, openTerminal, type Terminal } from './terminal.js';
 
 /** What users type. `npm start` without what setup.mjs does before, which is nothing on a machine that is set up. */
 export const commands = {
-  'npm start': 'npm exec --offline -- node scripts/run.mjs start',
+  'npm start': 'npm exec --offline -- node scripts/run.mjs start --yes',
   'npm run destroy': 'npm run destroy -- --yes',
   'npm run switchover': 'npm run switchover',
   'npm run maintain': "npm run maintain -- replica2 -- sh -c 'echo the command runs; sleep 2'",

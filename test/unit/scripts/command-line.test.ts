@@ -10,8 +10,8 @@ const server = 'give the name of a server (replica1), its container or its id';
 
 /** The command, its arguments and the expected error. */
 const rows: readonly [command: string, args: readonly string[], says: string][] = [
-  ['start', ['--bogus'], 'npm start takes no argument, and was given "--bogus"'],
-  ['start', [''], 'npm start takes no argument, and was given ""'],
+  ['start', ['--bogus'], 'npm start takes no argument but --yes, and was given "--bogus"'],
+  ['start', [''], 'npm start takes no argument but --yes, and was given ""'],
   ['start', [long], `was given "${cutOff}"`],
   ['status', ['--bogus'], "unknown option '--bogus'"],
   ['status', ['replica1'], '"replica1": too many arguments, this command takes none'],
@@ -52,7 +52,7 @@ const rows: readonly [command: string, args: readonly string[], says: string][] 
   ['pgraft_cluster', ['stacks'], 'there is no command "stacks"; choose one of start, status'],
   ['pgraft_cluster', [long], `there is no command "${cutOff}"`],
   ['pgraft_cluster', ['status', '--bogus'], "unknown option '--bogus'"],
-  ['pgraft_cluster', ['start', '--bogus'], 'npm start takes no argument, and was given "--bogus"'],
+  ['pgraft_cluster', ['start', '--bogus'], 'npm start takes no argument but --yes, and was given "--bogus"'],
 ];
 
 /** The commands as package.json defines them. */
@@ -132,7 +132,7 @@ describe('an option that was typed before --, which npm keeps for itself,', () =
     ['--nodes', { npm_config_nodes: '5' }],
   ])('is reported by npm start: %s', async (option, kept) => {
     const { output } = await run('start', [], { npm_lifecycle_event: 'start', ...kept });
-    expect(output).toContain(`npm start takes no argument, and was given "${option}"`);
+    expect(output).toContain(`npm start takes no argument but --yes, and was given "${option}"`);
   });
 
   it('is ignored when it belongs to a command that runs this one', async () => {

@@ -1,0 +1,66 @@
+/** Compares the declared cluster with the standalone stack's Terraform state, which is much faster than a plan. Pure. */
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+import { trialHash } from '../../cluster/container-definition.js';
+import type { HookCluster } from '../../cluster/hook-input.js';
+import { definitionLabel } from '../../cluster/topology.js';
+
+/** A state has the type of a hook's values beside them. */
+const dynamic = z.object({ value: z.record(z.string(), z.unknown()) }).nullish();
+const attributes = z.object({
+  input: dynamic,
+  triggers_replace: dynamic,
+  labels: z.array(z.object({ label: z.string(), value: z.string() })).nullish(),
+  env: z.array(z.string()).nullish(),
+  ports: z.array(z.object({ external: z.number() })).nullish(),
+});
+const instance = z.object({ status: z.string().optional(), attributes });
+const schema = z.object({
+  resources: z.array(z.object({ type: z.string(), name: z.string(), instances: z.array(instance) })).default([]),
+});
+
+/**
+ * False only if the state has no cluster, or has every setting as declared. What has happened to the containers since is
+ * not looked at.
+ *
+ * @param connections of each pooler
+ */
+export function isDeclaredDifferently(state: string, cluster: HookCluster, connections: number | undefined): boolean {
+  const resources = resourcesIn(state);
+  if (resources === undefined) return true;
+  if (!resources.some(({ type }) => type === 'docker_volume')) return false;
+  const find = (type: string, name: string) => {
+    const [first] = resources.find((one) => one.type === type && one.name === name)?.instances ?? [];
+    return first?.status === 'tainted' ? undefined : first?.attributes;
+  };
+  const triggers = (hook: string) => find('terraform_data', hook)?.triggers_replace?.value ?? {};
+  const container = (name: string) => find('docker_container', name);
+  const port = (name: string) => container(name)?.ports?.[0]?.external;
+  const { nodes, definitions, reloadable, backup, protectData, poolers, exporter } = cluster;
+  const pairs = [
+    [triggers('join')['nodes'], nodes.map(({ id }) => id).join(',')],
+    [triggers('join')['settings'], reloadable],
+    [triggers('join')['backup'], JSON.stringify(backup)],
+    // has the memory limit, which is no part of a container's definition
+    [triggers('trial1')['settings'], trialHash(cluster)],
+    [find('terraform_data', 'protect')?.input?.value['protected'] === 'yes', protectData],
+    ...nodes.map(({ id, name }) => [
+      container(name)?.labels?.find(({ label }) => label === definitionLabel)?.value,
+      definitions[String(id)],
+    ]),
+    [port('rw'), poolers?.[0]?.port],
+    [container('rw')?.env?.includes(`PGRAFT_POOL_SIZE=${connections ?? ''}`), poolers && true],
+    [port('exporter'), exporter?.port],
+  ];
+  return pairs.some(([deployed, declared]) => !isDeepStrictEqual(deployed, declared));
+}
+
+function resourcesIn(state: string): z.infer<typeof schema>['resources'] | undefined {
+  // Terraform creates an empty file in order to lock it
+  if (state === '') return [];
+  try {
+    return schema.parse(JSON.parse(state)).resources;
+  } catch {
+    return undefined;
+  }
+}
