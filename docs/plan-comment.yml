@@ -1,5 +1,8 @@
 # Keeps one comment per pull request that says what merging and deploying it would do to the cluster.
 # Copy this to .github/workflows/plan-comment.yml; docs/plan.md explains it.
+#
+# Only for a private repository in which workflows of forks are turned off (Settings, Actions, General). A pull request
+# runs its own version of this file, on the machine that has the database and its secrets.
 name: Plan
 
 on:
@@ -15,7 +18,7 @@ permissions: {}
 
 jobs:
   plan:
-    # the code of a pull request runs on this machine, beside the cluster: never that of strangers
+    # skips forks, but is no protection against them: see above
     if: github.event.pull_request.head.repo.full_name == github.repository
     # the machine whose Docker runs the cluster
     runs-on: [self-hosted, pgraft]
@@ -75,7 +78,7 @@ jobs:
       pull-requests: write
     steps:
       - uses: actions/download-artifact@v4
-        # what is there is commented; without it an earlier comment is marked as outdated
+        # without a plan the comment says so, and an earlier "Safe" does not stay
         continue-on-error: true
         with:
           name: plan
@@ -83,14 +86,14 @@ jobs:
         with:
           script: |
             const { existsSync, readFileSync } = require('node:fs');
-            const plan = existsSync('plan.md') ? readFileSync('plan.md', 'utf8') : undefined;
-            const marker = plan?.split('\n')[0] ?? '<!-- pgraft-plan: ';
-            const where = { owner: context.repo.owner, repo: context.repo.repo };
+            // by this the workflow finds its own comment among those of others
+            const marker = `<!-- pgraft-workflow: ${context.workflow} -->`;
+            const { owner, repo } = context.repo;
+            const log = `${context.serverUrl}/${owner}/${repo}/actions/runs/${context.runId}`;
+            const failed = `**Error**: there is no plan for the newest commit; see [the log](${log}).`;
+            const body = `${marker}\n${existsSync('plan.md') ? readFileSync('plan.md', 'utf8') : failed}`;
             const issue_number = context.issue.number;
-            const comments = await github.paginate(github.rest.issues.listComments, { ...where, issue_number });
-            const earlier = comments.find(({ user, body }) => user?.type === 'Bot' && body?.startsWith(marker));
-            if (plan === undefined && earlier === undefined) return;
-            const outdated = '**Outdated**: for the newest commit there is no plan, see the failed check.';
-            const body = plan ?? `${earlier.body.split('\n')[0]}\n\n${outdated}`;
-            if (earlier) await github.rest.issues.updateComment({ ...where, comment_id: earlier.id, body });
-            else await github.rest.issues.createComment({ ...where, issue_number, body });
+            const comments = await github.paginate(github.rest.issues.listComments, { owner, repo, issue_number });
+            const earlier = comments.find((one) => one.user?.type === 'Bot' && one.body?.startsWith(marker));
+            if (earlier) await github.rest.issues.updateComment({ owner, repo, comment_id: earlier.id, body });
+            else await github.rest.issues.createComment({ owner, repo, issue_number, body });

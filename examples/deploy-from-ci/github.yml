@@ -1,4 +1,7 @@
 # Reviews what a pull request would do to the database, and deploys what is merged. Copy this to .github/workflows/database.yml.
+#
+# Only for a private repository in which workflows of forks are turned off (Settings, Actions, General). A pull request
+# runs its own version of this file, on the machine that has the database and its secrets.
 name: Database
 
 on:
@@ -19,7 +22,7 @@ env:
 
 jobs:
   plan:
-    # the code of a pull request runs on this machine, beside the cluster: never that of strangers
+    # skips forks, but is no protection against them: see above
     if: github.event_name == 'pull_request' && github.event.pull_request.head.repo.full_name == github.repository
     # a machine whose Docker runs the cluster
     runs-on: [self-hosted, database]
@@ -51,7 +54,7 @@ jobs:
   # with the right to write, and so not where the code of the pull request runs
   comment:
     needs: plan
-    # also when the plan is dangerous
+    # also for a plan that is dangerous, or failed
     if: ${{ !cancelled() && needs.plan.result != 'skipped' }}
     runs-on: ubuntu-latest
     timeout-minutes: 5
@@ -59,12 +62,25 @@ jobs:
       pull-requests: write
     steps:
       - uses: actions/download-artifact@v4
+        # without a plan the comment says so, and an earlier "Safe" does not stay
+        continue-on-error: true
         with:
           name: plan
-      - run: gh pr comment "$NUMBER" --repo "$GITHUB_REPOSITORY" --edit-last --create-if-none --body-file plan.md
-        env:
-          GH_TOKEN: ${{ github.token }}
-          NUMBER: ${{ github.event.pull_request.number }}
+      - uses: actions/github-script@v7
+        with:
+          script: |
+            const { existsSync, readFileSync } = require('node:fs');
+            // by this the workflow finds its own comment among those of others
+            const marker = `<!-- pgraft-workflow: ${context.workflow} -->`;
+            const { owner, repo } = context.repo;
+            const log = `${context.serverUrl}/${owner}/${repo}/actions/runs/${context.runId}`;
+            const failed = `**Error**: there is no plan for the newest commit; see [the log](${log}).`;
+            const body = `${marker}\n${existsSync('plan.md') ? readFileSync('plan.md', 'utf8') : failed}`;
+            const issue_number = context.issue.number;
+            const comments = await github.paginate(github.rest.issues.listComments, { owner, repo, issue_number });
+            const earlier = comments.find((one) => one.user?.type === 'Bot' && one.body?.startsWith(marker));
+            if (earlier) await github.rest.issues.updateComment({ owner, repo, comment_id: earlier.id, body });
+            else await github.rest.issues.createComment({ owner, repo, issue_number, body });
 
   deploy:
     if: github.event_name == 'push'

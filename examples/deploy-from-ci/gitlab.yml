@@ -1,4 +1,7 @@
 # Reviews what a merge request would do to the database, and deploys what is merged. Copy this to .gitlab-ci.yml.
+#
+# Only for a private project, with a runner that is locked to it and no pipelines for merge requests from forks. A merge
+# request runs its own version of this file, on the machine that has the database and its secrets.
 
 default:
   # a runner with the shell executor, on a machine whose Docker runs the cluster
@@ -38,4 +41,11 @@ deploy:
   interruptible: false
   timeout: 1 hour
   script:
+    # waiting jobs start in any order, and an older commit would undo a newer one
+    - head="$(git ls-remote --exit-code "$CI_REPOSITORY_URL" "refs/heads/$CI_COMMIT_BRANCH")"
+    - |
+      if [ "${head%%[[:space:]]*}" != "$CI_COMMIT_SHA" ]; then
+        echo "not deployed: $CI_COMMIT_BRANCH has a newer commit, whose pipeline deploys"
+        exit 0
+      fi
     - npx cdktf deploy --auto-approve

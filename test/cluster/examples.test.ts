@@ -3,6 +3,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, write
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { branchAtHead } from '../support/gitlab-branch.js';
 import { objectsWith, removeAbandonedObjects, removeObjectsWith } from '../support/docker-objects.js';
 import { eventually } from '../support/eventually.js';
 import { ensureImage } from '../support/image.js';
@@ -203,7 +204,7 @@ describe('deploy-from-ci', () => {
     expect(own).not.toEqual([]);
     await mustRun('bash', ['-eo', 'pipefail', '-c', own.join('\n')], {
       cwd: checkout,
-      env: { ...env, ...variables, CI_PROJECT_DIR: checkout },
+      env: { ...env, ...variables, ...branchAtHead(project), CI_PROJECT_DIR: checkout },
     });
   }
 

@@ -1,8 +1,12 @@
-/** The script of docs/plan-comment.yml, which GitHub runs: one comment per pull request, whatever became of the plan. */
-import { readFileSync } from 'node:fs';
+/** The scripts of the workflows: one comment per pull request whatever became of the plan, and no deploy of an old commit. */
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { compileFunction } from 'node:vm';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeEach, describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { branchAtHead } from '../../../support/gitlab-branch.js';
 
 interface Comment {
   readonly id: number;
@@ -12,26 +16,32 @@ interface Comment {
 
 type Script = (require: unknown, context: unknown, github: unknown) => Promise<void>;
 
-const workflow = readFileSync(join(import.meta.dirname, '../../../../docs/plan-comment.yml'), 'utf8');
-const mine = '<!-- pgraft-plan: pgraft -->';
+const read = (path: string) => readFileSync(join(import.meta.dirname, '../../../..', path), 'utf8');
+const mine = '<!-- pgraft-workflow: Plan -->';
 
 /** The text below `script: |`. */
-function commentScript(): Script {
+function commentScript(workflow: string): Script {
   const [, text] = /^( *)script: \|\n((?:\1 .*\n?|\n)+)/m.exec(workflow)?.slice(1) ?? [];
   if (text === undefined) throw new Error('the workflow has no script');
   // as github-script runs it
   return compileFunction(`return (async () => {${text}})()`, ['require', 'context', 'github']) as unknown as Script;
 }
 
-describe('the workflow that comments on a pull request', () => {
+describe.each(['docs/plan-comment.yml', 'examples/deploy-from-ci/github.yml'])('%s', (path) => {
   const comments: Comment[] = [];
   beforeEach(() => {
     comments.length = 0;
   });
 
-  async function comment(plan: string | undefined): Promise<void> {
+  async function comment(plan: string | undefined, workflow = 'Plan'): Promise<void> {
     const files = { existsSync: () => plan !== undefined, readFileSync: () => plan };
-    const context = { repo: { owner: 'o', repo: 'r' }, issue: { number: 7 } };
+    const context = {
+      repo: { owner: 'o', repo: 'r' },
+      issue: { number: 7 },
+      workflow,
+      serverUrl: 'https://git.example',
+      runId: 9,
+    };
     const listComments = () => undefined;
     const issues = {
       listComments,
@@ -43,31 +53,56 @@ describe('the workflow that comments on a pull request', () => {
         if (found !== undefined) found.body = body;
       },
     };
-    await commentScript()(() => files, context, { rest: { issues }, paginate: () => comments });
+    await commentScript(read(path))(() => files, context, { rest: { issues }, paginate: () => comments });
   }
 
-  it('makes one comment, and keeps it up to date', async () => {
+  const bodies = () => comments.map(({ body }) => body);
+
+  it('makes one comment, and keeps it up to date, also when the plan has another cluster', async () => {
     comments.push({ id: 0, user: { type: 'User' }, body: `${mine} what somebody quotes` });
-    await comment(`${mine}\n\nfirst`);
-    await comment(`${mine}\n\nsecond`);
-    expect(comments.map(({ body }) => body)).toEqual([`${mine} what somebody quotes`, `${mine}\n\nsecond`]);
+    await comment('<!-- pgraft-plan: shop -->');
+    await comment('<!-- pgraft-plan: audit -->');
+    expect(bodies()).toEqual([`${mine} what somebody quotes`, `${mine}\n<!-- pgraft-plan: audit -->`]);
   });
 
-  it('keeps the comments of two clusters apart', async () => {
-    await comment(`${mine}\n\nfirst`);
-    await comment('<!-- pgraft-plan: shop -->\n\nsecond');
-    expect(comments).toHaveLength(2);
+  it('leaves the comments of other workflows alone', async () => {
+    await comment('first');
+    comments.push({ id: 1, user: { type: 'Bot' }, body: 'coverage' });
+    await comment('other', 'Audit');
+    await comment('second');
+    expect(bodies()).toEqual([`${mine}\nsecond`, 'coverage', '<!-- pgraft-workflow: Audit -->\nother']);
   });
 
-  it('marks a comment as outdated when there is no plan any more, and goes on with it', async () => {
+  it('posts an error when there is no plan, also in place of an earlier verdict', async () => {
+    const error = `${mine}\n**Error**: there is no plan for the newest commit; see [the log](https://git.example/o/r/actions/runs/9).`;
     await comment(undefined);
-    expect(comments).toEqual([]);
-    await comment(`${mine}\n\nfirst`);
+    expect(bodies()).toEqual([error]);
+    await comment('Safe');
     await comment(undefined);
-    expect(comments.map(({ body }) => body)).toEqual([
-      `${mine}\n\n**Outdated**: for the newest commit there is no plan, see the failed check.`,
-    ]);
-    await comment(`${mine}\n\nthird`);
-    expect(comments.map(({ body }) => body)).toEqual([`${mine}\n\nthird`]);
+    expect(bodies()).toEqual([error]);
+  });
+});
+
+describe('the deploy job of GitLab', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'pgraft-gitlab-'));
+  afterAll(() => {
+    rmSync(directory, { recursive: true });
+  });
+
+  function deploy(variables: Readonly<Record<string, string>>) {
+    const { deploy: job } = parse(read('examples/deploy-from-ci/gitlab.yml')) as { deploy: { script: string[] } };
+    const script = ['npx() { echo "npx $*"; }', ...job.script].join('\n');
+    const env = { ...process.env, ...branchAtHead(directory), ...variables };
+    const { status, stdout } = spawnSync('bash', ['-eo', 'pipefail', '-c', script], { env, encoding: 'utf8' });
+    return { succeeds: status === 0, deploys: stdout.includes('npx cdktf deploy') };
+  }
+
+  it('deploys the head of the branch, and skips an older commit', () => {
+    expect(deploy({})).toEqual({ succeeds: true, deploys: true });
+    expect(deploy({ CI_COMMIT_SHA: '0'.repeat(40) })).toEqual({ succeeds: true, deploys: false });
+  });
+
+  it('fails when it cannot tell the head', () => {
+    expect(deploy({ CI_REPOSITORY_URL: join(directory, 'nowhere') })).toEqual({ succeeds: false, deploys: false });
   });
 });
