@@ -122,7 +122,7 @@ export class OwnApp {
   async plan(): Promise<Ended> {
     const planned = await this.terraform('plan', '-input=false', '-out=tfplan');
     if (planned.status !== 0) return planned;
-    const shown = succeeded(await this.#inStack(['show', '-json', 'tfplan']));
+    const shown = succeeded(await this.inStack(['show', '-json', 'tfplan']));
     writeFileSync(join(this.directory, 'plan.json'), shown.stdout);
     return planned;
   }
@@ -141,12 +141,13 @@ export class OwnApp {
   async #afterSynthesis(args: readonly string[], printed?: RunOptions['printed']): Promise<Ended> {
     const synthesized = await run('node', ['main.js'], { cwd: this.directory, env: this.env });
     if (synthesized.status !== 0) return synthesized;
-    if (!this.#initialized.has(this.#stack)) succeeded(await this.#inStack(['init', '-input=false']));
+    if (!this.#initialized.has(this.#stack)) succeeded(await this.inStack(['init', '-input=false']));
     this.#initialized.add(this.#stack);
-    return this.#inStack(args, printed);
+    return this.inStack(args, printed);
   }
 
-  async #inStack(args: readonly string[], printed?: RunOptions['printed']): Promise<Ended> {
+  /** Run Terraform on the stack as it was last synthesized. */
+  async inStack(args: readonly string[], printed?: RunOptions['printed']): Promise<Ended> {
     const cwd = join(this.directory, 'cdktf.out', 'stacks', this.#stack);
     return run(terraformProgram, args, { cwd, env: this.env, printed });
   }

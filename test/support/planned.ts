@@ -51,7 +51,10 @@ async function inspect(command: readonly string[], names: readonly string[]): Pr
 }
 
 /** The containers of the cluster that end and start while `work` is done. */
-async function containerEvents<T>({ prefix }: ClusterProject, work: () => Promise<T>): Promise<[T, ContainerEvent[]]> {
+export async function containerEvents<T>(
+  { prefix }: Pick<ClusterProject, 'prefix'>,
+  work: () => Promise<T>,
+): Promise<[T, ContainerEvent[]]> {
   const filters = [`label=pgraft.cluster=${prefix}`, 'type=container', 'event=die', 'event=start'];
   const since = (Date.now() / 1000).toFixed(3);
   const format = '{{.Action}} {{.Actor.Attributes.name}}';

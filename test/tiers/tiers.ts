@@ -53,6 +53,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   large: { long: ['faults/large'] },
   'crash-steps': { deeper: inside('unit/node', 'rejoin loss last-resort') },
   repeats: { deeper: ['extension/schedules', 'faults/membership', 'faults/strangers'] },
+  review: { deeper: ['cluster/review'] },
   'random-faults': campaign('--backups'),
   'three-servers': campaign('--servers 3 --backups'),
   'five-servers': campaign('--servers 5 --backups'),
