@@ -4,7 +4,7 @@
  */
 import type { Construct } from 'constructs';
 import { SettingsError } from '../cluster/settings.js';
-import { deployedNames } from './local-state.js';
+import { deployedNames, type DeployedNames } from './local-state.js';
 import { coreOf, declareLate, stackOf } from './resource.js';
 
 /** By CDK convention, this id is omitted from resource names. */
@@ -27,15 +27,19 @@ function formerStem(cluster: Construct): string {
  * Declare a `moved` block for each resource that the cluster declares by the time of synthesis. A resource that the same
  * deploy deletes keeps its former name, by which the state orders it after its Leave hook.
  *
- * @param earlier the clusters that were declared before this one in its stack
+ * @param neighbours the other clusters of its stack so far
  */
-export function declareMoves(cluster: Construct, prefix: string, earlier: readonly Construct[]): void {
+export function declareMoves(cluster: Construct, prefix: string, neighbours: () => readonly Construct[]): void {
   const stem = formerStem(cluster);
   // version 0.1.0 cannot have deployed an invalid name, nor two clusters under one
-  const isPossible = !/^[\d-]/.test(stem) && !earlier.some((other) => formerStem(other) === stem);
+  const isPossible = !/^[\d-]/.test(stem) && !neighbours().some((other) => formerStem(other) === stem);
   const current = namesOf(prefix)('');
   declareLate(cluster, 'moves', () => {
-    refuseHiddenCluster(cluster, prefix, isPossible ? [current, stem] : [current]);
+    refuseHiddenCluster(cluster, (deployed) =>
+      deployed.prefix === prefix
+        ? isPossible && deployed.stem === stem
+        : [cluster, ...neighbours()].some((one) => formerStem(one) === deployed.stem),
+    );
     const own = resourcesIn(cluster).filter(({ name }) => name.startsWith(current));
     const all = resourcesIn(stackOf(cluster));
     refuseSharedAddresses(own, all);
@@ -79,14 +83,17 @@ function refuseSharedAddresses(own: readonly Declared[], all: readonly Declared[
   if (mistakes.length > 0) throw new SettingsError(mistakes);
 }
 
-/** Terraform would delete a cluster that is in the state under names which no `moved` block mentions. */
-function refuseHiddenCluster(cluster: Construct, prefix: string, known: readonly string[]): void {
-  const hidden = deployedNames(cluster, prefix).find(({ stem }) => !known.includes(stem));
+/**
+ * Terraform would delete a cluster that is in the state under former names which no `moved` block mentions, and version
+ * 0.1.0 left no holders. Any prefix counts, because a renamed id changes the default prefix too.
+ */
+function refuseHiddenCluster(cluster: Construct, isMoved: (deployed: DeployedNames) => boolean): void {
+  const hidden = deployedNames(cluster).find((one) => one.stem !== namesOf(one.prefix)('') && !isMoved(one));
   if (hidden === undefined) return;
   const place = hidden.stem === '' ? unnamed : hidden.stem.slice(0, -1).replaceAll('_', '/');
   throw new SettingsError([
-    `PgraftCluster ${cluster.node.path}: an older version deployed cluster ${prefix} at ${stackOf(cluster).node.path}/${place} ` +
-      `(terraform_data.${hidden.stem}teardown in ${hidden.state}), and a deploy from another place would delete its data; ` +
-      'put the construct back there, deploy, and then move or rename it',
+    `PgraftCluster ${cluster.node.path}: an older version deployed cluster ${hidden.prefix} at ${stackOf(cluster).node.path}/${place} ` +
+      `(terraform_data.${hidden.stem}teardown in ${hidden.state}), and a deploy without it in that place would delete its data; ` +
+      'put the construct back there, deploy, and then move, rename or remove it',
   ]);
 }

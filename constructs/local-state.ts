@@ -29,14 +29,19 @@ const hook = z.object({
 export interface DeployedNames {
   /** The state's file. */
   readonly state: string;
+  readonly prefix: string;
   /** What the names of the cluster's resources begin with. */
   readonly stem: string;
 }
 
-/** Where cluster `prefix` is in the states of the stack that contains `scope`. */
-export function deployedNames(scope: Construct, prefix: string): DeployedNames[] {
+/** The clusters in the states of the stack that contains `scope`. */
+export function deployedNames(scope: Construct): DeployedNames[] {
   return stateFiles(scope).flatMap((file) =>
-    hooksIn(file, prefix, 'teardown').map(({ name }) => ({ state: file, stem: name.slice(0, -'teardown'.length) })),
+    hooksIn(file, 'teardown').map(({ name, prefix }) => ({
+      state: file,
+      prefix,
+      stem: name.slice(0, -'teardown'.length),
+    })),
   );
 }
 
@@ -44,18 +49,16 @@ export function deployedNames(scope: Construct, prefix: string): DeployedNames[]
 export function hasPassedGuard(scope: Construct, prefix: string): boolean {
   const files = stateFiles(scope);
   const hasPassed = (file: string) =>
-    hooksIn(file, prefix, 'guard').some(({ instances: [{ status }] }) => status !== 'tainted');
+    hooksIn(file, 'guard').some((guard) => guard.prefix === prefix && guard.status !== 'tainted');
   return files.length > 0 && files.every(hasPassed);
 }
 
 /** A damaged state has none; Terraform reports it. */
-function hooksIn(file: string, prefix: string, kind: HookName): z.infer<typeof hook>[] {
+function hooksIn(file: string, kind: HookName): { name: string; prefix: string; status: string | undefined }[] {
   return (state.safeParse(readJson(file)).data?.resources ?? [])
     .flatMap((resource) => hook.safeParse(resource).data ?? [])
-    .filter(
-      ({ instances: [{ attributes }] }) =>
-        attributes.input.value.hook === kind && attributes.input.value.prefix === prefix,
-    );
+    .map(({ name, instances: [{ status, attributes }] }) => ({ name, status, ...attributes.input.value }))
+    .filter((one) => one.hook === kind);
 }
 
 /** The files of all workspaces, because one may be selected after synthesis. */

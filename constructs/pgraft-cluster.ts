@@ -76,7 +76,7 @@ export class PgraftCluster extends Construct {
       engine: standalone ? undefined : useProvider(this, props.provider as TerraformProvider | undefined, directories),
       named: standalone ? (name) => name : namesOf(settings.prefix),
     };
-    if (!standalone) declareMoves(this, settings.prefix, this.#neighbours());
+    if (!standalone) declareMoves(this, settings.prefix, () => this.#neighbours());
     const guard = this.#declareGuard(context, attempt, props.dependsOn ?? []);
     const network = declareResource(this, 'network', {
       type: 'docker_network',

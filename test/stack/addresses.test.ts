@@ -105,9 +105,23 @@ describe('a construct that has moved since version 0.1.0 deployed it', () => {
   it.each([
     ['at its former place', 'orders_teardown', 'shop'],
     ['that was upgraded before', 'shop-teardown', 'shop'],
-    ['beside another cluster', 'data_db_teardown', 'audit'],
+    ['that was upgraded and then deleted', 'audit-teardown', 'audit'],
   ])('is not mistaken for one %s', (_, name, prefix) => {
     expect(withState('../../own.tfstate', name, prefix)).not.toThrow();
+  });
+
+  it('is refused when its prefix has followed its id', () => {
+    expect(withState('../../own.tfstate', 'db_teardown', 'db')).toThrow('deployed cluster db at platform/db');
+  });
+
+  it('is not mistaken for a cluster that is declared later, in its former place', () => {
+    const template = synthesizeOwn((stack, directory) => {
+      at(stack, 'orders');
+      at(stack, 'data/db', { prefix: 'audit', ...otherPorts });
+      new LocalBackend(stack, { path: '../../own.tfstate' });
+      writeState(join(directory, '../../own.tfstate'), 'data_db_teardown', 'audit');
+    });
+    expect(addressesIn(template)).toContain('terraform_data.audit-teardown');
   });
 
   it('is not refused by a local file that another backend has replaced', () => {
