@@ -21,6 +21,7 @@ import { restoreSecrets } from '../status/recover-secrets.js';
 import { buildCompanionImage, buildImage } from './build-image.js';
 import { trialTitle } from './deploy-lines.js';
 import type { Findings } from './findings.js';
+import { holdUnprotected } from './protect.js';
 import { checkData, checkHost, hasPassedTrial } from './refusals.js';
 import { repairLogins, trySettings, tryStore, type TrialTools } from './trial.js';
 
@@ -64,6 +65,9 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
     if (reasons.length > 0) throw new UserError(`no server was changed: ${reasons.join('\n       ')}`);
     for (const sentence of unchecked) report.note(`not checked: ${sentence}`);
   };
+  // an unfinished first deploy has no data, and stays free to be destroyed
+  const { firstDeploy } = readRecord(recordPath(projectDirectory, cluster.prefix));
+  if (firstDeploy?.finished !== false) await holdUnprotected(cluster, tools);
   expectNone(await checkHost(cluster, await docker.objects(cluster.prefix), tools));
   if (!hasPassedTrial(cluster) || !(await hasImage(cluster.server.image, $))) {
     await buildImage(cluster.server, tools);

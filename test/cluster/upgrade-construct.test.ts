@@ -1,5 +1,7 @@
 /** Apps that were deployed with the package of 1c339b6, whose addresses followed the construct's path. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { readProtection } from '../../scripts/lib/protection.js';
+import { $ } from '../../scripts/lib/shell.js';
 import { objectsWith } from '../support/docker-objects.js';
 import { OwnApp } from '../support/own-app.js';
 
@@ -52,7 +54,7 @@ describe('a cluster of three servers in a nested scope', () => {
 
   beforeAll(async () => {
     app = await OwnApp.open();
-    props = { prefix: app.prefix, memory: 512, ...(await app.clusterPorts()) };
+    props = { prefix: app.prefix, memory: 512, protectData: true, ...(await app.clusterPorts()) };
     await deployRelease(app, nested);
   }, withBuild);
   afterAll(async () => {
@@ -75,6 +77,27 @@ describe('a cluster of three servers in a nested scope', () => {
     expect(status, output).toBe(1);
     expect(output.replaceAll(/[\s│]+/g, ' ')).toContain(`Set the prefix back to ${app.prefix} and deploy`);
     expect(await app.servers()).toEqual(before);
+  });
+
+  it('is not renamed together with its prefix in the same deploy as the upgrade', async () => {
+    const before = await app.servers();
+    app.declare('orders', { ...props, prefix: `${app.prefix}-new` });
+    const { status, output } = await app.deploy();
+    expect(status, output).toBe(1);
+    expect(output).toContain(`an older version deployed cluster ${app.prefix} at platform/data/db`);
+    expect(await app.servers()).toEqual(before);
+  });
+
+  it('has its volumes held after an upgrade that was refused', async () => {
+    const before = await app.servers();
+    nested({ postgresSettings: { work_mme: '16MB' } });
+    const { status, output } = await app.deploy();
+    expect(status, output).toBe(1);
+    expect(output).toContain('work_mme');
+    expect(await app.servers()).toEqual(before);
+    expect((await readProtection(app.prefix, $)).held).toEqual(
+      ['backups', ...names.map((name) => `${name}-data`)].map((name) => `${app.prefix}-${name}`),
+    );
   });
 
   it('is upgraded one server at a time, with all rows', async () => {
