@@ -51,7 +51,8 @@ function defaultProvider(cluster: Construct): TerraformProvider | undefined {
   if (found !== undefined || all.length === 0) return found;
   throw new SettingsError([
     `provider (PgraftCluster ${cluster.node.id}): not given, and every Docker provider of the stack has an alias; ` +
-      `pass one of them: ${all.map(({ node }) => node.path).join(', ')}`,
+      `pass one of them: ${all.map(({ node }) => node.path).join(', ')}. If the cluster is deployed already, ` +
+      'it is on the engine of DOCKER_HOST: pass a provider of that engine',
   ]);
 }
 
