@@ -11,6 +11,7 @@ import { backUpState, forgetFormerState } from '../lib/terraform-state.js';
 import { sendBackupSettings } from '../operations/backup-settings.js';
 import { bootstrap } from '../operations/bootstrap.js';
 import { enforceSettings } from '../operations/enforce-settings.js';
+import { expectTried } from '../operations/expect-tried.js';
 import { openDocker } from '../status/docker.js';
 import { openClusterSql, withLive } from '../status/open.js';
 import { recoverFromServers } from '../status/recover-secrets.js';
@@ -20,6 +21,8 @@ await main(async () => {
   const { prefix } = cluster;
   await backUpState(prefix);
   forgetFormerState(prefix);
+  // no other hook precedes a change of the backup settings alone, or the retry of a failed Join
+  await expectTried(cluster);
   const docker = openDocker($);
   const path = secretsPath(prefix);
   const report = openReport();

@@ -39,7 +39,8 @@ export function whyUnreachable(
   if (declared === undefined || !isOutOfReach(raftAddress, declared.raftAddress)) return undefined;
   return (
     `${container} is a member of the Raft group at ${raftAddress}, and would come back at ${declared.raftAddress}, where no other server ` +
-    `looks for it; nothing was replaced: set raftPort back to ${Number(raftAddress.split(':').at(-1)) - node + 1}`
+    `looks for it; nothing was replaced: set raftPort back to ${Number(raftAddress.split(':').at(-1)) - node + 1}. ` +
+    'If that port is itself a mistake, made while no server had a container, remove the containers and deploy: the data stays'
   );
 }
 

@@ -10,7 +10,7 @@ import {
   preparedProblem,
   settingsToRestartFor,
 } from './declared-settings.js';
-import { merged, type Findings } from './findings.js';
+import { merged, someOf, type Findings } from './findings.js';
 import { limitConflict } from './roll-plan.js';
 
 type Declared = Pick<HookCluster, 'server' | 'definitions' | 'reloadable' | 'limits' | 'backup'>;
@@ -64,7 +64,8 @@ export async function findServerObstacles(
     .filter(({ server }) => isKept(server, cluster))
     .map(({ server: { container }, facts }) => ({ container, settings: settingsToRestartFor(facts, cluster) }))
     .filter(({ settings }) => settings.length > 0);
-  return { ...merged({ refusals }, ...silent), answering: answered.map(({ server }) => server), restarts };
+  const answering = answered.map(({ server }) => server);
+  return { ...merged({ refusals, unchecked: untriedSettings(answering, cluster) }, ...silent), answering, restarts };
 }
 
 function isKept({ node, definition }: Container, { definitions }: Declared): boolean {
@@ -79,6 +80,18 @@ function librarySettings({ image, environment = [] }: Container, cluster: Declar
   const declared = librariesIn(cluster.server.environment);
   if (image !== cluster.server.image || librariesIn(environment).some((one) => !declared.includes(one))) return {};
   return Object.fromEntries(Object.entries(declaredSettings(cluster)).filter(([name]) => name.includes('.')));
+}
+
+/** A server that lacks a library accepts any setting of it. A prefix need not be the library's name, as with pg_cron. */
+function untriedSettings(answering: readonly Container[], cluster: Declared): string[] {
+  const libraries = (environment: readonly string[] = []) => librariesIn(environment).sort().join();
+  const canTell = ({ image, environment }: Container) =>
+    image === cluster.server.image && libraries(environment) === libraries(cluster.server.environment);
+  const names = Object.keys(declaredSettings(cluster)).filter((name) => /^(?!pgraft\.).+\./.test(name));
+  if (names.length === 0 || answering.some(canTell)) return [];
+  return [
+    `Whether the preloaded libraries accept ${someOf(names)}: no server runs with the declared image and libraries yet.`,
+  ];
 }
 
 function obstaclesOf(server: Container, facts: ServerFacts, cluster: Declared): string[] {

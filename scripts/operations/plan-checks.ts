@@ -51,17 +51,14 @@ export async function checkPlan(checked: Checked): Promise<Checks> {
   }
 }
 
-async function applyRules(cluster: HookCluster, { plan, standalone, deleted }: Checked): Promise<Checks> {
-  const changes = (pattern: RegExp) =>
-    [...plan.resources.values()].some(({ address, action }) => pattern.test(address) && action !== 'none');
-  const guards = changes(/^terraform_data\.guard$/);
+async function applyRules(cluster: HookCluster, { plan, changes, standalone, deleted }: Checked): Promise<Checks> {
+  const guards = (plan.resources.get('terraform_data.guard')?.action ?? 'none') !== 'none';
   // in a user's stack only the guard minds objects that the state lacks
   const sweepComes = isFirstDeployUnfinished(cluster.prefix) || !(standalone || guards);
   // first, because it binds the ports, and so do the rules
   const obstacles = guards || createsContainers(plan) ? await findObstacles(cluster, $, { sweepComes, deleted }) : [];
-  const ruled = changes(/^terraform_data\.(guard|trial\d|join|roll\d|leave\d)$/)
-    ? await findRefusals(cluster, { $, docker: openDocker($), deleted })
-    : nothing;
+  const ruled =
+    changes.hooks.rules === undefined ? nothing : await findRefusals(cluster, { $, docker: openDocker($), deleted });
   const unbuilt: string[] = [];
   for (const companion of ['pooler', 'exporter'] as const) {
     const isNeeded = cluster[companion === 'pooler' ? 'poolers' : 'exporter'] !== undefined;

@@ -3,7 +3,8 @@ import type { BackupSettings } from '../../cluster/backup-settings.js';
 import { containerName, maximumNodes, nodeName, volumeName } from '../../cluster/topology.js';
 import { backupChange, parseBackupSettings, type BackupChange } from './backups.js';
 import { causesOf, postgresCauses, type Cause } from './causes.js';
-import { cutOffBy, exporterSentence, poolersSentence } from './sidecars.js';
+import { hooksOf, type PlannedHooks } from './hooks.js';
+import { cutOffBy, displacedBy, exporterSentence, poolersSentence } from './sidecars.js';
 import { field, type Attributes, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
 
 /**
@@ -49,12 +50,15 @@ export interface ClusterChanges {
   readonly protection: { readonly before: boolean; readonly after: boolean };
   /** Poolers and exporter that are removed or move to another port; one sentence each. */
   readonly cutOff: readonly string[];
+  /** Which of `the poolers` and `the exporter` lose their containers. No hook precedes that. */
+  readonly displaced: readonly string[];
   /** Undefined where nothing changes for clients of the poolers. */
   readonly poolers: string | undefined;
   /** Undefined where nothing changes for Prometheus. */
   readonly exporter: string | undefined;
   /** Create hooks that run although no server changes, because an earlier deploy was interrupted. */
   readonly unfinished: readonly string[];
+  readonly hooks: PlannedHooks;
   /** Addresses for clients, where they change. */
   readonly addresses: { readonly from: string; readonly to: string } | undefined;
 }
@@ -105,9 +109,11 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
       after: field(protect?.after, 'protected') === 'yes',
     },
     cutOff: cutOffBy(plan),
+    displaced: displacedBy(plan),
     poolers,
     exporter,
     unfinished: explained ? [] : createHooks(plan),
+    hooks: hooksOf(plan),
     addresses: addressesOf(plan),
   };
 }

@@ -62,11 +62,19 @@ function clusterOf(prefix: string, whole: TerraformPlan): PlannedCluster {
     return environment === undefined || isTakenOver ? [] : [[address, environment] as const];
   });
   const guard = parts.find(({ address, change }) => address === 'terraform_data.guard' && change.after !== undefined);
+  const upstream = guard === undefined ? [] : changesUpstream(guard.change.address, whole);
   return {
     prefix,
-    plan: { resources, gone: new Set(gone), declared: new Map(declared), dependencies: new Map(), outputs: {} },
+    plan: {
+      resources,
+      gone: new Set(gone),
+      declared: new Map(declared),
+      dependencies: new Map(),
+      recorded: new Map(),
+      outputs: {},
+    },
     mishap,
-    upstream: guard === undefined ? [] : changesUpstream(guard.change.address, whole),
+    upstream: [...new Set([...upstream, ...deletionsUpstream(parts, whole)])],
   };
 }
 
@@ -77,6 +85,23 @@ function changesUpstream(address: string, { resources, dependencies }: Terraform
   for (const block of reached) for (const next of dependencies.get(block) ?? []) reached.add(blockOf(next));
   const changed = [...resources.values()].filter(({ action }) => action !== 'none' && action !== 'delete');
   return changed.map((change) => change.address).filter((one) => reached.has(blockOf(one)));
+}
+
+/**
+ * Terraform orders deletions by the state, which has a server's former dependencies until a deploy has left the server
+ * alone or replaced it. A new server waits for their deletion, but not for their update.
+ */
+function deletionsUpstream(parts: readonly Part[], { resources, recorded }: TerraformPlan): string[] {
+  const reached = parts
+    .filter(
+      ({ address, change }) => /^docker_container\.(primary|replica\d)$/.test(address) && change.action === 'replace',
+    )
+    .flatMap(({ change }) => recorded.get(change.address) ?? []);
+  const own = parts.map(({ change }) => change.address);
+  return [...resources.values()]
+    .filter(({ action }) => action === 'replace' || action === 'delete')
+    .map(({ address }) => address)
+    .filter((address) => !own.includes(address) && reached.includes(address.replaceAll(/\[(\d+|".*?")\]/g, '')));
 }
 
 /** A resource that changes its prefix is deleted from one cluster, and created in the other. */

@@ -18,7 +18,7 @@ export function removalOf(input: ReviewInput, facts: Facts): Judgement | undefin
   const deployed = changes.nodes.filter(({ action }) => action !== 'added');
   const isHeld = ({ volume, data }: NodeChange) =>
     data !== 'lost' && (held?.includes(volume) ?? changes.protection.before);
-  const isRefused = destroys && deployed.some(isHeld);
+  const isRefused = destroys && changes.hooks.vetoes && deployed.some(isHeld);
   const causes = [{ setting: destroys ? 'a destroy' : 'the code no longer has it at this address' }];
   const nodes = deployed.map((node): NodeChange => {
     const data = node.data === 'lost' ? 'lost' : isRefused || isHeld(node) ? 'kept' : 'removed';
@@ -47,12 +47,13 @@ function verdictOf(input: ReviewInput, nodes: readonly NodeChange[]): Verdict {
     deleted.length === 0 ? [] : [`${list(deleted)} ${deleted.length === 1 ? 'is' : 'are'} deleted with the data.`];
   const dangers = [...deletion, ...(destroys ? [savedDestroy] : adviceOf(input))];
   if (kept.length > 0) {
+    const [run, remedy] = destroys ? ['destroy', 'A deploy'] : ['deploy', 'Putting the cluster back into the code'];
     return {
       outcome: 'fails',
       verdict: `stops the servers of cluster ${prefix}, and then fails at the volumes that protectData holds; the data stays.`,
       dangers: [
-        `Clients lose the database. Docker refuses to delete ${list(kept)}, so the deploy fails. Putting the cluster back ` +
-          'into the code brings it back with its data. To delete it, deploy protectData: false first.',
+        `Clients lose the database. Docker refuses to delete ${list(kept)}, so the ${run} fails. ${remedy} ` +
+          'brings it back with its data. To delete it, deploy protectData: false first.',
         ...dangers,
       ],
     };

@@ -6,6 +6,7 @@ import { warningsOf } from './warnings.js';
 import type { NodeChange } from './changes.js';
 import { blockersOf } from './blockers.js';
 import { dataOf, headline, type DataReview } from './summary.js';
+import { list } from './format.js';
 import { procedureOf, type Procedure } from './procedure.js';
 import { withoutCredentials } from './redact.js';
 import { removalOf } from './removal.js';
@@ -95,13 +96,33 @@ function changeOf(input: ReviewInput, facts: Facts): Judgement {
   return {
     level,
     outcome: decisive?.outcome ?? 'succeeds',
-    verdict: headline({ input, facts, data: dataOf(changes), procedure, level, ending: decisive?.ending }),
+    verdict: headline({
+      input,
+      facts,
+      data: dataOf(changes),
+      procedure,
+      level,
+      ending: endingOf(decisive, input, facts),
+    }),
     dangers: blockers.map(({ text }) => text),
     cares: warnings.map(({ text }) => text),
     nodes: changes.nodes,
     procedure,
     backups: changes.backups && backupSentence(changes.backups),
   };
+}
+
+/** A hook that fails stops only what depends on it. Terraform goes on with the rest of the plan. */
+function endingOf(
+  decisive: Finding | undefined,
+  { changes, removed = [] }: ReviewInput,
+  { first }: Facts,
+): string | undefined {
+  if (decisive?.ending === undefined) return undefined;
+  if (first && removed.length > 0 && decisive.outcome === 'refused')
+    return `As things stand, the deploy refuses to create it, and still removes ${list(removed)}.`;
+  if (changes.displaced.length === 0) return decisive.ending;
+  return `${decisive.ending} It still takes ${list(changes.displaced)} out of service.`;
 }
 
 /** 0 no change, 2 changes, 3 dangerous ones. */

@@ -34,6 +34,13 @@ export function cutOffBy({ resources }: Pick<TerraformPlan, 'resources'>): strin
   });
 }
 
+/** Those whose containers are removed, for good or to be replaced. */
+export function displacedBy({ resources }: Pick<TerraformPlan, 'resources'>): string[] {
+  const goes = (name: string) =>
+    ['delete', 'replace'].includes(resources.get(`docker_container.${name}`)?.action ?? '');
+  return [...(goes('rw') || goes('ro') ? ['the poolers'] : []), ...(goes('exporter') ? ['the exporter'] : [])];
+}
+
 function sentence(
   { resources }: Pick<TerraformPlan, 'resources'>,
   names: readonly string[],

@@ -26,12 +26,17 @@ const block = z.object({
   depends_on: z.array(z.string()).default([]),
   expressions: z.unknown().optional(),
 });
+const stored = z.object({ address: z.string(), depends_on: z.array(z.string()).default([]) });
+const state = z.object({
+  values: z.object({ root_module: z.object({ resources: z.array(stored).optional() }) }).optional(),
+});
 const schema = z.object({
   format_version: z.string().regex(/^1\./),
   resource_changes: z.array(resource).default([]),
   resource_drift: z.array(resource).default([]),
   output_changes: z.record(z.string(), change).default({}),
   configuration: z.object({ root_module: z.object({ resources: z.array(block).optional() }) }).optional(),
+  prior_state: state.optional(),
   errored: z.boolean().default(false),
 });
 
@@ -61,6 +66,8 @@ export interface TerraformPlan {
   readonly declared: ReadonlyMap<string, Readonly<Record<string, string>>>;
   /** What each resource in the configuration depends on or refers to, such as `docker_network.web.id` or `module.disk`. */
   readonly dependencies: ReadonlyMap<string, readonly string[]>;
+  /** What the state has recorded as each resource's dependencies, direct or not, without instance keys. */
+  readonly recorded: ReadonlyMap<string, readonly string[]>;
   readonly outputs: Readonly<Record<string, { readonly before: unknown; readonly after: unknown }>>;
 }
 
@@ -80,10 +87,12 @@ export function readPlan(json: string): TerraformPlan {
   }
   const current = changes.filter(({ deposed }) => deposed === undefined);
   const blocks = configuration?.root_module.resources ?? [];
+  const deployed = result.data.prior_state?.values?.root_module.resources ?? [];
   return {
     resources: new Map(current.map((item) => [item.address, resourceChange(item)])),
     declared: new Map(blocks.map(({ address, provisioners }) => [address, environmentOf(provisioners[0])])),
     dependencies: new Map(blocks.map((one) => [one.address, [...one.depends_on, ...referencesIn(one.expressions)]])),
+    recorded: new Map(deployed.map(({ address, depends_on }) => [address, depends_on])),
     gone: new Set(drift.filter(({ change: { actions } }) => actions.includes('delete')).map(({ address }) => address)),
     outputs: Object.fromEntries(Object.entries(outputs).map(([name, { before, after }]) => [name, { before, after }])),
   };

@@ -2,7 +2,7 @@
 import { majority, toleratedFailures } from '../../cluster/quorum.js';
 import { limitChanges } from '../../cluster/postgres-settings.js';
 import { disagreementReason, verificationProblems } from '../status/verification-lines.js';
-import type { ClusterView } from '../status/view.js';
+import { findNode, type ClusterView } from '../status/view.js';
 import { settingChanges } from './causes.js';
 import { isTouched, type ClusterChanges, type NodeChange } from './changes.js';
 import type { Procedure } from './procedure.js';
@@ -23,11 +23,12 @@ import { weakenings } from './weakening.js';
 export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedure): Finding[] {
   const { changes, obstacles, refusals = [] } = input;
   return [
-    ...refusals.map((refusal) => refused(`The deploy refuses: ${withoutCredentials(refusal)}.`)),
+    ...refusals.map((refusal) => refusalWarning(withoutCredentials(refusal), changes)),
     ...obstacles.map((obstacle) => obstacleWarning(obstacle, facts.first)),
     ...(facts.first ? [] : weakenings(changes).map((text) => finding(text))),
     ...healthWarnings(input, facts),
     ...verificationWarnings(input),
+    ...protectWarnings(input, facts),
     ...(procedure.interrupts ? [finding(procedure.writes)] : []),
     ...[
       ...growWarnings(changes, facts),
@@ -40,7 +41,44 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
       ? [finding("The cluster's network is gone and is recreated; servers that run are not on it.")]
       : []),
     ...otherWarnings(input).map((text) => finding(text)),
+    ...comebackWarnings(changes, facts),
     ...uncheckedWarnings(input, facts),
+  ];
+}
+
+function refusalWarning(refusal: string, { hooks, nodes }: ClusterChanges): Finding {
+  const isLate = hooks.rules === 'last' && nodes.some(({ action }) => action !== 'none' && action !== 'restarted');
+  return isLate
+    ? finding(`In the way: ${refusal}.`, 'As things stand, the deploy fails, but only after it has changed servers.')
+    : refused(`The deploy refuses: ${refusal}.`);
+}
+
+/** The rules compare the declaration with the containers, and a volume alone tells neither. */
+function comebackWarnings({ nodes }: ClusterChanges, { first }: Facts): Finding[] {
+  const staying = nodes.filter(({ action }) => action !== 'added' && action !== 'removed');
+  if (first || !staying.every(({ action }) => action === 'restored') || !staying.some(({ data }) => data === 'kept'))
+    return [];
+  return [
+    doubt(
+      'No server has a container, so nothing checks that raftPort, packages and preloadLibraries are those that the data ' +
+        'was last used with. Make sure that they are: with another raftPort the servers do not find each other.',
+    ),
+  ];
+}
+
+/** Protect needs no healthy server, only a container in which it can run a command. */
+function protectWarnings({ changes, situation }: ReviewInput, { first }: Facts): Finding[] {
+  if (first || !changes.hooks.protects || situation.kind !== 'live') return [];
+  const idle = changes.nodes.filter(
+    (node) =>
+      node.action !== 'added' && !isTouched(node) && findNode(situation.view, node.id)?.docker.status !== 'running',
+  );
+  if (idle.length === 0) return [];
+  return [
+    finding(
+      `protectData is recorded in every server, and ${containers(idle)} ${idle.length === 1 ? 'is' : 'are'} not running: see npm run status.`,
+      'As things stand, the deploy fails.',
+    ),
   ];
 }
 
@@ -107,16 +145,17 @@ function verificationWarnings({ changes, situation }: ReviewInput): Finding[] {
 }
 
 /** Whether the deploy runs a hook that checks the entire cluster. */
-function asksServers({ nodes, reloads, unfinished }: ClusterChanges): boolean {
+function asksServers({ nodes, reloads, backups, unfinished }: ClusterChanges): boolean {
   const asking = nodes.some(({ action }) => action !== 'none' && action !== 'updated');
-  return asking || reloads.length > 0 || unfinished.length > 0;
+  return asking || reloads.length > 0 || backups !== undefined || unfinished.length > 0;
 }
 
 /** The join hook queries every declared server, and removing a member needs a majority. */
-function needsAll({ nodes, reloads, unfinished }: ClusterChanges): boolean {
+function needsAll({ nodes, reloads, backups, unfinished }: ClusterChanges): boolean {
   return (
     nodes.some(({ action }) => action === 'added' || action === 'removed') ||
     reloads.length > 0 ||
+    backups !== undefined ||
     unfinished.length > 0
   );
 }

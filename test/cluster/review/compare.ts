@@ -85,16 +85,17 @@ function ofCluster(trial: Trial, course: Course): string[] {
       isSame && before.hasRows && review.backups !== null,
       `it claims a change of backups: ${review.backups ?? ''}`,
     ),
-    ...when(outcome === 'unknown' && !mayBeUnknown(trial), `it did not check: ${review.unknown.join(' ')}`),
+    ...when(outcome === 'unknown' && !mayBeUnknown(trial, course), `it did not check: ${review.unknown.join(' ')}`),
     ...(isDone
       ? untruths(review, { ...course, before: { ...before, voters }, gap: undefined })
       : when(!isUntouched(course), 'it was changed all the same')),
   ];
 }
 
-/** Only an image that is not built cannot be checked. */
-function mayBeUnknown({ from: { props: from }, to: { props: to } }: Trial): boolean {
-  return from.packages?.length !== to.packages?.length || (!from.pooler && !!to.pooler);
+/** Only an image that is not built, and volumes without servers, cannot be checked. */
+function mayBeUnknown({ from: { props: from }, to: { props: to } }: Trial, { before }: Course): boolean {
+  const comesBack = before.containers.size === 0 && before.volumes.size > 0;
+  return comesBack || from.packages?.length !== to.packages?.length || (!from.pooler && !!to.pooler);
 }
 
 function settingsOf({ props }: Design): unknown {

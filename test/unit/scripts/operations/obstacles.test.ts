@@ -75,6 +75,30 @@ describe('a server that gives no answer', () => {
   });
 });
 
+describe('a setting of a library', () => {
+  const postgresSettings = { 'auto_explain.log_min_duratio': '1s' };
+  const untried = [expect.stringContaining('libraries accept auto_explain.log_min_duratio')];
+  const added = { preloadLibraries: ['pg_stat_statements', 'auto_explain'] };
+
+  it.each([
+    ['a library is added', declare({ postgresSettings, ...added })],
+    ['a library is removed', declare({ postgresSettings, preloadLibraries: [] })],
+    ['the image changes', declare({ postgresSettings }, 'i:2')],
+  ])('is unchecked when %s', async (_, cluster) => {
+    expect((await findWith(cluster, {})).unchecked).toEqual(untried);
+  });
+
+  it('is unchecked before there is a server', async () => {
+    const docker = fakeDocker([], () => ok(''));
+    expect((await findServerObstacles([], declare({ postgresSettings }), docker)).unchecked).toEqual(untried);
+  });
+
+  it('leaves no doubt if a server has tried it, or if there is none', async () => {
+    expect((await findWith(declare({ postgresSettings }), {})).unchecked).toEqual([]);
+    expect((await findWith(declare({ ...added, backup: {} }, 'i:2'), {})).unchecked).toEqual([]);
+  });
+});
+
 describe('a restart is foreseen', () => {
   const name = 'timescaledb.max_background_workers';
   const restarts = async (postgresSettings: object, file: string) =>

@@ -178,7 +178,7 @@ describe('prepareReplacement', () => {
     const nodes = cluster.nodes.map((node) => ({ ...node, raftAddress: `${node.container}:${8000 + node.id}` }));
     const { lock, work } = rolling(group, 2, { cluster: { ...cluster, nodes } });
     await expect(work()).rejects.toThrow(
-      /^pgraft-replica1 is a member of the Raft group at pgraft-replica1:7002, and would come back at pgraft-replica1:8002, .* set raftPort back to 7001$/,
+      /^pgraft-replica1 is a member of the Raft group at pgraft-replica1:7002, and would come back at pgraft-replica1:8002, .* set raftPort back to 7001\. If that port is itself a mistake, .* remove the containers/,
     );
     expect(lock.log).toEqual([]);
   });

@@ -37,8 +37,14 @@ function stack(resource_changes: readonly Entry[], more: object = {}): string {
   return JSON.stringify({ format_version: '1.2', resource_changes, ...more });
 }
 
-function reviews(entries: readonly Entry[], more: Partial<ReviewInput> = {}, resources: object[] = []): Review[] {
-  return clustersIn(stack(entries, { configuration: { root_module: { resources } } })).map(
+function reviews(
+  entries: readonly Entry[],
+  more: Partial<ReviewInput> = {},
+  resources: object[] = [],
+  recorded: object[] = [],
+): Review[] {
+  const prior_state = { values: { root_module: { resources: recorded } } };
+  return clustersIn(stack(entries, { configuration: { root_module: { resources } }, prior_state })).map(
     ({ prefix, plan, mishap, upstream }) =>
       review({
         ...{
@@ -85,6 +91,19 @@ describe('the plan of a stack of somebody’s own', () => {
     });
     expect(reviews(roll, {}, resources)).toMatchObject([{ level: 'safe' }]);
     expect(reviews([...at(current, shop, shop), foreign], {}, resources)).toMatchObject([{ level: 'none' }]);
+  });
+
+  it.each([
+    [['delete'], 'dangerous'],
+    [['delete', 'create'], 'dangerous'],
+    [['update'], 'safe'],
+  ])('with a roll and %j of a dependency that only the state still has, is %s', (actions, level) => {
+    const disk = { ...foreign, address: 'module.disk["a"].docker_volume.it[0]', change: { ...change, actions } };
+    const depends_on = ['module.disk.docker_volume.it', `terraform_data.${current}trial1`];
+    const recorded = [{ address: `docker_container.${current}primary`, depends_on }];
+    const roll = at(current, shop, { ...shop, postgresSettings: { shared_buffers: '64MB' } });
+    expect(reviews([...roll, disk], {}, [], recorded)).toMatchObject([{ level }]);
+    expect(reviews(roll, {}, [], recorded)).toMatchObject([{ level: 'safe' }]);
   });
 
   it('may have none', () => {
@@ -138,12 +157,32 @@ describe('a cluster whose line is deleted', () => {
     expect(reviews(deletedAt(current, guarded), { held: [] })).toMatchObject([{ data: { removed: volumes } }]);
   });
 
+  const left = at(current, guarded, guarded).filter(({ address }) => /(_data|guard|trial\d)$/.test(address));
+  const made = at(current, undefined, guarded).filter(({ address }) => !left.some((one) => one.address === address));
+
   it('comes back with its data, and is no new cluster', () => {
-    const left = at(current, guarded, guarded).filter(({ address }) => /_data$|guard$/.test(address));
-    const made = at(current, undefined, guarded).filter(({ address }) => !left.some((one) => one.address === address));
     const [only] = reviews([...left, ...made], { situation: { kind: 'absent' } });
     expect(only).toMatchObject({ level: 'careful', data: { kept: volumes, new: [] } });
     expect(only?.verdict).toMatch(/^recreates shop-db-primary.*all data is kept/);
+  });
+
+  it('comes back unchecked, because no container tells its Raft ports and packages', () => {
+    const [only] = reviews([...left, ...made], { situation: { kind: 'absent' } });
+    expect(only?.outcome).toBe('unknown');
+    expect(only?.cares.join(' ')).toContain('raftPort, packages');
+  });
+
+  it('meets the rules only after its servers are back', () => {
+    const [only] = reviews([...left, ...made], { situation: { kind: 'absent' }, refusals: ['port 5432 is in use'] });
+    expect(only?.outcome).toBe('fails');
+    expect(only?.verdict).not.toContain('stay as they are');
+  });
+
+  it('loses its servers to a destroy if a failed deploy has left no Veto', () => {
+    const entries = deletedAt(current, guarded).filter(({ address }) => !address.endsWith('veto'));
+    const [only] = reviews(entries, { held: volumes, destroys: true });
+    expect(only).toMatchObject({ outcome: 'fails', data: { kept: volumes }, quorum: { after: null } });
+    expect(only?.dangers.join(' ')).toContain('so the destroy fails. A deploy brings it back');
   });
 
   it('is not touched by a destroy while it is protected', () => {
@@ -165,6 +204,12 @@ describe('a changed prefix', () => {
     ]);
     expect(found[1]?.dangers.join(' ')).toContain("give it prefix: 'shop-db'");
     expect(reviewsMarkdown(found)).toMatch(/Dangerous[^]*Careful/);
+  });
+
+  it('removes the old cluster even if the new one is refused', () => {
+    const entries = [...at('orders-', undefined, orders), ...deletedAt(current, shop)];
+    const [created] = reviews(entries, { ...beside, refusals: ['work_mme is unknown'] });
+    expect(created?.verdict).toMatch(/the deploy refuses to create it, and still removes shop-db\.$/);
   });
 
   it('under the same addresses deletes the old volumes, and forms no cluster', () => {

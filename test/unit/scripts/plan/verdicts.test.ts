@@ -95,6 +95,23 @@ describe('what the rules of the hooks find', () => {
     expect(JSON.stringify(found)).not.toContain('k3y');
   });
 
+  it('is a refusal where only the backup settings change', () => {
+    const found = judged(planned({ backup }, { backup: { ...backup, days: 1 } }), { refusals: ['no'] });
+    expect(found.outcome).toBe('refused');
+  });
+
+  it.each([
+    ['rw', 'delete', /stay as they are\. It still takes the poolers out of service\.$/],
+    ['exporter', 'replace', /stay as they are\. It still takes the exporter out of service\.$/],
+    ['rw', 'create', /stay as they are\.$/],
+  ] as const)('does not stop what happens to %s: %s', (name, action, said) => {
+    const plan = readPlan(planOf(deployed, { ...deployed, ...set({ work_mem: '8MB' }) }));
+    const address = `docker_container.${name}`;
+    const companion = { address, action, before: undefined, after: undefined, unknown: {}, reason: undefined };
+    const resources = new Map([...plan.resources, [address, companion]]);
+    expect(judged(changesOf('pgraft', { ...plan, resources }), { refusals: ['no'] }).verdict).toMatch(said);
+  });
+
   it('is not Safe where something could not be checked', () => {
     const found = judged(changes, { unchecked: ['Whether the image builds.'] });
     expect(found).toMatchObject({ level: 'careful', outcome: 'unknown', unknown: ['Whether the image builds.'] });
@@ -110,6 +127,25 @@ describe('what the rules of the hooks find', () => {
       procedure: { interrupts: true },
     });
     expect(reviewText(found)).toContain('restarts pgraft-primary');
+  });
+});
+
+describe('a change that touches no container', () => {
+  const withStandby = (status: string): Partial<ReviewInput> => {
+    const view = healthyView(3);
+    const nodes = view.nodes.map((node) => (node.id === 3 ? { ...node, docker: { ...node.docker, status } } : node));
+    return { situation: { kind: 'live', view: { ...view, nodes } } };
+  };
+
+  it.each([
+    [{}, { protectData: true }],
+    [{ protectData: true }, {}],
+    [{ backup }, { backup: { ...backup, days: 30 } }],
+  ])('still needs every server: %j to %j', (before, after) => {
+    const changes = planned(before, after);
+    expect(judged(changes, withStandby('running')).outcome).toBe('succeeds');
+    expect(judged(changes, withStandby('paused'))).toMatchObject({ level: 'careful', outcome: 'fails' });
+    expect(judged(changes, withStandby('restarting')).cares.join(' ')).toContain('pgraft-replica2');
   });
 });
 

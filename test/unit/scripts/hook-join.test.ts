@@ -1,0 +1,23 @@
+import { expect, it, vi } from 'vitest';
+
+const { bootstrap, sendBackupSettings } = vi.hoisted(() => ({ bootstrap: vi.fn(), sendBackupSettings: vi.fn() }));
+
+vi.mock('../../../cluster/hook-input.js', async (original) => ({
+  ...(await original<object>()),
+  readHookCall: () => ({ cluster: { prefix: 'join-test' } }),
+}));
+vi.mock('../../../scripts/lib/command.js', () => ({ main: async (work: () => Promise<number>) => work() }));
+vi.mock('../../../scripts/lib/terraform-state.js', () => ({ backUpState: vi.fn(), forgetFormerState: vi.fn() }));
+vi.mock('../../../scripts/status/open.js', () => ({ withLive: vi.fn() }));
+vi.mock('../../../scripts/lib/archive-source.js', () => ({ recordSource: vi.fn() }));
+vi.mock('../../../scripts/operations/bootstrap.js', () => ({ bootstrap }));
+vi.mock('../../../scripts/operations/backup-settings.js', () => ({ sendBackupSettings }));
+vi.mock('../../../scripts/operations/expect-tried.js', () => ({
+  expectTried: () => Promise.reject(new Error('a rule refuses')),
+}));
+
+it('Join sends nothing to the servers if a rule refuses the deploy', async () => {
+  await expect(import('../../../scripts/hooks/join.js')).rejects.toThrow('a rule refuses');
+  expect(bootstrap).not.toHaveBeenCalled();
+  expect(sendBackupSettings).not.toHaveBeenCalled();
+});
