@@ -30,7 +30,8 @@ export const commandList = Object.entries(commands)
   .join('\n');
 
 /**
- * Rewrite a checkout's commands in `text` to those of the installed package.
+ * Rewrite a checkout's commands in `text` to those of the installed package. A deploy with arguments for Terraform is
+ * advice for a user's own stack, and stays.
  *
  * @param {string} text
  * @returns {string}
@@ -40,7 +41,7 @@ export function asInstalled(text) {
   return text
     .replaceAll(new RegExp(`\\bnpm run (?:-s |--silent )?(${names})\\b(?: --(?= ))?`, 'g'), 'npx pgraft-cluster $1')
     .replaceAll(/\bnpm start\b(?: --(?= ))?/g, 'npx pgraft-cluster start')
-    .replaceAll(/\bnpx cdktf deploy(?: '\*')?/g, 'npx pgraft-cluster start')
+    .replaceAll(/(?<!TF_CLI_ARGS_apply=\S+ )\bnpx cdktf deploy(?: '\*')?/g, 'npx pgraft-cluster start')
     .replaceAll(/\bnpx cdktf destroy(?: '\*')?/g, 'npx pgraft-cluster destroy')
     .replaceAll(/\b(this|that|another) checkout\b/g, '$1 directory');
 }

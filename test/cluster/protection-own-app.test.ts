@@ -98,10 +98,17 @@ describe('a protected cluster in a stack of your own', () => {
     expect(existsSync(file('secrets.json'))).toBe(true);
   });
 
-  it('is deleted with its line once a deploy has turned protectData off', async () => {
+  it('is deleted with its line once a deploy has turned protectData off, and its backups have the last write', async () => {
     await app.mustDeploy();
+    await app.sql('create table late as select 42 as n');
     app.write('');
     await app.mustDeploy();
     expect(await objectsWith(`name=${app.prefix}`)).toEqual(ofApp('backups'));
+
+    const copy = `${app.prefix}-copy`;
+    app.env['PGRAFT_NODES'] = '1';
+    const { status, output } = await app.command(['restore', '--to', 'latest', '--as', copy]);
+    expect(status, output).toBe(0);
+    expect(await app.sql('select n from late', copy)).toBe('42');
   });
 });
