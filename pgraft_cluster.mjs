@@ -18,6 +18,7 @@ import { SetupError } from './setup/report.mjs';
 import { runSetup } from './setup/subprocess.mjs';
 
 const [first = ''] = process.argv.slice(2);
+const setupLock = join(projectDirectory, '.pgraft', 'setup.lock');
 const note = (/** @type {string} */ line) => console.error(line);
 
 try {
@@ -42,6 +43,7 @@ async function command(name) {
   // npm writes that file last
   const packages = join(programDirectory, 'node_modules', '.package-lock.json');
   if (!isInstalled && !existsSync(packages)) await installPackages();
+  if (['plan', 'destroy', 'adopt', 'restore'].includes(name)) await renewProvider();
   return run(`scripts/${name}.ts`);
 }
 
@@ -56,13 +58,21 @@ async function documented() {
     process.exitCode = runSetup(2);
     if (process.exitCode !== 0) return;
   } else if (!isInstalled) await installPackages();
+  if (call.action === 'destroy') await renewProvider();
   /** @type {typeof import('./scripts/pgraft-cluster.ts')} */
   const script = await run('scripts/pgraft-cluster.ts');
   await script.run(call);
 }
 
 async function installPackages() {
-  await withLock(join(projectDirectory, '.pgraft', 'setup.lock'), () => ensurePackages(programDirectory, note), note);
+  await withLock(setupLock, () => ensurePackages(programDirectory, note), note);
+}
+
+/** For the commands that run Terraform without setup, as right after an upgrade of the checkout. */
+async function renewProvider() {
+  const { ensureProvider, lacksProvider } = await import('./setup/provider.mjs');
+  if (!lacksProvider(projectDirectory)) return;
+  await withLock(setupLock, () => ensureProvider(projectDirectory, note), note);
 }
 
 /** Call only after the packages are installed. @param {string} file */

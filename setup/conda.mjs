@@ -20,7 +20,7 @@ import { registryAddresses, registrySource, registryVersion } from './registry.m
 import { SetupError } from './report.mjs';
 import { run, which } from './subprocess.mjs';
 
-/** The variable of .env that remembers where the real provider comes from: `registry` or `conda-forge`. */
+/** The variable of .env that remembers where setup found the provider: `registry`, `conda-forge` or `embedded`. */
 export const originVariable = 'TERRAFORM_PROVIDER_FROM';
 
 const managers = ['micromamba', 'mamba', 'conda'];

@@ -19,7 +19,7 @@ export async function ensureEmbedded(note) {
   const hidden = missingMirror(address, plugins);
   if (hidden !== undefined) note(hidden);
   const hash = sourceHash(code);
-  const upToDate = existsSync(place.program) && readTextFile(place.stamp) === hash;
+  const upToDate = isEmbeddedCurrent();
   if (!upToDate) {
     requireGo();
     note('building the embedded provider from provider/');
@@ -28,6 +28,12 @@ export async function ensureEmbedded(note) {
   }
   const done = upToDate ? `version ${version} is up to date` : `version ${version} built`;
   return { done, build: `${hash} ${statSync(place.program).mtimeMs}` };
+}
+
+/** Whether the installed program was built from these sources. */
+export function isEmbeddedCurrent() {
+  const { code, place } = embeddedProvider();
+  return existsSync(place.program) && readTextFile(place.stamp) === sourceHash(code);
 }
 
 /** Its address is that of no other provider, so it hides nothing in the directory that all projects search. */

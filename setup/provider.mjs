@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { ensureMirror, mirroredBuild, originVariable } from './conda.mjs';
 import { makeDirectory, replaceFile } from './durable.mjs';
-import { ensureEmbedded } from './embedded.mjs';
+import { ensureEmbedded, isEmbeddedCurrent } from './embedded.mjs';
 import { readEnvFile, updateEnvFile } from './env-file.mjs';
 import { registryReachable } from './registry.mjs';
 import { SetupError } from './report.mjs';
@@ -35,8 +35,11 @@ export async function ensureProvider(root, note, machine = {}) {
   const { environment = process.env, embedded = ensureEmbedded } = machine;
   const { reachable = async () => registryReachable(terraformBinary(root)) } = machine;
   const saved = readEnvFile(root);
-  const chosen = validChoice(root, environment);
-  const deployed = deployedProviders(resolve(root, environment['PGRAFT_HOME'] || saved['PGRAFT_HOME'] || '.pgraft'));
+  const given = validChoice(root, environment);
+  // the last resort is no lasting choice: micromamba may have come since
+  const chosen =
+    given?.isInEnvFile && given.choice === 'embedded' && saved[originVariable] === 'embedded' ? undefined : given;
+  const deployed = providersInUse(root, environment);
   const origin = chosen === undefined ? undefined : saved[originVariable];
   let embeddedBecause = chosen?.choice === 'embedded' ? chosen.because : undefined;
   if (chosen === undefined && deployed.has('embedded')) embeddedBecause = 'a cluster here uses it';
@@ -57,12 +60,29 @@ export async function ensureProvider(root, note, machine = {}) {
   const mirrored = real?.origin === 'conda-forge' ? mirroredBuild() : undefined;
   forgetOtherBuilds(root, [built?.build, mirrored].filter((build) => build !== undefined).join(' '));
   if (embeddedBecause !== undefined) {
-    if (isOwnChoice) updateEnvFile(root, { PGRAFT_DOCKER_PROVIDER: 'embedded' });
+    if (isOwnChoice)
+      updateEnvFile(root, { PGRAFT_DOCKER_PROVIDER: 'embedded', [originVariable]: real?.origin ?? 'embedded' });
     return `embedded (${embeddedBecause}), ${built?.done}`;
   }
   if (real?.origin === undefined) return `not checked, because ${real?.problem}`;
   if (chosen === undefined) updateEnvFile(root, { PGRAFT_DOCKER_PROVIDER: 'registry' });
   return `from ${real.origin === 'registry' ? 'the registry' : 'conda-forge'} (${real.because ?? chosen?.because})`;
+}
+
+/**
+ * Whether a deployed cluster's provider is gone from the home directory, or is the embedded one of another version.
+ *
+ * @param {string} root @param {Record<string, string | undefined>} environment
+ */
+export function lacksProvider(root, environment = process.env) {
+  const isMirrorGone = readEnvFile(root)[originVariable] === 'conda-forge' && mirroredBuild() === undefined;
+  const deployed = providersInUse(root, environment);
+  return (deployed.has('registry') && isMirrorGone) || (deployed.has('embedded') && !isEmbeddedCurrent());
+}
+
+/** @param {string} root @param {Record<string, string | undefined>} environment */
+function providersInUse(root, environment) {
+  return deployedProviders(resolve(root, environment['PGRAFT_HOME'] || readEnvFile(root)['PGRAFT_HOME'] || '.pgraft'));
 }
 
 /**

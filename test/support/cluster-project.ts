@@ -31,8 +31,7 @@ const parts = [
   'exporter',
   'setup',
   'pgraft_cluster.mjs',
-  'provider/version.json',
-  'provider/go.mod',
+  'provider',
   '.env',
 ];
 const mostServers = 9;

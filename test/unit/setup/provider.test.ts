@@ -4,10 +4,10 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { loadSettings } from '../../../cluster/load-settings.js';
 import { mirrorDirectory, mirroredBuild } from '../../../setup/conda.mjs';
-import { sourceHash } from '../../../setup/embedded.mjs';
+import { embeddedProvider, sourceHash } from '../../../setup/embedded.mjs';
 import { readEnvFile, updateEnvFile } from '../../../setup/env-file.mjs';
 import { missingMirror, pluginPlace } from '../../../setup/plugins.mjs';
-import { ensureProvider, forgetOtherBuilds } from '../../../setup/provider.mjs';
+import { ensureProvider, forgetOtherBuilds, lacksProvider } from '../../../setup/provider.mjs';
 
 const real = 'registry.terraform.io/kreuzwerker/docker';
 const embedded = 'pgraft.local/embedded/docker';
@@ -56,6 +56,7 @@ describe('where the Docker provider comes from', () => {
       embedded: async () => Promise.resolve({ done: 'built', build: String((builds += 1)) }),
     });
   const fromConda = { PGRAFT_DOCKER_PROVIDER: 'registry', TERRAFORM_PROVIDER_FROM: 'conda-forge' };
+  const lastResort = { PGRAFT_DOCKER_PROVIDER: 'embedded', TERRAFORM_PROVIDER_FROM: 'embedded' };
 
   beforeEach(() => {
     [notes, builds] = [[], 0];
@@ -106,7 +107,38 @@ describe('where the Docker provider comes from', () => {
     if (script !== undefined) manager('conda', script);
     expect(await setUp(outOfReach)).toBe('embedded (the registry cannot be reached: no route), built');
     expect(notes.at(-1)).toContain(note);
-    expect(readEnvFile(directory)).toEqual({ PGRAFT_DOCKER_PROVIDER: 'embedded' });
+    expect(readEnvFile(directory)).toEqual(lastResort);
+  });
+
+  test('is no longer the embedded one once conda is there, unless a cluster uses it', async () => {
+    await setUp(outOfReach);
+    manager('micromamba');
+    deploy('shop', embedded);
+    expect(await setUp(notAsked)).toBe('embedded (a cluster here uses it), built');
+    rmSync(join(directory, '.pgraft'), { recursive: true });
+    expect(await setUp(outOfReach)).toMatch(/^from conda-forge/);
+    expect(readEnvFile(directory)).toEqual(fromConda);
+  });
+
+  test('is lacking for a cluster whose mirror is gone', async () => {
+    manager('micromamba');
+    await setUp(outOfReach);
+    deploy('shop', real);
+    expect(lacksProvider(directory, {})).toBe(false);
+    rmSync(home(), { recursive: true });
+    expect(lacksProvider(directory, {})).toBe(true);
+  });
+
+  test('is lacking for a cluster whose embedded provider is that of another version', () => {
+    const { code, place } = embeddedProvider();
+    mkdirSync(dirname(place.program), { recursive: true });
+    writeFileSync(place.program, '');
+    writeFileSync(place.stamp, 'of an older version');
+    expect(lacksProvider(directory, {})).toBe(false);
+    deploy('shop', embedded);
+    expect(lacksProvider(directory, {})).toBe(true);
+    writeFileSync(place.stamp, sourceHash(code));
+    expect(lacksProvider(directory, {})).toBe(false);
   });
 
   test('is not conda-forge where the CLI configuration would hide its mirror', async () => {
@@ -130,7 +162,7 @@ describe('where the Docker provider comes from', () => {
   test('stays the embedded one for a cluster that uses it, also when .env is gone', async () => {
     deploy('shop', embedded);
     expect(await setUp(notAsked)).toBe('embedded (a cluster here uses it), built');
-    expect(readEnvFile(directory)).toEqual({ PGRAFT_DOCKER_PROVIDER: 'embedded' });
+    expect(readEnvFile(directory)).toEqual(lastResort);
   });
 
   test('is both where new clusters get another one than an old cluster has', async () => {
@@ -271,7 +303,13 @@ describe("Terraform's CLI configuration", () => {
     writeFileSync(file, 'provider_installation {\n  network_mirror {\n    url = "https://mirror.example/"\n  }\n}\n');
     expect(missingMirror(address, plugins(), { environment: { TF_CLI_CONFIG_FILE: file }, home: directory })).toBe(
       `Terraform will not find it, because of provider_installation in ${file}: add a filesystem_mirror block there, ` +
-        `with path = "${directory}/.terraform.d/plugins" and include = ["${address}"]`,
+        `with path = "${directory}/.terraform.d/plugins" and include = ["${address}"], and exclude that address in the other blocks`,
     );
+  });
+
+  test('is .tofurc for OpenTofu', () => {
+    writeFileSync(join(directory, '.tofurc'), 'provider_installation {\n  direct {}\n}\n');
+    const machine = { environment: { TERRAFORM_BINARY_NAME: 'tofu' }, home: directory };
+    expect(missingMirror(address, plugins(), machine)).toContain(join(directory, '.tofurc'));
   });
 });
