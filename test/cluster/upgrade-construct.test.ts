@@ -49,7 +49,9 @@ describe('a cluster of three servers in a nested scope', () => {
   let app: OwnApp;
   let props: object;
   const nested = (changes: object = {}) => {
-    app.write(`new PgraftCluster(new Construct(stack, 'data'), 'db', ${JSON.stringify({ ...props, ...changes })});`);
+    app.write(`new PgraftCluster(new Construct(stack, 'data'), 'db', ${JSON.stringify({ ...props, ...changes })});`, {
+      builds: true,
+    });
   };
 
   beforeAll(async () => {

@@ -18,10 +18,13 @@ export interface AppOptions {
   readonly stack?: string;
   /** Arguments of the default provider, by Terraform's names. @default - none */
   readonly provider?: Readonly<Record<string, string>>;
+  /** Let a released version have the provider build the image a second time, which takes minutes. @default false */
+  readonly builds?: boolean;
 }
 
 export class OwnApp {
   #stack = 'platform';
+  #builds = false;
   readonly #initialized = new Set<string>();
   readonly #taken: number[] = [];
 
@@ -78,8 +81,9 @@ export class OwnApp {
   }
 
   /** Write the main file. `body` is JavaScript that has `stack`, `cdktf`, `Construct` and `PgraftCluster`. */
-  write(body: string, { stack = 'platform', provider = {} }: AppOptions = {}): void {
+  write(body: string, { stack = 'platform', provider = {}, builds = false }: AppOptions = {}): void {
     this.#stack = stack;
+    this.#builds = builds;
     const source = `import cdktf from 'cdktf';
       import { Construct } from 'constructs';
       import { PgraftCluster } from 'pgraft-cluster';
@@ -92,8 +96,7 @@ export class OwnApp {
       });
       for (const [name, value] of Object.entries(${JSON.stringify(provider)})) docker.addOverride(name, value);
       ${body}
-      // a released version would have the provider build the image a second time, which takes minutes
-      for (const one of stack.node.findAll())
+      for (const one of ${builds ? '[]' : 'stack.node.findAll()'})
         if (one.terraformResourceType === 'docker_image') one.addOverride('build', undefined);
       app.synth();`;
     writeFileSync(join(this.directory, 'main.js'), source);
@@ -149,7 +152,7 @@ export class OwnApp {
   /** Run Terraform on the stack as it was last synthesized. */
   async inStack(args: readonly string[], printed?: RunOptions['printed']): Promise<Ended> {
     const cwd = join(this.directory, 'cdktf.out', 'stacks', this.#stack);
-    return run(terraformProgram, args, { cwd, env: this.env, printed });
+    return run(terraformProgram, args, { cwd, env: this.env, printed, ...(this.#builds && { deadline: 12 * 60_000 }) });
   }
 
   /** The real `npx cdktf`. */
