@@ -28,6 +28,7 @@ describe('a text for an installed program', () => {
     ['npm run psql -- replica1 -- -c "select 1"', 'npx pgraft-cluster psql replica1 -- -c "select 1"'],
     ['npm run rotate-key again', 'npx pgraft-cluster rotate-key again'],
     ["npx cdktf deploy '*'", 'npx pgraft-cluster start'],
+    ['TF_CLI_ARGS_apply=-replace=a.b npx cdktf deploy', 'TF_CLI_ARGS_apply=-replace=a.b npx cdktf deploy'],
     ['the state of this checkout', 'the state of this directory'],
     ['npm run build', 'npm run build'],
   ])('%s', (text, expected) => {
