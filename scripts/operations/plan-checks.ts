@@ -8,9 +8,10 @@ import { findObstacles } from '../lib/guards.js';
 import { programDirectory } from '../lib/paths.js';
 import { $ } from '../lib/shell.js';
 import type { ClusterChanges } from '../plan/changes.js';
+import type { Situation } from '../plan/situation.js';
 import type { TerraformPlan } from '../plan/terraform-plan.js';
 import { openDocker } from '../status/docker.js';
-import type { Restart } from './obstacles.js';
+import { findServerObstacles, type Restart } from './obstacles.js';
 import { findRefusals } from './refusals.js';
 
 export interface Checked {
@@ -49,6 +50,18 @@ export async function checkPlan(checked: Checked): Promise<Checks> {
     if (!(error instanceof UserError)) throw error;
     return unchecked(error.message);
   }
+}
+
+/** What npm start fails or restarts servers for, although Terraform has nothing to do. */
+export async function findDrift(cluster: HookCluster, situation: Situation): Promise<string[]> {
+  if (situation.kind !== 'live') return [];
+  const docker = openDocker($);
+  const { containers } = await docker.objects(cluster.prefix);
+  const { refusals, restarts } = await findServerObstacles(containers, cluster, docker);
+  return [
+    ...refusals.map((refusal) => `The declared settings are not in force: ${refusal}.`),
+    ...restarts.map(({ container, settings }) => `npm start restarts ${container} for ${settings.join(', ')}.`),
+  ];
 }
 
 async function applyRules(cluster: HookCluster, { plan, changes, standalone, deleted }: Checked): Promise<Checks> {

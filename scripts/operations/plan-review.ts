@@ -36,7 +36,7 @@ import { withHolders, withReleases, withRestarts, type ReviewInput, type Situati
 import { review, type Review } from '../plan/review.js';
 import { readPlan, type TerraformPlan } from '../plan/terraform-plan.js';
 import { withVerification } from '../verify/record.js';
-import { checkPlan, type Checked } from './plan-checks.js';
+import { checkPlan, findDrift, type Checked } from './plan-checks.js';
 import { readSentSettings } from './sent-settings.js';
 
 /** @throws UserError when no plan can be made */
@@ -57,6 +57,7 @@ export async function planReview(settings: ClusterSettings): Promise<{ review: R
   ]);
   const cluster = hookCluster(settings, imageTag(programDirectory, packages, postgresRelease));
   const found = await gather(prefix, situation, { plan: readPlan(json), cluster, standalone: true, deleted: [] });
+  if (!found.changes.any) remarks.push(...(await findDrift(cluster, situation)));
   return { review: review({ ...found, shrinkBelowMajority, others, remarks }), raw: withoutCredentials(text) };
 }
 

@@ -47,6 +47,17 @@ export function plan(shared: () => ClusterProject): void {
       expect(review.verdict).toBe(`creates cluster ${project.prefix} with 3 servers; nothing that exists is changed.`);
     });
 
+    it('remarks on an ALTER SYSTEM that overrides a declared setting, which Terraform does not see', async () => {
+      await project.sql('replica1', "alter system set shared_buffers = '56MB'");
+      try {
+        const { remarks } = await planned(0);
+        expect(remarks.join()).toContain(`${project.container('replica1')} overrides the declared shared_buffers`);
+      } finally {
+        await project.sql('replica1', 'alter system reset shared_buffers');
+      }
+      expect((await planned(0)).remarks).toEqual([]);
+    });
+
     it('writes a comment for a pull request without a secret in it, below 60 kB', async () => {
       // a lower limit of memory is what the plan warns of
       project.configure({
