@@ -21,6 +21,7 @@ const schema = z.object({
     .array(
       z.object({
         type: z.string(),
+        name: z.string().optional(),
         instances: z.array(
           z.object({ attributes: z.object({ id: z.string().nullish(), name: z.string().nullish() }).nullish() }),
         ),
@@ -72,6 +73,14 @@ export async function deployedObjects(
     .flatMap(({ type, instances }) =>
       instances.map(({ attributes }) => ({ type, id: attributes?.id ?? '', name: attributes?.name ?? '' })),
     );
+}
+
+/** Whether a destroy of cluster `prefix` runs the hook Teardown. @throws UserError when the state is damaged */
+export async function hasTeardown(prefix: string): Promise<boolean> {
+  const path = statePath(projectDirectory, prefix);
+  if (!existsSync(path) || isUnwritten(path)) return false;
+  const { resources } = await readCompleteState(path, systemClock, isTerraformWorking);
+  return resources.some(({ name, instances }) => name === 'teardown' && instances.length > 0);
 }
 
 /**

@@ -22,10 +22,14 @@ export async function beginDeploy(settings: ClusterSettings, outdir: string, roo
     await sweepKilledDeploy(settings, $);
     return;
   }
-  const { expectOwnStates } = await import('../lib/terraform-state.js');
+  const { expectOwnStates, hasTeardown } = await import('../lib/terraform-state.js');
   await expectOwnStates(prefix);
   const { refuseWhileProtected } = await import('../lib/protection.js');
   await refuseWhileProtected(settings, $);
   const { refuseWhileAttached } = await import('../lib/attached.js');
   await refuseWhileAttached(prefix, $);
+  if (await hasTeardown(prefix)) return;
+  // Teardown enters the state after Guard, so a killed first deploy can leave objects without it
+  const { sweepFirstDeploy } = await import('./sweep.js');
+  await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], $);
 }
