@@ -22,6 +22,7 @@ const command = openCommand('restore')
   )
   .requiredOption('--as <prefix>', 'name of the new cluster')
   .option('--from <archive>', 'an older archive, as npm run backups names it')
+  .option('--allow-partial', 'if WAL is missing or damaged, restore what precedes it instead of failing')
   .addHelpText(
     'after',
     `
@@ -31,7 +32,12 @@ subscriptions are disabled. Commands find it by the variable PGRAFT_PREFIX.
 Example: npm run restore -- --to "2026-12-21 17:59:30" --as before-the-drop`,
   )
   .parse();
-const { to, as, from } = command.opts<{ to: string; as: string; from?: string }>();
+const { to, as, from, allowPartial } = command.opts<{
+  to: string;
+  as: string;
+  from?: string;
+  allowPartial?: boolean;
+}>();
 
 await main(async () => {
   const begun = performance.now();
@@ -41,7 +47,7 @@ await main(async () => {
   // validate the new prefix before contacting any server
   loadSettings(projectDirectory, { ...process.env, PGRAFT_PREFIX: as });
   const prepared = await withCancellation(async ({ end }) =>
-    withLive(settings, async (live) => prepareRestore(live, settings, { moment, as, from, report, end })),
+    withLive(settings, async (live) => prepareRestore(live, settings, { moment, as, from, allowPartial, report, end })),
   );
   const { bytes, lastCommit } = prepared.restored;
   report.note(`${sizeText(bytes)} restored${lastCommit === '' ? '' : `; the last commit in it is of ${lastCommit}`}`);

@@ -133,12 +133,9 @@ store_problem() {
     printf 'another one is being made; wait until it is'
     return
   fi
-  if [[ "$1" == *'unable to find backup set with stop time less than'* ]]; then
-    printf 'there is no backup from before that moment; npm run backups tells how far back they go'
-    return
-  fi
   if [[ "$1" == *CryptoError* || "$1" == *'unable to load info file'*FormatError* ]]; then
     printf 'the archive cannot be decrypted; put back the backups.json that has its key'
+    [[ ! "$1" =~ (archive|backup)\.info ]] || printf '. If this one has it, %s and its copy are damaged' "${BASH_REMATCH[0]}"
     return
   fi
   output="$(grep -v ' INFO: ' <<<"$1" || true)"

@@ -57,6 +57,7 @@ archive_spool_dir="$node_root/var/spool/pgbackrest/archive/pgraft/out" # an .ok 
 archiving_file="$node_root/var/spool/pgbackrest/archiving-timeline" # the timeline that this postmaster may archive
 backups_dir="$node_root/var/lib/pgbackrest"
 restore_dir="$socket_dir/restore"
+replay_dir="$restore_dir/replay"
 search_file="$socket_dir/pgraft-node.search" # why the last search found no primary (primary.sh)
 extension_dir="$node_root/usr/share/postgresql/17/extension"
 log_file="$node_root/var/log/postgresql/postgresql-17-main.log"

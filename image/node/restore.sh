@@ -2,33 +2,33 @@
 #
 # Restores a backup in a temporary container, either as a new cluster's first data (initialize.sh) or as a rehearsal.
 
-# command_restore: reads the settings of read_store, `to` and `check` from standard input. `to` is latest, `time
-# <time>`, `name <restore point>` or `backup <name>`. With `check=yes` the data is verified and discarded. Prints
-# key=value lines: `copied_bytes`, `copied` (percent), `replaying`, `reached`, `last_commit`, `size` and `checked`.
+# command_restore: reads the settings of read_store and these from standard input (docs/interfaces.md has the output):
+#   to        latest, `time <time>`, `name <restore point>` or `backup <name>`
+#   check     yes: the data is verified and discarded
+#   partial   yes: a replay that stops short is accepted
+#   archived  the time of a commit that the primary has archived, in milliseconds since the epoch
 command_restore() {
-  local store certificate line info to='' check=no
+  local store certificate line info to='' check=no partial=no archived=0
   local -a others
   read_store
-  expect_known to check
+  expect_known to check partial archived
   for line in "${others[@]}"; do
     case "$line" in
       to=*) to="${line#*=}" ;;
       check=yes) check=yes ;;
+      partial=yes) partial=yes ;;
+      archived=*) archived="${line#*=}" ;;
     esac
   done
+  [[ "$to" =~ ^(latest|(time|name|backup)\ .+)$ ]] || fail "'$to' is no moment to restore to"
+  [[ "$archived" =~ ^[0-9]+$ ]] || fail "'$archived' is no time; give milliseconds since 1970"
   ! has_data || fail "there is data in $data_dir already; restore into an empty volume"
   make_private_directory "$version_dir" "$restore_dir/store"
   write_store "$restore_dir/store/store.conf" "$restore_dir/certificate"
   info="$(archive_info --config-include-path="$restore_dir/store")"
   remove_directory "$restored_dir"
-  remove_directory "$new_data_dir"
-  if [[ "$to" == 'name '* ]]; then
-    find_restore_point "$to" "$info"
-  else
-    fetch_backup "$to"
-    recover_backup "$to"
-  fi
-  printf 'last_commit=%s\n' "$(sed -nE 's/.*last completed transaction was at log time (.*)/\1/p' "$restore_dir/log" | tail -n 1)"
+  recover_target
+  printf 'last_commit=%s\ninvalid=%s\n' "$(last_commit)" "$(invalid_databases)"
   [[ "$check" == no ]] || check_restored
   detach_from_origin
   stop_restored
@@ -53,38 +53,26 @@ command_list_archive() {
   archive_info --config-include-path="$restore_dir/store"
 }
 
-# find_restore_point <to> <info>: nothing records which backup precedes a restore point, so this tries them all, newest
-# first.
-find_restore_point() {
-  local name
-  for name in $(grep -o '"label":"[^"]*"' <<<"$2" | cut -d '"' -f 4 | tac); do
-    remove_directory "$new_data_dir"
-    : >"$restore_dir/log"
-    fetch_backup "$1" --set="$name"
-    ! start_restored || return 0
-    is_target_missed || fail "the archived WAL could not be replayed: $(restore_error)"
-  done
-  fail "no backup leads to a restore point '${1#* }'; npm run backups tells how far back they go"
-}
-
 # is_target_missed: the archive ended before the recovery target.
 is_target_missed() {
   grep -q 'recovery ended before configured recovery target was reached' "$restore_dir/log"
 }
 
-# fetch_backup <to> [options]: fetches the newest backup before the target.
+# fetch_backup <to> [options]: false if it fails. The timeline is start_restored's choice, so pgBackRest need not check it.
 fetch_backup() {
   local -a target=()
   case "$1" in
     latest) target=(--type=default) ;;
-    'time '?*) target=(--type=time --target="${1#* }" --target-action=promote) ;;
-    'name '?*) target=(--type=name --target="$(conf_escaped "${1#* }")" --target-action=promote) ;;
-    'backup '?*) target=(--type=immediate --set="${1#* }" --target-action=promote) ;;
-    *) fail "'$1' is no moment to restore to" ;;
+    'time '*) target=(--type=time --target="${1#* }" --target-action=promote) ;;
+    'name '*) target=(--type=name --target="$(conf_escaped "${1#* }")" --target-action=promote) ;;
+    'lsn '*) target=(--type=lsn --target="${1#* }" --target-exclusive --target-action=promote) ;;
+    'backup '*) target=(--type=immediate --target-action=promote) ;;
   esac
+  [[ "$1" == 'backup '* ]] || target+=(--target-timeline=current)
+  remove_directory "$new_data_dir"
   # At log level detail, pgBackRest prints its progress after each file.
   pgbackrest --stanza=pgraft --config-include-path="$restore_dir/store" --pg1-path="$new_data_dir" --process-max=2 --log-level-console=detail "${target[@]}" "${@:2}" restore \
-    2>&1 </dev/null | tee "$restore_dir/output" | print_progress || fail "the backup was not restored: $(store_problem "$(cat "$restore_dir/output")")"
+    2>&1 </dev/null | tee "$restore_dir/output" | print_progress
 }
 
 # conf_escaped <text>: pgBackRest puts the target between quotes in postgresql.auto.conf without escaping it.
@@ -107,24 +95,14 @@ print_progress() {
   done
 }
 
-# recover_backup <to>: replays the archived WAL up to the target, and starts a new timeline.
-recover_backup() {
-  if ! start_restored; then
-    # A time is missed if the cluster was idle afterwards, but also if the archive lacks WAL. The caller warns of that.
-    if [[ "$1" != 'time '* ]] || ! is_target_missed; then
-      fail "the archived WAL could not be replayed: $(restore_error)"
-    fi
-    printf 'reached=no\n'
-    start_restored -c recovery_target_time= || fail "the archived WAL could not be replayed: $(restore_error)"
-  fi
-}
-
 # start_restored [options]: waits until PostgreSQL accepts writes. False if it exits first.
 start_restored() {
   local segment shown='' options=(-c hba_file="$restore_dir/pg_hba.conf" -c unix_socket_directories="$restore_dir" -c listen_addresses= -c hot_standby=off
     -c archive_mode=off -c fsync=off -c autovacuum=off -c jit=off -c max_logical_replication_workers=0 -c synchronous_standby_names= -c ssl=off
     -c shared_preload_libraries="${PGRAFT_PRELOAD_LIBRARIES:-}" -c logging_collector=off -c log_destination=stderr -c log_min_messages=log
-    -c timezone=UTC -c lc_messages=C)
+    -c timezone=UTC -c lc_messages=C -c restore_command='pgraft-node fetch-wal %f %p')
+  [[ ! -e "$replay_dir/$target_timeline.history" ]] || options+=(-c recovery_target_timeline=$((16#$target_timeline)))
+  [[ "$to" != 'time '* ]] || options+=(-c wal_keep_size="$kept_for_drop")
   printf 'local all postgres peer\n' >"$restore_dir/pg_hba.conf"
   postgres -D "$new_data_dir" "${options[@]}" "$@" >>"$restore_dir/log" 2>&1 </dev/null &
   postmaster_pid=$!
@@ -160,9 +138,13 @@ check_restored() {
     fail "the restored data is damaged; see the lines before"
 }
 
-stop_restored() {
+shut_down_restored() {
   kill -INT "$postmaster_pid"
   wait "$postmaster_pid" || fail "PostgreSQL did not stop well: $(restore_error)"
+}
+
+stop_restored() {
+  shut_down_restored
   rm -f "$new_data_dir"/pgraft.* "$new_data_dir"/*.signal "$new_data_dir/postmaster.opts" "$new_data_dir"/pg_wal/*.history
   # Go back to timeline 1, as after initdb: the new cluster's promotion history is empty.
   pgraft-data first-timeline "$new_data_dir"

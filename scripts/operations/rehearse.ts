@@ -6,7 +6,7 @@ import type { Report } from '../lib/report.js';
 import { rehearsalNote } from '../status/backups.js';
 import type { Live } from '../status/open.js';
 import { archiveNow, backupServer, readBackupsOf, warnOfOpenGap } from './make-backup.js';
-import { restoreData, shortfallOf, type RestoredData } from './restore-data.js';
+import { restoreData, type RestoredData } from './restore-data.js';
 import { buildServer, chooseArchive } from './restore.js';
 
 export interface Rehearsal extends RestoredData {
@@ -37,11 +37,10 @@ export async function rehearse(
     prefix,
     moment: { kind: 'latest' },
     server,
+    archived,
     report,
     end,
   });
-  const shortfall = shortfallOf(restored, archived);
-  if (shortfall !== undefined) throw new UserError(shortfall);
   const took = Math.round(performance.now() - begun);
   const note = `--annotation=${rehearsalNote}=${Date.now()}/${took}`;
   const noted = await live.docker.exec(

@@ -3,6 +3,7 @@ import prettyMs from 'pretty-ms';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import type { Archive } from '../lib/archives.js';
 import { dockerLines } from '../lib/docker-command.js';
+import { UserError } from '../lib/errors.js';
 import { recoveryTargetLine, type RecoveryTarget } from '../lib/recovery-target.js';
 import type { Report } from '../lib/report.js';
 import { $ } from '../lib/shell.js';
@@ -20,6 +21,10 @@ export interface RestoreDataOptions {
   readonly server: Pick<HookCluster['server'], 'image' | 'environment'>;
   /** Volume that receives the data. @default - the data is checked and discarded */
   readonly volume?: string;
+  /** The result of archiveNow(). Only it shows that the newest segments are missing. @default - there is no primary */
+  readonly archived?: number | undefined;
+  /** Accepts data that ends before WAL that is missing or damaged. @default false */
+  readonly allowPartial?: boolean | undefined;
   readonly report: Report;
   readonly end: AbortSignal;
 }
@@ -32,13 +37,22 @@ export interface RestoredData {
 
 /** Milliseconds between progress lines. */
 const progressInterval = 2_000;
+const restoreFix =
+  'Repair the store and try again, or give up the later commits: npm run restore takes --allow-partial.';
+const rehearsalFix = 'npm run backup makes a backup that has the later commits.';
 
-/** @throws UserError when the restore fails; InterruptedError */
+/** @throws UserError when the restore fails, or stops short of what the archive holds; InterruptedError */
 export async function restoreData(options: RestoreDataOptions): Promise<RestoredData> {
-  const { archive, prefix, moment, server, volume, report, end } = options;
+  const { archive, prefix, moment, server, volume, archived, allowPartial = false, report, end } = options;
   const libraries = server.environment.filter((variable) => variable.startsWith('PGRAFT_PRELOAD_LIBRARIES='));
   const values = new Map<string, string>();
-  const lines = [...archiveLines(archive), recoveryTargetLine(moment), ...(volume === undefined ? ['check=yes'] : [])];
+  const lines = [
+    ...archiveLines(archive),
+    recoveryTargetLine(moment),
+    ...(volume === undefined ? ['check=yes'] : []),
+    ...(archived === undefined ? [] : [`archived=${archived}`]),
+    ...(allowPartial ? ['partial=yes'] : []),
+  ];
   const args = [
     ...(await runWithStore(archive, { prefix, docker: openDocker($), access: 'ro' })),
     ...(volume === undefined ? [] : ['--volume', `${volume}:/var/lib/postgresql`]),
@@ -60,33 +74,34 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
         values.set(key, value);
         if (key === 'copied')
           reportProgress(copiedText(Number(value), Number(values.get('copied_bytes')), performance.now() - begun));
+        if (key === 'skipped') report.note(`warning: ${value}; an earlier backup is used`);
+        if (key === 'again') progress(`restores once more, up to the start of DROP DATABASE ${value}`);
         // the search for a restore point may copy another backup after this replay
         if (key === 'replaying') begun = performance.now();
         if (key === 'replaying' && value !== '')
           reportProgress(`replays the WAL after the backup, now at segment ${value}`);
       };
-      await dockerLines(args, { input: lines.map((line) => `${line}\n`).join(''), onLine, end });
+      await dockerLines(args, { input: lines.map((line) => `${line}\n`).join(''), onLine, end }).catch(
+        (error: unknown) => {
+          if (end.aborted || allowPartial || !values.has('shortfall') || !(error instanceof UserError)) throw error;
+          throw new UserError(`${error.message}\n${volume === undefined ? rehearsalFix : restoreFix}`);
+        },
+      );
     },
   );
-  if (values.get('reached') === 'no')
-    report.note(
-      'warning: the archived WAL ends before that time. Either the cluster was idle, or later commits are missing',
-    );
+  for (const warning of warningsOf(values)) report.note(`warning: ${warning}`);
   return { bytes: Number(values.get('size') ?? 0), lastCommit: values.get('last_commit') ?? '' };
 }
 
-/**
- * Recovery takes a missing segment for the end of the archive, and succeeds. So compare with the commit that
- * archiveNow() made.
- *
- * @returns the problem if a restore to `latest` has not reached that commit
- */
-export function shortfallOf(
-  { lastCommit }: Pick<RestoredData, 'lastCommit'>,
-  archived: number | undefined,
-): string | undefined {
-  if (archived === undefined || Date.parse(lastCommit) >= archived) return undefined;
-  return `the archive has a gap: commits after ${lastCommit || 'the backup'} were not restored; npm run backup makes a backup that has them`;
+function warningsOf(values: ReadonlyMap<string, string>): string[] {
+  const [shortfall, invalid] = [values.get('shortfall'), values.get('invalid')];
+  return [
+    ...(shortfall ? [`the restore is partial: ${shortfall}`] : []),
+    ...(values.get('reached') === 'no'
+      ? ['the archived WAL ends before that time. Either the cluster was idle, or later commits are missing']
+      : []),
+    ...(invalid ? [`DROP DATABASE had begun by then for ${invalid}; only an earlier time brings that data back`] : []),
+  ];
 }
 
 /** Lists an archive's backups without a running cluster. @throws UserError when it cannot be read; InterruptedError */

@@ -30,7 +30,7 @@ import { primaryOf } from '../status/view.js';
 import { findArchive } from './backup-settings.js';
 import { buildImage } from './build-image.js';
 import { archiveNow, readBackupsOf, warnOfOpenGap } from './make-backup.js';
-import { restoreData, shortfallOf, type RestoredData } from './restore-data.js';
+import { restoreData, type RestoredData } from './restore-data.js';
 import { objectsOf } from './take-down.js';
 
 export interface RestoreOptions {
@@ -39,6 +39,8 @@ export interface RestoreOptions {
   readonly as: string;
   /** Name of the archive. @default - the one in use at the target time, otherwise the newest */
   readonly from?: string | undefined;
+  /** Accepts data that ends before WAL that is missing or damaged. @default false */
+  readonly allowPartial?: boolean | undefined;
   readonly report: Report;
   readonly end: AbortSignal;
 }
@@ -61,7 +63,7 @@ const limit = 30_000;
 export async function prepareRestore(
   live: Live,
   settings: ClusterSettings,
-  { moment, as, from, report, end }: RestoreOptions,
+  { moment, as, from, allowPartial, report, end }: RestoreOptions,
 ): Promise<PreparedRestore> {
   const { prefix } = settings;
   if (as === prefix) throw new UserError(`--as ${as}: the cluster itself is never overwritten; choose another name`);
@@ -93,9 +95,17 @@ export async function prepareRestore(
       input: '',
     })`docker volume create --label ${`${clusterLabel}=${as}`} ${volume}`;
     dockerAnswer(outcomeOf(made, 'docker volume create', limit), 'docker volume create');
-    const restored = await restoreData({ archive, prefix, moment, server, volume, report, end });
-    const shortfall = moment.kind === 'latest' ? shortfallOf(restored, archived) : undefined;
-    if (shortfall !== undefined) report.note(`warning: ${shortfall}`);
+    const restored = await restoreData({
+      archive,
+      prefix,
+      moment,
+      server,
+      volume,
+      archived,
+      allowPartial,
+      report,
+      end,
+    });
     return { settings: wanted, restored, variables };
   } catch (error) {
     await $({ timeout: limit, input: '' })`docker volume rm --force ${volume}`;
@@ -165,10 +175,10 @@ async function expectInRange(live: Live, moment: RecoveryTarget, report: Report)
   const ranges = restorableRanges({ made, gaps, archivedAt: Date.now() });
   if (ranges.some(({ from, to }) => moment.at >= from && moment.at <= to)) return;
   const available = ranges.map(({ from, to }) => `from ${momentText(from)} to ${momentText(to)}`).join(', and ');
-  // The start of a gap is a cautious estimate, so the restore may still reach the target. It warns if it does not.
+  // The start of a gap is a cautious estimate, so the restore may still reach the target. It fails if it does not.
   if (ranges.some(({ from }) => moment.at >= from)) {
     report.note(
-      `warning: that time is in a gap of the archive, so the restore may end earlier; certain are times ${available}`,
+      `warning: that time is in a gap of the archive, so the restore may not reach it; certain are times ${available}`,
     );
     return;
   }

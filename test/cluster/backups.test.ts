@@ -118,7 +118,7 @@ describe('a cluster with backups', () => {
     await inPrimary('find', '/var/lib/pgbackrest', '-name', `${segment}-*`, '-delete');
     const rehearsed = await project.npm('backup', '--rehearse');
     expect(rehearsed.status).toBe(1);
-    expect(rehearsed.stderr).toContain('the archive has a gap: commits after');
+    expect(rehearsed.stderr).toContain(`WAL segment ${segment} is missing`);
   });
 
   it.each([

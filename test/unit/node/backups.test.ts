@@ -126,13 +126,6 @@ describe('what pgBackRest complains of', () => {
       'backup and archive info files exist but do not match the database HINT: is this the correct stanza?',
     );
   });
-
-  it('names what can be restored when there is no backup that is old enough', () => {
-    const error = "P00  ERROR: [075]: unable to find backup set with stop time less than '2026-12-21 22:28:28.000+00'";
-    expect(problem(error)).toBe(
-      'there is no backup from before that moment; npm run backups tells how far back they go',
-    );
-  });
 });
 
 describe('reading an archive', () => {
@@ -173,8 +166,22 @@ describe('reading an archive', () => {
     expect(node.read('ran')).toContain("--target=Ann''s a\\\\b ");
   });
 
-  it('reports a time that the WAL does not reach', () => {
-    const missed = 'start_restored() { (($# > 0)); }; is_target_missed() { true; }';
-    expect(node.call(`${missed}; recover_backup 'time 2026-12-21 18:00:00+00'`).stdout).toBe('reached=no\n');
+  it.each([
+    ['time 2026-12-21 18:00:00.9+00', 'there is no backup from before that moment'],
+    ['backup 20261220-020000F', 'there is no backup 20261220-020000F'],
+    ['yesterday', "'yesterday' is no moment to restore to"],
+  ])('refuses to restore to %s before it copies anything', (to, cause) => {
+    const stop = Date.parse('2026-12-21T18:00:00Z') / 1000;
+    const backup = {
+      archive: { start: '000000020000000000000003', stop: '000000020000000000000004' },
+      label: '20261221-175950F',
+      lsn: { start: '0/C00028', stop: '0/1000050' },
+      timestamp: { start: stop - 10, stop },
+    };
+    node.program('pgbackrest', `[[ "$*" == *info ]] && echo '${JSON.stringify([{ backup: [backup] }])}'`);
+    expect(node.command(['restore'], `to=${to}\n`)).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining(cause) as string,
+    });
   });
 });
