@@ -1,0 +1,65 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { imageContext, imageTag } from '../../../cluster/image-tag.js';
+import { backupsVolume } from '../../../cluster/topology.js';
+import { archivesPath, readArchives } from '../../../scripts/lib/archives.js';
+import { buildImage } from '../../support/image.js';
+import { mustRun, run } from '../../support/shell.js';
+import { segmentFile } from './damages.js';
+import { loseCluster, type LostCluster } from './lost-cluster.js';
+import { latest, StoreCopy, upTo } from './store-copy.js';
+
+const released = '1c339b6';
+const prefix = `pgtest-${process.pid}-released`;
+/** As that version leaves it after a destroy. */
+const keys = [
+  {
+    name: 'pgraft-20261201-093000',
+    encryption: 'q0yXw1o5Zb8uJm3TfVn7RkA2dLs9HcE4gPi6WxYtB_M',
+    source: { packages: [], preloadLibraries: [], backup: { schedule: '02:00', days: 14, waiting: 3072 } },
+    closed: true,
+  },
+];
+
+describe.concurrent(`an archive and a backups.json of ${released}, without the cluster,`, () => {
+  const directory = mkdtempSync(join(tmpdir(), 'pgraft-released-'));
+  let lost: LostCluster;
+
+  beforeAll(async () => {
+    const sources = join(directory, 'image.tar');
+    await mustRun('git', ['archive', '--output', sources, released, 'image'], {
+      cwd: join(import.meta.dirname, '../../..'),
+    });
+    await mustRun('tar', ['--extract', '--file', sources, '--directory', directory]);
+    const image = buildImage(imageTag(directory), () => [imageContext(directory)]);
+    vi.stubEnv('PGRAFT_HOME', directory);
+    mkdirSync(dirname(archivesPath(prefix)));
+    writeFileSync(archivesPath(prefix), JSON.stringify(keys));
+    const [archive] = readArchives(prefix);
+    if (archive === undefined) throw new Error('backups.json has no archive');
+    lost = await loseCluster(prefix, image, archive);
+  }, 10 * 60_000);
+  afterAll(async () => {
+    vi.unstubAllEnvs();
+    rmSync(directory, { recursive: true });
+    await run('docker', ['volume', 'rm', '--force', backupsVolume(prefix)]);
+  });
+
+  it('are restored whole, or not at all', async () => {
+    await StoreCopy.use(lost, async (copy) => {
+      await copy.restore(latest);
+      expect(await copy.rows()).toBe(upTo(20));
+      await copy.bash(`rm ${segmentFile(lost.segmentOf(14))}`);
+      await expect(copy.restore(latest)).rejects.toThrow(lost.segmentOf(14));
+    });
+  });
+
+  it('are restored to just before DROP DATABASE', async () => {
+    await StoreCopy.use(lost, async (copy) => {
+      await copy.restore(lost.times.beforeDrop);
+      expect(await copy.ask('SELECT count(*) FROM orders', 'shop')).toBe('1000');
+    });
+  });
+});
