@@ -33,7 +33,7 @@ command_backup_settings() {
 # it. Gives up after 15 s, because a broken store must not prevent the change.
 leave_archive() {
   if is_primary; then
-    timeout 20 pgbackrest --stanza=pgraft --archive-timeout=15 check </dev/null >&2 || true
+    PGOPTIONS="$superuser_options" timeout 20 pgbackrest --stanza=pgraft --archive-timeout=15 check </dev/null >&2 || true
   fi
   rm -f "$backups_file" "$backup_failure_file" "$archive_spool_dir"/*.ok
 }
@@ -123,7 +123,7 @@ open_archive() {
 readonly create_gaps='CREATE TABLE IF NOT EXISTS pgraft_archive_gaps (since timestamptz NOT NULL, until timestamptz NOT NULL)'
 
 store_command() {
-  pgbackrest --stanza=pgraft "$@" </dev/null
+  PGOPTIONS="$superuser_options" pgbackrest --stanza=pgraft "$@" </dev/null
 }
 
 # store_problem <output of pgBackRest>: its first error in one line, without the time.
@@ -178,7 +178,7 @@ take_backup() {
   [[ "$2" == fast ]] || start=--no-start-fast
   open_archive
   checkpoint_after_promotion
-  output="$(nice -n 19 pgbackrest --stanza=pgraft --type="$1" "$start" backup 2>&1 </dev/null)" || fail "the backup failed: $(store_problem "$output")"
+  output="$(PGOPTIONS="$superuser_options" nice -n 19 pgbackrest --stanza=pgraft --type="$1" "$start" backup 2>&1 </dev/null)" || fail "the backup failed: $(store_problem "$output")"
   rm -f "$backup_failure_file"
   cache_backups
 }
@@ -259,7 +259,7 @@ due_backup() {
   schedule="$(sed -n 's/^schedule=//p' "$backup_plan_file")"
   [[ "$schedule" != never ]] || return 0
   local_query "$create_gaps" >/dev/null
-  PGTZ=UTC local_query "$due_query" --set "file=$backups_file" --set "schedule=$schedule"
+  local_query "$due_query" --set "file=$backups_file" --set "schedule=$schedule"
 }
 
 readonly due_query="

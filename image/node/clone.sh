@@ -37,7 +37,7 @@ copy_data() {
   fi
   clones="$(clones_in_a_row)"
   ((clones == 0)) || note "$(copying "$1" "$2")"
-  PGPASSFILE="$replication_pgpass_file" PGOPTIONS='-c wal_sender_timeout=60s' LC_ALL=C pg_basebackup --pgdata "$new_data_dir" --wal-method stream "${slot[@]}" --checkpoint fast \
+  PGPASSFILE="$replication_pgpass_file" PGOPTIONS="$session_options -c wal_sender_timeout=60s" LC_ALL=C pg_basebackup --pgdata "$new_data_dir" --wal-method stream "${slot[@]}" --checkpoint fast \
     --no-password --label "clone of $PGRAFT_NAME" --dbname "$(member_connection "$1" "$2")" 2>"$copy_output_file" &
   local copier=$!
   keep_reserve "$copier" || status=1

@@ -54,7 +54,7 @@ make_first_data() {
 # single_user <database> [options]: runs statements from standard input, one per line, in single-user mode. Stops at the
 # first error. A failed statement is never logged, because it may contain a password.
 single_user() {
-  postgres --single -D "$new_data_dir" -c exit_on_error=on -c log_min_error_statement=panic -c log_checkpoints=off \
+  single_user_postgres -D "$new_data_dir" -c exit_on_error=on -c log_min_error_statement=panic -c log_checkpoints=off \
     -c jit=off "${@:2}" "$1" >/dev/null
 }
 

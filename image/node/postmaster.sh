@@ -154,15 +154,6 @@ record_crash() {
   printf '%s\n' "${lines[@]}" "$((ended - (now - $1))) $ended $cause" >"$crashes_file" || true # the disk may be full
 }
 
-# PGOPTIONS for our own sessions. They override anything set for the server, the role or the database. Clusters of older
-# versions have the extension in schema public; newer ones have it in pg_catalog.
-readonly session_options='-c search_path=public -c role=none -c default_transaction_read_only=off
-  -c default_transaction_isolation=read\ committed -c default_transaction_deferrable=off -c transaction_timeout=0 -c lock_timeout=0
-  -c idle_session_timeout=0 -c idle_in_transaction_session_timeout=0 -c client_min_messages=warning'
-
-# Superuser-only options. A library that fails to load, or a login trigger, would lock the session out.
-readonly superuser_options="$session_options -c session_preload_libraries= -c local_preload_libraries= -c event_triggers=off"
-
 # local_query <statement> [options of psql]
 local_query() {
   local statement="$1"

@@ -71,8 +71,8 @@ recover_to_end() {
   set_phase rejoining 'recovers from its own WAL, as pg_rewind needs it'
   write_configuration
   durable_remove "$data_dir/standby.signal" "$data_dir/recovery.signal"
-  if ! output="$(postgres --single -F -D "$data_dir" -c config_file="$configuration_dir/postgresql.conf" \
-    -c shared_preload_libraries= -c wal_keep_size=1TB -c archive_mode=off -c statement_timeout=0 -c transaction_timeout=0 \
+  if ! output="$(single_user_postgres -F -D "$data_dir" -c config_file="$configuration_dir/postgresql.conf" \
+    -c shared_preload_libraries= -c wal_keep_size=1TB -c archive_mode=off \
     postgres <<<'SELECT redo_lsn FROM pg_catalog.pg_control_checkpoint()')" ||
     [[ ! "$output" =~ 'redo_lsn = "'($lsn_pattern) ]]; then
     note "recovery in single-user mode has failed: clones instead"
@@ -119,7 +119,7 @@ run_pg_rewind() {
   local output status=0
   cut_off='' fork=''
   output="$(
-    PGPASSFILE="$replication_pgpass_file" PGOPTIONS="$session_options -c statement_timeout=0" LC_ALL=C pg_rewind --target-pgdata "$data_dir" \
+    PGPASSFILE="$replication_pgpass_file" PGOPTIONS="$session_options" LC_ALL=C pg_rewind --target-pgdata "$data_dir" \
       --no-ensure-shutdown --sync-method=syncfs --progress --source-server "$(member_connection "${rejoin[host]}" "${rejoin[port]}") dbname=postgres" 2>&1
   )" || status=$?
   grep -v 'kB (.*%) copied' <<<"$output" >&2 || true

@@ -10,6 +10,7 @@ import type { Report } from '../lib/report.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../lib/wait.js';
 import type { Live } from '../status/open.js';
 import { readExistingCluster } from '../status/read.js';
+import { sessionSettings } from '../status/sql.js';
 import { primaryOf } from '../status/view.js';
 import { verifierOf } from './replication-role.js';
 
@@ -47,6 +48,8 @@ async function provisionCompanions(
       if not exists (select from pg_roles where rolname = '${role}') then create role ${role}; end if;
     end $$;
     alter role ${role} login password '${verifierOf(password, randomBytes(16), scramRounds)}';
+    grant connect on database postgres to ${role};
+    ${ownSettings(role)}
     create schema if not exists ${role};
     ${grants}`;
   await sql.query(primary.endpoint, statements, { deadline: deadlines.query });
@@ -59,6 +62,18 @@ async function provisionCompanions(
     });
     if (!ok) throw new UserError(`${container}: ${problem}; ${fix}`);
   }
+}
+
+/**
+ * SQL that gives `role` the settings of our sessions. Those of a role in one database override all others, and may be
+ * ones that only a superuser can send at login. SET takes no empty list: pgraft is loaded anyway, and the companions
+ * send local_preload_libraries themselves.
+ */
+function ownSettings(role: string): string {
+  return Object.entries({ ...sessionSettings, session_preload_libraries: 'pgraft' })
+    .filter(([, value]) => value !== '')
+    .map(([name, value]) => `alter role ${role} in database postgres set ${name} = '${value}';`)
+    .join('\n');
 }
 
 /** Polls the companion's `state` command until `isReady` accepts the output. `unready` is reported until then. */

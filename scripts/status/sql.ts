@@ -8,8 +8,11 @@ import { codeOf } from '../lib/errors.js';
 import type { Endpoint } from './docker.js';
 import { streamInto } from './container-socket.js';
 
-/** Settings our sessions rely on. Sent at login, they override postgresql.conf, ALTER DATABASE and ALTER ROLE. */
-const sessionSettings = {
+/**
+ * Settings our sessions rely on. Sent at login, they override postgresql.conf, ALTER DATABASE and ALTER ROLE.
+ * image/node/session.sh has the same.
+ */
+export const sessionSettings = {
   // Older clusters have the extension in public, newer ones in pg_catalog.
   search_path: 'public',
   role: 'none',
@@ -26,10 +29,17 @@ const sessionSettings = {
   lock_timeout: '0',
   idle_session_timeout: '0',
   idle_in_transaction_session_timeout: '0',
+  synchronous_commit: 'on',
+  exit_on_error: 'off',
   client_min_messages: 'warning',
+  client_encoding: 'UTF8',
   DateStyle: 'ISO',
   IntervalStyle: 'postgres',
+  TimeZone: 'UTC',
+  extra_float_digits: '1',
   bytea_output: 'hex',
+  quote_all_identifiers: 'off',
+  array_nulls: 'on',
   standard_conforming_strings: 'on',
 } as const;
 

@@ -34,10 +34,8 @@ const settings = {
   // the sessions are the superuser's, in databases whose owners can create functions and operators
   search_path: 'pg_catalog',
   // rows are compared as text
-  TimeZone: 'UTC',
   extra_float_digits: '3',
   lc_monetary: 'C',
-  quote_all_identifiers: 'off',
   // one error is known only by its text
   lc_messages: 'C',
   zero_damaged_pages: 'off',

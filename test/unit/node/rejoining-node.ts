@@ -158,10 +158,11 @@ export class RejoiningNode extends NodeShell {
   #postgres(): string {
     return `${step}
       if [[ "$1" == --single ]]; then
+        until [[ "$1" == -D ]]; do shift; done
         echo recovery >>"$PGRAFT_ROOT/ran"
-        [[ ! -e "$4/standby.signal" ]] || { echo 'FATAL: standby mode is not supported by single-user servers'; exit 1; }
+        [[ ! -e "$2/standby.signal" ]] || { echo 'FATAL: standby mode is not supported by single-user servers'; exit 1; }
         step
-        printf 'shut down' >"$4/state"
+        printf 'shut down' >"$2/state"
         echo "1: redo_lsn = \\"$(cat "$PGRAFT_ROOT/recovered.to")\\" (typeid = 3220)"
         [[ ! -e "$PGRAFT_ROOT/after.recovery" ]] || cp "$PGRAFT_ROOT/after.recovery" "$PGRAFT_ROOT/primaries/host2"
       else

@@ -1,0 +1,34 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import { sessionSettings } from '../../../scripts/status/sql.js';
+import { NodeShell } from './node-shell.js';
+
+const directory = join(import.meta.dirname, '../../../image/node');
+const node = new NodeShell();
+afterAll(() => {
+  node.dispose();
+});
+
+describe("the entry point's sessions", () => {
+  it('have the same settings as those of the scripts', () => {
+    node.program('postgres', 'printf "%s\\n" "$@"');
+    const given = node.call('single_user_postgres').stdout.split('\n');
+    const wanted = Object.entries(sessionSettings).map(([name, value]) => `${name}=${value}`);
+    expect(given.filter((argument) => argument.includes('=')).sort()).toEqual(wanted.sort());
+  });
+
+  it("all get them, except the one that tries a client's login", () => {
+    const logsIn =
+      /\b(psql|pg_basebackup|pg_rewind|pg_amcheck) -|\bpostgres --single|\bpgbackrest (--\S+ |"\$\w+" )*(backup|check|stanza-\w+|"\$@") /;
+    const without = readdirSync(directory).flatMap((file) =>
+      readFileSync(join(directory, file), 'utf8')
+        .replaceAll('\\\n', '')
+        .split('\n')
+        .filter((line) => !/^\s*#/.test(line) && logsIn.test(line))
+        .filter((line) => !/PGOPTIONS="\$(session|superuser)_options/.test(line))
+        .map(() => file),
+    );
+    expect(without).toEqual(['session.sh', 'try-settings.sh']);
+  });
+});
