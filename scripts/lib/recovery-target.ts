@@ -1,5 +1,8 @@
 /** Parses the target of a point-in-time recovery. */
+import { DateTime, SystemZone } from 'luxon';
+import prettyMs from 'pretty-ms';
 import { UserError } from './errors.js';
+import { readTime, resemblesTime, timeExample, type Present } from './typed-time.js';
 
 export type RecoveryTarget =
   | { readonly kind: 'latest' }
@@ -11,40 +14,60 @@ export type RecoveryTarget =
   | { readonly kind: 'name'; readonly name: string };
 
 const backupName = /^\d{8}-\d{6}F(_\d{8}-\d{6}[DI])?$/;
-const time = /^(\d{4}-\d{2}-\d{2})[T ](\d{1,2}:\d{2}(?::\d{2}(?:\.\d+)?)?) ?(Z|UTC|[+-]\d{2}(?::?\d{2})?)?$/i;
 /** Not taken for restore points, because the search for one restores every backup before it fails. */
 const informalTime = /^(now|today|yesterday)$|\sago$|^(today|yesterday|\d+[./]\d+[./]\d+),? \d{1,2}:\d{2}/i;
 const longestName = 63;
 
-/** A time without a zone is local time. @throws UserError */
-export function parseRecoveryTarget(text: string): RecoveryTarget {
+const thisMachine = (): Present => ({ now: Date.now(), zone: SystemZone.instance });
+
+/** A time without a zone is local time. Text that is not wholly a time names a restore point. @throws UserError */
+export function parseRecoveryTarget(text: string, present = thisMachine()): RecoveryTarget {
   const given = text.trim();
   if (given.toLowerCase() === 'latest') return { kind: 'latest' };
   if (backupName.test(given)) return { kind: 'backup', name: given };
-  const [, date = '', hours = '', zone = ''] = time.exec(given) ?? [];
-  if (date !== '') {
-    const offset = /^(utc|z)$/i.test(zone)
-      ? 'Z'
-      : zone.replace(/^([+-]\d{2}):?(\d{2})?$/, (_, h: string, m = '00') => `${h}:${m}`);
-    const at = Date.parse(`${date}T${hours.replace(/^(\d):/, '0$1:')}${offset}`);
-    // Date.parse() turns February 30 into March 2
-    if (Number.isNaN(at) || !new Date(date).toISOString().startsWith(date))
-      throw new UserError(`"${given}" is not a valid time; write it as 2026-12-21 18:00:00`);
-    return { kind: 'time', at, microseconds: /\.\d{3}(\d{1,3})/.exec(hours)?.[1] ?? '' };
+  const time = readTime(given, present);
+  if (time !== undefined) {
+    if ('problem' in time) throw new UserError(`"${given}": ${time.problem}`);
+    return { kind: 'time', at: time.at, microseconds: time.microseconds ?? '' };
   }
-  if (/^\d{4}-\d{2}-\d{2}[T ]\d{1,2}:\d{2}/.test(given))
+  if (!/^\d{4}-|^\d{1,2}:\d{2}/.test(given) && !informalTime.test(given)) return parseRestorePoint(given);
+  const form = `write it as ${timeExample}, followed by a zone such as UTC, +01 or Europe/Berlin unless it is local time`;
+  if (/^now$/i.test(given)) throw new UserError(`"${given}" is not archived yet; write latest for the newest moment`);
+  if (/\sago$/i.test(given))
+    throw new UserError(`"${given}" is no exact time; write a number of seconds, minutes, hours, days or weeks`);
+  if (/\S[T ].*\d:\d{2}|:\d{2} .*\d{2}[./-]\d/i.test(given))
+    throw new UserError(`"${given}" is not a valid time; ${form}`);
+  throw new UserError(`"${given}" needs both a date and a time; ${form}`);
+}
+
+/** The restore point of that name, whatever else the name looks like. @throws UserError */
+export function parseRestorePoint(text: string): RecoveryTarget {
+  const name = text.trim();
+  if (name === '' || name.length > longestName || /[^\x20-\x7e]/.test(name))
     throw new UserError(
-      `"${given}" is not a valid time; use 24 hours, and write the zone as UTC or as an offset such as +01`,
+      `"${name.slice(0, longestName)}" is not a recovery target; write latest, a time, a backup's name or that of a restore point`,
     );
-  if (/^\d{4}-|^\d{1,2}:\d{2}/.test(given) || informalTime.test(given))
-    throw new UserError(
-      `"${given}" needs both a date and a time; write it as 2026-12-21 18:00:00, followed by a time zone unless it is local time`,
-    );
-  if (given === '' || given.length > longestName || /[^\x20-\x7e]/.test(given))
-    throw new UserError(
-      `"${given.slice(0, longestName)}" is not a recovery target; write latest, a time, a backup's name or that of a restore point`,
-    );
-  return { kind: 'name', name: given };
+  return { kind: 'name', name };
+}
+
+/** What was understood, so that a user can stop a restore that was not meant. */
+export function recoveryTargetText(moment: RecoveryTarget, { now, zone } = thisMachine()): string {
+  if (moment.kind === 'latest') return 'the newest moment in the archive';
+  if (moment.kind === 'backup') return `the end of backup ${moment.name}`;
+  if (moment.kind === 'name') {
+    const doubt = resemblesTime(moment.name)
+      ? `. That is not read as a time: for one, press Ctrl-C and write it as ${timeExample}`
+      : /^(la?t?e?st|la[a-z]{2,3}st?|newest|[0-9a-f]{1,8}\/[0-9a-f]{1,8})$/i.test(moment.name)
+        ? '. If you made none of that name, press Ctrl-C and write latest or a time'
+        : '';
+    return `the restore point "${moment.name}", which is searched for in every backup${doubt}`;
+  }
+  const local = DateTime.fromMillis(moment.at, { zone, locale: 'en' });
+  const fraction = `.${local.toFormat('SSS')}${moment.microseconds ?? ''}`.replace(/\.?0*$/, '');
+  const shown = (time: DateTime) => `${time.toFormat('ccc yyyy-MM-dd HH:mm:ss')}${fraction}`;
+  const here = local.offset === 0 ? '' : ` (${shown(local)} in ${zone.name})`;
+  const distance = prettyMs(Math.abs(now - moment.at), { secondsDecimalDigits: 0, unitCount: 2 });
+  return `${shown(local.toUTC())} UTC${here}, ${distance} ${moment.at > now ? 'from now' : 'ago'}`;
 }
 
 /** The target as an input line of `pgraft-node restore`. */
