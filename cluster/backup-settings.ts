@@ -18,9 +18,23 @@ const endpoint = text('the host of the store, such as s3.eu-central-1.amazonaws.
       .replace(/^https:\/\//i, '')
       .replace(/\/+$/, ''),
   )
-  .refine((address) => /^[A-Za-z0-9.-]+(:\d{1,5})?$/.test(address), {
-    error: 'not the host of an https store; write it as s3.eu-central-1.amazonaws.com, or as host:port',
+  .superRefine((address, context) => {
+    const message = endpointMistake(address);
+    if (message !== undefined) context.addIssue({ code: 'custom', message });
   });
+
+function endpointMistake(address: string): string | undefined {
+  const mistakes = [
+    /^(http:\/\/)?(localhost\.?|127(\.\d+){1,3}|0\.0\.0\.0|\[::1?\])(:\d+)?$/i.test(address) &&
+      "in a server's container that address is the container itself; write one at which containers reach the store, such as this machine's address in its network",
+    /^http:\/\//i.test(address) &&
+      'not the host of an https store, and backups need TLS; give the store a certificate, then write it as host:port',
+  ].filter((mistake) => mistake !== false);
+  if (mistakes.length > 0) return mistakes.join('. Also: ');
+  const [whole, port = '443'] = /^[A-Za-z0-9.-]+(?::(\d{1,5}))?$/.exec(address) ?? [];
+  if (whole !== undefined && Number(port) >= 1 && Number(port) <= 65_535) return undefined;
+  return 'not the host of an https store; write it as s3.eu-central-1.amazonaws.com, or as host:port';
+}
 
 const s3 = objectLike('{"bucket": "…", "endpoint": "…"}', {
   // pgBackRest refuses these for every store, since it verifies certificates

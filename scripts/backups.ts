@@ -8,6 +8,7 @@ import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { projectDirectory } from './lib/paths.js';
 import { openReport } from './lib/report.js';
+import { locateArchive, storeText } from './operations/locate-archive.js';
 import { readBackupsOf } from './operations/make-backup.js';
 import { listArchive } from './operations/restore-data.js';
 import { buildServer, chooseArchive } from './operations/restore.js';
@@ -61,12 +62,24 @@ async function askPrimary(live: Live) {
 
 async function askStore(live: Live, settings: ClusterSettings) {
   const { prefix } = settings;
-  const archive = await chooseArchive(live, settings, { from });
-  const server = await buildServer(settings, openReport(process.stderr));
-  const backups = await withCancellation(async ({ end }) => listArchive({ archive, prefix, server, end }));
-  const contents =
-    backups.made.length === 0 ? 'has no backups' : 'was read from the store; where its WAL ends is not known';
-  return { backups, summary: [`Archive ${archive.name} ${contents}.`] };
+  const report = openReport(process.stderr);
+  const server = async () => buildServer(settings, report);
+  const recorded = await chooseArchive(live, settings, { from });
+  return withCancellation(async ({ end }) => {
+    const archive = await locateArchive(recorded, settings, { server, report, end });
+    const backups = await listArchive({ archive, prefix, server: await server(), end });
+    const store = storeText(archive, prefix);
+    if (backups.made.length > 0)
+      return {
+        backups,
+        summary: [`Archive ${archive.name} was read from the store; where its WAL ends is not known.`],
+      };
+    const hint =
+      archive.s3 === undefined
+        ? 'If they are in a folder, see whether docker volume inspect names it: docker volume create changes no volume that exists.'
+        : 'If they were moved, write their new place in backup.s3.';
+    return { backups, summary: [`Archive ${archive.name} has no backups in ${store}.`, hint] };
+  });
 }
 
 function backupLine({ name, isFull, stop, size, stored, rehearsed }: Backup): string {

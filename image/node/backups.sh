@@ -81,6 +81,7 @@ command_try_backups() {
   expect_known schedule waiting
   make_private_directory "$restore_dir/store"
   write_store "$restore_dir/store/store.conf" "$restore_dir/certificate"
+  expect_store "$restore_dir/store"
   probe="trial-$(new_incarnation)"
   output="$(
     {
@@ -133,6 +134,7 @@ store_problem() {
     printf 'another one is being made; wait until it is'
     return
   fi
+  ! s3_problem "$1" || return 0
   if [[ "$1" == *CryptoError* || "$1" == *'unable to load info file'*FormatError* ]]; then
     printf 'the archive cannot be decrypted; put back the backups.json that has its key'
     [[ ! "$1" =~ (archive|backup)\.info ]] || printf '. If this one has it, %s and its copy are damaged' "${BASH_REMATCH[0]}"

@@ -25,6 +25,7 @@ command_restore() {
   ! has_data || fail "there is data in $data_dir already; restore into an empty volume"
   make_private_directory "$version_dir" "$restore_dir/store"
   write_store "$restore_dir/store/store.conf" "$restore_dir/certificate"
+  expect_store "$restore_dir/store"
   info="$(archive_info --config-include-path="$restore_dir/store")"
   remove_directory "$restored_dir"
   recover_target
@@ -50,6 +51,7 @@ command_list_archive() {
   expect_known
   make_private_directory "$restore_dir/store"
   write_store "$restore_dir/store/store.conf" "$restore_dir/certificate"
+  expect_store "$restore_dir/store"
   archive_info --config-include-path="$restore_dir/store"
 }
 

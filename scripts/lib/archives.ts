@@ -130,6 +130,15 @@ export function withCurrentKeys(saved: Archive, declared: S3Store | undefined): 
   return { ...saved, s3: { ...s3, ...keysOf(saved) } };
 }
 
+/**
+ * The archive as it would be after a move to the declared store; undefined if it is recorded there. The function
+ * throws UserError when that store's keys or certificate are missing, which matters only if the archive was moved.
+ */
+export function inDeclaredStore(saved: Archive, { s3 }: BackupSettings): (() => Archive) | undefined {
+  if (sameLocation(saved.s3, s3)) return undefined;
+  return () => ({ ...saved, s3: s3 === undefined ? undefined : storeOf(s3, saved) });
+}
+
 /** Like archiveFor(), but saves the archive, so that its key is on disk before any server uses it. */
 export function openArchive(prefix: string, settings: BackupSettings, now?: Date): ReturnType<typeof archiveFor> {
   const opened = archiveFor(prefix, settings, now);

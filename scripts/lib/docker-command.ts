@@ -49,6 +49,10 @@ export async function dockerRows(
     .map((line) => line.split('\t'));
 }
 
+export async function hasVolume(name: string, $: Shell): Promise<boolean> {
+  return (await dockerRows($, ['volume', 'ls', '--quiet', '--filter', `name=${name}`])).flat().includes(name);
+}
+
 /** Cause and fix if Docker does not answer within `limit` milliseconds; undefined if it does. */
 export async function askWhetherDockerAnswers($: Shell, limit = queryLimit): Promise<string | undefined> {
   const asked = $({ timeout: limit, input: '' })`docker version --format ${'{{.Server.Version}}'}`;

@@ -14,9 +14,11 @@ import {
   rotateArchive,
   type Archive,
 } from '../lib/archives.js';
+import { hasVolume } from '../lib/docker-command.js';
 import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
 import type { Report } from '../lib/report.js';
+import { $ } from '../lib/shell.js';
 import type { Docker } from '../status/docker.js';
 import type { RecoverPlan } from './recover-plan.js';
 
@@ -157,11 +159,22 @@ export async function runWithStore(
   { prefix, docker, access }: { readonly prefix: string; readonly docker: Docker; readonly access: 'ro' | 'rw' },
 ): Promise<string[]> {
   const run = ['run', '--rm', '--interactive', '--no-healthcheck'];
-  if (s3 === undefined)
+  if (s3 === undefined) {
+    await expectBackupsVolume(prefix);
     return [...run, '--network', 'none', '--volume', `${backupsVolume(prefix)}:${backupsDirectory}:${access}`];
+  }
   // the S3 endpoint may be a container on the cluster's network
   const [network] = (await docker.objects(prefix)).networks;
   return network === undefined ? run : [...run, '--network', network];
+}
+
+/** Docker would create a missing volume empty, and then ignore the command that binds it to a folder. */
+export async function expectBackupsVolume(prefix: string): Promise<void> {
+  const volume = backupsVolume(prefix);
+  if (await hasVolume(volume, $)) return;
+  throw new UserError(
+    `the backups are in volume ${volume}, which this Docker engine does not have; if they are in a folder, run: docker volume create --opt type=none --opt o=bind --opt device=<folder> ${volume}`,
+  );
 }
 
 /** The options that pgBackRest needs to find and read an archive. */

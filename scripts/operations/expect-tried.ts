@@ -71,13 +71,14 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
   expectNone(await checkHost(cluster, await docker.objects(cluster.prefix), tools));
   if (!hasPassedTrial(cluster) || !(await hasImage(cluster.server.image, $))) {
     await buildImage(cluster.server, tools);
+    // the quickest trial comes first
+    expectNone(await tryStore(cluster, tools));
     // build now: clients are disconnected while a pooler is replaced, and must not wait for a build too
     if (cluster.poolers !== undefined) await buildCompanionImage('pooler', tools);
     if (cluster.exporter !== undefined) await buildCompanionImage('exporter', tools);
     await report.step(trialTitle, async () => {
       expectNone(await trySettings(cluster, tools));
     });
-    expectNone(await tryStore(cluster, tools));
     await repairLogins(cluster, tools);
   }
   // the hooks that follow need them, and would fail half-way

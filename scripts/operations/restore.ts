@@ -29,6 +29,7 @@ import { readCluster } from '../status/read.js';
 import { primaryOf } from '../status/view.js';
 import { findArchive } from './backup-settings.js';
 import { buildImage } from './build-image.js';
+import { locateArchive } from './locate-archive.js';
 import { archiveNow, readBackupsOf, warnOfOpenGap } from './make-backup.js';
 import { restoreData, type RestoredData } from './restore-data.js';
 import { objectsOf } from './take-down.js';
@@ -71,7 +72,12 @@ export async function prepareRestore(
   if (present.length > 0)
     throw new UserError(`--as ${as}: there is a cluster of that name (${listed(present)}); choose another name`);
   expectRestorable(moment, Date.now());
-  const archive = await chooseArchive(live, settings, { from, moment });
+  const recorded = await chooseArchive(live, settings, { from, moment });
+  const archive = await locateArchive(recorded, settings, {
+    server: async () => buildServer(settings, report),
+    report,
+    end,
+  });
   report.note(`restores from archive ${archive.name}`);
   const archived =
     archive.name === currentArchive(prefix)?.name ? await archiveLatestWal(live, moment, report) : undefined;

@@ -5,7 +5,7 @@
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume } from '../../cluster/topology.js';
 import { archiveFor } from '../lib/archives.js';
-import { dockerRows, engineProblem } from '../lib/docker-command.js';
+import { engineProblem, hasVolume } from '../lib/docker-command.js';
 import { UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { dockerWithInput, outcomeOf, type Shell } from '../lib/shell.js';
@@ -55,10 +55,6 @@ export async function tryStore({ prefix, backup, server }: HookCluster, { $, doc
   const lines = backup.s3 === undefined ? [`repo1-path=${backupsDirectory}`] : backupLines(archive, backup);
   const options = await runWithStore(archive, { prefix, docker, access: 'rw' });
   return (await tryOnce([...options, server.image, 'try-backups'], lines.join('\n'), $)) ?? merged();
-}
-
-async function hasVolume(name: string, $: Shell): Promise<boolean> {
-  return (await dockerRows($, ['volume', 'ls', '--quiet', '--filter', `name=${name}`])).flat().includes(name);
 }
 
 /** @returns undefined if it passes */

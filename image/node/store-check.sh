@@ -1,0 +1,71 @@
+# shellcheck shell=bash
+#
+# Finds mistakes in the settings of an S3 store within seconds, and names their causes. pgBackRest retries every error of
+# a connection for minutes. That is right once a store is known to work.
+
+# expect_store <directory of store.conf>: fails if the store cannot work as it is set. One that is only slow passes.
+expect_store() {
+  local host port output status=0
+  [[ "$(store_option "$1" type)" == s3 ]] || return 0
+  host="$(store_option "$1" s3-endpoint)"
+  port="$(store_option "$1" storage-port)"
+  [[ "$(store_option "$1" s3-uri-style)" == path ]] || host="$(store_option "$1" s3-bucket).$host"
+  # Only a handshake: pgBackRest, with a timeout as short as the next, cannot tell a distant store from a silent one.
+  output="$(LC_ALL=C timeout 5 openssl s_client -connect "$host:${port:-443}" 2>&1 </dev/null)" || status=$?
+  if ((status != 0)) && output="$(connection_problem "$host:${port:-443}" "$status" "$output")"; then
+    fail "the backup store cannot be used: $output"
+  fi
+  output="$(timeout 4 pgbackrest --config-include-path="$1" --io-timeout=500ms repo-ls 2>&1 </dev/null)" && return
+  output="$(s3_problem "$output")" || return 0
+  fail "the backup store cannot be used: $output"
+}
+
+# store_option <directory of store.conf> <name without repo1->
+store_option() {
+  sed -n "s/^repo1-$2=//p" "$1/store.conf"
+}
+
+# connection_problem <host:port> <status of timeout> <output of openssl>: prints the cause and the fix, or is false.
+connection_problem() {
+  local fix='correct backup.s3.endpoint, which containers must be able to reach'
+  case "$2 $3" in
+    '124 '*) printf '%s does not answer within 5 s; look for a firewall, or %s' "$1" "$fix" ;;
+    *'Connection refused'*) printf 'nothing listens at %s; start the store, or %s' "$1" "$fix" ;;
+    *BIO_lookup*) printf 'the name %s is not found; %s' "${1%:*}" "$fix" ;;
+    *BIO_connect*) printf 'there is no route to %s; %s' "$1" "$fix" ;;
+    *) s3_problem "$3" ;;
+  esac
+}
+
+# s3_problem <output of pgBackRest>: prints the cause and the fix. False for other errors, which may be transient.
+s3_problem() {
+  local path='' request='Path/Query \*\*\*:[[:space:]]+[A-Z]+ /([^/?[:space:]]*)([^?[:space:]]*)'
+  local untrusted="unable to verify certificate presented by [^[]*\[[0-9]+\] ([a-zA-Z' -]*[a-z])"
+  [[ ! "$1" =~ $request ]] || path=" (/${BASH_REMATCH[1]}${BASH_REMATCH[2]})"
+  case "$1" in
+    *'wrong version number'* | *'packet length too long'* | *'record layer failure'*)
+      printf 'the store answers without TLS, and backups need HTTPS; give it a certificate, and name that in backup.s3.certificate unless a public CA signed it'
+      ;;
+    *'unable to verify certificate'*)
+      [[ "$1" =~ $untrusted ]] || true
+      printf "the store's certificate is not trusted (%s); renew it, or name the PEM file of its CA in backup.s3.certificate" "${BASH_REMATCH[1]:-}"
+      ;;
+    *'unable to find hostname'*)
+      printf "the store's certificate is for another host; write a name that it has as backup.s3.endpoint"
+      ;;
+    *NoSuchBucket*)
+      printf 'the store has no such bucket%s; create it, or if it was moved, write its new place in backup.s3' "$path"
+      ;;
+    *PermanentRedirect* | *AuthorizationHeaderMalformed* | *IllegalLocationConstraint* | *'request failed with 30'[0-9]*)
+      printf 'the bucket is in another region or at another endpoint%s; correct backup.s3.region and backup.s3.endpoint' "$path"
+      ;;
+    *RequestTimeTooSkewed*) printf "the store's clock and this machine's differ too much; set the wrong one" ;;
+    *'request failed with 40'[13]*)
+      printf 'the store refuses access%s; correct PGRAFT_S3_KEY and PGRAFT_S3_SECRET, or their rights to the bucket' "$path"
+      ;;
+    *'request failed with 40'[04]*'list-type='*)
+      printf 'the store does not list the bucket%s; correct backup.s3.bucket, or backup.s3.endpoint if that is not its S3 port' "$path"
+      ;;
+    *) return 1 ;;
+  esac
+}
