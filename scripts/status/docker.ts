@@ -19,6 +19,7 @@ import type { Leads } from '../../cluster/pooler.js';
 import { askWhetherDockerAnswers, dockerAnswer, engineProblem } from '../lib/docker-command.js';
 import { UserError } from '../lib/errors.js';
 import { dockerWithInput, outcomeOf, type Outcome, type Shell } from '../lib/shell.js';
+import { backupFolderFix } from './backup-folder.js';
 
 /** A server's container. */
 export interface Container {
@@ -42,6 +43,8 @@ export interface Container {
   readonly networks: readonly string[];
   /** The cluster's network, or the one of that name that it was on, is gone. It cannot start then. @default false */
   readonly lostNetwork?: boolean;
+  /** Docker's error from the last attempt to start it. @default - that succeeded */
+  readonly startError?: string;
   /** Hash of the container definition, from its label; undefined if an older version created the container. */
   readonly definition?: string | undefined;
   /** The image tag and PGRAFT_ variables that the container was created with. */
@@ -154,7 +157,9 @@ export function openDocker($: Shell, { deadline = 10_000 }: { deadline?: number 
     async start(containers) {
       const limit = 60_000;
       const output = await $({ ...ownProcessGroup, timeout: limit, input: '' })`docker start ${[...containers]}`;
-      const fix = `fix that; or remove the container ("docker rm <name>"): npm start recreates it and keeps the data`;
+      const fix =
+        backupFolderFix(output.stderr) ??
+        `fix that; or remove the container ("docker rm <name>"): npm start recreates it and keeps the data`;
       dockerAnswer(outcomeOf(output, 'docker start', limit), `docker start ${containers.join(' ')}`, fix);
     },
     async stop(containers) {
@@ -173,6 +178,7 @@ const inspected = z.object({
     Status: z.string(),
     StartedAt: z.string(),
     FinishedAt: z.string(),
+    Error: z.string().optional(),
     Health: z.object({ Status: z.string() }).nullish(),
   }),
   Config: z.object({
@@ -266,6 +272,7 @@ function container(one: z.infer<typeof inspected>): Container {
     status: State.Status,
     health: State.Health?.Status,
     since: up || State.Status === 'created' ? State.StartedAt : State.FinishedAt,
+    ...(!up && State.Error !== undefined && State.Error !== '' && { startError: State.Error }),
     postgres: published === undefined ? undefined : endpoint(published.HostIp, Number(published.HostPort)),
     ...(health !== undefined && { healthPort: Number(health.HostPort) }),
     networks: Object.keys(NetworkSettings.Networks ?? {}),

@@ -2,6 +2,7 @@
 import { majority, quorumState, toleratedFailures } from '../../cluster/quorum.js';
 import { networkName } from '../../cluster/topology.js';
 import { missingProblems } from './dependencies.js';
+import { backupFolderFix } from './backup-folder.js';
 import { backupProblems } from './backup-lines.js';
 import { poolerProblems } from './sidecars.js';
 import { archivingProblems } from './pressure-remarks.js';
@@ -136,6 +137,10 @@ function lostProblem(view: ClusterView, { id, entryPoint }: NodeView): string {
 }
 
 function restartHint({ container, docker }: NodeView): string {
+  if (docker.startError !== undefined) {
+    const fix = backupFolderFix(docker.startError) ?? `Docker could not start it: ${docker.startError}; fix that`;
+    return `; ${fix}; then docker start ${container} brings it back`;
+  }
   if (docker.status === 'exited' || docker.status === 'created') return `; docker start ${container} brings it back`;
   return docker.status === 'missing' ? '; npm start recreates it' : '';
 }

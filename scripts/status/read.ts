@@ -78,13 +78,17 @@ async function readServer(
   }
 }
 
-function dockerView(prefix: string, { status, health, since, networks, lostNetwork }: Container): DockerView {
+function dockerView(
+  prefix: string,
+  { status, health, since, networks, lostNetwork, startError }: Container,
+): DockerView {
   return {
     status,
     health,
     since,
     onNetwork: networks.includes(networkName(prefix)),
     ...(lostNetwork && { lostNetwork }),
+    ...(startError !== undefined && { startError }),
   };
 }
 

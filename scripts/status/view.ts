@@ -72,6 +72,8 @@ export interface DockerView {
   readonly onNetwork: boolean;
   /** See Container. @default false */
   readonly lostNetwork?: boolean;
+  /** See Container. @default - none */
+  readonly startError?: string;
 }
 
 export type PostgresView =
