@@ -14,9 +14,11 @@ pgraft_archive:
         usage: GAUGE
         description: WAL that is not archived yet.
 
-# scripts/operations/companions.ts makes the function
+# scripts/operations/companions.ts makes the functions
 pgraft_backup:
-  query: select last_timestamp_seconds, failed from pgraft_exporter.backup()
+  query: >-
+    select last_timestamp_seconds, failed, damaged, verified_timestamp_seconds
+      from pgraft_exporter.backup(), pgraft_exporter.archive()
   metrics:
     - last_timestamp_seconds:
         usage: GAUGE
@@ -24,3 +26,9 @@ pgraft_backup:
     - failed:
         usage: GAUGE
         description: 1 if the last attempt at a backup failed.
+    - damaged:
+        usage: GAUGE
+        description: 1 if the archive is missing, or a hole, a damaged file or a failed rehearsal has no sound backup after it.
+    - verified_timestamp_seconds:
+        usage: GAUGE
+        description: When the last complete verification of the archive began, in Unix time; 0 when there is none.

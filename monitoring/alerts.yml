@@ -97,6 +97,16 @@ groups:
           summary: The last backup of cluster {{ $labels.cluster }} failed
           description: npm run status has the error. When its cause is gone, npm run backup makes one now.
 
+      - alert: PgraftBackupDamaged
+        # no delay: the primary soon makes a backup that ends it, and the store has lost files all the same
+        expr: pgraft_backup_damaged == 1
+        labels: { severity: critical }
+        annotations:
+          summary: The newest commits of cluster {{ $labels.cluster }} cannot be restored
+          description: >-
+            The archive is missing, lacks WAL or a file of a backup, or a rehearsal has failed. npm run status names the fault and
+            what can still be restored. Find out what removes or changes files in the store; npm run backup makes a sound backup.
+
       - alert: PgraftBackupMissing
         # for a schedule of one a day at least; remove this rule where backups are made by hand. Clusters without the setting `backup` have no such metric
         expr: time() - pgraft_backup_last_timestamp_seconds > 26 * 3600

@@ -1,12 +1,16 @@
-/** npm run backup: makes a backup now, or rehearses a restore. */
+/** npm run backup: makes a backup now, rehearses a restore, verifies the archive, or begins a new one. */
+import { Option } from 'commander';
 import prettyMs from 'pretty-ms';
 import { loadSettings } from '../cluster/load-settings.js';
 import { withCancellation } from './lib/cancellation.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
+import { messageOf } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
 import { openReport } from './lib/report.js';
-import { makeBackup } from './operations/make-backup.js';
+import { changeCluster } from './operations/change-cluster.js';
+import { makeBackup, verifyArchive } from './operations/make-backup.js';
+import { beginNewArchive } from './operations/new-archive.js';
 import { rehearse } from './operations/rehearse.js';
 import { sizeText } from './status/format.js';
 import { withLive } from './status/open.js';
@@ -15,22 +19,57 @@ const command = openCommand('backup')
   .description('Make a backup now, in addition to the scheduled ones.')
   .option('--full', 'make a full backup instead of an incremental one')
   .option('--rehearse', 'only restore the newest backup into a temporary container and check it')
+  .addOption(
+    new Option('--verify', 'only read all backups and WAL, and report what is missing or damaged').conflicts([
+      'full',
+      'rehearse',
+    ]),
+  )
+  .addOption(
+    new Option(
+      '--new-archive',
+      'close the archive, as when it is lost, and back up to a new one in the same store',
+    ).conflicts(['rehearse', 'verify']),
+  )
   .addHelpText('after', '\nThe primary makes it and keeps serving. Backups must be enabled: see docs/backups.md.')
   .parse();
-const { full = false, rehearse: only = false } = command.opts<{ full?: boolean; rehearse?: boolean }>();
+const {
+  full = false,
+  rehearse: only = false,
+  verify = false,
+  newArchive = false,
+} = command.opts<{ full?: boolean; rehearse?: boolean; verify?: boolean; newArchive?: boolean }>();
 
 await main(async () => {
   const settings = loadSettings(projectDirectory);
   const report = openReport();
+  if (newArchive) {
+    await changeCluster('npm run backup -- --new-archive', async (live) => beginNewArchive(live, report), {
+      stoppable: false,
+    });
+  }
   return withCancellation(async ({ end }) =>
     withLive(settings, async (live) => {
+      if (verify) {
+        await verifyArchive(live, { report, end });
+        console.log('The archive is whole: every backup has its files, and the WAL has no hole.');
+        return 0;
+      }
       if (only) {
         const { backup, bytes, took, lastCommit } = await rehearse(live, settings, { report, end });
         const newest = lastCommit === '' ? '' : `, last commit ${lastCommit}`;
         console.log(`Backup ${backup} can be restored: ${sizeText(bytes)} in ${prettyMs(took)}${newest}.`);
         return 0;
       }
-      const { name, size, stored, start, stop } = await makeBackup(live, { full, report, end });
+      const made = await makeBackup(live, { full, report, end }).catch((error: unknown) => {
+        // the schedule may have been first
+        if (!newArchive || !messageOf(error).includes('another one is being made')) throw error;
+      });
+      if (made === undefined) {
+        console.log('The primary is making the first backup; npm run status shows its progress.');
+        return 0;
+      }
+      const { name, size, stored, start, stop } = made;
       console.log(
         `Backup ${name} is made: ${sizeText(size)} in ${prettyMs(stop - start)}, of which ${sizeText(stored)} were stored.`,
       );

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 #
 # Scheduled and manual backups with pgBackRest. Every server has the settings of the backup store, but only the primary
-# takes backups. pgraft-archive archives the WAL.
+# takes backups, when backup-schedule.sh says so. pgraft-archive archives the WAL.
 
 # command_backup_settings: reads settings from standard input; empty input turns backups off. Besides those of
 # read_store there are `schedule` (comma-separated UTC times of day, or never) and `waiting` (the most unarchived WAL to
@@ -22,6 +22,9 @@ command_backup_settings() {
     return
   fi
   before="$(cat "$store_file" 2>/dev/null || true)"
+  if [[ -z "$before" || "$store" != *"$(read_store_key)"$'\n'* ]]; then
+    durable_write "$new_archive_file" "$(sed -n 's|^repo1-path=.*/||p' <<<"$store")"
+  fi
   write_store "$store_file" "$store_certificate_file"
   durable_write "$backup_plan_file" "$(printf '%s\n' "${others[@]}")"$'\n'
   if [[ "$before" != "$(cat "$store_file")" ]] && is_primary; then
@@ -101,11 +104,20 @@ is_primary() {
   [[ "$(try_local_query "SELECT role = 'primary' AND writable FROM pgraft_get_cluster_status()")" == t ]]
 }
 
-# open_archive: creates the stanza if it is missing. That needs the lock that pgBackRest holds while it archives WAL,
-# hence the retries.
+expect_backup_server() {
+  has_store || fail "this server has no backup settings; set backup, then deploy"
+  is_primary || fail "this server is not the primary, which makes the backups"
+}
+
+# open_archive: creates the stanza of a new archive, and fails if another one is missing. Creating it needs the lock that
+# pgBackRest holds while it archives WAL, hence the retries.
 open_archive() {
   local output tries
-  local_query "$create_gaps" >/dev/null || fail "the primary does not take the table of gaps in the archive; see the log"
+  create_records
+  if ! may_begin_archive; then
+    refresh_archive || exit
+    return
+  fi
   for ((tries = 0; tries < 40; tries++)); do
     output="$(store_command --output=json info 2>/dev/null || true)"
     if [[ "$output" =~ '"status":{"code":'[02]',"lock"' ]]; then
@@ -119,9 +131,6 @@ open_archive() {
   done
   fail "the backup store cannot be used: $(store_problem "$output")"
 }
-
-# The periods for which the archive lacks WAL. They are kept in the database so that every later primary has them.
-readonly create_gaps='CREATE TABLE IF NOT EXISTS pgraft_archive_gaps (since timestamptz NOT NULL, until timestamptz NOT NULL)'
 
 store_command() {
   PGOPTIONS="$superuser_options" pgbackrest --stanza=pgraft "$@" </dev/null
@@ -168,21 +177,31 @@ command_backup() {
   local kind="${1:-incr}" pace="${2:-fast}"
   [[ "$kind" == incr || "$kind" == full ]] || fail "'$kind' is no kind of backup; say full, or nothing"
   [[ "$pace" == fast || "$pace" == spread ]] || fail "'$pace' is no kind of checkpoint; say spread, or nothing"
-  has_store || fail "this server has no backup settings; set backup, then deploy"
-  is_primary || fail "this server is not the primary, which makes the backups"
+  expect_backup_server
   take_backup "$kind" "$pace"
 }
 
 # take_backup <kind> <fast|spread>: runs at the lowest CPU priority. The initial checkpoint is either immediate or
 # spread over minutes, which sessions do not notice.
 take_backup() {
-  local output start=--start-fast
+  local output kind="$1" start=--start-fast
   [[ "$2" == fast ]] || start=--no-start-fast
   open_archive
+  ! needs_full_backup || kind=full
   checkpoint_after_promotion
-  output="$(PGOPTIONS="$superuser_options" nice -n 19 pgbackrest --stanza=pgraft --type="$1" "$start" backup 2>&1 </dev/null)" || fail "the backup failed: $(store_problem "$output")"
+  output="$(PGOPTIONS="$superuser_options" nice -n 19 pgbackrest --stanza=pgraft --type="$kind" "$start" backup 2>&1 </dev/null)" ||
+    fail "the backup failed: $(backup_problem $? "$output")"
   rm -f "$backup_failure_file"
-  cache_backups
+  refresh_archive
+}
+
+# backup_problem <exit status> <output of pgBackRest>
+backup_problem() {
+  if (($1 > 128)); then
+    printf 'pgBackRest was ended by SIG%s, as when the container runs out of memory; earlier backups are not affected' "$(kill -l "$1")"
+  else
+    store_problem "$2"
+  fi
 }
 
 # checkpoint_after_promotion: pgBackRest refuses a server whose pg_control names an older timeline, as it does until the
@@ -201,77 +220,3 @@ cache_backups() {
   info="$(step_failure_file="$backup_failure_file" archive_info 2>/dev/null)" || return 1
   printf '%s\n' "$info" >"$backups_file.$BASHPID" && mv -fT "$backups_file.$BASHPID" "$backups_file"
 }
-
-# schedule_backups: a child of the entry point that takes due backups while this server is the primary. Standbys refresh
-# the list of backups too, less often, so that they can report it right after a promotion.
-schedule_backups() {
-  local due polled=0 every
-  trap - ERR EXIT
-  trap 'kill "${work:-}" 2>/dev/null; exit' TERM
-  open_idle_pipe
-  while true; do
-    tick 15
-    has_store || continue
-    every=600000
-    ! is_primary || every=60000
-    # a new archive needs its first backup soon
-    [[ -e "$backups_file" ]] || polled=0
-    clock
-    if ((polled != 0 && now - polled < every)) || ! cache_backups; then
-      continue
-    fi
-    polled="$now"
-    # a standby must not bring an old failure into its next promotion
-    ((every == 60000)) || rm -f "$backup_failure_file"
-    # A manual backup in progress counts as the scheduled one.
-    if ((every != 60000)) || grep -q '"backup":{"held":true' "$backups_file"; then
-      continue
-    fi
-    # If there was no primary when the settings arrived, the archive is not open yet and takes no WAL.
-    if grep -q '"backup":\[\]' "$backups_file"; then
-      (open_archive) || true
-    fi
-    due="$(due_backup 2>/dev/null)" || continue
-    if [[ -n "$due" ]]; then
-      take_due_backup "${due% *}" "${due#* }"
-    elif grep -qs "^$unreadable_store" "$backup_failure_file"; then
-      rm -f "$backup_failure_file"
-    fi
-  done
-}
-
-# take_due_backup <kind> <fast|spread>: runs the backup in the background, so that traps still run. Backs off after a
-# failure, because the store may be down.
-take_due_backup() {
-  note "makes a backup ($1)"
-  (step_failure_file="$backup_failure_file" take_backup "$@") &
-  work=$!
-  if wait "$work"; then
-    note "the backup is made"
-  else
-    tick 300
-  fi
-}
-
-# due_backup: prints the arguments for take_backup, or nothing. A backup is due at each scheduled time, or as soon
-# afterwards as there is a primary. One a week is full. The first backup and the one after a gap in the archive are
-# fast, because no later point in time can be restored without them.
-due_backup() {
-  local schedule
-  schedule="$(sed -n 's/^schedule=//p' "$backup_plan_file")"
-  [[ "$schedule" != never ]] || return 0
-  local_query "$create_gaps" >/dev/null
-  local_query "$due_query" --set "file=$backups_file" --set "schedule=$schedule"
-}
-
-readonly due_query="
-  WITH made AS (
-    SELECT to_timestamp((backup->'timestamp'->>'start')::bigint) AS at, backup->>'type' AS type
-      FROM jsonb_array_elements(pg_read_file(:'file')::jsonb->0->'backup') backup
-  ), planned AS (
-    SELECT day + moment::time AS at FROM regexp_split_to_table(:'schedule', ',') moment, (VALUES (current_date), (current_date - 1)) days (day)
-  )
-  SELECT CASE WHEN max(at) FILTER (WHERE type = 'full') > now() - interval '7 days' THEN 'incr' ELSE 'full' END
-      || CASE WHEN max(at) > coalesce((SELECT max(until) FROM pgraft_archive_gaps), '-infinity') THEN ' spread' ELSE ' fast' END
-    FROM made
-  HAVING max(at) IS NULL OR max(at) < (SELECT max(at) FROM planned WHERE at <= now()) OR max(at) < (SELECT max(until) FROM pgraft_archive_gaps)"

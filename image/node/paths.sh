@@ -28,6 +28,7 @@ lower_file="$cluster_dir/lower"
 backup_plan_file="$cluster_dir/backup.plan"
 store_dir="$cluster_dir/backup.d" # pgBackRest finds it by a link in the image
 store_file="$store_dir/store.conf"
+new_archive_file="$cluster_dir/backup.new" # names the archive that this server may begin
 store_certificate_file="$cluster_dir/backup.certificate"
 replication_pgpass_file="$cluster_dir/replication.pgpass"
 role_conf_file="$raft_dir/role.conf"

@@ -130,7 +130,7 @@ restored_query() {
 
 # detach_from_origin: the original cluster may still run, and keeps its subscriptions and its archive.
 detach_from_origin() {
-  restored_query "UPDATE pg_subscription SET subenabled = false; DROP TABLE IF EXISTS pgraft_archive_gaps" ||
+  restored_query "UPDATE pg_subscription SET subenabled = false; DROP TABLE IF EXISTS pgraft_archive_gaps, pgraft_archive_faults, pgraft_archives" ||
     fail "the restored data does not take changes; see the lines before"
 }
 

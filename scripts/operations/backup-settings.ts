@@ -85,7 +85,7 @@ export async function prepareBackupsForRecovery(
   noteNewKey(prefix, report);
 }
 
-function noteNewKey(prefix: string, report: Report): void {
+export function noteNewKey(prefix: string, report: Report): void {
   report.note(
     `backups are encrypted: keep a copy of ${relative(projectDirectory, archivesPath(prefix))} elsewhere. They cannot be read without it`,
   );

@@ -8,6 +8,7 @@ import type { Companion } from '../../cluster/image-tag.js';
 import { UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../lib/wait.js';
+import { archiveNameSql } from '../status/backups.js';
 import type { Live } from '../status/open.js';
 import { readExistingCluster } from '../status/read.js';
 import { sessionSettings } from '../status/sql.js';
@@ -125,11 +126,28 @@ export async function configurePoolers(
   }
 }
 
+/** In PL/pgSQL, because the tables (image/node/archive-record.sh) exist only once backups are on. */
+const archiveMetrics = `
+  create or replace function pgraft_exporter.archive(out damaged int, out verified_timestamp_seconds bigint)
+    language plpgsql stable security definer set search_path = pg_catalog, pg_temp
+    as $$ begin
+      if to_regclass('public.pgraft_archives') is not null then
+        select (missing_since is not null
+                 or exists (select from public.pgraft_archive_faults where archive = name and not superseded)
+                 or exists (select from public.pgraft_archive_gaps where until > newest_start))::int,
+               extract(epoch from verified)
+          into damaged, verified_timestamp_seconds
+          from public.pgraft_archives where name = ${archiveNameSql};
+      end if;
+      damaged := coalesce(damaged, 0);
+      verified_timestamp_seconds := coalesce(verified_timestamp_seconds, 0);
+    end $$`;
+
 /**
  * The exporter has only pg_monitor. Only superusers can read the files with pgBackRest's latest result, so
  * exporter/queries.yml calls this function. It answers on the primary only: a former primary's files are stale.
  */
-const exporterGrants = `
+export const exporterGrants = `
   grant pg_monitor to pgraft_exporter;
   grant usage on schema pgraft_exporter to pg_monitor;
   create or replace function pgraft_exporter.backup() returns table (last_timestamp_seconds bigint, failed int)
@@ -142,8 +160,9 @@ const exporterGrants = `
        where not pg_is_in_recovery()
          and (pg_stat_file('/var/lib/postgresql/cluster/backup.d/store.conf', true)).size is not null
     $$;
-  revoke all on function pgraft_exporter.backup() from public;
-  grant execute on function pgraft_exporter.backup() to pg_monitor;`;
+  ${archiveMetrics};
+  revoke all on function pgraft_exporter.backup(), pgraft_exporter.archive() from public;
+  grant execute on function pgraft_exporter.backup(), pgraft_exporter.archive() to pg_monitor;`;
 
 /** Lets the exporter read the servers' metrics. @throws UserError when it reaches no server */
 export async function configureExporter(

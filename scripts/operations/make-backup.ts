@@ -3,8 +3,9 @@ import prettyMs from 'pretty-ms';
 import { noCancellation, unlessAborted } from '../lib/cancellation.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
+import type { Outcome } from '../lib/shell.js';
 import { found, notYet, waitUntil } from '../lib/wait.js';
-import { damageSentence, momentText } from '../status/backup-lines.js';
+import { damageSentence, faultProblems, momentText } from '../status/backup-lines.js';
 import { openGap, readBackups, readInfo, type Backup } from '../status/backups.js';
 import { sizeText } from '../status/format.js';
 import { withLive, type Live } from '../status/open.js';
@@ -44,12 +45,34 @@ export async function makeBackup(
       }),
     );
     const outcome = await making;
-    if (!outcome.ok) throw new UserError(`${container}: ${outcome.problem.replace(/^.*pgraft-node: /, '')}`);
+    if (!outcome.ok) throw failureOf(container, outcome, 'backup');
     const newest = (await readBackupsOf(live, container)).made.at(-1);
     if (newest === undefined) throw new UserError(`${container} has made a backup, and the store does not have it`);
     if (newest.hasDamagedPages === true) throw new UserError(damageSentence(newest));
     return newest;
   });
+}
+
+/** Makes the primary read the whole archive. @throws UserError with the faults that it found */
+export async function verifyArchive(live: Live, { report, end }: Required<Omit<MakeBackupOptions, 'full'>>) {
+  const container = await backupServer(live);
+  await report.step(`${container} reads all backups and WAL`, async () => {
+    const reading = live.docker.exec(container, ['pgraft-node', 'verify-archive'], { deadline: deadlines.backup });
+    await unlessAborted(end, reading);
+    const outcome = await reading;
+    if (!outcome.ok) throw failureOf(container, outcome, 'verification');
+  });
+}
+
+/** The processes of a container that ends get SIGKILL, and have no time to say anything. */
+function failureOf(container: string, { problem }: Outcome, work: string): UserError {
+  if (problem.endsWith('ended with status 137')) {
+    return new UserError(
+      `${container} was stopped or killed during the ${work}. The archive is not harmed; run this again when npm run status shows a primary`,
+    );
+  }
+  if (problem.includes('unknown command')) return new UserError(`${container} has an older image; deploy first`);
+  return new UserError(`${container}: ${problem.replace(/^.*pgraft-node: /, '')}`);
 }
 
 /** Repeats `meanwhile` until `work` settles. */
@@ -136,7 +159,9 @@ export async function warnOfOpenGap(live: Live, report: Report): Promise<void> {
   const endpoint = await primaryEndpoint(live);
   if (live.sql === undefined || endpoint === undefined) return;
   const backups = await readBackups(live.sql, endpoint, deadlines.query);
-  const gap = backups === undefined ? undefined : openGap(backups);
+  if (backups === undefined) return;
+  for (const problem of faultProblems(backups)) report.note(`warning: ${problem}`);
+  const gap = openGap(backups);
   if (gap === undefined) return;
   report.note(
     `warning: the archive lacks WAL since ${momentText(gap.since)}, and no backup follows the gap: ` +

@@ -1,7 +1,8 @@
 /** Restores the newest backup into a temporary container, checks the data, and annotates the backup as restorable. */
 import type { ClusterSettings } from '../../cluster/settings.js';
 import { inheritedSettings } from '../lib/archive-source.js';
-import { UserError } from '../lib/errors.js';
+import { isAborted } from '../lib/cancellation.js';
+import { messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { rehearsalNote } from '../status/backups.js';
 import type { Live } from '../status/open.js';
@@ -40,6 +41,9 @@ export async function rehearse(
     archived,
     report,
     end,
+  }).catch(async (error: unknown) => {
+    if (!(await isAborted(end))) await recordRehearsal(live, newest.name, { problem: messageOf(error), report });
+    throw error;
   });
   const took = Math.round(performance.now() - begun);
   const note = `--annotation=${rehearsalNote}=${Date.now()}/${took}`;
@@ -49,5 +53,22 @@ export async function rehearse(
     { deadline },
   );
   if (!noted.ok) throw new UserError(`the backup can be restored, but that could not be noted: ${noted.problem}`);
+  await recordRehearsal(live, newest.name, { problem: '', report });
   return { ...restored, backup: newest.name, took };
+}
+
+/** A failure is recorded in the cluster, because the store may be what has failed. An empty problem ends that record. */
+async function recordRehearsal(
+  live: Live,
+  backup: string,
+  { problem: input, report }: { readonly problem: string; readonly report: Report },
+): Promise<void> {
+  try {
+    const command = ['pgraft-node', 'rehearsed', backup];
+    const { ok, problem } = await live.docker.exec(await backupServer(live), command, { input, deadline });
+    // an older image has no failure on record
+    if (!ok && (input !== '' || !problem.includes('unknown command'))) throw new UserError(problem);
+  } catch (error) {
+    report.note(`warning: npm run status will not show this result: ${messageOf(error)}`);
+  }
 }

@@ -1,11 +1,12 @@
 /** Status lines and problems for the cluster's backups. Pure. */
 import prettyMs from 'pretty-ms';
 import { scheduleText } from '../../cluster/backup-settings.js';
-import { openGap, restorableRanges, type Backup, type BackupsView } from './backups.js';
+import { openGap, restorableRanges, type Backup, type BackupsView, type Fault } from './backups.js';
 import { sizeText } from './format.js';
 import type { ClusterView } from './view.js';
 
 const hour = 3_600_000;
+const shownFaults = 3;
 
 /** `2026-12-21 02:00:11 UTC`. */
 export function momentText(time: number): string {
@@ -19,25 +20,56 @@ function ageText(view: ClusterView, time: number): string {
 
 /** The Backups block of the status page. */
 export function backupLines(view: ClusterView, backups: BackupsView): string[] {
-  const { made, underWay } = backups;
+  const { made, underWay, faults = [], verifiedAt, missingSince } = backups;
   const newest = made.at(-1);
   const ranges = restorableRanges(backups);
   const range = ranges.at(-1);
-  const rehearsed = made.flatMap((one) => one.rehearsed ?? []).sort((a, b) => b.at - a.at)[0];
   return [
     `Last backup: ${newest === undefined ? 'none' : `${ageText(view, newest.stop)}, ${sizeText(newest.size)}`} (${scheduleText(backups)})`,
     ...(underWay === undefined
       ? []
       : [`Being made: ${sizeText(underWay.copied)} of ${sizeText(underWay.size)} copied`]),
     range === undefined
-      ? 'Can be restored to: nothing yet'
+      ? `Can be restored to: nothing${missingSince !== undefined ? ', because the archive is missing' : faults.length === 0 ? ' yet' : ''}`
       : `Can be restored to: any moment from ${momentText(range.from)} to ${momentText(range.to)} (${ageText(view, range.to)})`,
-    ...(backups.gaps.length === 0 ? [] : ranges.slice(0, -1)).map(
+    ...(backups.gaps.length + faults.length === 0 ? [] : ranges.slice(0, -1)).map(
       ({ from, to }) => `Before a gap: from ${momentText(from)} to ${momentText(to)}`,
     ),
-    rehearsed === undefined
-      ? 'Last rehearsal: none; npm run backup -- --rehearse tests a restore of the newest backup'
-      : `Last rehearsal: ${ageText(view, rehearsed.at)}, took ${prettyMs(rehearsed.took)}`,
+    ...faults.slice(-shownFaults).map((fault) => `Damaged: ${faultSentence(fault)}`),
+    ...(faults.length > shownFaults
+      ? ['Damaged: earlier backups too; npm run backups -- --json lists all faults']
+      : []),
+    verifiedAt === undefined
+      ? 'Archive verified: never; npm run backup -- --verify reads all of it'
+      : `Archive verified: ${ageText(view, verifiedAt)}`,
+    rehearsalLine(view, backups),
+  ];
+}
+
+function rehearsalLine(view: ClusterView, { made, faults = [] }: BackupsView): string {
+  const [last] = [
+    ...made.flatMap(({ rehearsed }) => rehearsed ?? []).map(({ at, took }) => ({ at, end: `took ${prettyMs(took)}` })),
+    ...faults.filter(({ kind }) => kind === 'rehearsal').map(({ found }) => ({ at: found, end: 'failed' })),
+  ].sort((a, b) => b.at - a.at);
+  return last === undefined
+    ? 'Last rehearsal: none; npm run backup -- --rehearse tests a restore of the newest backup'
+    : `Last rehearsal: ${ageText(view, last.at)}, ${last.end}`;
+}
+
+function faultSentence({ backup, problem, reaches }: Fault): string {
+  const effect = reaches === undefined ? 'cannot be restored' : `can be restored only up to ${momentText(reaches)}`;
+  return `backup ${backup} ${effect}: ${problem}`;
+}
+
+/** The newest fault that no sound backup follows. A recorded gap explains the WAL that it lacks. */
+export function faultProblems(backups: BackupsView): string[] {
+  const { faults = [], schedule, underWay } = backups;
+  const hasGap = openGap(backups) !== undefined;
+  const fault = faults.findLast(({ kind, superseded }) => !superseded && !(hasGap && kind === 'missing-wal'));
+  if (fault === undefined) return [];
+  const next = schedule === 'never' ? 'npm run backup makes' : 'the primary will make';
+  return [
+    `${faultSentence(fault)}; ${underWay === undefined ? next : 'the primary is making'} a backup that replaces it`,
   ];
 }
 
@@ -50,7 +82,13 @@ export function damageSentence({ name }: Backup): string {
 export function backupProblems(view: ClusterView): string[] {
   const { backups } = view;
   if (backups === undefined) return [];
-  const { made, failure, schedule, underWay } = backups;
+  const { made, failure, schedule, underWay, missingSince } = backups;
+  if (missingSince !== undefined) {
+    return [
+      `the archive is missing from the backup store since ${momentText(missingSince)}, or lacks archive.info or backup.info: ` +
+        'nothing can be restored, and WAL queues; bring it back, or begin another with npm run backup -- --new-archive',
+    ];
+  }
   const newest = made.at(-1);
   const gap = openGap(backups);
   const problems: string[] = [];
@@ -63,6 +101,7 @@ export function backupProblems(view: ClusterView): string[] {
         `cannot be restored until the next backup, which ${underWay === undefined ? next : 'is being made'}`,
     );
   }
+  problems.push(...faultProblems(backups));
   const planned = schedule === 'never' ? Number.POSITIVE_INFINITY : 25 * hour;
   if (failure === undefined && underWay === undefined && newest !== undefined) {
     if (Date.parse(view.takenAt) - newest.stop > planned) {

@@ -54,6 +54,18 @@ export interface Gap {
   readonly until: number;
 }
 
+/** What keeps a backup from being restored; see image/node/archive-record.sh. */
+export interface Fault {
+  readonly backup: string;
+  readonly kind: 'files' | 'missing-wal' | 'damaged-wal' | 'rehearsal';
+  readonly problem: string;
+  /** The last commit that a restore of the backup gets to; undefined if it cannot be restored at all. */
+  readonly reaches: number | undefined;
+  readonly found: number;
+  /** A later backup does not depend on what is faulty. */
+  readonly superseded: boolean;
+}
+
 export interface Backups {
   /** The oldest first. */
   readonly made: readonly Backup[];
@@ -63,6 +75,12 @@ export interface Backups {
 
 export interface BackupsView extends Backups {
   readonly gaps: readonly Gap[];
+  /** @default - none is known */
+  readonly faults?: readonly Fault[];
+  /** Since when the store lacks the archive. @default - it has it */
+  readonly missingSince?: number | undefined;
+  /** When the last complete verification of the archive began. @default - there was none */
+  readonly verifiedAt?: number | undefined;
   /** When WAL was last stored. */
   readonly archivedAt: number | undefined;
   /** Why the last backup failed, or the store cannot be read; undefined when both work. */
@@ -111,14 +129,25 @@ export function openGap({ made, gaps }: Pick<BackupsView, 'made' | 'gaps'>): Gap
 }
 
 /** The time ranges available for point-in-time recovery, oldest first. */
-export function restorableRanges({ made, gaps, archivedAt }: Pick<BackupsView, 'made' | 'gaps' | 'archivedAt'>) {
+export function restorableRanges({
+  made,
+  gaps,
+  archivedAt,
+  faults = [],
+  missingSince,
+}: Pick<BackupsView, 'made' | 'gaps' | 'archivedAt' | 'faults' | 'missingSince'>) {
   const ranges: { from: number; to: number }[] = [];
-  for (const { start, stop } of made) {
+  if (missingSince !== undefined) return ranges;
+  for (const [index, { name, start, stop }] of made.entries()) {
+    const limits = faults.filter(({ backup }) => backup === name).map(({ reaches }) => reaches);
+    if (!limits.every((limit) => limit !== undefined)) continue;
+    // later times are restored from the next backup, whatever its state
+    const next = made[index + 1]?.stop ?? Number.POSITIVE_INFINITY;
     const gap = gaps.filter(({ until }) => until > start).sort((a, b) => a.since - b.since)[0];
     // pgBackRest uses a backup only for times in a later second than its end.
     const from = stop + 1000;
     // A backup that started during a gap contains its own WAL, but no later WAL.
-    const to = Math.max(from, gap === undefined ? (archivedAt ?? stop) : gap.since);
+    const to = Math.max(from, Math.min(gap === undefined ? (archivedAt ?? stop) : gap.since, next, ...limits));
     const last = ranges.at(-1);
     if (last !== undefined && last.to >= stop) last.to = Math.max(last.to, to);
     else ranges.push({ from, to });
@@ -126,17 +155,48 @@ export function restorableRanges({ made, gaps, archivedAt }: Pick<BackupsView, '
   return ranges;
 }
 
+/** SQL for the name of the archive in use; null if backups are off. */
+export const archiveNameSql = `substring(
+  pg_read_file('/var/lib/postgresql/cluster/backup.d/store.conf', true) from '(?n)^repo1-path=.*/(.+)$')`;
+
 const facts = `
   select pg_read_file('/var/run/postgresql/pgraft-node.backups', true) as info,
          pg_read_file('/var/run/postgresql/pgraft-node.backup', true) as failure,
          pg_read_file('/var/lib/postgresql/cluster/backup.plan', true) as plan,
          (pg_stat_file('/var/lib/postgresql/cluster/backup.d/store.conf', true)).size is not null as wanted,
          to_regclass('public.pgraft_archive_gaps') is not null as has_gaps,
+         to_regclass('public.pgraft_archives') is not null as has_record,
          (select extract(epoch from last_archived_time) * 1000 from pg_stat_archiver)::float as archived`;
 
 const gapsQuery = `
   select extract(epoch from since)::float * 1000 as since, extract(epoch from until)::float * 1000 as until
     from public.pgraft_archive_gaps order by since`;
+
+const recordQuery = `
+  select extract(epoch from missing_since) as "missingSince", extract(epoch from verified) as "verifiedAt"
+    from public.pgraft_archives where name = ${archiveNameSql}`;
+
+const faultsQuery = `
+  select backup, kind, problem, extract(epoch from reaches) as reaches, extract(epoch from found) as found, superseded
+    from public.pgraft_archive_faults where archive = ${archiveNameSql} order by backup, found`;
+
+const epoch = z.coerce.number().pipe(seconds);
+const optionalEpoch = epoch.nullable().transform((time) => time ?? undefined);
+const record = z.object({ missingSince: optionalEpoch, verifiedAt: optionalEpoch });
+const fault = z.object({
+  backup: z.string(),
+  kind: z.enum(['files', 'missing-wal', 'damaged-wal', 'rehearsal']),
+  problem: z.string(),
+  reaches: optionalEpoch,
+  found: epoch,
+  superseded: z.boolean(),
+});
+
+async function readRecord(sql: Sql, primary: Endpoint, deadline: number) {
+  const [row] = await sql.query(primary, recordQuery, { deadline });
+  const faults = z.array(fault).parse(await sql.query(primary, faultsQuery, { deadline }));
+  return { ...record.optional().parse(row), faults };
+}
 
 /** @returns undefined if backups are off or the primary does not answer */
 export async function readBackups(sql: Sql, primary: Endpoint, deadline: number): Promise<BackupsView | undefined> {
@@ -149,6 +209,7 @@ export async function readBackups(sql: Sql, primary: Endpoint, deadline: number)
     return {
       ...(typeof report === 'string' ? readInfo(report) : { made: [], underWay: undefined }),
       gaps: gaps.map(({ since, until }) => ({ since: Number(since), until: Number(until) })),
+      ...(row['has_record'] === true && (await readRecord(sql, primary, deadline))),
       archivedAt: typeof row['archived'] === 'number' ? row['archived'] : undefined,
       failure: typeof failure === 'string' ? failure.trim() : undefined,
       schedule: /^schedule=(.*)$/m.exec(String(row['plan']))?.[1] ?? 'never',

@@ -3,7 +3,10 @@ import { randomBytes } from 'node:crypto';
 import type { Archive } from '../../scripts/lib/archives.js';
 import { recoveryTargetLine, type RecoveryTarget } from '../../scripts/lib/recovery-target.js';
 import { archiveLines, backupLines } from '../../scripts/operations/backup-settings.js';
-import { readInfo } from '../../scripts/status/backups.js';
+import { backupProblems } from '../../scripts/status/backup-lines.js';
+import { readInfo, type BackupsView } from '../../scripts/status/backups.js';
+import { withLive, type Live } from '../../scripts/status/open.js';
+import { readStatus } from '../../scripts/status/read-status.js';
 import { eventually } from '../support/eventually.js';
 import { ensureImage } from '../support/image.js';
 import { docker, mustRun } from '../support/shell.js';
@@ -37,8 +40,8 @@ export class Store {
   }
 
   /** As a deploy does it, also to a server that has lost its volume. */
-  async tell({ container }: FaultServer): Promise<void> {
-    const lines = backupLines(this.#archive, { schedule: 'never', days: 7, waiting: this.waiting });
+  async tell({ container }: FaultServer, schedule = 'never'): Promise<void> {
+    const lines = backupLines(this.#archive, { schedule, days: 7, waiting: this.waiting });
     const args = ['exec', '--interactive', container, 'pgraft-node', 'backup-settings'];
     await mustRun('docker', args, { input: lines.map((line) => `${line}\n`).join(''), deadline });
   }
@@ -66,6 +69,34 @@ export class Store {
       (last) => last >= (end?.segment ?? ''),
       limit,
     );
+  }
+
+  /** As the commands reach the cluster. */
+  async withLive<T>(work: (live: Live) => Promise<T>): Promise<T> {
+    return withLive({ prefix: this.cluster.store.replace(/-backups$/, '') }, work);
+  }
+
+  /** What npm run status knows of the backups. */
+  async status(): Promise<BackupsView & { problems: string[] }> {
+    const view = await eventually(
+      'the status',
+      async () => this.withLive(readStatus),
+      (seen) => seen?.backups !== undefined,
+      30_000,
+    );
+    if (view?.backups === undefined) throw new Error('the status has no backups');
+    return { ...view.backups, problems: backupProblems(view) };
+  }
+
+  /** A command of pgraft-node on the primary. @returns its error, or nothing */
+  async attempt(...command: string[]): Promise<string> {
+    const { status, stderr } = (await this.cluster.primary()).node.attempt(['pgraft-node', ...command]);
+    return status === 0 ? '' : stderr || `status ${String(status)}`;
+  }
+
+  /** A script in the directory that has the archive. */
+  async change(script: string): Promise<string> {
+    return (await this.cluster.primary()).exec('bash', '-ec', `cd /var/lib/pgbackrest; ${script}`);
   }
 
   /** It takes nothing, and gives nothing. */

@@ -28,7 +28,12 @@ describe('the backup that is due', () => {
     schedule = new Date(Date.now() - hour * 1000).toISOString().slice(11, 16),
   ): string {
     const now = Math.floor(Date.now() / 1000);
-    const backup = made.map(({ type, age, error = false }) => ({ type, error, timestamp: { start: now - age } }));
+    const backup = made.map(({ type, age, error = false }) => ({
+      label: 'backup',
+      type,
+      error,
+      timestamp: { start: now - age },
+    }));
     const script = `source "$(readlink -f "$(command -v pgraft-node)")"
       backup_plan_file=/tmp/due.plan backups_file=/tmp/due.made
       echo "schedule=$1" >"$backup_plan_file"
@@ -63,6 +68,19 @@ describe('the backup that is due', () => {
 
   it('is none when the schedule says never', () => {
     expect(due([], 'never')).toBe('');
+  });
+
+  it('is one at once after a fault, and full unless only later WAL is affected', async () => {
+    const made: Made[] = [{ type: 'full', age: 60 }];
+    await group.primary.query(
+      "INSERT INTO pgraft_archive_faults VALUES ('', 'backup', 'missing-wal', 'a hole', now())",
+    );
+    expect(due(made)).toBe('incr fast');
+    await group.primary.query('UPDATE pgraft_archive_faults SET reaches = NULL');
+    expect(due(made)).toBe('full fast');
+    expect(due([...made, ...made, ...made]), 'each new backup is faulty too').toBe('');
+    await group.primary.query('UPDATE pgraft_archive_faults SET superseded = true');
+    expect(due(made)).toBe('');
   });
 
   it('is one at once behind a gap in the archive', async () => {

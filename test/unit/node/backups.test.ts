@@ -107,7 +107,15 @@ describe('pgraft-node backup', () => {
     expect(node.has(failure)).toBe(false);
   });
 
+  it('names the signal that has ended pgBackRest', () => {
+    tell(...given);
+    node.program('psql', 'echo t');
+    node.program('pgbackrest', '[[ "$*" != *backup ]] || kill -KILL $$');
+    expect(node.command(['backup']).stderr).toContain('the backup failed: pgBackRest was ended by SIGKILL');
+  });
+
   it.each([
+    [['rehearsed', 'newest'], "'newest' is no name of a backup"],
     [['backup', 'daily'], "'daily' is no kind of backup"],
     [['backup', 'full', 'now'], "'now' is no kind of checkpoint"],
     [['backup', 'full', 'spread', 'now'], '3 arguments given instead of 2'],

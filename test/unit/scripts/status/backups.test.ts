@@ -1,6 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { backupLines } from '../../../../scripts/status/backup-lines.js';
-import { readInfo, restorableRanges, type Backup, type BackupsView } from '../../../../scripts/status/backups.js';
+import {
+  readInfo,
+  restorableRanges,
+  type Backup,
+  type BackupsView,
+  type Fault,
+} from '../../../../scripts/status/backups.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { statusPage } from '../../../../scripts/status/status-page.js';
 import { healthyView } from '../fakes.js';
@@ -26,6 +32,15 @@ const backups: BackupsView = {
   schedule: '02:00',
 };
 const viewOf = (changes: Partial<BackupsView>) => ({ ...healthyView(3), backups: { ...backups, ...changes } });
+const fault = (minutesAgo: number, more: Partial<Fault> = {}): Fault => ({
+  backup: `backup-${minutesAgo}`,
+  kind: 'files',
+  problem: 'file base/1 is missing',
+  reaches: undefined,
+  found: taken - minute,
+  superseded: false,
+  ...more,
+});
 const ago = (time: number) => (taken - time) / minute;
 
 describe('what pgBackRest says', () => {
@@ -75,6 +90,20 @@ describe('the moments that can be restored', () => {
     ]);
   });
 
+  it('leave out the times that a damaged backup would serve', () => {
+    expect(ranges({ faults: [fault(120)] })).toEqual([[after(60), 0.05]]);
+    expect(ranges({ faults: [fault(60)] })).toEqual([[after(120), 60]]);
+    expect(ranges({ missingSince: taken })).toEqual([]);
+  });
+
+  it('end at the last commit before a hole', () => {
+    expect(ranges({ faults: [fault(120, { reaches: taken - 100 * minute })] })).toEqual([
+      [after(120), 100],
+      [after(60), 0.05],
+    ]);
+    expect(ranges({ faults: [fault(60, { reaches: taken - 30 * minute })] })).toEqual([[after(120), 30]]);
+  });
+
   it('end at a gap, and begin anew with the next backup', () => {
     const gap = { since: taken - 90 * minute, until: taken - 80 * minute };
     expect(ranges({ gaps: [gap] })).toEqual([
@@ -118,9 +147,23 @@ describe('the status of backups', () => {
       { gaps: [{ since: taken - 30 * minute, until: taken - 20 * minute }] },
       'the archive lacks WAL since',
     ],
+    ['a missing file', { faults: [fault(60)] }, 'backup backup-60 cannot be restored: file base/1 is missing'],
+    ['a hole', { faults: [fault(60, { kind: 'missing-wal', reaches: taken })] }, 'can be restored only up to'],
+    ['a missing archive', { missingSince: taken, made: [] }, 'npm run backup -- --new-archive'],
     ['no backup for more than a day', { made: [made(26 * 60)] }, 'the last backup was made 1d 2h ago'],
   ])('is not healthy with %s', (_, changes, sentence) => {
     expect(problemsOf(viewOf(changes))).toEqual([expect.stringContaining(sentence)]);
+  });
+
+  it('shows a failed rehearsal instead of an earlier success, also when a sound backup has followed', () => {
+    const rehearsed = { at: taken - 10 * minute, took: 7_400 };
+    const view = viewOf({
+      made: [made(120, { rehearsed }), made(60)],
+      faults: [fault(120, { kind: 'rehearsal', superseded: true })],
+    });
+    expect(statusPage(view)).toContain('Last rehearsal: 1m ago, failed');
+    expect(statusPage(view)).toContain('Damaged: backup backup-120 cannot be restored');
+    expect(problemsOf(view)).toEqual([]);
   });
 
   it('is healthy where backups are made by hand only, or a gap has a backup behind it', () => {

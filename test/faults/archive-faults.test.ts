@@ -1,0 +1,110 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { restorableRanges } from '../../scripts/status/backups.js';
+import { FaultCluster, type FaultServer } from './fault-cluster.js';
+import { saveLogsOfFailed } from './saved-logs.js';
+import { Store } from './store.js';
+
+const wal = 'archive/archive/pgraft/17-1';
+
+describe('an archive that loses files', () => {
+  let cluster: FaultCluster;
+  let server: FaultServer;
+  let store: Store;
+  /** The directory of the full backup, on which an incremental one depends. */
+  let full: string;
+  let table: string;
+  /** A segment after the newest backup, and the times between which the last commit before it was made. */
+  let later: { readonly segment: string; readonly from: number; readonly to: number };
+
+  const value = async (text: string) =>
+    String((await server.query<{ value: unknown }>(`SELECT ${text} AS value`))[0]?.value);
+
+  beforeAll(async () => {
+    cluster = await FaultCluster.form(1);
+    server = await cluster.primary();
+    await server.query('CREATE TABLE orders AS SELECT generate_series(1, 1000)');
+    table = await value("pg_relation_filepath('orders')");
+    store = await Store.open(cluster);
+    await store.backUp();
+    full = `archive/backup/pgraft/${(await store.status()).made[0]?.name ?? ''}`;
+    const from = Date.now();
+    await store.catchUp();
+    const to = Date.now();
+    await server.query('INSERT INTO orders VALUES (0)');
+    later = { segment: await value('pg_walfile_name(pg_current_wal_lsn())'), from, to };
+    await store.catchUp();
+    await store.catchUp();
+  });
+  saveLogsOfFailed('archive-faults', () => cluster);
+  afterAll(() => {
+    cluster.remove();
+  });
+
+  /** Verifies the archive with `damage` done to `path`, and puts that back. */
+  async function verifyWith(damage: string, path: string) {
+    const file = await store.change(`ls -d ${path}`);
+    await store.change(`cp -a ${file} kept; ${damage} ${file}`);
+    try {
+      return { error: await store.attempt('verify-archive'), ...(await store.status()) };
+    } finally {
+      await store.change(`rm -rf ${file}; mv kept ${file}`);
+    }
+  }
+
+  it('has no backup to restore if a file of the full one is missing', async () => {
+    const status = await verifyWith('rm', `${full}/pg_data/${table}.lz4`);
+    expect(status.error).toContain(`${table}.lz4 is missing`);
+    expect(status.problems).toEqual([expect.stringContaining(`${table}.lz4 is missing`)]);
+    expect(restorableRanges(status)).toEqual([]);
+  });
+
+  it('is restorable up to the last commit before a hole', async () => {
+    const status = await verifyWith('rm', `${wal}/*/${later.segment}-*`);
+    expect(status.problems).toEqual([expect.stringContaining(`WAL file ${later.segment} is missing`)]);
+    expect(status.faults?.[0]?.reaches).toBeGreaterThanOrEqual(later.from);
+    expect(status.faults?.[0]?.reaches).toBeLessThanOrEqual(later.to);
+  });
+
+  it.each([
+    ['a cut segment', 'truncate --size 100', () => `${wal}/*/${later.segment}-*`, /WAL file \w{24} is damaged/],
+    ['a cut file', 'truncate --size 100', () => `${full}/pg_data/${table}.lz4`, /lz4 is damaged/],
+    ['a backup that is gone', 'rm -r', () => `${full}_*`, /its manifest is missing/],
+  ])('is unhealthy with %s', async (_, damage, path, problem) => {
+    const { error, problems } = await verifyWith(damage, path());
+    expect(error).toMatch(problem);
+    expect(problems).toEqual([expect.stringMatching(problem)]);
+  });
+
+  it('still verifies the newest backup if the oldest segment makes pgBackRest give up', async () => {
+    const { error, faults = [] } = await verifyWith('truncate --size 10', `$(ls ${wal}/*/*-* | sed -n 1p)`);
+    expect(error).toContain('could not be verified');
+    expect(new Set(faults.map(({ backup }) => `archive/backup/pgraft/${backup}`))).toEqual(new Set([full]));
+  });
+
+  it('is healthy when the files are back', async () => {
+    expect(await store.attempt('verify-archive')).toBe('');
+    expect(await store.status()).toMatchObject({ problems: [], faults: [], verifiedAt: expect.any(Number) as number });
+  });
+
+  it.each([
+    ['its folder is empty', 'archive', ''],
+    ['archive.info is gone', 'archive/archive/pgraft/archive.info*', ''],
+    [
+      'its folder is empty after an upgrade',
+      'archive',
+      "rm ~/cluster/backup.new; psql -qc 'DROP TABLE pgraft_archives, pgraft_archive_faults'",
+    ],
+  ])('is not begun again when %s', async (_, path, before) => {
+    await store.change(`mkdir away; mv ${path} away\n${before}`);
+    try {
+      expect(await store.attempt('backup')).toContain('npm run backup -- --new-archive');
+      expect(await store.change(`compgen -G '${path}' || true`)).toBe('');
+      expect((await store.status()).problems).toEqual([expect.stringContaining('the archive is missing')]);
+    } finally {
+      await store.change(`mv away/* $(dirname '${path}'); rmdir away`);
+    }
+    await store.catchUp();
+    await store.backUp();
+    expect((await store.status()).problems).toEqual([]);
+  });
+});
