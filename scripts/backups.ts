@@ -13,7 +13,7 @@ import { readBackupsOf } from './operations/make-backup.js';
 import { listArchive } from './operations/restore-data.js';
 import { buildServer, chooseArchive } from './operations/restore.js';
 import { backupLines, momentText } from './status/backup-lines.js';
-import { readBackups, type Backup } from './status/backups.js';
+import { readBackups, type Backup, type Backups } from './status/backups.js';
 import { sizeText } from './status/format.js';
 import { withLive, type Live } from './status/open.js';
 import { readCluster } from './status/read.js';
@@ -66,8 +66,14 @@ async function askStore(live: Live, settings: ClusterSettings) {
   const server = async () => buildServer(settings, report);
   const recorded = await chooseArchive(live, settings, { from });
   return withCancellation(async ({ end }) => {
-    const archive = await locateArchive(recorded, settings, { server, report, end });
-    const backups = await listArchive({ archive, prefix, server: await server(), end });
+    const listed: Backups[] = [];
+    const archive = await locateArchive(recorded, settings, {
+      server,
+      report,
+      end,
+      onListed: (one) => listed.push(one),
+    });
+    const backups = listed[0] ?? (await listArchive({ archive, prefix, server: await server(), end }));
     const store = storeText(archive, prefix);
     if (backups.made.length > 0)
       return {

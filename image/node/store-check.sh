@@ -39,9 +39,9 @@ connection_problem() {
 
 # s3_problem <output of pgBackRest>: prints the cause and the fix. False for other errors, which may be transient.
 s3_problem() {
-  local path='' request='Path/Query \*\*\*:[[:space:]]+[A-Z]+ /([^/?[:space:]]*)([^?[:space:]]*)'
+  local path='' request='Path/Query \*\*\*:[[:space:]]+[A-Z]+ ([^?[:space:]]*)'
   local untrusted="unable to verify certificate presented by [^[]*\[[0-9]+\] ([a-zA-Z' -]*[a-z])"
-  [[ ! "$1" =~ $request ]] || path=" (/${BASH_REMATCH[1]}${BASH_REMATCH[2]})"
+  [[ ! "$1" =~ $request || "${BASH_REMATCH[1]}" == / ]] || path=" (${BASH_REMATCH[1]%/})"
   case "$1" in
     *'wrong version number'* | *'packet length too long'* | *'record layer failure'*)
       printf 'the store answers without TLS, and backups need HTTPS; give it a certificate, and name that in backup.s3.certificate unless a public CA signed it'

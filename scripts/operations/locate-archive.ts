@@ -5,6 +5,7 @@ import { backupsVolume } from '../../cluster/topology.js';
 import { inDeclaredStore, type Archive } from '../lib/archives.js';
 import { UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
+import type { Backups } from '../status/backups.js';
 import { expectBackupsVolume } from './backup-settings.js';
 import { listArchive } from './restore-data.js';
 
@@ -13,9 +14,15 @@ export interface LocateOptions {
   readonly server: () => Promise<HookCluster['server']>;
   readonly report: Report;
   readonly end: AbortSignal;
+  /** Gets the backups of the result, if they had to be read. @default - nobody */
+  readonly onListed?: (backups: Backups) => void;
 }
 
-const empty = 'it has no backups of that archive';
+interface Listing {
+  readonly backups?: Backups;
+  /** Why the store has no backups to restore. */
+  readonly problem?: string;
+}
 
 /**
  * The archive in its recorded store, or in the declared one if only that has its backups. The record stays as it is.
@@ -25,7 +32,7 @@ const empty = 'it has no backups of that archive';
 export async function locateArchive(
   recorded: Archive,
   { prefix, backup }: Pick<ClusterSettings, 'prefix' | 'backup'>,
-  { server, report, end }: LocateOptions,
+  { server, report, end, onListed }: LocateOptions,
 ): Promise<Archive> {
   const moved = backup === undefined ? undefined : inDeclaredStore(recorded, backup);
   if (moved === undefined) {
@@ -33,29 +40,29 @@ export async function locateArchive(
     return recorded;
   }
   const image = await server();
-  const problemOf = async (archive: () => Archive) => {
+  const read = async (archive: () => Archive): Promise<Listing> => {
     try {
-      const { made } = await listArchive({ archive: archive(), prefix, server: image, end });
-      return made.length > 0 ? undefined : empty;
+      const backups = await listArchive({ archive: archive(), prefix, server: image, end });
+      return backups.made.length > 0 ? { backups } : { backups, problem: 'it has no backups of that archive' };
     } catch (error) {
-      if (error instanceof UserError && !end.aborted) return error.message;
+      if (error instanceof UserError && !end.aborted) return { problem: error.message };
       throw error;
     }
   };
-  const atRecorded = await problemOf(() => recorded);
-  if (atRecorded === undefined) return recorded;
-  const atDeclared = await problemOf(moved);
+  // at once, because a store that is gone takes seconds to give up on
+  const [atRecorded, atDeclared] = await Promise.all([read(() => recorded), read(moved)]);
   const [before, now] = [storeText(recorded, prefix), storeText(backup ?? {}, prefix)];
-  if (atDeclared !== undefined && atRecorded === empty) {
-    report.note(`archive ${recorded.name} is not in ${now} either: ${atDeclared}`);
-    return recorded;
-  }
-  if (atDeclared !== undefined)
+  const isMoved = atRecorded.problem !== undefined && atDeclared.problem === undefined;
+  const { backups, problem } = isMoved ? atDeclared : atRecorded;
+  if (backups === undefined)
     throw new UserError(
-      `archive ${recorded.name} is in neither store.\nbackups.json names ${before}: ${atRecorded}\nThe setting backup names ${now}: ${atDeclared}`,
+      `archive ${recorded.name} is in neither store.\nbackups.json names ${before}: ${problem}\nThe setting backup names ${now}: ${atDeclared.problem}`,
     );
-  report.note(`archive ${recorded.name} is read from ${now}; backups.json names ${before}, where it cannot be read`);
-  return moved();
+  if (problem !== undefined) report.note(`archive ${recorded.name} is not in ${now} either: ${atDeclared.problem}`);
+  if (isMoved)
+    report.note(`archive ${recorded.name} is read from ${now}; backups.json names ${before}, where it cannot be read`);
+  onListed?.(backups);
+  return isMoved ? moved() : recorded;
 }
 
 /** The store in words. */
