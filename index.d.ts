@@ -5,10 +5,11 @@ import type {
   PgraftClusterProps,
   PgraftDependency,
   PgraftProvider,
+  PgraftRestore,
   PgraftS3Store,
 } from './constructs/props.js';
 
-export type { PgraftBackup, PgraftClusterProps, PgraftDependency, PgraftProvider, PgraftS3Store };
+export type { PgraftBackup, PgraftClusterProps, PgraftDependency, PgraftProvider, PgraftRestore, PgraftS3Store };
 
 export interface PgraftServer {
   /** Docker's name of the container, which is its host name on the cluster's network, too. */

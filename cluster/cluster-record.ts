@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { z } from 'zod';
 import { readTextFile } from '../setup/text-file.mjs';
+import { restoreRequest } from './restore-settings.js';
 import { SettingsError } from './settings.js';
 import { stateDirectory } from './state-path.js';
 
@@ -36,6 +37,8 @@ const schema = z.strictObject({
   failoverPaused: z.literal(true).optional(),
   /** The last trial start of PostgreSQL with the declared image and settings. */
   tried: tried.optional(),
+  /** npm run restore has begun to bring this cluster back. Until it has formed, no deploy gives it empty data. */
+  restore: restoreRequest.optional(),
 });
 
 export type ClusterRecord = Readonly<z.infer<typeof schema>>;

@@ -11,6 +11,7 @@
  */
 import { z } from 'zod';
 import { backupSettings } from './backup-settings.js';
+import { restoreRequest } from './restore-settings.js';
 import { maximumNodes } from './topology.js';
 
 /** Environment variable with the resource's input. */
@@ -117,6 +118,8 @@ const cluster = z.strictObject({
   limits: z.record(z.string(), z.string()),
   /** The cluster is a construct in a user's stack. @default - it is standalone */
   ownStack: z.literal(true).optional(),
+  /** The backup to begin with if no volume has data. @default - an empty database */
+  restoreFrom: restoreRequest.optional(),
   /** This deploy may remove the volumes of a majority. */
   shrinkBelowMajority: z.boolean(),
   /** The volumes are to be protected once this deploy is done. */

@@ -27,6 +27,8 @@ export const exporterLabel = 'pgraft.exporter';
 
 /** Docker label of a node's container; its value is the node's id. */
 export const nodeLabel = 'pgraft.node';
+/** On the temporary container of a restore: the volume that it writes to. */
+export const restoringLabel = 'pgraft.restoring';
 
 /** Docker label of a node's container; its value is the hash of the container's definition. */
 export const definitionLabel = 'pgraft.definition';

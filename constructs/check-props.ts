@@ -1,5 +1,6 @@
 /** Turns the props of a cluster into its settings. */
 import { Construct } from 'constructs';
+import { restoreRequest } from '../cluster/restore-settings.js';
 import { checkSettings, type ClusterSettings, SettingsError } from '../cluster/settings.js';
 import { unnamed } from './addresses.js';
 import type { PgraftClusterProps } from './props.js';
@@ -9,7 +10,7 @@ import { coreOf } from './resource.js';
 /** @throws SettingsError with every mistake, or only with the tokens, whose placeholders would fail other checks */
 export function checkProps(
   cluster: Construct,
-  { provider, dependsOn, home, ...props }: PgraftClusterProps,
+  { provider, dependsOn, home, restoreFrom, ...props }: PgraftClusterProps,
 ): ClusterSettings {
   const { id } = cluster.node;
   const source = `PgraftCluster ${id}`;
@@ -17,7 +18,9 @@ export function checkProps(
   const isToken = (value: unknown) => Token.isUnresolved(value);
   const isDerived = props.prefix === undefined && id !== unnamed;
   const values = { ...props, ...(isDerived && { prefix: isToken(id) ? id : prefixOf(id) }) };
-  const tokens = Object.entries({ ...values, home }).flatMap(([name, value]) => tokensIn(name, value, isToken));
+  const tokens = Object.entries({ ...values, home, restoreFrom }).flatMap(([name, value]) =>
+    tokensIn(name, value, isToken),
+  );
   if (tokens.length > 0) {
     throw new SettingsError([
       `${[...new Set(tokens)].join(', ')} (${source}): a token, such as a TerraformVariable or another resource's attribute, ` +
@@ -28,6 +31,10 @@ export function checkProps(
     provider: provider === undefined ? undefined : providerMistake(cluster, provider),
     dependsOn: dependsOn === undefined ? undefined : dependenciesMistake(dependsOn),
   }).flatMap(([name, cause]) => (cause === undefined ? [] : [`${name} (${source}): ${cause}`]));
+  for (const { path, message } of restoreRequest.optional().safeParse(restoreFrom).error?.issues ?? []) {
+    const value = path.length === 0 ? restoreFrom : restoreFrom?.[path[0] as keyof typeof restoreFrom];
+    mistakes.push(`${['restoreFrom', ...path].join('.')} = ${JSON.stringify(value)} (${source}): ${message}`);
+  }
   try {
     const settings = checkSettings(values, source);
     if (mistakes.length === 0) return settings;

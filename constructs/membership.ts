@@ -11,15 +11,17 @@ export interface MembershipProps {
   readonly guard: TerraformResource;
   /** All nine slots. */
   readonly slots: readonly NodeHooks[];
+  /** The servers' volumes. */
+  readonly volumes: readonly TerraformResource[];
 }
 
 export class Membership extends Construct {
   readonly join: TerraformResource;
   readonly teardown: TerraformResource;
 
-  constructor(scope: Construct, id: string, { context, guard, slots }: MembershipProps) {
+  constructor(scope: Construct, id: string, { context, guard, slots, volumes }: MembershipProps) {
     super(scope, id);
-    const { prefix, nodes, reloadable, backup } = context.cluster;
+    const { prefix, nodes, reloadable, backup, restoreFrom } = context.cluster;
     const restart = postgresConfLines(restartSettingsIn(context.cluster.server.environment));
     const checks = slots.flatMap((slot) => slot.check ?? []);
     const leaves = slots.map((slot) => slot.leave);
@@ -39,6 +41,10 @@ export class Membership extends Construct {
         // and checks that these have come into force, which a lowered limit may fail to
         ...(restart !== '' && { restart: terraformLiteral(restart) }),
         ...(backup !== undefined && { backup: terraformLiteral(JSON.stringify(backup)) }),
+        // a remote state outlives the machine, and says that Join has run. The id is unknown until a lost volume is recreated
+        ...(restoreFrom !== undefined && {
+          volumes: volumes.map((volume) => volume.getStringAttribute('id')).join(','),
+        }),
       },
       dependsOn: checks,
     });

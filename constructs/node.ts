@@ -27,6 +27,7 @@ export interface NodeProps {
 
 export class Node extends Construct {
   readonly spec: NodeSpec;
+  readonly volume: TerraformResource;
   readonly container: TerraformResource;
 
   constructor(scope: Construct, id: string, props: NodeProps) {
@@ -34,7 +35,7 @@ export class Node extends Construct {
     const { spec, settings, context, network, guard } = props;
     const { memory, prefix, protectData } = settings;
     this.spec = spec;
-    const volume = declareResource(this, 'data', {
+    this.volume = declareResource(this, 'data', {
       type: 'docker_volume',
       name: context.named(`${spec.name}_data`),
       attributes: { name: spec.volume, labels: [{ label: clusterLabel, value: prefix }] },
@@ -54,7 +55,7 @@ export class Node extends Construct {
         memory_swap: memory === undefined ? undefined : unlimitedSwap,
         networks_advanced: [{ name: network.getStringAttribute('name'), aliases: [prefix] }],
         volumes: [
-          { volume_name: volume.getStringAttribute('name'), container_path: home },
+          { volume_name: this.volume.getStringAttribute('name'), container_path: home },
           // always mounted, so that enabling backups needs only a reload
           { volume_name: backupsVolume(prefix), container_path: backupsDirectory },
         ],

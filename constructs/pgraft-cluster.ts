@@ -4,6 +4,7 @@ import type { ITerraformDependable, TerraformProvider, TerraformResource } from 
 import { Construct } from 'constructs';
 import { hookStackVariable } from '../cluster/hook-input.js';
 import { imageTag } from '../cluster/image-tag.js';
+import { restoreRequest } from '../cluster/restore-settings.js';
 import { SettingsError } from '../cluster/settings.js';
 import {
   clusterLabel,
@@ -69,7 +70,11 @@ export class PgraftCluster extends Construct {
     this.#refuseOverlap(id);
     const directories = { root: realPath(resolve(root)), stack: stackDirectory(this) };
     const context: HookContext = {
-      cluster: { ...hookCluster(settings, image), ...(!standalone && { ownStack: true }) },
+      cluster: {
+        ...hookCluster(settings, image),
+        ...(!standalone && { ownStack: true }),
+        ...(props.restoreFrom !== undefined && { restoreFrom: restoreRequest.parse(props.restoreFrom) }),
+      },
       ...directories,
       program: realPath(resolve(program)),
       home: props.home,
@@ -96,7 +101,8 @@ export class PgraftCluster extends Construct {
     const slots = Array.from({ length: maximumNodes }, (_, index) => {
       return new NodeHooks(this, `slot${index + 1}`, { context, slot: index + 1, node: nodes[index] });
     });
-    const { join, teardown } = new Membership(this, 'membership', { context, guard, slots });
+    const volumes = nodes.map(({ volume }) => volume);
+    const { join, teardown } = new Membership(this, 'membership', { context, guard, slots, volumes });
     limitDependencies(settings.prefix, guard, join);
     this.#declareImage(context, join);
     const site = { context, settings, network, join };

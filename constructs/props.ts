@@ -38,6 +38,30 @@ export interface PgraftBackup {
   readonly s3?: PgraftS3Store | undefined;
 }
 
+/** A backup of the cluster itself. Its store and key are read from `.pgraft/<prefix>/backups.json`. */
+export interface PgraftRestore {
+  /**
+   * `latest`, a time, the name of a backup, or that of a restore point. Give a time its zone.
+   * @default latest
+   */
+  readonly to?: string | undefined;
+  /**
+   * The name of an archive in backups.json.
+   * @default - the one in use at that time, otherwise the newest
+   */
+  readonly archive?: string | undefined;
+  /**
+   * If WAL is missing or damaged, restore what precedes it instead of failing.
+   * @default false
+   */
+  readonly allowPartial?: boolean | undefined;
+  /**
+   * `to` names a restore point, even if it looks like a time.
+   * @default false
+   */
+  readonly restorePoint?: boolean | undefined;
+}
+
 export interface PgraftPooler {
   /**
    * Port for writes on this machine; the next one is for reads.
@@ -147,6 +171,12 @@ export interface PgraftClusterProps {
    * @default false
    */
   readonly backup?: boolean | PgraftBackup | undefined;
+  /**
+   * Begin with a backup of this cluster, and with the passwords that it had. It acts only when no volume of the cluster
+   * has data, so it can stay in the code.
+   * @default - a new cluster begins with an empty database
+   */
+  readonly restoreFrom?: PgraftRestore | undefined;
   /**
    * One address for writes and one for reads, through PgBouncer; `true` for all defaults.
    * @default false

@@ -12,6 +12,7 @@ import { changeCluster } from './operations/change-cluster.js';
 import { makeBackup, verifyArchive } from './operations/make-backup.js';
 import { beginNewArchive } from './operations/new-archive.js';
 import { rehearse } from './operations/rehearse.js';
+import { storePasswords } from './operations/stored-passwords.js';
 import { sizeText } from './status/format.js';
 import { withLive } from './status/open.js';
 
@@ -65,6 +66,7 @@ await main(async () => {
         // the schedule may have been first
         if (!newArchive || !messageOf(error).includes('another one is being made')) throw error;
       });
+      await storePasswords(live.prefix, live.docker, report);
       if (made === undefined) {
         console.log('The primary is making the first backup; npm run status shows its progress.');
         return 0;

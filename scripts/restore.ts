@@ -1,26 +1,32 @@
-/** npm run restore: creates a new cluster from a backup, next to the source cluster. */
+/** npm run restore: creates a cluster from a backup, next to the source cluster or in place of a lost one. */
 import prettyMs from 'pretty-ms';
 import { loadSettings } from '../cluster/load-settings.js';
+import { restoreRequest } from '../cluster/restore-settings.js';
+import type { ClusterSettings } from '../cluster/settings.js';
+import { backupsVolume } from '../cluster/topology.js';
 import { withCancellation } from './lib/cancellation.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { projectDirectory } from './lib/paths.js';
+import { openProgress } from './lib/progress.js';
 import { parseRecoveryTarget, parseRestorePoint, recoveryTargetText } from './lib/recovery-target.js';
 import { openReport } from './lib/report.js';
+import { bringBack } from './operations/bring-back.js';
 import { bringUp } from './operations/bring-up.js';
-import { finishedIn } from './operations/deploy-lines.js';
+import { finishedIn, progressIn } from './operations/deploy-lines.js';
+import { restoredText } from './operations/restore-data.js';
 import { exportCommand, prepareRestore } from './operations/restore.js';
-import { paintFor, sizeText } from './status/format.js';
+import { paintFor } from './status/format.js';
 import { withLive } from './status/open.js';
 import { statusPage } from './status/status-page.js';
 
 const command = openCommand('restore')
-  .description('Make a new cluster from a backup. The source cluster is not changed.')
+  .description('Make a new cluster from a backup, or bring back a lost one. No data is overwritten.')
   .requiredOption(
     '--to <moment>',
     'latest, a time (2026-12-21 18:00:00, 10 minutes ago), the name of a backup, or that of a restore point',
   )
-  .requiredOption('--as <prefix>', 'name of the new cluster')
+  .requiredOption('--as <prefix>', "name of the new cluster; the cluster's own if it has no data any more")
   .option('--from <archive>', 'an older archive, as npm run backups names it')
   .option('--allow-partial', 'if WAL is missing or damaged, restore what precedes it instead of failing')
   .option('--restore-point', '--to names a restore point, even if it looks like a time')
@@ -28,7 +34,8 @@ const command = openCommand('restore')
     'after',
     `
 A time without a zone is local time. The new cluster gets passwords, ports and an archive of its own; its
-subscriptions are disabled. Commands find it by the variable PGRAFT_PREFIX.
+subscriptions are disabled. Commands find it by the variable PGRAFT_PREFIX. Under its own name, a lost cluster has its
+declared ports and its passwords again: docs/disaster-recovery.md.
 
 Example: npm run restore -- --to "2026-12-21 17:59:30" --as before-the-drop`,
   )
@@ -47,13 +54,13 @@ await main(async () => {
   const settings = loadSettings(projectDirectory);
   const report = openReport();
   report.note(`restores to ${recoveryTargetText(moment)}`);
+  if (as === settings.prefix) return restoreInPlace(settings, begun);
   // validate the new prefix before contacting any server
   loadSettings(projectDirectory, { ...process.env, PGRAFT_PREFIX: as });
   const prepared = await withCancellation(async ({ end }) =>
     withLive(settings, async (live) => prepareRestore(live, settings, { moment, as, from, allowPartial, report, end })),
   );
-  const { bytes, lastCommit } = prepared.restored;
-  report.note(`${sizeText(bytes)} restored${lastCommit === '' ? '' : `; the last commit in it is of ${lastCommit}`}`);
+  report.note(restoredText(prepared.restored));
   const output = (line: string) => {
     const finished = finishedIn(line, as);
     if (finished !== undefined) report.note(finished);
@@ -62,7 +69,29 @@ await main(async () => {
   console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);
   console.log(
     `Cluster ${as} is ready after ${prettyMs(performance.now() - begun)}. Commands find it after: ${exportCommand(prepared.variables)}\n` +
-      'Connect with: psql "$(npm run -s url)". npm run destroy removes it.',
+      `Connect with: psql "$(npm run -s url)". npm run destroy removes it${backupsLeft(prepared.settings)}.`,
   );
   return 0;
 });
+
+/** A destroy keeps backups, because the restored cluster may have become the one in use. */
+function backupsLeft({ prefix, backup }: ClusterSettings): string {
+  if (backup === undefined) return '';
+  if (backup.s3 !== undefined) return `, but not its backups in bucket ${backup.s3.bucket}`;
+  return `, and then docker volume rm ${backupsVolume(prefix)} its backups`;
+}
+
+async function restoreInPlace(settings: ClusterSettings, begun: number): Promise<number> {
+  const progress = openProgress(process.stdout, process.stderr);
+  const output = (line: string) => {
+    const finished = finishedIn(line, as);
+    if (finished !== undefined) progress.print(finished);
+    const detail = progressIn(line);
+    if (detail !== undefined) progress.detail(detail);
+  };
+  const request = restoreRequest.parse({ to, archive: from, allowPartial, restorePoint });
+  const view = await bringBack(settings, request, { progress, output }).finally(progress.end);
+  console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);
+  console.log(`Cluster ${as} is back after ${prettyMs(performance.now() - begun)}.`);
+  return 0;
+}

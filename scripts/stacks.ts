@@ -5,6 +5,8 @@
 import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { readRecord, recordPath } from '../cluster/cluster-record.js';
+import { loadSettings } from '../cluster/load-settings.js';
 import { stackId } from '../cluster/state-path.js';
 import { main, statusOf, waitForExit } from './lib/command.js';
 import { programDirectory, projectDirectory } from './lib/paths.js';
@@ -24,7 +26,11 @@ await main(async () => {
 });
 
 function argumentsOf(action: string): string[] {
-  return [action === 'destroy' ? 'destroy' : 'apply', '-auto-approve', '-input=false'];
+  const options = ['-auto-approve', '-input=false'];
+  if (action === 'destroy') return ['destroy', ...options];
+  const { restore } = readRecord(recordPath(projectDirectory, loadSettings(projectDirectory).prefix));
+  // Join restores the data, and a state that has outlived the volumes says that it has run
+  return ['apply', ...options, ...(restore === undefined ? [] : ['-replace=terraform_data.join'])];
 }
 
 /** Prints only on failure: the usual output is meant for people who run Terraform directly. */

@@ -7,7 +7,7 @@ import { cut, openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { UserError } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
-import { secretsPath } from './lib/secrets.js';
+import { isPlaceholder, secretsPath, unknownPassword } from './lib/secrets.js';
 import { drivers, driverUrl, type Driver } from './status/driver-urls.js';
 import type { Container, Pooler } from './status/docker.js';
 import { withLive, type Live } from './status/open.js';
@@ -47,10 +47,12 @@ await main(async () => {
     );
     const session = readOnly ? 'prefer-standby' : 'read-write';
     const published = containers.flatMap(({ postgres }) => postgres ?? []);
-    if (await refusesApplication(published, secrets.application_password)) console.error(changedPassword(live));
+    const password = isPlaceholder(secrets.application_password) ? undefined : secrets.application_password;
+    if (password === undefined) console.error(`this URL has no password: ${unknownPassword(prefix)}`);
+    else if (await refusesApplication(published, password)) console.error(changedPassword(live));
     // a pooler is a single host, so the URL needs no options for choosing one
     const form = pooled && !['jdbc', 'npgsql'].includes(driver) ? 'node-postgres' : driver;
-    console.log(driverUrl(form, { endpoints, session, password: secrets.application_password }));
+    console.log(driverUrl(form, { endpoints, session, password }));
     return 0;
   });
 });

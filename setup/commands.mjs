@@ -14,7 +14,7 @@ export const commands = {
   drill: 'rehearse a failover',
   backup: 'make a backup now, or rehearse a restore',
   backups: 'the backups that there are, and the moments that can be restored',
-  restore: 'a new cluster from a backup, beside this one',
+  restore: 'a cluster from a backup, beside this one or in place of a lost one',
   'rotate-key': 'change the key that the servers prove to each other',
   'update-postgres': 'have the next start bring the newest minor release of PostgreSQL',
   recover: 'the last resort, when no majority can come back',

@@ -49,6 +49,7 @@ tend_archive() {
   if grep -q '"backup":\[\]' "$backups_file"; then
     (open_archive) || true
   fi
+  (store_passwords) || true
   list_if_due
   due="$(due_backup 2>/dev/null)" || return 0
   if [[ -n "$due" ]]; then

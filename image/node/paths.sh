@@ -24,6 +24,7 @@ system_identifier_file="$cluster_dir/system_identifier"
 initial_cluster_file="$cluster_dir/initial_cluster"
 settings_file="$cluster_dir/settings.conf"
 checksums_file="$cluster_dir/checks"
+keep_passwords_file="$cluster_dir/keep_passwords" # of the restored data
 lower_file="$cluster_dir/lower"
 backup_plan_file="$cluster_dir/backup.plan"
 store_dir="$cluster_dir/backup.d" # pgBackRest finds it by a link in the image

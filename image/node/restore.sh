@@ -23,6 +23,7 @@ command_restore() {
   [[ "$to" =~ ^(latest|(time|name|backup)\ .+)$ ]] || fail "'$to' is no moment to restore to"
   [[ "$archived" =~ ^[0-9]+$ ]] || fail "'$archived' is no time; give milliseconds since 1970"
   ! has_data || fail "there is data in $data_dir already; restore into an empty volume"
+  [[ ! -s "$request_file" ]] || fail "this server is getting its data already; deploy again"
   make_private_directory "$version_dir" "$restore_dir/store"
   write_store "$restore_dir/store/store.conf" "$restore_dir/certificate"
   expect_store "$restore_dir/store"
@@ -151,19 +152,4 @@ stop_restored() {
   # Go back to timeline 1, as after initdb: the new cluster's promotion history is empty.
   pgraft-data first-timeline "$new_data_dir"
   pg_resetwal --wal-segsize "$(new_segment_size)" --pgdata "$new_data_dir" >/dev/null || fail "the restored data gets no WAL of its own; see the line before"
-}
-
-# set_new_passwords: gives the restored data the passwords of the new cluster. A retry after a power cut uses the same
-# files, so they are changed with fsync.
-set_new_passwords() {
-  single_user postgres -c fsync=on < <(new_passwords) || fail "the restored data does not take the new passwords; see the log"
-}
-
-new_passwords() {
-  printf '%s;\n' \
-    "ALTER ROLE postgres PASSWORD $(sql_literal "$(read_line "${secret_files[superuser_password]}")")" \
-    'SET scram_iterations = 1' \
-    "ALTER ROLE pgraft_replication PASSWORD $(sql_literal "$(read_line "${secret_files[replication_password]}")")" \
-    'RESET scram_iterations' \
-    "DO \$\$ BEGIN IF to_regrole('app') IS NOT NULL THEN ALTER ROLE app PASSWORD $(sql_literal "$(read_line "${secret_files[application_password]}")"); END IF; END \$\$"
 }

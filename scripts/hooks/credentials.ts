@@ -2,6 +2,7 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { UserError } from '../lib/errors.js';
+import { isPlaceholder, unknownPassword } from '../lib/secrets.js';
 import { $ } from '../lib/shell.js';
 import { withDeployedLive } from '../status/open.js';
 import { writeCredentials } from '../operations/write-credentials.js';
@@ -11,6 +12,8 @@ await main(async () => {
   return withDeployedLive(cluster, async ({ secrets }) => {
     if (secrets === undefined)
       throw new UserError(`no server of ${cluster.prefix} gives its secrets; start the servers, then deploy again`);
+    if (isPlaceholder(secrets.application_password))
+      throw new UserError(`the credentials were not written: ${unknownPassword(cluster.prefix)}, then deploy again`);
     await writeCredentials(cluster, secrets, $);
     return 0;
   });

@@ -15,6 +15,7 @@ import { $ } from '../lib/shell.js';
 import { backUpState } from '../lib/terraform-state.js';
 import { awaitPorts, findDeletedClusters } from '../operations/deleted-clusters.js';
 import { expectTried } from '../operations/expect-tried.js';
+import { requestedRestore } from '../operations/pending-restore.js';
 import { sweepFirstDeploy } from '../operations/sweep.js';
 
 await main(async () => {
@@ -31,7 +32,8 @@ await main(async () => {
   // no hook runs when a cluster is deleted from its stack, so its secrets and archives may still be on record
   const isNew = !(await listObjects($)).some((object) => object.cluster === cluster.prefix);
   if (isNew) {
-    removeSecrets(secretsPath(cluster.prefix));
+    // a restore may need its passwords, and replaces the rest
+    if (requestedRestore(cluster) === undefined) removeSecrets(secretsPath(cluster.prefix));
     closeArchives(cluster.prefix);
   }
   await expectTried(cluster);

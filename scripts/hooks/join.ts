@@ -12,6 +12,8 @@ import { sendBackupSettings } from '../operations/backup-settings.js';
 import { bootstrap } from '../operations/bootstrap.js';
 import { enforceSettings } from '../operations/enforce-settings.js';
 import { expectTried } from '../operations/expect-tried.js';
+import { forgetLostCluster, pendingRestore, stopAbandonedRestore } from '../operations/pending-restore.js';
+import { storePasswords } from '../operations/stored-passwords.js';
 import { openDocker } from '../status/docker.js';
 import { openClusterSql, withLive } from '../status/open.js';
 import { recoverFromServers } from '../status/recover-secrets.js';
@@ -26,6 +28,8 @@ await main(async () => {
   const docker = openDocker($);
   const path = secretsPath(prefix);
   const report = openReport();
+  const source = await pendingRestore(cluster, { $, docker });
+  if (source !== undefined) forgetLostCluster(prefix);
   await bootstrap(cluster, {
     docker,
     openSql: (password) => openClusterSql(docker, prefix, password),
@@ -40,8 +44,15 @@ await main(async () => {
       },
       recover: async () => recoverFromServers(docker, prefix),
     },
+    beforeFirstData: async (secrets) => {
+      await stopAbandonedRestore(prefix, $);
+      if (source === undefined) return secrets;
+      const { restoreFirstData } = await import('../operations/restore-first-data.js');
+      return restoreFirstData(cluster, { source, secrets }, { docker, report });
+    },
   });
   await sendBackupSettings(cluster, { docker, report });
+  await storePasswords(prefix, docker, report);
   await withLive(cluster, async (live) => enforceSettings(cluster, { live, report, pause: openPauseNote(prefix) }));
   recordSource(cluster);
   return 0;

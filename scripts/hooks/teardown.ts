@@ -8,6 +8,7 @@ import { refuseWhileProtected } from '../lib/protection.js';
 import { forgetFormerState } from '../lib/terraform-state.js';
 import { removeSecrets, secretsPath } from '../lib/secrets.js';
 import { $ } from '../lib/shell.js';
+import { stopAbandonedRestore } from '../operations/pending-restore.js';
 import { sweepFirstDeploy } from '../operations/sweep.js';
 import { sweepBeforeTeardown } from '../operations/sweep-killed.js';
 
@@ -20,10 +21,11 @@ await main(async () => {
   // Veto is missing until a deploy has run to its end
   await refuseWhileProtected({ prefix, protectData: false }, $);
   // an unmanaged container would keep Terraform from removing its volume
+  await stopAbandonedRestore(prefix, $);
   await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], $);
   await sweepBeforeTeardown(prefix, $);
   forgetFormerState(prefix);
-  changeRecord(prefix, { firstDeploy: undefined, failoverPaused: undefined, tried: undefined });
+  changeRecord(prefix, { firstDeploy: undefined, failoverPaused: undefined, tried: undefined, restore: undefined });
   // if the destroy is interrupted, the secrets can be read back from a remaining server
   removeSecrets(secretsPath(prefix));
   closeArchives(prefix);

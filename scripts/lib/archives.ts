@@ -97,9 +97,14 @@ export function archiveFor(
   now = new Date(),
 ): { archive: Archive; isNew: boolean } {
   const current = currentArchive(prefix);
-  const place = s3 === undefined ? {} : { s3: storeOf(s3, current) };
+  const place = s3 === undefined ? {} : { s3: storeOf(s3, current ?? newestIn(prefix, s3)) };
   if (current !== undefined && sameLocation(current.s3, s3)) return { archive: { ...current, ...place }, isNew: false };
   return { archive: { ...newArchive(prefix, now), ...place }, isNew: true };
+}
+
+/** A restored cluster backs up to the same bucket, and backups.json may be all that has its keys. */
+function newestIn(prefix: string, { endpoint, bucket }: S3Store): Archive | undefined {
+  return readArchives(prefix).findLast(({ s3 }) => s3?.endpoint === endpoint && s3.bucket === bucket);
 }
 
 /** Closes `current` and opens a new archive in the same store. */

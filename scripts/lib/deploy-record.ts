@@ -86,7 +86,7 @@ export function beginFirstDeploy(prefix: string, root = projectDirectory): void 
 /** Record that the cluster has formed. A cluster that predates the record has no first deploy to finish. */
 export function finishFirstDeploy(prefix: string, root = projectDirectory): void {
   const { firstDeploy } = readRecord(recordPath(root, prefix));
-  if (firstDeploy !== undefined) changeRecord(prefix, { firstDeploy: { ...firstDeploy, finished: true } }, root);
+  changeRecord(prefix, { firstDeploy: firstDeploy && { ...firstDeploy, finished: true }, restore: undefined }, root);
 }
 
 /** Whether this checkout has begun a first deploy whose cluster has not formed yet. */

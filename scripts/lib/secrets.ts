@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { z } from 'zod';
 import { readTextFile } from '../../setup/text-file.mjs';
 import { readArchives } from './archives.js';
@@ -64,6 +64,26 @@ export function generateSecrets(): Secrets {
     formed: false,
     members: [],
   };
+}
+
+/**
+ * Stands for a password of restored data that is not known here. It is a value and no flag, so that a checkout that
+ * reads the secrets from a server knows that too.
+ */
+export function placeholder(): string {
+  return `unknown.${randomBytes(32).toString('base64url')}`;
+}
+
+export function isPlaceholder(password: string): boolean {
+  return /^unknown\.[\w-]{43}$/.test(password);
+}
+
+/** Cause and fix for a placeholder in place of the password of role app. */
+export function unknownPassword(prefix: string): string {
+  return (
+    'the password of role app is not known here, because the archive that the cluster was restored from does not have it. ' +
+    `It is still valid: put it into application_password of ${relative(process.cwd(), secretsPath(prefix))}`
+  );
 }
 
 /**

@@ -37,6 +37,8 @@ export interface BootstrapTools {
     /** Reads the secrets from a server; undefined when no server has them. */
     recover(): Promise<Secrets | undefined>;
   };
+  /** Called before the first data is created, and may put restored data in its place. Returns the secrets to use. */
+  readonly beforeFirstData?: (secrets: Secrets) => Promise<Secrets>;
 }
 
 const seconds = 1_000;
@@ -63,7 +65,8 @@ export async function bootstrap(cluster: DeclaredCluster, tools: BootstrapTools)
   const known = store.load() ?? (await store.recover());
   const plan = planBootstrap(nodes, { formed: known?.formed ?? false });
   if (plan.kind === 'stop') throw new UserError(plan.reason);
-  const secrets = known ?? generateSecrets();
+  let secrets = known ?? generateSecrets();
+  if (plan.kind === 'form' && plan.initialize) secrets = (await tools.beforeFirstData?.(secrets)) ?? secrets;
   // save before sending: the only copy must never be on a server that can be lost
   store.save(secrets);
   const sql = tools.openSql(secrets.superuser_password);

@@ -36,6 +36,7 @@ import { applyProtection } from './protect.js';
 import { reachVerdict } from './reach-verdict.js';
 import { repairReplicationRole } from './replication-role.js';
 import { settle } from './settle.js';
+import { storePasswords } from './stored-passwords.js';
 import { sweepKilledDeploy } from './sweep-killed.js';
 import { removeLeftovers } from './sweep.js';
 
@@ -129,6 +130,7 @@ async function bringUpLocked(
     if (view !== undefined) await endPause(live, view, openPauseNote(prefix));
     await repairRole(view, live, report);
     const healthy = await awaitHealth(settings, live, report);
+    await storePasswords(prefix, live.docker, report);
     // the hook Join has done this only if the declaration has changed
     const cluster = hookCluster(settings, imageOf(settings));
     const hasRestarted = await enforceSettings(cluster, { live, report, pause: openPauseNote(prefix) });

@@ -25,14 +25,18 @@ export function finishedIn(printed: string, prefix: string): string | undefined 
 
 /** The note on backups that the user must see after a deploy or destroy; undefined for all other output. */
 export function noteIn(printed: string): string | undefined {
-  const note = /\(local-exec\):\s+(backups are encrypted: .+|its backups stay, .+|warning: the archive .+)$/;
+  const note =
+    /\(local-exec\):\s+(backups are encrypted: .+|its backups stay, .+|warning: .+|restores from .+|[\d.]+ \w+ restored\b.*)$/;
   return note.exec(terraformLine(printed))?.[1];
 }
 
 /** The progress of a long step; undefined for all other output. */
 export function progressIn(printed: string): string | undefined {
   const line = terraformLine(printed);
-  const waiting = /\(local-exec\):\s+(waiting for .+)$/.exec(line)?.[1];
+  const waiting =
+    /\(local-exec\):\s+(waiting for .+|\d+ % of the backup copied.*|replays the WAL .+|restores once more.+)$/.exec(
+      line,
+    )?.[1];
   if (waiting !== undefined) return waiting;
   const [, resource, elapsed] =
     /(docker_\w+\.\w+): Still (?:creating|destroying)\.\.\. \[(?:.*, )?(.+?) elapsed\]/.exec(line) ?? [];

@@ -22,6 +22,7 @@ import { buildCompanionImage, buildImage } from './build-image.js';
 import { trialTitle } from './deploy-lines.js';
 import type { Findings } from './findings.js';
 import { holdUnprotected } from './protect.js';
+import { forgetLostCluster, pendingRestore } from './pending-restore.js';
 import { checkData, checkHost, hasPassedTrial } from './refusals.js';
 import { repairLogins, trySettings, tryStore, type TrialTools } from './trial.js';
 
@@ -85,4 +86,6 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
   await restoreSecrets(docker, cluster.prefix);
   // last, and never taken from an earlier deploy: the data changes, also during a build
   expectNone(await checkData(cluster, await docker.objects(cluster.prefix), true, tools));
+  // the hooks that follow would wait for the lost cluster's leader
+  if ((await pendingRestore(cluster, tools)) !== undefined) forgetLostCluster(cluster.prefix);
 }

@@ -8,11 +8,14 @@ import { findObstacles } from '../lib/guards.js';
 import { programDirectory } from '../lib/paths.js';
 import { $ } from '../lib/shell.js';
 import type { ClusterChanges } from '../plan/changes.js';
-import type { Situation } from '../plan/situation.js';
+import type { PlannedRestore, Situation } from '../plan/situation.js';
 import type { TerraformPlan } from '../plan/terraform-plan.js';
 import { openDocker } from '../status/docker.js';
+import { findData } from './find-data.js';
 import { findServerObstacles, type Restart } from './obstacles.js';
+import { requestedRestore } from './pending-restore.js';
 import { findRefusals } from './refusals.js';
+import { findSource, sourceText } from './restore-source.js';
 
 export interface Checked {
   readonly plan: TerraformPlan;
@@ -31,6 +34,8 @@ export interface Checks {
   readonly refusals: readonly string[];
   readonly unchecked: readonly string[];
   readonly restarts: readonly Restart[];
+  /** @default - no restore is requested */
+  readonly restore?: PlannedRestore;
 }
 
 const nothing: Checks = { obstacles: [], refusals: [], unchecked: [], restarts: [] };
@@ -40,7 +45,10 @@ export async function checkPlan(checked: Checked): Promise<Checks> {
   if (!changes.any || changes.declared.length === 0) return nothing;
   const unchecked = (why: string) => ({
     ...nothing,
-    unchecked: [`Whether the deploy accepts the settings, the packages, the ports and the machine: ${why}.`],
+    unchecked: [
+      `Whether the deploy accepts the settings, the packages, the ports and the machine: ${why}.`,
+      ...(cluster?.restoreFrom === undefined ? [] : ['Whether restoreFrom acts: it does if no volume has data.']),
+    ],
   });
   if (!withDocker) return unchecked('that takes Docker');
   if (cluster === undefined) return unchecked('the plan was made with another version of pgraft-cluster, or from HCL');
@@ -79,12 +87,30 @@ async function applyRules(cluster: HookCluster, { plan, changes, standalone, del
       unbuilt.push(`Whether the image of the ${companion} builds: it is not built yet.`);
     }
   }
+  const { restore, ...ofRestore } = await checkRestore(cluster);
   return {
     obstacles: obstacles.filter((obstacle) => !ruled.refusals.includes(obstacle)),
-    refusals: ruled.refusals,
-    unchecked: [...ruled.unchecked, ...unbuilt],
+    refusals: [...ruled.refusals, ...(ofRestore.refusals ?? [])],
+    unchecked: [...ruled.unchecked, ...unbuilt, ...(ofRestore.unchecked ?? [])],
     restarts: ruled.restarts,
+    ...(restore !== undefined && { restore }),
   };
+}
+
+async function checkRestore(cluster: HookCluster): Promise<Partial<Checks>> {
+  const request = requestedRestore(cluster);
+  if (request === undefined) return {};
+  const docker = openDocker($);
+  if ((await findData(cluster, { $, docker })) !== undefined) return { restore: { acts: false } };
+  const asRequested = { acts: true, source: `its backups, up to ${request.to}` } as const;
+  if (!(await hasImage(cluster.server.image, $)))
+    return { restore: asRequested, unchecked: ['Whether the store has that backup: the image is not built yet.'] };
+  try {
+    return { restore: { acts: true, source: sourceText(await findSource(cluster, request, docker)) } };
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    return { restore: asRequested, refusals: [error.message] };
+  }
 }
 
 function createsContainers({ resources }: TerraformPlan): boolean {

@@ -1,6 +1,7 @@
 /** Restores a backup in a temporary container and reports progress. */
 import prettyMs from 'pretty-ms';
 import type { HookCluster } from '../../cluster/hook-input.js';
+import { restoringLabel } from '../../cluster/topology.js';
 import type { Archive } from '../lib/archives.js';
 import { dockerLines } from '../lib/docker-command.js';
 import { UserError } from '../lib/errors.js';
@@ -56,6 +57,7 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
   const args = [
     ...(await runWithStore(archive, { prefix, docker: openDocker($), access: 'ro' })),
     ...(volume === undefined ? [] : ['--volume', `${volume}:/var/lib/postgresql`]),
+    ...(volume === undefined ? [] : ['--label', `${restoringLabel}=${volume}`]),
     ...libraries.flatMap((variable) => ['--env', variable]),
     ...[server.image, 'restore'],
   ];
@@ -121,6 +123,10 @@ export async function listArchive({
     },
   );
   return readInfo(output.join('\n'));
+}
+
+export function restoredText({ bytes, lastCommit }: RestoredData): string {
+  return `${sizeText(bytes)} restored${lastCommit === '' ? '' : `; the last commit in it is of ${lastCommit}`}`;
 }
 
 /** `25 % of the backup copied, 50.0 MiB a second, 6s left`. */

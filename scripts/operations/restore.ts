@@ -9,6 +9,7 @@ import { inheritedSettings, withOwnCertificate } from '../lib/archive-source.js'
 import {
   archiveAt,
   archivesPath,
+  closeArchives,
   currentArchive,
   readArchives,
   withCurrentKeys,
@@ -21,6 +22,7 @@ import { isFree, listed } from '../lib/guards.js';
 import { programDirectory, projectDirectory } from '../lib/paths.js';
 import type { RecoveryTarget } from '../lib/recovery-target.js';
 import type { Report } from '../lib/report.js';
+import { removeSecrets, secretsPath } from '../lib/secrets.js';
 import { $, outcomeOf } from '../lib/shell.js';
 import { momentText } from '../status/backup-lines.js';
 import { readBackups, restorableRanges } from '../status/backups.js';
@@ -67,7 +69,6 @@ export async function prepareRestore(
   { moment, as, from, allowPartial, report, end }: RestoreOptions,
 ): Promise<PreparedRestore> {
   const { prefix } = settings;
-  if (as === prefix) throw new UserError(`--as ${as}: the cluster itself is never overwritten; choose another name`);
   const present = await objectsOf(as);
   if (present.length > 0)
     throw new UserError(`--as ${as}: there is a cluster of that name (${listed(present)}); choose another name`);
@@ -90,6 +91,9 @@ export async function prepareRestore(
   const load = () => loadSettings(projectDirectory, { ...process.env, ...ports.variables });
   const inherited = withOwnCertificate(inheritedSettings(archive, load()), archive, as);
   const volume = volumeName(as, 1);
+  // a lost cluster of that name may still be on record, and the new one must not write to its archive
+  closeArchives(as);
+  removeSecrets(secretsPath(as));
   rememberSettings(as, { ...inherited, ...ports.settings });
   changeRecord(as, { unfinished: true });
   try {
@@ -164,7 +168,7 @@ export function exportCommand(variables: PreparedRestore['variables']): string {
   return `export ${assignments.join(' ')}`;
 }
 
-function expectRestorable(moment: RecoveryTarget, now: number): void {
+export function expectRestorable(moment: RecoveryTarget, now: number): void {
   if (moment.kind === 'time' && moment.at > now)
     throw new UserError(`--to ${momentText(moment.at)}: that is in the future; write latest for the newest moment`);
 }

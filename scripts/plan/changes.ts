@@ -93,6 +93,7 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
     backups !== undefined ||
     poolers !== undefined ||
     exporter !== undefined ||
+    togglesRestore(plan) ||
     nodes.some(({ action }) => action !== 'none');
   return {
     any: changed,
@@ -256,7 +257,7 @@ function networkOf({ resources, gone }: TerraformPlan): ClusterChanges['network'
 }
 
 /** Undefined before the first deploy, and after one that failed: that leaves no Join hook, or a tainted one. */
-export function sentInState({ resources }: TerraformPlan): SentSettings | undefined {
+export function sentInState({ resources }: Pick<TerraformPlan, 'resources'>): SentSettings | undefined {
   const join = resources.get('terraform_data.join');
   return join?.reason === 'replace_because_tainted' ? undefined : sentBy(join?.before);
 }
@@ -265,6 +266,13 @@ function sentBy(join: Attributes | undefined): SentSettings | undefined {
   const reloadable = field(join, 'settings', 'triggers_replace');
   if (typeof reloadable !== 'string') return undefined;
   return { reloadable, backup: parseBackupSettings(field(join, 'backup', 'triggers_replace')) };
+}
+
+/** Adding or removing restoreFrom replaces Join. */
+function togglesRestore({ resources }: TerraformPlan): boolean {
+  const join = resources.get('terraform_data.join');
+  const has = (side: Attributes | undefined) => field(side, 'volumes', 'triggers_replace') !== undefined;
+  return sentInState({ resources }) !== undefined && has(join?.before) !== has(join?.after);
 }
 
 function createHooks({ resources }: TerraformPlan): string[] {

@@ -64,7 +64,11 @@ export function review(input: ReviewInput): Review {
     verdict,
     dangers,
     cares,
-    remarks: [...remarks, ...(changes.any ? [] : idleRemarks(facts))],
+    remarks: [
+      ...remarks,
+      ...(changes.any ? [] : idleRemarks(facts)),
+      ...(input.restore?.acts === false ? ['restoreFrom does nothing, because the cluster has data.'] : []),
+    ],
     quorum: { before: groupOf(facts.voters.length), up: facts.up ?? null, after: groupOf(servers) },
     data: dataOf({ nodes }),
     procedure,

@@ -18,6 +18,9 @@ export interface OtherCluster {
   readonly volumes: readonly string[];
 }
 
+/** A requested restore acts only if no volume has data. */
+export type PlannedRestore = { readonly acts: true; readonly source: string } | { readonly acts: false };
+
 /** Everything that a review starts from. */
 export interface ReviewInput {
   readonly prefix: string;
@@ -38,6 +41,8 @@ export interface ReviewInput {
   readonly held?: readonly string[] | undefined;
   /** The plan deletes the cluster although the code declares it, as `terraform plan -destroy` does. @default false */
   readonly destroys?: boolean;
+  /** @default - none is requested, or that was not checked */
+  readonly restore?: PlannedRestore;
   readonly mishap?: PlannedCluster['mishap'];
   readonly upstream?: PlannedCluster['upstream'];
   /** The prefixes of the other clusters that the same plan creates, and of those that it removes. */
@@ -101,8 +106,8 @@ export interface Facts {
   readonly stopped: boolean;
 }
 
-export function factsOf({ changes, situation, firstUnfinished }: ReviewInput): Facts {
-  const first = changes.deployed.length === 0 || firstUnfinished;
+export function factsOf({ changes, situation, firstUnfinished, restore }: ReviewInput): Facts {
+  const first = changes.deployed.length === 0 || firstUnfinished || restore?.acts === true;
   const nothing = { up: undefined, primary: undefined, problems: [], unhealthy: [], stopped: false };
   if (first) return { first, voters: [], ...nothing };
   if (situation.kind !== 'live') {

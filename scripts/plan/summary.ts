@@ -26,7 +26,12 @@ export function headline({ input, facts, data, procedure, level, ending }: Headl
   return `${changeClause(changes, facts, data)}; ${dataClause(data, facts)}, and ${writesClause(procedure, facts)}.`;
 }
 
-function first(prefix: string, { changes: { declared, deployed }, others, removed = [] }: ReviewInput): string {
+function first(
+  prefix: string,
+  { changes: { declared, deployed }, others, removed = [], restore }: ReviewInput,
+): string {
+  if (restore?.acts === true)
+    return `restores cluster ${prefix} with ${count(declared.length, 'server')} from ${restore.source}.`;
   if (deployed.length > 0)
     return `resumes the first deploy of cluster ${prefix} (${count(declared.length, 'server')}), which did not end.`;
   if (removed.length > 0) return `creates cluster ${prefix} with ${count(declared.length, 'server')} and no data.`;

@@ -26,6 +26,7 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
     ...refusals.map((refusal) => refusalWarning(withoutCredentials(refusal), changes)),
     ...obstacles.map((obstacle) => obstacleWarning(obstacle, facts.first)),
     ...(facts.first ? [] : weakenings(changes).map((text) => finding(text))),
+    ...restoreWarnings(input),
     ...healthWarnings(input, facts),
     ...verificationWarnings(input),
     ...protectWarnings(input, facts),
@@ -78,6 +79,16 @@ function protectWarnings({ changes, situation }: ReviewInput, { first }: Facts):
     finding(
       `protectData is recorded in every server, and ${containers(idle)} ${idle.length === 1 ? 'is' : 'are'} not running: see npm run status.`,
       'As things stand, the deploy fails.',
+    ),
+  ];
+}
+
+function restoreWarnings({ restore }: ReviewInput): Finding[] {
+  if (restore?.acts !== true) return [];
+  return [
+    doubt(
+      `No volume has data, so the cluster begins with ${restore.source}, and with the passwords that it had then. That ` +
+        'archive is only read. Only the restore shows whether it is whole.',
     ),
   ];
 }

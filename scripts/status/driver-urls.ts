@@ -5,15 +5,18 @@ import type { Endpoint } from './docker.js';
 export interface Target {
   readonly endpoints: readonly Endpoint[];
   readonly session: TargetSession;
-  /** Password of role `app`, whose database is `app`. */
-  readonly password: string;
+  /** Password of role `app`, whose database is `app`. Undefined leaves it to the client. */
+  readonly password: string | undefined;
 }
 
 /** Seconds for each server. A paused or partitioned server accepts the connection and never responds. */
 const connectTimeoutSeconds = 2;
 
+const userInfo = (password: Target['password']) =>
+  password === undefined ? 'app' : `app:${encodeURIComponent(password)}`;
+
 const libpqUrl = ({ endpoints, session, password }: Target) =>
-  clientUrl(`app:${encodeURIComponent(password)}`, endpoints.map(hostAndPort), session);
+  clientUrl(userInfo(password), endpoints.map(hostAndPort), session);
 
 /** Connection string builders, by the driver's common name. */
 const builders = {
@@ -26,26 +29,27 @@ const builders = {
     const hosts = endpoints.map(({ host }) => host).join(',');
     const ports = endpoints.map(({ port }) => port).join(',');
     const query = `target_session_attrs=${session}&connect_timeout=${connectTimeoutSeconds}&sslmode=disable`;
-    return `postgresql://app:${encodeURIComponent(password)}@/app?host=${hosts}&port=${ports}&${query}`;
+    return `postgresql://${userInfo(password)}@/app?host=${hosts}&port=${ports}&${query}`;
   },
   // For read-write, this driver checks a setting that standbys do not have.
   postgres: (target: Target) => libpqUrl(target).replace('=read-write', '=primary'),
   // node-postgres supports only one host.
   'node-postgres': ({ endpoints: [first], password }: Target) => {
     if (first === undefined) throw new Error('a driver for one server needs one');
-    return `postgresql://app:${encodeURIComponent(password)}@${hostAndPort(first)}/app`;
+    return `postgresql://${userInfo(password)}@${hostAndPort(first)}/app`;
   },
   jdbc: ({ endpoints, session, password }: Target) => {
     const type = session === 'read-write' ? 'primary' : 'preferSecondary';
     // By default, JDBC caches a server's role for ten seconds.
     const query = `targetServerType=${type}&hostRecheckSeconds=1&connectTimeout=${connectTimeoutSeconds}`;
-    const login = `user=app&password=${encodeURIComponent(password)}`;
+    const login = password === undefined ? 'user=app' : `user=app&password=${encodeURIComponent(password)}`;
     return `jdbc:postgresql://${endpoints.map(hostAndPort).join(',')}/app?${login}&${query}`;
   },
   npgsql: ({ endpoints, session, password }: Target) => {
     const hosts = endpoints.map(hostAndPort).join(',');
     const rest = `Target Session Attributes=${session};Host Recheck Seconds=1;Timeout=${connectTimeoutSeconds}`;
-    return `Host=${hosts};Username=app;Password=${password};Database=app;${rest}`;
+    const login = password === undefined ? 'Username=app' : `Username=app;Password=${password}`;
+    return `Host=${hosts};${login};Database=app;${rest}`;
   },
 } as const;
 

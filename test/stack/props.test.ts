@@ -189,3 +189,28 @@ it('the guard learns of all clusters of its stack, and of no other', () => {
     '${jsonencode({ directory = abspath(path.root), prefixes = ["shop","audit"] })}',
   ]);
 });
+
+describe('restoreFrom', () => {
+  const withRestore = (restoreFrom: unknown) =>
+    synthesizeOwn((stack) => [
+      new DockerProvider(stack, 'docker'),
+      new PgraftCluster(stack, 'shop', { nodes: 1, restoreFrom } as PgraftClusterProps),
+    ]);
+
+  it('changes no Docker resource, and has Join run again when a volume is recreated', () => {
+    const template = withRestore({});
+    expect(blocksOf(template, /^docker_/)).toEqual(blocksOf(withRestore(undefined), /^docker_/));
+    expect(template.resource['terraform_data']?.['shop-join']?.['triggers_replace']).toMatchObject({
+      volumes: '${docker_volume.shop-primary_data.id}',
+    });
+  });
+
+  it.each([
+    ['latest', `restoreFrom = "latest" (PgraftCluster shop): not an object; write { to: 'latest' }`],
+    [{ to: '' }, 'restoreFrom.to = "" (PgraftCluster shop): empty; write latest'],
+    [{ time: 'x' }, 'Unrecognized key: "time"'],
+    [{ to: Token.asString(1) }, 'restoreFrom.to (PgraftCluster shop): a token'],
+  ])('is refused as %j', (value, message) => {
+    expect(() => withRestore(value)).toThrow(message);
+  });
+});

@@ -19,3 +19,13 @@ it('changes restored data with fsync, because a retry after a power cut has no o
   expect(node.read('started')).toContain(' -c fsync=on ');
   expect(node.read('started')).not.toMatch(/ -F |fsync=off/);
 });
+
+it.each([
+  ['', ['pgraft_replication', 'postgres', 'app']],
+  ['touch "$keep_passwords_file"', ['pgraft_replication']],
+])('gives restored data new passwords, unless it is to keep them: %s', (keep, roles) => {
+  node.configure();
+  node.program('postgres', 'cat >"$PGRAFT_ROOT/statements"');
+  expect(node.call(`${keep}\nset_new_passwords`).status).toBe(0);
+  expect([...node.read('statements').matchAll(/ALTER ROLE (\w+)/g)].map(([, role]) => role)).toEqual(roles);
+});

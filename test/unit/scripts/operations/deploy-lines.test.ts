@@ -11,6 +11,11 @@ describe('the output of a deploy', () => {
       'cluster  docker_volume.replica4_data (replica4/data): Destruction complete after 0s',
       '✓ volume two-replica4-data is deleted',
     ],
+    [
+      hook('31.2 MiB restored; the last commit in it is of 12:00'),
+      '31.2 MiB restored; the last commit in it is of 12:00',
+    ],
+    [hook('warning: the restore is partial'), 'warning: the restore is partial'],
   ])('shows a finished step: %s', (line, shown) => {
     expect(finishedIn(line, 'two')).toBe(shown);
   });

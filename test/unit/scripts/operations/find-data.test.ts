@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest';
+import { hookCluster } from '../../../../cluster/container-definition.js';
+import { parseSettings } from '../../../../cluster/settings.js';
+import { $ } from '../../../../scripts/lib/shell.js';
+import { findData } from '../../../../scripts/operations/find-data.js';
+import type { NodeState } from '../../../../scripts/status/node-state.js';
+import { container, fakeDocker, ok, state, stateLines } from '../fakes.js';
+
+const volumes = ['pgraft-primary-data', 'pgraft-replica1-data'];
+
+async function foundWith(second: Partial<NodeState>) {
+  const answer = (name: string) => ok(stateLines(state(name === 'pgraft-replica1' ? second : {})));
+  const docker = fakeDocker([container(1), container(2)], answer, { volumes });
+  return findData(hookCluster(parseSettings({}), 'image'), { $, docker });
+}
+
+it.each<Partial<NodeState>>([{}, { configured: 'yes', formation: 'token' }])(
+  'a restore may use volumes whose servers are new: %j',
+  async (second) => {
+    expect(await foundWith(second)).toBeUndefined();
+  },
+);
+
+it.each<Partial<NodeState>>([
+  { data: 'present' },
+  { data: 'present', configured: 'yes', formation: 'token' },
+  { phase: 'initializing', configured: 'yes', formation: 'token' },
+  { raft: 'present' },
+  { formation: 'consumed' },
+  { configured: 'yes' },
+])('one volume with a trace of a cluster is enough to prevent it: %j', async (second) => {
+  expect(await foundWith(second)).toBe('pgraft-replica1-data');
+});
