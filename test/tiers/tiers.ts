@@ -42,7 +42,9 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   operations: {
     long: inside('faults', 'hardship new-voter operations running-cluster slow-replay spoilt-files verification'),
   },
-  backups: { long: ['cluster/backups', 'cluster/last-wal', 'cluster/lost-archive', 'faults/backups'] },
+  backups: {
+    long: ['cluster/backups', 'cluster/disaster', 'cluster/last-wal', 'cluster/lost-archive', 'faults/backups'],
+  },
   upgrade: { long: [...inside('cluster', 'upgrade-aged upgrade-construct'), 'extension/restore/released'] },
   'interrupted-deploys': { long: ['faults/interruption/campaign'] },
   'interrupted-operations': { long: inside('faults/interruption', 'at-once operations docker-operations') },

@@ -1,0 +1,60 @@
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { OwnApp } from '../../support/own-app.js';
+import { S3Store } from '../../support/s3-store.js';
+import { docker, run } from '../../support/shell.js';
+import { askInside, credentialsUrl, declare } from './construct.js';
+import { count, create, fill, Site } from './site.js';
+
+let app: OwnApp;
+let store: S3Store;
+let site: Site;
+let props: object;
+let url: string;
+
+beforeAll(async () => {
+  store = await S3Store.open();
+  app = await OwnApp.open();
+  const env = { ...app.env, ...store.env };
+  site = new Site(app.directory, app.prefix, async (script) =>
+    store.during(app.prefix, async () => run('bash', ['-c', script], { cwd: app.directory, env })),
+  );
+  props = { nodes: 1, backup: { schedule: 'never', s3: store.settings }, ...(await app.clusterPorts()) };
+  declare(app, props, { restores: false });
+  Object.assign(app.env, store.env, store.keys);
+  await store.during(app.prefix, async () => app.mustDeploy());
+  url = await credentialsUrl(app);
+  await askInside(app, url, create);
+  await store.backUp(`${app.prefix}-primary`);
+  await askInside(app, url, fill(1, 300));
+  await site.archive();
+  site.copyKeys();
+});
+afterAll(async () => {
+  await store.close();
+  await site.close();
+  await app.close();
+});
+
+it('comes back on an empty machine, and an application with its old URL reads all rows', async () => {
+  await store.leave(app.prefix);
+  await site.loseMachine('cdktf.out', 'terraform.platform.tfstate');
+  declare(app, props, { restores: true });
+  const deployed = await site.type('1. Put back the key', 'A construct');
+  expect(deployed.status, deployed.output).toBe(0);
+  expect(await askInside(app, url, count)).toBe('300');
+  expect(await credentialsUrl(app)).toBe(url);
+});
+
+it('keeps newer data when restoreFrom stays in the code and the server is recreated', async () => {
+  await askInside(app, url, fill(301, 400));
+  await docker('rm', '--force', `${app.prefix}-primary`);
+  declare(app, { ...props, postgresSettings: { work_mem: '7MB' } }, { restores: true });
+  expect((await app.mustDeploy()).output).not.toContain('restores from');
+  expect(await askInside(app, url, count)).toBe('400');
+});
+
+it('refuses the command, which would make a cluster that the stack does not know', async () => {
+  const refused = await app.command(['restore', '--to', 'latest', '--as', app.prefix]);
+  expect(refused.status).toBe(1);
+  expect(refused.stderr).toContain('give the construct restoreFrom');
+});

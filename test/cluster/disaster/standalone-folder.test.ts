@@ -1,0 +1,107 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { ClusterProject } from '../../support/cluster-project.js';
+import { holdersOf } from '../../support/docker-objects.js';
+import { showLogsOfFailed } from '../../support/failed-logs.js';
+import { docker, dockerLines } from '../../support/shell.js';
+import { archivesIn, ask, checksumsIn, count, create, filesIn, fill, Site } from './site.js';
+
+const context = { nodes: 2, backup: { schedule: 'never' }, protectData: true, postgresSettings: { work_mem: '7MB' } };
+const rotated = "n3w pa'ss/wörd";
+
+let project: ClusterProject;
+let site: Site;
+let [firstUrl, secondUrl, beforeRotation, origin] = ['', '', '', ''];
+let untouched: string[];
+
+const url = async () => project.npm('url', '--driver', 'node-postgres');
+const servers = async () => dockerLines('ps', '--quiet', '--filter', `label=pgraft.cluster=${project.prefix}`);
+
+beforeAll(async () => {
+  project = await ClusterProject.open(context);
+  site = new Site(project.directory, project.prefix, async (script) => project.run('bash', ['-c', script]));
+  await site.type('A folder');
+  await project.mustStart();
+  firstUrl = (await url()).stdout;
+  await ask(firstUrl, create);
+  await docker('exec', project.container('primary'), 'pgraft-node', 'backup');
+  await ask(firstUrl, fill(1, 100));
+  beforeRotation = await ask(firstUrl, 'select clock_timestamp()::text');
+  await ask(firstUrl, `alter role app password $$${rotated}$$`);
+  const secrets = JSON.parse(readFileSync(site.file('secrets.json'), 'utf8')) as object;
+  writeFileSync(site.file('secrets.json'), JSON.stringify({ ...secrets, application_password: rotated }));
+  await project.npm('backup');
+  secondUrl = (await url()).stdout;
+  await ask(secondUrl, fill(101, 300));
+  await site.archive();
+  site.copyKeys();
+  origin = archivesIn(site.keys)[0] ?? '';
+});
+showLogsOfFailed(() => project);
+afterAll(async () => {
+  await site.close();
+  await project.close();
+});
+
+it('has no password in the store as plain text', () => {
+  const stored = Object.entries(filesIn(site.folder)).filter(([path]) => path.includes('/password-'));
+  expect(stored).toHaveLength(3);
+  for (const password of [rotated, new URL(firstUrl).password])
+    expect(stored.filter(([, content]) => content.includes(password))).toEqual([]);
+});
+
+it('overwrites neither a running cluster, nor the protected volumes of one without servers', async () => {
+  const refusal = { status: 1, stderr: expect.stringContaining('which is never overwritten') as string };
+  expect(await site.type('Standalone')).toMatchObject(refusal);
+  expect(await ask(secondUrl, count)).toBe('300');
+  await docker('rm', '--force', ...(await servers()));
+  await docker('rm', '--force', ...(await holdersOf(project.prefix)).filter((name) => name.includes('-primary-')));
+  await docker('volume', 'rm', project.container('primary-data'));
+  const refused = await site.type('Standalone');
+  expect(refused).toMatchObject(refusal);
+  expect(refused.stderr).toContain(project.container('replica1-data'));
+});
+
+it('comes back on an empty machine, and an application with its old URL reads all rows', async () => {
+  await site.loseMachine('cdktf.out');
+  untouched = checksumsIn(join(site.folder, origin));
+  const restored = await site.type('1. Put back the key', 'A folder', 'Standalone');
+  expect(restored.status, restored.output).toBe(0);
+  expect(restored.output).not.toContain('warning');
+  expect(await ask(secondUrl, count)).toBe('300');
+  expect(await ask(secondUrl, 'show work_mem')).toBe('7MB');
+  expect(await url()).toMatchObject({ stdout: secondUrl, stderr: '' });
+  expect(await holdersOf(project.prefix)).toHaveLength(3);
+});
+
+it('is left as it is by the next npm start', async () => {
+  const before = await servers();
+  await project.mustStart();
+  expect(readFileSync(site.file('cdktf.log'), 'utf8')).toContain('0 added, 0 changed, 0 destroyed');
+  expect(await servers()).toEqual(before);
+});
+
+it('backs up to a new archive in the same folder, and leaves the old one as it was', async () => {
+  await ask(secondUrl, fill(301, 400));
+  expect((await project.npm('backup')).status).toBe(0);
+  const [, next = ''] = archivesIn(site.file('backups.json'));
+  expect(checksumsIn(join(site.folder, next)).join()).toContain('backup.manifest');
+  expect(checksumsIn(join(site.folder, origin))).toEqual(untouched);
+});
+
+it('takes no older data for the latest because backups.json is outdated', async () => {
+  await site.loseDocker();
+  const refused = await site.type('1. Put back the key', 'A folder', 'Standalone');
+  expect(refused.status).toBe(1);
+  expect(refused.stderr).toContain('the store has a newer archive');
+  expect(await project.objects()).toEqual([]);
+});
+
+it('has the password of the restored moment, also where state and secrets have outlived the volumes', async () => {
+  const restored = await project.npm('restore', '--to', beforeRotation, '--from', origin, '--as', project.prefix);
+  expect(restored.status, restored.output).toBe(0);
+  expect(await ask(firstUrl, count)).toBe('100');
+  expect(await url()).toMatchObject({ stdout: firstUrl, stderr: '' });
+  expect(checksumsIn(join(site.folder, origin))).toEqual(untouched);
+});

@@ -1,0 +1,96 @@
+/** An S3 store for whole clusters: `rclone serve s3` over TLS, in a container on a network of its own. */
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir, tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { withLock } from '../../setup/lock.mjs';
+import { removeObjectsWith } from './docker-objects.js';
+import { eventually } from './eventually.js';
+import { ensureImage } from './image.js';
+import { docker, mustRun, run } from './shell.js';
+
+/** Debian's has no S3 server yet. */
+const rcloneVersion = '1.73.3';
+const host = 'store';
+
+export class S3Store {
+  readonly keys = { PGRAFT_S3_KEY: 'test-key', PGRAFT_S3_SECRET: 'test/secret+1' };
+  /** The key `s3` of the setting `backup`. */
+  readonly settings: Readonly<Record<string, string>>;
+  /** Variables with which containers on Docker's default network reach the store, as they would reach the internet. */
+  readonly env: Readonly<Record<string, string>>;
+  /** The bucket's files. */
+  readonly bucket: string;
+
+  private constructor(
+    private readonly name: string,
+    private readonly directory: string,
+  ) {
+    this.settings = { bucket: 'backups', endpoint: `${host}:9443`, certificate: join(directory, 'store.pem') };
+    this.env = { PATH: [join(directory, 'bin'), process.env['PATH']].join(delimiter) };
+    this.bucket = join(directory, 'data', 'backups');
+  }
+
+  static async open(): Promise<S3Store> {
+    const name = `pgtest-${process.pid}-store`;
+    const directory = mkdtempSync(join(tmpdir(), `${name}-`));
+    const store = new S3Store(name, directory);
+    for (const path of [store.bucket, join(directory, 'bin')]) mkdirSync(path, { recursive: true });
+    const certificate = `req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=${host} -keyout store.key -out store.pem`;
+    await mustRun('openssl', [...certificate.split(' '), '-addext', `subjectAltName=DNS:${host}`], { cwd: directory });
+    const real = (await mustRun('sh', ['-c', 'command -v docker'])).stdout.trim();
+    const wrapper = `case "$*" in run*--network*) ;; run*) shift; set -- run --network ${name} "$@" ;; esac`;
+    writeFileSync(join(directory, 'bin', 'docker'), `#!/bin/sh\n${wrapper}\nexec '${real}' "$@"\n`, { mode: 0o755 });
+    await docker('network', 'create', '--internal', name);
+    await docker(
+      ...['run', '--detach', '--name', name, '--network', name, '--network-alias', host, '--no-healthcheck'],
+      ...['--user', String(process.getuid?.()), '--volume', `${directory}:/store`, '--workdir', '/store'],
+      ...['--volume', `${await ensureRclone()}:/rclone:ro`, '--entrypoint', '/rclone', ensureImage()],
+      ...'serve s3 data --addr :9443 --cert store.pem --key store.key --auth-key'.split(' '),
+      Object.values(store.keys).join(','),
+    );
+    const log = async () => (await run('docker', ['logs', name])).output;
+    await eventually('the store to listen', log, (text) => text.includes('Starting s3 server'), 30_000);
+    return store;
+  }
+
+  /** Runs `deploy`, and joins the network of cluster `prefix` as soon as that exists. */
+  async during<T>(prefix: string, deploy: () => Promise<T>): Promise<T> {
+    const state = { ended: false };
+    const deploying = deploy().finally(() => (state.ended = true));
+    const connect = ['network', 'connect', '--alias', host, `${prefix}-network`, this.name];
+    const joins = async () => state.ended || (await run('docker', connect)).status === 0;
+    return (await Promise.all([deploying, eventually(`the network of ${prefix}`, joins, Boolean, 300_000)]))[0];
+  }
+
+  /** Makes a backup in a few large files: this store takes minutes for the usual one file a table. */
+  async backUp(primary: string): Promise<void> {
+    await docker('exec', '--env', 'PGBACKREST_REPO1_BUNDLE=y', primary, 'pgraft-node', 'backup');
+  }
+
+  /** Docker removes no network that is in use. */
+  async leave(prefix: string): Promise<void> {
+    await run('docker', ['network', 'disconnect', `${prefix}-network`, this.name]);
+  }
+
+  async close(): Promise<void> {
+    await removeObjectsWith(`name=${this.name}`);
+    rmSync(this.directory, { recursive: true, force: true });
+  }
+}
+
+/** @returns the path of conda-forge's build */
+async function ensureRclone(): Promise<string> {
+  const cache = join(homedir(), '.cache', 'pgraft-tests');
+  const program = join(cache, `rclone-${rcloneVersion}`);
+  mkdirSync(cache, { recursive: true });
+  const install = async () => {
+    if (existsSync(program)) return;
+    const prefix = `${program}.environment`;
+    const channel = ['--override-channels', '--channel', 'conda-forge'];
+    await mustRun('micromamba', ['create', '--yes', '--prefix', prefix, ...channel, `rclone=${rcloneVersion}`]);
+    renameSync(join(prefix, 'bin', 'rclone'), program);
+    rmSync(prefix, { recursive: true });
+  };
+  await withLock(`${program}.lock`, install, () => undefined);
+  return program;
+}
