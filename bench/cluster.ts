@@ -1,19 +1,20 @@
 /** The cluster that benchmarks measure: this project, used as a user does, under a prefix and on ports of its own. */
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ProcessPromise } from 'zx/core';
 import { imageTag } from '../cluster/image-tag.js';
 import { projectEnvironment } from '../cluster/load-settings.js';
 import { stateDirectory } from '../cluster/state-path.js';
-import { clusterLabel } from '../cluster/topology.js';
+import { backupsVolume, clusterLabel } from '../cluster/topology.js';
+import { archivesPath } from '../scripts/lib/archives.js';
 import { messageOf } from '../scripts/lib/errors.js';
-import { clusterDirectory, projectDirectory } from '../scripts/lib/paths.js';
+import { clusterDirectory, projectDirectory, writePrivateFile } from '../scripts/lib/paths.js';
 import { outcomeOf, type Shell } from '../scripts/lib/shell.js';
 
 const prefix = 'pgbench-cl';
 const ports = { PGRAFT_POSTGRES_PORT: '18300', PGRAFT_RAFT_PORT: '18340' };
-/** Milliseconds for one command; the first may build the image. */
-const limit = 10 * 60_000;
+/** Milliseconds for one command; the first may build the image, and a restore copies gigabytes. */
+const limit = 30 * 60_000;
 
 export class BenchCluster {
   readonly #running = new Set<ProcessPromise>();
@@ -29,6 +30,25 @@ export class BenchCluster {
   /** What `npm start` runs after setup.mjs: deploy, then the status. @returns seconds until every server is healthy */
   async start(nodes: number, settings: Readonly<Record<string, string>> = {}): Promise<number> {
     return this.#timed(nodes, ['node', 'scripts/run.mjs', 'start'], settings);
+  }
+
+  /** The text of backups.json. */
+  readKeys(): string {
+    return readFileSync(archivesPath(prefix), 'utf8');
+  }
+
+  /** Puts backups.json back, and runs `npm run restore` under the cluster's own name. @returns seconds */
+  async bringBack(nodes: number, keys: string, settings: Readonly<Record<string, string>>): Promise<number> {
+    writePrivateFile(archivesPath(prefix), keys);
+    // the store has the archives that earlier runs began
+    const [{ name }] = JSON.parse(keys) as [{ name: string }];
+    const restore = ['restore', '--to', 'latest', '--from', name, '--as', prefix];
+    return this.#timed(nodes, ['node', 'scripts/run.mjs', ...restore], settings);
+  }
+
+  /** A destroy keeps them. */
+  async removeBackups(): Promise<void> {
+    await this.docker('volume', 'rm', '--force', backupsVolume(prefix));
   }
 
   /** Standard output of `npm run <command>`. */

@@ -20,7 +20,11 @@ const command = new Command('bench')
   .option('--minutes <m>', 'of false-failover: how long each case lasts; of idle: how long it looks', minutes)
   .option('--svg <file>', 'of timeline: where to write the picture')
   .option('--beside <revision>', 'of revisions and throughput: the revision to compare this checkout with')
-  .option('--size <factor>', 'of loads: how much data and work, where 1 is 2.5 million rows', size)
+  .option(
+    '--size <factor>',
+    'of loads: how much data and work, where 1 is 2.5 million rows; of disaster: gigabytes',
+    size,
+  )
   .option('--json', 'print JSON with every value, not a table')
   .parse();
 const options = command.opts<{

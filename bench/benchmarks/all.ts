@@ -3,6 +3,7 @@ import type { Benchmark } from '../kit.js';
 import { backups } from './backups.js';
 import { changing } from './changes.js';
 import { deploy, destroy, imageSize, noOp, plan, start } from './commands.js';
+import { disaster } from './disaster.js';
 import { falseFailover } from './false-failover.js';
 import { idle } from './idle.js';
 import { loads } from './loads.js';
@@ -36,6 +37,7 @@ export const benchmarks: readonly Benchmark[] = [
   throughput,
   loads,
   backups,
+  disaster,
   pooler,
   verify,
 ];
