@@ -2,7 +2,7 @@
 import { DateTime, SystemZone } from 'luxon';
 import prettyMs from 'pretty-ms';
 import { UserError } from './errors.js';
-import { readTime, resemblesTime, timeExample, type Present } from './typed-time.js';
+import { isPartialTime, readTime, resemblesTime, timeExample, type Present } from './typed-time.js';
 
 export type RecoveryTarget =
   | { readonly kind: 'latest' }
@@ -16,6 +16,12 @@ export type RecoveryTarget =
 const backupName = /^\d{8}-\d{6}F(_\d{8}-\d{6}[DI])?$/;
 /** Not taken for restore points, because the search for one restores every backup before it fails. */
 const informalTime = /^(now|today|yesterday)$|\sago$|^(today|yesterday|\d+[./]\d+[./]\d+),? \d{1,2}:\d{2}/i;
+const mistakes: readonly (readonly [RegExp, string])[] = [
+  [/^@?1\d{9}(\d{3}|\.\d+)?$/, `looks like a time since 1970; write it as ${timeExample}`],
+  [/^[\da-f]{1,8}\/[\da-f]{6,8}$/i, 'looks like an LSN, which is no recovery target; write latest or a time'],
+  [/^(lastest|lastet|lates|latests|latets|latst|lattest|laetst|ltest)$/i, 'looks like a typo; write latest'],
+];
+const orRestorePoint = 'If a restore point has that name, add --restore-point';
 const longestName = 63;
 
 const thisMachine = (): Present => ({ now: Date.now(), zone: SystemZone.instance });
@@ -30,8 +36,11 @@ export function parseRecoveryTarget(text: string, present = thisMachine()): Reco
     if ('problem' in time) throw new UserError(`"${given}": ${time.problem}`);
     return { kind: 'time', at: time.at, microseconds: time.microseconds ?? '' };
   }
-  if (!/^\d{4}-|^\d{1,2}:\d{2}/.test(given) && !informalTime.test(given)) return parseRestorePoint(given);
-  const form = `write it as ${timeExample}, followed by a zone such as UTC, +01 or Europe/Berlin unless it is local time`;
+  const mistake = mistakes.find(([pattern]) => pattern.test(given))?.[1];
+  if (mistake !== undefined) throw new UserError(`"${given}" ${mistake}. ${orRestorePoint}`);
+  if (!/^\d{4}-|^\d{1,2}:\d{2}/.test(given) && !informalTime.test(given) && !isPartialTime(given))
+    return parseRestorePoint(given);
+  const form = `write it as ${timeExample}, followed by a zone such as UTC, +01 or Europe/Berlin unless it is local time. ${orRestorePoint}`;
   if (/^now$/i.test(given)) throw new UserError(`"${given}" is not archived yet; write latest for the newest moment`);
   if (/\sago$/i.test(given))
     throw new UserError(`"${given}" is no exact time; write a number of seconds, minutes, hours, days or weeks`);

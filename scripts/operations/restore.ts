@@ -81,7 +81,9 @@ export async function prepareRestore(
   });
   report.note(`restores from archive ${archive.name}`);
   const archived =
-    archive.name === currentArchive(prefix)?.name ? await archiveLatestWal(live, moment, report) : undefined;
+    archive.name === currentArchive(prefix)?.name
+      ? await archiveLatestWal(live, moment, report, allowPartial)
+      : undefined;
   if (archived !== undefined) await expectInRange(live, moment, report);
   const ports = await freePorts(settings);
   // environment variables override remembered settings, also in child processes, so those that are set must change
@@ -206,14 +208,17 @@ export async function archiveLatestWal(
   live: Live,
   moment: RecoveryTarget,
   report: Report,
+  allowPartial = false,
 ): Promise<number | undefined> {
   if (moment.kind === 'backup') return undefined; // a finished backup has all the WAL that it needs
   try {
     return await archiveNow(live, report);
   } catch (error) {
     if (!(error instanceof Error) || error instanceof InterruptedError) throw error;
-    if (moment.kind === 'latest')
-      throw new UserError(`${error.message}\nTo restore what is archived, give a time instead of latest.`);
+    if (moment.kind === 'latest' && !allowPartial)
+      throw new UserError(
+        `${error.message}\nTo restore what is archived, give a time instead of latest, or --allow-partial.`,
+      );
     report.note(`warning: the newest WAL is not archived: ${error.message}`);
     return undefined;
   }

@@ -170,16 +170,31 @@ describe('a time as people type it', () => {
     'Friday',
     'march',
     'v1.2.3',
-    '25.12.2026',
-    '1798199040',
-    '0/3000148',
-    'lastest',
-    'Dec 25 12:44',
+    '1.2.3',
+    '4711',
+    'a/b',
+    'last',
+    'labels',
+    'release 7',
     'deploy 2026-12-25 12:44',
     'before 25.12.2026 12:44',
     'on 25 Dec 2026 12:44 we deploy',
   ])('leaves %s the name of a restore point', (name) => {
     expect(read(name)).toBe(`to=name ${name}`);
+  });
+
+  it.each([
+    ['25.12.2026', 'needs both a date and a time'],
+    ['12/25/2026', 'needs both a date and a time'],
+    ['25 Dec 2026', 'needs both a date and a time'],
+    ['Dec 25 12:44', 'is not a valid time'],
+    ['1798199040', 'a time since 1970'],
+    ['1798199040123', 'a time since 1970'],
+    ['0/3000148', 'an LSN'],
+    ['lastest', 'write latest'],
+  ])('takes %s for a name only with --restore-point', (name, cause) => {
+    expect(() => read(name)).toThrow(new RegExp(`${cause}.*--restore-point`));
+    expect(parseRestorePoint(name)).toEqual({ kind: 'name', name });
   });
 
   it('is a name if the user says so', () => {
@@ -190,9 +205,8 @@ describe('a time as people type it', () => {
   it.each([
     ['25.12.2026 12:44', /^Fri 2026-12-25 11:44:00 UTC \(Fri 2026-12-25 12:44:00 in Europe\/Berlin\), 1d 11h ago$/],
     ['2026-12-25 11:44:10.00012Z', /^Fri 2026-12-25 11:44:10\.00012 UTC/],
-    ['25.12.2026', /^the restore point "25.12.2026".*not read as a time/],
-    ['1798199040', /not read as a time/],
-    ['lastest', /write latest/],
+    ['Friday', /^the restore point "Friday".*not read as a time/],
+    ['newest', /write latest/],
     ['before release 7', /in every backup$/],
   ])('is repeated as understood: %s', (text, expected) => {
     expect(recoveryTargetText(parseRecoveryTarget(text, present()), present())).toMatch(expected);

@@ -92,6 +92,10 @@ describe('a restore', () => {
   it('continues while archiving fails, except to latest', async () => {
     expect(await archiveLatestWal(live, { kind: 'time', at: 0 }, silentReport())).toBeUndefined();
     await expect(archiveLatestWal(live, { kind: 'latest' }, silentReport())).rejects.toThrow('give a time');
+    const notes: string[] = [];
+    const report = { ...silentReport(), note: (line: string) => notes.push(line) };
+    expect(await archiveLatestWal(live, { kind: 'latest' }, report, true)).toBeUndefined();
+    expect(notes).toContainEqual(expect.stringContaining('warning: the newest WAL is not archived'));
   });
 
   it('prints variables that survive the shell', () => {
