@@ -178,7 +178,22 @@ survey_wal() {
     newest_segment="${newest_segment:-$segment}"
     [[ "${segment:0:8}" > "$target_timeline" ]] || break
   done
+  segment="$(segment_before_fork "$bytes")"
+  [[ ! "$segment" > "$newest_segment" ]] || newest_segment="$segment"
   [[ -z "$unknown_from" ]] || end_timelines_at "$unknown_from"
+}
+
+# segment_before_fork <bytes of a segment>: the last complete one before the target timeline, whose history proves that
+# it was written. Prints nothing without a history.
+segment_before_fork() {
+  local timeline end boundary
+  end="$(tail -n 1 "$replay_dir/ends" | cut -d ' ' -f 2)"
+  boundary=$((${end:-0} / $1 * $1))
+  while read -r timeline end; do
+    ((end >= boundary)) || continue
+    printf '%s%08X%08X' "$timeline" $(((boundary - 1) >> 32)) $((((boundary - 1) & 0xFFFFFFFF) / $1))
+    break
+  done <"$replay_dir/ends"
 }
 
 # end_timelines_at <position>: without its history, a later timeline may have forked anywhere in its first segment.

@@ -94,6 +94,13 @@ export const damages: readonly Kind[] = [
     files: timelineDirectory(4),
     fails: timelineDirectory(4),
   })),
+  [
+    'only a history file follows the missing segments',
+    ({ segmentOf }) => ({
+      script: `rm -r ${timelineDirectory(5)}; ${each(`${timelineDirectory(4)}/*`, `[[ $(basename $file) < ${segmentOf(15)} ]] || rm $file`)}`,
+      fails: segmentOf(15),
+    }),
+  ],
   ...kinds('a segment of the newest backup', ['missing'], ({ backups }) => needed(backups.newest.segment)),
   ...kinds('a segment before the newest backup', ['missing'], ({ segmentOf }) => ({
     files: segmentFile(segmentOf(6)),
