@@ -16,11 +16,14 @@ readonly create_records='
   CREATE TABLE IF NOT EXISTS pgraft_archives (
     name text PRIMARY KEY, newest_backup text, newest_start timestamptz, missing_since timestamptz, verified timestamptz)'
 
+# A backup whose last WAL was abandoned has sound files, and pgBackRest compares their checksums after a failover.
+readonly spoils_later_backups="reaches IS NULL AND kind <> 'abandoned-wal'"
+
 # The name of an incremental backup begins with that of its full backup, whose files it needs.
 readonly supersede_faults="
   UPDATE pgraft_archive_faults SET superseded = NOT superseded FROM pgraft_archives
    WHERE name = :'archive' AND archive = name
-     AND superseded = (backup >= newest_backup COLLATE \"C\" OR reaches IS NULL AND left(backup, 16) = left(newest_backup, 16))"
+     AND superseded = (backup >= newest_backup COLLATE \"C\" OR $spoils_later_backups AND left(backup, 16) = left(newest_backup, 16))"
 
 archive_name() {
   sed -n 's|^repo1-path=.*/||p' "$store_file" 2>/dev/null || true
@@ -68,7 +71,8 @@ refresh_archive() (
 
 readonly listed_backups="
   SELECT made->>'label' AS label, to_timestamp((made->'timestamp'->>'start')::bigint) AS started, (made->'timestamp'->>'stop')::bigint AS stopped,
-         made->>'type' AS type, made->'archive'->>'start' AS first_segment, made->'archive'->>'stop' AS last_segment
+         made->>'type' AS type, made->'archive'->>'start' AS first_segment, made->'archive'->>'stop' AS last_segment,
+         (made->'lsn'->>'stop')::pg_lsn AS stop_lsn
     FROM jsonb_array_elements(pg_read_file(:'file')::jsonb->0->'backup') made"
 
 # pgBackRest's status is 0 with backups, and 2 for an archive that has none.
@@ -118,18 +122,20 @@ readonly replace_faults="
   $supersede_faults;
   COMMIT"
 
-# command_rehearsed <backup>: records the result of a rehearsal. Standard input has the error, or nothing.
+# command_rehearsed <backup>: records the result of a rehearsal. Standard input has the error, or nothing. That of a
+# replay that stopped short tells how far the backup leads (find_shortfall).
 command_rehearsed() {
-  local problem found=''
+  local problem found='' reaches=''
   [[ "$1" =~ ^[0-9]{8}-[0-9]{6}F(_[0-9]{8}-[0-9]{6}[DI])?$ ]] || fail "'$1' is no name of a backup; npm run backups lists them"
   expect_backup_server
   problem="$(cat)"
-  [[ -z "$problem" ]] || found="$(fault "$1" rehearsal "its rehearsal failed: ${problem:0:1000}")"
+  [[ ! "$problem" =~ 'the last time that can be reached is '([0-9-]+\ [0-9:.]+\+00) ]] || reaches="${BASH_REMATCH[1]}"
+  [[ -z "$problem" ]] || found="$(fault "$1" rehearsal "its rehearsal failed: ${problem:0:1000}" "$reaches")"
   create_records
   record_faults "$1" rehearsal "$found"
 }
 
 # needs_full_backup: an incremental one would rely on a backup that cannot be restored.
 needs_full_backup() {
-  [[ "$(record_query "SELECT EXISTS (SELECT FROM pgraft_archive_faults WHERE archive = :'archive' AND NOT superseded AND reaches IS NULL)")" == t ]]
+  [[ "$(record_query "SELECT EXISTS (SELECT FROM pgraft_archive_faults WHERE archive = :'archive' AND NOT superseded AND $spoils_later_backups)")" == t ]]
 }

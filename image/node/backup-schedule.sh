@@ -135,7 +135,7 @@ due_backup() {
               AND count(*) FILTER (WHERE started > now() - interval '1 hour' AND label IN (SELECT backup FROM faults) AND type = 'full') < 3 AS is_urgent
         FROM made
     )
-    SELECT CASE WHEN newest_full > now() - interval '7 days' AND NOT EXISTS (SELECT FROM faults WHERE NOT superseded AND reaches IS NULL) THEN 'incr' ELSE 'full' END
+    SELECT CASE WHEN newest_full > now() - interval '7 days' AND NOT EXISTS (SELECT FROM faults WHERE NOT superseded AND $spoils_later_backups) THEN 'incr' ELSE 'full' END
         || CASE WHEN is_urgent THEN ' fast' ELSE ' spread' END
       FROM state WHERE is_urgent OR newest < $last_planned"
 }

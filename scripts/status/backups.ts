@@ -57,7 +57,7 @@ export interface Gap {
 /** What keeps a backup from being restored; see image/node/archive-record.sh. */
 export interface Fault {
   readonly backup: string;
-  readonly kind: 'files' | 'missing-wal' | 'damaged-wal' | 'rehearsal';
+  readonly kind: 'files' | 'missing-wal' | 'damaged-wal' | 'abandoned-wal' | 'rehearsal';
   readonly problem: string;
   /** The last commit that a restore of the backup gets to; undefined if it cannot be restored at all. */
   readonly reaches: number | undefined;
@@ -185,7 +185,7 @@ const optionalEpoch = epoch.nullable().transform((time) => time ?? undefined);
 const record = z.object({ missingSince: optionalEpoch, verifiedAt: optionalEpoch });
 const fault = z.object({
   backup: z.string(),
-  kind: z.enum(['files', 'missing-wal', 'damaged-wal', 'rehearsal']),
+  kind: z.enum(['files', 'missing-wal', 'damaged-wal', 'abandoned-wal', 'rehearsal']),
   problem: z.string(),
   reaches: optionalEpoch,
   found: epoch,

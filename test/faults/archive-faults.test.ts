@@ -1,5 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { messageOf } from '../../scripts/lib/errors.js';
 import { restorableRanges } from '../../scripts/status/backups.js';
+import { docker } from '../support/shell.js';
 import { FaultCluster, type FaultServer } from './fault-cluster.js';
 import { saveLogsOfFailed } from './saved-logs.js';
 import { Store } from './store.js';
@@ -40,16 +42,22 @@ describe('an archive that loses files', () => {
     cluster.remove();
   });
 
-  /** Verifies the archive with `damage` done to `path`, and puts that back. */
-  async function verifyWith(damage: string, path: string) {
-    const file = await store.change(`ls -d ${path}`);
-    await store.change(`cp -a ${file} kept; ${damage} ${file}`);
+  /** Runs `work` with `damage` done to `paths`, and puts them back. */
+  async function withDamage<T>(damage: string, paths: string, work: () => Promise<T>): Promise<T> {
+    const files = (await store.change(`ls -d ${paths}`)).replaceAll('\n', ' ');
+    await store.change(`tar cf kept ${files}; ${damage} ${files}`);
     try {
-      return { error: await store.attempt('verify-archive'), ...(await store.status()) };
+      return await work();
     } finally {
-      await store.change(`rm -rf ${file}; mv kept ${file}`);
+      await store.change(`rm -rf ${files}; tar xpf kept; rm kept`);
     }
   }
+
+  const verifyWith = async (damage: string, paths: string) =>
+    withDamage(damage, paths, async () => ({
+      error: await store.attempt('verify-archive'),
+      ...(await store.status()),
+    }));
 
   it('has no backup to restore if a file of the full one is missing', async () => {
     const status = await verifyWith('rm', `${full}/pg_data/${table}.lz4`);
@@ -75,10 +83,42 @@ describe('an archive that loses files', () => {
     expect(problems).toEqual([expect.stringMatching(problem)]);
   });
 
-  it('still verifies the newest backup if the oldest segment makes pgBackRest give up', async () => {
-    const { error, faults = [] } = await verifyWith('truncate --size 10', `$(ls ${wal}/*/*-* | sed -n 1p)`);
-    expect(error).toContain('could not be verified');
-    expect(new Set(faults.map(({ backup }) => `archive/backup/pgraft/${backup}`))).toEqual(new Set([full]));
+  it('stays restorable as far as a rehearsal got', async () => {
+    const error = await withDamage('rm', `${wal}/*/${later.segment}-*`, async () =>
+      store.restoreOnly().then(() => '', messageOf),
+    );
+    await store.attempt('verify-archive');
+    const rehearsed = ['pgraft-node', 'rehearsed', (await store.status()).made.at(-1)?.name ?? ''];
+    server.node.exec(rehearsed, error);
+    const status = await store.status();
+    server.node.exec(rehearsed, '');
+    expect(status.problems).toEqual([expect.stringContaining('its rehearsal failed')]);
+    expect(status.faults?.[0]?.reaches).toBeGreaterThanOrEqual(later.from);
+    expect(status.faults?.[0]?.reaches).toBeLessThanOrEqual(later.to);
+  });
+
+  it('still verifies all backups and WAL if the oldest segment makes pgBackRest give up', async () => {
+    await server.exec('pgraft-node', 'backup', 'full');
+    await store.backUp();
+    const paths = `$(ls ${wal}/*/*-* | sed -n 1p) ${wal}/*/${later.segment}-*`;
+    const { error, problems, faults = [] } = await verifyWith('truncate --size 10', paths);
+    expect(error).toContain(`WAL file ${later.segment} is damaged`);
+    expect(faults.filter(({ backup }) => !full.endsWith(backup.slice(0, 16)))).toEqual([]);
+    expect(problems).toEqual([]);
+  });
+
+  it('is unhealthy with a cut or changed history file', async () => {
+    await docker('restart', server.container);
+    await cluster.primary(60_000);
+    await store.catchUp();
+    const history = `${await value('left(pg_walfile_name(pg_current_wal_lsn()), 8)')}.history`;
+    // the second garbles only the first block, so that the file can still be decrypted
+    const change = `sh -c 'printf damage | dd of=$0 bs=1 seek=16 conv=notrunc'`;
+    for (const damage of ['truncate --size 40', change]) {
+      const { error, problems } = await verifyWith(damage, `${wal}/${history}`);
+      expect(error).toContain(`${history} is damaged`);
+      expect(problems).toEqual([expect.stringContaining(`${history} is damaged`)]);
+    }
   });
 
   it('is healthy when the files are back', async () => {

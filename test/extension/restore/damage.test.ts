@@ -94,6 +94,16 @@ const targets: Readonly<Record<string, (copy: StoreCopy) => Promise<void>>> = {
   },
 };
 
+describe('a backup that a failover has abandoned', () => {
+  it('is the only fault that the next primary finds, and needs no full backup', () => {
+    const { abandoned, newest } = lost.backups;
+    expect(lost.verifyError.trim().split('the archive is damaged: ')[1]).toBe(
+      `backup ${abandoned.name}: it ends in WAL that a failover has abandoned`,
+    );
+    expect(newest.name).toMatch(/I$/);
+  });
+});
+
 describe.concurrent('a restore without the cluster', () => {
   it('to just before DROP DATABASE has that database', async () => {
     await StoreCopy.use(lost, async (copy) => {

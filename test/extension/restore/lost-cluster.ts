@@ -34,6 +34,8 @@ export async function loseCluster(prefix: string, image: string, archive: Archiv
     source.sql("SELECT pg_create_restore_point('six')", 'CREATE DATABASE shop STRATEGY file_copy');
     source.server.sql('CREATE TABLE orders AS SELECT generate_series(1, 1000)', 'shop');
     source.write(7, 8);
+    await source.archived();
+    const verifyError = source.server.attempt(['pgraft-node', 'verify-archive']).stderr;
     const newest = source.backUp();
     source.write(9, 11);
     const abandonedSegment = await source.failOverAfter(12, () => source.segmentOf(-2));
@@ -53,6 +55,7 @@ export async function loseCluster(prefix: string, image: string, archive: Archiv
       backups: { full, abandoned: abandonedBackup, newest },
       times: { afterSix, beforeDrop, afterAll },
       abandonedSegment,
+      verifyError,
       segmentOf: (row: number) => source.segmentOf(row),
       fileOf: source.files(),
     };
