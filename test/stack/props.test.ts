@@ -54,7 +54,11 @@ describe('the provider', () => {
   });
 
   it.each<[string, (stack: TerraformStack) => DockerProviderConfig, RegExp]>([
-    ['only has an alias', () => ({ alias: 'prod' }), /^provider \(PgraftCluster shop\): not given.* platform\/docker\. /],
+    [
+      'only has an alias',
+      () => ({ alias: 'prod' }),
+      /^provider \(PgraftCluster shop\): not given.* platform\/docker\. /,
+    ],
     ['is remote', () => ({ host: 'ssh://me@db.invalid' }), /^the Docker engine ssh:.* is on another machine/],
     ['has its key inline', () => ({ certMaterial: 'c', keyMaterial: 'k' }), /^cert_material, .*pass certPath/],
     [
