@@ -53,9 +53,11 @@ export async function findSource(
     const fix = others.length === 0 ? '' : `, or choose another with ${option}: ${others.join(', ')}`;
     throw new UserError(`archive ${archive.name} has no backups; see that the store is the one that had them${fix}`);
   }
-  if (moment.kind === 'time' && moment.at < first.stop)
+  // a backup's end is known to the second, and a restore needs one that ended in an earlier second
+  const earliest = first.stop + 1_000;
+  if (moment.kind === 'time' && moment.at < earliest)
     throw new UserError(
-      `archive ${archive.name} does not reach back to ${momentText(moment.at)}; choose a time after ${momentText(first.stop)}`,
+      `archive ${archive.name} does not reach back to ${momentText(moment.at)}; the earliest time is ${momentText(earliest)}`,
     );
   const isGuessed = from === undefined && archive.name === archives.at(-1)?.name;
   const newer = isGuessed && (moment.kind === 'latest' || moment.kind === 'time') ? await newerThan(archive) : [];

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ClusterProject } from '../../support/cluster-project.js';
 import { holdersOf } from '../../support/docker-objects.js';
+import { eventually } from '../../support/eventually.js';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
 import { docker, dockerLines } from '../../support/shell.js';
 import { archivesIn, ask, checksumsIn, count, create, filesIn, fill, Site } from './site.js';
@@ -26,7 +27,9 @@ beforeAll(async () => {
   firstUrl = (await url()).stdout;
   await ask(firstUrl, create);
   await docker('exec', project.container('primary'), 'pgraft-node', 'backup');
+  const backedUp = Date.now();
   await ask(firstUrl, fill(1, 100));
+  await eventually("the second after the backup's end", Date.now, (now) => now > backedUp + 1_000, 10_000);
   beforeRotation = await ask(firstUrl, 'select clock_timestamp()::text');
   await ask(firstUrl, `alter role app password $$${rotated}$$`);
   const secrets = JSON.parse(readFileSync(site.file('secrets.json'), 'utf8')) as object;
