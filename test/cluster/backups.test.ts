@@ -121,10 +121,10 @@ describe('a cluster with backups', () => {
     expect(rehearsed.stderr).toContain(`WAL segment ${segment} is missing`);
   });
 
-  it('then makes a full backup by itself, and is healthy again', async () => {
+  it('then makes a backup by itself, and is healthy again', async () => {
     const status = async () => project.npm('status');
     const { stdout } = await eventually('a sound backup', status, (page) => page.status === 0, 180_000);
-    expect(stdout).toMatch(/^Damaged: backup \S+ cannot be restored: its rehearsal failed/m);
+    expect(stdout).toMatch(/^Damaged: backup \S+ can be restored only up to .*: its rehearsal failed/m);
   });
 
   it.each([
