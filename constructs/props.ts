@@ -173,7 +173,8 @@ export interface PgraftClusterProps {
   readonly backup?: boolean | PgraftBackup | undefined;
   /**
    * Begin with a backup of this cluster, and with the passwords that it had. It acts only when no volume of the cluster
-   * has data, so it can stay in the code.
+   * has data, so `{ to: 'latest' }` can stay in the code. Remove any other target, `archive` and `allowPartial` after
+   * the restore: they would apply to the next loss too.
    * @default - a new cluster begins with an empty database
    */
   readonly restoreFrom?: PgraftRestore | undefined;

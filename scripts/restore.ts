@@ -9,7 +9,12 @@ import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { projectDirectory } from './lib/paths.js';
 import { openProgress } from './lib/progress.js';
-import { parseRecoveryTarget, parseRestorePoint, recoveryTargetText } from './lib/recovery-target.js';
+import {
+  parseRecoveryTarget,
+  parseRestorePoint,
+  recoveryTargetText,
+  type RecoveryTarget,
+} from './lib/recovery-target.js';
 import { openReport } from './lib/report.js';
 import { bringBack } from './operations/bring-back.js';
 import { bringUp } from './operations/bring-up.js';
@@ -54,7 +59,7 @@ await main(async () => {
   const settings = loadSettings(projectDirectory);
   const report = openReport();
   report.note(`restores to ${recoveryTargetText(moment)}`);
-  if (as === settings.prefix) return restoreInPlace(settings, begun);
+  if (as === settings.prefix) return restoreInPlace(settings, moment, begun);
   // validate the new prefix before contacting any server
   loadSettings(projectDirectory, { ...process.env, PGRAFT_PREFIX: as });
   const prepared = await withCancellation(async ({ end }) =>
@@ -81,7 +86,7 @@ function backupsLeft({ prefix, backup }: ClusterSettings): string {
   return `, and then docker volume rm ${backupsVolume(prefix)} its backups`;
 }
 
-async function restoreInPlace(settings: ClusterSettings, begun: number): Promise<number> {
+async function restoreInPlace(settings: ClusterSettings, moment: RecoveryTarget, begun: number): Promise<number> {
   const progress = openProgress(process.stdout, process.stderr);
   const output = (line: string) => {
     const finished = finishedIn(line, as);
@@ -90,7 +95,7 @@ async function restoreInPlace(settings: ClusterSettings, begun: number): Promise
     if (detail !== undefined) progress.detail(detail);
   };
   const request = restoreRequest.parse({ to, archive: from, allowPartial, restorePoint });
-  const view = await bringBack(settings, request, { progress, output }).finally(progress.end);
+  const view = await bringBack(settings, { ...request, moment }, { progress, output }).finally(progress.end);
   console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);
   console.log(`Cluster ${as} is back after ${prettyMs(performance.now() - begun)}.`);
   return 0;

@@ -52,9 +52,11 @@ make_first_data() {
 }
 
 # single_user <database> [options]: runs statements from standard input, one per line, in single-user mode. Stops at the
-# first error. A failed statement is never logged, because it may contain a password.
+# first error. No statement is logged, whatever restored data has set, because it may contain a password.
 single_user() {
   single_user_postgres -D "$new_data_dir" -c exit_on_error=on -c log_min_error_statement=panic -c log_checkpoints=off \
+    -c log_statement=none -c log_min_duration_statement=-1 -c log_min_duration_sample=-1 -c log_transaction_sample_rate=0 \
+    -c debug_print_parse=off -c debug_print_rewritten=off -c debug_print_plan=off \
     -c jit=off "${@:2}" "$1" >/dev/null
 }
 

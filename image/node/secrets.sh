@@ -44,7 +44,7 @@ read_settings() {
 }
 
 # check_secrets <associative array>: each secret must be given or already stored. A given one must match an undamaged
-# stored one.
+# stored one, unless either is a placeholder.
 check_secrets() {
   local -n wanted="$1"
   local key present damaged
@@ -57,10 +57,18 @@ check_secrets() {
     if [[ -z "$present" && -z "${wanted[$key]:-}" ]]; then
       fail "'$key' is missing; give all of: ${!secret_files[*]}"
     fi
+    if is_placeholder "$present" || is_placeholder "${wanted[$key]:-}"; then
+      continue
+    fi
     if [[ -n "$present" && -n "${wanted[$key]:-}" ]] && ! holds_secret "$key" "${wanted[$key]}"; then
       fail "another '$key' is in use here, so this volume belongs to another cluster; use the first one, or remove the volume if its data may go"
     fi
   done
+}
+
+# is_placeholder <value>: stands for a password of restored data that was not known (scripts/lib/secrets.ts).
+is_placeholder() {
+  [[ "$1" =~ ^unknown\.[A-Za-z0-9_-]{43}$ ]]
 }
 
 # holds_secret <key> <value>: raft_key has two values during a rotation (raft-key.sh).
@@ -95,7 +103,9 @@ write_settings() {
     durable_write "$token_file" "${values[formation_token]}"$'\n'
   fi
   for key in "${!secret_files[@]}"; do
-    if [[ -n "${values[$key]:-}" ]] && { [[ ! -s "${secret_files[$key]}" ]] || is_named "$damaged" "${secret_files[$key]}"; }; then
+    [[ -n "${values[$key]:-}" ]] || continue
+    if [[ ! -s "${secret_files[$key]}" ]] || is_named "$damaged" "${secret_files[$key]}" ||
+      { is_placeholder "$(read_line "${secret_files[$key]}")" && ! is_placeholder "${values[$key]}"; }; then
       wanted_files+=("${secret_files[$key]}" "$(secret_lines values "$key")"$'\n')
     fi
   done

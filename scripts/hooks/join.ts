@@ -12,7 +12,12 @@ import { sendBackupSettings } from '../operations/backup-settings.js';
 import { bootstrap } from '../operations/bootstrap.js';
 import { enforceSettings } from '../operations/enforce-settings.js';
 import { expectTried } from '../operations/expect-tried.js';
-import { forgetLostCluster, pendingRestore, stopAbandonedRestore } from '../operations/pending-restore.js';
+import {
+  expectNoRestore,
+  forgetLostCluster,
+  pendingRestore,
+  stopAbandonedRestore,
+} from '../operations/pending-restore.js';
 import { storePasswords } from '../operations/stored-passwords.js';
 import { openDocker } from '../status/docker.js';
 import { openClusterSql, withLive } from '../status/open.js';
@@ -46,7 +51,10 @@ await main(async () => {
     },
     beforeFirstData: async (secrets) => {
       await stopAbandonedRestore(prefix, $);
-      if (source === undefined) return secrets;
+      if (source === undefined) {
+        expectNoRestore(cluster);
+        return secrets;
+      }
       const { restoreFirstData } = await import('../operations/restore-first-data.js');
       return restoreFirstData(cluster, { source, secrets }, { docker, report });
     },

@@ -6,9 +6,10 @@ import type { ClusterSettings } from '../../cluster/settings.js';
 import { inheritedSettings } from '../lib/archive-source.js';
 import { changeRecord, isDeployUnfinished } from '../lib/deploy-record.js';
 import { UserError } from '../lib/errors.js';
+import { refuseDuringDeploy, refuseDuringOperation } from '../lib/operation.js';
 import { projectDirectory } from '../lib/paths.js';
 import type { Progress } from '../lib/progress.js';
-import { recoveryTargetLine } from '../lib/recovery-target.js';
+import { recoveryTargetLine, type RecoveryTarget } from '../lib/recovery-target.js';
 import { progressReport } from '../lib/report.js';
 import { $ } from '../lib/shell.js';
 import { openDocker } from '../status/docker.js';
@@ -17,12 +18,12 @@ import { bringUp, type BringUpOptions } from './bring-up.js';
 import { findData } from './find-data.js';
 import { forgetLostCluster } from './pending-restore.js';
 import { findSource } from './restore-source.js';
-import { buildServer } from './restore.js';
+import { buildServer, expectRestorable } from './restore.js';
 
-/** @throws UserError, before anything is changed if the cluster has data or the backup is not there; InterruptedError */
+/** @throws UserError, before anything is created if the cluster has data or the backup is not there; InterruptedError */
 export async function bringBack(
   settings: ClusterSettings,
-  request: RestoreRequest,
+  { moment, ...given }: RestoreRequest & { readonly moment: RecoveryTarget },
   { progress, output }: Pick<BringUpOptions, 'output'> & { readonly progress: Progress },
 ): Promise<ClusterView> {
   const { prefix } = settings;
@@ -32,6 +33,17 @@ export async function bringBack(
     );
   const report = progressReport(progress);
   const docker = openDocker($);
+  expectRestorable(moment, Date.now());
+  // a resumed restore must have the same target, also after "10 minutes ago"
+  const to = moment.kind === 'time' ? recoveryTargetLine(moment).replace('to=time ', '') : given.to;
+  const request = { ...given, to };
+  // recorded as soon as there is known to be no data: whatever fails later, npm start then creates no empty cluster
+  const recordEarly = () => {
+    refuseDuringOperation(prefix);
+    refuseDuringDeploy(prefix);
+    changeRecord(prefix, { restore: request });
+  };
+  if ((await docker.objects(prefix)).volumes.length === 0) recordEarly();
   const cluster = hookCluster(settings, (await buildServer(settings, report)).image);
   const expectNoData = async () => {
     const volume = await findData(cluster, { $, docker });
@@ -43,19 +55,18 @@ export async function bringBack(
     );
   };
   await expectNoData();
-  const { archive, moment } = await findSource(cluster, request, docker);
+  recordEarly();
+  const { archive } = await findSource(cluster, request, docker);
   const missing = Object.keys(inheritedSettings(archive, settings));
   if (missing.length > 0)
     report.note(`warning: the cluster had the settings ${missing.join(', ')}, and they are not declared now`);
-  // a resumed restore must have the same target, also after "10 minutes ago"
-  const to = moment.kind === 'time' ? recoveryTargetLine(moment).replace('to=time ', '') : request.to;
   return bringUp(settings, {
     report,
     output,
     confirm: async () => {
       // again, now that no other command can deploy
       await expectNoData();
-      changeRecord(prefix, { restore: { ...request, to, archive: archive.name } });
+      changeRecord(prefix, { restore: { ...request, archive: archive.name } });
       forgetLostCluster(prefix);
       progress.working('Terraform creates the servers, and the first one gets the backup');
     },

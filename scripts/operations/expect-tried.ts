@@ -22,7 +22,7 @@ import { buildCompanionImage, buildImage } from './build-image.js';
 import { trialTitle } from './deploy-lines.js';
 import type { Findings } from './findings.js';
 import { holdUnprotected } from './protect.js';
-import { forgetLostCluster, pendingRestore } from './pending-restore.js';
+import { closeArchivesToRestore, forgetLostCluster, pendingRestore } from './pending-restore.js';
 import { checkData, checkHost, hasPassedTrial } from './refusals.js';
 import { repairLogins, trySettings, tryStore, type TrialTools } from './trial.js';
 
@@ -72,6 +72,7 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
   expectNone(await checkHost(cluster, await docker.objects(cluster.prefix), tools));
   if (!hasPassedTrial(cluster) || !(await hasImage(cluster.server.image, $))) {
     await buildImage(cluster.server, tools);
+    await closeArchivesToRestore(cluster, tools);
     // the quickest trial comes first
     expectNone(await tryStore(cluster, tools));
     // build now: clients are disconnected while a pooler is replaced, and must not wait for a build too

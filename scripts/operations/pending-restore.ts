@@ -2,7 +2,7 @@
 import { readRecord, recordPath } from '../../cluster/cluster-record.js';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import type { RestoreRequest } from '../../cluster/restore-settings.js';
-import { restoringLabel, volumeName } from '../../cluster/topology.js';
+import { clusterLabel, restoringLabel, volumeName } from '../../cluster/topology.js';
 import { closeArchives } from '../lib/archives.js';
 import { dockerRows } from '../lib/docker-command.js';
 import { UserError } from '../lib/errors.js';
@@ -33,6 +33,24 @@ export async function pendingRestore(
   // imported lazily: it brings the libraries that read times
   const { findSource } = await import('./restore-source.js');
   return findSource(cluster, request, tools.docker);
+}
+
+/** Call before empty data is created, which must never stand in for a requested restore. @throws UserError */
+export function expectNoRestore(cluster: HookCluster): void {
+  if (requestedRestore(cluster) === undefined) return;
+  throw new UserError(
+    'a restore is requested, so no empty cluster is created, and a volume has traces of a cluster, so nothing is restored; ' +
+      `look at docker volume ls --filter label=${clusterLabel}=${cluster.prefix}, remove those whose data may go, then deploy again`,
+  );
+}
+
+/** The archive that a restore is to read gets no further write, not even that of the store's trial. */
+export async function closeArchivesToRestore(
+  cluster: HookCluster,
+  tools: Parameters<typeof findData>[1],
+): Promise<void> {
+  if (requestedRestore(cluster) !== undefined && (await findData(cluster, tools)) === undefined)
+    closeArchives(cluster.prefix);
 }
 
 /**

@@ -11,11 +11,11 @@ import type { ClusterChanges } from '../plan/changes.js';
 import type { PlannedRestore, Situation } from '../plan/situation.js';
 import type { TerraformPlan } from '../plan/terraform-plan.js';
 import { openDocker } from '../status/docker.js';
-import { findData } from './find-data.js';
+import { EmptyMembersError, findData } from './find-data.js';
 import { findServerObstacles, type Restart } from './obstacles.js';
 import { requestedRestore } from './pending-restore.js';
 import { findRefusals } from './refusals.js';
-import { findSource, sourceText } from './restore-source.js';
+import { findSource, sourceText, staleWarning } from './restore-source.js';
 
 export interface Checked {
   readonly plan: TerraformPlan;
@@ -101,12 +101,18 @@ async function checkRestore(cluster: HookCluster): Promise<Partial<Checks>> {
   const request = requestedRestore(cluster);
   if (request === undefined) return {};
   const docker = openDocker($);
-  if ((await findData(cluster, { $, docker })) !== undefined) return { restore: { acts: false } };
+  try {
+    if ((await findData(cluster, { $, docker })) !== undefined) return { restore: { acts: false } };
+  } catch (error) {
+    if (!(error instanceof EmptyMembersError)) throw error;
+    return { refusals: [error.message] };
+  }
   const asRequested = { acts: true, source: `its backups, up to ${request.to}` } as const;
   if (!(await hasImage(cluster.server.image, $)))
     return { restore: asRequested, unchecked: ['Whether the store has that backup: the image is not built yet.'] };
   try {
-    return { restore: { acts: true, source: sourceText(await findSource(cluster, request, docker)) } };
+    const source = await findSource(cluster, request, docker);
+    return { restore: { acts: true, source: sourceText(source), warning: staleWarning(cluster, source) } };
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
     return { restore: asRequested, refusals: [error.message] };

@@ -10,7 +10,7 @@ import type { Report } from '../lib/report.js';
 import type { Secrets } from '../lib/secrets.js';
 import type { Docker } from '../status/docker.js';
 import { restoreData, restoredText } from './restore-data.js';
-import { askStore, sourceText, type RestoreSource } from './restore-source.js';
+import { askStore, sourceText, staleWarning, type RestoreSource } from './restore-source.js';
 import { keepPasswords } from './stored-passwords.js';
 
 /** @returns `secrets` with the passwords of the restored data @throws UserError; InterruptedError */
@@ -21,6 +21,8 @@ export async function restoreFirstData(
 ): Promise<Secrets> {
   const { prefix, server } = cluster;
   report.note(`restores from ${sourceText(source)}`);
+  const warning = staleWarning(cluster, source);
+  if (warning !== undefined) report.note(`warning: ${warning}`);
   const stored = await askStore('list-passwords', source.archive, cluster, docker);
   const volume = volumeName(prefix, 1);
   const restored = await withCancellation(async ({ end }) =>

@@ -38,7 +38,9 @@ export async function findSource(
   if (archives.length === 0)
     throw new UserError(
       `the backups of cluster ${prefix} cannot be read without their key; put your copy of backups.json at ${archivesPath(prefix)}` +
-        (cluster.restoreFrom === undefined ? '' : ', or remove restoreFrom to begin without data'),
+        (cluster.restoreFrom === undefined
+          ? ', or give the restore up with npm run destroy'
+          : ', or remove restoreFrom to begin without data'),
     );
   const { end } = noCancellation;
   const archive = await locateArchive(await chooseArchive({ docker }, cluster, { from, moment }), cluster, {
@@ -91,6 +93,19 @@ export async function askStore(
     end: noCancellation.end,
   });
   return lines.filter((line) => line !== '');
+}
+
+/** A time or an archive that stayed in the code after an earlier restore leaves out all that was written since. */
+export function staleWarning(
+  { prefix, restoreFrom }: Pick<HookCluster, 'prefix' | 'restoreFrom'>,
+  { archive }: Pick<RestoreSource, 'archive'>,
+): string | undefined {
+  const newest = readArchives(prefix).at(-1)?.name ?? archive.name;
+  if (restoreFrom === undefined || newest === archive.name) return undefined;
+  return (
+    `restoreFrom selects archive ${archive.name}, and leaves out the later data in ${newest}; ` +
+    `if it is left from an earlier restore, write restoreFrom: { archive: '${newest}' }`
+  );
 }
 
 /** `archive pgraft-20261201-093000, up to its last commit`. */

@@ -95,9 +95,8 @@ export async function prepareRestore(
   const volume = volumeName(as, 1);
   // a lost cluster of that name may still be on record, and the new one must not write to its archive
   closeArchives(as);
-  removeSecrets(secretsPath(as));
   rememberSettings(as, { ...inherited, ...ports.settings });
-  changeRecord(as, { unfinished: true });
+  changeRecord(as, { unfinished: true, restore: undefined });
   try {
     const wanted = load();
     reuseS3Keys(archive, wanted);
@@ -118,6 +117,8 @@ export async function prepareRestore(
       report,
       end,
     });
+    // only now: until the restore has succeeded, the lost cluster's passwords may still be needed
+    removeSecrets(secretsPath(as));
     return { settings: wanted, restored, variables };
   } catch (error) {
     await $({ timeout: limit, input: '' })`docker volume rm --force ${volume}`;

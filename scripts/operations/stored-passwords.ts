@@ -27,7 +27,7 @@ export async function storePasswords(prefix: string, docker: Docker, report: Rep
  * Has the restored data of server `container` keep its passwords.
  *
  * @param stored the passwords in the archive
- * @returns `secrets` with the passwords that fit that data. If none fits role app, it gets a placeholder
+ * @returns `secrets` with the passwords that fit that data. A role that none fits gets a placeholder
  */
 export async function keepPasswords(
   container: string,
@@ -44,11 +44,11 @@ export async function keepPasswords(
       report.note(`warning: the archive does not have the password of role ${role}; that password stays valid`);
     return password;
   };
-  // the servers may have the placeholder of an interrupted attempt, and accept no other
-  const unknown = isPlaceholder(secrets.application_password) ? secrets.application_password : placeholder();
+  // the servers may have the placeholder of an interrupted attempt
+  const unknown = (present: string) => (isPlaceholder(present) ? present : placeholder());
   return {
     ...secrets,
-    application_password: passwordOf('app') ?? unknown,
-    superuser_password: passwordOf('postgres') ?? secrets.superuser_password,
+    application_password: passwordOf('app') ?? unknown(secrets.application_password),
+    superuser_password: passwordOf('postgres') ?? unknown(secrets.superuser_password),
   };
 }

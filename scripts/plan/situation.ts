@@ -19,7 +19,8 @@ export interface OtherCluster {
 }
 
 /** A requested restore acts only if no volume has data. */
-export type PlannedRestore = { readonly acts: true; readonly source: string } | { readonly acts: false };
+export type PlannedRestore =
+  { readonly acts: true; readonly source: string; readonly warning?: string | undefined } | { readonly acts: false };
 
 /** Everything that a review starts from. */
 export interface ReviewInput {

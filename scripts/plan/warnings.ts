@@ -86,6 +86,7 @@ function protectWarnings({ changes, situation }: ReviewInput, { first }: Facts):
 function restoreWarnings({ restore }: ReviewInput): Finding[] {
   if (restore?.acts !== true) return [];
   return [
+    ...(restore.warning === undefined ? [] : [finding(`${restore.warning}.`)]),
     doubt(
       `No volume has data, so the cluster begins with ${restore.source}, and with the passwords that it had then. That ` +
         'archive is only read. Only the restore shows whether it is whole.',

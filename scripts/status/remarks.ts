@@ -43,8 +43,8 @@ function passwordRemarks({ prefix, nodes }: ClusterView): string[] {
   if (refusing === undefined) return [];
   const command = `alter role postgres password '$(docker exec ${refusing.container} pgraft-node secret superuser)'`;
   return [
-    `the password of role postgres was changed: our commands go through docker exec. npm run psql -- -- -c "${command}" sets it back; ` +
-      `to keep the new one, put it into superuser_password of .pgraft/${prefix}/secrets.json`,
+    `the password of role postgres was changed, or a restore did not find it: our commands go through docker exec. ` +
+      `To keep it, put it into superuser_password of .pgraft/${prefix}/secrets.json; npm run psql -- -- -c "${command}" replaces it with the one on record`,
   ];
 }
 

@@ -1,9 +1,11 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { OwnApp } from '../../support/own-app.js';
 import { S3Store } from '../../support/s3-store.js';
 import { docker, run } from '../../support/shell.js';
 import { askInside, credentialsUrl, declare } from './construct.js';
-import { count, create, fill, Site } from './site.js';
+import { archivesIn, count, create, fill, Site } from './site.js';
 
 let app: OwnApp;
 let store: S3Store;
@@ -51,6 +53,15 @@ it('keeps newer data when restoreFrom stays in the code and the server is recrea
   declare(app, { ...props, postgresSettings: { work_mem: '7MB' } }, { restores: true });
   expect((await app.mustDeploy()).output).not.toContain('restores from');
   expect(await askInside(app, url, count)).toBe('400');
+});
+
+it('keeps live data, its password and its archive when .pgraft is lost and restoreFrom is in the code', async () => {
+  const inUse = archivesIn(site.file('backups.json')).slice(-1);
+  rmSync(join(app.directory, '.pgraft', app.prefix), { recursive: true });
+  declare(app, { ...props, postgresSettings: { work_mem: '8MB' } }, { restores: true });
+  expect((await app.mustDeploy()).output).not.toContain('restores from');
+  expect(await askInside(app, url, count)).toBe('400');
+  expect(archivesIn(site.file('backups.json'))).toEqual(inUse);
 });
 
 it('refuses the command, which would make a cluster that the stack does not know', async () => {

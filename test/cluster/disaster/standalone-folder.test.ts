@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { Secrets } from '../../../scripts/lib/secrets.js';
 import { ClusterProject } from '../../support/cluster-project.js';
 import { holdersOf } from '../../support/docker-objects.js';
 import { eventually } from '../../support/eventually.js';
@@ -26,6 +27,15 @@ beforeAll(async () => {
   await project.mustStart();
   firstUrl = (await url()).stdout;
   await ask(firstUrl, create);
+  await docker(
+    'exec',
+    project.container('primary'),
+    'psql',
+    '-U',
+    'postgres',
+    '-c',
+    "alter system set log_statement = 'ddl'",
+  );
   await docker('exec', project.container('primary'), 'pgraft-node', 'backup');
   const backedUp = Date.now();
   await ask(firstUrl, fill(1, 100));
@@ -76,6 +86,10 @@ it('comes back on an empty machine, and an application with its old URL reads al
   expect(await ask(secondUrl, 'show work_mem')).toBe('7MB');
   expect(await url()).toMatchObject({ stdout: secondUrl, stderr: '' });
   expect(await holdersOf(project.prefix)).toHaveLength(3);
+  const { replication_password } = JSON.parse(readFileSync(site.file('secrets.json'), 'utf8')) as Secrets;
+  expect((await project.run('docker', ['logs', project.container('primary')])).output).not.toContain(
+    replication_password,
+  );
 });
 
 it('is left as it is by the next npm start', async () => {
@@ -101,7 +115,14 @@ it('takes no older data for the latest because backups.json is outdated', async 
   expect(await project.objects()).toEqual([]);
 });
 
-it('has the password of the restored moment, also where state and secrets have outlived the volumes', async () => {
+it('creates no empty cluster when npm start follows that failed restore', async () => {
+  const started = await project.run('npm', ['start']);
+  expect(started.status).toBe(1);
+  expect(started.output).toContain('the store has a newer archive');
+  expect(await servers()).toEqual([]);
+});
+
+it('can be run again, and has the password of the restored moment, also where state and secrets have outlived the volumes', async () => {
   const restored = await project.npm('restore', '--to', beforeRotation, '--from', origin, '--as', project.prefix);
   expect(restored.status, restored.output).toBe(0);
   expect(await ask(firstUrl, count)).toBe('100');

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { placeholder } from '../../../scripts/lib/secrets.js';
 import { lines, NodeShell, secrets, volume } from './node-shell.js';
 
 let node: NodeShell;
@@ -76,6 +77,16 @@ describe('pgraft-node configure', () => {
     expect(node.state()).toMatchObject({ configured: 'no' });
     expect(node.has(`${cluster}/raft.key`)).toBe(false);
   });
+
+  it.each(['application', 'superuser'])(
+    'replaces a placeholder with the %s password, and never the reverse',
+    (name) => {
+      for (const password of [placeholder(), 'found', placeholder()])
+        expect(node.configure({ [`${name}_password`]: password })).toMatchObject({ status: 0, stderr: '' });
+      expect(node.command(['secret', name]).stdout).toBe('found\n');
+      expect(node.state()).toMatchObject({ configured: 'yes' });
+    },
+  );
 
   it('reads a last line without a line end', () => {
     expect(node.command(['configure'], lines(secrets).trimEnd()).status).toBe(0);

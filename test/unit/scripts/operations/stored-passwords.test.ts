@@ -45,6 +45,7 @@ describe('the passwords of restored data', () => {
   it.each([`app\t${pencil}\n`, 'app\t\\N\n', 'app\tmd5abc\n', ''])('are unknown if none fits %j', async (verifiers) => {
     const secrets = await kept(ok(verifiers), ['pen']);
     expect(isPlaceholder(secrets.application_password)).toBe(true);
+    expect(isPlaceholder(secrets.superuser_password)).toBe(true);
     expect(await kept(ok(verifiers), ['pen'], secrets)).toEqual(secrets);
   });
 

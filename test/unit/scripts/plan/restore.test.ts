@@ -36,3 +36,8 @@ it('a restore that cannot begin is refused', () => {
   const refusals = ['archive pgraft-1 has no backups'];
   expect(judged(planOf(undefined, deployed), { restore, refusals }).outcome).toBe('refused');
 });
+
+it('a review warns of a restoreFrom that leaves out later data', () => {
+  const { cares } = judged(planOf(undefined, deployed), { restore: { ...restore, warning: 'it leaves out pgraft-2' } });
+  expect(cares).toContain('it leaves out pgraft-2.');
+});
