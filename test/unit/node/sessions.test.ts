@@ -21,12 +21,15 @@ describe("the entry point's sessions", () => {
   it("all get them, except the one that tries a client's login", () => {
     const logsIn =
       /\b(psql|pg_basebackup|pg_rewind|pg_amcheck) -|\bpostgres --single|\bpgbackrest (--\S+ |"\$\w+" )*(backup|check|stanza-\w+|"\$@") /;
+    // without a stanza, pgBackRest knows no database
+    const readsOnlyTheStore = /pgbackrest --config-include-path=\S+ "\$@"/;
     const without = readdirSync(directory).flatMap((file) =>
       readFileSync(join(directory, file), 'utf8')
         .replaceAll('\\\n', '')
         .split('\n')
         .filter((line) => !/^\s*#/.test(line) && logsIn.test(line))
         .filter((line) => !/PGOPTIONS="\$(session|superuser)_options/.test(line))
+        .filter((line) => !readsOnlyTheStore.test(line))
         .map(() => file),
     );
     expect(without).toEqual(['session.sh', 'try-settings.sh']);
