@@ -116,7 +116,7 @@ it('takes no older data for the latest because backups.json is outdated', async 
 });
 
 it('creates no empty cluster when npm start follows that failed restore', async () => {
-  const started = await project.run('npm', ['start']);
+  const started = await project.start();
   expect(started.status).toBe(1);
   expect(started.output).toContain('the store has a newer archive');
   expect(await servers()).toEqual([]);
