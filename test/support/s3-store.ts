@@ -62,11 +62,6 @@ export class S3Store {
     return (await Promise.all([deploying, eventually(`the network of ${prefix}`, joins, Boolean, 300_000)]))[0];
   }
 
-  /** Makes a backup in a few large files: this store takes minutes for the usual one file a table. */
-  async backUp(primary: string): Promise<void> {
-    await docker('exec', '--env', 'PGBACKREST_REPO1_BUNDLE=y', primary, 'pgraft-node', 'backup');
-  }
-
   /** Docker removes no network that is in use. */
   async leave(prefix: string): Promise<void> {
     await run('docker', ['network', 'disconnect', `${prefix}-network`, this.name]);

@@ -26,7 +26,7 @@ beforeAll(async () => {
   await store.during(app.prefix, async () => app.mustDeploy());
   url = await credentialsUrl(app);
   await askInside(app, url, create);
-  await store.backUp(`${app.prefix}-primary`);
+  await docker('exec', `${app.prefix}-primary`, 'pgraft-node', 'backup');
   await askInside(app, url, fill(1, 300));
   await site.archive();
   site.copyKeys();

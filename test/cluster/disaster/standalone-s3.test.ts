@@ -34,7 +34,7 @@ beforeAll(async () => {
   await store.during(project.prefix, async () => project.mustStart({ ...store.env, ...store.keys }));
   url = (await project.npm('url', '--driver', 'node-postgres')).stdout;
   await ask(url, create);
-  await store.backUp(project.container('primary'));
+  await docker('exec', project.container('primary'), 'pgraft-node', 'backup');
   await ask(url, fill(1, 300));
   await site.archive();
   site.copyKeys();
@@ -56,7 +56,7 @@ it('comes back on an empty machine, and an application with its old URL reads al
   expect(restored.status, restored.output).toBe(0);
   expect(await ask(url, count)).toBe('300');
   expect(await project.npm('url', '--driver', 'node-postgres')).toMatchObject({ stdout: url, stderr: '' });
-  await store.backUp(project.container('primary'));
+  await docker('exec', project.container('primary'), 'pgraft-node', 'backup');
   await ask(url, fill(301, 400));
   await site.archive();
   expect(checksumsIn(origin)).toEqual(untouched);
