@@ -76,7 +76,7 @@ export class BenchCluster {
   async image(): Promise<string> {
     const tag = imageTag(projectDirectory);
     const found = await this.$({ timeout: limit, input: '' })`docker image inspect ${tag}`;
-    if (found.exitCode !== 0) await this.#command(['docker', 'build', '--tag', tag, 'image']);
+    if (found.exitCode !== 0) await this.#command(['docker', 'build', '--tag', tag, 'images/server']);
     return tag;
   }
 

@@ -8,7 +8,7 @@ export const latestImage = 'postgres-pgraft:17';
 
 /** The build context of the node image. */
 export function imageContext(root: string): string {
-  return join(root, 'image');
+  return join(root, 'images', 'server');
 }
 
 /**
@@ -27,7 +27,7 @@ export type Companion = 'pooler' | 'exporter';
 
 /** The build context of a companion's image. */
 export function companionContext(companion: Companion, root: string): string {
-  return join(root, companion);
+  return join(root, 'images', companion);
 }
 
 /** The tag for a companion's current build context. */

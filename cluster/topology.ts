@@ -39,7 +39,7 @@ export const packagesLabel = 'pgraft.packages';
 /** Docker label of a node's container; its value is the requested PostgreSQL release, if any. */
 export const releaseLabel = 'pgraft.postgres';
 
-/** Docker label that a node's container inherits from an image whose rewinds skip no changes (image/Dockerfile). */
+/** Docker label that a node's container inherits from an image whose rewinds skip no changes (images/server/Dockerfile). */
 export const rewindLabel = 'pgraft.rewind';
 
 /** What the topology is computed from; `ClusterSettings` has these fields. */

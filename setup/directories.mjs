@@ -2,7 +2,7 @@
 import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** Where the program is: its sources, image/ and provider/. Nothing is ever written there. */
+/** Where the program is: its sources, images/server/ and provider/. Nothing is ever written there. */
 export const programDirectory = fileURLToPath(new URL('..', import.meta.url));
 
 /** Whether this is an installed npm package rather than a checkout. */

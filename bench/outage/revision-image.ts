@@ -2,10 +2,9 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { imageContext, imageTag } from '../../cluster/image-tag.js';
 import { UserError } from '../../scripts/lib/errors.js';
 import { projectDirectory } from '../../scripts/lib/paths.js';
-import { buildImage } from '../../test/support/image.js';
+import { buildImageOf } from '../../test/support/image.js';
 import { mustRun, run } from '../../test/support/shell.js';
 
 export interface RevisionImage {
@@ -30,9 +29,9 @@ export async function imageOfRevision(revision: string): Promise<RevisionImage> 
     const archive = join(root, 'image.tar');
     const files = join(root, 'files');
     mkdirSync(files);
-    await mustRun('git', ['archive', '--output', archive, commit, 'image'], { cwd: projectDirectory });
+    await mustRun('git', ['archive', '--output', archive, commit, 'image*'], { cwd: projectDirectory });
     await mustRun('tar', ['--extract', '--file', archive, '--directory', files]);
-    return { commit, tag: buildImage(imageTag(files), () => [imageContext(files)]) };
+    return { commit, tag: buildImageOf(files) };
   } finally {
     rmSync(root, { recursive: true });
   }

@@ -7,7 +7,7 @@ import { mustRun } from '../../test/support/shell.js';
 const names = ['primary', 'replica1', 'replica2'];
 const deadline = 120_000;
 
-/** What image/node sets and pgraft does not ask for; the same settings on both sides, or the comparison means nothing. */
+/** What images/server/node sets and pgraft does not ask for; the same settings on both sides, or the comparison means nothing. */
 const settings = [
   "listen_addresses = '*'",
   'password_encryption = scram-sha-256',

@@ -126,7 +126,7 @@ export async function configurePoolers(
   }
 }
 
-/** In PL/pgSQL, because the tables (image/node/archive-record.sh) exist only once backups are on. */
+/** In PL/pgSQL, because the tables (images/server/node/archive-record.sh) exist only once backups are on. */
 const archiveMetrics = `
   create or replace function pgraft_exporter.archive(out damaged int, out verified_timestamp_seconds bigint)
     language plpgsql stable security definer set search_path = pg_catalog, pg_temp
@@ -145,7 +145,7 @@ const archiveMetrics = `
 
 /**
  * The exporter has only pg_monitor. Only superusers can read the files with pgBackRest's latest result, so
- * exporter/queries.yml calls this function. It answers on the primary only: a former primary's files are stale.
+ * images/exporter/queries.yml calls this function. It answers on the primary only: a former primary's files are stale.
  */
 export const exporterGrants = `
   grant pg_monitor to pgraft_exporter;

@@ -33,7 +33,9 @@ export async function repairReplicationRole(
     const statements = [
       // the locked-out standby may be the one that would have to acknowledge this commit
       'set local synchronous_commit = local',
-      readFileSync(join(programDirectory, 'image/pgraft/pgraft-way-in.sql'), 'utf8').trimEnd().replace(/;$/, ''),
+      readFileSync(join(programDirectory, 'images/server/pgraft/pgraft-way-in.sql'), 'utf8')
+        .trimEnd()
+        .replace(/;$/, ''),
       ...(matchesPassword(row?.['rolpassword'], secrets.replication_password)
         ? []
         : [`alter role ${role} password '${verifierOf(secrets.replication_password)}'`]),
@@ -47,7 +49,7 @@ export async function repairReplicationRole(
 
 /**
  * The SCRAM verifier of a password (RFC 5803), computed here so that statement logs never contain the password. One
- * round is enough for a random password (image/node/initialize.sh).
+ * round is enough for a random password (images/server/node/initialize.sh).
  */
 export function verifierOf(password: string, salt = randomBytes(16), rounds = 1): string {
   const salted = pbkdf2Sync(password, salt, rounds, 32, 'sha256');

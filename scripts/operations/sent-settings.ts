@@ -4,7 +4,7 @@ import { archiveOf } from '../lib/archives.js';
 import type { SentSettings } from '../plan/changes.js';
 import type { Docker } from '../status/docker.js';
 
-/** See image/node/paths.sh. */
+/** See images/server/node/paths.sh. */
 const directory = '/var/lib/postgresql/cluster';
 const deadline = 10_000;
 

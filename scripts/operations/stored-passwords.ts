@@ -1,4 +1,4 @@
-/** The passwords that an archive keeps (image/node/passwords.sh), and those that restored data has. */
+/** The passwords that an archive keeps (images/server/node/passwords.sh), and those that restored data has. */
 import { currentArchive } from '../lib/archives.js';
 import type { Report } from '../lib/report.js';
 import { isPlaceholder, placeholder, readSecrets, secretsPath, type Secrets } from '../lib/secrets.js';

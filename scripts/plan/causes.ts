@@ -130,7 +130,7 @@ function memory(value: unknown): string {
 
 /** Ignores package changes, which packageCauses() reports from a label. */
 function imageCauses(from: string, to: string): Cause[] {
-  return contentOf(from) === contentOf(to) ? [] : [{ setting: 'image/', from, to }];
+  return contentOf(from) === contentOf(to) ? [] : [{ setting: 'images/server/', from, to }];
 }
 
 function packageCauses(before: readonly Label[], after: readonly Label[]): Cause[] {

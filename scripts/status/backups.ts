@@ -54,7 +54,7 @@ export interface Gap {
   readonly until: number;
 }
 
-/** What keeps a backup from being restored; see image/node/archive-record.sh. */
+/** What keeps a backup from being restored; see images/server/node/archive-record.sh. */
 export interface Fault {
   readonly backup: string;
   readonly kind: 'files' | 'missing-wal' | 'damaged-wal' | 'abandoned-wal' | 'rehearsal';

@@ -20,7 +20,7 @@ export interface Failover {
 const event = z.object({ type: z.string(), node: z.number(), term: z.number(), at: z.number(), detail: z.string() });
 type ClusterEvent = z.infer<typeof event>;
 
-/** A run of PostgreSQL that ended by itself, as record_crash of image/node/postmaster.sh writes it. */
+/** A run of PostgreSQL that ended by itself, as record_crash of images/server/node/postmaster.sh writes it. */
 interface Crash {
   readonly started: number;
   readonly ended: number;

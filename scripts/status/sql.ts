@@ -10,7 +10,7 @@ import { streamInto } from './container-socket.js';
 
 /**
  * Settings our sessions rely on. Sent at login, they override postgresql.conf, ALTER DATABASE and ALTER ROLE.
- * image/node/session.sh has the same.
+ * images/server/node/session.sh has the same.
  */
 export const sessionSettings = {
   // Older clusters have the extension in public, newer ones in pg_catalog.

@@ -145,7 +145,7 @@ describe('a running cluster that is written to is changed by changing its code:'
     const primary = await project.primary();
     const image = async () => docker('inspect', '--format', '{{.Config.Image}}', ...containers(3));
     const before = await image();
-    appendFileSync(join(project.directory, 'image', 'Dockerfile'), '\nLABEL pgraft.test="another image"\n');
+    appendFileSync(join(project.directory, 'images', 'server', 'Dockerfile'), '\nLABEL pgraft.test="another image"\n');
     anotherImage = imageTag(project.directory);
     await changes('another image', steady);
     expect((await image()).split('\n')).toEqual(Array(3).fill(anotherImage));
@@ -157,7 +157,7 @@ describe('a running cluster that is written to is changed by changing its code:'
 
   it('an image that does not build changes nothing', async () => {
     const before = await identities(3);
-    const dockerfile = join(project.directory, 'image', 'Dockerfile');
+    const dockerfile = join(project.directory, 'images', 'server', 'Dockerfile');
     const whole = readFileSync(dockerfile);
     appendFileSync(dockerfile, '\nRUN echo this build is broken >&2 && exit 3\n');
     try {

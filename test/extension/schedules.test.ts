@@ -15,7 +15,7 @@ import { mutants, type Mutant } from './schedules/mutants.js';
  */
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const source = join(root, 'image', 'pgraft');
+const source = join(root, 'images', 'server', 'pgraft');
 const tests = fileURLToPath(new URL('.', import.meta.url));
 const deadline = 300_000;
 const count = byDepth({ small: 2_000, full: 10_000 });

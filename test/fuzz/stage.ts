@@ -1,4 +1,4 @@
-/** The stage `fuzz` of the image (image/pgraft/fuzz/Dockerfile), and the targets compiled in it. */
+/** The stage `fuzz` of the image (images/server/pgraft/fuzz/Dockerfile), and the targets compiled in it. */
 import { join } from 'node:path';
 import { imageContext } from '../../cluster/image-tag.js';
 import { UserError } from '../../scripts/lib/errors.js';

@@ -1,11 +1,11 @@
-/** The fuzz targets: each C file of image/pgraft/fuzz is one. */
+/** The fuzz targets: each C file of images/server/pgraft/fuzz is one. */
 import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { UserError } from '../../scripts/lib/errors.js';
 import { projectDirectory } from '../../scripts/lib/paths.js';
 
 /** The extension's sources, in the tree. */
-export const extensionSource = join(projectDirectory, 'image', 'pgraft');
+export const extensionSource = join(projectDirectory, 'images', 'server', 'pgraft');
 /** Inputs that cover everything known so far, in the tree: a directory for each target. */
 export const corpora = join(extensionSource, 'fuzz', 'corpus');
 

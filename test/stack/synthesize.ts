@@ -25,8 +25,8 @@ export interface Template {
 export function synthesize(context: Block = {}, prepare: (root: string) => void = () => undefined): Template {
   const root = mkdtempSync(join(tmpdir(), 'pgraft-stack-'));
   try {
-    for (const context of ['image', 'pooler', 'exporter']) {
-      mkdirSync(join(root, context));
+    for (const context of ['images/server', 'images/pooler', 'images/exporter']) {
+      mkdirSync(join(root, context), { recursive: true });
       writeFileSync(join(root, context, 'Dockerfile'), 'FROM scratch\n');
     }
     prepare(root);

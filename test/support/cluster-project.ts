@@ -26,14 +26,14 @@ const parts = [
   'cluster',
   'constructs',
   'scripts',
-  'image',
-  'pooler',
-  'exporter',
+  'images',
   'setup',
   'pgraft_cluster.mjs',
   'provider',
   '.env',
 ];
+/** Where the released versions have their images. */
+const formerParts = ['image', 'pooler', 'exporter'];
 const mostServers = 9;
 /** Of ports: each for a cluster. */
 const blocks = 4;
@@ -81,7 +81,9 @@ export class ClusterProject {
     }
     const archive = join(this.directory, 'revision.tar');
     // a revision need not have all that this one has
-    const listed = await mustRun('git', ['ls-tree', '--name-only', revision, '--', ...parts], { cwd: repository });
+    const listed = await mustRun('git', ['ls-tree', '--name-only', revision, '--', ...parts, ...formerParts], {
+      cwd: repository,
+    });
     const sources = listed.stdout.trim().split('\n');
     await mustRun('git', ['archive', '--output', archive, revision, ...sources], { cwd: repository });
     this.#removeSources();
@@ -106,7 +108,7 @@ export class ClusterProject {
   }
 
   #removeSources(): void {
-    for (const part of parts) {
+    for (const part of [...parts, ...formerParts]) {
       if (part !== '.env') rmSync(join(this.directory, part), { recursive: true, force: true });
     }
   }

@@ -1,8 +1,10 @@
 /** The image of a node, built once and shared by all tests that run containers. */
 import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { imageContext, imageTag } from '../../cluster/image-tag.js';
+import { contentHash } from '../../cluster/content-hash.js';
+import { imageContext, imageTag, latestImage } from '../../cluster/image-tag.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const buildDeadline = 10 * 60_000;
@@ -10,7 +12,7 @@ const buildDeadline = 10 * 60_000;
  * Held while an image is built, since an engine without BuildKit makes the same layer twice for two who ask at once. On Linux every
  * machine has flock; elsewhere Docker comes with BuildKit.
  */
-const oneAtATime = process.platform === 'linux' ? ['flock', join(root, 'image')] : [];
+const oneAtATime = process.platform === 'linux' ? ['flock', join(root, 'images', 'server')] : [];
 
 /**
  * The tag that the stack gives this content, built unless it is there: the second test file and the cluster's deployment find it.
@@ -23,6 +25,12 @@ export function ensureImage(): string {
   const chosen = process.env['PGRAFT_TEST_IMAGE'];
   if (chosen !== undefined) return chosen;
   return buildImage(imageTag(root), () => [imageContext(root)]);
+}
+
+/** The server's image from the sources of any version. The released ones have it in `image`. */
+export function buildImageOf(sources: string): string {
+  const context = existsSync(imageContext(sources)) ? imageContext(sources) : join(sources, 'image');
+  return buildImage(`${latestImage}-${contentHash(context)}`, () => [context]);
 }
 
 /** @param args of `docker build`, asked for unless the image is there */

@@ -1,9 +1,8 @@
 /** A user's own app with the installed package: a test rewrites its main file, and the real Terraform applies it. */
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { imageContext, imageTag } from '../../cluster/image-tag.js';
 import { removeAbandonedObjects, removeObjectsWith } from './docker-objects.js';
-import { buildImage, ensureImage } from './image.js';
+import { buildImageOf, ensureImage } from './image.js';
 import { unpackedProject, userEnvironment } from './packed-project.js';
 import { releasePorts, takePorts } from './ports.js';
 import { docker, dockerLines, mustRun, run, type Ended, type RunOptions } from './shell.js';
@@ -72,7 +71,7 @@ export class OwnApp {
       mkdirSync(installed);
       await mustRun('tar', ['--extract', '--file', archive, '--directory', installed]);
       // a build takes longer than a deploy may
-      buildImage(imageTag(installed), () => [imageContext(installed)]);
+      buildImageOf(installed);
       await work();
     } finally {
       rmSync(installed, { recursive: true, force: true });

@@ -16,7 +16,7 @@ export function parseSeed(text: string): number {
 /** Each commit samples something else, and a second run of it the same. A source archive has only its files to go by. */
 export function seedOfSources(root: string): number {
   const git = spawnSync('git', ['--git-dir', join(root, '.git'), 'rev-parse', 'HEAD^{tree}'], { encoding: 'utf8' });
-  const hash = git.status === 0 ? git.stdout : contentHash(join(root, 'image'));
+  const hash = git.status === 0 ? git.stdout : contentHash(join(root, 'images', 'server'));
   return Number.parseInt(hash.slice(0, 8), 16) % limit;
 }
 

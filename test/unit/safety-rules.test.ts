@@ -17,7 +17,7 @@ function textsIn(directory: string): string[] {
 
 describe('docs/safety.md', () => {
   it('has every promise and rule that the sources cite', () => {
-    const texts = ['image', 'scripts', 'cluster', 'constructs', 'docs', 'test/extension'].flatMap(textsIn);
+    const texts = ['images/server', 'scripts', 'cluster', 'constructs', 'docs', 'test/extension'].flatMap(textsIn);
     const cited = new Set(texts.flatMap((text) => text.match(/\b[RS]\d+\b/g) ?? []));
     expect(cited.size).toBeGreaterThan(20);
     expect([...cited].filter((name) => ![...rules, ...promises].includes(name))).toEqual([]);

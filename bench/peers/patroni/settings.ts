@@ -17,7 +17,7 @@ export const minimum: Timing = { ttl: 20, loop_wait: 1, retry_timeout: 3 };
 export const scope = 'bench';
 export const ports = { postgres: 5432, restApi: 8008, etcd: 2379, etcdPeers: 2380 } as const;
 
-/** What image/node and the fault tests set, too: the same settings on both sides, or the comparison means nothing. */
+/** What images/server/node and the fault tests set, too: the same settings on both sides, or the comparison means nothing. */
 const parameters = {
   ...{ shared_buffers: '32MB', password_encryption: 'scram-sha-256', jit: 'off' },
   ...{ wal_level: 'replica', wal_log_hints: 'on', hot_standby_feedback: 'off' },

@@ -135,7 +135,7 @@ export class HookProject {
   }
 
   private async buildImage(): Promise<void> {
-    const context = join(this.directory, 'image');
+    const context = join(this.directory, 'images', 'server');
     mkdirSync(context);
     appendFileSync(
       join(context, 'Dockerfile'),

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Outcome } from '../sentences.js';
 
-export const source = fileURLToPath(new URL('../../../image/pgraft', import.meta.url));
+export const source = fileURLToPath(new URL('../../../images/server/pgraft', import.meta.url));
 const compileDeadline = 120_000;
 
 const flags = [

@@ -1,4 +1,4 @@
-/** Vitest's global setup of the core's tests: compiles image/pgraft/core once, for all test programs. */
+/** Vitest's global setup of the core's tests: compiles images/server/pgraft/core once, for all test programs. */
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { availableParallelism, tmpdir } from 'node:os';
 import { basename, join } from 'node:path';

@@ -1,5 +1,5 @@
 /**
- * A Raft group of processes without PostgreSQL: image/pgraft/net and core, in one container that has their compiler.
+ * A Raft group of processes without PostgreSQL: images/server/pgraft/net and core, in one container that has their compiler.
  */
 import { eventually } from '../../support/eventually.js';
 import { docker } from '../../support/node-container.js';

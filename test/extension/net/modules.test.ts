@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
 
-const source = fileURLToPath(new URL('../../../image/pgraft', import.meta.url));
+const source = fileURLToPath(new URL('../../../images/server/pgraft', import.meta.url));
 const order = [
   'core',
   'net',

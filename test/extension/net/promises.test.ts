@@ -7,7 +7,7 @@ import { afterAll } from 'vitest';
 import { registerTests } from '../sentences.js';
 
 const root = join(import.meta.dirname, '..', '..', '..');
-const image = join(root, 'image', 'pgraft');
+const image = join(root, 'images', 'server', 'pgraft');
 const directory = mkdtempSync(join(tmpdir(), 'pgraft-promises-'));
 const program = join(directory, 'promises_test');
 const sources = [

@@ -2,10 +2,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { imageContext, imageTag } from '../../../cluster/image-tag.js';
 import { backupsVolume } from '../../../cluster/topology.js';
 import { archivesPath, readArchives } from '../../../scripts/lib/archives.js';
-import { buildImage } from '../../support/image.js';
+import { buildImageOf } from '../../support/image.js';
 import { mustRun, run } from '../../support/shell.js';
 import { segmentFile } from './damages.js';
 import { loseCluster, type LostCluster } from './lost-cluster.js';
@@ -33,7 +32,7 @@ describe.concurrent(`an archive and a backups.json of ${released}, without the c
       cwd: join(import.meta.dirname, '../../..'),
     });
     await mustRun('tar', ['--extract', '--file', sources, '--directory', directory]);
-    const image = buildImage(imageTag(directory), () => [imageContext(directory)]);
+    const image = buildImageOf(directory);
     vi.stubEnv('PGRAFT_HOME', directory);
     mkdirSync(dirname(archivesPath(prefix)));
     writeFileSync(archivesPath(prefix), JSON.stringify(keys));

@@ -1,7 +1,7 @@
 /** Disables one safety rule, by replacing source text or by defining a macro in the model. */
 export interface Mutant {
   name: string;
-  /** Relative to image/pgraft. */
+  /** Relative to images/server/pgraft. */
   file?: string;
   from?: string;
   to?: string;

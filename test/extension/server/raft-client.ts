@@ -1,4 +1,4 @@
-/** The client's side of image/pgraft/core/greeting.h over a published Raft port, for clients that have no key. */
+/** The client's side of images/server/pgraft/core/greeting.h over a published Raft port, for clients that have no key. */
 import { createHmac, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';

@@ -48,7 +48,7 @@ describe('docs/sql.md', () => {
   }
 
   it('has an example for each function', () => {
-    const declared = readFileSync(join(import.meta.dirname, '../../../image/pgraft/pgraft--1.0.sql'), 'utf8');
+    const declared = readFileSync(join(import.meta.dirname, '../../../images/server/pgraft/pgraft--1.0.sql'), 'utf8');
     const names = [...declared.matchAll(/^CREATE FUNCTION (\w+)/gm)].map(([, name = '']) => name);
     expect(names.length).toBeGreaterThan(10);
     const shown = examples.map(({ sql }) => sql).join('\n');

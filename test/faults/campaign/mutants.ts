@@ -9,7 +9,7 @@ import { mustRun } from '../../support/shell.js';
 import type { Mix } from './schedule.js';
 
 interface Edit {
-  /** Relative to image/. */
+  /** Relative to images/server/. */
   readonly file: string;
   /** Occurs exactly once. */
   readonly from: string;
@@ -82,7 +82,9 @@ export function mutatedFiles(name: MutantName): Map<string, string> {
   for (const { file, from, to } of mutants[name].edits) {
     const parts = (files.get(file) ?? readFileSync(join(imageContext(projectDirectory), file), 'utf8')).split(from);
     if (parts.length !== 2) {
-      throw new Error(`image/${file} has ${JSON.stringify(from)} ${parts.length - 1} times; adapt the mutant ${name}`);
+      throw new Error(
+        `images/server/${file} has ${JSON.stringify(from)} ${parts.length - 1} times; adapt the mutant ${name}`,
+      );
     }
     files.set(file, parts.join(to));
   }

@@ -54,7 +54,7 @@ describe('PostgreSQL settings', () => {
   });
 
   it('of the extension are all decided: four are the user’s, the others belong to the cluster', () => {
-    const defined = namesIn('image/pgraft/server/settings.c', /"(pgraft\.[a-z_]+)",\s+"/g);
+    const defined = namesIn('images/server/pgraft/server/settings.c', /"(pgraft\.[a-z_]+)",\s+"/g);
     expect(defined.length).toBeGreaterThan(10);
     expect(defined.filter((name) => ownedPostgresSetting(name) === undefined).sort()).toEqual([
       'pgraft.election_timeout',
@@ -66,7 +66,7 @@ describe('PostgreSQL settings', () => {
   });
 
   it('that a node writes for itself are all decided: these are mere defaults, the others belong to the cluster', () => {
-    const written = namesIn('image/node/configuration.sh', /^ +setting ([a-z_.]+) /gm);
+    const written = namesIn('images/server/node/configuration.sh', /^ +setting ([a-z_.]+) /gm);
     expect(written.length).toBeGreaterThan(30);
     expect(written.filter((name) => ownedPostgresSetting(name) === undefined).sort()).toEqual([
       'archive_command',
@@ -88,7 +88,7 @@ describe('PostgreSQL settings', () => {
   });
 
   it('that follow the memory and the disk are all mere defaults', () => {
-    const sized = namesIn('image/node/sizing.sh', /^ +setting ([a-z_.]+) /gm);
+    const sized = namesIn('images/server/node/sizing.sh', /^ +setting ([a-z_.]+) /gm);
     expect(sized).toHaveLength(5);
     expect(ownedSettings.filter(({ name }) => sized.includes(name))).toEqual([]);
   });

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 
-const script = fileURLToPath(new URL('../../../exporter/pgraft-exporter', import.meta.url));
+const script = fileURLToPath(new URL('../../../images/exporter/pgraft-exporter', import.meta.url));
 const deadline = 20_000;
 const programs = ['prometheus-postgres-exporter', 'prometheus-node-exporter', 'haproxy'];
 const stored = ['login.yml', 'haproxy.cfg', 'servers'];

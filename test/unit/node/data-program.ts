@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'no
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const source = fileURLToPath(new URL('../../../image/pgraft', import.meta.url));
+const source = fileURLToPath(new URL('../../../images/server/pgraft', import.meta.url));
 const cache = fileURLToPath(new URL('../../../node_modules/.cache/pgraft-data', import.meta.url));
 
 /** layout.c needs PostgreSQL's headers, and is part of no program. */

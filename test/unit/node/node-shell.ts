@@ -19,8 +19,8 @@ import { dataProgram } from './data-program.js';
 /** For one bash command, on a busy machine. */
 const deadline = 60_000;
 
-const script = fileURLToPath(new URL('../../../image/node/pgraft-node', import.meta.url));
-const ownedSettings = fileURLToPath(new URL('../../../image/pgraft/server/owned_settings', import.meta.url));
+const script = fileURLToPath(new URL('../../../images/server/node/pgraft-node', import.meta.url));
+const ownedSettings = fileURLToPath(new URL('../../../images/server/pgraft/server/owned_settings', import.meta.url));
 
 /** What bash printed and its exit status. */
 export interface Result {

@@ -4,7 +4,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { sessionSettings } from '../../../scripts/status/sql.js';
 import { NodeShell } from './node-shell.js';
 
-const directory = join(import.meta.dirname, '../../../image/node');
+const directory = join(import.meta.dirname, '../../../images/server/node');
 const node = new NodeShell();
 afterAll(() => {
   node.dispose();

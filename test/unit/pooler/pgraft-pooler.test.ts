@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 
-const script = fileURLToPath(new URL('../../../pooler/pgraft-pooler', import.meta.url));
+const script = fileURLToPath(new URL('../../../images/pooler/pgraft-pooler', import.meta.url));
 const deadline = 20_000;
 const servers = ['one', 'two', 'three'];
 

@@ -1,6 +1,6 @@
 /*
  * main.c
- *	  pgraft-data: reads and writes the files of a stopped data directory for the entry point (image/node/).
+ *	  pgraft-data: reads and writes the files of a stopped data directory for the entry point (images/server/node/).
  *
  * It shares core/ with the extension, so each file format has one parser.  It uses no network and starts no process.
  * Run it without arguments for the usage.  On failure it exits with status 1 and prints the reason to standard error.

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 #
 # The keys with which members authenticate each other: one, or two during a rotation. This server's challenges use the
-# first, and it accepts both (image/pgraft/core/keys.h).
+# first, and it accepts both (images/server/pgraft/core/keys.h).
 
 # command_raft_key: replaces the keys with those on standard input, one per line. Idempotent.
 command_raft_key() {

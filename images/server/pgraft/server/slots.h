@@ -5,7 +5,7 @@
  * A slot has only one active user, so no member can confirm twice.
  *
  * A server that copies the data without being a member, or to become a new one, creates a clone's slot on its source
- * (image/node/clone.sh).  That retains the WAL that is written until the server has replayed its copy and streams.
+ * (images/server/node/clone.sh).  That retains the WAL that is written until the server has replayed its copy and streams.
  */
 #ifndef PGRAFT_SLOTS_H
 #define PGRAFT_SLOTS_H

@@ -11,7 +11,7 @@
 /* PostgreSQL listens on the same port everywhere. */
 #define POSTGRES_PORT 5432
 
-/* As the entry point sets it (image/node/configuration.sh). */
+/* As the entry point sets it (images/server/node/configuration.sh). */
 #define HEALTH_ADDRESS "0.0.0.0:8008"
 
 static const char *
