@@ -8,7 +8,7 @@ import { foreignState, stackId } from './cluster/state-path.js';
 import { UserError } from './scripts/lib/errors.js';
 import { projectDirectory } from './scripts/lib/paths.js';
 import { offerProvider } from './scripts/lib/terraform-provider.js';
-import { beginDeploy } from './scripts/operations/begin-deploy.js';
+import { beginDeploy } from './scripts/operations/deploy/begin-deploy.js';
 
 try {
   const elsewhere = foreignState(process.env);

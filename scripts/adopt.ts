@@ -6,7 +6,7 @@ import { withOperation } from './lib/operation.js';
 import { projectDirectory } from './lib/paths.js';
 import { openReport } from './lib/report.js';
 import { $ } from './lib/shell.js';
-import { adopt } from './operations/adopt.js';
+import { adopt } from './operations/recovery/adopt.js';
 import { reviewText } from './plan/markdown.js';
 
 openCommand('adopt')

@@ -9,10 +9,10 @@ import { messageOf } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
 import { openReport } from './lib/report.js';
 import { changeCluster } from './operations/change-cluster.js';
-import { makeBackup, verifyArchive } from './operations/make-backup.js';
-import { beginNewArchive } from './operations/new-archive.js';
-import { rehearse } from './operations/rehearse.js';
-import { storePasswords } from './operations/stored-passwords.js';
+import { makeBackup, verifyArchive } from './operations/backups/make-backup.js';
+import { beginNewArchive } from './operations/backups/new-archive.js';
+import { rehearse } from './operations/backups/rehearse.js';
+import { storePasswords } from './operations/backups/stored-passwords.js';
 import { sizeText } from './status/format.js';
 import { withLive } from './status/open.js';
 

@@ -8,7 +8,7 @@ import { listed } from './lib/guards.js';
 import { projectDirectory } from './lib/paths.js';
 import { openProgress } from './lib/progress.js';
 import { ask } from './lib/question.js';
-import { takeDown, type RemovedObject } from './operations/take-down.js';
+import { takeDown, type RemovedObject } from './operations/deploy/take-down.js';
 
 const command = openCommand('destroy')
   .description('Remove the cluster: containers, network and volumes with all data.')

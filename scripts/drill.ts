@@ -3,7 +3,7 @@ import prettyMs from 'pretty-ms';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { changeCluster } from './operations/change-cluster.js';
-import { drill } from './operations/drill.js';
+import { drill } from './operations/leader/drill.js';
 import { failoverSentence } from './status/failover.js';
 import { primaryOf } from './status/view.js';
 

@@ -5,7 +5,7 @@ import { main, waitForExit } from './lib/command.js';
 import { UserError } from './lib/errors.js';
 import { $ } from './lib/shell.js';
 import { changeCluster } from './operations/change-cluster.js';
-import { maintain, maintainedSentence, type RunCommand } from './operations/maintain.js';
+import { maintain, maintainedSentence, type RunCommand } from './operations/leader/maintain.js';
 
 const command = openCommand('maintain')
   .description('Take one server out of service, run a command, and bring the server back.')

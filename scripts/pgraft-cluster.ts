@@ -9,8 +9,8 @@ import { projectDirectory } from './lib/paths.js';
 import { openProgress, type Progress } from './lib/progress.js';
 import { rememberSettings } from './lib/deploy-record.js';
 import { deployedIds } from './lib/terraform-state.js';
-import { initialize } from './operations/initialize.js';
-import { objectsOf, takeDown } from './operations/take-down.js';
+import { initialize } from './operations/deploy/initialize.js';
+import { objectsOf, takeDown } from './operations/deploy/take-down.js';
 import { printStatus } from './status/show-status.js';
 
 /** Do what the flags ask for, and set the exit status. */

@@ -9,7 +9,7 @@ import { main } from './lib/command.js';
 import { messageOf, UserError } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
 import { knownSecrets } from './lib/secrets.js';
-import { planReview, reviewsOf } from './operations/plan-review.js';
+import { planReview, reviewsOf } from './operations/checks/plan-review.js';
 import { errorMarkdown, reviewMarkdown, reviewsMarkdown, reviewText } from './plan/markdown.js';
 import { withoutCredentials, withoutSecrets } from './plan/redact.js';
 import { exitStatusOf } from './plan/review.js';

@@ -16,11 +16,11 @@ import {
   type RecoveryTarget,
 } from './lib/recovery-target.js';
 import { openReport } from './lib/report.js';
-import { bringBack } from './operations/bring-back.js';
-import { bringUp } from './operations/bring-up.js';
-import { finishedIn, progressIn } from './operations/deploy-lines.js';
-import { restoredText } from './operations/restore-data.js';
-import { exportCommand, prepareRestore } from './operations/restore.js';
+import { bringBack } from './operations/backups/bring-back.js';
+import { bringUp } from './operations/deploy/bring-up.js';
+import { finishedIn, progressIn } from './operations/deploy/deploy-lines.js';
+import { restoredText } from './operations/backups/restore-data.js';
+import { exportCommand, prepareRestore } from './operations/backups/restore.js';
 import { paintFor } from './status/format.js';
 import { withLive } from './status/open.js';
 import { statusPage } from './status/status-page.js';

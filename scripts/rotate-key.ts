@@ -4,7 +4,7 @@ import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { readSecrets, secretsPath, writeSecrets, type Secrets } from './lib/secrets.js';
 import { changeCluster } from './operations/change-cluster.js';
-import { rotateKey } from './operations/rotate-key.js';
+import { rotateKey } from './operations/members/rotate-key.js';
 
 openCommand('rotate-key')
   .description('Rotate the key with which the servers authenticate each other, without interrupting writes.')

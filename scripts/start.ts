@@ -8,9 +8,9 @@ import { openProgress } from './lib/progress.js';
 import { progressReport } from './lib/report.js';
 import { paintFor } from './status/format.js';
 import { statusPage } from './status/status-page.js';
-import { bringUp } from './operations/bring-up.js';
-import { confirmChange } from './operations/confirm-change.js';
-import { finishedIn, progressIn } from './operations/deploy-lines.js';
+import { bringUp } from './operations/deploy/bring-up.js';
+import { confirmChange } from './operations/deploy/confirm-change.js';
+import { finishedIn, progressIn } from './operations/deploy/deploy-lines.js';
 
 const command = openCommand('start')
   .description('Bring the cluster up: create what is missing, start what was stopped, and show the status.')

@@ -2,7 +2,7 @@
 import { openCommand, serverArgument } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { changeCluster } from './operations/change-cluster.js';
-import { switchedSentence, switchover } from './operations/switchover.js';
+import { switchedSentence, switchover } from './operations/leader/switchover.js';
 
 const command = openCommand('switchover')
   .description('Make another server the primary, and wait until the old one streams from it.')

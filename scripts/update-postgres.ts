@@ -6,7 +6,7 @@ import { withOperation } from './lib/operation.js';
 import { projectDirectory } from './lib/paths.js';
 import { openReport } from './lib/report.js';
 import { $ } from './lib/shell.js';
-import { findReleases, requestRelease } from './operations/update-postgres.js';
+import { findReleases, requestRelease } from './operations/deploy/update-postgres.js';
 
 openCommand('update-postgres')
   .description(

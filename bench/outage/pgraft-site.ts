@@ -1,7 +1,7 @@
 /** Three servers of ours. */
 import { messageOf } from '../../scripts/lib/errors.js';
 import { lineReport } from '../../scripts/lib/report.js';
-import { switchover } from '../../scripts/operations/switchover.js';
+import { switchover } from '../../scripts/operations/leader/switchover.js';
 import { application, FaultCluster, type FaultServer } from '../../test/faults/fault-cluster.js';
 import { openScripts, type Scripts } from '../../test/faults/scripts-on.js';
 import { verify, whole } from '../../test/faults/verify.js';

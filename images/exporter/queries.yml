@@ -14,7 +14,7 @@ pgraft_archive:
         usage: GAUGE
         description: WAL that is not archived yet.
 
-# scripts/operations/companions.ts makes the functions
+# scripts/operations/clients/companions.ts makes the functions
 pgraft_backup:
   query: >-
     select last_timestamp_seconds, failed, damaged, verified_timestamp_seconds

@@ -6,7 +6,7 @@ import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { ancestorTerraform, isTearingDown } from '../lib/processes.mjs';
 import { openReport } from '../lib/report.js';
-import { archiveBeforeTeardown } from '../operations/make-backup.js';
+import { archiveBeforeTeardown } from '../operations/backups/make-backup.js';
 
 await main(async () => {
   const { prefix } = readHookCall('join', process.env).input;

@@ -6,8 +6,8 @@ import { openPauseNote } from '../lib/deploy-record.js';
 import { openReport } from '../lib/report.js';
 import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { backUpState } from '../lib/terraform-state.js';
-import { currentBackupLines } from '../operations/backup-settings.js';
-import { checkNode } from '../operations/check.js';
+import { currentBackupLines } from '../operations/backups/backup-settings.js';
+import { checkNode } from '../operations/members/check.js';
 import { withLive } from '../status/open.js';
 import { openWatch } from '../status/read.js';
 

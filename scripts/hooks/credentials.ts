@@ -5,7 +5,7 @@ import { UserError } from '../lib/errors.js';
 import { isPlaceholder, unknownPassword } from '../lib/secrets.js';
 import { $ } from '../lib/shell.js';
 import { withDeployedLive } from '../status/open.js';
-import { writeCredentials } from '../operations/write-credentials.js';
+import { writeCredentials } from '../operations/clients/write-credentials.js';
 
 await main(async () => {
   const { cluster } = readHookCall('credentials', process.env);

@@ -2,7 +2,7 @@
 import { main } from '../lib/command.js';
 import { openReport } from '../lib/report.js';
 import { $ } from '../lib/shell.js';
-import { buildCompanionImage } from '../operations/build-image.js';
+import { buildCompanionImage } from '../operations/deploy/build-image.js';
 
 await main(async () => {
   await buildCompanionImage('exporter', { $, report: openReport() });

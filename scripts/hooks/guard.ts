@@ -13,10 +13,10 @@ import { findObstacles, listObjects } from '../lib/guards.js';
 import { removeSecrets, secretsPath } from '../lib/secrets.js';
 import { $ } from '../lib/shell.js';
 import { backUpState } from '../lib/terraform-state.js';
-import { awaitPorts, findDeletedClusters } from '../operations/deleted-clusters.js';
-import { expectTried } from '../operations/expect-tried.js';
-import { requestedRestore } from '../operations/pending-restore.js';
-import { sweepFirstDeploy } from '../operations/sweep.js';
+import { awaitPorts, findDeletedClusters } from '../operations/deploy/deleted-clusters.js';
+import { expectTried } from '../operations/checks/expect-tried.js';
+import { requestedRestore } from '../operations/backups/pending-restore.js';
+import { sweepFirstDeploy } from '../operations/deploy/sweep.js';
 
 await main(async () => {
   const { cluster } = readHookCall('guard', process.env);

@@ -8,17 +8,17 @@ import { openReport } from '../lib/report.js';
 import { readSecrets, secretsPath, writeSecrets } from '../lib/secrets.js';
 import { $ } from '../lib/shell.js';
 import { backUpState, forgetFormerState } from '../lib/terraform-state.js';
-import { sendBackupSettings } from '../operations/backup-settings.js';
-import { bootstrap } from '../operations/bootstrap.js';
-import { enforceSettings } from '../operations/enforce-settings.js';
-import { expectTried } from '../operations/expect-tried.js';
+import { sendBackupSettings } from '../operations/backups/backup-settings.js';
+import { bootstrap } from '../operations/members/bootstrap.js';
+import { enforceSettings } from '../operations/settings/enforce-settings.js';
+import { expectTried } from '../operations/checks/expect-tried.js';
 import {
   expectNoRestore,
   forgetLostCluster,
   pendingRestore,
   stopAbandonedRestore,
-} from '../operations/pending-restore.js';
-import { storePasswords } from '../operations/stored-passwords.js';
+} from '../operations/backups/pending-restore.js';
+import { storePasswords } from '../operations/backups/stored-passwords.js';
 import { openDocker } from '../status/docker.js';
 import { openClusterSql, withLive } from '../status/open.js';
 import { recoverFromServers } from '../status/recover-secrets.js';
@@ -55,7 +55,7 @@ await main(async () => {
         expectNoRestore(cluster);
         return secrets;
       }
-      const { restoreFirstData } = await import('../operations/restore-first-data.js');
+      const { restoreFirstData } = await import('../operations/backups/restore-first-data.js');
       return restoreFirstData(cluster, { source, secrets }, { docker, report });
     },
   });

@@ -4,10 +4,10 @@ import { ownerOf } from '../../setup/lock.mjs';
 import { main } from '../lib/command.js';
 import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { $ } from '../lib/shell.js';
-import { withDepartureTools } from '../operations/departure-tools.js';
-import { expectTried } from '../operations/expect-tried.js';
-import { releaseVolume } from '../operations/protect.js';
-import { removeMember } from '../operations/remove-member.js';
+import { withDepartureTools } from '../operations/members/departure-tools.js';
+import { expectTried } from '../operations/checks/expect-tried.js';
+import { releaseVolume } from '../operations/deploy/protect.js';
+import { removeMember } from '../operations/members/remove-member.js';
 
 await main(async () => {
   const { input, cluster } = readHookCall('leave', process.env);

@@ -7,7 +7,7 @@ import { main } from '../lib/command.js';
 import { messageOf } from '../lib/errors.js';
 import { openReport } from '../lib/report.js';
 import { readSecrets, secretsPath } from '../lib/secrets.js';
-import { configurePoolers } from '../operations/companions.js';
+import { configurePoolers } from '../operations/clients/companions.js';
 import { withLive } from '../status/open.js';
 
 await main(async () => {

@@ -2,7 +2,7 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { openReport } from '../lib/report.js';
-import { configurePoolers } from '../operations/companions.js';
+import { configurePoolers } from '../operations/clients/companions.js';
 import { withDeployedLive } from '../status/open.js';
 
 await main(async () => {

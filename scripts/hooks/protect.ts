@@ -3,7 +3,7 @@ import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { openReport } from '../lib/report.js';
 import { $ } from '../lib/shell.js';
-import { applyProtection } from '../operations/protect.js';
+import { applyProtection } from '../operations/deploy/protect.js';
 import { openDocker } from '../status/docker.js';
 
 await main(async () => {

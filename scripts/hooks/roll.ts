@@ -2,9 +2,9 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
-import { withDepartureTools } from '../operations/departure-tools.js';
-import { expectTried } from '../operations/expect-tried.js';
-import { prepareReplacement } from '../operations/roll.js';
+import { withDepartureTools } from '../operations/members/departure-tools.js';
+import { expectTried } from '../operations/checks/expect-tried.js';
+import { prepareReplacement } from '../operations/members/roll.js';
 
 await main(async () => {
   const { input, cluster } = readHookCall('roll', process.env);

@@ -8,9 +8,9 @@ import { refuseWhileProtected } from '../lib/protection.js';
 import { forgetFormerState } from '../lib/terraform-state.js';
 import { removeSecrets, secretsPath } from '../lib/secrets.js';
 import { $ } from '../lib/shell.js';
-import { stopAbandonedRestore } from '../operations/pending-restore.js';
-import { sweepFirstDeploy } from '../operations/sweep.js';
-import { sweepBeforeTeardown } from '../operations/sweep-killed.js';
+import { stopAbandonedRestore } from '../operations/backups/pending-restore.js';
+import { sweepFirstDeploy } from '../operations/deploy/sweep.js';
+import { sweepBeforeTeardown } from '../operations/deploy/sweep-killed.js';
 
 await main(async () => {
   const { prefix } = readHookCall('teardown', process.env).input;

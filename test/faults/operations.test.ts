@@ -2,8 +2,8 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { messageOf } from '../../scripts/lib/errors.js';
 import { projectDirectory } from '../../scripts/lib/paths.js';
 import { lineReport } from '../../scripts/lib/report.js';
-import { maintain } from '../../scripts/operations/maintain.js';
-import { switchover } from '../../scripts/operations/switchover.js';
+import { maintain } from '../../scripts/operations/leader/maintain.js';
+import { switchover } from '../../scripts/operations/leader/switchover.js';
 import { eventually } from '../support/eventually.js';
 import { ctrlC, openTerminal } from '../support/terminal.js';
 import { WriteLoad } from '../support/write-load.js';

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Archive } from '../../scripts/lib/archives.js';
 import { recoveryTargetLine, type RecoveryTarget } from '../../scripts/lib/recovery-target.js';
-import { archiveLines, backupLines } from '../../scripts/operations/backup-settings.js';
+import { archiveLines, backupLines } from '../../scripts/operations/backups/backup-settings.js';
 import { backupProblems } from '../../scripts/status/backup-lines.js';
 import { readInfo, type BackupsView } from '../../scripts/status/backups.js';
 import { withLive, type Live } from '../../scripts/status/open.js';

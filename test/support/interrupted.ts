@@ -5,7 +5,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { lockInfoPath } from '../../cluster/state-path.js';
 import { backupsVolume } from '../../cluster/topology.js';
 import { runningTerraform } from '../../scripts/lib/processes.mjs';
-import { terraformLine } from '../../scripts/operations/deploy-lines.js';
+import { terraformLine } from '../../scripts/operations/deploy/deploy-lines.js';
 import type { ClusterProject } from './cluster-project.js';
 import { closely, eventually } from './eventually.js';
 import { dockerLines, run, stackTrace } from './shell.js';

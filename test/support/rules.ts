@@ -4,7 +4,7 @@ import { hookCluster } from '../../cluster/container-definition.js';
 import { imageTag } from '../../cluster/image-tag.js';
 import { checkSettings } from '../../cluster/settings.js';
 import { $ } from '../../scripts/lib/shell.js';
-import { findRefusals } from '../../scripts/operations/refusals.js';
+import { findRefusals } from '../../scripts/operations/checks/refusals.js';
 import { openDocker } from '../../scripts/status/docker.js';
 import type { Ended } from './shell.js';
 

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, rmSync, statSync } from 'node:fs';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { fingerprintOf } from '../../../scripts/operations/rotate-key.js';
+import { fingerprintOf } from '../../../scripts/operations/members/rotate-key.js';
 import type { ClusterProject } from '../../support/cluster-project.js';
 import { eventually, happensWithin } from '../../support/eventually.js';
 import { filesOf, filesWith, leaksIn, placesOf, ProcessWatch, type Places } from '../../support/leaks.js';

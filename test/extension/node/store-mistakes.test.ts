@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { archiveLines } from '../../../scripts/operations/backup-settings.js';
+import { archiveLines } from '../../../scripts/operations/backups/backup-settings.js';
 import { eventually } from '../../support/eventually.js';
 import { ensureImage } from '../../support/image.js';
 import { docker, run } from '../../support/shell.js';

@@ -2,7 +2,7 @@
 import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
 import type { Archive } from '../../../scripts/lib/archives.js';
 import { parseRecoveryTarget, type RecoveryTarget } from '../../../scripts/lib/recovery-target.js';
-import { backupLines } from '../../../scripts/operations/backup-settings.js';
+import { backupLines } from '../../../scripts/operations/backups/backup-settings.js';
 import { readInfo } from '../../../scripts/status/backups.js';
 import { eventually } from '../../support/eventually.js';
 import { docker, NodeContainer } from '../../support/node-container.js';

@@ -2,7 +2,7 @@
 import { backupsVolume } from '../../../cluster/topology.js';
 import type { RecoveryTarget } from '../../../scripts/lib/recovery-target.js';
 import { lineReport } from '../../../scripts/lib/report.js';
-import { restoreData, type RestoreDataOptions } from '../../../scripts/operations/restore-data.js';
+import { restoreData, type RestoreDataOptions } from '../../../scripts/operations/backups/restore-data.js';
 import { ensureImage } from '../../support/image.js';
 import { docker, run } from '../../support/shell.js';
 import type { LostCluster } from './lost-cluster.js';

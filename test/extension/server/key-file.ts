@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { fingerprintOf } from '../../../scripts/operations/rotate-key.js';
+import { fingerprintOf } from '../../../scripts/operations/members/rotate-key.js';
 import { eventually } from '../../support/eventually.js';
 import { secrets } from '../../support/node-container.js';
 import type { Server, ServerGroup } from './server-group.js';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { lineReport } from '../../../scripts/lib/report.js';
-import { makeBackup } from '../../../scripts/operations/make-backup.js';
+import { makeBackup } from '../../../scripts/operations/backups/make-backup.js';
 import { eventually } from '../../support/eventually.js';
 import { docker } from '../../support/shell.js';
 import { FaultCluster, type FaultServer } from '../fault-cluster.js';

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
-import { backupLines } from '../../../scripts/operations/backup-settings.js';
+import { backupLines } from '../../../scripts/operations/backups/backup-settings.js';
 import { ClusterProject } from '../../support/cluster-project.js';
 import { S3Store } from '../../support/s3-store.js';
 import { docker, run } from '../../support/shell.js';

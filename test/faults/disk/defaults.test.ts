@@ -1,6 +1,6 @@
 /** Buffers and WAL limits of real servers, on disks of a known size. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { findServerObstacles } from '../../../scripts/operations/obstacles.js';
+import { findServerObstacles } from '../../../scripts/operations/checks/obstacles.js';
 import { readSettingDifferences } from '../../../scripts/status/setting-differences.js';
 import { openSql } from '../../../scripts/status/sql.js';
 import { eventually } from '../../support/eventually.js';

@@ -10,9 +10,9 @@ vi.mock('../../../scripts/lib/command.js', () => ({ main: async (work: () => Pro
 vi.mock('../../../scripts/lib/terraform-state.js', () => ({ backUpState: vi.fn(), forgetFormerState: vi.fn() }));
 vi.mock('../../../scripts/status/open.js', () => ({ withLive: vi.fn() }));
 vi.mock('../../../scripts/lib/archive-source.js', () => ({ recordSource: vi.fn() }));
-vi.mock('../../../scripts/operations/bootstrap.js', () => ({ bootstrap }));
-vi.mock('../../../scripts/operations/backup-settings.js', () => ({ sendBackupSettings }));
-vi.mock('../../../scripts/operations/expect-tried.js', () => ({
+vi.mock('../../../scripts/operations/members/bootstrap.js', () => ({ bootstrap }));
+vi.mock('../../../scripts/operations/backups/backup-settings.js', () => ({ sendBackupSettings }));
+vi.mock('../../../scripts/operations/checks/expect-tried.js', () => ({
   expectTried: () => Promise.reject(new Error('a rule refuses')),
 }));
 

@@ -10,7 +10,7 @@ import {
   openArchive,
   readArchives,
 } from '../../../../scripts/lib/archives.js';
-import { archiveLines, backupLines } from '../../../../scripts/operations/backup-settings.js';
+import { archiveLines, backupLines } from '../../../../scripts/operations/backups/backup-settings.js';
 
 const settings = { schedule: '02:00', days: 14, waiting: 3072 };
 const s3 = { bucket: 'backups', endpoint: 'store.example.org:9000', region: 'here', path: '/team' };

@@ -1,7 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
 
 vi.mock('../../../../scripts/lib/command.js', () => ({ main: async (work: () => Promise<number>) => work() }));
-vi.mock('../../../../scripts/operations/plan-review.js', () => ({
+vi.mock('../../../../scripts/operations/checks/plan-review.js', () => ({
   reviewsOf: () => ({
     reviews: ['shop', 'audit'].map((cluster) => ({ cluster, verdict: `sets key-of-${cluster}` })),
     secrets: ['key-of-shop', 'key-of-audit'],

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Outcome } from '../../../../scripts/lib/shell.js';
-import { findArchive } from '../../../../scripts/operations/backup-settings.js';
+import { findArchive } from '../../../../scripts/operations/backups/backup-settings.js';
 import { recoverFromServers } from '../../../../scripts/status/recover-secrets.js';
 import { container, failed, fakeClock, fakeDocker, ok, state, stateLines } from '../fakes.js';
 

@@ -1,0 +1,211 @@
+/** Sends the backup settings to the running servers. The primary then opens the archive and makes the first backup. */
+import { relative } from 'node:path';
+import { defaultBackupSettings, type BackupSettings } from '../../../cluster/backup-settings.js';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
+import {
+  archiveOf,
+  archivesPath,
+  closeArchives,
+  currentArchive,
+  keepArchive,
+  openArchive,
+  readArchives,
+  rotateArchive,
+  type Archive,
+} from '../../lib/archives.js';
+import { hasVolume } from '../../lib/docker-command.js';
+import { UserError } from '../../lib/errors.js';
+import { projectDirectory } from '../../lib/paths.js';
+import type { Report } from '../../lib/report.js';
+import { $ } from '../../lib/shell.js';
+import type { Docker } from '../../status/docker.js';
+import type { RecoverPlan } from '../recovery/recover-plan.js';
+
+export interface BackupSettingsTools {
+  readonly docker: Docker;
+  readonly report: Report;
+}
+
+type BackedUpCluster = Pick<HookCluster, 'prefix' | 'nodes' | 'backup'>;
+
+const deadline = 60_000;
+
+/** @throws UserError naming the server and its error about the repository */
+export async function sendBackupSettings(
+  cluster: BackedUpCluster,
+  { docker, report }: BackupSettingsTools,
+): Promise<void> {
+  const { prefix, nodes, backup } = cluster;
+  const containers = nodes.map(({ container }) => container);
+  const inUse = await archiveInUse(cluster, docker);
+  if (backup === undefined) {
+    if (inUse === undefined) return;
+    await report.step('backups are turned off; those that there are stay', async () =>
+      sendBackupLines(containers, [], docker),
+    );
+    closeArchives(prefix);
+    return;
+  }
+  const { archive, isNew } = openArchive(prefix, backup);
+  const where =
+    archive.s3 === undefined ? 'a volume of this machine' : `${archive.s3.bucket} at ${archive.s3.endpoint}`;
+  await report.step(`backups go to ${where}`, async () =>
+    sendBackupLines(containers, backupLines(archive, backup), docker),
+  );
+  if (isNew) noteNewKey(prefix, report);
+}
+
+/**
+ * Call before a recovery. The chosen server may lack WAL that is archived, so its new history gets a new archive. The
+ * old one may be the only copy of those commits.
+ */
+export async function prepareBackupsForRecovery(
+  { kind, chosen, others }: Exclude<RecoverPlan, { kind: 'stop' }>,
+  cluster: BackedUpCluster,
+  { docker, report }: BackupSettingsTools,
+): Promise<void> {
+  const { prefix } = cluster;
+  const inUse = await archiveInUse(cluster, docker);
+  if (inUse === undefined) return;
+  // only a deploy changes the backup settings, or turns backups off
+  const backup = inUse.source?.backup ?? cluster.backup ?? defaultBackupSettings;
+  if (backup === defaultBackupSettings)
+    report.note('warning: the backup settings are not known here, so the defaults apply until a deploy changes backup');
+  const containers = others.map(({ container }) => container);
+  if (kind === 'add') return sendBackupLines(containers, backupLines(inUse, backup), docker);
+  // printed first, because a rerun after a failure closes another, empty archive
+  report.note(
+    `closed archives may have commits that ${chosen.container} lacks; npm run backups lists them. The newest: npm run restore -- --from ${inUse.name} --to latest --as <prefix>`,
+  );
+  const archive = rotateArchive(prefix, inUse);
+  await report.step(`backups go to a new archive, ${archive.name}`, async () =>
+    sendBackupLines([chosen.container, ...containers], backupLines(archive, backup), docker),
+  );
+  noteNewKey(prefix, report);
+}
+
+export function noteNewKey(prefix: string, report: Report): void {
+  report.note(
+    `backups are encrypted: keep a copy of ${relative(projectDirectory, archivesPath(prefix))} elsewhere. They cannot be read without it`,
+  );
+}
+
+/** Without lines, backups are turned off. @throws UserError naming the server and its error */
+export async function sendBackupLines(
+  containers: readonly string[],
+  lines: readonly string[],
+  docker: Docker,
+): Promise<void> {
+  const input = lines.map((line) => `${line}\n`).join('');
+  const outcomes = await Promise.all(
+    containers.map(async (container) => ({
+      container,
+      outcome: await docker.exec(container, ['pgraft-node', 'backup-settings'], { input, deadline }),
+    })),
+  );
+  const failed = outcomes.find(({ outcome }) => !outcome.ok);
+  if (failed === undefined) return;
+  const { container, outcome } = failed;
+  throw new UserError(
+    `${container}: ${outcome.problem.replace(/^.*pgraft-node: /, '')}; correct backup, then deploy again`,
+  );
+}
+
+/**
+ * The settings for a server with a new volume; empty if backups are off. It needs them before it can be promoted: a
+ * primary without them discards its WAL.
+ */
+export async function currentBackupLines(cluster: BackedUpCluster, docker: Docker): Promise<string[]> {
+  if (cluster.backup === undefined) return [];
+  const archive = await archiveInUse(cluster, docker);
+  return archive === undefined ? [] : backupLines(archive, cluster.backup);
+}
+
+async function archiveInUse({ prefix, nodes }: BackedUpCluster, docker: Docker): Promise<Archive | undefined> {
+  const containers = nodes.map(({ container }) => container);
+  const silent = await findArchive(prefix, containers, docker);
+  // otherwise a new archive would be begun, or backups that are to be turned off would go on
+  if (silent.length > 0 && currentArchive(prefix) === undefined)
+    throw new UserError(
+      `${silent.join(', ')} did not tell within ${deadline / 1000} s where its backups go; run this again when it answers`,
+    );
+  return currentArchive(prefix);
+}
+
+/**
+ * Takes the archive in use from the servers, if this machine's record is lost or is a copy from before it began.
+ *
+ * @returns the servers that did not answer in time
+ */
+export async function findArchive(prefix: string, containers: readonly string[], docker: Docker): Promise<string[]> {
+  const answers = await Promise.all(
+    containers.map(async (container) => docker.exec(container, ['pgraft-node', 'secret', 'backup'], { deadline })),
+  );
+  const silent = containers.filter((_, index) => answers[index]?.timedOut === true);
+  const found = answers.flatMap(({ ok, stdout }) => (ok ? (archiveOf(stdout) ?? []) : []));
+  const newest = found.sort((one, other) => one.name.localeCompare(other.name)).at(-1);
+  if (newest === undefined) return silent;
+  if (currentArchive(prefix) !== undefined && readArchives(prefix).some(({ name }) => name === newest.name))
+    return silent;
+  closeArchives(prefix);
+  keepArchive(prefix, newest);
+  return silent;
+}
+
+/** Docker's arguments for a temporary container that reaches the archive's store as the servers do. */
+export async function runWithStore(
+  { s3 }: Archive,
+  { prefix, docker, access }: { readonly prefix: string; readonly docker: Docker; readonly access: 'ro' | 'rw' },
+): Promise<string[]> {
+  const run = ['run', '--rm', '--interactive', '--no-healthcheck'];
+  if (s3 === undefined) {
+    await expectBackupsVolume(prefix);
+    return [...run, '--network', 'none', '--volume', `${backupsVolume(prefix)}:${backupsDirectory}:${access}`];
+  }
+  // the S3 endpoint may be a container on the cluster's network
+  const [network] = (await docker.objects(prefix)).networks;
+  return network === undefined ? run : [...run, '--network', network];
+}
+
+/** Docker would create a missing volume empty, and then ignore the command that binds it to a folder. */
+export async function expectBackupsVolume(prefix: string): Promise<void> {
+  const volume = backupsVolume(prefix);
+  if (await hasVolume(volume, $)) return;
+  throw new UserError(
+    `the backups are in volume ${volume}, which this Docker engine does not have; if they are in a folder, run: docker volume create --opt type=none --opt o=bind --opt device=<folder> ${volume}`,
+  );
+}
+
+/** The options that pgBackRest needs to find and read an archive. */
+export function archiveLines({ name, encryption, s3 }: Archive): string[] {
+  const encrypted = ['repo1-cipher-type=aes-256-cbc', `repo1-cipher-pass=${encryption}`];
+  if (s3 === undefined) return [`repo1-path=${backupsDirectory}/${name}`, ...encrypted];
+  const [host = '', port] = s3.endpoint.split(':');
+  // Amazon expects the bucket in the host name; other providers rarely have a certificate for such names
+  const style = host.endsWith('.amazonaws.com') ? 'host' : 'path';
+  return [
+    'repo1-type=s3',
+    `repo1-path=${s3.path === '/' ? '' : s3.path}/${name}`,
+    ...encrypted,
+    `repo1-s3-bucket=${s3.bucket}`,
+    `repo1-s3-endpoint=${host}`,
+    `repo1-s3-region=${s3.region}`,
+    `repo1-s3-uri-style=${style}`,
+    `repo1-s3-key=${s3.key}`,
+    `repo1-s3-key-secret=${s3.secret}`,
+    ...(port === undefined ? [] : [`repo1-storage-port=${port}`]),
+    ...(s3.certificate === undefined ? [] : [`certificate=${s3.certificate}`]),
+  ];
+}
+
+/** The options of a server that also writes to the archive. */
+export function backupLines(archive: Archive, { schedule, days, waiting }: BackupSettings): string[] {
+  return [
+    ...archiveLines(archive),
+    'repo1-retention-full-type=time',
+    `repo1-retention-full=${days}`,
+    `schedule=${schedule}`,
+    `waiting=${waiting}`,
+  ];
+}

@@ -1,0 +1,74 @@
+/** `npm run restore` under the cluster's own prefix: a deploy of the declared cluster that begins with a backup. */
+import { hookCluster } from '../../../cluster/container-definition.js';
+import { isOwnApp } from '../../../cluster/load-settings.js';
+import type { RestoreRequest } from '../../../cluster/restore-settings.js';
+import type { ClusterSettings } from '../../../cluster/settings.js';
+import { inheritedSettings } from '../../lib/archive-source.js';
+import { changeRecord, isDeployUnfinished } from '../../lib/deploy-record.js';
+import { UserError } from '../../lib/errors.js';
+import { refuseDuringDeploy, refuseDuringOperation } from '../../lib/operation.js';
+import { projectDirectory } from '../../lib/paths.js';
+import type { Progress } from '../../lib/progress.js';
+import { recoveryTargetLine, type RecoveryTarget } from '../../lib/recovery-target.js';
+import { progressReport } from '../../lib/report.js';
+import { $ } from '../../lib/shell.js';
+import { openDocker } from '../../status/docker.js';
+import type { ClusterView } from '../../status/view.js';
+import { bringUp, type BringUpOptions } from '../deploy/bring-up.js';
+import { findData } from './find-data.js';
+import { forgetLostCluster } from './pending-restore.js';
+import { findSource } from './restore-source.js';
+import { buildServer, expectRestorable } from './restore.js';
+
+/** @throws UserError, before anything is created if the cluster has data or the backup is not there; InterruptedError */
+export async function bringBack(
+  settings: ClusterSettings,
+  { moment, ...given }: RestoreRequest & { readonly moment: RecoveryTarget },
+  { progress, output }: Pick<BringUpOptions, 'output'> & { readonly progress: Progress },
+): Promise<ClusterView> {
+  const { prefix } = settings;
+  if (isOwnApp(projectDirectory))
+    throw new UserError(
+      `--as ${prefix}: this app declares its clusters itself; give the construct restoreFrom: { to: 'latest' } and deploy, or choose another name for a copy`,
+    );
+  const report = progressReport(progress);
+  const docker = openDocker($);
+  expectRestorable(moment, Date.now());
+  // a resumed restore must have the same target, also after "10 minutes ago"
+  const to = moment.kind === 'time' ? recoveryTargetLine(moment).replace('to=time ', '') : given.to;
+  const request = { ...given, to };
+  // recorded as soon as there is known to be no data: whatever fails later, npm start then creates no empty cluster
+  const recordEarly = () => {
+    refuseDuringOperation(prefix);
+    refuseDuringDeploy(prefix);
+    changeRecord(prefix, { restore: request });
+  };
+  if ((await docker.objects(prefix)).volumes.length === 0) recordEarly();
+  const cluster = hookCluster(settings, (await buildServer(settings, report)).image);
+  const expectNoData = async () => {
+    const volume = await findData(cluster, { $, docker });
+    if (volume === undefined) return;
+    const resume = isDeployUnfinished(prefix) ? 'npm start resumes an interrupted restore or deploy. Otherwise ' : '';
+    throw new UserError(
+      `--as ${prefix}: volume ${volume} holds the cluster, which is never overwritten; ${resume}choose another name for a copy, ` +
+        'or first give up its data with npm run destroy, which keeps the backups',
+    );
+  };
+  await expectNoData();
+  recordEarly();
+  const { archive } = await findSource(cluster, request, docker);
+  const missing = Object.keys(inheritedSettings(archive, settings));
+  if (missing.length > 0)
+    report.note(`warning: the cluster had the settings ${missing.join(', ')}, and they are not declared now`);
+  return bringUp(settings, {
+    report,
+    output,
+    confirm: async () => {
+      // again, now that no other command can deploy
+      await expectNoData();
+      changeRecord(prefix, { restore: { ...request, archive: archive.name } });
+      forgetLostCluster(prefix);
+      progress.working('Terraform creates the servers, and the first one gets the backup');
+    },
+  });
+}

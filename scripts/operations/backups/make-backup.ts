@@ -1,0 +1,175 @@
+/** Makes a backup or archives WAL on demand, and reports progress. */
+import prettyMs from 'pretty-ms';
+import { noCancellation, unlessAborted } from '../../lib/cancellation.js';
+import { messageOf, UserError } from '../../lib/errors.js';
+import type { Report } from '../../lib/report.js';
+import type { Outcome } from '../../lib/shell.js';
+import { found, notYet, waitUntil } from '../../lib/wait.js';
+import { damageSentence, faultProblems, momentText } from '../../status/backup-lines.js';
+import { openGap, readBackups, readInfo, type Backup } from '../../status/backups.js';
+import { sizeText } from '../../status/format.js';
+import { withLive, type Live } from '../../status/open.js';
+import { readCluster, readExistingCluster } from '../../status/read.js';
+import { primaryOf } from '../../status/view.js';
+
+const deadlines = { backup: 86_400_000, list: 60_000, query: 5_000, stored: 120_000, teardown: 30_000 };
+const pollInterval = 1_000;
+
+export interface MakeBackupOptions {
+  /** Forces a full backup. @default - pgBackRest's choice */
+  readonly full: boolean;
+  readonly report: Report;
+  readonly end?: AbortSignal;
+}
+
+/** @throws UserError when the backup fails */
+export async function makeBackup(
+  live: Live,
+  { full, report, end = noCancellation.end }: MakeBackupOptions,
+): Promise<Backup> {
+  const container = await backupServer(live);
+  return report.step(`${container} makes a backup`, async (progress) => {
+    const { docker, clock } = live;
+    const begun = clock.now();
+    const command = ['pgraft-node', 'backup', ...(full ? ['full'] : [])];
+    const making = docker.exec(container, command, { deadline: deadlines.backup });
+    const reportProgress = async () => {
+      const { underWay } = await readBackupsOf(live, container);
+      if (underWay !== undefined && underWay.copied > 0) progress(progressText(underWay, clock.now() - begun));
+    };
+    await unlessAborted(
+      end,
+      whileWaiting(making, async () => {
+        await reportProgress().catch(() => undefined);
+        await clock.sleep(pollInterval);
+      }),
+    );
+    const outcome = await making;
+    if (!outcome.ok) throw failureOf(container, outcome, 'backup');
+    const newest = (await readBackupsOf(live, container)).made.at(-1);
+    if (newest === undefined) throw new UserError(`${container} has made a backup, and the store does not have it`);
+    if (newest.hasDamagedPages === true) throw new UserError(damageSentence(newest));
+    return newest;
+  });
+}
+
+/** Makes the primary read the whole archive. @throws UserError with the faults that it found */
+export async function verifyArchive(live: Live, { report, end }: Required<Omit<MakeBackupOptions, 'full'>>) {
+  const container = await backupServer(live);
+  await report.step(`${container} reads all backups and WAL`, async () => {
+    const reading = live.docker.exec(container, ['pgraft-node', 'verify-archive'], { deadline: deadlines.backup });
+    await unlessAborted(end, reading);
+    const outcome = await reading;
+    if (!outcome.ok) throw failureOf(container, outcome, 'verification');
+  });
+}
+
+/** The processes of a container that ends get SIGKILL, and have no time to say anything. */
+function failureOf(container: string, { problem }: Outcome, work: string): UserError {
+  if (problem.endsWith('ended with status 137')) {
+    return new UserError(
+      `${container} was stopped or killed during the ${work}. The archive is not harmed; run this again when npm run status shows a primary`,
+    );
+  }
+  if (problem.includes('unknown command')) return new UserError(`${container} has an older image; deploy first`);
+  return new UserError(`${container}: ${problem.replace(/^.*pgraft-node: /, '')}`);
+}
+
+/** Repeats `meanwhile` until `work` settles. */
+async function whileWaiting(work: Promise<unknown>, meanwhile: () => Promise<void>): Promise<void> {
+  const ended = work.then(
+    () => true,
+    () => true,
+  );
+  while (!(await Promise.race([ended, meanwhile().then(() => false)])));
+}
+
+/** The primary's container, which makes and lists the backups. @throws UserError when there is no primary */
+export async function backupServer(live: Live): Promise<string> {
+  const primary = primaryOf(await readExistingCluster(live, { askEntryPoint: false }));
+  if (primary === undefined)
+    throw new UserError('no server accepts writes, and only the primary makes backups; npm run status tells why');
+  return primary.container;
+}
+
+/** @throws UserError when the cluster has no backups, or the store does not answer */
+export async function readBackupsOf({ docker }: Live, container: string) {
+  const outcome = await docker.exec(container, ['pgraft-node', 'backups'], { deadline: deadlines.list });
+  if (!outcome.ok) throw new UserError(outcome.problem.replace(/^.*pgraft-node: /, ''));
+  return readInfo(outcome.stdout);
+}
+
+/** `1.2 GiB of 3.4 GiB, 120.0 MiB a second, 20s left`. */
+export function progressText(
+  { size, copied }: { readonly size: number; readonly copied: number },
+  took: number,
+): string {
+  const rate = copied / (took / 1000);
+  const left = prettyMs(((size - copied) / rate) * 1000, { secondsDecimalDigits: 0 });
+  return `${sizeText(copied)} of ${sizeText(size)}, ${sizeText(Math.round(rate))} a second, ${left} left`;
+}
+
+/** Point-in-time recovery reaches a target time only if a commit follows it. */
+const commit = 'select pg_current_xact_id(), floor(extract(epoch from now()) * 1000)::float as at';
+const closeSegment = 'select pg_walfile_name(pg_switch_wal()) as segment';
+const lastStored = 'select last_archived_wal as last, last_archived_wal >= $1 as stored from pg_stat_archiver';
+
+/**
+ * Makes the primary archive all WAL written so far, so that a restore can use it.
+ *
+ * @returns the server's time of a commit that is archived; undefined when there is no writable primary to ask
+ */
+export async function archiveNow(
+  live: Live,
+  report: Report,
+  { deadline = deadlines.stored, fix = 'npm run status tells what is wrong with the store' } = {},
+): Promise<number | undefined> {
+  const { sql, clock } = live;
+  const endpoint = await primaryEndpoint(live);
+  if (sql === undefined || endpoint === undefined) return undefined;
+  const ask = async (text: string, values: readonly unknown[] = []) =>
+    (await sql.query(endpoint, text, { values, deadline: deadlines.query }))[0];
+  return report.step('the newest WAL is stored', async (progress) => {
+    const committed = Number((await ask(commit))?.['at']);
+    const segment = (await ask(closeSegment))?.['segment'];
+    const isStored = async () => {
+      const answer = await ask(lastStored, [segment]);
+      return answer?.['stored'] === true ? found(true) : notYet(`the last one stored is ${String(answer?.['last'])}`);
+    };
+    await waitUntil(`segment ${String(segment)}`, isStored, { deadline, fix, clock, progress });
+    return committed;
+  });
+}
+
+/** Archives the last writes. It only warns on failure, because a broken cluster or store must not block a destroy. */
+export async function archiveBeforeTeardown(prefix: string, report: Report): Promise<void> {
+  try {
+    await withLive({ prefix }, async (live) => {
+      const archived = await archiveNow(live, report, { deadline: deadlines.teardown, fix: 'the destroy continues' });
+      if (archived === undefined) throw new UserError('no server accepts writes');
+      await warnOfOpenGap(live, report);
+    });
+  } catch (error) {
+    report.note(`warning: the archive may lack the last writes: ${messageOf(error)}`);
+  }
+}
+
+/** Recovery takes a gap for the end of the archive and succeeds. Only the cluster has a record of the gaps. */
+export async function warnOfOpenGap(live: Live, report: Report): Promise<void> {
+  const endpoint = await primaryEndpoint(live);
+  if (live.sql === undefined || endpoint === undefined) return;
+  const backups = await readBackups(live.sql, endpoint, deadlines.query);
+  if (backups === undefined) return;
+  for (const problem of faultProblems(backups)) report.note(`warning: ${problem}`);
+  const gap = openGap(backups);
+  if (gap === undefined) return;
+  report.note(
+    `warning: the archive lacks WAL since ${momentText(gap.since)}, and no backup follows the gap: ` +
+      'a restore stops there and misses later commits',
+  );
+}
+
+async function primaryEndpoint(live: Live) {
+  const view = await readCluster(live, { askEntryPoint: false });
+  return view === undefined ? undefined : primaryOf(view)?.endpoint;
+}

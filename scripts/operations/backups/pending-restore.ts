@@ -1,0 +1,79 @@
+/** Whether a deploy restores the cluster, and what has to be out of its way. Most hooks load this. */
+import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import type { RestoreRequest } from '../../../cluster/restore-settings.js';
+import { clusterLabel, restoringLabel, volumeName } from '../../../cluster/topology.js';
+import { closeArchives } from '../../lib/archives.js';
+import { dockerRows } from '../../lib/docker-command.js';
+import { UserError } from '../../lib/errors.js';
+import { projectDirectory } from '../../lib/paths.js';
+import { generateSecrets, readSecrets, secretsPath, writeSecrets } from '../../lib/secrets.js';
+import type { Shell } from '../../lib/shell.js';
+import type { Docker } from '../../status/docker.js';
+import { findData } from './find-data.js';
+import type { RestoreSource } from './restore-source.js';
+
+/** The prop restoreFrom, or the request of an npm run restore that has not finished. */
+export function requestedRestore({ prefix, restoreFrom }: HookCluster): RestoreRequest | undefined {
+  return restoreFrom ?? readRecord(recordPath(projectDirectory, prefix)).restore;
+}
+
+/**
+ * What a deploy of `cluster` restores. The image must be built.
+ *
+ * @returns undefined if no restore is requested, or the cluster has data
+ * @throws UserError when it is requested and cannot begin
+ */
+export async function pendingRestore(
+  cluster: HookCluster,
+  tools: { readonly $: Shell; readonly docker: Docker },
+): Promise<RestoreSource | undefined> {
+  const request = requestedRestore(cluster);
+  if (request === undefined || (await findData(cluster, tools)) !== undefined) return undefined;
+  // imported lazily: it brings the libraries that read times
+  const { findSource } = await import('./restore-source.js');
+  return findSource(cluster, request, tools.docker);
+}
+
+/** Call before empty data is created, which must never stand in for a requested restore. @throws UserError */
+export function expectNoRestore(cluster: HookCluster): void {
+  if (requestedRestore(cluster) === undefined) return;
+  throw new UserError(
+    'a restore is requested, so no empty cluster is created, and a volume has traces of a cluster, so nothing is restored; ' +
+      `look at docker volume ls --filter label=${clusterLabel}=${cluster.prefix}, remove those whose data may go, then deploy again`,
+  );
+}
+
+/** The archive that a restore is to read gets no further write, not even that of the store's trial. */
+export async function closeArchivesToRestore(
+  cluster: HookCluster,
+  tools: Parameters<typeof findData>[1],
+): Promise<void> {
+  if (requestedRestore(cluster) !== undefined && (await findData(cluster, tools)) === undefined)
+    closeArchives(cluster.prefix);
+}
+
+/**
+ * Call only when no volume has data. This machine may still remember the lost cluster: the restored one must not write
+ * to its archive, or accept its servers. Its passwords stay, because the archive may lack them.
+ */
+export function forgetLostCluster(prefix: string): void {
+  closeArchives(prefix);
+  const path = secretsPath(prefix);
+  const secrets = readSecrets(path);
+  if (secrets?.formed !== true) return;
+  const { application_password, superuser_password } = secrets;
+  writeSecrets(path, { ...generateSecrets(), application_password, superuser_password });
+}
+
+/** The container of a restore outlives a command that is killed, and goes on writing to the first volume. */
+export async function stopAbandonedRestore(prefix: string, $: Shell): Promise<void> {
+  const filter = `label=${restoringLabel}=${volumeName(prefix, 1)}`;
+  const list = async () => (await dockerRows($, ['ps', '--quiet', '--filter', filter])).flat();
+  const ids = await list();
+  if (ids.length === 0) return;
+  // this fails if it has just ended by itself
+  await $({ timeout: 60_000, input: '' })`docker container rm --force ${ids}`;
+  if ((await list()).length > 0)
+    throw new UserError(`an earlier restore still runs; stop it with docker rm --force ${ids.join(' ')}`);
+}

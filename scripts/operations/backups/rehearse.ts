@@ -1,0 +1,74 @@
+/** Restores the newest backup into a temporary container, checks the data, and annotates the backup as restorable. */
+import type { ClusterSettings } from '../../../cluster/settings.js';
+import { inheritedSettings } from '../../lib/archive-source.js';
+import { isAborted } from '../../lib/cancellation.js';
+import { messageOf, UserError } from '../../lib/errors.js';
+import type { Report } from '../../lib/report.js';
+import { rehearsalNote } from '../../status/backups.js';
+import type { Live } from '../../status/open.js';
+import { archiveNow, backupServer, readBackupsOf, warnOfOpenGap } from './make-backup.js';
+import { restoreData, type RestoredData } from './restore-data.js';
+import { buildServer, chooseArchive } from './restore.js';
+
+export interface Rehearsal extends RestoredData {
+  readonly backup: string;
+  /** Milliseconds. */
+  readonly took: number;
+}
+
+const deadline = 60_000;
+
+/** @throws UserError when the backup cannot be restored */
+export async function rehearse(
+  live: Live,
+  settings: ClusterSettings,
+  { report, end }: { readonly report: Report; readonly end: AbortSignal },
+): Promise<Rehearsal> {
+  const { prefix } = settings;
+  const container = await backupServer(live);
+  const newest = (await readBackupsOf(live, container)).made.at(-1);
+  if (newest === undefined) throw new UserError(`cluster ${prefix} has no backup yet; npm run backup makes one`);
+  const archive = await chooseArchive(live, settings);
+  const server = await buildServer({ ...settings, ...inheritedSettings(archive, settings) }, report);
+  const archived = await archiveNow(live, report);
+  await warnOfOpenGap(live, report);
+  const begun = performance.now();
+  const restored = await restoreData({
+    archive,
+    prefix,
+    moment: { kind: 'latest' },
+    server,
+    archived,
+    report,
+    end,
+  }).catch(async (error: unknown) => {
+    if (!(await isAborted(end))) await recordRehearsal(live, newest.name, { problem: messageOf(error), report });
+    throw error;
+  });
+  const took = Math.round(performance.now() - begun);
+  const note = `--annotation=${rehearsalNote}=${Date.now()}/${took}`;
+  const noted = await live.docker.exec(
+    container,
+    ['pgbackrest', '--stanza=pgraft', `--set=${newest.name}`, note, 'annotate'],
+    { deadline },
+  );
+  if (!noted.ok) throw new UserError(`the backup can be restored, but that could not be noted: ${noted.problem}`);
+  await recordRehearsal(live, newest.name, { problem: '', report });
+  return { ...restored, backup: newest.name, took };
+}
+
+/** A failure is recorded in the cluster, because the store may be what has failed. An empty problem ends that record. */
+async function recordRehearsal(
+  live: Live,
+  backup: string,
+  { problem: input, report }: { readonly problem: string; readonly report: Report },
+): Promise<void> {
+  try {
+    const command = ['pgraft-node', 'rehearsed', backup];
+    const { ok, problem } = await live.docker.exec(await backupServer(live), command, { input, deadline });
+    // an older image has no failure on record
+    if (!ok && (input !== '' || !problem.includes('unknown command'))) throw new UserError(problem);
+  } catch (error) {
+    report.note(`warning: npm run status will not show this result: ${messageOf(error)}`);
+  }
+}

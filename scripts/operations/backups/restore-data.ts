@@ -1,0 +1,137 @@
+/** Restores a backup in a temporary container and reports progress. */
+import prettyMs from 'pretty-ms';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { restoringLabel } from '../../../cluster/topology.js';
+import type { Archive } from '../../lib/archives.js';
+import { dockerLines } from '../../lib/docker-command.js';
+import { UserError } from '../../lib/errors.js';
+import { recoveryTargetLine, type RecoveryTarget } from '../../lib/recovery-target.js';
+import type { Report } from '../../lib/report.js';
+import { $ } from '../../lib/shell.js';
+import { readInfo, type Backups } from '../../status/backups.js';
+import { openDocker } from '../../status/docker.js';
+import { sizeText } from '../../status/format.js';
+import { archiveLines, runWithStore } from './backup-settings.js';
+
+export interface RestoreDataOptions {
+  readonly archive: Archive;
+  /** The cluster that made the backups. */
+  readonly prefix: string;
+  readonly moment: RecoveryTarget;
+  /** The image and environment of that cluster's servers. */
+  readonly server: Pick<HookCluster['server'], 'image' | 'environment'>;
+  /** Volume that receives the data. @default - the data is checked and discarded */
+  readonly volume?: string;
+  /** The result of archiveNow(). Only it shows that the newest segments are missing. @default - there is no primary */
+  readonly archived?: number | undefined;
+  /** Accepts data that ends before WAL that is missing or damaged. @default false */
+  readonly allowPartial?: boolean | undefined;
+  readonly report: Report;
+  readonly end: AbortSignal;
+}
+
+export interface RestoredData {
+  readonly bytes: number;
+  /** Time of the last replayed commit, in PostgreSQL's format; empty when no commit followed the backup. */
+  readonly lastCommit: string;
+}
+
+/** Milliseconds between progress lines. */
+const progressInterval = 2_000;
+const restoreFix =
+  'Repair the store and try again, or give up the later commits: npm run restore takes --allow-partial.';
+const rehearsalFix = 'npm run backup makes a backup that has the later commits.';
+
+/** @throws UserError when the restore fails, or stops short of what the archive holds; InterruptedError */
+export async function restoreData(options: RestoreDataOptions): Promise<RestoredData> {
+  const { archive, prefix, moment, server, volume, archived, allowPartial = false, report, end } = options;
+  const libraries = server.environment.filter((variable) => variable.startsWith('PGRAFT_PRELOAD_LIBRARIES='));
+  const values = new Map<string, string>();
+  const lines = [
+    ...archiveLines(archive),
+    recoveryTargetLine(moment),
+    ...(volume === undefined ? ['check=yes'] : []),
+    ...(archived === undefined ? [] : [`archived=${archived}`]),
+    ...(allowPartial ? ['partial=yes'] : []),
+  ];
+  const args = [
+    ...(await runWithStore(archive, { prefix, docker: openDocker($), access: 'ro' })),
+    ...(volume === undefined ? [] : ['--volume', `${volume}:/var/lib/postgresql`]),
+    ...(volume === undefined ? [] : ['--label', `${restoringLabel}=${volume}`]),
+    ...libraries.flatMap((variable) => ['--env', variable]),
+    ...[server.image, 'restore'],
+  ];
+  await report.step(
+    volume === undefined ? 'the backup is restored and checked' : 'the backup is restored',
+    async (progress) => {
+      let begun = performance.now();
+      let reportedAt = begun;
+      const reportProgress = (line: string) => {
+        if (performance.now() - reportedAt < progressInterval) return;
+        reportedAt = performance.now();
+        progress(line);
+      };
+      const onLine = (line: string) => {
+        const [, key = '', value = ''] = /^(\w+)=(.*)$/.exec(line) ?? [];
+        values.set(key, value);
+        if (key === 'copied')
+          reportProgress(copiedText(Number(value), Number(values.get('copied_bytes')), performance.now() - begun));
+        if (key === 'skipped') report.note(`warning: ${value}; an earlier backup is used`);
+        if (key === 'again') progress(`restores once more, up to the start of DROP DATABASE ${value}`);
+        // the search for a restore point may copy another backup after this replay
+        if (key === 'replaying') begun = performance.now();
+        if (key === 'replaying' && value !== '')
+          reportProgress(`replays the WAL after the backup, now at segment ${value}`);
+      };
+      await dockerLines(args, { input: lines.map((line) => `${line}\n`).join(''), onLine, end }).catch(
+        (error: unknown) => {
+          if (end.aborted || allowPartial || !values.has('shortfall') || !(error instanceof UserError)) throw error;
+          throw new UserError(`${error.message}\n${volume === undefined ? rehearsalFix : restoreFix}`);
+        },
+      );
+    },
+  );
+  for (const warning of warningsOf(values)) report.note(`warning: ${warning}`);
+  return { bytes: Number(values.get('size') ?? 0), lastCommit: values.get('last_commit') ?? '' };
+}
+
+function warningsOf(values: ReadonlyMap<string, string>): string[] {
+  const [shortfall, invalid] = [values.get('shortfall'), values.get('invalid')];
+  return [
+    ...(shortfall ? [`the restore is partial: ${shortfall}`] : []),
+    ...(values.get('reached') === 'no'
+      ? ['the archived WAL ends before that time. Either the cluster was idle, or later commits are missing']
+      : []),
+    ...(invalid ? [`DROP DATABASE had begun by then for ${invalid}; only an earlier time brings that data back`] : []),
+  ];
+}
+
+/** Lists an archive's backups without a running cluster. @throws UserError when it cannot be read; InterruptedError */
+export async function listArchive({
+  archive,
+  prefix,
+  server,
+  end,
+}: Pick<RestoreDataOptions, 'archive' | 'prefix' | 'server' | 'end'>): Promise<Backups> {
+  const output: string[] = [];
+  await dockerLines(
+    [...(await runWithStore(archive, { prefix, docker: openDocker($), access: 'ro' })), server.image, 'list-archive'],
+    {
+      input: archiveLines(archive).join('\n'),
+      onLine: (line) => output.push(line),
+      end,
+    },
+  );
+  return readInfo(output.join('\n'));
+}
+
+export function restoredText({ bytes, lastCommit }: RestoredData): string {
+  return `${sizeText(bytes)} restored${lastCommit === '' ? '' : `; the last commit in it is of ${lastCommit}`}`;
+}
+
+/** `25 % of the backup copied, 50.0 MiB a second, 6s left`. */
+export function copiedText(percent: number, bytes: number, took: number): string {
+  const left =
+    percent === 0 ? '' : `, ${prettyMs((took / percent) * (100 - percent), { secondsDecimalDigits: 0 })} left`;
+  return `${percent} % of the backup copied, ${sizeText(Math.round(bytes / (took / 1000)))} a second${left}`;
+}

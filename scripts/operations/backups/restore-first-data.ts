@@ -1,0 +1,42 @@
+/**
+ * Gives a cluster without data its backup as first data, with the passwords that its clients have. The hook Join does
+ * this between the start of the servers and their bootstrap, so the next deploy repeats an interrupted restore.
+ */
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { containerName, volumeName } from '../../../cluster/topology.js';
+import { withCancellation } from '../../lib/cancellation.js';
+import { InterruptedError, UserError } from '../../lib/errors.js';
+import type { Report } from '../../lib/report.js';
+import type { Secrets } from '../../lib/secrets.js';
+import type { Docker } from '../../status/docker.js';
+import { restoreData, restoredText } from './restore-data.js';
+import { askStore, sourceText, staleWarning, type RestoreSource } from './restore-source.js';
+import { keepPasswords } from './stored-passwords.js';
+
+/** @returns `secrets` with the passwords of the restored data @throws UserError; InterruptedError */
+export async function restoreFirstData(
+  cluster: HookCluster,
+  { source, secrets }: { readonly source: RestoreSource; readonly secrets: Secrets },
+  { docker, report }: { readonly docker: Docker; readonly report: Report },
+): Promise<Secrets> {
+  const { prefix, server } = cluster;
+  report.note(`restores from ${sourceText(source)}`);
+  const warning = staleWarning(cluster, source);
+  if (warning !== undefined) report.note(`warning: ${warning}`);
+  const stored = await askStore('list-passwords', source.archive, cluster, docker);
+  const volume = volumeName(prefix, 1);
+  const restored = await withCancellation(async ({ end }) =>
+    restoreData({ ...source, prefix, server, volume, report, end }),
+  ).catch((error: unknown) => {
+    if (!(error instanceof UserError) || error instanceof InterruptedError) throw error;
+    // npm start takes only indented lines for the rest of a hook's error
+    const message = error.message.replaceAll('\n', '\n       ');
+    throw new UserError(
+      cluster.ownStack
+        ? message.replace('npm run restore takes --allow-partial', 'set restoreFrom.allowPartial')
+        : message,
+    );
+  });
+  report.note(restoredText(restored));
+  return keepPasswords(containerName(prefix, 1), { secrets, stored }, { docker, report });
+}

@@ -1,0 +1,252 @@
+/** Creates a new cluster from a backup. The source cluster is left unchanged. */
+import { hookCluster } from '../../../cluster/container-definition.js';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { imageTag } from '../../../cluster/image-tag.js';
+import { loadSettings } from '../../../cluster/load-settings.js';
+import { variableOf, type ClusterSettings } from '../../../cluster/settings.js';
+import { clusterLabel, clusterTopology, hostPorts, volumeName } from '../../../cluster/topology.js';
+import { inheritedSettings, withOwnCertificate } from '../../lib/archive-source.js';
+import {
+  archiveAt,
+  archivesPath,
+  closeArchives,
+  currentArchive,
+  readArchives,
+  withCurrentKeys,
+  type Archive,
+} from '../../lib/archives.js';
+import { changeRecord, forgetRecord, forgetSettings, rememberSettings } from '../../lib/deploy-record.js';
+import { dockerAnswer } from '../../lib/docker-command.js';
+import { InterruptedError, UserError } from '../../lib/errors.js';
+import { isFree, listed } from '../../lib/guards.js';
+import { programDirectory, projectDirectory } from '../../lib/paths.js';
+import type { RecoveryTarget } from '../../lib/recovery-target.js';
+import type { Report } from '../../lib/report.js';
+import { removeSecrets, secretsPath } from '../../lib/secrets.js';
+import { $, outcomeOf } from '../../lib/shell.js';
+import { momentText } from '../../status/backup-lines.js';
+import { readBackups, restorableRanges } from '../../status/backups.js';
+import type { Live } from '../../status/open.js';
+import { readCluster } from '../../status/read.js';
+import { primaryOf } from '../../status/view.js';
+import { findArchive } from './backup-settings.js';
+import { buildImage } from '../deploy/build-image.js';
+import { locateArchive } from './locate-archive.js';
+import { archiveNow, readBackupsOf, warnOfOpenGap } from './make-backup.js';
+import { restoreData, type RestoredData } from './restore-data.js';
+import { objectsOf } from '../deploy/take-down.js';
+
+export interface RestoreOptions {
+  readonly moment: RecoveryTarget;
+  /** Prefix of the new cluster. */
+  readonly as: string;
+  /** Name of the archive. @default - the one in use at the target time, otherwise the newest */
+  readonly from?: string | undefined;
+  /** Accepts data that ends before WAL that is missing or damaged. @default false */
+  readonly allowPartial?: boolean | undefined;
+  readonly report: Report;
+  readonly end: AbortSignal;
+}
+
+export interface PreparedRestore {
+  readonly settings: ClusterSettings;
+  readonly restored: RestoredData;
+  /** Environment variables that point commands at the new cluster, overriding those of this shell. */
+  readonly variables: Readonly<Record<string, string>>;
+}
+
+const limit = 30_000;
+
+/**
+ * Restores `moment` into the first volume of cluster `as`, whose first deploy then uses that data.
+ *
+ * @returns the settings for that deploy
+ * @throws UserError; nothing of the new cluster is left behind
+ */
+export async function prepareRestore(
+  live: Live,
+  settings: ClusterSettings,
+  { moment, as, from, allowPartial, report, end }: RestoreOptions,
+): Promise<PreparedRestore> {
+  const { prefix } = settings;
+  const present = await objectsOf(as);
+  if (present.length > 0)
+    throw new UserError(`--as ${as}: there is a cluster of that name (${listed(present)}); choose another name`);
+  expectRestorable(moment, Date.now());
+  const recorded = await chooseArchive(live, settings, { from, moment });
+  const archive = await locateArchive(recorded, settings, {
+    server: async () => buildServer(settings, report),
+    report,
+    end,
+  });
+  report.note(`restores from archive ${archive.name}`);
+  const archived =
+    archive.name === currentArchive(prefix)?.name
+      ? await archiveLatestWal(live, moment, report, allowPartial)
+      : undefined;
+  if (archived !== undefined) await expectInRange(live, moment, report);
+  const ports = await freePorts(settings);
+  // environment variables override remembered settings, also in child processes, so those that are set must change
+  const given = Object.entries(ports.variables).filter(([name]) => Boolean(process.env[name]));
+  const variables = { PGRAFT_PREFIX: as, ...Object.fromEntries(given) };
+  Object.assign(process.env, variables);
+  const load = () => loadSettings(projectDirectory, { ...process.env, ...ports.variables });
+  const inherited = withOwnCertificate(inheritedSettings(archive, load()), archive, as);
+  const volume = volumeName(as, 1);
+  // a lost cluster of that name may still be on record, and the new one must not write to its archive
+  closeArchives(as);
+  rememberSettings(as, { ...inherited, ...ports.settings });
+  changeRecord(as, { unfinished: true, restore: undefined });
+  try {
+    const wanted = load();
+    reuseS3Keys(archive, wanted);
+    const server = await buildServer(wanted, report);
+    const made = await $({
+      timeout: limit,
+      input: '',
+    })`docker volume create --label ${`${clusterLabel}=${as}`} ${volume}`;
+    dockerAnswer(outcomeOf(made, 'docker volume create', limit), 'docker volume create');
+    const restored = await restoreData({
+      archive,
+      prefix,
+      moment,
+      server,
+      volume,
+      archived,
+      allowPartial,
+      report,
+      end,
+    });
+    // only now: until the restore has succeeded, the lost cluster's passwords may still be needed
+    removeSecrets(secretsPath(as));
+    return { settings: wanted, restored, variables };
+  } catch (error) {
+    await $({ timeout: limit, input: '' })`docker volume rm --force ${volume}`;
+    forgetRecord(as);
+    forgetSettings(as);
+    throw error;
+  }
+}
+
+/** The image and environment for a temporary server with these settings. Builds the image if it is missing. */
+export async function buildServer(settings: ClusterSettings, report: Report): Promise<HookCluster['server']> {
+  const { server } = hookCluster(settings, imageTag(programDirectory, settings.packages, settings.postgresRelease));
+  await buildImage(server, { $, report });
+  return server;
+}
+
+/** The new cluster backs up to the same bucket, and the user may not have its keys at hand. */
+function reuseS3Keys({ s3 }: Archive, { backup }: ClusterSettings): void {
+  if (s3 === undefined || backup?.s3?.bucket !== s3.bucket || backup.s3.endpoint !== s3.endpoint) return;
+  process.env['PGRAFT_S3_KEY'] ||= s3.key;
+  process.env['PGRAFT_S3_SECRET'] ||= s3.secret;
+}
+
+/** The archive to read. Recovers a lost key from a running server. @throws UserError when there is none */
+export async function chooseArchive(
+  live: Pick<Live, 'docker'>,
+  { prefix, backup }: Pick<ClusterSettings, 'prefix' | 'backup'>,
+  { from, moment }: Partial<Pick<RestoreOptions, 'from' | 'moment'>> = {},
+): Promise<Archive> {
+  const { containers } = await live.docker.objects(prefix);
+  const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
+  await findArchive(prefix, running, live.docker);
+  const archives = readArchives(prefix);
+  if (archives.length === 0)
+    throw new UserError(
+      `cluster ${prefix} has no backups; set backup, then deploy. If it had some, put back your copy of ${archivesPath(prefix)}`,
+    );
+  const inUse = moment?.kind === 'time' ? archiveAt(archives, new Date(moment.at)) : undefined;
+  const archive = from === undefined ? (inUse ?? archives.at(-1)) : archives.find(({ name }) => name === from);
+  if (archive !== undefined) return withCurrentKeys(archive, backup?.s3);
+  throw new UserError(
+    `--from ${String(from)}: there is no such archive; there are ${archives.map(({ name }) => name).join(', ')}`,
+  );
+}
+
+/** The shell command that sets `variables`. Some values are JSON. */
+export function exportCommand(variables: PreparedRestore['variables']): string {
+  const quoted = (value: string) => (/^[\w-]+$/.test(value) ? value : `'${value.replaceAll("'", "'\\''")}'`);
+  const assignments = Object.entries(variables).map(([name, value]) => `${name}=${quoted(value)}`);
+  return `export ${assignments.join(' ')}`;
+}
+
+export function expectRestorable(moment: RecoveryTarget, now: number): void {
+  if (moment.kind === 'time' && moment.at > now)
+    throw new UserError(`--to ${momentText(moment.at)}: that is in the future; write latest for the newest moment`);
+}
+
+/** Without a primary nothing is checked. */
+async function expectInRange(live: Live, moment: RecoveryTarget, report: Report): Promise<void> {
+  if (moment.kind === 'latest') await warnOfOpenGap(live, report);
+  if (live.sql === undefined || moment.kind !== 'time') return;
+  const view = await readCluster(live, { askEntryPoint: false });
+  const primary = view === undefined ? undefined : primaryOf(view);
+  if (primary?.endpoint === undefined) return;
+  const { made } = await readBackupsOf(live, primary.container);
+  const gaps = (await readBackups(live.sql, primary.endpoint, limit))?.gaps ?? [];
+  const ranges = restorableRanges({ made, gaps, archivedAt: Date.now() });
+  if (ranges.some(({ from, to }) => moment.at >= from && moment.at <= to)) return;
+  const available = ranges.map(({ from, to }) => `from ${momentText(from)} to ${momentText(to)}`).join(', and ');
+  // The start of a gap is a cautious estimate, so the restore may still reach the target. It fails if it does not.
+  if (ranges.some(({ from }) => moment.at >= from)) {
+    report.note(
+      `warning: that time is in a gap of the archive, so the restore may not reach it; certain are times ${available}`,
+    );
+    return;
+  }
+  throw new UserError(
+    `--to ${momentText(moment.at)}: the backups do not have that moment; they have ${available || 'none yet'}`,
+  );
+}
+
+/**
+ * A full store or a stuck primary must not prevent a restore of what is archived. Only `latest` promises every commit.
+ *
+ * @returns the result of archiveNow(); undefined unless the archive is up to date
+ */
+export async function archiveLatestWal(
+  live: Live,
+  moment: RecoveryTarget,
+  report: Report,
+  allowPartial = false,
+): Promise<number | undefined> {
+  if (moment.kind === 'backup') return undefined; // a finished backup has all the WAL that it needs
+  try {
+    return await archiveNow(live, report);
+  } catch (error) {
+    if (!(error instanceof Error) || error instanceof InterruptedError) throw error;
+    if (moment.kind === 'latest' && !allowPartial)
+      throw new UserError(
+        `${error.message}\nTo restore what is archived, give a time instead of latest, or --allow-partial.`,
+      );
+    report.note(`warning: the newest WAL is not archived: ${error.message}`);
+    return undefined;
+  }
+}
+
+/** Finds ports for the new cluster, because the source cluster keeps the declared ones. */
+async function freePorts(settings: ClusterSettings) {
+  const { postgresPort, raftPort, healthPort, pooler, exporter, bindAddress } = settings;
+  for (let offset = 100; offset <= 2000; offset += 100) {
+    const moved = {
+      postgresPort: postgresPort + offset,
+      raftPort: raftPort + offset,
+      ...(healthPort !== undefined && { healthPort: healthPort + offset }),
+      ...(pooler?.port !== undefined && { pooler: { ...pooler, port: pooler.port + offset } }),
+      ...(exporter?.port !== undefined && { exporter: { port: exporter.port + offset } }),
+    };
+    const wanted = hostPorts(clusterTopology({ ...settings, ...moved }));
+    const free = await Promise.all(wanted.map(async ({ port }) => isFree(port, bindAddress)));
+    if (free.every(Boolean)) {
+      const variables = Object.entries(moved).map(([key, value]) => [
+        variableOf(key as keyof typeof moved),
+        JSON.stringify(value),
+      ]);
+      return { settings: moved, variables: Object.fromEntries(variables) as Record<string, string> };
+    }
+  }
+  throw new UserError(
+    `no free ports were found above ${postgresPort}; say which with PGRAFT_POSTGRES_PORT and PGRAFT_RAFT_PORT`,
+  );
+}

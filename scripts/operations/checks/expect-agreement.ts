@@ -1,0 +1,82 @@
+/**
+ * Keeps a deploy from promoting a server with wrong data, or from removing the only one with the right data.
+ *
+ * The servers are compared if one still has an image whose rewinds could skip changes, or if they disagreed at the last
+ * verification. The first hook of a deploy does the work, and the others use its result.
+ */
+import { join } from 'node:path';
+import { withLock } from '../../../setup/lock.mjs';
+import { noCancellation } from '../../lib/cancellation.js';
+import { UserError } from '../../lib/errors.js';
+import { clusterDirectory } from '../../lib/paths.js';
+import { nestedReport, type Report } from '../../lib/report.js';
+import { ownerOfRun } from '../../lib/rolling-update-lock.js';
+import type { Live } from '../../status/open.js';
+import { readExistingCluster } from '../../status/read.js';
+import { newestTerm } from '../../status/view.js';
+import { readVerification } from '../../verify/record.js';
+import { disagreementsOf, type Verification } from '../../verify/result.js';
+import { detailLines } from '../../verify/summary.js';
+import { verifyCluster, viewDeadline } from '../../verify/verify-cluster.js';
+import { isServing } from '../members/roll-plan.js';
+
+/** Milliseconds that a comparison may take. It reads all data, and each of its statements has a deadline of its own. */
+export const comparisonLimit = 24 * 3_600_000;
+const progressEvery = 5_000;
+const skipVariable = 'PGRAFT_SKIP_VERIFY';
+
+export interface Departure {
+  /** The containers of the declared servers. */
+  readonly declared: readonly string[];
+  /** The id of a server whose container is replaced. If it is down, that moves no leadership and may be its cure. */
+  readonly replaced?: number | undefined;
+}
+
+/** @throws UserError when the servers differ, or could not be compared completely */
+export async function expectAgreement(live: Live, report: Report, { declared, replaced }: Departure): Promise<void> {
+  if (process.env[skipVariable] === 'true') return;
+  const check = async () => {
+    const objects = await live.docker.objects(live.prefix);
+    const view = await readExistingCluster({ ...live, deadline: viewDeadline }, { objects });
+    if (view.members.length === 1 || (replaced !== undefined && !isServing(view, replaced))) return;
+    const isUpgrade = objects.containers.some(({ rewindsSafely }) => rewindsSafely !== true);
+    const last = await readVerification(live, view);
+    if (!isUpgrade && last !== undefined && (last === null || disagreementsOf(last).length === 0)) return;
+    const { pid, started } = ownerOfRun();
+    const deploy = `${pid} ${started}`;
+    // only an election leads to a rewind
+    if (last?.deploy === deploy && last.term === newestTerm(view)) {
+      refuseUnlessAgreed(last, declared);
+      return;
+    }
+    await report.step('the servers hold the same data', async (progress) => {
+      const options = { report: throttledReport(progress), end: noCancellation.end, deploy, isUpgrade };
+      refuseUnlessAgreed(await verifyCluster(live, options), declared);
+    });
+  };
+  await withLock(join(clusterDirectory(live.prefix), 'verify.lock'), check, () => undefined, comparisonLimit / 1000);
+}
+
+/**
+ * Damage that all servers share is no reason to stop: no choice of the primary makes it worse. Nor is a server that is
+ * down and being removed, unless it was seen to differ.
+ */
+export function refuseUnlessAgreed(result: Verification, declared: readonly string[]): void {
+  const differ = disagreementsOf(result).length > 0;
+  if (!differ && !result.gaps.some(({ server, check }) => check !== undefined || declared.includes(server))) return;
+  const what = differ ? 'do not hold the same data' : 'could not be compared completely';
+  const next = differ
+    ? 'Then deploy again.'
+    : `Fix that and deploy again. ${skipVariable}=true deploys without comparing.`;
+  const details = [...detailLines(result), next].map((line) => `    ${line}`);
+  throw new UserError([`the servers ${what}, so the deploy stops before leadership moves`, ...details].join('\n'));
+}
+
+function throttledReport(progress: (line: string) => void): Report {
+  let shown = performance.now();
+  return nestedReport((line) => {
+    if (performance.now() - shown < progressEvery) return;
+    shown = performance.now();
+    progress(`waiting for the comparison of the servers: ${line}`);
+  });
+}

@@ -1,0 +1,92 @@
+/**
+ * Builds the image and applies the rules of refusals.ts, once in each run of Terraform, before any server is touched.
+ *
+ * Terraform cannot express this order: it destroys dependent servers before it changes a resource (decision 0002). So
+ * every hook that precedes a change to a server calls this. The first caller does the work, and the others wait.
+ */
+import { join } from 'node:path';
+import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
+import { trialHash } from '../../../cluster/container-definition.js';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { withLock } from '../../../setup/lock.mjs';
+import { hasImage } from '../../lib/capacity.js';
+import { changeRecord } from '../../lib/deploy-record.js';
+import { messageOf, UserError } from '../../lib/errors.js';
+import { clusterDirectory, projectDirectory } from '../../lib/paths.js';
+import { openReport } from '../../lib/report.js';
+import { ownerOfRun } from '../../lib/rolling-update-lock.js';
+import { $ } from '../../lib/shell.js';
+import { openDocker } from '../../status/docker.js';
+import { restoreSecrets } from '../../status/recover-secrets.js';
+import { buildCompanionImage, buildImage } from '../deploy/build-image.js';
+import { trialTitle } from '../deploy/deploy-lines.js';
+import type { Findings } from './findings.js';
+import { holdUnprotected } from '../deploy/protect.js';
+import { closeArchivesToRestore, forgetLostCluster, pendingRestore } from '../backups/pending-restore.js';
+import { checkData, checkHost, hasPassedTrial } from './refusals.js';
+import { repairLogins, trySettings, tryStore, type TrialTools } from './trial.js';
+
+const quiet = () => undefined;
+/** Seconds to wait for the first caller to build and try the image. */
+const patience = 3_600;
+
+/** @throws UserError when the build fails or a rule refuses the deploy; no server was touched */
+export async function expectTried(
+  cluster: HookCluster,
+  tools: TrialTools = { $, docker: openDocker($), report: openReport() },
+): Promise<void> {
+  const { prefix } = cluster;
+  const settings = trialHash(cluster);
+  const run = ownerOfRun();
+  await withLock(
+    join(clusterDirectory(prefix), 'trial.lock'),
+    async () => {
+      const { tried } = readRecord(recordPath(projectDirectory, prefix));
+      if (tried?.settings === settings && tried.run?.pid === run.pid && tried.run.started === run.started) {
+        if (tried.problem !== undefined) throw new UserError(tried.problem);
+        return;
+      }
+      try {
+        await applyRules(cluster, tools);
+        changeRecord(prefix, { tried: { settings, run } });
+      } catch (error) {
+        changeRecord(prefix, { tried: { settings, problem: messageOf(error), run } });
+        throw error;
+      }
+    },
+    quiet,
+    patience,
+  );
+}
+
+async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void> {
+  const { $, docker, report } = tools;
+  const expectNone = ({ refusals, unanswered, unchecked }: Findings) => {
+    const reasons = [...refusals, ...unanswered.map((problem) => `${problem}; deploy again`)];
+    if (reasons.length > 0) throw new UserError(`no server was changed: ${reasons.join('\n       ')}`);
+    for (const sentence of unchecked) report.note(`not checked: ${sentence}`);
+  };
+  // an unfinished first deploy has no data, and stays free to be destroyed
+  const { firstDeploy } = readRecord(recordPath(projectDirectory, cluster.prefix));
+  if (firstDeploy?.finished !== false) await holdUnprotected(cluster, tools);
+  expectNone(await checkHost(cluster, await docker.objects(cluster.prefix), tools));
+  if (!hasPassedTrial(cluster) || !(await hasImage(cluster.server.image, $))) {
+    await buildImage(cluster.server, tools);
+    await closeArchivesToRestore(cluster, tools);
+    // the quickest trial comes first
+    expectNone(await tryStore(cluster, tools));
+    // build now: clients are disconnected while a pooler is replaced, and must not wait for a build too
+    if (cluster.poolers !== undefined) await buildCompanionImage('pooler', tools);
+    if (cluster.exporter !== undefined) await buildCompanionImage('exporter', tools);
+    await report.step(trialTitle, async () => {
+      expectNone(await trySettings(cluster, tools));
+    });
+    await repairLogins(cluster, tools);
+  }
+  // the hooks that follow need them, and would fail half-way
+  await restoreSecrets(docker, cluster.prefix);
+  // last, and never taken from an earlier deploy: the data changes, also during a build
+  expectNone(await checkData(cluster, await docker.objects(cluster.prefix), true, tools));
+  // the hooks that follow would wait for the lost cluster's leader
+  if ((await pendingRestore(cluster, tools)) !== undefined) forgetLostCluster(cluster.prefix);
+}

@@ -1,0 +1,136 @@
+/** Finds what on running servers stands in the way of the declared cluster. */
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { librariesIn } from '../../../cluster/postgres-settings.js';
+import type { Container, Docker } from '../../status/docker.js';
+import { readServerFacts, type ServerFacts } from '../../status/server-facts.js';
+import {
+  declaredSettings,
+  limitChangesOf,
+  overrideProblem,
+  preparedProblem,
+  settingsToRestartFor,
+} from '../settings/declared-settings.js';
+import { merged, someOf, type Findings } from './findings.js';
+import { limitConflict } from '../members/roll-plan.js';
+
+type Declared = Pick<HookCluster, 'server' | 'definitions' | 'reloadable' | 'limits' | 'backup'>;
+
+export interface Restart {
+  readonly container: string;
+  /** The settings that it takes only at a start. */
+  readonly settings: readonly string[];
+}
+
+export interface Obstacles extends Findings {
+  /** The servers that answered, the primary first. */
+  readonly answering: readonly Container[];
+  /** The servers that keep their containers, and are restarted at the end of the deploy. */
+  readonly restarts: readonly Restart[];
+}
+
+/** Asks each server that is to stay. @throws UserError only when Docker itself does not answer */
+export async function findServerObstacles(
+  containers: readonly Container[],
+  cluster: Declared,
+  docker: Docker,
+): Promise<Obstacles> {
+  const staying = containers.filter(({ node }) => cluster.definitions[node] !== undefined);
+  const asked = await Promise.all(
+    staying.map(async (server) => {
+      const answer =
+        server.status === 'running'
+          ? await readServerFacts(docker, server.container, { tried: librarySettings(server, cluster) })
+          : ({ ok: false, down: true, problem: '' } as const);
+      return { server, answer };
+    }),
+  );
+  const answered = asked
+    .flatMap(({ server, answer }) => (answer.ok ? [{ server, facts: answer.value }] : []))
+    .sort((one, other) => Number(one.facts.standby) - Number(other.facts.standby));
+  const silent = asked.flatMap(({ server: { container }, answer }): Partial<Findings>[] => {
+    if (answer.ok) return [];
+    const fix = 'if it is broken, remove its container, which a deploy recreates with its data';
+    if (!answer.down) return [{ unanswered: [`${container} could not be checked: ${answer.problem}; ${fix}`] }];
+    return [{ unchecked: [`The slots, tablespaces and settings of ${container}: its PostgreSQL does not run.`] }];
+  });
+  const isRolled = staying.some((server) => !isKept(server, cluster));
+  const primary = answered.find(({ facts }) => !facts.standby);
+  const conflict = isRolled && primary !== undefined && limitConflict(limitChangesOf(primary.facts, cluster));
+  const refusals = [
+    ...answered.flatMap(({ server, facts }) => obstaclesOf(server, facts, cluster)),
+    ...(typeof conflict === 'string' ? [conflict] : []),
+  ];
+  const restarts = answered
+    .filter(({ server }) => isKept(server, cluster))
+    .map(({ server: { container }, facts }) => ({ container, settings: settingsToRestartFor(facts, cluster) }))
+    .filter(({ settings }) => settings.length > 0);
+  const answering = answered.map(({ server }) => server);
+  return { ...merged({ refusals, unchecked: untriedSettings(answering, cluster) }, ...silent), answering, restarts };
+}
+
+function isKept({ node, definition }: Container, { definitions }: Declared): boolean {
+  return definition === definitions[node];
+}
+
+/**
+ * PostgreSQL starts with a misspelt or invalid setting of a library, and only warns, so the trial passes. A server that
+ * has the library as it is declared can tell.
+ */
+function librarySettings({ image, environment = [] }: Container, cluster: Declared): Record<string, string> {
+  const declared = librariesIn(cluster.server.environment);
+  if (image !== cluster.server.image || librariesIn(environment).some((one) => !declared.includes(one))) return {};
+  return Object.fromEntries(Object.entries(declaredSettings(cluster)).filter(([name]) => name.includes('.')));
+}
+
+/** A server that lacks a library accepts any setting of it. A prefix need not be the library's name, as with pg_cron. */
+function untriedSettings(answering: readonly Container[], cluster: Declared): string[] {
+  const libraries = (environment: readonly string[] = []) => librariesIn(environment).sort().join();
+  const canTell = ({ image, environment }: Container) =>
+    image === cluster.server.image && libraries(environment) === libraries(cluster.server.environment);
+  const names = Object.keys(declaredSettings(cluster)).filter((name) => /^(?!pgraft\.).+\./.test(name));
+  if (names.length === 0 || answering.some(canTell)) return [];
+  return [
+    `Whether the preloaded libraries accept ${someOf(names)}: no server runs with the declared image and libraries yet.`,
+  ];
+}
+
+function obstaclesOf(server: Container, facts: ServerFacts, cluster: Declared): string[] {
+  const ofContainer = isKept(server, cluster)
+    ? [buffersProblem(facts, cluster.server.memory)]
+    : [slotsProblem(facts, cluster), tablespacesProblem(facts)];
+  const problems = [...ofContainer, preparedProblem(facts, cluster), overrideProblem(facts, cluster)];
+  return [
+    ...problems.flatMap((problem) => (problem === undefined ? [] : [`${server.container} ${problem}`])),
+    ...facts.rejected.map((error) => `PostgreSQL refuses one of postgresSettings: ${error}; correct it, or remove it`),
+  ];
+}
+
+function slotsProblem({ logicalSlots }: ServerFacts, cluster: Declared): string | undefined {
+  if (logicalSlots.length === 0 || declaredSettings(cluster)['wal_level']?.toLowerCase() === 'logical')
+    return undefined;
+  return (
+    `has logical replication slots (${logicalSlots.join(', ')}), with which it starts only with wal_level = 'logical'; ` +
+    'keep that in postgresSettings, or drop them with pg_drop_replication_slot()'
+  );
+}
+
+function tablespacesProblem({ tablespaces }: ServerFacts): string | undefined {
+  if (tablespaces.length === 0) return undefined;
+  return (
+    `has tablespaces outside of its volume (${tablespaces.join(', ')}), whose data would be gone with the container; move it ` +
+    '(ALTER TABLE ALL IN TABLESPACE ... SET TABLESPACE pg_default, in each database), then DROP TABLESPACE'
+  );
+}
+
+const blocksOfMebibyte = 128;
+
+/** Docker lowers the limit of a running server, whose buffers follow only at its next start. @param memory MiB */
+function buffersProblem({ running }: ServerFacts, memory: number): string | undefined {
+  const { setting = '0', file = '' } = running['shared_buffers'] ?? {};
+  const size = Number(setting) / blocksOfMebibyte;
+  if (memory === 0 || !/\/sized-[^/]*\.conf$/.test(file) || size <= (memory * 2) / 3) return undefined;
+  return (
+    `runs with shared_buffers = ${size}MB, with which memory = ${memory} MiB would get it killed; set shared_buffers ` +
+    `to '${Math.floor(memory / 4)}MB' in postgresSettings in the same deploy, which replaces the servers one by one`
+  );
+}

@@ -1,0 +1,126 @@
+/** Applies to a plan the rules of the hooks that it would run. Read-only. */
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { companionTag } from '../../../cluster/image-tag.js';
+import { hasImage } from '../../lib/capacity.js';
+import { isFirstDeployUnfinished } from '../../lib/deploy-record.js';
+import { UserError } from '../../lib/errors.js';
+import { findObstacles } from '../../lib/guards.js';
+import { programDirectory } from '../../lib/paths.js';
+import { $ } from '../../lib/shell.js';
+import type { ClusterChanges } from '../../plan/changes.js';
+import type { PlannedRestore, Situation } from '../../plan/situation.js';
+import type { TerraformPlan } from '../../plan/terraform-plan.js';
+import { openDocker } from '../../status/docker.js';
+import { EmptyMembersError, findData } from '../backups/find-data.js';
+import { findServerObstacles, type Restart } from './obstacles.js';
+import { requestedRestore } from '../backups/pending-restore.js';
+import { findRefusals } from './refusals.js';
+import { findSource, sourceText, staleWarning } from '../backups/restore-source.js';
+
+export interface Checked {
+  readonly plan: TerraformPlan;
+  readonly changes: ClusterChanges;
+  /** Undefined if the plan does not tell. */
+  readonly cluster: HookCluster | undefined;
+  /** The plan is that of npm start, whose state is ours to read. */
+  readonly standalone: boolean;
+  /** The prefixes of the clusters that the same plan removes. */
+  readonly deleted: readonly string[];
+  readonly withDocker: boolean;
+}
+
+export interface Checks {
+  readonly obstacles: readonly string[];
+  readonly refusals: readonly string[];
+  readonly unchecked: readonly string[];
+  readonly restarts: readonly Restart[];
+  /** @default - no restore is requested */
+  readonly restore?: PlannedRestore;
+}
+
+const nothing: Checks = { obstacles: [], refusals: [], unchecked: [], restarts: [] };
+
+export async function checkPlan(checked: Checked): Promise<Checks> {
+  const { changes, cluster, withDocker } = checked;
+  if (!changes.any || changes.declared.length === 0) return nothing;
+  const unchecked = (why: string) => ({
+    ...nothing,
+    unchecked: [
+      `Whether the deploy accepts the settings, the packages, the ports and the machine: ${why}.`,
+      ...(cluster?.restoreFrom === undefined ? [] : ['Whether restoreFrom acts: it does if no volume has data.']),
+    ],
+  });
+  if (!withDocker) return unchecked('that takes Docker');
+  if (cluster === undefined) return unchecked('the plan was made with another version of pgraft-cluster, or from HCL');
+  try {
+    return await applyRules(cluster, checked);
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    return unchecked(error.message);
+  }
+}
+
+/** What npm start fails or restarts servers for, although Terraform has nothing to do. */
+export async function findDrift(cluster: HookCluster, situation: Situation): Promise<string[]> {
+  if (situation.kind !== 'live') return [];
+  const docker = openDocker($);
+  const { containers } = await docker.objects(cluster.prefix);
+  const { refusals, restarts } = await findServerObstacles(containers, cluster, docker);
+  return [
+    ...refusals.map((refusal) => `The declared settings are not in force: ${refusal}.`),
+    ...restarts.map(({ container, settings }) => `npm start restarts ${container} for ${settings.join(', ')}.`),
+  ];
+}
+
+async function applyRules(cluster: HookCluster, { plan, changes, standalone, deleted }: Checked): Promise<Checks> {
+  const guards = (plan.resources.get('terraform_data.guard')?.action ?? 'none') !== 'none';
+  // in a user's stack only the guard minds objects that the state lacks
+  const sweepComes = isFirstDeployUnfinished(cluster.prefix) || !(standalone || guards);
+  // first, because it binds the ports, and so do the rules
+  const obstacles = guards || createsContainers(plan) ? await findObstacles(cluster, $, { sweepComes, deleted }) : [];
+  const ruled =
+    changes.hooks.rules === undefined ? nothing : await findRefusals(cluster, { $, docker: openDocker($), deleted });
+  const unbuilt: string[] = [];
+  for (const companion of ['pooler', 'exporter'] as const) {
+    const isNeeded = cluster[companion === 'pooler' ? 'poolers' : 'exporter'] !== undefined;
+    if (isNeeded && !(await hasImage(companionTag(companion, programDirectory), $))) {
+      unbuilt.push(`Whether the image of the ${companion} builds: it is not built yet.`);
+    }
+  }
+  const { restore, ...ofRestore } = await checkRestore(cluster);
+  return {
+    obstacles: obstacles.filter((obstacle) => !ruled.refusals.includes(obstacle)),
+    refusals: [...ruled.refusals, ...(ofRestore.refusals ?? [])],
+    unchecked: [...ruled.unchecked, ...unbuilt, ...(ofRestore.unchecked ?? [])],
+    restarts: ruled.restarts,
+    ...(restore !== undefined && { restore }),
+  };
+}
+
+async function checkRestore(cluster: HookCluster): Promise<Partial<Checks>> {
+  const request = requestedRestore(cluster);
+  if (request === undefined) return {};
+  const docker = openDocker($);
+  try {
+    if ((await findData(cluster, { $, docker })) !== undefined) return { restore: { acts: false } };
+  } catch (error) {
+    if (!(error instanceof EmptyMembersError)) throw error;
+    return { refusals: [error.message] };
+  }
+  const asRequested = { acts: true, source: `its backups, up to ${request.to}` } as const;
+  if (!(await hasImage(cluster.server.image, $)))
+    return { restore: asRequested, unchecked: ['Whether the store has that backup: the image is not built yet.'] };
+  try {
+    const source = await findSource(cluster, request, docker);
+    return { restore: { acts: true, source: sourceText(source), warning: staleWarning(cluster, source) } };
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    return { restore: asRequested, refusals: [error.message] };
+  }
+}
+
+function createsContainers({ resources }: TerraformPlan): boolean {
+  return [...resources.values()].some(
+    ({ address, action }) => address.startsWith('docker_container.') && (action === 'create' || action === 'replace'),
+  );
+}

@@ -1,0 +1,187 @@
+/** Gathers the input of a plan review: Terraform's plan, the running cluster and what the hooks would refuse. Read-only. */
+import { join } from 'node:path';
+import { hookCluster } from '../../../cluster/container-definition.js';
+import { imageTag } from '../../../cluster/image-tag.js';
+import { claimOutputDirectory } from '../../../cluster/state-path.js';
+import { usualPrefix } from '../../../cluster/load-settings.js';
+import { SettingsError, type ClusterSettings } from '../../../cluster/settings.js';
+import { withLockOrFail } from '../../../setup/lock.mjs';
+import { askWhetherDockerAnswers } from '../../lib/docker-command.js';
+import { UserError } from '../../lib/errors.js';
+import { isFirstDeployUnfinished } from '../../lib/deploy-record.js';
+import { refuseDuringDeploy } from '../../lib/operation.js';
+import { expectOwnStates, otherClusters } from '../../lib/terraform-state.js';
+import {
+  clusterDirectory,
+  isInstalled,
+  makePrivateDirectory,
+  programDirectory,
+  projectDirectory,
+} from '../../lib/paths.js';
+import { readProtection } from '../../lib/protection.js';
+import { knownSecrets } from '../../lib/secrets.js';
+import { $ } from '../../lib/shell.js';
+import { findTerraform } from '../../lib/terraform.js';
+import { planDirectory, planStack } from '../../lib/terraform-plan.js';
+import { openDocker } from '../../status/docker.js';
+import { waitForLeader } from '../../status/wait-for-leader.js';
+import { withLive } from '../../status/open.js';
+import { readCluster } from '../../status/read.js';
+import { primaryOf } from '../../status/view.js';
+import { changesOf, sentInState, type SentSettings } from '../../plan/changes.js';
+import { clustersIn, type PlannedCluster } from '../../plan/clusters.js';
+import { declarationOf } from '../../plan/declaration.js';
+import { withoutCredentials } from '../../plan/redact.js';
+import { withHolders, withReleases, withRestarts, type ReviewInput, type Situation } from '../../plan/situation.js';
+import { review, type Review } from '../../plan/review.js';
+import { readPlan, type TerraformPlan } from '../../plan/terraform-plan.js';
+import { withVerification } from '../../verify/record.js';
+import { checkPlan, findDrift, type Checked } from './plan-checks.js';
+import { readSentSettings } from '../settings/sent-settings.js';
+
+/** @throws UserError when no plan can be made */
+export async function planReview(settings: ClusterSettings): Promise<{ review: Review; raw: string }> {
+  const { prefix, shrinkBelowMajority, packages, postgresRelease } = settings;
+  // check before our own Terraform runs, which would look like a deploy
+  const remarks = remarksNow(settings);
+  const [program] = await Promise.all([findTerraform($), expectOwnStates(prefix)]);
+  // the servers are asked while the stack is synthesized
+  const situating = readSituation(settings);
+  const refresh = situating.then(hasDocker);
+  // avoids an unhandled rejection; the same error surfaces through the situation
+  refresh.catch(() => undefined);
+  const [situation, others, { json, text }] = await Promise.all([
+    situating,
+    otherClusters(prefix),
+    onePlanAtATime(prefix, async () => planStack(settings, program, $, { refresh })),
+  ]);
+  const cluster = hookCluster(settings, imageTag(programDirectory, packages, postgresRelease));
+  const found = await gather(prefix, situation, { plan: readPlan(json), cluster, standalone: true, deleted: [] });
+  if (!found.changes.any) remarks.push(...(await findDrift(cluster, situation)));
+  return { review: review({ ...found, shrinkBelowMajority, others, remarks }), raw: withoutCredentials(text) };
+}
+
+/**
+ * Reviews each cluster in a user's own plan.
+ *
+ * @param json the output of `terraform show -json`
+ * @returns the reviews, and the secrets of their clusters that this machine knows
+ */
+export async function reviewsOf(json: string): Promise<{ reviews: Review[]; secrets: string[] }> {
+  const clusters = clustersIn(json);
+  if (clusters.length === 0)
+    throw new UserError('there is no PgraftCluster in this plan; make it of the stack that has one');
+  const having = (side: 'deployed' | 'declared', other: typeof side) =>
+    clusters
+      .filter(({ prefix, plan }) => {
+        const changes = changesOf(prefix, plan);
+        return changes[side].length > 0 && changes[other].length === 0;
+      })
+      .map(({ prefix }) => prefix);
+  const beside = { created: having('declared', 'deployed'), removed: having('deployed', 'declared') };
+  const all = { reviews: [] as Review[], secrets: [] as string[] };
+  // one at a time, because the home and the engine are variables of this process
+  for (const planned of clusters) {
+    await withVariables(declarationOf(planned.prefix, planned.plan)?.variables ?? {}, async () => {
+      all.reviews.push(await reviewOf(planned, beside));
+      all.secrets.push(...knownSecrets(planned.prefix));
+    });
+  }
+  return all;
+}
+
+async function reviewOf(
+  { prefix, plan, mishap, upstream }: PlannedCluster,
+  beside: Required<Pick<ReviewInput, 'created' | 'removed'>>,
+): Promise<Review> {
+  const declaration = declarationOf(prefix, plan);
+  const { cluster, shrinkBelowMajority = false } = declaration ?? {};
+  const situation = await readSituation({ prefix });
+  const found = await gather(prefix, situation, { plan, cluster, standalone: false, deleted: beside.removed });
+  const destroys = declaration !== undefined && found.changes.declared.length === 0;
+  return review({ ...found, ...beside, shrinkBelowMajority, destroys, mishap, upstream, others: [], remarks: [] });
+}
+
+/** Runs `work` with the variables that the cluster's hooks have. An empty variable counts as unset. */
+async function withVariables(variables: Readonly<Record<string, string>>, work: () => Promise<void>): Promise<void> {
+  const usual = Object.fromEntries(Object.keys(variables).map((name) => [name, process.env[name] ?? '']));
+  Object.assign(process.env, variables);
+  try {
+    await work();
+  } finally {
+    Object.assign(process.env, usual);
+  }
+}
+
+async function gather(prefix: string, situation: Situation, checked: Omit<Checked, 'changes' | 'withDocker'>) {
+  const { plan } = checked;
+  const withDocker = hasDocker(situation);
+  // a deleted line no longer tells its engine, so a cluster that is absent here may be held on another one
+  const held = withDocker && situation.kind !== 'absent' ? (await readProtection(prefix, $)).held : undefined;
+  const planned = withHolders(withReleases(changesOf(prefix, plan, await sentTo(situation, plan)), situation), held);
+  const { restarts, ...findings } = await checkPlan({ ...checked, changes: planned, withDocker });
+  const changes = withRestarts(planned, restarts);
+  return { prefix, firstUnfinished: isFirstDeployUnfinished(prefix), changes, situation, held, ...findings };
+}
+
+async function sentTo(situation: Situation, plan: TerraformPlan): Promise<SentSettings | undefined> {
+  if (situation.kind !== 'live' || sentInState(plan) !== undefined) return undefined;
+  const server = primaryOf(situation.view) ?? situation.view.nodes.find(({ docker }) => docker.status === 'running');
+  return server && readSentSettings(server.container, openDocker($));
+}
+
+function hasDocker(situation: Situation): boolean {
+  return situation.kind !== 'unknown' || !situation.withoutDocker;
+}
+
+/** The running cluster, as far as it can be read. */
+async function readSituation(settings: Pick<ClusterSettings, 'prefix'>): Promise<Situation> {
+  try {
+    return await withLive(settings, async (live) => {
+      const look = async () => readCluster(live);
+      // after an unfinished first deploy no leader is elected until the next deploy
+      const view = isFirstDeployUnfinished(settings.prefix) ? await look() : await waitForLeader(look, live.clock);
+      if (view === undefined) return { kind: 'absent' };
+      if (live.sql !== undefined) return { kind: 'live', view: await withVerification(live, view) };
+      const problem = 'its secrets are neither in this directory nor given by a server';
+      return { kind: 'unknown', problem, withoutDocker: false };
+    });
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    const withoutDocker = (await askWhetherDockerAnswers($, 5_000)) !== undefined;
+    return { kind: 'unknown', problem: error.message, withoutDocker };
+  }
+}
+
+/** Remarks on the state of this checkout. */
+function remarksNow({ prefix }: ClusterSettings): string[] {
+  const remarks: string[] = [];
+  try {
+    refuseDuringDeploy(prefix);
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    remarks.push('A deploy is under way: this is a moment in the middle of it. Plan again when it has ended.');
+  }
+  return [...remarks, ...outputRemarks(prefix)];
+}
+
+/** Plain cdktf synthesizes the default cluster to cdktf.out, and refuses if that belongs to another cluster. */
+function outputRemarks(prefix: string): string[] {
+  if (isInstalled || usualPrefix(projectDirectory) !== prefix) return [];
+  try {
+    claimOutputDirectory(join(projectDirectory, 'cdktf.out'), projectDirectory, prefix);
+    return [];
+  } catch (error) {
+    if (!(error instanceof SettingsError)) throw error;
+    return error.mistakes.map((mistake) => `Plain cdktf refuses to deploy: ${mistake}.`);
+  }
+}
+
+async function onePlanAtATime<T>(prefix: string, work: () => Promise<T>): Promise<T> {
+  makePrivateDirectory(clusterDirectory(prefix));
+  return withLockOrFail(`${planDirectory(prefix)}.lock`, 'npm run plan', work, ({ pid }) => {
+    return new UserError(
+      `another npm run plan of cluster ${prefix} is under way (process ${pid}); run this again when that has ended`,
+    );
+  });
+}

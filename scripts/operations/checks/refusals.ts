@@ -1,0 +1,123 @@
+/**
+ * The rules by which a deploy is refused before any server is touched. The hooks apply them (expect-tried.ts), and so
+ * does plan review. Nothing here builds an image or writes a file.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
+import { trialHash } from '../../../cluster/container-definition.js';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { hostPorts } from '../../../cluster/topology.js';
+import { findShortages, hasImage } from '../../lib/capacity.js';
+import { findObstacles, findPortObstacles, portObstacles } from '../../lib/guards.js';
+import { projectDirectory } from '../../lib/paths.js';
+import type { Shell } from '../../lib/shell.js';
+import type { ClusterObjects, Docker } from '../../status/docker.js';
+import { merged, type Findings } from './findings.js';
+import { findLostDependencies } from './lost-dependencies.js';
+import { findServerObstacles, type Restart } from './obstacles.js';
+import { trySettings } from './trial.js';
+
+export interface RuleTools {
+  readonly $: Shell;
+  readonly docker: Docker;
+  /** The prefixes of the clusters that the same deploy deletes: Guard waits for their ports. @default - none */
+  readonly deleted?: readonly string[];
+}
+
+/**
+ * What a deploy of `cluster` would be refused for, and what could not be checked. Whether Terraform's state knows the
+ * cluster's objects is not among the rules: only the hook Guard asks that.
+ *
+ * @returns also the servers that the deploy restarts, which Terraform's plan does not show
+ * @throws UserError when Docker does not answer
+ */
+export async function findRefusals(
+  cluster: HookCluster,
+  tools: RuleTools,
+): Promise<{ refusals: string[]; unchecked: string[]; restarts: readonly Restart[] }> {
+  const [objects, isBuilt] = await Promise.all([
+    tools.docker.objects(cluster.prefix),
+    hasImage(cluster.server.image, tools.$),
+  ]);
+  const [host, data, trial] = await Promise.all([
+    checkHost(cluster, objects, tools),
+    checkData(cluster, objects, isBuilt, tools),
+    previewTrial(cluster, isBuilt, tools),
+  ]);
+  const { refusals, unchecked, unanswered } = merged(host, data, trial);
+  return {
+    refusals: [...refusals],
+    unchecked: [...unchecked, ...unanswered.map((problem) => `${problem}.`)],
+    restarts: data.restarts,
+  };
+}
+
+/** Ports, memory and disk. These need no image. */
+export async function checkHost(
+  cluster: HookCluster,
+  objects: ClusterObjects,
+  { $, deleted = [] }: RuleTools,
+): Promise<Findings> {
+  const isNew = objects.containers.length + objects.volumes.length + objects.networks.length === 0;
+  const [conflicts, shortages] = await Promise.all([
+    isNew ? findObstacles(cluster, $, { sweepComes: true, deleted }) : findBusyPorts(cluster, $),
+    findShortages(cluster, cluster.server, $),
+  ]);
+  return merged({ refusals: [...conflicts, ...portsOfOtherServers(cluster, objects), ...shortages] });
+}
+
+/** What depends on the data, and so can change between two deploys of the same code. */
+export async function checkData(
+  cluster: HookCluster,
+  { containers }: ClusterObjects,
+  isBuilt: boolean,
+  tools: RuleTools,
+): Promise<Findings & { readonly restarts: readonly Restart[] }> {
+  const { answering, restarts, ...obstacles } = await findServerObstacles(containers, cluster, tools.docker);
+  const staying = containers.filter(({ node }) => cluster.definitions[node] !== undefined);
+  const lost = await findLostDependencies(cluster.server, { containers: staying, answering, isBuilt }, tools);
+  return { ...merged(obstacles, lost), restarts };
+}
+
+/** Whether an earlier deploy has tried this image with these settings and this backup store. */
+export function hasPassedTrial(cluster: HookCluster): boolean {
+  const { tried } = readRecord(recordPath(projectDirectory, cluster.prefix));
+  return tried?.settings === trialHash(cluster) && tried.problem === undefined;
+}
+
+async function previewTrial(cluster: HookCluster, isBuilt: boolean, tools: RuleTools): Promise<Findings> {
+  if (isBuilt && hasPassedTrial(cluster)) return merged();
+  return merged(
+    isBuilt
+      ? await trySettings(cluster, tools)
+      : {
+          unchecked: [
+            'Whether the image builds, and PostgreSQL starts in it with these settings: it is not built yet.',
+          ],
+        },
+    cluster.backup?.s3 === undefined
+      ? {}
+      : { unchecked: ['Whether the backup store can be written to: only the deploy tries that.'] },
+  );
+}
+
+/** Milliseconds in which a pooler that the same deploy starts or stops holds its port without being listed as running. */
+const settling = 3_000;
+
+async function findBusyPorts(cluster: HookCluster, $: Shell): Promise<string[]> {
+  if ((await findPortObstacles(cluster, $)).length === 0) return [];
+  await sleep(settling);
+  return findPortObstacles(cluster, $);
+}
+
+/** Servers are replaced in no fixed order, so one cannot count on another having left its port. */
+function portsOfOtherServers(cluster: HookCluster, { containers }: ClusterObjects): string[] {
+  const staying = containers.filter(({ node, status }) => status === 'running' && node in cluster.definitions);
+  const busy = hostPorts(cluster).flatMap(({ port, container }) => {
+    const holder = staying.find(
+      (one) => one.container !== container && [one.postgres?.port, one.healthPort].includes(port),
+    );
+    return holder === undefined ? [] : [{ port, holder: `${holder.container} until that is replaced` }];
+  });
+  return portObstacles(busy, cluster);
+}

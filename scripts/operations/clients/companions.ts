@@ -1,0 +1,185 @@
+/**
+ * Configures the companions, which are the poolers and the exporter. Each gets the server addresses, and a role with a
+ * new password that is stored nowhere else.
+ */
+import { randomBytes } from 'node:crypto';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import type { Companion } from '../../../cluster/image-tag.js';
+import { UserError } from '../../lib/errors.js';
+import type { Report } from '../../lib/report.js';
+import { found, notYet, waitUntil, type WaitOptions } from '../../lib/wait.js';
+import { archiveNameSql } from '../../status/backups.js';
+import type { Live } from '../../status/open.js';
+import { readExistingCluster } from '../../status/read.js';
+import { sessionSettings } from '../../status/sql.js';
+import { primaryOf } from '../../status/view.js';
+import { verifierOf } from '../members/replication-role.js';
+
+const deadlines = { query: 10_000, exec: 10_000, ready: 60_000 };
+/** PostgreSQL's default. */
+const scramRounds = 4096;
+const fix = 'see docker logs of that container, then deploy again';
+
+interface Servers {
+  readonly nodes: readonly { readonly hostname: string }[];
+}
+
+interface CompanionSetup {
+  /** Its program is `pgraft-<companion>`. Its role and the schema of its functions are `pgraft_<companion>`. */
+  readonly companion: Companion;
+  readonly containers: readonly string[];
+  /** SQL that grants the role its privileges. */
+  readonly grants: string;
+}
+
+/** @throws UserError when no server accepts writes, or a container rejects the configuration */
+async function provisionCompanions(
+  { companion, containers, grants }: CompanionSetup,
+  { nodes }: Servers,
+  live: Live,
+): Promise<void> {
+  const password = randomBytes(24).toString('hex');
+  const { sql, docker } = live;
+  const primary = primaryOf(await readExistingCluster(live));
+  if (sql === undefined || primary?.endpoint === undefined)
+    throw new UserError('no server accepts writes; npm run status tells why; deploy again when one does');
+  const role = `pgraft_${companion}`;
+  const statements = `
+    do $$ begin
+      if not exists (select from pg_roles where rolname = '${role}') then create role ${role}; end if;
+    end $$;
+    alter role ${role} login password '${verifierOf(password, randomBytes(16), scramRounds)}';
+    grant connect on database postgres to ${role};
+    ${ownSettings(role)}
+    create schema if not exists ${role};
+    ${grants}`;
+  await sql.query(primary.endpoint, statements, { deadline: deadlines.query });
+  const lines = [`password=${password}`, ...nodes.map(({ hostname }) => `server=${hostname}`)];
+  const input = lines.map((line) => `${line}\n`).join('');
+  for (const container of containers) {
+    const { ok, problem } = await docker.exec(container, [`pgraft-${companion}`, 'configure'], {
+      input,
+      deadline: deadlines.exec,
+    });
+    if (!ok) throw new UserError(`${container}: ${problem}; ${fix}`);
+  }
+}
+
+/**
+ * SQL that gives `role` the settings of our sessions. Those of a role in one database override all others, and may be
+ * ones that only a superuser can send at login. SET takes no empty list: pgraft is loaded anyway, and the companions
+ * send local_preload_libraries themselves.
+ */
+function ownSettings(role: string): string {
+  return Object.entries({ ...sessionSettings, session_preload_libraries: 'pgraft' })
+    .filter(([, value]) => value !== '')
+    .map(([name, value]) => `alter role ${role} in database postgres set ${name} = '${value}';`)
+    .join('\n');
+}
+
+/** Polls the companion's `state` command until `isReady` accepts the output. `unready` is reported until then. */
+async function waitForCompanion(
+  { companion, container }: { readonly companion: Companion; readonly container: string },
+  { isReady, unready }: { readonly isReady: (state: string) => boolean; readonly unready: string },
+  { docker, clock, progress }: Pick<Live, 'docker' | 'clock'> & Pick<WaitOptions, 'progress'>,
+): Promise<void> {
+  const probe = async () => {
+    const { ok, problem, stdout } = await docker.exec(container, [`pgraft-${companion}`, 'state'], {
+      deadline: deadlines.exec,
+    });
+    return ok && isReady(stdout) ? found(stdout) : notYet(ok ? unready : problem);
+  };
+  await waitUntil(`${container} to be ready`, probe, { deadline: deadlines.ready, fix, clock, progress });
+}
+
+/**
+ * The pooler can log in and read password verifiers, also of roles created later, and nothing else. A role that may not
+ * log in gets a random secret, because PgBouncer takes NULL for the password `md5`, and no row for the empty password.
+ */
+const poolerGrants = `
+  grant usage on schema pgraft_pooler to pgraft_pooler;
+  create or replace function pgraft_pooler.login(role text) returns table (name text, secret text)
+    language sql volatile security definer set search_path = pg_catalog, pg_temp
+    as 'select role, coalesce(
+          (select rolpassword from pg_authid
+            where rolname = role and rolcanlogin and (rolvaliduntil is null or rolvaliduntil >= now())),
+          gen_random_uuid()::text)';
+  revoke all on function pgraft_pooler.login(text) from public;
+  grant execute on function pgraft_pooler.login(text) to pgraft_pooler;`;
+
+/** Lets the poolers find the servers and check passwords. @throws UserError when clients cannot connect through them */
+export async function configurePoolers(
+  cluster: Pick<HookCluster, 'poolers'> & Servers,
+  live: Live,
+  report: Report,
+): Promise<void> {
+  const { poolers = [] } = cluster;
+  const containers = poolers.map(({ container }) => container);
+  await report.step('the poolers know the servers', async () =>
+    provisionCompanions({ companion: 'pooler', containers, grants: poolerGrants }, cluster, live),
+  );
+  const leads = { isReady: (state: string) => state.includes('held=no'), unready: 'clients wait' };
+  for (const { container, port } of poolers) {
+    await report.step(`${container} routes clients of port ${port} to a server`, async (progress) =>
+      waitForCompanion({ companion: 'pooler', container }, leads, { ...live, progress }),
+    );
+  }
+}
+
+/** In PL/pgSQL, because the tables (images/server/node/archive-record.sh) exist only once backups are on. */
+const archiveMetrics = `
+  create or replace function pgraft_exporter.archive(out damaged int, out verified_timestamp_seconds bigint)
+    language plpgsql stable security definer set search_path = pg_catalog, pg_temp
+    as $$ begin
+      if to_regclass('public.pgraft_archives') is not null then
+        select (missing_since is not null
+                 or exists (select from public.pgraft_archive_faults where archive = name and not superseded)
+                 or exists (select from public.pgraft_archive_gaps where until > newest_start))::int,
+               extract(epoch from verified)
+          into damaged, verified_timestamp_seconds
+          from public.pgraft_archives where name = ${archiveNameSql};
+      end if;
+      damaged := coalesce(damaged, 0);
+      verified_timestamp_seconds := coalesce(verified_timestamp_seconds, 0);
+    end $$`;
+
+/**
+ * The exporter has only pg_monitor. Only superusers can read the files with pgBackRest's latest result, so
+ * images/exporter/queries.yml calls this function. It answers on the primary only: a former primary's files are stale.
+ */
+export const exporterGrants = `
+  grant pg_monitor to pgraft_exporter;
+  grant usage on schema pgraft_exporter to pg_monitor;
+  create or replace function pgraft_exporter.backup() returns table (last_timestamp_seconds bigint, failed int)
+    language sql stable security definer set search_path = pg_catalog, pg_temp
+    as $$
+      select coalesce((newest -> 'timestamp' ->> 'stop')::bigint, 0),
+             ((pg_stat_file('/var/run/postgresql/pgraft-node.backup', true)).size is not null
+               or (newest ->> 'error')::boolean is true)::int
+        from (select pg_read_file('/var/run/postgresql/pgraft-node.backups', true)::json -> 0 -> 'backup' -> -1 as newest) list
+       where not pg_is_in_recovery()
+         and (pg_stat_file('/var/lib/postgresql/cluster/backup.d/store.conf', true)).size is not null
+    $$;
+  ${archiveMetrics};
+  revoke all on function pgraft_exporter.backup(), pgraft_exporter.archive() from public;
+  grant execute on function pgraft_exporter.backup(), pgraft_exporter.archive() to pg_monitor;`;
+
+/** Lets the exporter read the servers' metrics. @throws UserError when it reaches no server */
+export async function configureExporter(
+  cluster: Pick<HookCluster, 'exporter' | 'nodes'>,
+  live: Live,
+  report: Report,
+): Promise<void> {
+  if (cluster.exporter === undefined) return;
+  const { container, port } = cluster.exporter;
+  await report.step(`${container} has the servers' metrics for Prometheus at port ${port}`, async (progress) => {
+    await provisionCompanions(
+      { companion: 'exporter', containers: [container], grants: exporterGrants },
+      cluster,
+      live,
+    );
+    // one server is enough: the exporter queries the others when they are back
+    const answers = { isReady: (state: string) => state.includes('=1'), unready: 'no server answers it' };
+    await waitForCompanion({ companion: 'exporter', container }, answers, { ...live, progress });
+  });
+}

@@ -1,0 +1,35 @@
+/** Called by main.ts before a plain cdktf deploy or destroy: takes the lock and cleans up after a killed deploy. */
+import { resolve } from 'node:path';
+import { claimOutputDirectory } from '../../../cluster/state-path.js';
+import type { ClusterSettings } from '../../../cluster/settings.js';
+import { claimDeploy } from '../../lib/operation.js';
+
+/**
+ * @param outdir where the stack is about to be synthesized
+ * @param root absolute path of the project
+ * @throws UserError naming the running operation or the obstacle; SettingsError when `outdir` belongs to another
+ *   cluster. In both cases nothing was synthesized
+ */
+export async function beginDeploy(settings: ClusterSettings, outdir: string, root: string): Promise<void> {
+  const { prefix } = settings;
+  const begun = claimDeploy(prefix, { outdir: resolve(outdir) });
+  claimOutputDirectory(outdir, root, prefix);
+  if (begun === undefined) return;
+  // imported lazily: most synth runs are read-only and do not need these modules
+  const { $ } = await import('../../lib/shell.js');
+  if (begun === 'deploy') {
+    const { sweepKilledDeploy } = await import('./sweep-killed.js');
+    await sweepKilledDeploy(settings, $);
+    return;
+  }
+  const { expectOwnStates, hasTeardown } = await import('../../lib/terraform-state.js');
+  await expectOwnStates(prefix);
+  const { refuseWhileProtected } = await import('../../lib/protection.js');
+  await refuseWhileProtected(settings, $);
+  const { refuseWhileAttached } = await import('../../lib/attached.js');
+  await refuseWhileAttached(prefix, $);
+  if (await hasTeardown(prefix)) return;
+  // Teardown enters the state after Guard, so a killed first deploy can leave objects without it
+  const { sweepFirstDeploy } = await import('./sweep.js');
+  await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], $);
+}

@@ -1,0 +1,228 @@
+/** Brings a cluster from any state to a healthy one. Shared by npm start and npx pgraft_cluster --init. */
+import { hookCluster } from '../../../cluster/container-definition.js';
+import { imageTag, type Companion } from '../../../cluster/image-tag.js';
+import { reloadableLines } from '../../../cluster/postgres-settings.js';
+import type { ClusterSettings } from '../../../cluster/settings.js';
+import { clusterTopology } from '../../../cluster/topology.js';
+import { findShortages } from '../../lib/capacity.js';
+import {
+  changeRecord,
+  isDeployUnfinished,
+  isFirstDeployUnfinished,
+  openDeployRecord,
+  openPauseNote,
+} from '../../lib/deploy-record.js';
+import { askWhetherDockerAnswers, dockerRows } from '../../lib/docker-command.js';
+import { InterruptedError, UserError } from '../../lib/errors.js';
+import { findObstacles, findUnmanaged } from '../../lib/guards.js';
+import { refuseDuringDeploy, refuseDuringOperation, withOperation } from '../../lib/operation.js';
+import { programDirectory } from '../../lib/paths.js';
+import { nestedReport, type Report } from '../../lib/report.js';
+import { $ } from '../../lib/shell.js';
+import { findTerraform, runStacks } from '../../lib/terraform.js';
+import { containersOf, openDocker } from '../../status/docker.js';
+import { askState } from '../../status/node-state.js';
+import { withDeployedLive, withLive, type Live } from '../../status/open.js';
+import { openWatch, readCluster } from '../../status/read.js';
+import { readStatus } from '../../status/read-status.js';
+import type { ClusterView } from '../../status/view.js';
+import { sendBackupSettings } from '../backups/backup-settings.js';
+import { rebuildDeployedImage } from './build-image.js';
+import { configureExporter, configurePoolers } from '../clients/companions.js';
+import { enforceSettings } from '../settings/enforce-settings.js';
+import { offerSettings, sendSecrets } from '../node-commands.js';
+import { endPause } from '../leader/pause.js';
+import { applyProtection } from './protect.js';
+import { reachVerdict } from './reach-verdict.js';
+import { repairReplicationRole } from '../members/replication-role.js';
+import { settle } from './settle.js';
+import { storePasswords } from '../backups/stored-passwords.js';
+import { sweepKilledDeploy } from './sweep-killed.js';
+import { removeLeftovers } from './sweep.js';
+
+export interface BringUpOptions {
+  readonly report: Report;
+  /** Called after the preflight checks have passed, before anything is created. */
+  readonly beforeDeploy?: () => void;
+  /** Called when stopped servers run again, before anything is changed. Throws to stop there. */
+  readonly confirm?: () => Promise<void>;
+  /** Receives each line that Terraform prints. */
+  readonly output: (line: string) => void;
+}
+
+/**
+ * Creates what is missing, starts stopped containers, and waits until npm run status would call the cluster healthy.
+ *
+ * @throws UserError when a preflight check fails (nothing was created) or a later step fails; InterruptedError
+ */
+export async function bringUp(settings: ClusterSettings, options: BringUpOptions): Promise<ClusterView> {
+  const { prefix } = settings;
+  refuseDuringOperation(prefix);
+  refuseDuringDeploy(prefix);
+  // Leftovers of a killed deploy would fail the preflight checks. Before the first deploy there are none, and the
+  // directory for the record does not exist yet.
+  const hasDeployed = openDeployRecord(prefix).read() !== undefined;
+  if (hasDeployed) await sweep(settings, options.report);
+  const terraform = await preflight(settings, options.report);
+  return withOperation(prefix, 'npm start', async () => {
+    if (!hasDeployed) await sweep(settings, options.report);
+    return bringUpLocked(settings, terraform, options);
+  });
+}
+
+async function sweep(settings: ClusterSettings, report: Report): Promise<void> {
+  for (const name of await sweepKilledDeploy(settings, $)) report.note(`removed ${name}, which a killed deploy left`);
+}
+
+/** Creates nothing, not even the directory of the lock. @returns the Terraform binary to use */
+async function preflight(settings: ClusterSettings, report: Report): Promise<string> {
+  const { prefix } = settings;
+  return report.step('ports and names are free, memory and disk suffice', async () => {
+    // after a killed first deploy the Guard hook cleans up, under Terraform's lock
+    const sweepComes = isFirstDeployUnfinished(prefix);
+    // volumes may already hold data, so they are reused
+    if (isDeployUnfinished(prefix) && !sweepComes) {
+      await removeLeftovers(await findUnmanaged(prefix, $), ['container', 'network'], $);
+    }
+    const checking = findObstacles(clusterTopology(settings), $, { sweepComes });
+    const [program, obstacles] = await Promise.all([findTerraform($), checking]);
+    const [image, memory] = [imageOf(settings), settings.memory ?? 0];
+    obstacles.push(...(await findShortages(clusterTopology(settings), { image, memory }, $)));
+    if (obstacles.length > 0) throw new UserError(`nothing was created: ${obstacles.join('\n       ')}`);
+    return program;
+  });
+}
+
+async function bringUpLocked(
+  settings: ClusterSettings,
+  terraform: string,
+  { report, beforeDeploy, confirm, output }: BringUpOptions,
+): Promise<ClusterView> {
+  const { prefix } = settings;
+  beforeDeploy?.();
+  await startStopped(prefix, report);
+  await rebuildDeployedImage(settings, { $, report });
+  // a replaced server may need the replication role to rejoin
+  await withDeployedLive(settings, async (live) => repairRole(await readCluster(live), live, report));
+  await confirm?.();
+  changeRecord(prefix, { unfinished: true });
+  const { status, interruptedBy, cause, log } = await runStacks('deploy', settings, terraform, output);
+  if (status !== 0 && interruptedBy !== undefined) {
+    throw new InterruptedError(
+      interruptedBy,
+      'interrupted: what was made so far stays; npm start resumes from there, npm run destroy removes it',
+    );
+  }
+  if (status !== 0) {
+    const why = (await askWhetherDockerAnswers($)) ?? cause;
+    throw new UserError(`${why}\nnpm start resumes from there; the full Terraform output is in ${log}`);
+  }
+  changeRecord(prefix, { unfinished: undefined });
+  return withLive(settings, async (live) => {
+    await resendSecrets(settings, live, report);
+    await resendSettings(settings, live, report);
+    await sendBackupSettings(
+      { prefix, nodes: clusterTopology(settings).nodes, backup: settings.backup },
+      { docker: live.docker, report: nestedReport(() => undefined) },
+    );
+    const view = await readCluster(live);
+    // failover is still paused if a deploy was killed during the primary's in-place restart and then reverted
+    if (view !== undefined) await endPause(live, view, openPauseNote(prefix));
+    await repairRole(view, live, report);
+    const healthy = await awaitHealth(settings, live, report);
+    await storePasswords(prefix, live.docker, report);
+    // the hook Join has done this only if the declaration has changed
+    const cluster = hookCluster(settings, imageOf(settings));
+    const hasRestarted = await enforceSettings(cluster, { live, report, pause: openPauseNote(prefix) });
+    return hasRestarted ? awaitHealth(settings, live, report) : healthy;
+  });
+}
+
+function imageOf({ packages, postgresRelease }: ClusterSettings): string {
+  return imageTag(programDirectory, packages, postgresRelease);
+}
+
+async function awaitHealth(settings: ClusterSettings, live: Live, report: Report): Promise<ClusterView> {
+  return report.step('the cluster is healthy', async (progress) => {
+    const { clock } = live;
+    await settle(openWatch(live, clock), clock, progress);
+    await repairProtection(settings, live, report);
+    return reachVerdict({
+      // in new sessions, as status does: ours have loaded PL/pgSQL on the primary, whose settings would seem to differ
+      look: async () => withLive(settings, readStatus),
+      repair: async (companion) => repairCompanion(companion, settings, { live, report }),
+      clock,
+      progress,
+    });
+  });
+}
+
+/** Terraform does not know the holders, so it cannot miss one. */
+async function repairProtection(settings: ClusterSettings, { docker }: Live, report: Report): Promise<void> {
+  const image = imageTag(programDirectory, settings.packages, settings.postgresRelease);
+  await applyProtection(hookCluster(settings, image), { $, docker, report });
+}
+
+/** Terraform's hooks configure only new containers. */
+async function repairCompanion(
+  companion: Companion,
+  settings: ClusterSettings,
+  { live, report }: { readonly live: Live; readonly report: Report },
+): Promise<void> {
+  const configure = companion === 'pooler' ? configurePoolers : configureExporter;
+  const quiet = nestedReport(() => undefined);
+  await configure(clusterTopology(settings), live, quiet);
+  report.note(`the ${companion === 'pooler' ? 'poolers' : 'exporter'} did not work: configured again`);
+}
+
+async function repairRole(view: ClusterView | undefined, live: Live, report: Report): Promise<void> {
+  const problem = view === undefined ? undefined : await repairReplicationRole(view, live);
+  if (problem !== undefined) report.note(problem);
+}
+
+/** No Terraform hook runs when a volume is emptied or damaged while its container stays. */
+async function resendSecrets(settings: ClusterSettings, { docker, secrets }: Live, report: Report): Promise<void> {
+  if (secrets?.formed !== true) return;
+  const { nodes } = clusterTopology(settings);
+  const answers = await Promise.all(
+    nodes.map(async ({ container }) => ({ container, answer: await askState(docker, container, 5_000) })),
+  );
+  const unconfigured = answers.filter(({ answer }) => answer.asked && answer.state.configured === 'no');
+  for (const { container } of unconfigured) {
+    await report.step(`${container} gets the secrets again`, async () =>
+      sendSecrets(container, { docker, secrets, nodes }),
+    );
+  }
+}
+
+/** Repairs settings that were changed by hand or damaged. A deploy sends them only when the declaration changes. */
+async function resendSettings(settings: ClusterSettings, { docker }: Live, report: Report): Promise<void> {
+  const reloadable = reloadableLines(settings);
+  const { nodes } = clusterTopology(settings);
+  await Promise.all(nodes.map(async ({ container }) => offerSettings(container, { docker, reloadable, report })));
+}
+
+/** Terraform would recreate a stopped container because it publishes no ports (provider/README.md). */
+async function startStopped(prefix: string, report: Report): Promise<void> {
+  const docker = openDocker($);
+  const containers = containersOf(await docker.objects(prefix));
+  const paused = containers.filter(({ status }) => status === 'paused').map(({ container }) => container);
+  if (paused.length > 0) {
+    throw new UserError(
+      `${paused.join(', ')}: paused, and stays so until you say otherwise; run docker unpause ${paused.join(' ')}, then npm start`,
+    );
+  }
+  // a container that never started is left for Terraform to recreate, possibly with other settings
+  const stopped = containers.filter(({ status }) => status === 'exited');
+  const stranded = stopped.filter(({ lostNetwork }) => lostNetwork).map(({ container }) => container);
+  if (stranded.length > 0) {
+    // Terraform recreates them with their volumes
+    await report.step(
+      `their network is gone, so they are recreated with their data: ${stranded.join(', ')}`,
+      async () => dockerRows($, ['container', 'rm', ...stranded], 'docker container rm'),
+    );
+  }
+  const names = stopped.map(({ container }) => container).filter((container) => !stranded.includes(container));
+  if (names.length === 0) return;
+  await report.step(`started again: ${names.join(', ')}`, async () => docker.start(names));
+}

@@ -1,0 +1,39 @@
+/** Asks before npm start makes a change that is not Safe: a new shell may simply lack the variable of a setting. */
+import { hookCluster } from '../../../cluster/container-definition.js';
+import { imageTag } from '../../../cluster/image-tag.js';
+import type { ClusterSettings } from '../../../cluster/settings.js';
+import { statePath } from '../../../cluster/state-path.js';
+import { readTextFile } from '../../../setup/text-file.mjs';
+import { isFirstDeployUnfinished } from '../../lib/deploy-record.js';
+import { UserError } from '../../lib/errors.js';
+import { programDirectory, projectDirectory } from '../../lib/paths.js';
+import type { Progress } from '../../lib/progress.js';
+import { ask } from '../../lib/question.js';
+import { knownSecrets } from '../../lib/secrets.js';
+import { reviewText } from '../../plan/markdown.js';
+import { withoutSecrets } from '../../plan/redact.js';
+import { isDeclaredDifferently } from '../../plan/state.js';
+import { planReview } from '../checks/plan-review.js';
+
+const stays = 'nothing was deployed';
+
+/** @throws UserError unless the change is Safe or the user agrees; InterruptedError */
+export async function confirmChange(settings: ClusterSettings, progress: Progress): Promise<void> {
+  const { prefix, packages, postgresRelease } = settings;
+  const state = readTextFile(statePath(projectDirectory, prefix));
+  if (state === undefined || isFirstDeployUnfinished(prefix)) return;
+  const cluster = hookCluster(settings, imageTag(programDirectory, packages, postgresRelease));
+  if (!isDeclaredDifferently(state, cluster, settings.pooler?.connections)) return;
+  progress.working('The change is reviewed');
+  const { review } = await planReview(settings);
+  if (review.level === 'none' || review.level === 'safe') return;
+  progress.working('');
+  // takes the spinner off the screen
+  progress.print('');
+  console.error(`${withoutSecrets(reviewText(review), knownSecrets(prefix))}\n`);
+  const answer = await ask('Deploy this? [y/N] ', { output: process.stderr, interrupted: stays });
+  if (/^y(es)?$/i.test(answer)) return;
+  throw new UserError(
+    `${stays}. If this shell lacks a PGRAFT_ variable, put that setting into the context of cdktf.json`,
+  );
+}

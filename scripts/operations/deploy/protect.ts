@@ -1,0 +1,114 @@
+/** Starts and removes the holders of a cluster's volumes (decision 0032). */
+import { definitionHash } from '../../../cluster/container-definition.js';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { backupsVolume, hostPorts, volumeName } from '../../../cluster/topology.js';
+import { dockerAnswer } from '../../lib/docker-command.js';
+import { holderLabels, protectionMarker, readProtection, type Holder } from '../../lib/protection.js';
+import type { Report } from '../../lib/report.js';
+import { outcomeOf, required, type Shell } from '../../lib/shell.js';
+import type { Docker } from '../../status/docker.js';
+
+export interface ProtectTools {
+  readonly $: Shell;
+  readonly docker: Docker;
+  readonly report: Report;
+}
+
+const deadline = 60_000;
+const fix = 'fix that, then deploy again';
+
+/**
+ * Brings the holders and the servers' markers in line with `protectData`. Call it once the declared servers run and are
+ * the only members. An interrupted call never leaves a volume less protected than both before and after.
+ *
+ * @throws UserError when Docker or a server fails
+ */
+export async function applyProtection(cluster: HookCluster, tools: ProtectTools): Promise<void> {
+  const { $, docker, report } = tools;
+  const { holders } = await readProtection(cluster.prefix, $);
+  if (cluster.protectData) {
+    await hold(cluster, holders, tools);
+    await inServers(cluster, ['touch', protectionMarker], docker);
+    return;
+  }
+  await inServers(cluster, ['rm', '--force', protectionMarker], docker);
+  if (holders.length > 0) await report.step('the data is no longer protected', async () => remove(holders, $));
+}
+
+/**
+ * Holds the volumes of a deployed cluster that has `protectData` and no holder, as after version 0.1.0. Protect comes
+ * last, and a deploy that fails before it has already given the resources names that synthesis no longer guards.
+ */
+export async function holdUnprotected(cluster: HookCluster, tools: ProtectTools): Promise<void> {
+  if (!cluster.protectData) return;
+  const [{ containers, volumes }, { holders }] = await Promise.all([
+    tools.docker.objects(cluster.prefix),
+    readProtection(cluster.prefix, tools.$),
+  ]);
+  // the declared image may not be built yet
+  const image = containers[0]?.image;
+  if (holders.length > 0 || image === undefined) return;
+  const nodes = cluster.nodes.filter(({ volume }) => volumes.includes(volume));
+  await hold({ ...cluster, nodes, server: { ...cluster.server, image } }, holders, tools);
+}
+
+/** Lets Terraform delete the volume of a server that has left for good. A declared server keeps its holder. */
+export async function releaseVolume(
+  id: number,
+  { prefix, nodes }: Pick<HookCluster, 'prefix' | 'nodes'>,
+  $: Shell,
+): Promise<void> {
+  if (nodes.some((node) => node.id === id)) return;
+  const { holders } = await readProtection(prefix, $);
+  const own = holders.filter(({ volume }) => volume === volumeName(prefix, id));
+  await remove(own, $);
+}
+
+async function hold(cluster: HookCluster, holders: readonly Holder[], { $, report }: ProtectTools): Promise<void> {
+  const volumes = [...cluster.nodes.map(({ volume }) => volume), backupsVolume(cluster.prefix)];
+  const wanted = volumes.map((volume) => holderOf(volume, cluster));
+  const starts = wanted.flatMap(({ container, run }) => {
+    const present = holders.find((holder) => holder.container === container);
+    if (present === undefined) return [run];
+    return present.running ? [] : [['start', container]];
+  });
+  if (starts.length > 0) {
+    await report.step('the data is protected', async () => Promise.all(starts.map(async (args) => change(args, $))));
+  }
+  const outdated = holders.filter((holder) => !wanted.some(({ container }) => container === holder.container));
+  await remove(outdated, $);
+}
+
+/** Labels and image cannot be changed. With their hash in its name, a new holder can start before the old one goes. */
+function holderOf(volume: string, cluster: HookCluster): { container: string; run: string[] } {
+  const ports = hostPorts(cluster).map(({ port }) => port);
+  const labels = { prefix: cluster.prefix, volume, ports: ports.join(',') };
+  const definition = [
+    ...(['prefix', 'volume', 'ports'] as const).flatMap((key) => ['--label', `${holderLabels[key]}=${labels[key]}`]),
+    ...['--mount', `type=volume,source=${volume},target=/held,readonly,volume-nocopy`],
+    // with `always`, the engine's next start also brings back a holder that was stopped by hand
+    ...['--restart', 'always', '--stop-signal', 'SIGKILL', '--no-healthcheck', '--log-driver', 'none'],
+    ...['--network', 'none', '--read-only', '--cap-drop', 'ALL', '--user', 'nobody', '--workdir', '/'],
+    ...['--entrypoint', 'sleep', cluster.server.image, 'infinity'],
+  ];
+  const container = `${volume}-protected-${definitionHash(definition).slice(0, 6)}`;
+  return { container, run: ['run', '--detach', '--name', container, ...definition] };
+}
+
+async function remove(holders: readonly Holder[], $: Shell): Promise<void> {
+  if (holders.length > 0) await change(['rm', '--force', ...holders.map(({ container }) => container)], $);
+}
+
+async function change(args: readonly string[], $: Shell): Promise<void> {
+  const what = `docker ${args[0] ?? ''}`;
+  const output = await $({ timeout: deadline, input: '' })`docker ${args}`;
+  dockerAnswer(outcomeOf(output, what, deadline), `protectData cannot be applied: ${what}`, fix);
+}
+
+async function inServers({ nodes }: HookCluster, command: readonly string[], docker: Docker): Promise<void> {
+  await Promise.all(
+    nodes.map(async ({ container }) =>
+      required(await docker.exec(container, command, { deadline }), `protectData cannot be applied: ${container}`, fix),
+    ),
+  );
+}

@@ -1,0 +1,54 @@
+/** The end of npm start: repairs the poolers and the exporter, and gives the verdict of npm run status. */
+import type { Companion } from '../../../cluster/image-tag.js';
+import { debounce, type Clock } from '../../lib/clock.js';
+import { UserError } from '../../lib/errors.js';
+import { found, notYet, waitUntil } from '../../lib/wait.js';
+import { problemsOf } from '../../status/health.js';
+import { brokenCompanions } from '../../status/sidecars.js';
+import { verificationProblems } from '../../status/verification-lines.js';
+import type { ClusterView } from '../../status/view.js';
+
+export interface VerdictTools {
+  /** Reads what npm run status reads. */
+  readonly look: () => Promise<ClusterView | undefined>;
+  /** Configures the companion again, with a new password. */
+  readonly repair: (companion: Companion) => Promise<void>;
+  readonly clock: Clock;
+  readonly progress?: (line: string) => void;
+}
+
+const deadlines = {
+  // a companion that has just started, or whose servers have, needs no repair
+  starting: 2_000,
+  // PostgreSQL retries a failed archive_command after a minute at the latest
+  healthy: 75_000,
+};
+
+/** Call once the servers have settled. @throws UserError with the problems that npm run status names */
+export async function reachVerdict({ look, repair, clock, progress }: VerdictTools): Promise<ClusterView> {
+  const wait = { deadline: deadlines.healthy, every: 250, fix: 'see npm run status', clock };
+  const read = async () => {
+    const view = await look();
+    if (view === undefined) throw new UserError('no container of the cluster is left; run npm start again');
+    return view;
+  };
+  const lasts = debounce(deadlines.starting, clock);
+  const started = async () => {
+    const view = await read();
+    const broken = brokenCompanions(view);
+    return broken.length === 0 || lasts(true) ? found(view) : notYet(`no working ${broken.join(' and ')}`);
+  };
+  const before = await waitUntil('the poolers and the exporter to start', started, wait);
+  const broken = brokenCompanions(before);
+  if (broken.length === 0 && problemsOf(before).length === 0) return before;
+  for (const companion of broken) await repair(companion);
+  const healthy = async () => {
+    const view = await read();
+    // only another verification ends this problem
+    const [failed] = verificationProblems(view);
+    if (failed !== undefined) throw new UserError(`all servers run, but ${failed}`);
+    const problems = problemsOf(view);
+    return problems.length === 0 ? found(view) : notYet(problems.join('; '));
+  };
+  return waitUntil('a healthy cluster', healthy, { ...wait, ...(progress && { progress }) });
+}

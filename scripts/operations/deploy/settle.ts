@@ -1,0 +1,41 @@
+/** Waits for a healthy cluster when no Terraform hook does, as after servers were only restarted or emptied. */
+import type { Clock } from '../../lib/clock.js';
+import { UserError } from '../../lib/errors.js';
+import { found, waitUntil } from '../../lib/wait.js';
+import { problemsOf } from '../../status/health.js';
+import { notYetIn } from '../../status/outlook.js';
+import type { ClusterView } from '../../status/view.js';
+
+// clone time grows with the data
+const deadlines = { healthy: 120_000, copied: 3_600_000 };
+
+/** @throws UserError when a server cannot recover by itself, or after two minutes without a clone or rewind */
+export async function settle(
+  look: () => Promise<ClusterView | undefined>,
+  clock: Clock,
+  progress?: (line: string) => void,
+): Promise<ClusterView> {
+  const start = clock.now();
+  let limit = deadlines.healthy;
+  const probe = async () => {
+    const view = await look();
+    if (view === undefined) throw new UserError('the deploy succeeded but left no container; see its output above');
+    if (isCopying(view)) limit = Math.min(clock.now() - start + deadlines.healthy, deadlines.copied);
+    const problems = problemsOf(view);
+    return problems.length === 0 ? found(view) : notYetIn(view, problems.join('; '));
+  };
+  const fix = 'see npm run status and npm run logs';
+  const options = { deadline: () => limit, fix, clock, ...(progress && { progress }) };
+  return waitUntil('a healthy cluster', probe, options);
+}
+
+/** Whether a server's data is being copied, rewound, or completed. */
+function isCopying({ nodes }: ClusterView): boolean {
+  return nodes.some(
+    ({ entryPoint, postgres }) =>
+      (entryPoint?.asked === true &&
+        ['cloning', 'rejoining'].includes(entryPoint.state.phase) &&
+        entryPoint.state.reason !== 'searching') ||
+      (postgres.accepting && postgres.streams.some(({ incomplete }) => incomplete === true)),
+  );
+}

@@ -1,0 +1,125 @@
+/**
+ * Removes containers that a killed deploy of a running cluster created but did not record in Terraform's state. The
+ * next deploy would fail on their names. Their volumes and all foreign containers stay.
+ */
+import { statePath } from '../../../cluster/state-path.js';
+import { isFirstDeployUnfinished, openDeployRecord, type DeployRecord } from '../../lib/deploy-record.js';
+import { UserError } from '../../lib/errors.js';
+import { findUnmanaged, listObjects, type NamedObject } from '../../lib/guards.js';
+import { projectDirectory } from '../../lib/paths.js';
+import { outcomeOf, required, type Shell } from '../../lib/shell.js';
+import { deployedIds, expectOwnStates } from '../../lib/terraform-state.js';
+import { found, waitUntil } from '../../lib/wait.js';
+import { withLive, type Live } from '../../status/open.js';
+import { notYetIn } from '../../status/outlook.js';
+import { readCluster } from '../../status/read.js';
+import { isMember } from '../members/departure.js';
+import { otherMembers, whyNotStoppable } from '../members/roll-plan.js';
+
+const deadlines = { spared: 60_000, remove: 30_000 };
+
+/**
+ * The caller holds the operation lock, and no Terraform may be working on this cluster.
+ *
+ * @returns the names of the removed containers
+ * @throws UserError when Terraform's state is damaged or belongs to another cluster; nothing was changed
+ */
+export async function sweepKilledDeploy(
+  settings: { readonly prefix: string },
+  $: Shell,
+  tools: SweepTools = {},
+): Promise<readonly string[]> {
+  const { prefix } = settings;
+  const {
+    record = openDeployRecord(prefix),
+    stopContainer = async (name: string) => withLive(settings, async (live) => stopWhenSafe(name, live)),
+  } = tools;
+  await expectOwnStates(prefix);
+  const unmanaged = await unmanagedContainers(prefix, $);
+  const leftovers = await leftoversOf(prefix, unmanaged, record, $);
+  for (const { name, id } of leftovers) {
+    await stopContainer(name);
+    await remove({ name, id }, [], $);
+  }
+  // for a new cluster, the Guard hook creates the record
+  if (record.read() !== undefined || (await deployedIds(clusterState(prefix))).size > 0) {
+    record.write(unmanaged.filter((found) => !leftovers.includes(found)).map(({ id }) => id));
+  }
+  return leftovers.map(({ name }) => name);
+}
+
+export interface SweepTools {
+  readonly record?: DeployRecord;
+  /** Resolves once the container is stopped. */
+  readonly stopContainer?: (container: string) => Promise<void>;
+}
+
+/** Removes the leftovers without regard for availability, because the cluster is being destroyed. */
+export async function sweepBeforeTeardown(
+  prefix: string,
+  $: Shell,
+  record: DeployRecord = openDeployRecord(prefix),
+): Promise<void> {
+  const leftovers = await leftoversOf(prefix, await unmanagedContainers(prefix, $), record, $);
+  for (const leftover of leftovers) await remove(leftover, ['--force'], $);
+  record.forget();
+}
+
+async function unmanagedContainers(prefix: string, $: Shell): Promise<NamedObject[]> {
+  return (await findUnmanaged(prefix, $)).filter(({ kind }) => kind === 'container');
+}
+
+/**
+ * The unmanaged containers that have appeared since the last deploy began. Their owner is unknown before the first
+ * deploy, or when the network is not ours. Until the cluster has formed, the Guard hook cleans up instead.
+ */
+async function leftoversOf(
+  prefix: string,
+  unmanaged: readonly NamedObject[],
+  record: DeployRecord,
+  $: Shell,
+): Promise<NamedObject[]> {
+  const before = record.read();
+  if (before === undefined || isFirstDeployUnfinished(prefix)) return [];
+  const added = unmanaged.filter(({ id }) => !before.includes(id));
+  return added.length > 0 && (await hasOwnNetwork(prefix, $)) ? added : [];
+}
+
+function clusterState(prefix: string): string {
+  return statePath(projectDirectory, prefix);
+}
+
+async function hasOwnNetwork(prefix: string, $: Shell): Promise<boolean> {
+  const deployed = await deployedIds(clusterState(prefix));
+  return (await listObjects($)).some(
+    ({ kind, cluster, id }) => kind === 'network' && cluster === prefix && deployed.has(id),
+  );
+}
+
+async function remove(
+  { name, id }: Pick<NamedObject, 'name' | 'id'>,
+  options: readonly string[],
+  $: Shell,
+): Promise<void> {
+  const output = await $({ timeout: deadlines.remove, input: '' })`docker container rm ${[...options, id]}`;
+  const outcome = outcomeOf(output, 'docker container rm', deadlines.remove);
+  required(outcome, `docker container rm ${name}`, 'see docker ps --all, then deploy again');
+}
+
+/** Stops a container once the others are healthy, as the Roll hook would. A leader switches over as it stops. */
+export async function stopWhenSafe(container: string, live: Live): Promise<void> {
+  const { containers } = await live.docker.objects(live.prefix);
+  const server = containers.find((one) => one.container === container);
+  if (server === undefined || ['created', 'exited', 'dead'].includes(server.status)) return;
+  const spared = async () => {
+    const view = await readCluster(live);
+    if (view === undefined || !isMember(view, server.node, live.secrets?.formed)) return found(true);
+    const reason = whyNotStoppable(view, server.node);
+    return reason === undefined ? found(true) : notYetIn(view, reason, otherMembers(view, server.node));
+  };
+  if (server.status === 'paused')
+    throw new UserError(`${container} is paused; run docker unpause ${container}, then deploy again`);
+  const fix = `${container} was made by a deploy that was killed, and has to be recreated; fix that, then deploy again`;
+  await waitUntil('the others to be healthy', spared, { deadline: deadlines.spared, fix, clock: live.clock });
+  await live.docker.stop([container]);
+}

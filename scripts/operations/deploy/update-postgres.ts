@@ -1,0 +1,62 @@
+/** Finds a newer minor release of PostgreSQL 17 and requests it for the next deploy. */
+import { imageTag } from '../../../cluster/image-tag.js';
+import type { ClusterSettings } from '../../../cluster/settings.js';
+import { baseImage } from '../../../setup/docker.mjs';
+import { hasImage } from '../../lib/capacity.js';
+import { rememberSettings } from '../../lib/deploy-record.js';
+import { UserError } from '../../lib/errors.js';
+import { programDirectory } from '../../lib/paths.js';
+import { outcomeOf, required, type Shell } from '../../lib/shell.js';
+
+export interface Releases {
+  /** The release in the current image; undefined when the image is not built yet. */
+  readonly installed: string | undefined;
+  /** What a build would install now; never older than `installed`. */
+  readonly newest: string;
+}
+
+const limits = { lookup: 120_000 };
+const variable = 'PGRAFT_POSTGRES_RELEASE';
+/** Without --error-on, a failed index download is only a warning, and the installed release looks like the newest. */
+const lookUp = 'apt-get update --quiet=2 --error-on=any >&2 && apt-cache policy postgresql-17';
+
+/** @throws UserError when Debian's package index cannot be read */
+export async function findReleases(settings: ClusterSettings, $: Shell): Promise<Releases> {
+  const image = await imageForLookup(settings, $);
+  // as root, since apt writes its lists
+  const run = ['run', '--rm', '--pull', 'never', '--user', 'root', '--entrypoint', 'sh', image, '-c', lookUp];
+  const output = await $({ timeout: limits.lookup, input: '' })`docker ${run}`;
+  const fix = "see that containers reach Debian's packages, as a build of the image has to; nothing was changed";
+  const policy = required(outcomeOf(output, 'apt-get update', limits.lookup), 'looking for the newest release', fix);
+  const { installed, newest } = readPolicy(policy);
+  if (newest === undefined) throw new UserError(`Debian's packages have no PostgreSQL 17; ${fix}`);
+  return { installed, newest };
+}
+
+/** Parses the output of `apt-cache policy` for one package. Pure. */
+export function readPolicy(text: string): { installed: string | undefined; newest: string | undefined } {
+  const version = (name: string) => new RegExp(`^ *${name}: (\\d\\S*)$`, 'm').exec(text)?.[1];
+  return { installed: version('Installed'), newest: version('Candidate') };
+}
+
+/** The image of these settings, or its base image if it is not built yet. */
+async function imageForLookup({ packages, postgresRelease }: ClusterSettings, $: Shell): Promise<string> {
+  const built = imageTag(programDirectory, packages, postgresRelease);
+  for (const image of [built, baseImage]) {
+    if (await hasImage(image, $)) return image;
+  }
+  throw new UserError(
+    `Docker has neither ${built} nor ${baseImage}: npm start makes them, with the newest release; nothing was changed`,
+  );
+}
+
+/** Makes the next deploy build an image with `release`. @throws UserError when a variable overrides the release */
+export function requestRelease(release: string, prefix: string): void {
+  const given = process.env[variable];
+  if (given !== undefined && given !== '') {
+    throw new UserError(
+      `${variable} is ${given}, which wins: set it to ${release}, or unset it and run this again; nothing was changed`,
+    );
+  }
+  rememberSettings(prefix, { postgresRelease: release });
+}

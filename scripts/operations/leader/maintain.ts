@@ -1,0 +1,253 @@
+/**
+ * Maintenance of one server in the five documented steps: drain clients, switch over, catch up, stop the server and run
+ * the command, rejoin. Once the server is stopped, it is always started again.
+ */
+import prettyMs from 'pretty-ms';
+import { volumeName } from '../../../cluster/topology.js';
+import {
+  isAborted,
+  noCancellation,
+  orInterrupted,
+  stoppableClock,
+  unlessAborted,
+  type Cancellation,
+} from '../../lib/cancellation.js';
+import { InterruptedError, messageOf, UserError } from '../../lib/errors.js';
+import { nestedReport, type Report } from '../../lib/report.js';
+import { found, notYet, waitUntil, type WaitOptions } from '../../lib/wait.js';
+import { problemOf } from '../../status/health.js';
+import type { Live } from '../../status/open.js';
+import { openWatch, readExistingCluster } from '../../status/read.js';
+import { pickNode, primaryOf, type NodeView } from '../../status/view.js';
+import { spareStandby } from '../clients/hold-clients.js';
+import { expectCanStop } from './maintain-plan.js';
+import { settle } from '../deploy/settle.js';
+import { switchover } from './switchover.js';
+
+const deadlines = { query: 900, clients: 10_000, caughtUp: 60_000 };
+const fix = 'see npm run status and npm run logs';
+
+/** Runs a command on this machine. @returns its exit status */
+export type RunCommand = (command: readonly string[], environment: Readonly<Record<string, string>>) => Promise<number>;
+
+export interface MaintainOptions {
+  /** Name, container or id of the server. */
+  readonly node: string;
+  /** Runs while the server is stopped; empty for a plain restart. */
+  readonly command: readonly string[];
+  readonly run: RunCommand;
+  readonly report: Report;
+  readonly cancellation?: Cancellation;
+}
+
+export interface Maintained {
+  readonly node: NodeView;
+  /** Exit status of the command; 0 without one. */
+  readonly status: number;
+  /** Milliseconds of each step, in order. */
+  readonly steps: readonly { readonly title: string; readonly took: number }[];
+  /** Milliseconds from the stop until the server streamed and counted toward the quorum again. */
+  readonly away: number;
+}
+
+/**
+ * Implements npm run maintain.
+ *
+ * @throws UserError when the cluster needs the server (it was not touched) or it does not rejoin; InterruptedError
+ */
+export async function maintain(live: Live, options: MaintainOptions): Promise<Maintained> {
+  const run = new Maintenance(live, options);
+  const node = await orInterrupted(options.cancellation?.end ?? noCancellation.end, run.begin());
+  await run.prepare(node);
+  return run.perform(node);
+}
+
+class Maintenance {
+  readonly #cancellation: Cancellation;
+  readonly #steps: { title: string; took: number }[] = [];
+
+  constructor(
+    private readonly live: Live,
+    private readonly options: MaintainOptions,
+  ) {
+    this.#cancellation = options.cancellation ?? noCancellation;
+  }
+
+  async begin(): Promise<NodeView> {
+    const view = await readExistingCluster(this.live);
+    if (this.live.sql === undefined) {
+      throw new UserError('the superuser password is not known: the secrets are missing; run npm start');
+    }
+    const node = pickNode(view.nodes, this.options.node);
+    expectCanStop(view, node);
+    return node;
+  }
+
+  /** Steps 1 to 3. An interruption here leaves the server in service. */
+  async prepare(node: NodeView): Promise<void> {
+    try {
+      await orInterrupted(this.#cancellation.end, this.#ready(node));
+      this.#cancellation.end.throwIfAborted();
+    } catch (error) {
+      if (!(error instanceof InterruptedError)) throw error;
+      const detail = error.message === 'interrupted' ? '' : `${error.message.replace(/^interrupted: /, '')}; `;
+      throw new InterruptedError(error.signal, `interrupted: ${detail}${node.container} was not taken out of service`);
+    }
+  }
+
+  async #ready(node: NodeView): Promise<void> {
+    await this.#drainClients(node);
+    await this.#ensureStandby(node);
+    await this.#catchUp(node);
+    // the cluster may have changed since the first check
+    expectCanStop(await readExistingCluster(this.live), node);
+  }
+
+  async perform(node: NodeView): Promise<Maintained> {
+    const { docker, clock } = this.live;
+    const { command } = this.options;
+    const begun = clock.now();
+    let ended: number | undefined;
+    try {
+      await this.#step(`4. ${node.container} is out of service`, async () => docker.stop([node.container]));
+      const nothing = command.length === 0 || this.#cancellation.end.aborted;
+      ended = nothing ? 0 : await this.#run(node);
+    } catch (error) {
+      // in a terminal, Ctrl-C also ends the docker command
+      if (!(await isAborted(this.#cancellation.end))) throw error;
+    } finally {
+      await this.#rejoin(node, ended);
+    }
+    const away = clock.now() - begun;
+    const { end } = this.#cancellation;
+    if (end.aborted) {
+      const { signal } = end.reason as InterruptedError;
+      throw new InterruptedError(signal, `interrupted: ${node.container} is back, streams and counts`);
+    }
+    return { node, status: ended ?? 0, steps: this.#steps, away };
+  }
+
+  /** Gives open transactions time to finish. New connections are not blocked. */
+  async #drainClients(node: NodeView): Promise<void> {
+    const { clock } = this.live;
+    await unlessAborted(this.#cancellation.end, spareStandby(this.live, node));
+    const [first] = await this.#ask(node, sessionsQuery);
+    const title = `1. ${Number(first?.['sessions'])} clients of ${node.container} finish their transactions`;
+    await this.#step(title, async (progress) => {
+      const until = clock.now() + deadlines.clients;
+      const look = async () => {
+        const [row] = await this.#ask(node, transactionsQuery, [first?.['now']]);
+        const left = Number(row?.['transactions']);
+        return left === 0 || clock.now() >= until ? found(left) : notYet(`${left} transactions are still open`);
+      };
+      const left = await waitUntil('them to end', look, this.#waiting(2 * deadlines.clients, progress));
+      if (left > 0)
+        progress(`${left} transactions are still open after ${prettyMs(deadlines.clients)}, and are cut off`);
+    });
+  }
+
+  async #ensureStandby(node: NodeView): Promise<void> {
+    const leads = primaryOf(await readExistingCluster(this.live))?.id === node.id;
+    await this.#step(
+      leads ? `2. Another server takes over from ${node.container}` : `2. ${node.container} follows`,
+      async (progress) => {
+        if (!leads) return;
+        await switchover(this.live, { report: nestedReport(progress), end: this.#cancellation.end });
+        await unlessAborted(this.#cancellation.end, spareStandby(this.live, node));
+      },
+    );
+  }
+
+  /** Waits for the WAL written up to now, because under load the lag may never reach zero. */
+  async #catchUp(node: NodeView): Promise<void> {
+    await this.#step(`3. ${node.container} has everything`, async (progress) => {
+      const primary = primaryOf(await readExistingCluster(this.live));
+      if (primary === undefined)
+        throw new UserError(`no server accepts writes; ${fix}; ${node.container} was not touched`);
+      const [end] = await this.#ask(primary, 'select pg_current_wal_flush_lsn()::text as lsn');
+      const text = 'select pg_wal_lsn_diff($1, pg_last_wal_replay_lsn())::bigint as lag';
+      const has = async () => {
+        const lag = Number((await this.#ask(node, text, [end?.['lsn']]))[0]?.['lag']);
+        return lag <= 0 ? found(true) : notYet(`it lacks ${lag} bytes`);
+      };
+      await waitUntil(`${node.container} to catch up`, has, this.#waiting(deadlines.caughtUp, progress));
+    });
+  }
+
+  /** Not a step of the report, because the command prints its own output. */
+  async #run(node: NodeView): Promise<number> {
+    const { command, report, run } = this.options;
+    report.note(`  $ ${command.join(' ')}`);
+    const begun = this.live.clock.now();
+    const status = await run(command, {
+      MAINTAIN_NODE: node.name,
+      MAINTAIN_ID: String(node.id),
+      MAINTAIN_CONTAINER: node.container,
+      MAINTAIN_VOLUME: volumeName(this.live.prefix, node.id),
+      MAINTAIN_CLUSTER: this.live.prefix,
+    });
+    const took = this.live.clock.now() - begun;
+    this.#steps.push({ title: 'the command', took });
+    report.note(`${status === 0 ? '✓' : '✗'} the command ended with status ${status} (${prettyMs(took)})`);
+    return status;
+  }
+
+  async #rejoin({ id, container }: NodeView, ended: number | undefined): Promise<void> {
+    const { docker, clock } = this.live;
+    try {
+      await this.#step(`5. ${container} streams and counts again`, async (progress) => {
+        await docker.start([container]).catch((problem: unknown) => {
+          throw new UserError(
+            `${container} could not be started again: ${messageOf(problem)}; npm start then brings it back`,
+          );
+        });
+        const watch = openWatch(this.live, clock);
+        const look = async () =>
+          watch().catch(async (error: unknown) => {
+            // in a terminal, Ctrl-C also ends the docker command; keep waiting
+            if (!(await isAborted(this.#cancellation.end))) throw error;
+            return watch();
+          });
+        await settle(look, stoppableClock(clock, this.#cancellation.insist), progress);
+      });
+    } catch (error) {
+      const command = (ended ?? 0) === 0 ? '' : `the command ended with status ${ended}; `;
+      if (!(error instanceof InterruptedError)) throw new UserError(`${command}${messageOf(error)}`);
+      const problem = problemOf(await readExistingCluster(this.live), id) ?? `${container} is back`;
+      throw new InterruptedError(error.signal, `interrupted: ${command}${problem}; npm run status shows its progress`);
+    }
+  }
+
+  async #step<T>(title: string, work: (progress: (line: string) => void) => Promise<T>): Promise<T> {
+    const begun = this.live.clock.now();
+    const value = await this.options.report.step(title, work);
+    this.#steps.push({ title, took: this.live.clock.now() - begun });
+    return value;
+  }
+
+  #waiting(deadline: number, progress: (line: string) => void): WaitOptions {
+    return { deadline, fix, clock: stoppableClock(this.live.clock, this.#cancellation.end), progress };
+  }
+
+  async #ask({ endpoint, container }: NodeView, text: string, values: readonly unknown[] = []) {
+    const { sql } = this.live;
+    if (sql === undefined || endpoint === undefined) throw new UserError(`${container} cannot be asked; ${fix}`);
+    return unlessAborted(this.#cancellation.end, sql.query(endpoint, text, { values, deadline: deadlines.query }));
+  }
+}
+
+const clients = "backend_type = 'client backend' and pid <> pg_backend_pid()";
+const sessionsQuery = `select count(*)::int as sessions, now()::text as now from pg_stat_activity where ${clients}`;
+const transactionsQuery = `
+  select count(*)::int as transactions from pg_stat_activity
+   where ${clients} and xact_start <= $1::timestamptz`;
+
+/** The closing summary, with durations. */
+export function maintainedSentence({ node, status, steps, away }: Maintained): string {
+  const longest = steps.reduce((one, other) => (other.took > one.took ? other : one));
+  const failed = status === 0 ? '' : ` The command ended with status ${status}.`;
+  return (
+    `${node.container} was out of service for ${prettyMs(away)}, and streams and counts again. ` +
+    `Longest step: ${longest.title.replace(/^\d+\. /, '')} (${prettyMs(longest.took)}).${failed}`
+  );
+}

@@ -1,0 +1,108 @@
+/** Decides whether a switchover is possible now, and between which servers. Pure. */
+import { majority } from '../../../cluster/quorum.js';
+import { UserError } from '../../lib/errors.js';
+import { whyNoPrimary } from '../../status/failover.js';
+import { sizeText } from '../../status/format.js';
+import { problemOf, quorumOf, votersOf } from '../../status/health.js';
+import { findNode, primaryOf, streamOf, type ClusterView, type NodeView } from '../../status/view.js';
+
+/** The maximum lag of a candidate in bytes; equals PGRAFT_MOST_TRANSFER_LAG of the extension. */
+const maximumLag = 16 * 1024 * 1024;
+
+export interface SwitchoverPlan {
+  readonly from: NodeView;
+  /** Undefined lets the leader choose the candidate. */
+  readonly to: NodeView | undefined;
+  /** Every server but `from`. */
+  readonly others: readonly NodeView[];
+}
+
+/**
+ * @param to the requested candidate
+ * @throws UserError with the obstacle and the fix
+ */
+export function planSwitchover(view: ClusterView, to?: NodeView): SwitchoverPlan {
+  const unchanged = 'nothing was changed';
+  if (votersOf(view).length === 1) {
+    throw new UserError(
+      `there is one server, and no candidate to take over: a switchover needs two or more (PGRAFT_NODES=3 npm start); ${unchanged}`,
+    );
+  }
+  const from = primaryOf(view);
+  if (from === undefined) throw new UserError(`${noPrimaryText(view)}; ${unchanged}`);
+  const obstacle = pauseObstacle(from) ?? (to === undefined ? whyNoCandidate(view, from) : obstacleOf(view, from, to));
+  const reason = obstacle ?? majorityObstacle(view, from);
+  if (reason !== undefined) throw new UserError(`${reason}; ${unchanged}`);
+  return { from, to, others: serversExcept(view, from) };
+}
+
+function serversExcept({ nodes }: ClusterView, { id }: NodeView): NodeView[] {
+  return nodes.filter((node) => node.id !== id);
+}
+
+function noPrimaryText(view: ClusterView): string {
+  const { up, needed } = quorumOf(view);
+  const reason = whyNoPrimary(view);
+  return up < needed
+    ? `no majority: ${reason}`
+    : `no server accepts writes, so a switchover is not possible: ${reason}`;
+}
+
+function pauseObstacle({ raft }: NodeView): string | undefined {
+  if (!raft.available || raft.failoverEnabled) return undefined;
+  return (
+    'failover is paused (failover_enabled is false): enable it first (npm run psql -- -- -c ' +
+    `"select pgraft_set_config('failover_enabled', 'true')"), or transfer leadership by SQL (pgraft_transfer_leadership), which a pause allows`
+  );
+}
+
+/** Why `node` cannot take over from `from`; undefined when it can. */
+function obstacleOf(view: ClusterView, from: NodeView, node: NodeView): string | undefined {
+  if (node.id === from.id) {
+    const others = serversExcept(view, from).map(({ name }) => name);
+    return `${node.container} is the primary already; choose one of ${others.join(', ')}`;
+  }
+  const problem = problemOf(view, node.id);
+  if (problem !== undefined) return `${problem}; so it cannot take over: ${otherChoice(view, from)}`;
+  const lag = streamOf(from, node)?.flushLagBytes ?? 0;
+  if (lag <= maximumLag) return undefined;
+  return (
+    `${node.container} lags ${sizeText(lag)} behind ${from.container}, more than ${sizeText(maximumLag)}, and cannot take over: ` +
+    `wait until it has caught up (npm run status -- --watch), or ${otherChoice(view, from)}`
+  );
+}
+
+function otherChoice(view: ClusterView, from: NodeView): string {
+  const ready = serversExcept(view, from).filter((node) => canTakeOver(view, from, node));
+  return ready.length === 0 ? 'no other server can, either' : `choose ${ready.map(({ name }) => name).join(' or ')}`;
+}
+
+function canTakeOver(view: ClusterView, from: NodeView, node: NodeView): boolean {
+  return problemOf(view, node.id) === undefined && (streamOf(from, node)?.flushLagBytes ?? 0) <= maximumLag;
+}
+
+/** The reason for each standby when none can take over; undefined when one can. */
+function whyNoCandidate(view: ClusterView, from: NodeView): string | undefined {
+  const others = serversExcept(view, from);
+  if (others.some((node) => canTakeOver(view, from, node))) return undefined;
+  const reasons = others.map(
+    (node) =>
+      problemOf(view, node.id) ?? `${node.container} lags ${sizeText(streamOf(from, node)?.flushLagBytes ?? 0)} behind`,
+  );
+  return `no standby can take over from ${from.container}: ${reasons.join('; ')}`;
+}
+
+/** The old primary stops briefly. Writes would wait for it unless the others are a majority. */
+function majorityObstacle(view: ClusterView, from: NodeView): string | undefined {
+  const voters = votersOf(view);
+  const others = voters.filter((id) => id !== from.id);
+  const down = others.filter((id) => findNode(view, id)?.raft.available !== true);
+  const needed = majority(voters.length);
+  // two servers always need each other, so the pause cannot be avoided
+  if (voters.length === 2 || others.length - down.length >= needed) return undefined;
+  const problems = down.map((id) => problemOf(view, id) ?? `node ${id} does not answer`);
+  return (
+    `without ${from.container} ${others.length - down.length} of ${voters.length} voters would answer, and ${needed} must: ` +
+    problems.join('; ')
+  );
+}

@@ -1,0 +1,154 @@
+/** Adopts a running cluster into this checkout when its Terraform state is lost or belongs to another checkout. */
+import { rmSync } from 'node:fs';
+import { loadSettings } from '../../../cluster/load-settings.js';
+import type { ClusterSettings } from '../../../cluster/settings.js';
+import { statePath } from '../../../cluster/state-path.js';
+import {
+  beginFirstDeploy,
+  finishFirstDeploy,
+  isFirstDeployUnfinished,
+  openDeployRecord,
+  rememberSettings,
+} from '../../lib/deploy-record.js';
+import { dockerAnswer } from '../../lib/docker-command.js';
+import { UserError } from '../../lib/errors.js';
+import { findUnmanaged, listed } from '../../lib/guards.js';
+import { projectDirectory, writePrivateFile } from '../../lib/paths.js';
+import { readProtection } from '../../lib/protection.js';
+import type { Report } from '../../lib/report.js';
+import { secretsPath, writeSecrets, type Secrets } from '../../lib/secrets.js';
+import { outcomeOf, type Shell } from '../../lib/shell.js';
+import { planStack } from '../../lib/terraform-plan.js';
+import { deployedIds } from '../../lib/terraform-state.js';
+import { deployDirectory, findTerraform } from '../../lib/terraform.js';
+import type { Review } from '../../plan/review.js';
+import type { ClusterObjects, Container } from '../../status/docker.js';
+import { withLive, type Live } from '../../status/open.js';
+import { readExistingCluster } from '../../status/read.js';
+import type { ClusterView } from '../../status/view.js';
+import { planReview } from '../checks/plan-review.js';
+import { rebuildState, type Present } from './rebuilt-state.js';
+
+/**
+ * Changes nothing in Docker. A failed attempt leaves no Terraform state behind.
+ *
+ * @returns the review of the next deploy
+ * @throws UserError when there is nothing to adopt, or the next deploy would delete data
+ */
+export async function adopt({ prefix, dockerProvider }: ClusterSettings, $: Shell, report: Report): Promise<Review> {
+  await refuseKnown(prefix);
+  const found = await withLive({ prefix, dockerProvider }, inspectCluster);
+  const { containers, secrets, members } = found;
+  const settings = rememberActualSettings(prefix, found);
+  const program = await findTerraform($);
+  const state = statePath(projectDirectory, prefix);
+  const undo = () => {
+    rmSync(state, { force: true });
+  };
+  // Ctrl-C ends the process without reaching the catch block
+  process.once('exit', undo);
+  try {
+    await report.step('a Terraform state is made of what runs', async () => {
+      const present = await findPresent(prefix, containers, $);
+      // plan in the deploy directory, because the state holds a path relative to it
+      const { json } = await planStack(settings, program, $, { refresh: true, directory: deployDirectory(prefix) });
+      writePrivateFile(state, rebuildState(json, present));
+    });
+    const review = await report.step('the next deploy is planned', async () => (await planReview(settings)).review);
+    if (review.level === 'dangerous') throw new UserError(`nothing was taken over: ${review.dangers.join('; ')}`);
+    writeSecrets(secretsPath(prefix), { ...secrets, formed: true, members: [...members] });
+    beginFirstDeploy(prefix);
+    finishFirstDeploy(prefix);
+    openDeployRecord(prefix).write([]);
+    return review;
+  } catch (error) {
+    undo();
+    throw error;
+  } finally {
+    process.off('exit', undo);
+  }
+}
+
+async function refuseKnown(prefix: string): Promise<void> {
+  const path = statePath(projectDirectory, prefix);
+  const known = await deployedIds(path);
+  if (known.size === 0) return;
+  throw new UserError(
+    `this checkout has a state of cluster ${prefix} (${path}): npm run plan tells what a deploy would do with it; nothing was changed`,
+  );
+}
+
+interface Found extends Pick<ClusterObjects, 'containers' | 'poolers' | 'exporter'> {
+  readonly secrets: Secrets;
+  /** Node ids. */
+  readonly members: readonly number[];
+}
+
+async function inspectCluster(live: Live): Promise<Found> {
+  const { docker, prefix, secrets } = live;
+  const view: ClusterView = await readExistingCluster(live);
+  const members = view.members.map(({ id }) => id);
+  if (secrets?.formed !== true || members.length === 0 || isFirstDeployUnfinished(prefix)) {
+    const down = view.nodes.filter(({ docker: { status } }) => status === 'exited').map(({ container }) => container);
+    const start = down.length === 0 ? '' : `; start its servers first: docker start ${down.join(' ')}`;
+    throw new UserError(`no server of cluster ${prefix} reports its members${start}; nothing was changed`);
+  }
+  const { containers, poolers, exporter } = await docker.objects(prefix);
+  return { containers, poolers, exporter, secrets, members };
+}
+
+/**
+ * Remembers the settings in which the running cluster differs from the declared ones. Otherwise the next deploy would
+ * remove servers or move their ports.
+ */
+function rememberActualSettings(
+  prefix: string,
+  { containers, poolers = [], exporter, members }: Found,
+): ClusterSettings {
+  const declared = loadSettings(projectDirectory);
+  const raft = containers.flatMap(({ node, environment = [] }) => {
+    const port = environment.flatMap((text) => /^PGRAFT_LISTEN_ADDRESS=.*:(\d+)$/.exec(text)?.[1] ?? [])[0];
+    return port === undefined ? [] : [Number(port) - node + 1];
+  });
+  const postgres = containers.flatMap(({ node, postgres: endpoint }) => (endpoint ? [endpoint.port - node + 1] : []));
+  const health = containers.flatMap(({ node, healthPort }) => (healthPort === undefined ? [] : healthPort - node + 1));
+  // an interrupted rolling update leaves two releases; the newer one wins
+  const releases = containers
+    .flatMap(({ release }) => release ?? [])
+    .sort((one, other) => one.localeCompare(other, 'en', { numeric: true }));
+  const found = {
+    nodes: Math.max(...members, ...containers.map(({ node }) => node)),
+    postgresPort: postgres[0] ?? declared.postgresPort,
+    raftPort: raft[0] ?? declared.raftPort,
+    postgresRelease: releases.at(-1) ?? declared.postgresRelease,
+    healthPort: health[0] ?? declared.healthPort,
+    pooler: poolers.flatMap(({ leads, postgres: endpoint, connections }) =>
+      leads === 'primary' && endpoint !== undefined ? { port: endpoint.port, connections } : [],
+    )[0],
+    exporter: exporter?.port === undefined ? undefined : { port: exporter.port },
+  };
+  const other = Object.entries(found).filter(
+    ([key, value]) =>
+      value !== undefined && JSON.stringify(declared[key as keyof typeof found]) !== JSON.stringify(value),
+  );
+  if (other.length > 0) rememberSettings(prefix, Object.fromEntries(other));
+  return loadSettings(projectDirectory);
+}
+
+async function findPresent(prefix: string, containers: readonly Container[], $: Shell): Promise<Present> {
+  const objects = await findUnmanaged(prefix, $);
+  const format = '{{.Repository}}:{{.Tag}}\t{{.ID}}';
+  const output = await $({ timeout: 10_000, input: '' })`docker image ls --no-trunc --format ${format}`;
+  const images = dockerAnswer(outcomeOf(output, 'docker image ls', 10_000), 'docker image ls')
+    .split('\n')
+    .map((line) => line.split('\t'))
+    // Terraform identifies an image by its id followed by its tag
+    .map(([name = '', id = '']) => ({ kind: 'image' as const, name, id: `${id}${name}` }));
+  if (!objects.some(({ kind }) => kind === 'network')) {
+    throw new UserError(
+      `the network of cluster ${prefix} is gone; there is only ${listed(objects)}; nothing was changed`,
+    );
+  }
+  const { held } = await readProtection(prefix, $);
+  return { objects: [...objects, ...images], containers, isProtected: held.length > 0 };
+}

@@ -1,0 +1,40 @@
+/** Reads from a running server what the Join hook last sent. A failed deploy takes that hook out of the state. */
+import type { BackupSettings } from '../../../cluster/backup-settings.js';
+import { archiveOf } from '../../lib/archives.js';
+import type { SentSettings } from '../../plan/changes.js';
+import type { Docker } from '../../status/docker.js';
+
+/** See images/server/node/paths.sh. */
+const directory = '/var/lib/postgresql/cluster';
+const deadline = 10_000;
+
+/** Undefined if the server does not tell. */
+export async function readSentSettings(container: string, docker: Docker): Promise<SentSettings | undefined> {
+  const ask = async (...command: string[]) => docker.exec(container, command, { deadline });
+  const [settings, store, plan] = await Promise.all([
+    ask('cat', `${directory}/settings.conf`),
+    ask('pgraft-node', 'secret', 'backup'),
+    ask('cat', `${directory}/backup.plan`),
+  ]);
+  if (!settings.ok) return undefined;
+  const reloadable = settings.stdout.trimEnd();
+  if (!store.ok)
+    return store.problem.includes('has no backup settings') ? { reloadable, backup: undefined } : undefined;
+  const backup = plan.ok ? backupOf(`${store.stdout}\n${plan.stdout}`) : undefined;
+  return backup && { reloadable, backup };
+}
+
+/** The reverse of backupLines(), without the secrets. */
+function backupOf(lines: string): BackupSettings | undefined {
+  const [schedule, days, waiting] = ['schedule', 'repo1-retention-full', 'waiting'].map(
+    (name) => new RegExp(`^${name}=(.+)$`, 'm').exec(lines)?.[1],
+  );
+  if (schedule === undefined || days === undefined || waiting === undefined) return undefined;
+  const s3 = archiveOf(lines)?.s3;
+  return {
+    schedule,
+    days: Number(days),
+    waiting: Number(waiting),
+    ...(s3 !== undefined && { s3: { bucket: s3.bucket, endpoint: s3.endpoint, region: s3.region, path: s3.path } }),
+  };
+}

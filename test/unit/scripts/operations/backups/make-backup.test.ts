@@ -1,0 +1,71 @@
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { lineReport } from '../../../../../scripts/lib/report.js';
+import { noteIn } from '../../../../../scripts/operations/deploy/deploy-lines.js';
+import {
+  archiveBeforeTeardown,
+  progressText,
+  warnOfOpenGap,
+} from '../../../../../scripts/operations/backups/make-backup.js';
+import { copiedText } from '../../../../../scripts/operations/backups/restore-data.js';
+import { readBackups, type BackupsView } from '../../../../../scripts/status/backups.js';
+import { withLive, type Live } from '../../../../../scripts/status/open.js';
+import { readCluster } from '../../../../../scripts/status/read.js';
+import { fakeClock, healthyView } from '../../fakes.js';
+
+vi.mock('../../../../../scripts/status/backups.js', { spy: true });
+vi.mock('../../../../../scripts/status/open.js');
+vi.mock('../../../../../scripts/status/read.js');
+
+const query = vi.fn();
+const live = { sql: { query }, clock: fakeClock() } as unknown as Live;
+let lines: string[];
+const report = lineReport((line) => lines.push(line));
+/** The lines of the hook that npm run destroy shows. */
+const shown = () => lines.flatMap((line) => noteIn(`terraform_data.join (local-exec): ${line}`) ?? []).join('\n');
+
+beforeEach(() => {
+  lines = [];
+  query.mockResolvedValue([{ segment: '07', stored: true }]);
+  vi.mocked(withLive).mockImplementation(async (_, work) => work(live));
+  vi.mocked(readCluster).mockResolvedValue(healthyView(3));
+  vi.mocked(readBackups).mockResolvedValue(undefined);
+});
+
+describe('a teardown', () => {
+  it('archives the last writes', async () => {
+    await archiveBeforeTeardown('pgraft', report);
+    expect(lines).toEqual([expect.stringContaining('✓ the newest WAL is stored')]);
+  });
+
+  it('warns and continues after 30 s if the store is unavailable', async () => {
+    query.mockResolvedValue([{ segment: '07', last: '06', stored: false }]);
+    await archiveBeforeTeardown('pgraft', report);
+    expect(shown()).toMatch(/^warning: the archive may lack the last writes: waited 30s/);
+  });
+
+  it('warns and continues without a primary', async () => {
+    vi.mocked(readCluster).mockResolvedValue(undefined);
+    await archiveBeforeTeardown('pgraft', report);
+    expect(shown()).toContain('no server accepts writes');
+  });
+});
+
+describe('a gap in the archive', () => {
+  it.each([
+    [1_000, /^warning: the archive lacks WAL since 1970-01-01 00:00:05 UTC/],
+    [10_000, /^$/],
+  ])('is warned of until a backup follows it (backup at %i)', async (start, warning) => {
+    const backups = { made: [{ start }], gaps: [{ since: 5_000, until: 9_000 }] };
+    vi.mocked(readBackups).mockResolvedValue(backups as unknown as BackupsView);
+    await warnOfOpenGap(live, report);
+    expect(shown()).toMatch(warning);
+  });
+});
+
+describe('progress', () => {
+  it('shows the rate and the time left of a backup and of a restore', () => {
+    const copied = 100 * 2 ** 20;
+    expect(progressText({ size: 4 * copied, copied }, 2_000)).toContain('50.0 MiB a second, 6s left');
+    expect(copiedText(25, copied, 2_000)).toBe('25 % of the backup copied, 50.0 MiB a second, 6s left');
+  });
+});

@@ -1,0 +1,94 @@
+import { PassThrough } from 'node:stream';
+import { afterEach, describe, expect, it } from 'vitest';
+import { beginFirstDeploy, finishFirstDeploy, forgetRecord } from '../../../../../scripts/lib/deploy-record.js';
+import type { NamedObject } from '../../../../../scripts/lib/guards.js';
+import type { Shell } from '../../../../../scripts/lib/shell.js';
+import { removeLeftovers, sweepFirstDeploy } from '../../../../../scripts/operations/deploy/sweep.js';
+
+/** No real cluster has this name, so its directory holds only the record that these tests write. */
+const prefix = 'unit-test-sweep';
+
+describe('sweepFirstDeploy', () => {
+  const states: Readonly<Record<string, string>> = { waiting: 'none', formed: 'consumed' };
+
+  /** A docker with a container that waits for data, one of a formed cluster, one never started, a volume and a network. */
+  function fakeShell(): { shell: Shell; removed: string[] } {
+    const removed: string[] = [];
+    const run = (parts: TemplateStringsArray, ...values: (string | readonly string[])[]) => {
+      const line = parts.map((part, index) => part + [values[index] ?? ''].flat().join(' ')).join('');
+      if (line.includes(' rm ')) removed.push(line);
+      const ok = { exitCode: 0, signal: null, stderr: '', duration: 1 };
+      const output = {
+        ...ok,
+        stdout: answer(line),
+        ...(line.includes('exec') && line.includes('idle') && { exitCode: 1 }),
+      };
+      return Object.assign(Promise.resolve(output), { stdin: new PassThrough() });
+    };
+    return { shell: (() => run) as unknown as Shell, removed };
+  }
+
+  function answer(line: string): string {
+    const row = (...names: string[]) => names.map((name) => `${name}\t${name}\t${prefix}\n`).join('');
+    if (line.includes('status=created')) return 'idle\n';
+    if (line.startsWith('docker ps')) return row('waiting', 'formed', 'idle');
+    if (line.startsWith('docker network ls')) return row('network');
+    if (line.startsWith('docker volume ls')) return row('volume');
+    const name = Object.keys(states).find((container) => line.includes(` ${container} `));
+    return name === undefined
+      ? ''
+      : `data=none\nraft=none\nincarnation=none\nconfigured=no\nformation=${states[name] ?? ''}\nphase=waiting\n`;
+  }
+
+  afterEach(() => {
+    forgetRecord(prefix);
+  });
+
+  it('takes containers that never were part of a cluster, and on a deploy no volume', async () => {
+    beginFirstDeploy(prefix);
+    const { shell, removed } = fakeShell();
+    await sweepFirstDeploy(prefix, ['container', 'network'], shell);
+    expect(removed).toEqual([
+      'docker container rm --force waiting',
+      'docker container rm idle',
+      'docker network rm network',
+    ]);
+  });
+
+  it('does nothing once the cluster has formed, nor where no deploy has begun', async () => {
+    const { shell, removed } = fakeShell();
+    await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], shell);
+    beginFirstDeploy(prefix);
+    finishFirstDeploy(prefix);
+    await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], shell);
+    expect(removed).toEqual([]);
+  });
+});
+
+describe('removeLeftovers', () => {
+  const object = (kind: NamedObject['kind'], id: string): NamedObject => ({ kind, name: id, id, cluster: 'pgraft' });
+  const all = [object('network', 'n1'), object('volume', 'v1'), object('container', 'c1'), object('container', 'c2')];
+
+  /** A fake docker that lists c1 as never started, and records removals. */
+  function fakeShell(): { shell: Shell; removed: string[] } {
+    const removed: string[] = [];
+    const run = (parts: TemplateStringsArray, ...values: (string | readonly string[])[]) => {
+      const line = parts.map((part, index) => part + [values[index] ?? ''].flat().join(' ')).join('');
+      if (line.includes(' rm ')) removed.push(line);
+      return Promise.resolve({ stdout: line.includes('status=created') ? 'c1\n' : '' });
+    };
+    return { shell: (() => run) as unknown as Shell, removed };
+  }
+
+  it('never takes a container that was started, and never uses force', async () => {
+    const { shell, removed } = fakeShell();
+    await removeLeftovers(all, ['container', 'volume', 'network'], shell);
+    expect(removed).toEqual(['docker container rm c1', 'docker volume rm v1', 'docker network rm n1']);
+  });
+
+  it('leaves volumes alone unless they are asked for', async () => {
+    const { shell, removed } = fakeShell();
+    await removeLeftovers(all, ['container', 'network'], shell);
+    expect(removed).toEqual(['docker container rm c1', 'docker network rm n1']);
+  });
+});

@@ -1,0 +1,135 @@
+import { describe, expect, it } from 'vitest';
+import { rebuildState, type Present } from '../../../../../scripts/operations/recovery/rebuilt-state.js';
+import { container } from '../../fakes.js';
+
+const docker = 'registry.terraform.io/kreuzwerker/docker';
+const builtin = 'terraform.io/builtin/terraform';
+
+/** A plan as `terraform show -json` prints it, without values that are still unknown, such as ids. */
+const plan = JSON.stringify({
+  terraform_version: '1.11.4',
+  planned_values: {
+    outputs: { nodes: { sensitive: false, type: 'number', value: 1 } },
+    root_module: { resources: [{ address: 'docker_container.primary', schema_version: 2 }] },
+  },
+  resource_changes: [
+    created('docker_container', 'primary', {
+      name: 'pgraft-primary',
+      image: 'new',
+      env: ['PGRAFT_NODE_ID=1'],
+      labels: [
+        { label: 'pgraft.cluster', value: 'pgraft' },
+        { label: 'pgraft.definition', value: 'declared' },
+      ],
+    }),
+    created('docker_container', 'replica1', { name: 'pgraft-replica1', labels: [] }),
+    created('docker_volume', 'primary_data', { name: 'pgraft-primary-data' }),
+    hook('roll1', { hook: 'roll', container: 'pgraft-primary', node: 1 }, {}),
+    hook('check1', { hook: 'check', container: 'pgraft-primary', node: 1 }, {}),
+    hook('roll2', { hook: 'roll', container: 'pgraft-replica1', node: 2 }, {}),
+    hook('check2', { hook: 'check', container: 'pgraft-replica1', node: 2 }, {}),
+    hook('leave1', { hook: 'leave', container: 'pgraft-primary', node: 1 }, { present: 'yes' }),
+    hook('join', { hook: 'join' }, { nodes: '1,2' }),
+    hook('protect', { hook: 'protect', protected: 'no' }, { protected: 'no' }),
+    hook('teardown', { hook: 'teardown' }, undefined),
+  ],
+  configuration: {
+    root_module: {
+      resources: [
+        {
+          address: 'docker_container.primary',
+          expressions: { volumes: [{ volume_name: { references: ['docker_volume.primary_data.name'] } }] },
+        },
+        { address: 'terraform_data.roll1', expressions: {}, depends_on: ['docker_container.primary'] },
+      ],
+    },
+  },
+});
+
+function created(type: string, name: string, after: object, provider = docker) {
+  return { address: `${type}.${name}`, type, name, provider_name: provider, change: { after } };
+}
+
+function hook(name: string, input: object, triggers: object | undefined) {
+  return created('terraform_data', name, { input, triggers_replace: triggers ?? null }, builtin);
+}
+
+interface Resource {
+  readonly type: string;
+  readonly name: string;
+  readonly provider: string;
+  readonly instances: readonly [
+    { attributes: Record<string, unknown>; schema_version: number; dependencies: readonly string[] },
+  ];
+}
+
+function rebuilt(present: Partial<Present> = {}) {
+  const primary = container(1, { definition: 'declared' });
+  const state = JSON.parse(
+    rebuildState(plan, {
+      objects: [
+        { kind: 'container', name: primary.container, id: primary.id },
+        { kind: 'volume', name: 'pgraft-primary-data', id: 'pgraft-primary-data' },
+      ],
+      containers: [primary],
+      ...present,
+    }),
+  ) as { version: number; outputs: object; resources: Resource[] };
+  const attributes = (address: string) =>
+    state.resources.find(({ type, name }) => `${type}.${name}` === address)?.instances[0].attributes;
+  return { state, attributes };
+}
+
+describe('a rebuilt Terraform state', () => {
+  it('has what is in Docker, with its ids, and nothing else', () => {
+    const { state, attributes } = rebuilt();
+    expect(attributes('docker_container.primary')).toMatchObject({ id: 'id-1', name: 'pgraft-primary', image: 'new' });
+    expect(attributes('docker_volume.primary_data')).toMatchObject({ id: 'pgraft-primary-data' });
+    expect(attributes('docker_container.replica1')).toBeUndefined();
+    expect(state).toMatchObject({ version: 4, outputs: { nodes: { value: 1, type: 'number' } } });
+    expect(state.resources[0]).toMatchObject({
+      provider: `provider["${docker}"]`,
+      instances: [{ schema_version: 2, dependencies: ['docker_volume.primary_data'] }],
+    });
+  });
+
+  it('has the hooks as they ran for the containers that there are', () => {
+    const { state, attributes } = rebuilt();
+    const input = { hook: 'roll', container: 'pgraft-primary', node: 1, containerId: 'id-1' };
+    const type = ['object', { hook: 'string', container: 'string', node: 'number', containerId: 'string' }];
+    expect(attributes('terraform_data.roll1')).toMatchObject({
+      input: { value: input, type },
+      output: { value: input, type },
+      triggers_replace: { value: { container: 'id-1' } },
+    });
+    // the deploy that makes that server has to check it
+    expect(attributes('terraform_data.check2')).toBeUndefined();
+    expect(attributes('terraform_data.roll2')).toMatchObject({ input: { value: { containerId: '' } } });
+    const leave = attributes('terraform_data.leave1')?.['id'];
+    expect(attributes('terraform_data.join')).toMatchObject({
+      triggers_replace: { value: { nodes: '1,2', leaves: `${String(leave)},,,,,,,,` } },
+    });
+    expect(attributes('terraform_data.teardown')).toMatchObject({ triggers_replace: null });
+    const roll = state.resources.find(({ name }) => name === 'roll1');
+    expect(roll?.instances[0].dependencies).toEqual(['docker_container.primary', 'docker_volume.primary_data']);
+  });
+
+  it('records a protection that is not declared here, so that the next plan shows its end', () => {
+    expect(rebuilt({ isProtected: true }).attributes('terraform_data.protect')).toMatchObject({
+      input: { value: { protected: 'yes' } },
+      triggers_replace: { value: { protected: 'yes' } },
+    });
+  });
+
+  it('records the actual attributes of an outdated server, so that the next deploy replaces it', () => {
+    const other = container(1, { definition: 'older', image: 'old', environment: ['PGRAFT_NODE_ID=1', 'PGRAFT_X=1'] });
+    expect(rebuilt({ containers: [other] }).attributes('docker_container.primary')).toMatchObject({
+      image: 'old',
+      env: ['PGRAFT_NODE_ID=1', 'PGRAFT_X=1'],
+      labels: [
+        { label: 'pgraft.cluster', value: 'pgraft' },
+        { label: 'pgraft.definition', value: 'older' },
+      ],
+    });
+  });
+});
