@@ -14,7 +14,7 @@ import { beginNewArchive } from './operations/backups/new-archive.js';
 import { rehearse } from './operations/backups/rehearse.js';
 import { storePasswords } from './operations/backups/stored-passwords.js';
 import { sizeText } from './status/format.js';
-import { withLive } from './status/open.js';
+import { withLive } from './access/open.js';
 
 const command = openCommand('backup')
   .description('Make a backup now, in addition to the scheduled ones.')

@@ -15,9 +15,9 @@ import { buildServer, chooseArchive } from './operations/backups/restore.js';
 import { backupLines, momentText } from './status/backup-lines.js';
 import { readBackups, type Backup, type Backups } from './status/backups.js';
 import { sizeText } from './status/format.js';
-import { withLive, type Live } from './status/open.js';
-import { readCluster } from './status/read.js';
-import { primaryOf } from './status/view.js';
+import { withLive, type Live } from './access/open.js';
+import { readCluster } from './access/read.js';
+import { primaryOf } from './access/view.js';
 
 const command = openCommand('backups')
   .description('List the backups and the time ranges that can be restored.')

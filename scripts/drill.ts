@@ -5,7 +5,7 @@ import { main } from './lib/command.js';
 import { changeCluster } from './operations/change-cluster.js';
 import { drill } from './operations/leader/drill.js';
 import { failoverSentence } from './status/failover.js';
-import { primaryOf } from './status/view.js';
+import { primaryOf } from './access/view.js';
 
 openCommand('drill')
   .description('Transfer leadership to another server, then check that it leads and that failover is enabled.')

@@ -6,10 +6,10 @@ import { main } from './lib/command.js';
 import { UserError } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
 import { $ } from './lib/shell.js';
-import { openDocker } from './status/docker.js';
-import { mergeLines, readLogs, type LogLine } from './status/follow-logs.js';
+import { openDocker } from './access/docker.js';
+import { mergeLines, readLogs, type LogLine } from './access/follow-logs.js';
 import { paintFor } from './status/format.js';
-import { pickNode } from './status/view.js';
+import { pickNode } from './access/view.js';
 
 /** With --follow, lines are buffered for this many milliseconds so that they can be sorted across servers. */
 const mergeWindow = 250;

@@ -5,11 +5,11 @@ import { openCommand } from './lib/command-line.js';
 import { main, waitForExit } from './lib/command.js';
 import { UserError } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
-import type { Docker } from './status/docker.js';
-import { withLive } from './status/open.js';
-import { readExistingCluster } from './status/read.js';
-import { asSuperuser, sessionOptions } from './status/sql.js';
-import { pickNode, pickPrimary } from './status/view.js';
+import type { Docker } from './access/docker.js';
+import { withLive } from './access/open.js';
+import { readExistingCluster } from './access/read.js';
+import { asSuperuser, sessionOptions } from './access/sql.js';
+import { pickNode, pickPrimary } from './access/view.js';
 
 const command = openCommand('psql')
   .description('Open psql on a server, by default the one that accepts writes.')

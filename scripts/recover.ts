@@ -12,10 +12,10 @@ import { describeSurvey, planRecovery } from './operations/recovery/recover-plan
 import { recover } from './operations/recovery/recover.js';
 import { survey } from './operations/recovery/survey.js';
 import { paintFor } from './status/format.js';
-import { withLive, type Live } from './status/open.js';
-import { readExistingCluster } from './status/read.js';
+import { withLive, type Live } from './access/open.js';
+import { readExistingCluster } from './access/read.js';
 import { statusPage } from './status/status-page.js';
-import { pickNode } from './status/view.js';
+import { pickNode } from './access/view.js';
 
 const command = openCommand('recover')
   .description(

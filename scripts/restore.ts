@@ -22,7 +22,7 @@ import { finishedIn, progressIn } from './operations/deploy/deploy-lines.js';
 import { restoredText } from './operations/backups/restore-data.js';
 import { exportCommand, prepareRestore } from './operations/backups/restore.js';
 import { paintFor } from './status/format.js';
-import { withLive } from './status/open.js';
+import { withLive } from './access/open.js';
 import { statusPage } from './status/status-page.js';
 
 const command = openCommand('restore')

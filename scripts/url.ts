@@ -9,11 +9,11 @@ import { UserError } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
 import { isPlaceholder, secretsPath, unknownPassword } from './lib/secrets.js';
 import { drivers, driverUrl, type Driver } from './status/driver-urls.js';
-import type { Container, Pooler } from './status/docker.js';
-import { withLive, type Live } from './status/open.js';
-import { readExistingCluster } from './status/read.js';
-import { refusesApplication } from './status/sql.js';
-import { primaryOf } from './status/view.js';
+import type { Container, Pooler } from './access/docker.js';
+import { withLive, type Live } from './access/open.js';
+import { readExistingCluster } from './access/read.js';
+import { refusesApplication } from './access/sql.js';
+import { primaryOf } from './access/view.js';
 
 const command = openCommand('url')
   .description('Print the read-write URL, password included, for libpq and drivers that take several hosts.')

@@ -6,7 +6,7 @@ import { main } from './lib/command.js';
 import { projectDirectory } from './lib/paths.js';
 import { openProgress } from './lib/progress.js';
 import { progressReport } from './lib/report.js';
-import { withLive } from './status/open.js';
+import { withLive } from './access/open.js';
 import { noClusterMessage } from './status/show-status.js';
 import { AbandonedError } from './verify/replay.js';
 import { outcomeOf, type Verification } from './verify/result.js';

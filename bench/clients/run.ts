@@ -11,9 +11,9 @@ import { projectDirectory } from '../../scripts/lib/paths.js';
 import { $ } from '../../scripts/lib/shell.js';
 import { driverUrl, type Driver } from '../../scripts/status/driver-urls.js';
 import { problemsOf } from '../../scripts/status/health.js';
-import { withLive, type Live } from '../../scripts/status/open.js';
-import { readExistingCluster } from '../../scripts/status/read.js';
-import { pickPrimary, type ClusterView } from '../../scripts/status/view.js';
+import { withLive, type Live } from '../../scripts/access/open.js';
+import { readExistingCluster } from '../../scripts/access/read.js';
+import { pickPrimary, type ClusterView } from '../../scripts/access/view.js';
 import { summarize } from '../statistics.js';
 
 const kills = 5;

@@ -8,8 +8,8 @@ import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { backUpState } from '../lib/terraform-state.js';
 import { currentBackupLines } from '../operations/backups/backup-settings.js';
 import { checkNode } from '../operations/members/check.js';
-import { withLive } from '../status/open.js';
-import { openWatch } from '../status/read.js';
+import { withLive } from '../access/open.js';
+import { openWatch } from '../access/read.js';
 
 await main(async () => {
   const { input, cluster } = readHookCall('check', process.env);

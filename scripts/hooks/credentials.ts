@@ -4,7 +4,7 @@ import { main } from '../lib/command.js';
 import { UserError } from '../lib/errors.js';
 import { isPlaceholder, unknownPassword } from '../lib/secrets.js';
 import { $ } from '../lib/shell.js';
-import { withDeployedLive } from '../status/open.js';
+import { withDeployedLive } from '../access/open.js';
 import { writeCredentials } from '../operations/clients/write-credentials.js';
 
 await main(async () => {

@@ -19,9 +19,9 @@ import {
   stopAbandonedRestore,
 } from '../operations/backups/pending-restore.js';
 import { storePasswords } from '../operations/backups/stored-passwords.js';
-import { openDocker } from '../status/docker.js';
-import { openClusterSql, withLive } from '../status/open.js';
-import { recoverFromServers } from '../status/recover-secrets.js';
+import { openDocker } from '../access/docker.js';
+import { openClusterSql, withLive } from '../access/open.js';
+import { recoverFromServers } from '../access/recover-secrets.js';
 
 await main(async () => {
   const { cluster } = readHookCall('join', process.env);

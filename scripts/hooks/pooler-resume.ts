@@ -8,7 +8,7 @@ import { messageOf } from '../lib/errors.js';
 import { openReport } from '../lib/report.js';
 import { readSecrets, secretsPath } from '../lib/secrets.js';
 import { configurePoolers } from '../operations/clients/companions.js';
-import { withLive } from '../status/open.js';
+import { withLive } from '../access/open.js';
 
 await main(async () => {
   const { cluster } = readHookCall('pooler-resume', process.env);

@@ -3,7 +3,7 @@ import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { openReport } from '../lib/report.js';
 import { configurePoolers } from '../operations/clients/companions.js';
-import { withDeployedLive } from '../status/open.js';
+import { withDeployedLive } from '../access/open.js';
 
 await main(async () => {
   const { cluster } = readHookCall('pooler', process.env);

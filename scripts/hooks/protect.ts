@@ -4,7 +4,7 @@ import { main } from '../lib/command.js';
 import { openReport } from '../lib/report.js';
 import { $ } from '../lib/shell.js';
 import { applyProtection } from '../operations/deploy/protect.js';
-import { openDocker } from '../status/docker.js';
+import { openDocker } from '../access/docker.js';
 
 await main(async () => {
   const { cluster } = readHookCall('protect', process.env);

@@ -2,7 +2,7 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { backupsVolume } from '../../cluster/topology.js';
 import { main } from '../lib/command.js';
-import { askWhetherDockerAnswers } from '../lib/docker-command.js';
+import { askWhetherDockerAnswers } from '../access/docker-command.js';
 import { UserError } from '../lib/errors.js';
 import { $, outcomeOf } from '../lib/shell.js';
 

@@ -1,6 +1,6 @@
 /** Finds foreign containers that use a cluster's network or volumes. Docker removes neither while it is in use. */
 import { clusterLabel, networkName } from '../../cluster/topology.js';
-import { dockerRows } from './docker-command.js';
+import { dockerRows } from '../access/docker-command.js';
 import { UserError } from './errors.js';
 import type { Shell } from './shell.js';
 

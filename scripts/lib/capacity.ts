@@ -9,7 +9,7 @@ import { freemem, hostname, totalmem } from 'node:os';
 import { z } from 'zod';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import type { ClusterTopology } from '../../cluster/topology.js';
-import { dockerRows } from './docker-command.js';
+import { dockerRows } from '../access/docker-command.js';
 import { listObjects, type NamedObject } from './guards.js';
 import type { Shell } from './shell.js';
 

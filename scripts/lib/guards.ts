@@ -5,7 +5,7 @@ import { statePath } from '../../cluster/state-path.js';
 import { variableOf, type ClusterSettings } from '../../cluster/settings.js';
 import { clusterLabel, hostPorts, type ClusterTopology } from '../../cluster/topology.js';
 import { isDeployUnfinished } from './deploy-record.js';
-import { dockerRows } from './docker-command.js';
+import { dockerRows } from '../access/docker-command.js';
 import { projectDirectory } from './paths.js';
 import { protectedPorts } from './protection.js';
 import type { Shell } from './shell.js';

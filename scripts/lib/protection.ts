@@ -3,7 +3,7 @@
  * it, so that Docker refuses to delete it (decision 0032).
  */
 import { clusterLabel } from '../../cluster/topology.js';
-import { dockerRows } from './docker-command.js';
+import { dockerRows } from '../access/docker-command.js';
 import { UserError } from './errors.js';
 import type { Shell } from './shell.js';
 

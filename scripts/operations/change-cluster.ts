@@ -5,7 +5,7 @@ import { refuseDuringDeploy, refuseDuringRollingUpdate, withOperation } from '..
 import { projectDirectory } from '../lib/paths.js';
 import { openReport, type Report } from '../lib/report.js';
 import { noCancellation, withCancellation, type Cancellation } from '../lib/cancellation.js';
-import { withLive, type Live } from '../status/open.js';
+import { withLive, type Live } from '../access/open.js';
 
 export interface ChangeTools {
   readonly settings: ClusterSettings;

@@ -5,8 +5,8 @@ import { UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { configureLines, type Secrets } from '../lib/secrets.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../lib/wait.js';
-import type { Docker } from '../status/docker.js';
-import { askState, type NodeAnswer, type NodeState } from '../status/node-state.js';
+import type { Docker } from '../access/docker.js';
+import { askState, type NodeAnswer, type NodeState } from '../access/node-state.js';
 
 export interface SecretsToSend {
   readonly docker: Docker;

@@ -1,6 +1,6 @@
 /** The inputs and findings of a review, and the facts it derives from the running cluster. Pure. */
 import { problemOf, problemsOf, quorumOf, votersOf } from '../status/health.js';
-import { findNode, primaryOf, type ClusterView } from '../status/view.js';
+import { findNode, primaryOf, type ClusterView } from '../access/view.js';
 import type { ClusterChanges, NodeChange } from './changes.js';
 import type { PlannedCluster } from './clusters.js';
 import { releaseSetting } from './causes.js';

@@ -2,7 +2,7 @@
 import { majority, toleratedFailures } from '../../cluster/quorum.js';
 import { limitChanges } from '../../cluster/postgres-settings.js';
 import { disagreementReason, verificationProblems } from '../status/verification-lines.js';
-import { findNode, type ClusterView } from '../status/view.js';
+import { findNode, type ClusterView } from '../access/view.js';
 import { settingChanges } from './causes.js';
 import { isTouched, type ClusterChanges, type NodeChange } from './changes.js';
 import type { Procedure } from './procedure.js';

@@ -3,7 +3,7 @@ import prettyMs from 'pretty-ms';
 import { scheduleText } from '../../cluster/backup-settings.js';
 import { openGap, restorableRanges, type Backup, type BackupsView, type Fault } from './backups.js';
 import { sizeText } from './format.js';
-import type { ClusterView } from './view.js';
+import type { ClusterView } from '../access/view.js';
 
 const hour = 3_600_000;
 const shownFaults = 3;

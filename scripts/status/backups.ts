@@ -1,7 +1,7 @@
 /** Reads backup state from the primary, which caches pgBackRest's last report to avoid querying a remote store. */
 import { z } from 'zod';
-import type { Endpoint } from './docker.js';
-import type { Sql } from './sql.js';
+import type { Endpoint } from '../access/docker.js';
+import type { Sql } from '../access/sql.js';
 
 const seconds = z.number().transform((time) => time * 1000);
 

@@ -1,8 +1,8 @@
 /** Reads which files and locales of the image the data depends on, and whether an image has them. */
-import { withSession, type Answer } from './ask-server.js';
-import type { Docker } from './docker.js';
-import { volumeDirectory } from './server-facts.js';
-import type { ClusterView } from './view.js';
+import { withSession, type Answer } from '../access/ask-server.js';
+import type { Docker } from '../access/docker.js';
+import { volumeDirectory } from '../access/server-facts.js';
+import type { ClusterView } from '../access/view.js';
 
 /** The first two are locales, the others files. `library` is one that belongs to no extension. */
 const kinds = ['database', 'collation', 'control', 'extension', 'library'] as const;

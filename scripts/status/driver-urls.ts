@@ -1,6 +1,6 @@
 /** Connection strings for each client driver. Pure. */
 import { clientUrl, type TargetSession } from '../../cluster/topology.js';
-import type { Endpoint } from './docker.js';
+import type { Endpoint } from '../access/docker.js';
 
 export interface Target {
   readonly endpoints: readonly Endpoint[];

@@ -8,7 +8,15 @@ import { problemOf, quorumOf, votersOf } from './health.js';
 import { sizeText } from './format.js';
 import { synchronousSetOf } from './synchronous-set.js';
 import { disagreementReason } from './verification-lines.js';
-import { findNode, leaderOf, newestTerm, primaryOf, streamOf, type ClusterView, type NodeView } from './view.js';
+import {
+  findNode,
+  leaderOf,
+  newestTerm,
+  primaryOf,
+  streamOf,
+  type ClusterView,
+  type NodeView,
+} from '../access/view.js';
 
 export interface FailoverSafety {
   readonly safe: boolean;

@@ -2,15 +2,23 @@
 import { majority, quorumState, toleratedFailures } from '../../cluster/quorum.js';
 import { networkName } from '../../cluster/topology.js';
 import { missingProblems } from './dependencies.js';
-import { backupFolderFix } from './backup-folder.js';
+import { backupFolderFix } from '../access/backup-folder.js';
 import { backupProblems } from './backup-lines.js';
 import { poolerProblems } from './sidecars.js';
 import { archivingProblems } from './pressure-remarks.js';
 import { protectionProblems } from './protection.js';
 import { sizeText } from './format.js';
 import { verificationProblems } from './verification-lines.js';
-import { findNode, leaderOf, newestTerm, primaryOf, streamOf, type ClusterView, type NodeView } from './view.js';
-import type { NodeState } from './node-state.js';
+import {
+  findNode,
+  leaderOf,
+  newestTerm,
+  primaryOf,
+  streamOf,
+  type ClusterView,
+  type NodeView,
+} from '../access/view.js';
+import type { NodeState } from '../access/node-state.js';
 import prettyMs from 'pretty-ms';
 
 /** All problems, most severe first; empty when the cluster is healthy. */

@@ -1,7 +1,7 @@
 /** For wait loops: whether a server is making progress or is blocked until an operator acts. Pure. */
 import { notYet, type Hindrance, type ProbeResult, type Outlook } from '../lib/wait.js';
 import { hopelessSentence, problemOf, votersOf } from './health.js';
-import type { ClusterView, NodeView } from './view.js';
+import type { ClusterView, NodeView } from '../access/view.js';
 
 const seconds = 1_000;
 

@@ -1,8 +1,8 @@
 /** Finds the settings that a server has been given, and takes only when it is restarted. */
 import { limitChanges, restartSettingsIn, standbyLimits } from '../../cluster/postgres-settings.js';
-import type { Container } from './docker.js';
-import { readEach, type ServerEndpoint, type Sql } from './sql.js';
-import type { ClusterView } from './view.js';
+import type { Container } from '../access/docker.js';
+import { readEach, type ServerEndpoint, type Sql } from '../access/sql.js';
+import type { ClusterView } from '../access/view.js';
 
 export interface PendingSettings {
   readonly container: string;

@@ -2,7 +2,7 @@
 import prettyMs from 'pretty-ms';
 import type { Pressure } from './pressure.js';
 import { sizeText } from './format.js';
-import { findNode, type ClusterView } from './view.js';
+import { findNode, type ClusterView } from '../access/view.js';
 
 const minute = 60_000;
 /** Milliseconds before each condition is reported, since most resolve themselves. */

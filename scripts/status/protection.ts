@@ -2,8 +2,8 @@
 import { backupsVolume, volumeName } from '../../cluster/topology.js';
 import { protectionMarker, readProtection, type Holder } from '../lib/protection.js';
 import type { Shell } from '../lib/shell.js';
-import { readEach, type Sql } from './sql.js';
-import { answeringServers, type ClusterView } from './view.js';
+import { readEach, type Sql } from '../access/sql.js';
+import { answeringServers, type ClusterView } from '../access/view.js';
 
 export interface ProtectionView {
   /** The volumes that lack a running holder; empty when the protection is complete. */

@@ -3,15 +3,15 @@ import { $ } from '../lib/shell.js';
 import { withVerification } from '../verify/record.js';
 import { readBackups } from './backups.js';
 import { readMissing } from './dependencies.js';
-import type { Live } from './open.js';
+import type { Live } from '../access/open.js';
 import { readPendingSettings } from './pending-settings.js';
 import { readPressures } from './pressure.js';
 import { readProtectionView } from './protection.js';
-import { readCluster } from './read.js';
+import { readCluster } from '../access/read.js';
 import { readFailovers } from './recent-failovers.js';
 import { readSettingDifferences } from './setting-differences.js';
 import { readExporter, readPoolers } from './sidecars.js';
-import { answeringServers, primaryOf, type ClusterView } from './view.js';
+import { answeringServers, primaryOf, type ClusterView } from '../access/view.js';
 
 /** Milliseconds for each detail query. */
 const detailsDeadline = 2_000;

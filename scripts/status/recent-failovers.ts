@@ -2,9 +2,9 @@
 import prettyMs from 'pretty-ms';
 import { z } from 'zod';
 import { momentText } from './backup-lines.js';
-import type { Docker } from './docker.js';
-import type { Sql } from './sql.js';
-import { findNode, leaderOf, type ClusterView } from './view.js';
+import type { Docker } from '../access/docker.js';
+import type { Sql } from '../access/sql.js';
+import { findNode, leaderOf, type ClusterView } from '../access/view.js';
 
 /** A change of the primary that nobody asked for. */
 export interface Failover {

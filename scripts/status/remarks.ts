@@ -4,7 +4,7 @@ import { pendingRemarks } from './pending-settings.js';
 import { pressureRemarks } from './pressure-remarks.js';
 import { failoverRemarks } from './recent-failovers.js';
 import { sizeText } from './format.js';
-import { findNode, primaryOf, streamOf, type ClusterView, type SettingDifference } from './view.js';
+import { findNode, primaryOf, streamOf, type ClusterView, type SettingDifference } from '../access/view.js';
 
 /** Report a standby that lags by at least this many bytes. */
 const notableLag = 16 * 1024 * 1024;

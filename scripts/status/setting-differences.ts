@@ -1,6 +1,6 @@
 /** Finds PostgreSQL settings that differ unexpectedly between servers. */
-import { readEach, type ServerEndpoint, type Sql } from './sql.js';
-import type { SettingDifference } from './view.js';
+import { readEach, type ServerEndpoint, type Sql } from '../access/sql.js';
+import type { SettingDifference } from '../access/view.js';
 
 /** Settings that depend on a server's name, address or current role. */
 const perServerSettings = [

@@ -2,12 +2,12 @@
 import { setTimeout } from 'node:timers/promises';
 import { messageOf, UserError } from '../lib/errors.js';
 import { problemsOf } from './health.js';
-import { withLive } from './open.js';
+import { withLive } from '../access/open.js';
 import { paintFor } from './format.js';
 import { readStatus } from './read-status.js';
 import { openScreen } from './screen.js';
 import { statusJson, statusPage } from './status-page.js';
-import type { ClusterView } from './view.js';
+import type { ClusterView } from '../access/view.js';
 
 export interface Shown {
   readonly prefix: string;

@@ -5,8 +5,8 @@ import { text } from 'node:stream/consumers';
 import pg from 'pg';
 import { within } from '../lib/clock.js';
 import { messageOf } from '../lib/errors.js';
-import type { Endpoint } from './docker.js';
-import { withoutTls } from './sql.js';
+import type { Endpoint } from '../access/docker.js';
+import { withoutTls } from '../access/sql.js';
 
 /**
  * Why clients cannot log in; undefined if they can. A pooler asks for the password only after it has looked the role up

@@ -1,9 +1,9 @@
 /** Status of the containers that run beside the servers: the poolers and the exporter. */
 import type { Companion } from '../../cluster/image-tag.js';
 import type { Leads } from '../../cluster/pooler.js';
-import type { ClusterObjects, Docker, Exporter } from './docker.js';
+import type { ClusterObjects, Docker, Exporter } from '../access/docker.js';
 import { whyNoLogin, whyNoMetrics } from './sidecar-probes.js';
-import { primaryOf, type ClusterView } from './view.js';
+import { primaryOf, type ClusterView } from '../access/view.js';
 
 export interface PoolerView {
   readonly container: string;

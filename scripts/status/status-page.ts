@@ -8,7 +8,15 @@ import { protectionLines } from './protection.js';
 import { isNotableLag, remarksOf } from './remarks.js';
 import { synchronousSentence, synchronousSetOf } from './synchronous-set.js';
 import { verificationLines } from './verification-lines.js';
-import { leaderOf, newestTerm, primaryOf, streamOf, type ClusterView, type NodeView, type Promotion } from './view.js';
+import {
+  leaderOf,
+  newestTerm,
+  primaryOf,
+  streamOf,
+  type ClusterView,
+  type NodeView,
+  type Promotion,
+} from '../access/view.js';
 
 /**
  * The page as text, without a final line feed.

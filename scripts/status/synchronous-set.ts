@@ -1,6 +1,6 @@
 /** Parses the primary's synchronous_standby_names: the standbys that must confirm a commit. Pure. */
-import { nameOfApplication } from './read-node.js';
-import { primaryOf, type ClusterView } from './view.js';
+import { nameOfApplication } from '../access/read-node.js';
+import { primaryOf, type ClusterView } from '../access/view.js';
 
 export interface SynchronousSet {
   /** How many of `standbys` must confirm; 0 when commits do not wait. */

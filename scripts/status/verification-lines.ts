@@ -1,7 +1,7 @@
 /** What the status says about the last verification. Pure. */
 import { disagreementsOf, sentenceOf } from '../verify/result.js';
 import { verdictOf } from '../verify/summary.js';
-import type { ClusterView } from './view.js';
+import type { ClusterView } from '../access/view.js';
 
 /** One line, or none if the result was not read. */
 export function verificationLines({ verification }: ClusterView): string[] {

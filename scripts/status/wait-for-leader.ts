@@ -2,7 +2,7 @@
 import { majority } from '../../cluster/quorum.js';
 import type { Clock } from '../lib/clock.js';
 import { votersOf } from './health.js';
-import { primaryOf, type ClusterView } from './view.js';
+import { primaryOf, type ClusterView } from '../access/view.js';
 
 // An election after a silent failure takes two seconds, and a busy machine may answer late.
 const timeout = 5_000;

@@ -1,6 +1,6 @@
 /** Lists what a database contains, as its primary has it. */
 import { z } from 'zod';
-import type { Sql } from '../status/sql.js';
+import type { Sql } from '../access/sql.js';
 import type { Range } from './blocks.js';
 import { deadlineFor, type Inspection, type Subject } from './inspection.js';
 import { readSql } from './reader.js';

@@ -1,7 +1,7 @@
 /** One run of the checks: the servers that take part, what was found, and when an error counts. */
 import { unlessAborted } from '../lib/cancellation.js';
 import { codeOf, messageOf } from '../lib/errors.js';
-import type { SessionOptions, Sql } from '../status/sql.js';
+import type { SessionOptions, Sql } from '../access/sql.js';
 import type { Replay, Server } from './replay.js';
 import type { Check, Finding, Gap } from './result.js';
 

@@ -3,7 +3,7 @@
  * pg_checksums needs a stopped server, and a base backup skips a page whose header is garbage.
  */
 import { z } from 'zod';
-import type { Sql } from '../status/sql.js';
+import type { Sql } from '../access/sql.js';
 import { blockBytes, rangesOf } from './blocks.js';
 import { deadlineFor, type Inspection } from './inspection.js';
 import { extension, withInstalled } from './installation.js';

@@ -2,10 +2,10 @@
  * Keeps the last result on the servers' volumes, so that every checkout sees it and it ends with the cluster. The file
  * is outside the data directory, so no clone or backup copies it.
  */
-import type { Docker } from '../status/docker.js';
-import type { Live } from '../status/open.js';
-import { readEach } from '../status/sql.js';
-import { answeringServers, type ClusterView } from '../status/view.js';
+import type { Docker } from '../access/docker.js';
+import type { Live } from '../access/open.js';
+import { readEach } from '../access/sql.js';
+import { answeringServers, type ClusterView } from '../access/view.js';
 import { verificationSchema, type Verification } from './result.js';
 
 const path = '/var/lib/postgresql/cluster/verification.json';

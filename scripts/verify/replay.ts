@@ -2,8 +2,8 @@
 import type { Clock } from '../lib/clock.js';
 import { InterruptedError, messageOf, UserError } from '../lib/errors.js';
 import { found, notYet, waitUntil } from '../lib/wait.js';
-import type { Endpoint } from '../status/docker.js';
-import type { Sql } from '../status/sql.js';
+import type { Endpoint } from '../access/docker.js';
+import type { Sql } from '../access/sql.js';
 
 export interface Server {
   readonly container: string;

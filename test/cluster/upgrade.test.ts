@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../scripts/lib/clock.js';
 import { readSecrets } from '../../scripts/lib/secrets.js';
-import { openSql } from '../../scripts/status/sql.js';
+import { openSql } from '../../scripts/access/sql.js';
 import { Replay } from '../../scripts/verify/replay.js';
 import { goesOn } from '../faults/verify.js';
 import { ClusterProject } from '../support/cluster-project.js';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { backupsVolume } from '../../cluster/topology.js';
-import { sessionOptions } from '../../scripts/status/sql.js';
+import { sessionOptions } from '../../scripts/access/sql.js';
 import { ClusterProject } from '../support/cluster-project.js';
 import { removeObjectsWith } from '../support/docker-objects.js';
 import { eventually } from '../support/eventually.js';

@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { readPressures } from '../../scripts/status/pressure.js';
 import { remarksOf } from '../../scripts/status/remarks.js';
-import { primaryOf } from '../../scripts/status/view.js';
+import { primaryOf } from '../../scripts/access/view.js';
 import { eventually } from '../support/eventually.js';
 import { secrets } from '../support/node-container.js';
 import { queryOnce } from '../support/query.js';

@@ -5,7 +5,7 @@ import { recoveryTargetLine, type RecoveryTarget } from '../../scripts/lib/recov
 import { archiveLines, backupLines } from '../../scripts/operations/backups/backup-settings.js';
 import { backupProblems } from '../../scripts/status/backup-lines.js';
 import { readInfo, type BackupsView } from '../../scripts/status/backups.js';
-import { withLive, type Live } from '../../scripts/status/open.js';
+import { withLive, type Live } from '../../scripts/access/open.js';
 import { readStatus } from '../../scripts/status/read-status.js';
 import { eventually } from '../support/eventually.js';
 import { ensureImage } from '../support/image.js';

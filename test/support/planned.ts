@@ -1,8 +1,8 @@
 /** What a deploy does to a cluster, to be held against what `npm run plan` said of it. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { withLive } from '../../scripts/status/open.js';
-import { readCluster } from '../../scripts/status/read.js';
+import { withLive } from '../../scripts/access/open.js';
+import { readCluster } from '../../scripts/access/read.js';
 import { statusJson } from '../../scripts/status/status-page.js';
 import type { Review } from '../../scripts/plan/review.js';
 import type { ClusterProject } from './cluster-project.js';

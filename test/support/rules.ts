@@ -5,7 +5,7 @@ import { imageTag } from '../../cluster/image-tag.js';
 import { checkSettings } from '../../cluster/settings.js';
 import { $ } from '../../scripts/lib/shell.js';
 import { findRefusals } from '../../scripts/operations/checks/refusals.js';
-import { openDocker } from '../../scripts/status/docker.js';
+import { openDocker } from '../../scripts/access/docker.js';
 import type { Ended } from './shell.js';
 
 /** @param props those of a PgraftCluster, with its prefix */

@@ -2,7 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../../scripts/lib/errors.js';
-import type { Endpoint } from '../../scripts/status/docker.js';
+import type { Endpoint } from '../../scripts/access/docker.js';
 import { connectPrimary, openSession, type Login, type Patience, type Session } from './primary-connection.js';
 import { isAcknowledged, type Acknowledged, type Write } from './write-record.js';
 

@@ -14,12 +14,12 @@ import {
   rotateArchive,
   type Archive,
 } from '../../lib/archives.js';
-import { hasVolume } from '../../lib/docker-command.js';
+import { hasVolume } from '../../access/docker-command.js';
 import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import { $ } from '../../lib/shell.js';
-import type { Docker } from '../../status/docker.js';
+import type { Docker } from '../../access/docker.js';
 import type { RecoverPlan } from '../recovery/recover-plan.js';
 
 export interface BackupSettingsTools {

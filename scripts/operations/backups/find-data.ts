@@ -2,9 +2,9 @@
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { UserError } from '../../lib/errors.js';
 import { outcomeOf, type Shell } from '../../lib/shell.js';
-import type { Docker } from '../../status/docker.js';
-import { askState, readState, type NodeAnswer, type NodeState } from '../../status/node-state.js';
-import { volumeDirectory } from '../../status/server-facts.js';
+import type { Docker } from '../../access/docker.js';
+import { askState, readState, type NodeAnswer, type NodeState } from '../../access/node-state.js';
+import { volumeDirectory } from '../../access/server-facts.js';
 
 const deadline = 60_000;
 

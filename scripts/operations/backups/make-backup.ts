@@ -8,9 +8,9 @@ import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { damageSentence, faultProblems, momentText } from '../../status/backup-lines.js';
 import { openGap, readBackups, readInfo, type Backup } from '../../status/backups.js';
 import { sizeText } from '../../status/format.js';
-import { withLive, type Live } from '../../status/open.js';
-import { readCluster, readExistingCluster } from '../../status/read.js';
-import { primaryOf } from '../../status/view.js';
+import { withLive, type Live } from '../../access/open.js';
+import { readCluster, readExistingCluster } from '../../access/read.js';
+import { primaryOf } from '../../access/view.js';
 
 const deadlines = { backup: 86_400_000, list: 60_000, query: 5_000, stored: 120_000, teardown: 30_000 };
 const pollInterval = 1_000;

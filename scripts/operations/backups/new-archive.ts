@@ -2,8 +2,8 @@
 import { rotateArchive } from '../../lib/archives.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import type { Live } from '../../status/open.js';
-import { readExistingCluster } from '../../status/read.js';
+import type { Live } from '../../access/open.js';
+import { readExistingCluster } from '../../access/read.js';
 import { backupLines, noteNewKey, sendBackupLines } from './backup-settings.js';
 import { backupServer } from './make-backup.js';
 import { chooseArchive } from './restore.js';

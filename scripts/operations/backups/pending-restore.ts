@@ -4,12 +4,12 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { RestoreRequest } from '../../../cluster/restore-settings.js';
 import { clusterLabel, restoringLabel, volumeName } from '../../../cluster/topology.js';
 import { closeArchives } from '../../lib/archives.js';
-import { dockerRows } from '../../lib/docker-command.js';
+import { dockerRows } from '../../access/docker-command.js';
 import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { generateSecrets, readSecrets, secretsPath, writeSecrets } from '../../lib/secrets.js';
 import type { Shell } from '../../lib/shell.js';
-import type { Docker } from '../../status/docker.js';
+import type { Docker } from '../../access/docker.js';
 import { findData } from './find-data.js';
 import type { RestoreSource } from './restore-source.js';
 

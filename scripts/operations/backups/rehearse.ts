@@ -5,7 +5,7 @@ import { isAborted } from '../../lib/cancellation.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { rehearsalNote } from '../../status/backups.js';
-import type { Live } from '../../status/open.js';
+import type { Live } from '../../access/open.js';
 import { archiveNow, backupServer, readBackupsOf, warnOfOpenGap } from './make-backup.js';
 import { restoreData, type RestoredData } from './restore-data.js';
 import { buildServer, chooseArchive } from './restore.js';

@@ -3,13 +3,13 @@ import prettyMs from 'pretty-ms';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { restoringLabel } from '../../../cluster/topology.js';
 import type { Archive } from '../../lib/archives.js';
-import { dockerLines } from '../../lib/docker-command.js';
+import { dockerLines } from '../../access/docker-command.js';
 import { UserError } from '../../lib/errors.js';
 import { recoveryTargetLine, type RecoveryTarget } from '../../lib/recovery-target.js';
 import type { Report } from '../../lib/report.js';
 import { $ } from '../../lib/shell.js';
 import { readInfo, type Backups } from '../../status/backups.js';
-import { openDocker } from '../../status/docker.js';
+import { openDocker } from '../../access/docker.js';
 import { sizeText } from '../../status/format.js';
 import { archiveLines, runWithStore } from './backup-settings.js';
 

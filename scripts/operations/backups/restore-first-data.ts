@@ -8,7 +8,7 @@ import { withCancellation } from '../../lib/cancellation.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import type { Secrets } from '../../lib/secrets.js';
-import type { Docker } from '../../status/docker.js';
+import type { Docker } from '../../access/docker.js';
 import { restoreData, restoredText } from './restore-data.js';
 import { askStore, sourceText, staleWarning, type RestoreSource } from './restore-source.js';
 import { keepPasswords } from './stored-passwords.js';

@@ -3,7 +3,7 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { RestoreRequest } from '../../../cluster/restore-settings.js';
 import { archiveAt, archivesPath, readArchives, type Archive } from '../../lib/archives.js';
 import { noCancellation } from '../../lib/cancellation.js';
-import { dockerLines } from '../../lib/docker-command.js';
+import { dockerLines } from '../../access/docker-command.js';
 import { UserError } from '../../lib/errors.js';
 import {
   parseRecoveryTarget,
@@ -13,7 +13,7 @@ import {
 } from '../../lib/recovery-target.js';
 import { nestedReport } from '../../lib/report.js';
 import { momentText } from '../../status/backup-lines.js';
-import type { Docker } from '../../status/docker.js';
+import type { Docker } from '../../access/docker.js';
 import { archiveLines, runWithStore } from './backup-settings.js';
 import { locateArchive } from './locate-archive.js';
 import { listArchive } from './restore-data.js';

@@ -16,7 +16,7 @@ import {
   type Archive,
 } from '../../lib/archives.js';
 import { changeRecord, forgetRecord, forgetSettings, rememberSettings } from '../../lib/deploy-record.js';
-import { dockerAnswer } from '../../lib/docker-command.js';
+import { dockerAnswer } from '../../access/docker-command.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
 import { isFree, listed } from '../../lib/guards.js';
 import { programDirectory, projectDirectory } from '../../lib/paths.js';
@@ -26,9 +26,9 @@ import { removeSecrets, secretsPath } from '../../lib/secrets.js';
 import { $, outcomeOf } from '../../lib/shell.js';
 import { momentText } from '../../status/backup-lines.js';
 import { readBackups, restorableRanges } from '../../status/backups.js';
-import type { Live } from '../../status/open.js';
-import { readCluster } from '../../status/read.js';
-import { primaryOf } from '../../status/view.js';
+import type { Live } from '../../access/open.js';
+import { readCluster } from '../../access/read.js';
+import { primaryOf } from '../../access/view.js';
 import { findArchive } from './backup-settings.js';
 import { buildImage } from '../deploy/build-image.js';
 import { locateArchive } from './locate-archive.js';

@@ -4,7 +4,7 @@ import type { Report } from '../../lib/report.js';
 import { isPlaceholder, placeholder, readSecrets, secretsPath, type Secrets } from '../../lib/secrets.js';
 import { required } from '../../lib/shell.js';
 import { fitsVerifier } from '../../lib/verifier.js';
-import type { Docker } from '../../status/docker.js';
+import type { Docker } from '../../access/docker.js';
 
 const deadlines = { store: 30_000, verifiers: 120_000 };
 

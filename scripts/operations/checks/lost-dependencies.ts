@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { librariesIn } from '../../../cluster/postgres-settings.js';
 import { dockerWithInput, outcomeOf, type Shell } from '../../lib/shell.js';
-import type { Answer } from '../../status/ask-server.js';
+import type { Answer } from '../../access/ask-server.js';
 import {
   dependencyLines,
   isLocale,
@@ -14,7 +14,7 @@ import {
   type Dependencies,
   type Dependency,
 } from '../../status/dependencies.js';
-import type { Container, Docker } from '../../status/docker.js';
+import type { Container, Docker } from '../../access/docker.js';
 import { merged, someOf, type Findings } from './findings.js';
 
 type Server = HookCluster['server'];

@@ -10,7 +10,7 @@ import { $ } from '../../lib/shell.js';
 import type { ClusterChanges } from '../../plan/changes.js';
 import type { PlannedRestore, Situation } from '../../plan/situation.js';
 import type { TerraformPlan } from '../../plan/terraform-plan.js';
-import { openDocker } from '../../status/docker.js';
+import { openDocker } from '../../access/docker.js';
 import { EmptyMembersError, findData } from '../backups/find-data.js';
 import { findServerObstacles, type Restart } from './obstacles.js';
 import { requestedRestore } from '../backups/pending-restore.js';

@@ -11,7 +11,7 @@ import { findShortages, hasImage } from '../../lib/capacity.js';
 import { findObstacles, findPortObstacles, portObstacles } from '../../lib/guards.js';
 import { projectDirectory } from '../../lib/paths.js';
 import type { Shell } from '../../lib/shell.js';
-import type { ClusterObjects, Docker } from '../../status/docker.js';
+import type { ClusterObjects, Docker } from '../../access/docker.js';
 import { merged, type Findings } from './findings.js';
 import { findLostDependencies } from './lost-dependencies.js';
 import { findServerObstacles, type Restart } from './obstacles.js';

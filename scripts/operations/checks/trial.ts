@@ -5,13 +5,13 @@
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
 import { archiveFor } from '../../lib/archives.js';
-import { engineProblem, hasVolume } from '../../lib/docker-command.js';
+import { engineProblem, hasVolume } from '../../access/docker-command.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { dockerWithInput, outcomeOf, type Shell } from '../../lib/shell.js';
-import type { Docker } from '../../status/docker.js';
-import { volumeDirectory } from '../../status/server-facts.js';
-import { asSuperuser } from '../../status/sql.js';
+import type { Docker } from '../../access/docker.js';
+import { volumeDirectory } from '../../access/server-facts.js';
+import { asSuperuser } from '../../access/sql.js';
 import { backupLines, runWithStore } from '../backups/backup-settings.js';
 import { merged, type Findings } from './findings.js';
 import { offerSettings } from '../node-commands.js';

@@ -9,10 +9,10 @@ import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../../lib/wait.js';
 import { archiveNameSql } from '../../status/backups.js';
-import type { Live } from '../../status/open.js';
-import { readExistingCluster } from '../../status/read.js';
-import { sessionSettings } from '../../status/sql.js';
-import { primaryOf } from '../../status/view.js';
+import type { Live } from '../../access/open.js';
+import { readExistingCluster } from '../../access/read.js';
+import { sessionSettings } from '../../access/sql.js';
+import { primaryOf } from '../../access/view.js';
 import { verifierOf } from '../members/replication-role.js';
 
 const deadlines = { query: 10_000, exec: 10_000, ready: 60_000 };

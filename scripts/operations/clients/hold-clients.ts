@@ -1,9 +1,9 @@
 /** Hides planned changes from the clients of the poolers: their next transaction waits, or goes to another server. */
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
-import type { ClusterObjects, Pooler } from '../../status/docker.js';
-import type { Live } from '../../status/open.js';
-import type { NodeView } from '../../status/view.js';
+import type { ClusterObjects, Pooler } from '../../access/docker.js';
+import type { Live } from '../../access/open.js';
+import type { NodeView } from '../../access/view.js';
 
 /** Milliseconds. */
 const deadlines = { command: 10_000, query: 900, openTransactions: 30_000 };

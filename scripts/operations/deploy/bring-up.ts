@@ -12,7 +12,7 @@ import {
   openDeployRecord,
   openPauseNote,
 } from '../../lib/deploy-record.js';
-import { askWhetherDockerAnswers, dockerRows } from '../../lib/docker-command.js';
+import { askWhetherDockerAnswers, dockerRows } from '../../access/docker-command.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
 import { findObstacles, findUnmanaged } from '../../lib/guards.js';
 import { refuseDuringDeploy, refuseDuringOperation, withOperation } from '../../lib/operation.js';
@@ -20,12 +20,12 @@ import { programDirectory } from '../../lib/paths.js';
 import { nestedReport, type Report } from '../../lib/report.js';
 import { $ } from '../../lib/shell.js';
 import { findTerraform, runStacks } from '../../lib/terraform.js';
-import { containersOf, openDocker } from '../../status/docker.js';
-import { askState } from '../../status/node-state.js';
-import { withDeployedLive, withLive, type Live } from '../../status/open.js';
-import { openWatch, readCluster } from '../../status/read.js';
+import { containersOf, openDocker } from '../../access/docker.js';
+import { askState } from '../../access/node-state.js';
+import { withDeployedLive, withLive, type Live } from '../../access/open.js';
+import { openWatch, readCluster } from '../../access/read.js';
 import { readStatus } from '../../status/read-status.js';
-import type { ClusterView } from '../../status/view.js';
+import type { ClusterView } from '../../access/view.js';
 import { sendBackupSettings } from '../backups/backup-settings.js';
 import { rebuildDeployedImage } from './build-image.js';
 import { configureExporter, configurePoolers } from '../clients/companions.js';

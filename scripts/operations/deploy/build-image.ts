@@ -12,7 +12,7 @@ import {
 import type { ClusterSettings } from '../../../cluster/settings.js';
 import { statePath } from '../../../cluster/state-path.js';
 import { hasImage } from '../../lib/capacity.js';
-import { engineProblem } from '../../lib/docker-command.js';
+import { engineProblem } from '../../access/docker-command.js';
 import { UserError } from '../../lib/errors.js';
 import { programDirectory, projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';

@@ -2,11 +2,11 @@
 import { definitionHash } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsVolume, hostPorts, volumeName } from '../../../cluster/topology.js';
-import { dockerAnswer } from '../../lib/docker-command.js';
+import { dockerAnswer } from '../../access/docker-command.js';
 import { holderLabels, protectionMarker, readProtection, type Holder } from '../../lib/protection.js';
 import type { Report } from '../../lib/report.js';
 import { outcomeOf, required, type Shell } from '../../lib/shell.js';
-import type { Docker } from '../../status/docker.js';
+import type { Docker } from '../../access/docker.js';
 
 export interface ProtectTools {
   readonly $: Shell;

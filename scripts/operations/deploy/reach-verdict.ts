@@ -6,7 +6,7 @@ import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { problemsOf } from '../../status/health.js';
 import { brokenCompanions } from '../../status/sidecars.js';
 import { verificationProblems } from '../../status/verification-lines.js';
-import type { ClusterView } from '../../status/view.js';
+import type { ClusterView } from '../../access/view.js';
 
 export interface VerdictTools {
   /** Reads what npm run status reads. */

@@ -4,7 +4,7 @@ import { UserError } from '../../lib/errors.js';
 import { found, waitUntil } from '../../lib/wait.js';
 import { problemsOf } from '../../status/health.js';
 import { notYetIn } from '../../status/outlook.js';
-import type { ClusterView } from '../../status/view.js';
+import type { ClusterView } from '../../access/view.js';
 
 // clone time grows with the data
 const deadlines = { healthy: 120_000, copied: 3_600_000 };

@@ -10,9 +10,9 @@ import { projectDirectory } from '../../lib/paths.js';
 import { outcomeOf, required, type Shell } from '../../lib/shell.js';
 import { deployedIds, expectOwnStates } from '../../lib/terraform-state.js';
 import { found, waitUntil } from '../../lib/wait.js';
-import { withLive, type Live } from '../../status/open.js';
+import { withLive, type Live } from '../../access/open.js';
 import { notYetIn } from '../../status/outlook.js';
-import { readCluster } from '../../status/read.js';
+import { readCluster } from '../../access/read.js';
 import { isMember } from '../members/departure.js';
 import { otherMembers, whyNotStoppable } from '../members/roll-plan.js';
 

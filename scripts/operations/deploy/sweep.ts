@@ -2,8 +2,8 @@
 import { isFirstDeployUnfinished } from '../../lib/deploy-record.js';
 import { findUnmanaged, type NamedObject } from '../../lib/guards.js';
 import type { Shell } from '../../lib/shell.js';
-import { openDocker } from '../../status/docker.js';
-import { askState } from '../../status/node-state.js';
+import { openDocker } from '../../access/docker.js';
+import { askState } from '../../access/node-state.js';
 
 const limit = 30_000;
 const answerLimit = 5_000;

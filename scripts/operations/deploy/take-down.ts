@@ -2,7 +2,7 @@
 import type { ClusterSettings } from '../../../cluster/settings.js';
 import { refuseWhileAttached } from '../../lib/attached.js';
 import { forgetRecord, forgetSettings, isDeployUnfinished } from '../../lib/deploy-record.js';
-import { askWhetherDockerAnswers } from '../../lib/docker-command.js';
+import { askWhetherDockerAnswers } from '../../access/docker-command.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
 import { findUnmanaged, listed, removalCommands, type NamedObject } from '../../lib/guards.js';
 import { withOperation } from '../../lib/operation.js';
@@ -12,7 +12,7 @@ import { removeSecrets, secretsPath } from '../../lib/secrets.js';
 import { $ } from '../../lib/shell.js';
 import { expectOwnStates } from '../../lib/terraform-state.js';
 import { findTerraform, runStacks } from '../../lib/terraform.js';
-import { containersOf, openDocker } from '../../status/docker.js';
+import { containersOf, openDocker } from '../../access/docker.js';
 import { noteIn, progressIn } from './deploy-lines.js';
 import { removeLeftovers } from './sweep.js';
 

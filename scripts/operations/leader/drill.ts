@@ -4,11 +4,11 @@ import { InterruptedError, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import { problemsOf, votersOf } from '../../status/health.js';
-import type { Live } from '../../status/open.js';
+import type { Live } from '../../access/open.js';
 import { notYetIn } from '../../status/outlook.js';
-import { openWatch } from '../../status/read.js';
-import type { SqlRow } from '../../status/sql.js';
-import { leaderOf, primaryOf, streamOf, type ClusterView, type NodeView } from '../../status/view.js';
+import { openWatch } from '../../access/read.js';
+import type { SqlRow } from '../../access/sql.js';
+import { leaderOf, primaryOf, streamOf, type ClusterView, type NodeView } from '../../access/view.js';
 import { withVerification } from '../../verify/record.js';
 
 const deadlines = { call: 30_000, leads: 10_000, healthy: 60_000 };

@@ -3,7 +3,7 @@ import { majority } from '../../../cluster/quorum.js';
 import { UserError } from '../../lib/errors.js';
 import { whyNoPrimary } from '../../status/failover.js';
 import { problemOf, problemsOf, votersOf } from '../../status/health.js';
-import { primaryOf, type ClusterView, type NodeView } from '../../status/view.js';
+import { primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
 
 /** @throws UserError when writes would stop without `node`, or the cluster is unhealthy */
 export function expectCanStop(view: ClusterView, node: NodeView): void {

@@ -1,8 +1,8 @@
 /** Pauses failover while the primary restarts in place (safety.md R18, R20). */
 import { UserError } from '../../lib/errors.js';
 import type { PauseNote } from '../../lib/deploy-record.js';
-import type { Sources } from '../../status/read.js';
-import { primaryOf, type ClusterView, type NodeView } from '../../status/view.js';
+import type { Sources } from '../../access/read.js';
+import { primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
 
 const deadline = 20_000;
 

@@ -4,7 +4,7 @@ import { UserError } from '../../lib/errors.js';
 import { whyNoPrimary } from '../../status/failover.js';
 import { sizeText } from '../../status/format.js';
 import { problemOf, quorumOf, votersOf } from '../../status/health.js';
-import { findNode, primaryOf, streamOf, type ClusterView, type NodeView } from '../../status/view.js';
+import { findNode, primaryOf, streamOf, type ClusterView, type NodeView } from '../../access/view.js';
 
 /** The maximum lag of a candidate in bytes; equals PGRAFT_MOST_TRANSFER_LAG of the extension. */
 const maximumLag = 16 * 1024 * 1024;

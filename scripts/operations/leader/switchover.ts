@@ -4,12 +4,12 @@ import { codeOf, InterruptedError, messageOf, UserError } from '../../lib/errors
 import type { Report } from '../../lib/report.js';
 import { isAborted, noCancellation, orInterrupted, stoppableClock, unlessAborted } from '../../lib/cancellation.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
-import type { ClusterObjects } from '../../status/docker.js';
+import type { ClusterObjects } from '../../access/docker.js';
 import { problemOf } from '../../status/health.js';
-import type { Live } from '../../status/open.js';
+import type { Live } from '../../access/open.js';
 import { notYetIn } from '../../status/outlook.js';
-import { pickNode, primaryOf, type ClusterView, type NodeView } from '../../status/view.js';
-import { openWatch, readExistingCluster } from '../../status/read.js';
+import { pickNode, primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
+import { openWatch, readExistingCluster } from '../../access/read.js';
 import { readSynchronousNames } from '../../status/synchronous-set.js';
 import { withClientsHeld } from '../clients/hold-clients.js';
 import { planSwitchover, type SwitchoverPlan } from './switchover-plan.js';

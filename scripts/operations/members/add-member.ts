@@ -6,8 +6,8 @@ import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import { problemOf } from '../../status/health.js';
 import { notYetIn } from '../../status/outlook.js';
-import type { Sql } from '../../status/sql.js';
-import { findNode, leaderOf, primaryOf, streamOf, type ClusterView, type NodeView } from '../../status/view.js';
+import type { Sql } from '../../access/sql.js';
+import { findNode, leaderOf, primaryOf, streamOf, type ClusterView, type NodeView } from '../../access/view.js';
 
 export interface AddMemberTools {
   readonly sql: Sql;

@@ -1,5 +1,5 @@
 /** Decides the bootstrap's work from the state of every server. When in doubt, it stops. Pure. */
-import type { NodeState } from '../../status/node-state.js';
+import type { NodeState } from '../../access/node-state.js';
 
 export interface AnsweredNode {
   readonly id: number;

@@ -5,8 +5,8 @@ import { openPauseNote, type PauseNote } from '../../lib/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
 import { openReport, type Report } from '../../lib/report.js';
 import { ownerOfRun, whyStuck, type LockHolder, type RollingUpdateLock } from '../../lib/rolling-update-lock.js';
-import { withLive, type Live } from '../../status/open.js';
-import type { ClusterView } from '../../status/view.js';
+import { withLive, type Live } from '../../access/open.js';
+import type { ClusterView } from '../../access/view.js';
 import { expectAgreement } from '../checks/expect-agreement.js';
 
 export interface DepartureTools {

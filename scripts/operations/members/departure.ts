@@ -1,7 +1,7 @@
 /** Decides whether a server's destroy hook has work to do while the rest of the cluster keeps running. Pure. */
 import type { HookCluster, InputOf } from '../../../cluster/hook-input.js';
 import { isOutOfReach } from '../../../cluster/roll-order.js';
-import type { ClusterView, NodeView } from '../../status/view.js';
+import type { ClusterView, NodeView } from '../../access/view.js';
 
 /** What is known when a server's hook runs. */
 export interface Situation {

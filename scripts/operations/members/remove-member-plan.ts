@@ -2,7 +2,7 @@
 import { fewestLeft, majority } from '../../../cluster/quorum.js';
 import { whyNoPrimary } from '../../status/failover.js';
 import { problemOf, votersOf } from '../../status/health.js';
-import { findNode, primaryOf, streamOf, type ClusterView, type NodeView } from '../../status/view.js';
+import { findNode, primaryOf, streamOf, type ClusterView, type NodeView } from '../../access/view.js';
 
 /**
  * The error for a deploy that would delete a majority of the voters' volumes; undefined if it would not, or may.

@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { messageOf } from '../../lib/errors.js';
 import { programDirectory } from '../../lib/paths.js';
 import type { Secrets } from '../../lib/secrets.js';
-import type { Sql } from '../../status/sql.js';
-import { primaryOf, type ClusterView } from '../../status/view.js';
+import type { Sql } from '../../access/sql.js';
+import { primaryOf, type ClusterView } from '../../access/view.js';
 
 const deadline = 10_000;
 const role = 'pgraft_replication';

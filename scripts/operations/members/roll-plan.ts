@@ -2,9 +2,9 @@
 import type { limitChanges, LimitChange } from '../../../cluster/postgres-settings.js';
 import { rollOrder } from '../../../cluster/roll-order.js';
 import { UserError } from '../../lib/errors.js';
-import type { Container } from '../../status/docker.js';
+import type { Container } from '../../access/docker.js';
 import { problemsOfMembers, votersOf } from '../../status/health.js';
-import { findNode, primaryOf, type ClusterView, type NodeView } from '../../status/view.js';
+import { findNode, primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
 
 /**
  * Whether a lowered limit has to reach the primary before the standbys.

@@ -13,9 +13,9 @@ import { InterruptedError, messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { generateRaftKey, raftKeys, type Secrets } from '../../lib/secrets.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
-import type { Live } from '../../status/open.js';
-import { readExistingCluster } from '../../status/read.js';
-import type { ClusterView, NodeView } from '../../status/view.js';
+import type { Live } from '../../access/open.js';
+import { readExistingCluster } from '../../access/read.js';
+import type { ClusterView, NodeView } from '../../access/view.js';
 import { runNodeCommand } from '../node-commands.js';
 
 const deadlines = { ask: 5_000, inUse: 30_000 };

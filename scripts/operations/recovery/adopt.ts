@@ -10,7 +10,7 @@ import {
   openDeployRecord,
   rememberSettings,
 } from '../../lib/deploy-record.js';
-import { dockerAnswer } from '../../lib/docker-command.js';
+import { dockerAnswer } from '../../access/docker-command.js';
 import { UserError } from '../../lib/errors.js';
 import { findUnmanaged, listed } from '../../lib/guards.js';
 import { projectDirectory, writePrivateFile } from '../../lib/paths.js';
@@ -22,10 +22,10 @@ import { planStack } from '../../lib/terraform-plan.js';
 import { deployedIds } from '../../lib/terraform-state.js';
 import { deployDirectory, findTerraform } from '../../lib/terraform.js';
 import type { Review } from '../../plan/review.js';
-import type { ClusterObjects, Container } from '../../status/docker.js';
-import { withLive, type Live } from '../../status/open.js';
-import { readExistingCluster } from '../../status/read.js';
-import type { ClusterView } from '../../status/view.js';
+import type { ClusterObjects, Container } from '../../access/docker.js';
+import { withLive, type Live } from '../../access/open.js';
+import { readExistingCluster } from '../../access/read.js';
+import type { ClusterView } from '../../access/view.js';
 import { planReview } from '../checks/plan-review.js';
 import { rebuildState, type Present } from './rebuilt-state.js';
 

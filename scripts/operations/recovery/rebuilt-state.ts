@@ -9,7 +9,7 @@ import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import { definitionLabel, maximumNodes } from '../../../cluster/topology.js';
 import type { NamedObject } from '../../lib/guards.js';
-import type { Container } from '../../status/docker.js';
+import type { Container } from '../../access/docker.js';
 
 const values = z.record(z.string(), z.unknown());
 const addressed = z.object({ address: z.string() });

@@ -1,7 +1,7 @@
 /** Chooses the server from which a cluster without a majority is recovered. When in doubt, it stops. Pure. */
 import { majority } from '../../../cluster/quorum.js';
 import { hasLostState } from '../../status/health.js';
-import type { NodeState } from '../../status/node-state.js';
+import type { NodeState } from '../../access/node-state.js';
 
 /** How far a server's data goes, as `pgraft-node position` says (safety.md R1). */
 export interface Position {

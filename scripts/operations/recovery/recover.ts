@@ -9,11 +9,11 @@ import { codeOf, messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import { hasLostState, problemOf } from '../../status/health.js';
-import { askState } from '../../status/node-state.js';
-import type { Live } from '../../status/open.js';
+import { askState } from '../../access/node-state.js';
+import type { Live } from '../../access/open.js';
 import { notYetIn } from '../../status/outlook.js';
-import { openWatch } from '../../status/read.js';
-import { findNode, primaryOf, type ClusterView } from '../../status/view.js';
+import { openWatch } from '../../access/read.js';
+import { findNode, primaryOf, type ClusterView } from '../../access/view.js';
 import { runNodeCommand, sendSecrets } from '../node-commands.js';
 import { isIncomplete, type RecoverPlan, type Surveyed } from './recover-plan.js';
 

@@ -3,13 +3,13 @@ import { z } from 'zod';
 import { majority } from '../../../cluster/quorum.js';
 import { volumeName } from '../../../cluster/topology.js';
 import { UserError } from '../../lib/errors.js';
-import type { Docker } from '../../status/docker.js';
+import type { Docker } from '../../access/docker.js';
 import { votersOf } from '../../status/health.js';
-import { askState } from '../../status/node-state.js';
-import type { Live } from '../../status/open.js';
-import { openWatch } from '../../status/read.js';
-import { sessionOptions } from '../../status/sql.js';
-import { leaderOf, type ClusterView, type NodeView } from '../../status/view.js';
+import { askState } from '../../access/node-state.js';
+import type { Live } from '../../access/open.js';
+import { openWatch } from '../../access/read.js';
+import { sessionOptions } from '../../access/sql.js';
+import { leaderOf, type ClusterView, type NodeView } from '../../access/view.js';
 import { intactVoters, isAlone, type Leader, type Position, type Survey, type Surveyed } from './recover-plan.js';
 
 // `psql` includes the time that docker needs to start a process in the container

@@ -7,7 +7,7 @@ import {
   standbyLimits,
   withBackups,
 } from '../../../cluster/postgres-settings.js';
-import type { ServerFacts } from '../../status/server-facts.js';
+import type { ServerFacts } from '../../access/server-facts.js';
 import { someOf } from '../checks/findings.js';
 
 export type Declared = Pick<HookCluster, 'reloadable' | 'limits' | 'backup'> & {

@@ -5,8 +5,8 @@
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { rollOrder } from '../../../cluster/roll-order.js';
 import { UserError } from '../../lib/errors.js';
-import { readCluster } from '../../status/read.js';
-import { readServerFacts } from '../../status/server-facts.js';
+import { readCluster } from '../../access/read.js';
+import { readServerFacts } from '../../access/server-facts.js';
 import {
   declaredSettings,
   fileProblem,

@@ -2,7 +2,7 @@
 import type { BackupSettings } from '../../../cluster/backup-settings.js';
 import { archiveOf } from '../../lib/archives.js';
 import type { SentSettings } from '../../plan/changes.js';
-import type { Docker } from '../../status/docker.js';
+import type { Docker } from '../../access/docker.js';
 
 /** See images/server/node/paths.sh. */
 const directory = '/var/lib/postgresql/cluster';

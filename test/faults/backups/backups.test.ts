@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readBackups, restorableRanges } from '../../../scripts/status/backups.js';
-import { openSql } from '../../../scripts/status/sql.js';
+import { openSql } from '../../../scripts/access/sql.js';
 import { byDepth } from '../../support/depth.js';
 import { eventually } from '../../support/eventually.js';
 import { secrets } from '../../support/node-container.js';

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { findServerObstacles } from '../../../scripts/operations/checks/obstacles.js';
 import { readSettingDifferences } from '../../../scripts/status/setting-differences.js';
-import { openSql } from '../../../scripts/status/sql.js';
+import { openSql } from '../../../scripts/access/sql.js';
 import { eventually } from '../../support/eventually.js';
 import { secrets } from '../../support/node-container.js';
 import { docker } from '../../support/shell.js';

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { sessionSettings } from '../../../scripts/status/sql.js';
+import { sessionSettings } from '../../../scripts/access/sql.js';
 import { NodeShell } from './node-shell.js';
 
 const directory = join(import.meta.dirname, '../../../images/server/node');

@@ -1,9 +1,9 @@
 /** An in-memory cluster that answers as `pgraft-node` and PostgreSQL do during a bootstrap. */
 import type { Outcome } from '../../../scripts/lib/shell.js';
-import type { Docker, Endpoint } from '../../../scripts/status/docker.js';
-import type { NodeState } from '../../../scripts/status/node-state.js';
-import type { Live } from '../../../scripts/status/open.js';
-import type { Sql, SqlRow } from '../../../scripts/status/sql.js';
+import type { Docker, Endpoint } from '../../../scripts/access/docker.js';
+import type { NodeState } from '../../../scripts/access/node-state.js';
+import type { Live } from '../../../scripts/access/open.js';
+import type { Sql, SqlRow } from '../../../scripts/access/sql.js';
 import { container, failed, fakeClock, fakeDocker, ok, state, stateLines } from './fakes.js';
 
 export interface FakeNode {

@@ -3,9 +3,9 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { clusterTopology } from '../../../cluster/topology.js';
 import type { PauseNote } from '../../../scripts/lib/deploy-record.js';
 import type { LockHolder, RollingUpdateLock } from '../../../scripts/lib/rolling-update-lock.js';
-import type { Container } from '../../../scripts/status/docker.js';
-import type { Live } from '../../../scripts/status/open.js';
-import type { SqlRow } from '../../../scripts/status/sql.js';
+import type { Container } from '../../../scripts/access/docker.js';
+import type { Live } from '../../../scripts/access/open.js';
+import type { SqlRow } from '../../../scripts/access/sql.js';
 import { container, failed, fakeClock, ok, state, stateLines } from './fakes.js';
 
 export interface FakeServer {

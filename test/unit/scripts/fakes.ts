@@ -2,9 +2,9 @@
 import type { Clock } from '../../../scripts/lib/clock.js';
 import type { Report } from '../../../scripts/lib/report.js';
 import type { Outcome } from '../../../scripts/lib/shell.js';
-import type { ClusterObjects, Container, Docker } from '../../../scripts/status/docker.js';
-import type { NodeState } from '../../../scripts/status/node-state.js';
-import type { ClusterView, NodeView } from '../../../scripts/status/view.js';
+import type { ClusterObjects, Container, Docker } from '../../../scripts/access/docker.js';
+import type { NodeState } from '../../../scripts/access/node-state.js';
+import type { ClusterView, NodeView } from '../../../scripts/access/view.js';
 
 /** A clock that advances only during sleep(). */
 export function fakeClock(): Clock & { readonly slept: number[] } {

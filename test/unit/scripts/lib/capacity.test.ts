@@ -13,7 +13,7 @@ import {
   type Need,
   type Capacity,
 } from '../../../../scripts/lib/capacity.js';
-import { dockerAnswer } from '../../../../scripts/lib/docker-command.js';
+import { dockerAnswer } from '../../../../scripts/access/docker-command.js';
 
 const room: Capacity = { memory: 8000, freeMemory: 6000, directory: '/var/lib/docker', freeDisk: 50_000 };
 const three: Need = { containers: 3, volumes: 3, image: false, memoryLimit: undefined };

@@ -2,8 +2,8 @@
 import { hookCluster } from '../../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../../cluster/hook-input.js';
 import { parseSettings } from '../../../../cluster/settings.js';
-import type { Container } from '../../../../scripts/status/docker.js';
-import type { ServerFacts } from '../../../../scripts/status/server-facts.js';
+import type { Container } from '../../../../scripts/access/docker.js';
+import type { ServerFacts } from '../../../../scripts/access/server-facts.js';
 import { container } from '../fakes.js';
 
 export const alterSystemFile = '/var/lib/postgresql/17/main/postgresql.auto.conf';

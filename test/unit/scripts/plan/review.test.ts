@@ -5,7 +5,7 @@ import { errorMarkdown, reviewMarkdown } from '../../../../scripts/plan/markdown
 import { exitStatusOf, review, type Level, type Review } from '../../../../scripts/plan/review.js';
 import type { ReviewInput, Situation } from '../../../../scripts/plan/situation.js';
 import { readPlan } from '../../../../scripts/plan/terraform-plan.js';
-import type { ClusterView } from '../../../../scripts/status/view.js';
+import type { ClusterView } from '../../../../scripts/access/view.js';
 import type { Finding } from '../../../../scripts/verify/result.js';
 import { container, healthyView, withNode } from '../fakes.js';
 import { finding, first, result as verified } from '../verify/results.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { failoverSafety, failoverSentence } from '../../../../scripts/status/failover.js';
 import { readSynchronousNames, synchronousSentence } from '../../../../scripts/status/synchronous-set.js';
-import type { ClusterView, RaftView, StreamView } from '../../../../scripts/status/view.js';
+import type { ClusterView, RaftView, StreamView } from '../../../../scripts/access/view.js';
 import { healthyView, withNode } from '../fakes.js';
 
 type Running = Extract<RaftView, { available: true }>;

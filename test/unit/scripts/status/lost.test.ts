@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { failoverSafety } from '../../../../scripts/status/failover.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
-import type { NodeState } from '../../../../scripts/status/node-state.js';
-import type { ClusterView } from '../../../../scripts/status/view.js';
+import type { NodeState } from '../../../../scripts/access/node-state.js';
+import type { ClusterView } from '../../../../scripts/access/view.js';
 import { healthyView, state, withNode } from '../fakes.js';
 
 const waiting: Partial<NodeState> = {

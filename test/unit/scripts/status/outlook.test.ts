@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { found, notYet, waitUntil } from '../../../../scripts/lib/wait.js';
-import type { NodeState } from '../../../../scripts/status/node-state.js';
+import type { NodeState } from '../../../../scripts/access/node-state.js';
 import { notYetIn } from '../../../../scripts/status/outlook.js';
-import type { ClusterView, NodeView } from '../../../../scripts/status/view.js';
+import type { ClusterView, NodeView } from '../../../../scripts/access/view.js';
 import { settle } from '../../../../scripts/operations/deploy/settle.js';
 import { fakeClock, healthyView, state, withNode } from '../fakes.js';
 

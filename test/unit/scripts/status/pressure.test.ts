@@ -3,7 +3,7 @@ import { problemsOf } from '../../../../scripts/status/health.js';
 import type { Pressure } from '../../../../scripts/status/pressure.js';
 import { remarksOf } from '../../../../scripts/status/remarks.js';
 import { statusJson, statusPage } from '../../../../scripts/status/status-page.js';
-import type { ClusterView } from '../../../../scripts/status/view.js';
+import type { ClusterView } from '../../../../scripts/access/view.js';
 import { healthyView } from '../fakes.js';
 
 const mebibyte = 1024 ** 2;

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Shell } from '../../../../scripts/lib/shell.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { readProtectionView } from '../../../../scripts/status/protection.js';
-import type { Sql } from '../../../../scripts/status/sql.js';
+import type { Sql } from '../../../../scripts/access/sql.js';
 import { statusPage } from '../../../../scripts/status/status-page.js';
 import { healthyView } from '../fakes.js';
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { readFailovers } from '../../../../scripts/status/recent-failovers.js';
 import { remarksOf } from '../../../../scripts/status/remarks.js';
-import type { Sql } from '../../../../scripts/status/sql.js';
+import type { Sql } from '../../../../scripts/access/sql.js';
 import { failed, fakeDocker, healthyView, ok } from '../fakes.js';
 
 const view = healthyView(3);

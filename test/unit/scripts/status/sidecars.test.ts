@@ -3,7 +3,7 @@ import { createServer as createHttpServer } from 'node:http';
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Outcome } from '../../../../scripts/lib/shell.js';
-import { containersOf, readContainers, type Exporter, type Pooler } from '../../../../scripts/status/docker.js';
+import { containersOf, readContainers, type Exporter, type Pooler } from '../../../../scripts/access/docker.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { remarksOf } from '../../../../scripts/status/remarks.js';
 import { exporterLine, poolerLines, readExporter, readPoolers } from '../../../../scripts/status/sidecars.js';

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { downSince, problemsOf, sincePhrase } from '../../../../scripts/status/health.js';
 import { paintFor, plain } from '../../../../scripts/status/format.js';
-import { readNode } from '../../../../scripts/status/read-node.js';
+import { readNode } from '../../../../scripts/access/read-node.js';
 import { remarksOf } from '../../../../scripts/status/remarks.js';
 import { compareSettings, readSettingDifferences } from '../../../../scripts/status/setting-differences.js';
-import type { Sql } from '../../../../scripts/status/sql.js';
+import type { Sql } from '../../../../scripts/access/sql.js';
 import { statusJson, statusPage } from '../../../../scripts/status/status-page.js';
-import type { ClusterView, NodeView } from '../../../../scripts/status/view.js';
+import type { ClusterView, NodeView } from '../../../../scripts/access/view.js';
 import { healthyView, withNode } from '../fakes.js';
 
 const silent = { accepting: false, problem: 'connect ECONNREFUSED' } as const;

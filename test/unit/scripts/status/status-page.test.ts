@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { statusJson, statusPage } from '../../../../scripts/status/status-page.js';
-import type { ClusterView } from '../../../../scripts/status/view.js';
+import type { ClusterView } from '../../../../scripts/access/view.js';
 import { healthyView, state, withNode } from '../fakes.js';
 
 const silent = { accepting: false, problem: 'connect ECONNREFUSED' } as const;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { primaryOf, type ClusterView } from '../../../../scripts/status/view.js';
+import { primaryOf, type ClusterView } from '../../../../scripts/access/view.js';
 import { waitForLeader } from '../../../../scripts/status/wait-for-leader.js';
 import { fakeClock, healthyView, withNode } from '../fakes.js';
 

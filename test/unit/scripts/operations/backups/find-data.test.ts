@@ -3,7 +3,7 @@ import { hookCluster } from '../../../../../cluster/container-definition.js';
 import { parseSettings } from '../../../../../cluster/settings.js';
 import { $ } from '../../../../../scripts/lib/shell.js';
 import { findData } from '../../../../../scripts/operations/backups/find-data.js';
-import type { NodeState } from '../../../../../scripts/status/node-state.js';
+import type { NodeState } from '../../../../../scripts/access/node-state.js';
 import { container, fakeDocker, ok, state, stateLines } from '../../fakes.js';
 
 const volumes = ['pgraft-primary-data', 'pgraft-replica1-data'];

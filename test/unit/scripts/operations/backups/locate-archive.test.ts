@@ -13,7 +13,7 @@ vi.mock('../../../../../scripts/operations/backups/restore-data.js', () => ({
     return length === undefined ? Promise.reject(new UserError('no such bucket')) : { made: Array.from({ length }) };
   },
 }));
-vi.mock('../../../../../scripts/lib/docker-command.js', () => ({ hasVolume: async () => Promise.resolve(false) }));
+vi.mock('../../../../../scripts/access/docker-command.js', () => ({ hasVolume: async () => Promise.resolve(false) }));
 
 const place = { endpoint: 'store.example.org', region: 'here', path: '/' };
 const recorded = { name: 'one-1', encryption: 'x', s3: { ...place, bucket: 'old', key: 'k', secret: 's' } };

@@ -8,13 +8,13 @@ import {
 } from '../../../../../scripts/operations/backups/make-backup.js';
 import { copiedText } from '../../../../../scripts/operations/backups/restore-data.js';
 import { readBackups, type BackupsView } from '../../../../../scripts/status/backups.js';
-import { withLive, type Live } from '../../../../../scripts/status/open.js';
-import { readCluster } from '../../../../../scripts/status/read.js';
+import { withLive, type Live } from '../../../../../scripts/access/open.js';
+import { readCluster } from '../../../../../scripts/access/read.js';
 import { fakeClock, healthyView } from '../../fakes.js';
 
 vi.mock('../../../../../scripts/status/backups.js', { spy: true });
-vi.mock('../../../../../scripts/status/open.js');
-vi.mock('../../../../../scripts/status/read.js');
+vi.mock('../../../../../scripts/access/open.js');
+vi.mock('../../../../../scripts/access/read.js');
 
 const query = vi.fn();
 const live = { sql: { query }, clock: fakeClock() } as unknown as Live;

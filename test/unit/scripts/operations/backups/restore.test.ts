@@ -9,7 +9,7 @@ import { inheritedSettings, recordSource, withOwnCertificate } from '../../../..
 import { closeArchives, openArchive, readArchives } from '../../../../../scripts/lib/archives.js';
 import { parseRecoveryTarget } from '../../../../../scripts/lib/recovery-target.js';
 import { archiveLatestWal, chooseArchive, exportCommand } from '../../../../../scripts/operations/backups/restore.js';
-import type { Live } from '../../../../../scripts/status/open.js';
+import type { Live } from '../../../../../scripts/access/open.js';
 import { container, fakeDocker, ok, silentReport } from '../../fakes.js';
 
 vi.mock('../../../../../scripts/operations/backups/make-backup.js', () => ({

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { HookCluster } from '../../../../../cluster/hook-input.js';
 import type { Outcome } from '../../../../../scripts/lib/shell.js';
 import { findServerObstacles } from '../../../../../scripts/operations/checks/obstacles.js';
-import type { ServerFacts } from '../../../../../scripts/status/server-facts.js';
+import type { ServerFacts } from '../../../../../scripts/access/server-facts.js';
 import { failed, fakeDocker, ok } from '../../fakes.js';
 import { alterSystemFile, declare, deployed, entry, facts, reloadableFile, running } from '../server-facts.js';
 

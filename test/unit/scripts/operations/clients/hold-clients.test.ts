@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { spareStandby, withClientsHeld } from '../../../../../scripts/operations/clients/hold-clients.js';
-import type { Pooler } from '../../../../../scripts/status/docker.js';
-import type { Live } from '../../../../../scripts/status/open.js';
+import type { Pooler } from '../../../../../scripts/access/docker.js';
+import type { Live } from '../../../../../scripts/access/open.js';
 import { container, fakeClock, fakeDocker, healthyView, ok, silentReport } from '../../fakes.js';
 
 const pooler = (leads: Pooler['leads']): Pooler => ({

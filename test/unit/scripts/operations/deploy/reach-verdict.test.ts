@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Companion } from '../../../../../cluster/image-tag.js';
 import { reachVerdict } from '../../../../../scripts/operations/deploy/reach-verdict.js';
-import type { ClusterView } from '../../../../../scripts/status/view.js';
+import type { ClusterView } from '../../../../../scripts/access/view.js';
 import { fakeClock, healthyView } from '../../fakes.js';
 
 const healthy = healthyView(3);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { settle } from '../../../../../scripts/operations/deploy/settle.js';
-import type { ClusterView } from '../../../../../scripts/status/view.js';
+import type { ClusterView } from '../../../../../scripts/access/view.js';
 import { fakeClock, healthyView, state, withNode } from '../../fakes.js';
 
 const minute = 60_000;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { InterruptedError } from '../../../../../scripts/lib/errors.js';
 import { agreement, chooseCandidate, drill } from '../../../../../scripts/operations/leader/drill.js';
-import type { SqlRow } from '../../../../../scripts/status/sql.js';
+import type { SqlRow } from '../../../../../scripts/access/sql.js';
 import { fakeLive } from '../../fake-cluster.js';
 import { healthyView, silentReport, withNode } from '../../fakes.js';
 

@@ -3,8 +3,8 @@ import type { Cancellation } from '../../../../../scripts/lib/cancellation.js';
 import { InterruptedError, UserError } from '../../../../../scripts/lib/errors.js';
 import { whyNeeded } from '../../../../../scripts/operations/leader/maintain-plan.js';
 import { maintain, maintainedSentence } from '../../../../../scripts/operations/leader/maintain.js';
-import type { Live } from '../../../../../scripts/status/open.js';
-import type { ClusterView, NodeView } from '../../../../../scripts/status/view.js';
+import type { Live } from '../../../../../scripts/access/open.js';
+import type { ClusterView, NodeView } from '../../../../../scripts/access/view.js';
 import { fakeLive } from '../../fake-cluster.js';
 import { healthyView, silentReport, withNode } from '../../fakes.js';
 

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { InterruptedError } from '../../../../../scripts/lib/errors.js';
 import { planSwitchover } from '../../../../../scripts/operations/leader/switchover-plan.js';
 import { switchedSentence, switchover } from '../../../../../scripts/operations/leader/switchover.js';
-import type { SqlRow } from '../../../../../scripts/status/sql.js';
-import type { ClusterView, NodeView } from '../../../../../scripts/status/view.js';
+import type { SqlRow } from '../../../../../scripts/access/sql.js';
+import type { ClusterView, NodeView } from '../../../../../scripts/access/view.js';
 import { fakeLive } from '../../fake-cluster.js';
 import { healthyView, silentReport, state, withNode } from '../../fakes.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { planBootstrap } from '../../../../../scripts/operations/members/bootstrap-plan.js';
-import type { NodeState } from '../../../../../scripts/status/node-state.js';
+import type { NodeState } from '../../../../../scripts/access/node-state.js';
 import { container, state } from '../../fakes.js';
 
 const nothing = { formed: false };

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { clusterTopology } from '../../../../../cluster/topology.js';
 import { generateSecrets, type Secrets } from '../../../../../scripts/lib/secrets.js';
 import { bootstrap, type BootstrapTools } from '../../../../../scripts/operations/members/bootstrap.js';
-import type { Docker } from '../../../../../scripts/status/docker.js';
+import type { Docker } from '../../../../../scripts/access/docker.js';
 import { fakeCluster, type FakeCluster, type FakeNode } from '../../fake-cluster.js';
 import { fakeClock, silentReport } from '../../fakes.js';
 

@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { generateSecrets, type Secrets } from '../../../../../scripts/lib/secrets.js';
 import { checkNode, membershipOf } from '../../../../../scripts/operations/members/check.js';
-import type { NodeState } from '../../../../../scripts/status/node-state.js';
-import type { Sql } from '../../../../../scripts/status/sql.js';
-import type { ClusterView } from '../../../../../scripts/status/view.js';
+import type { NodeState } from '../../../../../scripts/access/node-state.js';
+import type { Sql } from '../../../../../scripts/access/sql.js';
+import type { ClusterView } from '../../../../../scripts/access/view.js';
 import { fakeLock, fakePause } from '../../fake-group.js';
 import {
   container,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeState } from '../../../../../scripts/status/node-state.js';
-import type { NodeView } from '../../../../../scripts/status/view.js';
+import type { NodeState } from '../../../../../scripts/access/node-state.js';
+import type { NodeView } from '../../../../../scripts/access/view.js';
 import { isMember, whyLeavingIsDone, whyRollingIsDone } from '../../../../../scripts/operations/members/departure.js';
 import { healthyView, state, withNode } from '../../fakes.js';
 

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { InterruptedError } from '../../../../../scripts/lib/errors.js';
 import { configureLines, generateSecrets, raftKeys, type Secrets } from '../../../../../scripts/lib/secrets.js';
 import { fingerprintOf, rotateKey } from '../../../../../scripts/operations/members/rotate-key.js';
-import type { Live } from '../../../../../scripts/status/open.js';
+import type { Live } from '../../../../../scripts/access/open.js';
 import { fakeLive } from '../../fake-cluster.js';
 import { failed, ok, silentReport } from '../../fakes.js';
 

@@ -7,7 +7,7 @@ import {
   type Surveyed,
 } from '../../../../../scripts/operations/recovery/recover-plan.js';
 import { readPosition } from '../../../../../scripts/operations/recovery/survey.js';
-import type { NodeState } from '../../../../../scripts/status/node-state.js';
+import type { NodeState } from '../../../../../scripts/access/node-state.js';
 import { container, state } from '../../fakes.js';
 
 const member: Partial<NodeState> = { data: 'present', raft: 'present', formation: 'consumed', configured: 'yes' };

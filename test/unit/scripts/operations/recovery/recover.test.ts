@@ -5,10 +5,10 @@ import { generateSecrets } from '../../../../../scripts/lib/secrets.js';
 import { planRecovery } from '../../../../../scripts/operations/recovery/recover-plan.js';
 import { isRetryable, recover } from '../../../../../scripts/operations/recovery/recover.js';
 import { survey } from '../../../../../scripts/operations/recovery/survey.js';
-import type { NodeState } from '../../../../../scripts/status/node-state.js';
-import type { Live } from '../../../../../scripts/status/open.js';
-import { readCluster } from '../../../../../scripts/status/read.js';
-import type { Sql, SqlRow } from '../../../../../scripts/status/sql.js';
+import type { NodeState } from '../../../../../scripts/access/node-state.js';
+import type { Live } from '../../../../../scripts/access/open.js';
+import { readCluster } from '../../../../../scripts/access/read.js';
+import type { Sql, SqlRow } from '../../../../../scripts/access/sql.js';
 import { container, fakeClock, fakeDocker, ok, silentReport, state, stateLines } from '../../fakes.js';
 
 const coded = (code: string, message: string) => Object.assign(new Error(message), { code });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Outcome } from '../../../../../scripts/lib/shell.js';
 import { enforceSettings } from '../../../../../scripts/operations/settings/enforce-settings.js';
-import type { ServerFacts } from '../../../../../scripts/status/server-facts.js';
+import type { ServerFacts } from '../../../../../scripts/access/server-facts.js';
 import { fakeLive } from '../../fake-cluster.js';
 import { fakePause } from '../../fake-group.js';
 import { failed, ok, silentReport } from '../../fakes.js';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { $ } from '../../../../scripts/lib/shell.js';
-import { openDocker, type Docker } from '../../../../scripts/status/docker.js';
+import { openDocker, type Docker } from '../../../../scripts/access/docker.js';
 
 describe('a server', () => {
   let directory: string;

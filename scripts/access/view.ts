@@ -1,12 +1,12 @@
 /** ClusterView, a snapshot of a running cluster as plain values, and lookups in it. */
-import type { BackupsView } from './backups.js';
+import type { BackupsView } from '../status/backups.js';
 import type { NodeAnswer } from './node-state.js';
 import type { Endpoint } from './docker.js';
-import type { ExporterView, PoolerView } from './sidecars.js';
-import type { PendingSettings } from './pending-settings.js';
-import type { Pressure } from './pressure.js';
-import type { ProtectionView } from './protection.js';
-import type { Failover } from './recent-failovers.js';
+import type { ExporterView, PoolerView } from '../status/sidecars.js';
+import type { PendingSettings } from '../status/pending-settings.js';
+import type { Pressure } from '../status/pressure.js';
+import type { ProtectionView } from '../status/protection.js';
+import type { Failover } from '../status/recent-failovers.js';
 import type { Verification } from '../verify/result.js';
 import { cut } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Outcome } from '../../../../scripts/lib/shell.js';
 import { findArchive } from '../../../../scripts/operations/backups/backup-settings.js';
-import { recoverFromServers } from '../../../../scripts/status/recover-secrets.js';
+import { recoverFromServers } from '../../../../scripts/access/recover-secrets.js';
 import { container, failed, fakeClock, fakeDocker, ok, state, stateLines } from '../fakes.js';
 
 const timedOut: Outcome = { ...failed('took too long'), timedOut: true };

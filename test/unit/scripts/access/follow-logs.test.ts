@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { readLogs } from '../../../../scripts/status/follow-logs.js';
+import { readLogs } from '../../../../scripts/access/follow-logs.js';
 import { eventually } from '../../../support/eventually.js';
 
 const at = (second: number) => `2026-01-02T03:04:0${second}.000000000Z`;

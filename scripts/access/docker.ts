@@ -16,7 +16,7 @@ import {
   rewindLabel,
 } from '../../cluster/topology.js';
 import type { Leads } from '../../cluster/pooler.js';
-import { askWhetherDockerAnswers, dockerAnswer, engineProblem } from '../lib/docker-command.js';
+import { askWhetherDockerAnswers, dockerAnswer, engineProblem } from './docker-command.js';
 import { UserError } from '../lib/errors.js';
 import { dockerWithInput, outcomeOf, type Outcome, type Shell } from '../lib/shell.js';
 import { backupFolderFix } from './backup-folder.js';

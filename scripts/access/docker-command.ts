@@ -2,9 +2,9 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { permissionFix } from '../../setup/docker.mjs';
-import { waitForExit } from './command.js';
-import { UserError, type InterruptedError } from './errors.js';
-import { outcomeOf, type Outcome, type Shell } from './shell.js';
+import { waitForExit } from '../lib/command.js';
+import { UserError, type InterruptedError } from '../lib/errors.js';
+import { outcomeOf, type Outcome, type Shell } from '../lib/shell.js';
 
 /** Cause and fix if docker's error `problem` is about access to the engine; undefined for other errors. */
 export function engineProblem(problem: string): string | undefined {
