@@ -1,4 +1,4 @@
-/** Generates docs/settings.md from the settings schema. Pure. */
+/** Generates docs/reference/settings.md from the settings schema. Pure. */
 import { ownedSettings, tunableExtensionSettings } from './postgres-settings.js';
 import { settingsReference } from './settings.js';
 
@@ -28,7 +28,7 @@ export function settingsPage(): string {
     'The contrib extensions of PostgreSQL are in the image: `CREATE EXTENSION` is all they need. Add others as Debian 13 packages. If one has to be ' +
       'loaded at startup, list its library too:',
     '```json\n{\n  "context": {\n    "packages": ["postgresql-17-pgvector", "postgresql-17-cron"],\n    "preloadLibraries": ["pg_stat_statements", "pg_cron"],\n    "postgresSettings": { "cron.use_background_workers": "on" }\n  }\n}\n```',
-    'With that in cdktf.json, `npm start` builds an image and replaces the servers one by one. pg_cron needs that setting, because it cannot connect without a password. A list replaces the default, so include `pg_stat_statements` to keep it; `[]` is the empty list. A deploy refuses to remove a package or a library that is [in use](operate.md#what-a-deploy-refuses). ' +
+    'With that in cdktf.json, `npm start` builds an image and replaces the servers one by one. pg_cron needs that setting, because it cannot connect without a password. A list replaces the default, so include `pg_stat_statements` to keep it; `[]` is the empty list. A deploy refuses to remove a package or a library that is [in use](../guide/operate.md#what-a-deploy-refuses). ' +
       'New clusters have the extension `pg_stat_statements` in the database `postgres`; in one that was made without it run `CREATE EXTENSION pg_stat_statements` there.',
     '## Buffers and WAL',
     'Each server sizes these settings by itself. A value in `postgresSettings` or from `ALTER SYSTEM` overrides that setting only.',
@@ -53,7 +53,7 @@ export function settingsPage(): string {
     "The room is a server's `pg_wal` plus the free space of its disk, divided by the members. It is divided even if each server has a disk of its own. " +
       'Three servers with 30 GB free get a `max_wal_size` of 1 GB, and keep up to 4 GB for a slot. The limits shrink as the disk fills.',
     'A larger `max_wal_size` means fewer checkpoints and less WAL, but a longer replay after a crash. If you raise it, set `wal_keep_size` to the same ' +
-      'and `max_slot_wal_keep_size` to four times as much. Otherwise a former primary may be cloned instead of rewound ([decision 0026](decisions/0026-a-returning-server-has-little-to-replay.md)).',
+      'and `max_slot_wal_keep_size` to four times as much. Otherwise a former primary may be cloned instead of rewound ([decision 0026](../internals/decisions/0026-a-returning-server-has-little-to-replay.md)).',
     'A deploy changes `memory` without a restart. It refuses a limit of which the running buffers would take more than two thirds: set `shared_buffers` in the same deploy. ' +
       'With `huge_pages` set to `on`, `shared_buffers` is 128 MB unless you set it.',
     '## Shared memory',
@@ -62,7 +62,7 @@ export function settingsPage(): string {
     '## Settings of PostgreSQL',
     '`postgresSettings` accepts every setting of PostgreSQL 17 except those that the cluster manages. Changing one that needs a restart ' +
       '(`shared_buffers`, `max_connections`) replaces the servers one by one; all others are reloaded. For those that a library reads only at a start, the deploy restarts the servers. To archive WAL with your own tool instead of ' +
-      "[backups](backups.md), set `archive_command`. If you also set `archive_mode` before the first deploy, segments have PostgreSQL's 16 MB instead of 4 ([decision 0020](decisions/0020-segments-of-four-megabytes.md)).",
+      "[backups](../guide/backups.md), set `archive_command`. If you also set `archive_mode` before the first deploy, segments have PostgreSQL's 16 MB instead of 4 ([decision 0020](../internals/decisions/0020-segments-of-four-megabytes.md)).",
     `Of the extension only ${tunableExtensionSettings.map((name) => `\`pgraft.${name}\``).join(', ')} can be set.`,
     "pgraft takes three of the `max_worker_processes` (8 by default), and PostgreSQL's launcher of logical replication one. Parallel queries, subscriptions and extensions share the other four, so raise the limit for pg_cron or TimescaleDB.",
     'The cluster manages the settings below. `ALTER SYSTEM`, `ALTER DATABASE` and `ALTER ROLE` refuse them, except `synchronous_commit`, which a session, a role or a database may ' +

@@ -46,7 +46,7 @@ const postgresSettings = z
   })
   .transform((settings): Readonly<Record<string, string>> => mapValues(settings, String));
 
-/** `npm run docs` generates docs/settings.md from the descriptions. */
+/** `npm run docs` generates docs/reference/settings.md from the descriptions. */
 const schema = z.strictObject({
   nodes: wholeNumber(1, maximumNodes, 'the number of servers').default(3).describe('Number of servers, 1 to 9'),
   prefix: prefix
@@ -107,19 +107,19 @@ const schema = z.strictObject({
     .default({})
     .describe('Settings of postgresql.conf by name, as a JSON object, such as `{"work_mem": "64MB"}`'),
   backup: backupSettings.describe(
-    'Backups with point-in-time recovery: `true`, or a JSON object, such as `{"schedule": "02:00", "days": 14}`. See [backups.md](backups.md)',
+    'Backups with point-in-time recovery: `true`, or a JSON object, such as `{"schedule": "02:00", "days": 14}`. See [backups.md](../guide/backups.md)',
   ),
   pooler: poolerSettings.describe(
     'One address for writes and one for reads, through PgBouncer: `true`, or a JSON object, such as `{"port": 6432, "connections": 20}`. See [pooler.md](pooler.md)',
   ),
   exporter: exporterSettings.describe(
-    'Metrics of every PostgreSQL for Prometheus: `true`, or a JSON object, such as `{"port": 9187}`. See [monitoring.md](monitoring.md)',
+    'Metrics of every PostgreSQL for Prometheus: `true`, or a JSON object, such as `{"port": 9187}`. See [monitoring.md](../guide/monitoring.md)',
   ),
   protectData: z
     .boolean({ error: 'neither true nor false; choose one of them' })
     .default(false)
     .describe(
-      'Keep the volumes from being deleted, by a destroy or by any edit but a shrink, until a deploy has turned this off. See [operate.md](operate.md#protect-the-data)',
+      'Keep the volumes from being deleted, by a destroy or by any edit but a shrink, until a deploy has turned this off. See [operate.md](../guide/operate.md#protect-the-data)',
     ),
   shrinkBelowMajority: z
     .boolean({ error: 'neither true nor false; choose one of them' })

@@ -95,7 +95,7 @@ export interface PgraftDependency {
 }
 
 /**
- * The props of `PgraftCluster`. docs/settings.md lists the same settings for cdktf.json. Their values must be known at
+ * The props of `PgraftCluster`. docs/reference/settings.md lists the same settings for cdktf.json. Their values must be known at
  * synthesis, so none may be a token.
  */
 export interface PgraftClusterProps {

@@ -1,5 +1,5 @@
 # Keeps one comment per pull request that says what merging and deploying it would do to the cluster.
-# Copy this to .github/workflows/plan-comment.yml; docs/plan.md explains it.
+# Copy this to .github/workflows/plan-comment.yml; docs/reference/plan.md explains it.
 #
 # Only for a private repository in which workflows of forks are turned off (Settings, Actions, General). A pull request
 # runs its own version of this file, on the machine that has the database and its secrets.

@@ -149,7 +149,7 @@ groups:
           summary: '{{ $labels.instance }} has {{ $value | humanizePercentage }} of its connections in use'
           description: >-
             At 100% it turns clients away. pg_stat_activity shows whose they are. Let the application use a pool, or the cluster's pooler
-            (docs/pooler.md); a higher max_connections replaces the servers one after the other.
+            (docs/reference/pooler.md); a higher max_connections replaces the servers one after the other.
 
       - alert: PgraftNoPostgresMetrics
         expr: >-

@@ -32,7 +32,7 @@ const command = openCommand('backup')
       'close the archive, as when it is lost, and back up to a new one in the same store',
     ).conflicts(['rehearse', 'verify']),
   )
-  .addHelpText('after', '\nThe primary makes it and keeps serving. Backups must be enabled: see docs/backups.md.')
+  .addHelpText('after', '\nThe primary makes it and keeps serving. Backups must be enabled: see docs/guide/backups.md.')
   .parse();
 const {
   full = false,

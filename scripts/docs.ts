@@ -1,4 +1,4 @@
-/** npm run docs: generates docs/settings.md. */
+/** npm run docs: generates docs/reference/settings.md. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import prettier from 'prettier';
@@ -7,12 +7,12 @@ import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { projectDirectory } from './lib/paths.js';
 
-openCommand('docs').description('Generate docs/settings.md from the settings schema.').parse();
+openCommand('docs').description('Generate docs/reference/settings.md from the settings schema.').parse();
 
 await main(async () => {
-  const path = join(projectDirectory, 'docs/settings.md');
+  const path = join(projectDirectory, 'docs/reference/settings.md');
   const options = await prettier.resolveConfig(path);
   writeFileSync(path, await prettier.format(settingsPage(), { ...options, filepath: path }));
-  console.log('docs/settings.md is up to date');
+  console.log('docs/reference/settings.md is up to date');
   return 0;
 });

@@ -40,7 +40,7 @@ const command = openCommand('restore')
     `
 A time without a zone is local time. The new cluster gets passwords, ports and an archive of its own; its
 subscriptions are disabled. Commands find it by the variable PGRAFT_PREFIX. Under its own name, a lost cluster has its
-declared ports and its passwords again: docs/disaster-recovery.md.
+declared ports and its passwords again: docs/guide/disaster-recovery.md.
 
 Example: npm run restore -- --to "2026-12-21 17:59:30" --as before-the-drop`,
   )

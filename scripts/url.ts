@@ -21,7 +21,7 @@ const command = openCommand('url')
   .option('--driver <name>', `in the form that this driver takes: ${drivers.join(', ')}`, driverName)
   .option('--container', "for clients in containers on the cluster's network")
   .option('--pooler', 'the one address that always leads to the right server, for every driver')
-  .addHelpText('after', '\nWhat each driver does at a failover: docs/clients.md')
+  .addHelpText('after', '\nWhat each driver does at a failover: docs/guide/clients.md')
   .parse();
 const {
   readOnly = false,

@@ -20,7 +20,7 @@ const command = openCommand('verify')
   .option('--json', 'print the result as one JSON value')
   .addHelpText(
     'after',
-    '\nIt reads all data on every server while clients keep writing, and discards nothing. See docs/verify.md.\n' +
+    '\nIt reads all data on every server while clients keep writing, and discards nothing. See docs/reference/verify.md.\n' +
       '\nExit status: 0 passed, 1 failed, 2 no cluster, 3 not all could be checked.',
   )
   .parse();

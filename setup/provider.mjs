@@ -144,7 +144,7 @@ function contextChoice(root) {
 }
 
 /**
- * If the build has changed, remove Terraform's checksums for every cluster (docs/commands.md has their directories).
+ * If the build has changed, remove Terraform's checksums for every cluster (docs/reference/commands.md has their directories).
  *
  * @param {string} root
  * @param {string} build identifies the installed builds; empty if the provider is the registry's

@@ -1,4 +1,4 @@
-/** How long a cluster takes to come back on an empty machine (docs/disaster-recovery.md). */
+/** How long a cluster takes to come back on an empty machine (docs/guide/disaster-recovery.md). */
 import type { BenchCluster } from '../cluster.js';
 import { repeat, type Benchmark } from '../kit.js';
 

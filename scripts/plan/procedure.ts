@@ -21,7 +21,7 @@ export interface Procedure {
   readonly interrupts: boolean;
 }
 
-/** Promised write gaps, measured by bench/outage; see docs/performance.md. */
+/** Promised write gaps, measured by bench/outage; see docs/reference/performance.md. */
 const gaps = {
   switchover: { words: '0.15 s expected, 0.4 s at most in 99 of 100', longest: 400 },
   standby: { words: 'some 50 ms expected, 0.2 s at most in 99 of 100', longest: 200 },

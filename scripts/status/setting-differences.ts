@@ -11,7 +11,7 @@ const perServerSettings = [
   'pgraft.advertise_address',
   // lists the servers that existed when this one was added; only used to form the group
   'pgraft.initial_cluster',
-  // written by the role worker, see docs/interfaces.md
+  // written by the role worker, see docs/internals/interfaces.md
   'pgraft.sync_generation',
   'primary_conninfo',
   'primary_slot_name',

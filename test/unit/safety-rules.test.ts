@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 const root = join(import.meta.dirname, '..', '..');
-const page = readFileSync(join(root, 'docs', 'safety.md'), 'utf8');
+const page = readFileSync(join(root, 'docs', 'internals', 'safety.md'), 'utf8');
 const rules = [...page.matchAll(/^### (R\d+): /gm)].flatMap(([, rule]) => rule ?? []);
 const promises = [...page.matchAll(/^\| (S\d+) /gm)].flatMap(([, promise]) => promise ?? []);
 
@@ -15,7 +15,7 @@ function textsIn(directory: string): string[] {
     .filter((text) => !text.includes('\0'));
 }
 
-describe('docs/safety.md', () => {
+describe('docs/internals/safety.md', () => {
   it('has every promise and rule that the sources cite', () => {
     const texts = ['images/server', 'scripts', 'cluster', 'constructs', 'docs', 'test/extension'].flatMap(textsIn);
     const cited = new Set(texts.flatMap((text) => text.match(/\b[RS]\d+\b/g) ?? []));
@@ -27,7 +27,7 @@ describe('docs/safety.md', () => {
     const sections = page.split(/^### /m).slice(1);
     expect(sections).toHaveLength(rules.length);
     for (const section of sections) {
-      const files = [...section.matchAll(/`((?:image|scripts)\/[^`]+)`/g)].flatMap(([, file]) => file ?? []);
+      const files = [...section.matchAll(/`((?:images|scripts|test)\/[^`]+)`/g)].flatMap(([, file]) => file ?? []);
       expect(files.length, section).toBeGreaterThan(0);
       expect(files.filter((file) => !existsSync(join(root, file)))).toEqual([]);
     }

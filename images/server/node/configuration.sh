@@ -3,7 +3,7 @@
 # Generates postgresql.conf and pg_hba.conf at every start. The settings that the cluster owns also go on the
 # postmaster's command line (owned-settings.sh).
 
-# require_environment: checks the variables that the container must define (docs/interfaces.md).
+# require_environment: checks the variables that the container must define (docs/internals/interfaces.md).
 require_environment() {
   local name
   for name in PGRAFT_NODE_ID PGRAFT_NAME PGRAFT_LISTEN_ADDRESS PGRAFT_ADVERTISE_ADDRESS; do

@@ -99,7 +99,7 @@ sql_literal() {
 }
 
 # new_segment_size: prints the WAL segment size for new data, in MB. Small segments shorten a failover: before the first
-# commit, the promotion copies a segment and each standby creates one (docs/performance.md). A user's own archiving has
+# commit, the promotion copies a segment and each standby creates one (docs/reference/performance.md). A user's own archiving has
 # a cost per file, so it gets PostgreSQL's default (decision 0020).
 new_segment_size() {
   if [[ "${PGRAFT_POSTGRES_SETTINGS:-}" =~ (^|$'\n')archive_mode\ =\ \'(on|always)\' ]]; then

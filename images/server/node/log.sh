@@ -18,7 +18,7 @@ note() {
 }
 
 # set_phase <phase> [message] [reason]: records what `state` shows. The reason is one word for programs
-# (docs/interfaces.md); the message is for people.
+# (docs/internals/interfaces.md); the message is for people.
 set_phase() {
   local phase="$1" message="${2:-}" reason="${3:-}"
   printf '%s\n%s\n%s\n' "$phase" "${message//$'\n'/ }" "$reason" >"$phase_file.new"

@@ -36,7 +36,7 @@ discard_overrides() {
     fi
   done <"$file"
   ((${#removed[@]} > 0)) || return 0
-  note "removing ${removed[*]} from postgresql.auto.conf: belongs to the cluster (docs/settings.md)"
+  note "removing ${removed[*]} from postgresql.auto.conf: belongs to the cluster (docs/reference/settings.md)"
   durable_write "$file" "$kept"
 }
 

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 #
-# The file pgraft/rejoin holds the role worker's request for a rewind or clone, and its progress (docs/interfaces.md).
+# The file pgraft/rejoin holds the role worker's request for a rewind or clone, and its progress (docs/internals/interfaces.md).
 # pgraft-data reads and writes it. `end` and the `link` lines are the last known position, from before the data was
 # touched (R3). They are never changed here.
 

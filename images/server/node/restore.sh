@@ -2,7 +2,7 @@
 #
 # Restores a backup in a temporary container, either as a new cluster's first data (initialize.sh) or as a rehearsal.
 
-# command_restore: reads the settings of read_store and these from standard input (docs/interfaces.md has the output):
+# command_restore: reads the settings of read_store and these from standard input (docs/internals/interfaces.md has the output):
 #   to        latest, `time <time>`, `name <restore point>` or `backup <name>`
 #   check     yes: the data is verified and discarded
 #   partial   yes: a replay that stops short is accepted

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 #
-# Defaults that follow the memory and the disk (docs/settings.md). Sizes are in MiB.
+# Defaults that follow the memory and the disk (docs/reference/settings.md). Sizes are in MiB.
 #
 # They are included before the cluster settings, which override them, as ALTER SYSTEM does. Status knows the files by
 # their names, and expects their values to differ between servers.

@@ -182,7 +182,7 @@ class Run {
   }
 }
 
-/** 55000, 55006 and 57P03 mean "try later" (docs/sql.md). The others mean that the outcome is unknown. */
+/** 55000, 55006 and 57P03 mean "try later" (docs/reference/sql.md). The others mean that the outcome is unknown. */
 const retryableStates = /^(?:55000|55006|57P0[1-3]|40003|08...)$/;
 
 /** Whether a retry of pgraft_add_node() may succeed. An error without an SQLSTATE is a connection error. */

@@ -1,4 +1,4 @@
-/** A machine that can be lost, what is kept elsewhere, and docs/disaster-recovery.md to type on the next one. */
+/** A machine that can be lost, what is kept elsewhere, and docs/guide/disaster-recovery.md to type on the next one. */
 import { createHash } from 'node:crypto';
 import { chownSync, copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import pg from 'pg';
 import { removeObjectsWith } from '../../support/docker-objects.js';
 import { docker, run, type Ended } from '../../support/shell.js';
 
-const page = readFileSync(join(import.meta.dirname, '../../../docs/disaster-recovery.md'), 'utf8');
+const page = readFileSync(join(import.meta.dirname, '../../../docs/guide/disaster-recovery.md'), 'utf8');
 
 /** The first code block in that language under a heading of the page, without prompts. */
 export function blockOf(heading: string, language = 'console'): string {

@@ -1,4 +1,4 @@
-/** Each folder of net/ includes only public headers of earlier folders, as docs/architecture.md describes. */
+/** Each folder of net/ includes only public headers of earlier folders, as docs/internals/architecture.md describes. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';

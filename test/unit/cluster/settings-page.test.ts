@@ -5,9 +5,9 @@ import { describe, expect, it } from 'vitest';
 import { settingsPage } from '../../../cluster/settings-page.js';
 import { settingsReference } from '../../../cluster/settings.js';
 
-const path = join(import.meta.dirname, '../../../docs/settings.md');
+const path = join(import.meta.dirname, '../../../docs/reference/settings.md');
 
-describe('docs/settings.md', () => {
+describe('docs/reference/settings.md', () => {
   it('is what npm run docs makes of the settings', async () => {
     const options = await prettier.resolveConfig(path);
     expect(readFileSync(path, 'utf8')).toBe(await prettier.format(settingsPage(), { ...options, filepath: path }));

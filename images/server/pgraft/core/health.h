@@ -2,7 +2,7 @@
  * health.h
  *	  The HTTP endpoints: Patroni's paths and status codes, a stream of role changes, and metrics.
  *
- * A response is a pure function of PgraftHealth and the request.  docs/health.md describes the endpoints for users.
+ * A response is a pure function of PgraftHealth and the request.  docs/reference/health.md describes the endpoints for users.
  */
 #ifndef PGRAFT_HEALTH_H
 #define PGRAFT_HEALTH_H

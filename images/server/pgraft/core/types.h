@@ -6,7 +6,7 @@
  * (PostgreSQL's XLogRecPtr), timelines 32-bit (TimeLineID), terms 64-bit.
  *
  * Terms are numbered as users see them: the first election is term 1.  libraft's number is one higher, because it
- * writes a new cluster's configuration in a leaderless term 1 (docs/decisions/0004).  Only net/ sees libraft's number.
+ * writes a new cluster's configuration in a leaderless term 1 (docs/internals/decisions/0004).  Only net/ sees libraft's number.
  * Everything else, including log entries and files, uses ours.
  */
 #ifndef PGRAFT_TYPES_H

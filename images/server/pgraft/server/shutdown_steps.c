@@ -203,7 +203,7 @@ pgraft_step_discard_short(PgraftTick *tick, XLogRecPtr fork)
 {
 	pgraft_refuse_commits(tick,
 						  psprintf("its recovery ended at %X/%X, before the end of its WAL at %X/%X: its data has "
-								   "to be cloned again (R29 in docs/safety.md)",
+								   "to be cloned again (R29 in docs/internals/safety.md)",
 								   LSN_FORMAT_ARGS(fork), LSN_FORMAT_ARGS(tick->report.end_lsn)));
 	if (!tick->stopping)
 		discard(tick, &tick->report);

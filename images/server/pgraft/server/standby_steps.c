@@ -71,7 +71,7 @@ damage_message(const PgraftTick *tick)
 		return "";
 	return psprintf(
 		"its WAL is damaged at %X/%X and goes on to %X/%X, so it cannot be promoted: start a server that has "
-		"this WAL, restore a backup, or give up the rest (R29 in docs/safety.md)",
+		"this WAL, restore a backup, or give up the rest (R29 in docs/internals/safety.md)",
 		LSN_FORMAT_ARGS(tick->wal_damage), LSN_FORMAT_ARGS(tick->wal_end));
 }
 

@@ -1,6 +1,6 @@
 /*
  * health.h
- *	  The HTTP endpoints: health checks, cluster overview, metrics, and a stream of role changes (docs/health.md).
+ *	  The HTTP endpoints: health checks, cluster overview, metrics, and a stream of role changes (docs/reference/health.md).
  *
  * Owns: the port of pgraft.health_address, its connections, and the outage history. core/health.h builds the responses.
  * Called by: consensus/, in each loop iteration.
