@@ -1,8 +1,8 @@
 /** What `cdktf` runs: settings in, one stack out. */
 import { join } from 'node:path';
 import { App } from 'cdktf';
-import { loadSettings, projectEnvironment } from './cluster/load-settings.js';
-import { SettingsError } from './cluster/settings.js';
+import { loadSettings, projectEnvironment } from './cluster/settings/load.js';
+import { SettingsError } from './cluster/settings/checks.js';
 import { declareStack } from './constructs/stack.js';
 import { foreignState, stackId } from './cluster/state-path.js';
 import { UserError } from './scripts/lib/errors.js';

@@ -3,7 +3,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ProcessPromise } from 'zx/core';
 import { imageTag } from '../cluster/image-tag.js';
-import { projectEnvironment } from '../cluster/load-settings.js';
+import { projectEnvironment } from '../cluster/settings/load.js';
 import { stateDirectory } from '../cluster/state-path.js';
 import { backupsVolume, clusterLabel } from '../cluster/topology.js';
 import { archivesPath } from '../scripts/lib/archives.js';

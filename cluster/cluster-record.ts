@@ -6,8 +6,8 @@ import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { z } from 'zod';
 import { readTextFile } from '../setup/text-file.mjs';
-import { restoreRequest } from './restore-settings.js';
-import { SettingsError } from './settings.js';
+import { restoreRequest } from './settings/restore.js';
+import { SettingsError } from './settings/checks.js';
 import { stateDirectory } from './state-path.js';
 
 const firstDeploy = z.strictObject({

@@ -1,8 +1,8 @@
 /** The declared containers and cluster as plain values, and the hashes that detect changes in them. Pure. */
 import { createHash } from 'node:crypto';
 import type { HookCluster } from './hook-input.js';
-import { declaredLimits, postgresConfLines, reloadableLines, splitPostgresSettings } from './postgres-settings.js';
-import type { ClusterSettings } from './settings.js';
+import { declaredLimits, postgresConfLines, reloadableLines, splitPostgresSettings } from './settings/postgres.js';
+import type { ClusterSettings } from './settings/schema.js';
 import {
   clusterLabel,
   clusterTopology,

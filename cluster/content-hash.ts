@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { lstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { SettingsError } from './settings.js';
+import { SettingsError } from './settings/checks.js';
 import dockerignoreModule, { type Ignore } from '@balena/dockerignore';
 
 // the module is the function itself; its types claim a `default` property

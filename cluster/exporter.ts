@@ -1,6 +1,6 @@
 /** The setting `exporter` and the container that it declares. Pure. */
 import type { z } from 'zod';
-import { numberBetween, objectLike, optional } from './setting-types.js';
+import { numberBetween, objectLike, optional } from './settings/types.js';
 
 const settings = objectLike('{"port": 9187}, or true', {
   port: numberBetween(1, 65535, 'the port that Prometheus scrapes').optional(),

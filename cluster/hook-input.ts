@@ -10,8 +10,8 @@
  * A destroy hook therefore knows both the node that goes and the nodes that stay.
  */
 import { z } from 'zod';
-import { backupSettings } from './backup-settings.js';
-import { restoreRequest } from './restore-settings.js';
+import { backupSettings } from './settings/backup.js';
+import { restoreRequest } from './settings/restore.js';
 import { maximumNodes } from './topology.js';
 
 /** Environment variable with the resource's input. */

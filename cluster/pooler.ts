@@ -1,6 +1,6 @@
 /** The setting `pooler` and the containers that it declares. Pure. */
 import type { z } from 'zod';
-import { numberBetween, objectLike, optional } from './setting-types.js';
+import { numberBetween, objectLike, optional } from './settings/types.js';
 
 const settings = objectLike('{"port": 6432}, or true', {
   port: numberBetween(1, 65534, 'the port for writes, before the one for reads').optional(),

@@ -1,7 +1,7 @@
 /** Locates a cluster's local files (secrets, record, Terraform state), and guards against using the wrong state. */
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import { SettingsError } from './settings.js';
+import { SettingsError } from './settings/checks.js';
 
 /** Id of the stack that main.ts declares: a contract with users and with the states on disk. */
 export const stackId = 'cluster';

@@ -3,7 +3,7 @@
  * nothing. Version 0.1.0 derived them from the construct's path; `moved` blocks lead from there (decision 0030).
  */
 import type { Construct } from 'constructs';
-import { SettingsError } from '../cluster/settings.js';
+import { SettingsError } from '../cluster/settings/checks.js';
 import { deployedNames, type DeployedNames } from './local-state.js';
 import { coreOf, declareLate, stackOf } from './resource.js';
 

@@ -1,7 +1,8 @@
 /** Turns the props of a cluster into its settings. */
 import { Construct } from 'constructs';
-import { restoreRequest } from '../cluster/restore-settings.js';
-import { checkSettings, type ClusterSettings, SettingsError } from '../cluster/settings.js';
+import { restoreRequest } from '../cluster/settings/restore.js';
+import { checkSettings, SettingsError } from '../cluster/settings/checks.js';
+import type { ClusterSettings } from '../cluster/settings/schema.js';
 import { unnamed } from './addresses.js';
 import type { PgraftClusterProps } from './props.js';
 import { providerMistake } from './provider.js';

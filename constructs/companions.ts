@@ -4,7 +4,7 @@ import { Construct } from 'constructs';
 import { exporterPortInside, type ExporterSpec } from '../cluster/exporter.js';
 import { type Companion, companionTag } from '../cluster/image-tag.js';
 import type { PoolerSettings } from '../cluster/pooler.js';
-import type { ClusterSettings } from '../cluster/settings.js';
+import type { ClusterSettings } from '../cluster/settings/schema.js';
 import { clusterLabel, exporterLabel, poolerLabel, postgresPortInside } from '../cluster/topology.js';
 import { declareHook, type HookContext } from './hook.js';
 import { declareResource } from './resource.js';

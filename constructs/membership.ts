@@ -1,7 +1,7 @@
 /** The cluster-wide hooks: `Join` makes the declared servers members, and `Teardown` announces a full destroy. */
 import type { TerraformResource, TerraformResourceLifecycle } from 'cdktf';
 import { Construct } from 'constructs';
-import { postgresConfLines, restartSettingsIn } from '../cluster/postgres-settings.js';
+import { postgresConfLines, restartSettingsIn } from '../cluster/settings/postgres.js';
 import { declareHook, type HookContext } from './hook.js';
 import type { NodeHooks } from './node-hooks.js';
 import { terraformLiteral } from './resource.js';

@@ -2,7 +2,7 @@
 import type { ITerraformDependable, TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
 import { containerDefinition, trialHash } from '../cluster/container-definition.js';
-import type { ClusterSettings } from '../cluster/settings.js';
+import type { ClusterSettings } from '../cluster/settings/schema.js';
 import { declareResource, terraformLiteral } from './resource.js';
 import { backupsDirectory, backupsVolume, clusterLabel, type NodeSpec } from '../cluster/topology.js';
 import { declareHook, type HookContext } from './hook.js';

@@ -4,8 +4,8 @@ import type { ITerraformDependable, TerraformProvider, TerraformResource } from 
 import { Construct } from 'constructs';
 import { hookStackVariable } from '../cluster/hook-input.js';
 import { imageTag } from '../cluster/image-tag.js';
-import { restoreRequest } from '../cluster/restore-settings.js';
-import { SettingsError } from '../cluster/settings.js';
+import { restoreRequest } from '../cluster/settings/restore.js';
+import { SettingsError } from '../cluster/settings/checks.js';
 import {
   clusterLabel,
   clusterTopology,

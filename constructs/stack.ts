@@ -3,7 +3,7 @@ import { DockerProvider, type DockerProviderConfig } from '@cdktf/provider-docke
 import { LocalBackend, TerraformOutput, TerraformStack, type App } from 'cdktf';
 import { currentAttempt, readRecord, recordPath } from '../cluster/cluster-record.js';
 import { chosenEngine } from '../cluster/docker-engine.js';
-import type { ClusterSettings } from '../cluster/settings.js';
+import type { ClusterSettings } from '../cluster/settings/schema.js';
 import { stackId, statePath } from '../cluster/state-path.js';
 import { clusterTopology } from '../cluster/topology.js';
 import { embeddedProvider } from '../setup/embedded.mjs';

@@ -1,5 +1,5 @@
 /** npm run adopt: adopts a running cluster whose Terraform state is lost or belongs to another checkout. */
-import { loadSettings } from '../cluster/load-settings.js';
+import { loadSettings } from '../cluster/settings/load.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { withOperation } from './lib/operation.js';

@@ -1,7 +1,7 @@
 /** npm run backup: makes a backup now, rehearses a restore, verifies the archive, or begins a new one. */
 import { Option } from 'commander';
 import prettyMs from 'pretty-ms';
-import { loadSettings } from '../cluster/load-settings.js';
+import { loadSettings } from '../cluster/settings/load.js';
 import { withCancellation } from './lib/cancellation.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';

@@ -1,7 +1,7 @@
 /** npm run backups: lists the backups and the time ranges that can be restored. */
 import { relative } from 'node:path';
-import { loadSettings } from '../cluster/load-settings.js';
-import type { ClusterSettings } from '../cluster/settings.js';
+import { loadSettings } from '../cluster/settings/load.js';
+import type { ClusterSettings } from '../cluster/settings/schema.js';
 import { archivesPath, readArchives } from './lib/archives.js';
 import { withCancellation } from './lib/cancellation.js';
 import { openCommand } from './lib/command-line.js';

@@ -1,6 +1,6 @@
 /** npm run destroy: removes the cluster and all its resources, including the data. */
 import prettyMs from 'pretty-ms';
-import { loadSettings } from '../cluster/load-settings.js';
+import { loadSettings } from '../cluster/settings/load.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { UserError } from './lib/errors.js';

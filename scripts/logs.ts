@@ -1,6 +1,6 @@
 /** npm run logs: merges the servers' logs in time order. */
 import { InvalidArgumentError } from 'commander';
-import { loadSettings } from '../cluster/load-settings.js';
+import { loadSettings } from '../cluster/settings/load.js';
 import { openCommand, serverArgument } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { UserError } from './lib/errors.js';

@@ -1,6 +1,6 @@
 /** npx pgraft_cluster: the documented cluster script, built on npm start. pgraft_cluster.mjs has checked the flags. */
-import { loadSettings } from '../cluster/load-settings.js';
-import type { ClusterSettings } from '../cluster/settings.js';
+import { loadSettings } from '../cluster/settings/load.js';
+import type { ClusterSettings } from '../cluster/settings/schema.js';
 import { statePath } from '../cluster/state-path.js';
 import type { ClusterCall } from '../setup/cluster-flags.mjs';
 import { main } from './lib/command.js';

@@ -1,7 +1,7 @@
 /** npm run plan: reviews the next deploy. Exit status: 0 no change, 2 changes, 3 dangerous changes, 1 error. */
 import { existsSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { isOwnApp, loadSettings } from '../cluster/load-settings.js';
+import { isOwnApp, loadSettings } from '../cluster/settings/load.js';
 import { statePath } from '../cluster/state-path.js';
 import { readTextFile } from '../setup/text-file.mjs';
 import { openCommand } from './lib/command-line.js';

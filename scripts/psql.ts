@@ -1,6 +1,6 @@
 /** npm run psql: a session as superuser, on the primary unless a server is named. */
 import { spawn } from 'node:child_process';
-import { loadSettings } from '../cluster/load-settings.js';
+import { loadSettings } from '../cluster/settings/load.js';
 import { openCommand } from './lib/command-line.js';
 import { main, waitForExit } from './lib/command.js';
 import { UserError } from './lib/errors.js';

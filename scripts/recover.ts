@@ -1,5 +1,5 @@
 /** npm run recover: the last resort when no majority can come back. Restarts from the server with the newest data. */
-import { loadSettings } from '../cluster/load-settings.js';
+import { loadSettings } from '../cluster/settings/load.js';
 import { clusterTopology } from '../cluster/topology.js';
 import { openCommand, serverArgument } from './lib/command-line.js';
 import { main } from './lib/command.js';

@@ -1,8 +1,8 @@
 /** npm run restore: creates a cluster from a backup, next to the source cluster or in place of a lost one. */
 import prettyMs from 'pretty-ms';
-import { loadSettings } from '../cluster/load-settings.js';
-import { restoreRequest } from '../cluster/restore-settings.js';
-import type { ClusterSettings } from '../cluster/settings.js';
+import { loadSettings } from '../cluster/settings/load.js';
+import { restoreRequest } from '../cluster/settings/restore.js';
+import type { ClusterSettings } from '../cluster/settings/schema.js';
 import { backupsVolume } from '../cluster/topology.js';
 import { withCancellation } from './lib/cancellation.js';
 import { openCommand } from './lib/command-line.js';

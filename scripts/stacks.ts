@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { readRecord, recordPath } from '../cluster/cluster-record.js';
-import { loadSettings } from '../cluster/load-settings.js';
+import { loadSettings } from '../cluster/settings/load.js';
 import { stackId } from '../cluster/state-path.js';
 import { main, statusOf, waitForExit } from './lib/command.js';
 import { programDirectory, projectDirectory } from './lib/paths.js';

@@ -1,6 +1,6 @@
 /** npm start: brings the cluster up from any state and shows its status. */
 import prettyMs from 'pretty-ms';
-import { loadSettings } from '../cluster/load-settings.js';
+import { loadSettings } from '../cluster/settings/load.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { projectDirectory } from './lib/paths.js';

@@ -1,5 +1,5 @@
 /** npm run status: shows the servers, the leader and the lag. Exit status: 0 healthy, 1 unhealthy, 2 no cluster. */
-import { loadSettings } from '../cluster/load-settings.js';
+import { loadSettings } from '../cluster/settings/load.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { projectDirectory } from './lib/paths.js';

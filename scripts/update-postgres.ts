@@ -1,5 +1,5 @@
 /** npm run update-postgres: makes the next deploy install the newest minor release of PostgreSQL 17. */
-import { loadSettings } from '../cluster/load-settings.js';
+import { loadSettings } from '../cluster/settings/load.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { withOperation } from './lib/operation.js';

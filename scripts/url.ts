@@ -1,7 +1,7 @@
 /** npm run url: prints the application role's connection URL with its password. No other command prints a secret. */
 import { relative } from 'node:path';
 import { InvalidArgumentError } from 'commander';
-import { loadSettings } from '../cluster/load-settings.js';
+import { loadSettings } from '../cluster/settings/load.js';
 import { postgresPortInside } from '../cluster/topology.js';
 import { cut, openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';

@@ -119,7 +119,7 @@ function validChoice(root, environment) {
 }
 
 /**
- * The existing choice, with the precedence of cluster/settings.ts: the environment, .env, the context of cdktf.json.
+ * The existing choice, with the precedence of cluster/settings/sources.ts: the environment, .env, the context of cdktf.json.
  *
  * @param {string} root @param {Record<string, string | undefined>} environment
  * @returns {{ choice: string, because: string, isInEnvFile?: boolean } | undefined}

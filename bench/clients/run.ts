@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { loadSettings } from '../../cluster/load-settings.js';
+import { loadSettings } from '../../cluster/settings/load.js';
 import { main } from '../../scripts/lib/command.js';
 import { projectDirectory } from '../../scripts/lib/paths.js';
 import { $ } from '../../scripts/lib/shell.js';

@@ -5,7 +5,8 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { HookCluster } from '../../cluster/hook-input.js';
-import { parseSettings, type ClusterSettings } from '../../cluster/settings.js';
+import type { ClusterSettings } from '../../cluster/settings/schema.js';
+import { parseSettings } from '../../cluster/settings/sources.js';
 import { currentArchive, keepArchive, type Archive } from './archives.js';
 import { clusterDirectory, writePrivateFile } from './paths.js';
 

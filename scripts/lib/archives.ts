@@ -8,8 +8,8 @@
 import { randomBytes } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { z } from 'zod';
-import { backupSettings, type BackupSettings, type S3Store } from '../../cluster/backup-settings.js';
-import { projectEnvironment } from '../../cluster/load-settings.js';
+import { backupSettings, type BackupSettings, type S3Store } from '../../cluster/settings/backup.js';
+import { projectEnvironment } from '../../cluster/settings/load.js';
 import { readTextFile } from '../../setup/text-file.mjs';
 import { UserError } from './errors.js';
 import { clusterDirectory, projectDirectory, writePrivateFile } from './paths.js';

@@ -8,8 +8,8 @@ import {
   recordPath,
   type ClusterRecord,
 } from '../../cluster/cluster-record.js';
-import { rememberedSettingsPath } from '../../cluster/load-settings.js';
-import type { ClusterSettings } from '../../cluster/settings.js';
+import { rememberedSettingsPath } from '../../cluster/settings/load.js';
+import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { readTextFile } from '../../setup/text-file.mjs';
 import { projectDirectory, removePrivateFile, writePrivateFile } from './paths.js';
 

@@ -2,7 +2,7 @@
 import { createServer } from 'node:net';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { statePath } from '../../cluster/state-path.js';
-import { variableOf, type ClusterSettings } from '../../cluster/settings.js';
+import { variableOf, type ClusterSettings } from '../../cluster/settings/schema.js';
 import { clusterLabel, hostPorts, type ClusterTopology } from '../../cluster/topology.js';
 import { isDeployUnfinished } from './deploy-record.js';
 import { dockerRows } from '../access/docker-command.js';

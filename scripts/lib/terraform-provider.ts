@@ -1,7 +1,7 @@
 /** Prepares a synthesized stack so that Terraform and the cdktf CLI find the Docker provider without any variable. */
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClusterSettings } from '../../cluster/settings.js';
+import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { linkMirror, originVariable } from '../../setup/conda.mjs';
 import { embeddedProvider } from '../../setup/embedded.mjs';
 import { registryAddresses, registryVersion } from '../../setup/registry.mjs';

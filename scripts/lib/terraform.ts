@@ -2,9 +2,10 @@
 import { rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { engineVariables } from '../../cluster/docker-engine.js';
-import { projectEnvironment, usualPrefix } from '../../cluster/load-settings.js';
+import { projectEnvironment, usualPrefix } from '../../cluster/settings/load.js';
 import { claimOutputDirectory, stateDirectory } from '../../cluster/state-path.js';
-import { SettingsError, type ClusterSettings } from '../../cluster/settings.js';
+import { SettingsError } from '../../cluster/settings/checks.js';
+import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { forgetChecksums, withoutForeign } from '../../setup/terraform.mjs';
 import { oldestVersion } from '../../setup/requirements.mjs';
 import { hasColours } from './progress.js';

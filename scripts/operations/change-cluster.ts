@@ -1,6 +1,6 @@
 /** The common wrapper of all commands that change a running cluster. */
-import { loadSettings } from '../../cluster/load-settings.js';
-import type { ClusterSettings } from '../../cluster/settings.js';
+import { loadSettings } from '../../cluster/settings/load.js';
+import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { refuseDuringDeploy, refuseDuringRollingUpdate, withOperation } from '../lib/operation.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport, type Report } from '../lib/report.js';

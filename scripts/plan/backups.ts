@@ -1,7 +1,7 @@
 /** What a deploy means for backups. Pure. */
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { scheduleText, type BackupSettings } from '../../cluster/backup-settings.js';
+import { scheduleText, type BackupSettings } from '../../cluster/settings/backup.js';
 import { count } from './format.js';
 
 /** The backup settings before and after the deploy; undefined means off. */

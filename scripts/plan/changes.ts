@@ -1,5 +1,5 @@
 /** Translates Terraform's plan into changes to the cluster's servers, volumes, network and addresses. Pure. */
-import type { BackupSettings } from '../../cluster/backup-settings.js';
+import type { BackupSettings } from '../../cluster/settings/backup.js';
 import { containerName, maximumNodes, nodeName, volumeName } from '../../cluster/topology.js';
 import { backupChange, parseBackupSettings, type BackupChange } from './backups.js';
 import { causesOf, postgresCauses, type Cause } from './causes.js';

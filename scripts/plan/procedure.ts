@@ -1,5 +1,5 @@
 /** Predicts a deploy's steps, their order, whether leadership moves and how long writes wait. Pure. */
-import { limitChanges } from '../../cluster/postgres-settings.js';
+import { limitChanges } from '../../cluster/settings/postgres.js';
 import { toleratedFailures } from '../../cluster/quorum.js';
 import { rollOrder, type RollRules } from '../../cluster/roll-order.js';
 import { settingChanges } from './causes.js';

@@ -1,6 +1,6 @@
 /** Finds risks to report before a plan is applied. Destructive changes are in blockers.ts. Pure. */
 import { majority, toleratedFailures } from '../../cluster/quorum.js';
-import { limitChanges } from '../../cluster/postgres-settings.js';
+import { limitChanges } from '../../cluster/settings/postgres.js';
 import { disagreementReason, verificationProblems } from '../status/verification-lines.js';
 import { findNode, type ClusterView } from '../access/view.js';
 import { settingChanges } from './causes.js';

@@ -1,5 +1,5 @@
 /** Finds changes that leave the cluster with less backup, protection or durability than it has. Pure. */
-import { archivingSettings } from '../../cluster/backup-settings.js';
+import { archivingSettings } from '../../cluster/settings/backup.js';
 import { lessBackup } from './backups.js';
 import { settingChanges } from './causes.js';
 import type { ClusterChanges } from './changes.js';

@@ -1,6 +1,6 @@
 /** Status lines and problems for the cluster's backups. Pure. */
 import prettyMs from 'pretty-ms';
-import { scheduleText } from '../../cluster/backup-settings.js';
+import { scheduleText } from '../../cluster/settings/backup.js';
 import { openGap, restorableRanges, type Backup, type BackupsView, type Fault } from './backups.js';
 import { sizeText } from './format.js';
 import type { ClusterView } from '../access/view.js';

@@ -1,5 +1,5 @@
 /** Finds the settings that a server has been given, and takes only when it is restarted. */
-import { limitChanges, restartSettingsIn, standbyLimits } from '../../cluster/postgres-settings.js';
+import { limitChanges, restartSettingsIn, standbyLimits } from '../../cluster/settings/postgres.js';
 import type { Container } from '../access/docker.js';
 import { readEach, type ServerEndpoint, type Sql } from '../access/sql.js';
 import type { ClusterView } from '../access/view.js';

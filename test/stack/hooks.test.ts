@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type HookName, readHookCall } from '../../cluster/hook-input.js';
-import { parseSettings } from '../../cluster/settings.js';
+import { parseSettings } from '../../cluster/settings/sources.js';
 import { clusterTopology } from '../../cluster/topology.js';
 import { beginFirstDeploy, finishFirstDeploy } from '../../scripts/lib/deploy-record.js';
 import { type Block, resources, synthesize } from './synthesize.js';

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { DockerProvider } from '@cdktf/provider-docker/lib/provider/index.js';
 import { App, TerraformStack } from 'cdktf';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { parseSettings, settingsReference } from '../../cluster/settings.js';
+import { settingsReference } from '../../cluster/settings/schema.js';
+import { parseSettings } from '../../cluster/settings/sources.js';
 import { PgraftCluster } from '../../constructs/pgraft-cluster.js';
 import type { PgraftCluster as Declared } from '../../index.js';
 

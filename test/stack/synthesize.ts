@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { App } from 'cdktf';
-import { parseSettings } from '../../cluster/settings.js';
+import { parseSettings } from '../../cluster/settings/sources.js';
 import { declareStack } from '../../constructs/stack.js';
 
 /** A block of Terraform's JSON syntax. */

@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { loadSettings, projectEnvironment } from '../../cluster/load-settings.js';
+import { loadSettings, projectEnvironment } from '../../cluster/settings/load.js';
 import { mirrorDirectory, originVariable } from '../../setup/conda.mjs';
 import { embeddedProvider } from '../../setup/embedded.mjs';
 import { pluginPlace } from '../../setup/plugins.mjs';

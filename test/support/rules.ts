@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { hookCluster } from '../../cluster/container-definition.js';
 import { imageTag } from '../../cluster/image-tag.js';
-import { checkSettings } from '../../cluster/settings.js';
+import { checkSettings } from '../../cluster/settings/checks.js';
 import { $ } from '../../scripts/lib/shell.js';
 import { findRefusals } from '../../scripts/operations/checks/refusals.js';
 import { openDocker } from '../../scripts/access/docker.js';

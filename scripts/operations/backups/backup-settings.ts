@@ -1,6 +1,6 @@
 /** Sends the backup settings to the running servers. The primary then opens the archive and makes the first backup. */
 import { relative } from 'node:path';
-import { defaultBackupSettings, type BackupSettings } from '../../../cluster/backup-settings.js';
+import { defaultBackupSettings, type BackupSettings } from '../../../cluster/settings/backup.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
 import {

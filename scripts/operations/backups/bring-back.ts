@@ -1,8 +1,8 @@
 /** `npm run restore` under the cluster's own prefix: a deploy of the declared cluster that begins with a backup. */
 import { hookCluster } from '../../../cluster/container-definition.js';
-import { isOwnApp } from '../../../cluster/load-settings.js';
-import type { RestoreRequest } from '../../../cluster/restore-settings.js';
-import type { ClusterSettings } from '../../../cluster/settings.js';
+import { isOwnApp } from '../../../cluster/settings/load.js';
+import type { RestoreRequest } from '../../../cluster/settings/restore.js';
+import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { inheritedSettings } from '../../lib/archive-source.js';
 import { changeRecord, isDeployUnfinished } from '../../lib/deploy-record.js';
 import { UserError } from '../../lib/errors.js';

@@ -1,6 +1,6 @@
 /** Finds the store that has an archive. backups.json records where it was written, but it may have been moved since. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import type { ClusterSettings } from '../../../cluster/settings.js';
+import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { backupsVolume } from '../../../cluster/topology.js';
 import { inDeclaredStore, type Archive } from '../../lib/archives.js';
 import { UserError } from '../../lib/errors.js';

@@ -1,7 +1,7 @@
 /** Whether a deploy restores the cluster, and what has to be out of its way. Most hooks load this. */
 import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import type { RestoreRequest } from '../../../cluster/restore-settings.js';
+import type { RestoreRequest } from '../../../cluster/settings/restore.js';
 import { clusterLabel, restoringLabel, volumeName } from '../../../cluster/topology.js';
 import { closeArchives } from '../../lib/archives.js';
 import { dockerRows } from '../../access/docker-command.js';

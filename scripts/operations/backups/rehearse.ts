@@ -1,5 +1,5 @@
 /** Restores the newest backup into a temporary container, checks the data, and annotates the backup as restorable. */
-import type { ClusterSettings } from '../../../cluster/settings.js';
+import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { inheritedSettings } from '../../lib/archive-source.js';
 import { isAborted } from '../../lib/cancellation.js';
 import { messageOf, UserError } from '../../lib/errors.js';

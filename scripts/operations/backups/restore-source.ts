@@ -1,6 +1,6 @@
 /** Finds and checks the backup that a cluster without data is to begin with. Read-only. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import type { RestoreRequest } from '../../../cluster/restore-settings.js';
+import type { RestoreRequest } from '../../../cluster/settings/restore.js';
 import { archiveAt, archivesPath, readArchives, type Archive } from '../../lib/archives.js';
 import { noCancellation } from '../../lib/cancellation.js';
 import { dockerLines } from '../../access/docker-command.js';

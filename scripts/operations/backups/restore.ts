@@ -2,8 +2,8 @@
 import { hookCluster } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { imageTag } from '../../../cluster/image-tag.js';
-import { loadSettings } from '../../../cluster/load-settings.js';
-import { variableOf, type ClusterSettings } from '../../../cluster/settings.js';
+import { loadSettings } from '../../../cluster/settings/load.js';
+import { variableOf, type ClusterSettings } from '../../../cluster/settings/schema.js';
 import { clusterLabel, clusterTopology, hostPorts, volumeName } from '../../../cluster/topology.js';
 import { inheritedSettings, withOwnCertificate } from '../../lib/archive-source.js';
 import {

@@ -1,7 +1,7 @@
 /** Finds the packages and preloaded libraries that a deploy would remove although the data uses them. */
 import { basename } from 'node:path';
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { librariesIn } from '../../../cluster/postgres-settings.js';
+import { librariesIn } from '../../../cluster/settings/postgres.js';
 import { dockerWithInput, outcomeOf, type Shell } from '../../lib/shell.js';
 import type { Answer } from '../../access/ask-server.js';
 import {

@@ -1,6 +1,6 @@
 /** Finds what on running servers stands in the way of the declared cluster. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { librariesIn } from '../../../cluster/postgres-settings.js';
+import { librariesIn } from '../../../cluster/settings/postgres.js';
 import type { Container, Docker } from '../../access/docker.js';
 import { readServerFacts, type ServerFacts } from '../../access/server-facts.js';
 import {

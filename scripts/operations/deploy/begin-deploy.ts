@@ -1,7 +1,7 @@
 /** Called by main.ts before a plain cdktf deploy or destroy: takes the lock and cleans up after a killed deploy. */
 import { resolve } from 'node:path';
 import { claimOutputDirectory } from '../../../cluster/state-path.js';
-import type { ClusterSettings } from '../../../cluster/settings.js';
+import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { claimDeploy } from '../../lib/operation.js';
 
 /**

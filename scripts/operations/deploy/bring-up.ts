@@ -1,8 +1,8 @@
 /** Brings a cluster from any state to a healthy one. Shared by npm start and npx pgraft_cluster --init. */
 import { hookCluster } from '../../../cluster/container-definition.js';
 import { imageTag, type Companion } from '../../../cluster/image-tag.js';
-import { reloadableLines } from '../../../cluster/postgres-settings.js';
-import type { ClusterSettings } from '../../../cluster/settings.js';
+import { reloadableLines } from '../../../cluster/settings/postgres.js';
+import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { clusterTopology } from '../../../cluster/topology.js';
 import { findShortages } from '../../lib/capacity.js';
 import {

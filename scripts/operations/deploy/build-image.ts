@@ -9,7 +9,7 @@ import {
   latestImage,
   type Companion,
 } from '../../../cluster/image-tag.js';
-import type { ClusterSettings } from '../../../cluster/settings.js';
+import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { statePath } from '../../../cluster/state-path.js';
 import { hasImage } from '../../lib/capacity.js';
 import { engineProblem } from '../../access/docker-command.js';

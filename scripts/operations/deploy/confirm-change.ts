@@ -1,7 +1,7 @@
 /** Asks before npm start makes a change that is not Safe: a new shell may simply lack the variable of a setting. */
 import { hookCluster } from '../../../cluster/container-definition.js';
 import { imageTag } from '../../../cluster/image-tag.js';
-import type { ClusterSettings } from '../../../cluster/settings.js';
+import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { statePath } from '../../../cluster/state-path.js';
 import { readTextFile } from '../../../setup/text-file.mjs';
 import { isFirstDeployUnfinished } from '../../lib/deploy-record.js';

@@ -1,5 +1,5 @@
 /** `pgraft_cluster --init`: brings a cluster up with the documented output. A healthy cluster is left unchanged. */
-import type { ClusterSettings } from '../../../cluster/settings.js';
+import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { clusterTopology, type ClusterTopology } from '../../../cluster/topology.js';
 import { UserError } from '../../lib/errors.js';
 import type { Progress } from '../../lib/progress.js';

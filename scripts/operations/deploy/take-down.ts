@@ -1,5 +1,5 @@
 /** Removes a cluster and all its resources. Shared by npm run destroy and npx pgraft_cluster --destroy. */
-import type { ClusterSettings } from '../../../cluster/settings.js';
+import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { refuseWhileAttached } from '../../lib/attached.js';
 import { forgetRecord, forgetSettings, isDeployUnfinished } from '../../lib/deploy-record.js';
 import { askWhetherDockerAnswers } from '../../access/docker-command.js';

@@ -1,6 +1,6 @@
 /** Finds a newer minor release of PostgreSQL 17 and requests it for the next deploy. */
 import { imageTag } from '../../../cluster/image-tag.js';
-import type { ClusterSettings } from '../../../cluster/settings.js';
+import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { baseImage } from '../../../setup/docker.mjs';
 import { hasImage } from '../../lib/capacity.js';
 import { rememberSettings } from '../../lib/deploy-record.js';

@@ -1,5 +1,5 @@
 /** Decides the order in which containers are replaced, and whether one can be stopped now. Pure. */
-import type { limitChanges, LimitChange } from '../../../cluster/postgres-settings.js';
+import type { limitChanges, LimitChange } from '../../../cluster/settings/postgres.js';
 import { rollOrder } from '../../../cluster/roll-order.js';
 import { UserError } from '../../lib/errors.js';
 import type { Container } from '../../access/docker.js';

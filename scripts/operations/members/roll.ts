@@ -1,6 +1,6 @@
 /** Prepares the replacement of a container in a running cluster: one at a time, and never one that is needed. */
 import type { InputOf } from '../../../cluster/hook-input.js';
-import { limitChanges, standbyLimits } from '../../../cluster/postgres-settings.js';
+import { limitChanges, standbyLimits } from '../../../cluster/settings/postgres.js';
 import { debounce } from '../../lib/clock.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import { nestedReport } from '../../lib/report.js';

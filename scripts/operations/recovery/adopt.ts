@@ -1,7 +1,7 @@
 /** Adopts a running cluster into this checkout when its Terraform state is lost or belongs to another checkout. */
 import { rmSync } from 'node:fs';
-import { loadSettings } from '../../../cluster/load-settings.js';
-import type { ClusterSettings } from '../../../cluster/settings.js';
+import { loadSettings } from '../../../cluster/settings/load.js';
+import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { statePath } from '../../../cluster/state-path.js';
 import {
   beginFirstDeploy,

@@ -6,7 +6,7 @@ import {
   restartSettingsIn,
   standbyLimits,
   withBackups,
-} from '../../../cluster/postgres-settings.js';
+} from '../../../cluster/settings/postgres.js';
 import type { ServerFacts } from '../../access/server-facts.js';
 import { someOf } from '../checks/findings.js';
 

@@ -1,5 +1,5 @@
 /** Reads from a running server what the Join hook last sent. A failed deploy takes that hook out of the state. */
-import type { BackupSettings } from '../../../cluster/backup-settings.js';
+import type { BackupSettings } from '../../../cluster/settings/backup.js';
 import { archiveOf } from '../../lib/archives.js';
 import type { SentSettings } from '../../plan/changes.js';
 import type { Docker } from '../../access/docker.js';

@@ -17,7 +17,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { imageTag } from '../../../cluster/image-tag.js';
-import { loadSettings, projectEnvironment } from '../../../cluster/load-settings.js';
+import { loadSettings, projectEnvironment } from '../../../cluster/settings/load.js';
 import { backupsVolume } from '../../../cluster/topology.js';
 import { offerProvider } from '../../../scripts/lib/terraform-provider.js';
 
@@ -66,7 +66,7 @@ if (existsSync('fail-' + hook)) throw new Error('told to fail');
 const mainBody = `
 import { App } from 'cdktf';
 import { declareStack } from '${repository}/constructs/stack.ts';
-import { parseSettings } from '${repository}/cluster/settings.ts';
+import { parseSettings } from '${repository}/cluster/settings/sources.ts';
 const app = new App({ stackTraces: false, skipValidation: true });
 const settings = parseSettings({ context: JSON.parse(process.env.PGRAFT_TEST_CONTEXT) });
 declareStack(app, settings, import.meta.dirname, import.meta.dirname);

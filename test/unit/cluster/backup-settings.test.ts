@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { parseSettings, SettingsError, type SettingsSources } from '../../../cluster/settings.js';
+import { SettingsError } from '../../../cluster/settings/checks.js';
+import { parseSettings, type SettingsSources } from '../../../cluster/settings/sources.js';
 
 const backupOf = (backup: unknown) => parseSettings({ context: { backup } }).backup;
 

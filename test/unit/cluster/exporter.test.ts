@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { exporterOf } from '../../../cluster/exporter.js';
-import { parseSettings } from '../../../cluster/settings.js';
+import { parseSettings } from '../../../cluster/settings/sources.js';
 
 const exporter = (context: Readonly<Record<string, unknown>>) => exporterOf(parseSettings({ context }));
 

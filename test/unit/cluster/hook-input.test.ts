@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { hookClusterVariable, hookInputVariable, readHookCall } from '../../../cluster/hook-input.js';
-import { parseSettings } from '../../../cluster/settings.js';
+import { parseSettings } from '../../../cluster/settings/sources.js';
 import { clusterTopology } from '../../../cluster/topology.js';
 
 const topology = {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { poolersOf } from '../../../cluster/pooler.js';
-import { parseSettings, SettingsError } from '../../../cluster/settings.js';
+import { SettingsError } from '../../../cluster/settings/checks.js';
+import { parseSettings } from '../../../cluster/settings/sources.js';
 
 const poolers = (context: Readonly<Record<string, unknown>>) => poolersOf(parseSettings({ context }));
 const ports = (context: Readonly<Record<string, unknown>>) => poolers(context).map(({ port }) => port);

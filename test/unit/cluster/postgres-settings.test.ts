@@ -11,7 +11,7 @@ import {
   postgresConfLines,
   refusedValue,
   splitPostgresSettings,
-} from '../../../cluster/postgres-settings.js';
+} from '../../../cluster/settings/postgres.js';
 
 /** What the first group of `pattern` finds in a file of this project. */
 function namesIn(file: string, pattern: RegExp): string[] {

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import prettier from 'prettier';
 import { describe, expect, it } from 'vitest';
-import { settingsPage } from '../../../cluster/settings-page.js';
-import { settingsReference } from '../../../cluster/settings.js';
+import { settingsPage } from '../../../cluster/settings/page.js';
+import { settingsReference } from '../../../cluster/settings/schema.js';
 
 const path = join(import.meta.dirname, '../../../docs/reference/settings.md');
 

@@ -3,8 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { loadSettings } from '../../../cluster/load-settings.js';
-import { parseSettings, SettingsError, type SettingsSources } from '../../../cluster/settings.js';
+import { loadSettings } from '../../../cluster/settings/load.js';
+import { SettingsError } from '../../../cluster/settings/checks.js';
+import { parseSettings, type SettingsSources } from '../../../cluster/settings/sources.js';
 
 /** Every mistake that `sources` lead to. */
 function mistakes(sources: SettingsSources): readonly string[] {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseSettings } from '../../../cluster/settings.js';
+import { parseSettings } from '../../../cluster/settings/sources.js';
 import { clientHost, clusterTopology, connectionUrl, type TopologyProps } from '../../../cluster/topology.js';
 
 const props: fc.Arbitrary<TopologyProps> = fc.record({

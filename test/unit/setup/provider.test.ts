@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { loadSettings } from '../../../cluster/load-settings.js';
+import { loadSettings } from '../../../cluster/settings/load.js';
 import { mirrorDirectory, mirroredBuild } from '../../../setup/conda.mjs';
 import { embeddedProvider, sourceHash } from '../../../setup/embedded.mjs';
 import { readEnvFile, updateEnvFile } from '../../../setup/env-file.mjs';

@@ -1,7 +1,7 @@
 /** A declared cluster, and what servers that run it answer. */
 import { hookCluster } from '../../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../../cluster/hook-input.js';
-import { parseSettings } from '../../../../cluster/settings.js';
+import { parseSettings } from '../../../../cluster/settings/sources.js';
 import type { Container } from '../../../../scripts/access/docker.js';
 import type { ServerFacts } from '../../../../scripts/access/server-facts.js';
 import { container } from '../fakes.js';

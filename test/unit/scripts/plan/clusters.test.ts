@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { hookCluster } from '../../../../cluster/container-definition.js';
-import { parseSettings } from '../../../../cluster/settings.js';
+import { parseSettings } from '../../../../cluster/settings/sources.js';
 import { terraformLiteral } from '../../../../constructs/resource.js';
 import { changesOf } from '../../../../scripts/plan/changes.js';
 import { clustersIn } from '../../../../scripts/plan/clusters.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { hookCluster, trialHash } from '../../../../cluster/container-definition.js';
-import { parseSettings } from '../../../../cluster/settings.js';
+import { parseSettings } from '../../../../cluster/settings/sources.js';
 import { isDeclaredDifferently } from '../../../../scripts/plan/state.js';
 
 const context = { nodes: 1, memory: 512, backup: true, pooler: true, exporter: true, protectData: true };

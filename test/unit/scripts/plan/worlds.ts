@@ -2,10 +2,10 @@
  * Plans in the format of `terraform show -json` (format_version 1.2, as Terraform 1.11 writes it): what it would say of a cluster that was
  * deployed as one world and is declared as another. Addresses and attributes are those of the constructs and of the states that deploys leave.
  */
-import type { BackupSettings } from '../../../../cluster/backup-settings.js';
+import type { BackupSettings } from '../../../../cluster/settings/backup.js';
 import { definitionHash } from '../../../../cluster/container-definition.js';
 import { maximumNodes, nodeName } from '../../../../cluster/topology.js';
-import { postgresConfLines, reloadableLines, splitPostgresSettings } from '../../../../cluster/postgres-settings.js';
+import { postgresConfLines, reloadableLines, splitPostgresSettings } from '../../../../cluster/settings/postgres.js';
 import { changesOf } from '../../../../scripts/plan/changes.js';
 import { review, type Review } from '../../../../scripts/plan/review.js';
 import { readPlan } from '../../../../scripts/plan/terraform-plan.js';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { hookCluster } from '../../../../../cluster/container-definition.js';
-import { parseSettings } from '../../../../../cluster/settings.js';
+import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import { $ } from '../../../../../scripts/lib/shell.js';
 import { findData } from '../../../../../scripts/operations/backups/find-data.js';
 import type { NodeState } from '../../../../../scripts/access/node-state.js';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { defaultBackupSettings } from '../../../../../cluster/backup-settings.js';
+import { defaultBackupSettings } from '../../../../../cluster/settings/backup.js';
 import type { Archive } from '../../../../../scripts/lib/archives.js';
 import { UserError } from '../../../../../scripts/lib/errors.js';
 import { locateArchive } from '../../../../../scripts/operations/backups/locate-archive.js';

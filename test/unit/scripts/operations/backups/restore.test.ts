@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { hookCluster } from '../../../../../cluster/container-definition.js';
-import { checkSettings } from '../../../../../cluster/settings.js';
+import { checkSettings } from '../../../../../cluster/settings/checks.js';
 import { inheritedSettings, recordSource, withOwnCertificate } from '../../../../../scripts/lib/archive-source.js';
 import { closeArchives, openArchive, readArchives } from '../../../../../scripts/lib/archives.js';
 import { parseRecoveryTarget } from '../../../../../scripts/lib/recovery-target.js';

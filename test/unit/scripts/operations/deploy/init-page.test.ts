@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { parseSettings } from '../../../../../cluster/settings.js';
+import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import { clusterTopology } from '../../../../../cluster/topology.js';
 import { bootstrapTitles, trialTitle } from '../../../../../scripts/operations/deploy/deploy-lines.js';
 import { initLines, provenBy } from '../../../../../scripts/operations/deploy/init-page.js';

@@ -1,8 +1,8 @@
 import { rmSync } from 'node:fs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { imageTag } from '../../../../../cluster/image-tag.js';
-import { loadSettings } from '../../../../../cluster/load-settings.js';
-import { parseSettings } from '../../../../../cluster/settings.js';
+import { loadSettings } from '../../../../../cluster/settings/load.js';
+import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import { clusterDirectory, projectDirectory } from '../../../../../scripts/lib/paths.js';
 import type { Shell } from '../../../../../scripts/lib/shell.js';
 import { findReleases, readPolicy, requestRelease } from '../../../../../scripts/operations/deploy/update-postgres.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { limitChanges } from '../../../../../cluster/postgres-settings.js';
+import { limitChanges } from '../../../../../cluster/settings/postgres.js';
 import { containerName } from '../../../../../cluster/topology.js';
 import type { DepartureTools } from '../../../../../scripts/operations/members/departure-tools.js';
 import {

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { parseSettings } from '../../../../../cluster/settings.js';
+import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import { clusterTopology } from '../../../../../cluster/topology.js';
 import { generateSecrets } from '../../../../../scripts/lib/secrets.js';
 import { planRecovery } from '../../../../../scripts/operations/recovery/recover-plan.js';

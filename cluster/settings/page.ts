@@ -1,6 +1,6 @@
 /** Generates docs/reference/settings.md from the settings schema. Pure. */
-import { ownedSettings, tunableExtensionSettings } from './postgres-settings.js';
-import { settingsReference } from './settings.js';
+import { ownedSettings, tunableExtensionSettings } from './postgres.js';
+import { settingsReference } from './schema.js';
 
 /** The page in Markdown, before formatting. */
 export function settingsPage(): string {

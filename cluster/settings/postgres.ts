@@ -11,7 +11,7 @@ export interface OwnedSetting {
 
 /** Read from the same file that the servers use. */
 export const ownedSettings: readonly OwnedSetting[] = readFileSync(
-  new URL('../images/server/pgraft/server/owned_settings', import.meta.url),
+  new URL('../../images/server/pgraft/server/owned_settings', import.meta.url),
   'utf8',
 )
   .split('\n')

@@ -1,15 +1,17 @@
 /** Reads the sources of the settings: cdktf.json, .env, the cluster's settings.json and the environment. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { parseEnvText } from '../setup/env-syntax.mjs';
-import { isInstalled } from '../setup/directories.mjs';
-import { fileProblem } from '../setup/file-problem.mjs';
-import { readConfiguration } from './configuration-file.js';
-import { chosenEngine, unreachable } from './docker-engine.js';
-import { providerOfState } from '../setup/state-provider.mjs';
-import { readTextFile } from '../setup/text-file.mjs';
-import { type ClusterSettings, parseSettings, SettingsError, settingNames } from './settings.js';
-import { stateDirectory, statePath } from './state-path.js';
+import { parseEnvText } from '../../setup/env-syntax.mjs';
+import { isInstalled } from '../../setup/directories.mjs';
+import { fileProblem } from '../../setup/file-problem.mjs';
+import { readConfiguration } from '../configuration-file.js';
+import { chosenEngine, unreachable } from '../docker-engine.js';
+import { providerOfState } from '../../setup/state-provider.mjs';
+import { readTextFile } from '../../setup/text-file.mjs';
+import { SettingsError } from './checks.js';
+import { type ClusterSettings, settingNames } from './schema.js';
+import { parseSettings } from './sources.js';
+import { stateDirectory, statePath } from '../state-path.js';
 
 /** The file with the settings that commands have remembered for a cluster, keyed like the context of cdktf.json. */
 export function rememberedSettingsPath(root: string, prefix: string): string {

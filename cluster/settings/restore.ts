@@ -1,6 +1,6 @@
 /** The prop `restoreFrom`: the backup that a cluster without data begins with. Pure. */
 import { z } from 'zod';
-import { objectLike } from './setting-types.js';
+import { objectLike } from './types.js';
 
 const text = (what: string) => z.string({ error: `not text; write ${what}` }).min(1, { error: `empty; write ${what}` });
 

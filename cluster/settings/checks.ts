@@ -1,0 +1,128 @@
+/** Validates settings. All mistakes are reported together, each with the value, its source, the cause and the fix. Pure. */
+import type { z } from 'zod';
+import { clusterTopology, hostPorts, postgresPortInside } from '../topology.js';
+import { archivingSettings } from './backup.js';
+import { schema, settingNames, variables, type ClusterSettings, type Key } from './schema.js';
+import { lastPort } from './types.js';
+
+export interface Given {
+  readonly value: unknown;
+  /** The value as the user wrote it, before conversion. */
+  readonly written: unknown;
+  readonly source: string;
+}
+
+/** Everything that is wrong with the settings, one mistake a line. */
+export class SettingsError extends Error {
+  constructor(readonly mistakes: readonly string[]) {
+    super(mistakes.join('\n'));
+    this.name = 'SettingsError';
+  }
+}
+
+/**
+ * Validate settings that are given in code.
+ *
+ * @param source names that code in messages
+ * @throws SettingsError with every mistake
+ */
+export function checkSettings(values: Readonly<Record<string, unknown>>, source: string): ClusterSettings {
+  const defaults: Readonly<Record<string, unknown>> = schema.parse({});
+  // `values` may come from parseSettings(), whose defaults must not count as the user's choices
+  const given = Object.entries(values).filter(([key, value]) => value !== undefined && value !== defaults[key]);
+  const unknown = given.filter(([key]) => !(key in variables));
+  return check(
+    new Map(given.filter(([key]) => key in variables).map(([key, value]) => [key, { value, written: value, source }])),
+    unknown.map(
+      ([key]) => `${key} (${source}): no such setting; remove it, or choose one of ${settingNames.join(', ')}`,
+    ),
+  );
+}
+
+export function check(given: ReadonlyMap<string, Given>, mistakes: string[]): ClusterSettings {
+  const result = schema.safeParse(Object.fromEntries([...given].map(([key, { value }]) => [key, value])));
+  if (!result.success) mistakes.push(...result.error.issues.map((issue) => describe(issue, given)));
+  else
+    mistakes.push(
+      ...portMistakes(result.data, given),
+      ...memoryMistakes(result.data, given),
+      ...archivingMistakes(result.data, given),
+    );
+  if (mistakes.length > 0 || !result.success) throw new SettingsError(mistakes);
+  return result.data;
+}
+
+function describe(issue: z.core.$ZodIssue, given: ReadonlyMap<string, Given>): string {
+  const [key, ...rest] = issue.path.map(String);
+  const entry = given.get(key ?? '');
+  const inner =
+    rest.length === 0
+      ? entry?.written
+      : rest.reduce((value, name) => (value as Record<string, unknown> | undefined)?.[name], entry?.value);
+  return mistake([key, ...rest.map((name) => JSON.stringify(name))].join(' '), inner, entry?.source, issue.message);
+}
+
+function mistake(name: string, value: unknown, source: string | undefined, cause: string): string {
+  return `${name} = ${JSON.stringify(value)} (${source ?? 'default'}): ${cause}`;
+}
+
+/** A sharedMemory above the memory limit has no effect. That is a mistake only if the user chose the value. */
+function memoryMistakes({ memory, sharedMemory }: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {
+  const chosen = given.get('sharedMemory');
+  if (chosen === undefined || memory === undefined || sharedMemory <= memory) return [];
+  const cause = `above memory = ${memory}, towards which it counts, so it limits nothing; choose at most ${memory}`;
+  return [mistake('sharedMemory', chosen.written, chosen.source, cause)];
+}
+
+/** With two archivers, each would miss the segments that the other has taken. */
+function archivingMistakes({ backup, postgresSettings }: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {
+  const own = archivingSettings(postgresSettings);
+  if (backup === undefined || own.length === 0) return [];
+  const { written, source } = given.get('backup') ?? {};
+  return [
+    mistake(
+      'backup',
+      written,
+      source,
+      `postgresSettings has ${own.join(', ')}, and backups archive by themselves; remove one of them`,
+    ),
+  ];
+}
+
+/** Check the port ranges of the servers. Each setting is already valid on its own. */
+function portMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {
+  const { nodes, postgresPort, raftPort } = settings;
+  const mistakes: string[] = [];
+  const about = (key: Key, cause: string) =>
+    mistake(key, given.get(key)?.written ?? settings[key], given.get(key)?.source, cause);
+  for (const key of ['postgresPort', 'raftPort'] as const) {
+    const last = settings[key] + nodes - 1;
+    if (last > lastPort) {
+      const cause = `${nodes} servers would need ports up to ${last}, above ${lastPort}; choose at most ${lastPort - nodes + 1}`;
+      mistakes.push(about(key, cause));
+    }
+  }
+  if (Math.abs(postgresPort - raftPort) < nodes) {
+    const ranges = `${raftPort}-${raftPort + nodes - 1} overlaps postgresPort's ${postgresPort}-${postgresPort + nodes - 1}`;
+    mistakes.push(about('raftPort', `${ranges}; choose ports at least ${nodes} apart`));
+  }
+  if (raftPort <= postgresPortInside && postgresPortInside < raftPort + nodes) {
+    const cause = `${raftPort}-${raftPort + nodes - 1} holds ${postgresPortInside}, PostgreSQL's port inside each container`;
+    mistakes.push(about('raftPort', `${cause}; choose a range without it`));
+  }
+  return mistakes.length > 0 ? mistakes : sharedPortMistakes(settings, about);
+}
+
+/** Check the health, pooler and exporter ports. A clash with a server's port is reported against these settings. */
+function sharedPortMistakes(settings: ClusterSettings, about: (key: Key, cause: string) => string): string[] {
+  const all = hostPorts(clusterTopology(settings));
+  return (['healthPort', 'pooler', 'exporter'] as const).flatMap((setting) => {
+    const own = all.filter((one) => one.setting === setting);
+    const taken = (port: number) => all.find((other) => other.port === port && other.setting !== setting);
+    const wrong = own.find(({ port }) => port > lastPort || taken(port) !== undefined);
+    if (wrong === undefined) return [];
+    const other = taken(wrong.port);
+    const cause = other === undefined ? `above ${lastPort}` : `that of ${other.use} of ${other.container}`;
+    return [about(setting, `port ${wrong.port} of ${wrong.container} would be ${cause}; choose another one`)];
+  });
+}

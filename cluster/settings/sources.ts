@@ -1,0 +1,80 @@
+/**
+ * Merges the sources of the settings. In rising precedence: the defaults, the context of cdktf.json, .env, the cluster's
+ * remembered settings, the environment. Pure; load.ts reads the sources.
+ */
+import { check, type Given } from './checks.js';
+import { fromText, schema, settingNames, variables, type ClusterSettings, type Key } from './schema.js';
+import { prefixMistake } from './types.js';
+
+/** Variables that start like ours without being settings. */
+const otherVariables = /^PGRAFT_(HOOK_|TEST_|HOME$|SKIP_VERIFY$|S3_KEY$|S3_SECRET$)/;
+/** Context keys that belong to cdktf itself. */
+const otherContext = new Set(['excludeStackIdFromLogicalIds', 'allowSepCharsInLogicalIds']);
+
+export interface SettingsSources {
+  /** `context` of cdktf.json. */
+  readonly context?: Readonly<Record<string, unknown>>;
+  /** The .env file's variables. */
+  readonly envFile?: Readonly<Record<string, string>>;
+  /** Reads the remembered settings of a cluster, by context key. */
+  readonly remembered?: (prefix: string) => Readonly<Record<string, unknown>>;
+  /** The process environment. */
+  readonly environment?: Readonly<Record<string, string | undefined>>;
+}
+
+/**
+ * Merge and validate `sources`.
+ *
+ * @throws SettingsError with every mistake
+ */
+export function parseSettings(sources: SettingsSources): ClusterSettings {
+  const { given, mistakes } = gather(sources);
+  return check(given, mistakes);
+}
+
+function gather(sources: SettingsSources): { given: Map<string, Given>; mistakes: string[] } {
+  const given = new Map<string, Given>();
+  const mistakes: string[] = [];
+  for (const [key, value] of Object.entries(sources.context ?? {})) {
+    if (key in variables) {
+      const typed = typeof value === 'string' ? fromText(key as Key, value) : value;
+      given.set(key, { value: typed, written: value, source: `context of cdktf.json` });
+    } else if (!otherContext.has(key)) {
+      mistakes.push(
+        `${key} (context of cdktf.json): no such setting; remove it, or choose one of ${settingNames.join(', ')}`,
+      );
+    }
+  }
+  const keys = new Map(Object.entries(variables).map(([key, variable]) => [variable, key as Key]));
+  for (const [origin, values] of [
+    ['.env', sources.envFile],
+    ['environment', sources.environment],
+  ] as const) {
+    for (const [variable, text] of Object.entries(values ?? {})) {
+      if (origin === '.env' && variable in variables) {
+        mistakes.push(`${variable} (.env): not the name of a variable; write ${variables[variable as Key]}`);
+      }
+      if (text === undefined || !variable.startsWith('PGRAFT_') || otherVariables.test(variable)) continue;
+      const key = keys.get(variable);
+      if (key === undefined) {
+        mistakes.push(
+          `${variable} (${origin}): no such variable; unset it, or choose one of ${[...keys.keys()].join(', ')}`,
+        );
+      } else if (text !== '') {
+        given.set(key, { value: fromText(key, text), written: text, source: `${variable}, ${origin}` });
+      }
+    }
+  }
+  remember(given, sources.remembered);
+  return { given, mistakes };
+}
+
+/** Remembered settings override every source except the environment. */
+function remember(given: Map<string, Given>, remembered: SettingsSources['remembered']): void {
+  const prefix = given.get('prefix')?.value ?? schema.shape.prefix.parse(undefined);
+  if (remembered === undefined || typeof prefix !== 'string' || prefixMistake(prefix) !== undefined) return;
+  for (const [key, value] of Object.entries(remembered(prefix))) {
+    if (given.get(key)?.source.endsWith(', environment')) continue;
+    given.set(key, { value, written: value, source: `settings.json of cluster ${prefix}` });
+  }
+}
