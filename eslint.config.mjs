@@ -15,6 +15,19 @@ const nodeGlobals = [
   'setTimeout',
 ];
 
+const ofCheckout = '/npm (run|start)|(this|that|another) checkout/';
+/** A rule of its own, because a second use of no-restricted-syntax for the same files would replace the first. */
+const commandNames = {
+  /** @param {import('eslint').Rule.RuleContext} context */
+  create: (context) => ({
+    /** @param {import('eslint').Rule.Node} node */
+    [`Literal[value=${ofCheckout}], TemplateElement[value.raw=${ofCheckout}]`](node) {
+      const message = 'An installed package has no npm scripts: use commandName() or projectNoun of base/commands.mjs.';
+      context.report({ node, message });
+    },
+  }),
+};
+
 export default tseslint.config(
   { ignores: ['node_modules/', 'cdktf.out/', '.pgraft/', '.gen/'] },
   js.configs.recommended,
@@ -37,7 +50,7 @@ export default tseslint.config(
   },
   { files: ['**/*.cjs'], languageOptions: { globals: { __dirname: 'readonly' } } },
   {
-    files: ['scripts/**/*.{ts,mjs}', 'setup/**/*.mjs', 'cluster/**/*.ts', 'constructs/**/*.ts'],
+    files: ['scripts/**/*.{ts,mjs}', '{base,setup}/*.mjs', 'cluster/**/*.ts', 'constructs/**/*.ts'],
     ignores: ['scripts/lib/shell.ts'],
     rules: {
       'no-restricted-imports': [
@@ -47,6 +60,13 @@ export default tseslint.config(
         },
       ],
     },
+  },
+  {
+    files: ['{cluster,constructs,scripts,setup}/**/*.{ts,mjs}', 'main.ts'],
+    // the settings' descriptions are text of the manual
+    ignores: ['cluster/settings/{schema,page}.ts'],
+    plugins: { pgraft: { rules: { 'command-names': commandNames } } },
+    rules: { 'pgraft/command-names': 'error' },
   },
   {
     files: ['**/*.mjs'],

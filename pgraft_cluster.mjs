@@ -9,13 +9,13 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readClusterFlags, usage } from './setup/cluster-flags.mjs';
-import { commands } from './setup/commands.mjs';
-import { isInstalled, programDirectory, projectDirectory } from './setup/directories.mjs';
-import { fileProblem } from './setup/file-problem.mjs';
-import { withLock } from './setup/lock.mjs';
+import { commands } from './base/commands.mjs';
+import { isInstalled, programDirectory, projectDirectory } from './base/directories.mjs';
+import { fileProblem } from './base/file-problem.mjs';
+import { withLock } from './base/lock.mjs';
 import { ensurePackages } from './setup/packages.mjs';
-import { SetupError } from './setup/report.mjs';
-import { runSetup } from './setup/subprocess.mjs';
+import { SetupError } from './base/setup-error.mjs';
+import { runSetup } from './base/subprocess.mjs';
 
 const [first = ''] = process.argv.slice(2);
 const setupLock = join(projectDirectory, '.pgraft', 'setup.lock');

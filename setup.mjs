@@ -5,19 +5,17 @@
  * Each step prints one line with its result and duration. With nothing to do, setup takes well under a second.
  */
 import { join } from 'node:path';
-import { printAsInstalled } from './setup/commands.mjs';
-import { isInstalled, programDirectory, projectDirectory } from './setup/directories.mjs';
+import { programDirectory, projectDirectory } from './base/directories.mjs';
 import { ensureBaseImage, ensureEngine } from './setup/docker.mjs';
-import { withLock } from './setup/lock.mjs';
+import { withLock } from './base/lock.mjs';
 import { ensurePackages } from './setup/packages.mjs';
 import { ensureProvider } from './setup/provider.mjs';
 import { Report } from './setup/report.mjs';
 import { checkNode } from './setup/requirements.mjs';
-import { endCommandsOnSignals } from './setup/subprocess.mjs';
+import { endCommandsOnSignals } from './base/subprocess.mjs';
 import { findTerraform } from './setup/terraform.mjs';
 
 const root = projectDirectory;
-if (isInstalled) printAsInstalled();
 const report = new Report();
 endCommandsOnSignals();
 // The servers use this machine's native platform.

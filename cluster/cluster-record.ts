@@ -5,7 +5,8 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { z } from 'zod';
-import { readTextFile } from '../setup/text-file.mjs';
+import { commandName } from '../base/commands.mjs';
+import { readTextFile } from '../base/text-file.mjs';
 import { restoreRequest } from './settings/restore.js';
 import { SettingsError } from './settings/checks.js';
 import { stateDirectory } from './state-path.js';
@@ -73,7 +74,7 @@ export function currentAttempt(last: ClusterRecord['firstDeploy']): number {
 }
 
 function rewriteFix(text: string): string {
-  return `write ${text} into it where npm run status says that the cluster is healthy, else false in place of true`;
+  return `write ${text} into it where ${commandName('status')} says that the cluster is healthy, else false in place of true`;
 }
 
 function parsed<T>(path: string, form: z.ZodType<T>, fix: string): T | undefined {

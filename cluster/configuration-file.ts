@@ -1,5 +1,5 @@
 /** Parses the context of cdktf.json, with error messages that name the line and the fix. Pure. */
-import { decodeText, encodingOf } from '../setup/text-file.mjs';
+import { decodeText, encodingOf } from '../base/text-file.mjs';
 
 export interface Configuration {
   /** The command that cdktf runs. */

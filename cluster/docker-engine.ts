@@ -3,8 +3,8 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { defaultHost } from '../setup/provider-engine.mjs';
-import { readTextFile } from '../setup/text-file.mjs';
+import { defaultHost } from '../base/provider-engine.mjs';
+import { readTextFile } from '../base/text-file.mjs';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

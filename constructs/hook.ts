@@ -4,7 +4,7 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 import type { ITerraformDependable, LocalExecProvisioner, TerraformResource, TerraformResourceLifecycle } from 'cdktf';
 import type { Construct } from 'constructs';
 import { type HookCluster, hookClusterVariable, type HookInput, hookInputVariable } from '../cluster/hook-input.js';
-import { hookEngineVariable } from '../setup/provider-engine.mjs';
+import { hookEngineVariable } from '../base/provider-engine.mjs';
 import { declareResource, stackOf, terraformLiteral } from './resource.js';
 
 export interface HookContext {

@@ -17,7 +17,7 @@ import {
 } from '../cluster/topology.js';
 import { coreOf, declareResource, stackOf } from './resource.js';
 import type { PgraftCredentials, PgraftServer } from '../index.js';
-import { programDirectory, projectDirectory } from '../setup/directories.mjs';
+import { programDirectory, projectDirectory } from '../base/directories.mjs';
 import { hookCluster } from '../cluster/container-definition.js';
 import { declareMoves, namesOf } from './addresses.js';
 import { checkProps } from './check-props.js';

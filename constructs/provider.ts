@@ -4,7 +4,7 @@ import type { TerraformProvider } from 'cdktf';
 import type { Construct } from 'constructs';
 import { unreachable } from '../cluster/docker-engine.js';
 import { SettingsError } from '../cluster/settings/checks.js';
-import type { ProviderEngine } from '../setup/provider-engine.mjs';
+import type { ProviderEngine } from '../base/provider-engine.mjs';
 import type { HookContext } from './hook.js';
 import { coreOf, declareLate, providerKey, stackOf, terraformLiteral } from './resource.js';
 

@@ -1,4 +1,5 @@
 /** npm run adopt: adopts a running cluster whose Terraform state is lost or belongs to another checkout. */
+import { commandName, projectNoun } from '../base/commands.mjs';
 import { loadSettings } from '../cluster/settings/load.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
@@ -11,15 +12,15 @@ import { reviewText } from './plan/markdown.js';
 
 openCommand('adopt')
   .description(
-    'Adopt a running cluster into this checkout when its Terraform state was lost or is in another checkout. Nothing in Docker is changed.',
+    `Adopt a running cluster into this ${projectNoun} when its Terraform state was lost or is in another ${projectNoun}. Nothing in Docker is changed.`,
   )
   .parse();
 
 await main(async () => {
   const settings = loadSettings(projectDirectory);
   const { prefix } = settings;
-  const review = await withOperation(prefix, 'npm run adopt', async () => adopt(settings, $, openReport()));
+  const review = await withOperation(prefix, commandName('adopt'), async () => adopt(settings, $, openReport()));
   console.log(`\n${reviewText(review)}\n`);
-  console.log(`Cluster ${prefix} is operated from this checkout now; operate it from no other one.`);
+  console.log(`Cluster ${prefix} is operated from this ${projectNoun} now; operate it from no other one.`);
   return 0;
 });

@@ -1,6 +1,7 @@
 /** npm run backup: makes a backup now, rehearses a restore, verifies the archive, or begins a new one. */
 import { Option } from 'commander';
 import prettyMs from 'pretty-ms';
+import { commandName } from '../base/commands.mjs';
 import { loadSettings } from '../cluster/settings/load.js';
 import { withCancellation } from './lib/cancellation.js';
 import { openCommand } from './lib/command-line.js';
@@ -45,7 +46,7 @@ await main(async () => {
   const settings = loadSettings(projectDirectory);
   const report = openReport();
   if (newArchive) {
-    await changeCluster('npm run backup -- --new-archive', async (live) => beginNewArchive(live, report), {
+    await changeCluster(commandName('backup', '--new-archive'), async (live) => beginNewArchive(live, report), {
       stoppable: false,
     });
   }
@@ -68,7 +69,7 @@ await main(async () => {
       });
       await storePasswords(live.prefix, live.docker, report);
       if (made === undefined) {
-        console.log('The primary is making the first backup; npm run status shows its progress.');
+        console.log(`The primary is making the first backup; ${commandName('status')} shows its progress.`);
         return 0;
       }
       const { name, size, stored, start, stop } = made;

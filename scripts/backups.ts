@@ -1,5 +1,6 @@
 /** npm run backups: lists the backups and the time ranges that can be restored. */
 import { relative } from 'node:path';
+import { commandName } from '../base/commands.mjs';
 import { loadSettings } from '../cluster/settings/load.js';
 import type { ClusterSettings } from '../cluster/settings/schema.js';
 import { archivesPath, readArchives } from './lib/archives.js';
@@ -42,7 +43,9 @@ await main(async () => {
     console.log([...lines, ...(lines.length === 0 ? [] : ['']), ...summary].join('\n'));
     const older = readArchives(prefix).filter(({ closed }) => closed === true);
     if (older.length > 0)
-      console.log(`\nOlder archives, for npm run restore -- --from: ${older.map(({ name }) => name).join(', ')}`);
+      console.log(
+        `\nOlder archives, for ${commandName('restore', '--from')}: ${older.map(({ name }) => name).join(', ')}`,
+      );
     console.log(`Their keys are in ${relative(process.cwd(), archivesPath(prefix))}: keep a copy of it elsewhere.`);
     return 0;
   });

@@ -1,5 +1,6 @@
 /** npm run destroy: removes the cluster and all its resources, including the data. */
 import prettyMs from 'pretty-ms';
+import { commandName } from '../base/commands.mjs';
 import { loadSettings } from '../cluster/settings/load.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
@@ -44,7 +45,9 @@ await main(async () => {
 async function confirmed(prefix: string, found: readonly RemovedObject[]): Promise<boolean> {
   if (options.yes === true || options.autoApprove === true) return true;
   if (!process.stdin.isTTY)
-    throw new UserError('this removes all data; without a terminal, confirm it with: npm run destroy -- --yes');
+    throw new UserError(
+      `this removes all data; without a terminal, confirm it with: ${commandName('destroy', '--yes')}`,
+    );
   console.log(
     `This removes cluster ${prefix} with all its data: ${found.length === 0 ? 'nothing found' : listed(found)}`,
   );

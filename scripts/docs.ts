@@ -1,13 +1,13 @@
 /** npm run docs: generates docs/reference/settings.md. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Command } from 'commander';
 import prettier from 'prettier';
 import { settingsPage } from '../cluster/settings/page.js';
-import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { projectDirectory } from './lib/paths.js';
 
-openCommand('docs').description('Generate docs/reference/settings.md from the settings schema.').parse();
+new Command('docs').description('Generate docs/reference/settings.md from the settings schema.').parse();
 
 await main(async () => {
   const path = join(projectDirectory, 'docs/reference/settings.md');

@@ -1,5 +1,6 @@
 /** npm run drill: the documented failover drill, with times. */
 import prettyMs from 'pretty-ms';
+import { commandName } from '../base/commands.mjs';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { changeCluster } from './operations/change-cluster.js';
@@ -17,7 +18,7 @@ openCommand('drill')
 
 await main(async () => {
   const begin = performance.now();
-  return changeCluster('npm run drill', async (live, { report, cancellation: { end } }) => {
+  return changeCluster(commandName('drill'), async (live, { report, cancellation: { end } }) => {
     const view = await drill(live, report, end);
     const took = prettyMs(performance.now() - begin);
     console.log(

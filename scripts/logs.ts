@@ -1,5 +1,6 @@
 /** npm run logs: merges the servers' logs in time order. */
 import { InvalidArgumentError } from 'commander';
+import { commandName } from '../base/commands.mjs';
 import { loadSettings } from '../cluster/settings/load.js';
 import { openCommand, serverArgument } from './lib/command-line.js';
 import { main } from './lib/command.js';
@@ -25,7 +26,7 @@ const { follow = false, tail } = command.opts<{ follow?: boolean; tail?: number 
 await main(async () => {
   const { prefix } = loadSettings(projectDirectory);
   const { containers } = await openDocker($).objects(prefix);
-  if (containers.length === 0) throw new UserError(`there is no cluster ${prefix}; npm start makes one`);
+  if (containers.length === 0) throw new UserError(`there is no cluster ${prefix}; ${commandName('start')} makes one`);
   const servers = containers.map(({ node, name, container }) => ({ id: node, name, container }));
   const given = command.args[0];
   const chosen = given === undefined ? servers : [pickNode(servers, given)];

@@ -1,5 +1,6 @@
 /** npm run maintain: stops one server for the duration of a command, while the others keep serving. */
 import { spawn } from 'node:child_process';
+import { commandName } from '../base/commands.mjs';
 import { openCommand, serverArgument } from './lib/command-line.js';
 import { main, waitForExit } from './lib/command.js';
 import { UserError } from './lib/errors.js';
@@ -26,7 +27,7 @@ It refuses if writes would stop. A leader switches over first. The command gets
 and no shell; give one where it is needed. Whatever the command does, and also after Ctrl-C, the server is started again; the exit
 status is the command's. Take the server out of your connection poolers before: this ends no session until the server stops.
 
-Example: npm run maintain replica1 -- sh -c 'docker run --rm --volumes-from $MAINTAIN_CONTAINER alpine du -sh /var/lib/postgresql'`,
+Example: ${commandName('maintain')} replica1 -- sh -c 'docker run --rm --volumes-from $MAINTAIN_CONTAINER alpine du -sh /var/lib/postgresql'`,
   )
   .passThroughOptions()
   .parse();
@@ -49,7 +50,7 @@ const run: RunCommand = async ([program = '', ...args], environment) => {
 
 await main(async () => {
   await expectProgram(given[0]);
-  return changeCluster(`npm run maintain ${node}`, async (live, { report, cancellation }) => {
+  return changeCluster(`${commandName('maintain')} ${node}`, async (live, { report, cancellation }) => {
     const maintained = await maintain(live, { node, command: given, run, report, cancellation });
     console.log(maintainedSentence(maintained));
     return maintained.status;

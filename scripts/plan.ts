@@ -3,7 +3,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isOwnApp, loadSettings } from '../cluster/settings/load.js';
 import { statePath } from '../cluster/state-path.js';
-import { readTextFile } from '../setup/text-file.mjs';
+import { readTextFile } from '../base/text-file.mjs';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { messageOf, UserError } from './lib/errors.js';

@@ -1,5 +1,6 @@
 /** npm run psql: a session as superuser, on the primary unless a server is named. */
 import { spawn } from 'node:child_process';
+import { commandName } from '../base/commands.mjs';
 import { loadSettings } from '../cluster/settings/load.js';
 import { openCommand } from './lib/command-line.js';
 import { main, waitForExit } from './lib/command.js';
@@ -16,7 +17,7 @@ const command = openCommand('psql')
   .usage('[node] [-- psql arguments]')
   .argument('[node]', 'name, container or id of the server')
   .argument('[psql...]', 'arguments for psql, after --')
-  .addHelpText('after', '\nExample: npm run psql -- replica1 -- -c "select pg_is_in_recovery()"')
+  .addHelpText('after', `\nExample: ${commandName('psql', 'replica1')} -- -c "select pg_is_in_recovery()"`)
   .parse();
 
 await main(async () => {

@@ -1,4 +1,5 @@
 /** npm run recover: the last resort when no majority can come back. Restarts from the server with the newest data. */
+import { commandName } from '../base/commands.mjs';
 import { loadSettings } from '../cluster/settings/load.js';
 import { clusterTopology } from '../cluster/topology.js';
 import { openCommand, serverArgument } from './lib/command-line.js';
@@ -62,5 +63,5 @@ await main(async () => {
   };
   // read-only runs need no lock
   if (dryRun || given === undefined) return withLive(settings, work);
-  return changeCluster(`npm run recover ${given}`, work, { stoppable: false });
+  return changeCluster(`${commandName('recover')} ${given}`, work, { stoppable: false });
 });

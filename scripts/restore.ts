@@ -1,5 +1,6 @@
 /** npm run restore: creates a cluster from a backup, next to the source cluster or in place of a lost one. */
 import prettyMs from 'pretty-ms';
+import { commandName, commandOutput } from '../base/commands.mjs';
 import { loadSettings } from '../cluster/settings/load.js';
 import { restoreRequest } from '../cluster/settings/restore.js';
 import type { ClusterSettings } from '../cluster/settings/schema.js';
@@ -32,7 +33,7 @@ const command = openCommand('restore')
     'latest, a time (2026-12-21 18:00:00, 10 minutes ago), the name of a backup, or that of a restore point',
   )
   .requiredOption('--as <prefix>', "name of the new cluster; the cluster's own if it has no data any more")
-  .option('--from <archive>', 'an older archive, as npm run backups names it')
+  .option('--from <archive>', `an older archive, as ${commandName('backups')} names it`)
   .option('--allow-partial', 'if WAL is missing or damaged, restore what precedes it instead of failing')
   .option('--restore-point', '--to names a restore point, even if it looks like a time')
   .addHelpText(
@@ -42,7 +43,7 @@ A time without a zone is local time. The new cluster gets passwords, ports and a
 subscriptions are disabled. Commands find it by the variable PGRAFT_PREFIX. Under its own name, a lost cluster has its
 declared ports and its passwords again: docs/guide/disaster-recovery.md.
 
-Example: npm run restore -- --to "2026-12-21 17:59:30" --as before-the-drop`,
+Example: ${commandName('restore', '--to')} "2026-12-21 17:59:30" --as before-the-drop`,
   )
   .parse();
 const { to, as, from, allowPartial, restorePoint } = command.opts<{
@@ -74,7 +75,7 @@ await main(async () => {
   console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);
   console.log(
     `Cluster ${as} is ready after ${prettyMs(performance.now() - begun)}. Commands find it after: ${exportCommand(prepared.variables)}\n` +
-      `Connect with: psql "$(npm run -s url)". npm run destroy removes it${backupsLeft(prepared.settings)}.`,
+      `Connect with: psql "${commandOutput('url')}". ${commandName('destroy')} removes it${backupsLeft(prepared.settings)}.`,
   );
   return 0;
 });

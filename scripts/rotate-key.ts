@@ -1,5 +1,6 @@
 /** npm run rotate-key: rotates the Raft authentication key while the servers run. */
 import prettyMs from 'pretty-ms';
+import { commandName } from '../base/commands.mjs';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { readSecrets, secretsPath, writeSecrets, type Secrets } from './lib/secrets.js';
@@ -12,12 +13,12 @@ openCommand('rotate-key')
     'after',
     '\nEvery server has to answer: first all of them learn the new key, then all use it, then all forget the former one. Each step is\n' +
       'seen on every server before the next. After an interruption or failure the cluster keeps running with both keys: run it again.\n' +
-      '\nExample: npm run rotate-key',
+      `\nExample: ${commandName('rotate-key')}`,
   )
   .parse();
 
 await main(async () =>
-  changeCluster('npm run rotate-key', async (live, { report, cancellation: { end } }) => {
+  changeCluster(commandName('rotate-key'), async (live, { report, cancellation: { end } }) => {
     const begin = performance.now();
     const path = secretsPath(live.prefix);
     const remembered = readSecrets(path) !== undefined;

@@ -1,5 +1,6 @@
 /** npm start: brings the cluster up from any state and shows its status. */
 import prettyMs from 'pretty-ms';
+import { commandOutput } from '../base/commands.mjs';
 import { loadSettings } from '../cluster/settings/load.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
@@ -42,7 +43,7 @@ await main(async () => {
     progress.end();
   });
   console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);
-  const url = settings.pooler === undefined ? 'url' : 'url -- --pooler';
-  console.log(`Done in ${prettyMs(performance.now() - begin)}. Connect with: psql "$(npm run -s ${url})"`);
+  const url = settings.pooler === undefined ? commandOutput('url') : commandOutput('url', '--pooler');
+  console.log(`Done in ${prettyMs(performance.now() - begin)}. Connect with: psql "${url}"`);
   return 0;
 });

@@ -1,4 +1,5 @@
 /** npm run switchover: a planned change of the primary. */
+import { commandName } from '../base/commands.mjs';
 import { openCommand, serverArgument } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { changeCluster } from './operations/change-cluster.js';
@@ -11,14 +12,17 @@ const command = openCommand('switchover')
     'after',
     '\nCommits under way are finished first; those that come meanwhile wait, and fail with SQLSTATE 57P03, not made, once the other\n' +
       'server leads. Clients have to connect again. Without a candidate it refuses and changes nothing.\n' +
-      '\nExample: npm run switchover -- replica1',
+      `\nExample: ${commandName('switchover', 'replica1')}`,
   )
   .parse();
 const [to] = command.args;
 
 await main(async () =>
-  changeCluster(['npm run switchover', ...command.args].join(' '), async (live, { report, cancellation: { end } }) => {
-    console.log(switchedSentence(await switchover(live, { to, report, end })));
-    return 0;
-  }),
+  changeCluster(
+    [commandName('switchover'), ...command.args].join(' '),
+    async (live, { report, cancellation: { end } }) => {
+      console.log(switchedSentence(await switchover(live, { to, report, end })));
+      return 0;
+    },
+  ),
 );

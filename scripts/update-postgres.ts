@@ -1,4 +1,5 @@
 /** npm run update-postgres: makes the next deploy install the newest minor release of PostgreSQL 17. */
+import { commandName } from '../base/commands.mjs';
 import { loadSettings } from '../cluster/settings/load.js';
 import { openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
@@ -16,12 +17,12 @@ openCommand('update-postgres')
 
 await main(async () => {
   const settings = loadSettings(projectDirectory);
-  return withOperation(settings.prefix, 'npm run update-postgres', async () => {
+  return withOperation(settings.prefix, commandName('update-postgres'), async () => {
     const look = async () => findReleases(settings, $);
     const { installed, newest } = await openReport().step("Debian's packages were checked", look);
     if (installed === newest) {
       console.log(
-        `The image has PostgreSQL ${newest}, the newest release; npm run plan tells whether every server has it.`,
+        `The image has PostgreSQL ${newest}, the newest release; ${commandName('plan')} tells whether every server has it.`,
       );
       return 0;
     }
@@ -29,7 +30,7 @@ await main(async () => {
     const before = installed === undefined ? '' : `; the image has ${installed}`;
     console.log(
       `PostgreSQL ${newest} is available${before}. The next deploy builds an image with it and replaces the servers one by one, ` +
-        'standbys first. See npm run plan, then npm start.',
+        `standbys first. See ${commandName('plan')}, then ${commandName('start')}.`,
     );
     return 0;
   });

@@ -1,6 +1,7 @@
 /** npm run url: prints the application role's connection URL with its password. No other command prints a secret. */
 import { relative } from 'node:path';
 import { InvalidArgumentError } from 'commander';
+import { commandName } from '../base/commands.mjs';
 import { loadSettings } from '../cluster/settings/load.js';
 import { postgresPortInside } from '../cluster/topology.js';
 import { cut, openCommand } from './lib/command-line.js';
@@ -35,8 +36,10 @@ await main(async () => {
   return withLive(settings, async (live) => {
     const { docker, secrets, prefix } = live;
     const { containers, poolers = [] } = await docker.objects(prefix);
-    if (containers.length === 0) throw new UserError(`there is no cluster ${prefix}; npm start makes one`);
-    if (secrets === undefined) throw new UserError(`cluster ${prefix} has no secrets yet; npm start finishes it`);
+    if (containers.length === 0)
+      throw new UserError(`there is no cluster ${prefix}; ${commandName('start')} makes one`);
+    if (secrets === undefined)
+      throw new UserError(`cluster ${prefix} has no secrets yet; ${commandName('start')} finishes it`);
     const servers = pooled
       ? [poolerAmong(poolers)]
       : driver === 'node-postgres'
@@ -60,7 +63,9 @@ await main(async () => {
 function poolerAmong(poolers: readonly Pooler[]): Pooler {
   const pooler = poolers.find(({ leads }) => leads === (readOnly ? 'standby' : 'primary'));
   if (pooler === undefined)
-    throw new UserError('this cluster has no poolers; set pooler to true (PGRAFT_POOLER=true), then npm start');
+    throw new UserError(
+      `this cluster has no poolers; set pooler to true (PGRAFT_POOLER=true), then ${commandName('start')}`,
+    );
   return pooler;
 }
 
@@ -69,7 +74,7 @@ function changedPassword({ prefix }: Live): string {
   const note = relative(process.cwd(), secretsPath(prefix));
   return (
     'the password of role app was changed, and this URL has the former one: put the new one into application_password ' +
-    `of ${note}, or set the former one: npm run psql -- -- -c "alter role app password '...'"`
+    `of ${note}, or set the former one: ${commandName('psql', '-- -c')} "alter role app password '...'"`
   );
 }
 
@@ -87,6 +92,6 @@ async function serverNow(containers: readonly Container[], live: Live): Promise<
   const standby = view.nodes.find(({ id, postgres }) => id !== primary && postgres.accepting)?.id;
   const wanted = readOnly ? (standby ?? primary) : primary;
   const server = containers.find(({ node }) => node === wanted);
-  if (server === undefined) throw new UserError('no server accepts writes now; npm run status tells why');
+  if (server === undefined) throw new UserError(`no server accepts writes now; ${commandName('status')} tells why`);
   return server;
 }

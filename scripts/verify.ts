@@ -1,4 +1,5 @@
 /** npm run verify: checks that all servers hold the same, sound data. */
+import { commandName } from '../base/commands.mjs';
 import { loadSettings } from '../cluster/settings/load.js';
 import { withCancellation } from './lib/cancellation.js';
 import { openCommand } from './lib/command-line.js';
@@ -50,7 +51,9 @@ await main(async () => {
 function print(result: Verification): number {
   const outcome = outcomeOf(result);
   const again =
-    outcome === 'failed' ? ['Then run npm run verify again: the cluster counts as not healthy until it passes.'] : [];
+    outcome === 'failed'
+      ? [`Then run ${commandName('verify')} again: the cluster counts as not healthy until it passes.`]
+      : [];
   const text = ['', ...detailLines(result), ...again, `Verification ${verdictOf(result)}`].join('\n');
   console.log(json ? JSON.stringify({ outcome, ...result }, undefined, 2) : text);
   return statuses[outcome];

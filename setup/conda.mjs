@@ -14,11 +14,11 @@ import {
 } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { makeDirectory, renameDurably } from './durable.mjs';
+import { makeDirectory, renameDurably } from '../base/durable.mjs';
 import { missingMirror, pluginPlace } from './plugins.mjs';
 import { registryAddresses, registrySource, registryVersion } from './registry.mjs';
-import { SetupError } from './report.mjs';
-import { run, which } from './subprocess.mjs';
+import { SetupError } from '../base/setup-error.mjs';
+import { run, which } from '../base/subprocess.mjs';
 
 /** The variable of .env that remembers where setup found the provider: `registry`, `conda-forge` or `embedded`. */
 export const originVariable = 'TERRAFORM_PROVIDER_FROM';

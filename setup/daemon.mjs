@@ -3,9 +3,9 @@ import { spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { isAlive, ownerOf } from './lock.mjs';
-import { SetupError } from './report.mjs';
-import { tail } from './subprocess.mjs';
+import { isAlive, ownerOf } from '../base/lock.mjs';
+import { SetupError } from '../base/setup-error.mjs';
+import { tail } from '../base/subprocess.mjs';
 
 const pollMilliseconds = 200;
 const stopSeconds = 60;
@@ -119,7 +119,7 @@ export async function untilReady(ask, seconds, log, failure) {
   }
 }
 
-/** @param {string} directory @returns {import('./lock.mjs').Owner | undefined} */
+/** @param {string} directory @returns {import('../base/lock.mjs').Owner | undefined} */
 function readOwner(directory) {
   try {
     return JSON.parse(readFileSync(ownerFile(directory), 'utf8'));

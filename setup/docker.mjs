@@ -5,8 +5,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { startDaemon, untilReady } from './daemon.mjs';
-import { SetupError } from './report.mjs';
-import { aptInstall, attempt, mayInstall, run, tail, which } from './subprocess.mjs';
+import { SetupError } from '../base/setup-error.mjs';
+import { aptInstall, attempt, mayInstall, run, tail, which } from '../base/subprocess.mjs';
 
 const readySeconds = 60;
 

@@ -3,12 +3,12 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { programDirectory } from './directories.mjs';
-import { makeDirectory, renameDurably, replaceFile } from './durable.mjs';
+import { programDirectory } from '../base/directories.mjs';
+import { makeDirectory, renameDurably, replaceFile } from '../base/durable.mjs';
 import { missingMirror, pluginPlace } from './plugins.mjs';
-import { SetupError } from './report.mjs';
-import { run, which } from './subprocess.mjs';
-import { readTextFile } from './text-file.mjs';
+import { SetupError } from '../base/setup-error.mjs';
+import { run, which } from '../base/subprocess.mjs';
+import { readTextFile } from '../base/text-file.mjs';
 
 /**
  * @param {(line: string) => void} note

@@ -1,9 +1,9 @@
 /** Installs the npm packages of the lock file. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isInstalled } from './directories.mjs';
-import { SetupError } from './report.mjs';
-import { run, tail } from './subprocess.mjs';
+import { isInstalled } from '../base/directories.mjs';
+import { SetupError } from '../base/setup-error.mjs';
+import { run, tail } from '../base/subprocess.mjs';
 
 /** @param {string} root @param {(line: string) => void} note */
 export async function ensurePackages(root, note) {

@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { which } from './subprocess.mjs';
-import { readTextFile } from './text-file.mjs';
+import { which } from '../base/subprocess.mjs';
+import { readTextFile } from '../base/text-file.mjs';
 
 /**
  * The path of the Docker provider in a mirror, and the path of its source hash. The hash is kept outside the directory

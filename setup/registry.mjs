@@ -5,7 +5,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { attempt } from './subprocess.mjs';
+import { attempt } from '../base/subprocess.mjs';
 import { withoutForeign } from './terraform.mjs';
 
 /** The version that the stacks require. The bindings ask for 3.6.2, which panics on `cpus`. */

@@ -1,19 +1,8 @@
 /** The output of setup.mjs: one line per step with its duration. Errors go to standard error with cause and fix. */
 
 import { performance } from 'node:perf_hooks';
-import { fileProblem } from './file-problem.mjs';
-
-/** An error that the user can do something about: what is wrong, and what to do. */
-export class SetupError extends Error {
-  /**
-   * @param {string} problem what is wrong and why, without a full stop
-   * @param {string} fix what to do about it
-   */
-  constructor(problem, fix) {
-    super(`${problem}; ${fix}`);
-    this.name = 'SetupError';
-  }
-}
+import { fileProblem } from '../base/file-problem.mjs';
+import { SetupError } from '../base/setup-error.mjs';
 
 export class Report {
   failed = false;

@@ -1,7 +1,7 @@
 /** Stops the Docker engine that setup.mjs has started in this checkout; never another one. */
 import { join } from 'node:path';
 import { stopDaemon } from './daemon.mjs';
-import { projectDirectory } from './directories.mjs';
+import { projectDirectory } from '../base/directories.mjs';
 
 try {
   const stopped = await stopDaemon(join(projectDirectory, '.pgraft'));

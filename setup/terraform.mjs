@@ -1,10 +1,10 @@
 /** Finds Terraform or OpenTofu, and shields its runs from foreign variables and stale lock files. */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { readEnvFile, updateEnvFile } from './env-file.mjs';
-import { SetupError } from './report.mjs';
+import { readEnvFile, updateEnvFile } from '../base/env-file.mjs';
+import { SetupError } from '../base/setup-error.mjs';
 import { isOlder, oldestVersion } from './requirements.mjs';
-import { attempt, tail, which } from './subprocess.mjs';
+import { attempt, tail, which } from '../base/subprocess.mjs';
 
 const answerSeconds = 30;
 const whereToGet = () =>

@@ -1,13 +1,13 @@
 /** Reads the sources of the settings: cdktf.json, .env, the cluster's settings.json and the environment. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { parseEnvText } from '../../setup/env-syntax.mjs';
-import { isInstalled } from '../../setup/directories.mjs';
-import { fileProblem } from '../../setup/file-problem.mjs';
+import { parseEnvText } from '../../base/env-syntax.mjs';
+import { isInstalled } from '../../base/directories.mjs';
+import { fileProblem } from '../../base/file-problem.mjs';
 import { readConfiguration } from '../configuration-file.js';
 import { chosenEngine, unreachable } from '../docker-engine.js';
 import { providerOfState } from '../../setup/state-provider.mjs';
-import { readTextFile } from '../../setup/text-file.mjs';
+import { readTextFile } from '../../base/text-file.mjs';
 import { SettingsError } from './checks.js';
 import { type ClusterSettings, settingNames } from './schema.js';
 import { parseSettings } from './sources.js';

@@ -1,6 +1,7 @@
 /** Runs docker commands, and turns their failures into messages with a cause and a fix. */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import { serverMessage } from '../../base/commands.mjs';
 import { permissionFix } from '../../setup/docker.mjs';
 import { waitForExit } from '../lib/command.js';
 import { UserError, type InterruptedError } from '../lib/errors.js';
@@ -81,7 +82,7 @@ export async function dockerLines(args: readonly string[], { input, onLine, end 
   end.addEventListener('abort', stop, { once: true });
   createInterface({ input: child.stdout }).on('line', onLine);
   createInterface({ input: child.stderr }).on('line', (line) => {
-    errors.push(line);
+    errors.push(serverMessage(line));
     errors.splice(0, errors.length - errorLines);
   });
   // a command that fails early may exit without reading its input

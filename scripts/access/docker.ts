@@ -1,5 +1,6 @@
 /** Access to the Docker engine through the docker CLI, which knows the user's contexts and hosts. */
 import { z } from 'zod';
+import { commandName } from '../../base/commands.mjs';
 import { exporterPortInside } from '../../cluster/exporter.js';
 import {
   clientHost,
@@ -159,7 +160,7 @@ export function openDocker($: Shell, { deadline = 10_000 }: { deadline?: number 
       const output = await $({ ...ownProcessGroup, timeout: limit, input: '' })`docker start ${[...containers]}`;
       const fix =
         backupFolderFix(output.stderr) ??
-        `fix that; or remove the container ("docker rm <name>"): npm start recreates it and keeps the data`;
+        `fix that; or remove the container ("docker rm <name>"): ${commandName('start')} recreates it and keeps the data`;
       dockerAnswer(outcomeOf(output, 'docker start', limit), `docker start ${containers.join(' ')}`, fix);
     },
     async stop(containers) {

@@ -1,5 +1,6 @@
 /** Runs and parses `pgraft-node state`, which works without PostgreSQL. */
 import { z } from 'zod';
+import { serverMessage } from '../../base/commands.mjs';
 import type { Docker } from './docker.js';
 
 const schema = z.object({
@@ -17,7 +18,7 @@ const schema = z.object({
   reason: z.enum(['', 'crashing', 'searching', 'copying', 'replaying', 'no-primary']).optional().catch(''),
   system_identifier: z.string(),
   /** What it waits for, or why it refused. */
-  message: z.string(),
+  message: z.string().transform(serverMessage),
   /** A persistent reason why the node finds no primary. Older images do not report it. */
   obstacle: z.enum(['password', 'permission', 'refusal', 'connections']).optional().catch(undefined),
 });

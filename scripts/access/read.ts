@@ -1,4 +1,5 @@
 /** Builds a ClusterView from Docker and SQL, querying the servers in parallel with short deadlines. */
+import { commandName } from '../../base/commands.mjs';
 import { containerName, maximumNodes, networkName, nodeName, volumeName } from '../../cluster/topology.js';
 import { UserError } from '../lib/errors.js';
 import type { ClusterObjects, Container, Docker } from './docker.js';
@@ -52,7 +53,8 @@ export async function readCluster(sources: Sources, reading: Reading = {}): Prom
 /** Like readCluster. @throws UserError also when there is no cluster */
 export async function readExistingCluster(sources: Sources, reading: Reading = {}): Promise<ClusterView> {
   const view = await readCluster(sources, reading);
-  if (view === undefined) throw new UserError(`there is no cluster ${sources.prefix}; npm start makes one`);
+  if (view === undefined)
+    throw new UserError(`there is no cluster ${sources.prefix}; ${commandName('start')} makes one`);
   return view;
 }
 

@@ -1,6 +1,6 @@
 /** Gets the secrets from the running servers, for a checkout that lacks them. */
 import { join } from 'node:path';
-import { withLock } from '../../setup/lock.mjs';
+import { withLock } from '../../base/lock.mjs';
 import { systemClock, type Clock } from '../lib/clock.js';
 import { UserError } from '../lib/errors.js';
 import { clusterDirectory } from '../lib/paths.js';

@@ -1,4 +1,5 @@
 /** ClusterView, a snapshot of a running cluster as plain values, and lookups in it. */
+import { commandName } from '../../base/commands.mjs';
 import type { BackupsView } from '../status/backups.js';
 import type { NodeAnswer } from './node-state.js';
 import type { Endpoint } from './docker.js';
@@ -225,5 +226,7 @@ export function pickPrimary(view: ClusterView): Named {
   const primary = primaryOf(view);
   if (primary !== undefined) return primary;
   const others = view.nodes.map(({ name }) => name).join(', ');
-  throw new UserError(`no server accepts writes now; see npm run status, or name the server you mean: ${others}`);
+  throw new UserError(
+    `no server accepts writes now; see ${commandName('status')}, or name the server you mean: ${others}`,
+  );
 }

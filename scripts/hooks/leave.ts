@@ -1,6 +1,6 @@
 /** Leave runs before a server is deleted from a running cluster. It removes the member, then its volume's holder. */
 import { readHookCall } from '../../cluster/hook-input.js';
-import { ownerOf } from '../../setup/lock.mjs';
+import { ownerOf } from '../../base/lock.mjs';
 import { main } from '../lib/command.js';
 import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { $ } from '../lib/shell.js';

@@ -4,7 +4,7 @@
  * This is plain JavaScript so that it starts fast: a teardown of nine servers starts eighteen Leave and Roll hooks in
  * parallel, and none has work to do. A hook's code is loaded only when it has work.
  */
-import { hookEngineVariable, providerVariables } from '../../setup/provider-engine.mjs';
+import { hookEngineVariable, providerVariables } from '../../base/provider-engine.mjs';
 import { isTearingDown, runsUnder, terraformOfRun } from '../lib/processes.mjs';
 
 const [hook = '', caller] = process.argv.slice(2);

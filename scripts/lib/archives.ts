@@ -10,7 +10,7 @@ import { join, resolve } from 'node:path';
 import { z } from 'zod';
 import { backupSettings, type BackupSettings, type S3Store } from '../../cluster/settings/backup.js';
 import { projectEnvironment } from '../../cluster/settings/load.js';
-import { readTextFile } from '../../setup/text-file.mjs';
+import { readTextFile } from '../../base/text-file.mjs';
 import { UserError } from './errors.js';
 import { clusterDirectory, projectDirectory, writePrivateFile } from './paths.js';
 

@@ -1,6 +1,8 @@
 /** Argument parsing for all commands. An error names the value, the cause and the command that prints the help. */
 import { Command, InvalidArgumentError, type Option } from 'commander';
-import { isRunByNpm } from '../../setup/commands.mjs';
+import { commandName, isRunByNpm, type commands } from '../../base/commands.mjs';
+
+type Name = keyof typeof commands;
 
 /** The longest container name. All other ways to name a server are shorter. */
 const longestName = 63;
@@ -31,17 +33,17 @@ class ScriptCommand extends Command {
     if (!required) return [long];
     // npm parsed the option as a flag, so its value has become a positional argument
     if (value === 'true')
-      this.error(`error: npm has kept ${long} for itself; write npm run ${this.name()} -- ${long} …`);
+      this.error(`error: npm has kept ${long} for itself; write ${commandName(this.name() as Name, long)} …`);
     return [`${long}=${value}`];
   }
 }
 
 /** The parser for `npm run <name>`. It rejects undeclared arguments. */
-export function openCommand(name: string): Command {
+export function openCommand(name: Name): Command {
   const command = new ScriptCommand(name).allowExcessArguments(false);
   return command.configureOutput({
     outputError: (text, write) => {
-      write(`${describeMistake(text.trim(), command)}; see ${usageOf(name)}\n`);
+      write(`${describeMistake(text.trim(), command)}; see ${commandName(name, '--help')}\n`);
     },
   });
 }
@@ -66,8 +68,4 @@ function describeMistake(text: string, { args, registeredArguments }: Command): 
 /** Truncate a value for use in a message. */
 export function cut(value: string): string {
   return value.length <= longestName ? value : `${value.slice(0, longestName)}…`;
-}
-
-function usageOf(name: string): string {
-  return name === 'start' ? 'npm start -- --help' : `npm run ${name} -- --help`;
 }

@@ -2,7 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { SettingsError } from '../../cluster/settings/checks.js';
-import { fileProblem } from '../../setup/file-problem.mjs';
+import { fileProblem } from '../../base/file-problem.mjs';
 import { InterruptedError, messageOf, UserError } from './errors.js';
 
 /**

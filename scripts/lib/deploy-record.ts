@@ -10,7 +10,7 @@ import {
 } from '../../cluster/cluster-record.js';
 import { rememberedSettingsPath } from '../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
-import { readTextFile } from '../../setup/text-file.mjs';
+import { readTextFile } from '../../base/text-file.mjs';
 import { projectDirectory, removePrivateFile, writePrivateFile } from './paths.js';
 
 /**

@@ -1,5 +1,6 @@
 /** Checks before anything is created: the cluster's ports and Docker names must be free. */
 import { createServer } from 'node:net';
+import { commandName, projectNoun } from '../../base/commands.mjs';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { statePath } from '../../cluster/state-path.js';
 import { variableOf, type ClusterSettings } from '../../cluster/settings/schema.js';
@@ -163,8 +164,8 @@ export function unmanagedObstacles(
   const advice = ownStack
     ? "state of this stack does not know that: it belongs to another stack, or this stack was renamed or has lost its state. Put the stack's " +
       'name or its backend back, or move the state along (the default is the file terraform.<stack>.tfstate), choose another prefix'
-    : 'state of this checkout does not know that: it belongs to another checkout, or that state was lost. Work in that ' +
-      'checkout, take the cluster over into this one with npm run adopt, choose another prefix with PGRAFT_PREFIX';
+    : `state of this ${projectNoun} does not know that: it belongs to another ${projectNoun}, or that state was lost. Work in ` +
+      `that ${projectNoun}, take the cluster over into this one with ${commandName('adopt')}, choose another prefix with PGRAFT_PREFIX`;
   return [
     `${listed(unmanaged)} ${unmanaged.length === 1 ? 'is' : 'are'} labelled as part of cluster ${first.cluster}, and the Terraform ` +
       `${advice}, or, if it may go with all its data, run: ${removalCommands(unmanaged).join(' && ')}`,

@@ -7,11 +7,10 @@ import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { isBuiltin } from 'node:module';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { printAsInstalled } from '../../setup/commands.mjs';
-import { isInstalled, programDirectory, projectDirectory } from '../../setup/directories.mjs';
-import { makeDirectory, renameDurably, replaceFile, syncPath } from '../../setup/durable.mjs';
-import { parseEnvText } from '../../setup/env-syntax.mjs';
-import { readTextFile } from '../../setup/text-file.mjs';
+import { isInstalled, programDirectory, projectDirectory } from '../../base/directories.mjs';
+import { makeDirectory, renameDurably, replaceFile, syncPath } from '../../base/durable.mjs';
+import { parseEnvText } from '../../base/env-syntax.mjs';
+import { readTextFile } from '../../base/text-file.mjs';
 
 const root = resolve(programDirectory);
 const cache = isInstalled
@@ -49,7 +48,6 @@ export async function load(file) {
   // image in a registry, or the built image would stay inside a builder.
   for (const name of ['NODE_PG_FORCE_NATIVE', 'DOCKER_DEFAULT_PLATFORM', 'DOCKER_CONTENT_TRUST', 'BUILDX_BUILDER'])
     delete process.env[name];
-  if (isInstalled) printAsInstalled();
   const home = homeInEnvFile();
   if (home) process.env['PGRAFT_HOME'] ??= home;
   const compiled = await compile().catch(() => undefined);

@@ -1,10 +1,10 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { stateDirectory } from '../../cluster/state-path.js';
-import { projectDirectory } from '../../setup/directories.mjs';
-import { makeDirectory, replaceFile, syncPath } from '../../setup/durable.mjs';
+import { projectDirectory } from '../../base/directories.mjs';
+import { makeDirectory, replaceFile, syncPath } from '../../base/durable.mjs';
 
-export { isInstalled, programDirectory, projectDirectory } from '../../setup/directories.mjs';
+export { isInstalled, programDirectory, projectDirectory } from '../../base/directories.mjs';
 
 /** The cluster's own files on this machine (git-ignored). */
 export function clusterDirectory(prefix: string): string {

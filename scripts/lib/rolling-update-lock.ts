@@ -8,7 +8,7 @@
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { claimLock, isAlive, ownerOf, readLock } from '../../setup/lock.mjs';
+import { claimLock, isAlive, ownerOf, readLock } from '../../base/lock.mjs';
 import { clusterDirectory, makePrivateDirectory, writePrivateFile } from './paths.js';
 import { terraformOfRun } from './processes.mjs';
 

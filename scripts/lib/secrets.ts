@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { join, relative } from 'node:path';
 import { z } from 'zod';
-import { readTextFile } from '../../setup/text-file.mjs';
+import { readTextFile } from '../../base/text-file.mjs';
 import { readArchives } from './archives.js';
 import { messageOf, UserError } from './errors.js';
 import { clusterDirectory, removePrivateFile, writePrivateFile } from './paths.js';

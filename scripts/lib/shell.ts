@@ -1,4 +1,5 @@
 import { $ as zx, kill, type ProcessOutput } from 'zx/core';
+import { serverMessage } from '../../base/commands.mjs';
 import { UserError } from './errors.js';
 
 // When its input is a socket, as Node's pipes are, bash assumes a remote login and reads ~/.bashrc, which may be slow
@@ -48,7 +49,9 @@ export function outcomeOf(output: ProcessOutput, what: string, limit: number): O
   }
   if (exitCode === 0 && signal === null) return { ok: true, stdout, problem: '' };
   if (signal !== null) return { ok: false, stdout, problem: `${what} was ended by ${signal}` };
-  const error = output.stderr.trim().replace(/\s*\n\s*/g, '; ');
+  const error = serverMessage(output.stderr)
+    .trim()
+    .replace(/\s*\n\s*/g, '; ');
   return { ok: false, stdout, problem: error === '' ? `${what} ended with status ${exitCode ?? 'unknown'}` : error };
 }
 

@@ -5,7 +5,7 @@ import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { linkMirror, originVariable } from '../../setup/conda.mjs';
 import { embeddedProvider } from '../../setup/embedded.mjs';
 import { registryAddresses, registryVersion } from '../../setup/registry.mjs';
-import { readTextFile } from '../../setup/text-file.mjs';
+import { readTextFile } from '../../base/text-file.mjs';
 
 /**
  * @param stack the stack's directory

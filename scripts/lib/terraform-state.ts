@@ -7,6 +7,7 @@
 import { accessSync, constants, existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
+import { commandName } from '../../base/commands.mjs';
 import { lockInfoPath, statePath } from '../../cluster/state-path.js';
 import { systemClock, type Clock } from './clock.js';
 import { terraformWithin } from './operation.js';
@@ -155,7 +156,7 @@ class EncryptedStateError extends UserError {
   constructor(path: string) {
     super(
       `${path} is encrypted (TF_ENCRYPTION of OpenTofu), and has to be read to know which servers belong to the cluster; nothing was changed. ` +
-        `Move the files terraform.*.tfstate away from ${dirname(path)} and run npm run adopt, which makes a new state of what runs`,
+        `Move the files terraform.*.tfstate away from ${dirname(path)} and run ${commandName('adopt')}, which makes a new state of what runs`,
     );
   }
 }

@@ -1,6 +1,7 @@
 /** What a deploy means for backups. Pure. */
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
+import { commandName } from '../../base/commands.mjs';
 import { scheduleText, type BackupSettings } from '../../cluster/settings/backup.js';
 import { count } from './format.js';
 
@@ -33,7 +34,9 @@ export function backupSentence({ before, after }: BackupChange): string {
   }
   const plan = `${scheduleText(after)}, kept for ${count(after.days, 'day')}`;
   const first =
-    after.schedule === 'never' ? 'Make the first backup with npm run backup' : 'The first backup starts immediately';
+    after.schedule === 'never'
+      ? `Make the first backup with ${commandName('backup')}`
+      : 'The first backup starts immediately';
   if (before === undefined)
     return `turned on, to ${placeText(after)}: ${plan}. ${first}; nothing can be restored until it is made.`;
   if (placeText(before) === placeText(after)) return `${plan}.`;

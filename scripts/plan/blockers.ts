@@ -1,4 +1,5 @@
 /** Finds changes that would destroy data or permanently break the cluster. Pure. */
+import { commandName } from '../../base/commands.mjs';
 import { fewestLeft, toleratedFailures } from '../../cluster/quorum.js';
 import { isOutOfReach } from '../../cluster/roll-order.js';
 import type { NodeChange } from './changes.js';
@@ -82,7 +83,7 @@ function lostMajority(nodes: readonly NodeChange[], { voters }: Facts): Finding[
   return [
     finding(
       `The volumes of ${containers(lost)} are gone, and with them a majority: what is left (${rest} of ${voters.length}) cannot elect, ` +
-        'and a deploy cannot recreate the data, so it fails. See npm run recover' +
+        `and a deploy cannot recreate the data, so it fails. See ${commandName('recover')}` +
         (rest === 0 ? ', and your backups.' : '.'),
       'It fails: no majority can come back.',
     ),

@@ -1,7 +1,7 @@
 /** Reads the declared cluster from the environment that a plan gives to the hooks. */
 import { z } from 'zod';
 import { hookClusterVariable, hookInputVariable, readHookCall, type HookCluster } from '../../cluster/hook-input.js';
-import { hookEngineVariable, providerVariables } from '../../setup/provider-engine.mjs';
+import { hookEngineVariable, providerVariables } from '../../base/provider-engine.mjs';
 import type { TerraformPlan } from './terraform-plan.js';
 
 export interface Declaration {

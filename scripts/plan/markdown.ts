@@ -1,4 +1,5 @@
 /** Renders a review as a pull-request comment within GitHub's size limit. Pure. */
+import { commandName } from '../../base/commands.mjs';
 import type { Cause } from './causes.js';
 import type { NodeChange } from './changes.js';
 import type { Group, Review } from './review.js';
@@ -147,7 +148,7 @@ function truncate(text: string, limit: number): string {
     if (used > limit) break;
     kept.push(line);
   }
-  return [...kept, `… ${count(lines.length - kept.length, 'more line')}: npm run plan shows them`].join('\n');
+  return [...kept, `… ${count(lines.length - kept.length, 'more line')}: ${commandName('plan')} shows them`].join('\n');
 }
 
 function bytes(text: string): number {

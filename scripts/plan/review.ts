@@ -1,4 +1,5 @@
 /** Reviews a plan against the state of the running cluster. Pure. */
+import { commandName } from '../../base/commands.mjs';
 import { majority, synchronousCount, toleratedFailures } from '../../cluster/quorum.js';
 import { backupSentence } from './backups.js';
 import type { Cause } from './causes.js';
@@ -152,7 +153,7 @@ function groupOf(servers: number): Group | null {
 
 /** Problems that a deploy without changes will not fix. */
 function idleRemarks({ stopped, problems }: Facts): string[] {
-  if (stopped) return ['The cluster is stopped. A deploy does not start it; npm start does.'];
+  if (stopped) return [`The cluster is stopped. A deploy does not start it; ${commandName('start')} does.`];
   return problems.length === 0
     ? []
     : [`The cluster is not healthy, and a deploy changes nothing about that: ${problems.join('; ')}.`];

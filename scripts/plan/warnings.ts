@@ -1,4 +1,5 @@
 /** Finds risks to report before a plan is applied. Destructive changes are in blockers.ts. Pure. */
+import { commandName, projectNoun } from '../../base/commands.mjs';
 import { majority, toleratedFailures } from '../../cluster/quorum.js';
 import { limitChanges } from '../../cluster/settings/postgres.js';
 import { disagreementReason, verificationProblems } from '../status/verification-lines.js';
@@ -77,7 +78,7 @@ function protectWarnings({ changes, situation }: ReviewInput, { first }: Facts):
   if (idle.length === 0) return [];
   return [
     finding(
-      `protectData is recorded in every server, and ${containers(idle)} ${idle.length === 1 ? 'is' : 'are'} not running: see npm run status.`,
+      `protectData is recorded in every server, and ${containers(idle)} ${idle.length === 1 ? 'is' : 'are'} not running: see ${commandName('status')}.`,
       'As things stand, the deploy fails.',
     ),
   ];
@@ -117,7 +118,7 @@ function obstacleWarning(obstacle: string, first: boolean): Finding {
   return first
     ? refused(`The deploy refuses: ${obstacle}.`)
     : finding(
-        `In the way: ${obstacle}. npm start refuses that; plain cdktf deploy fails when that server's turn comes.`,
+        `In the way: ${obstacle}. ${commandName('start')} refuses that; plain cdktf deploy fails when that server's turn comes.`,
         'As things stand, the deploy fails.',
       );
 }
@@ -138,7 +139,7 @@ function healthWarnings({ changes, situation }: ReviewInput, facts: Facts): Find
   if (up !== undefined && up < majority(voters.length) && !coversUnhealthy(changes, facts)) {
     return [
       stopsAt(
-        `${up} of ${count(voters.length, 'voter')} answer, which is no majority, and the deploy stops there: bring the others back (npm start) first.`,
+        `${up} of ${count(voters.length, 'voter')} answer, which is no majority, and the deploy stops there: bring the others back (${commandName('start')}) first.`,
       ),
     ];
   }
@@ -176,10 +177,10 @@ function stoppedWarning(changes: ClusterChanges): Finding {
   const started = changes.nodes.filter(({ action }) => action === 'replaced' || action === 'restored');
   if (needsAll(changes)) {
     return stopsAt(
-      'The cluster is stopped, and the deploy waits for its servers and then stops: start it with npm start first.',
+      `The cluster is stopped, and the deploy waits for its servers and then stops: start it with ${commandName('start')} first.`,
     );
   }
-  const rest = started.length < changes.declared.length ? '; npm start starts the others' : '';
+  const rest = started.length < changes.declared.length ? `; ${commandName('start')} starts the others` : '';
   return finding(`The cluster is stopped: the deploy starts ${containers(started)}${rest}.`);
 }
 
@@ -318,8 +319,8 @@ function otherWarnings({ prefix, changes, others, removed = [] }: ReviewInput): 
 
 function otherWarning(prefix: string, { prefix: other, servers, volumes }: OtherCluster): string {
   return (
-    `This is another cluster than ${other}, which this checkout has deployed and which stays as it is, with ` +
+    `This is another cluster than ${other}, which this ${projectNoun} has deployed and which stays as it is, with ` +
     `${count(servers.length, 'server')} (${list(servers)}) and its data in ${list(volumes)}. Nothing of that is copied to ${prefix}. ` +
-    `PGRAFT_PREFIX=${other} npm run destroy removes it.`
+    `PGRAFT_PREFIX=${other} ${commandName('destroy')} removes it.`
   );
 }

@@ -1,5 +1,6 @@
 /** Status lines and problems for the cluster's backups. Pure. */
 import prettyMs from 'pretty-ms';
+import { commandName } from '../../base/commands.mjs';
 import { scheduleText } from '../../cluster/settings/backup.js';
 import { openGap, restorableRanges, type Backup, type BackupsView, type Fault } from './backups.js';
 import { sizeText } from './format.js';
@@ -37,10 +38,10 @@ export function backupLines(view: ClusterView, backups: BackupsView): string[] {
     ),
     ...faults.slice(-shownFaults).map((fault) => `Damaged: ${faultSentence(fault)}`),
     ...(faults.length > shownFaults
-      ? ['Damaged: earlier backups too; npm run backups -- --json lists all faults']
+      ? [`Damaged: earlier backups too; ${commandName('backups', '--json')} lists all faults`]
       : []),
     verifiedAt === undefined
-      ? 'Archive verified: never; npm run backup -- --verify reads all of it'
+      ? `Archive verified: never; ${commandName('backup', '--verify')} reads all of it`
       : `Archive verified: ${ageText(view, verifiedAt)}`,
     rehearsalLine(view, backups),
   ];
@@ -52,7 +53,7 @@ function rehearsalLine(view: ClusterView, { made, faults = [] }: BackupsView): s
     ...faults.filter(({ kind }) => kind === 'rehearsal').map(({ found }) => ({ at: found, end: 'failed' })),
   ].sort((a, b) => b.at - a.at);
   return last === undefined
-    ? 'Last rehearsal: none; npm run backup -- --rehearse tests a restore of the newest backup'
+    ? `Last rehearsal: none; ${commandName('backup', '--rehearse')} tests a restore of the newest backup`
     : `Last rehearsal: ${ageText(view, last.at)}, ${last.end}`;
 }
 
@@ -67,7 +68,7 @@ export function faultProblems(backups: BackupsView): string[] {
   const hasGap = openGap(backups) !== undefined;
   const fault = faults.findLast(({ kind, superseded }) => !superseded && !(hasGap && kind === 'missing-wal'));
   if (fault === undefined) return [];
-  const next = schedule === 'never' ? 'npm run backup makes' : 'the primary will make';
+  const next = schedule === 'never' ? `${commandName('backup')} makes` : 'the primary will make';
   return [
     `${faultSentence(fault)}; ${underWay === undefined ? next : 'the primary is making'} a backup that replaces it`,
   ];
@@ -75,7 +76,7 @@ export function faultProblems(backups: BackupsView): string[] {
 
 /** The problem of a backup with damaged pages, and its fix. */
 export function damageSentence({ name }: Backup): string {
-  return `backup ${name} has pages with wrong checksums; switch over, run pgraft-node reinit on the former primary, then npm run backup -- --full`;
+  return `backup ${name} has pages with wrong checksums; switch over, run pgraft-node reinit on the former primary, then ${commandName('backup', '--full')}`;
 }
 
 /** Problems that prevent point-in-time recovery; empty if there are none or backups were not read. */
@@ -86,7 +87,7 @@ export function backupProblems(view: ClusterView): string[] {
   if (missingSince !== undefined) {
     return [
       `the archive is missing from the backup store since ${momentText(missingSince)}, or lacks archive.info or backup.info: ` +
-        'nothing can be restored, and WAL queues; bring it back, or begin another with npm run backup -- --new-archive',
+        `nothing can be restored, and WAL queues; bring it back, or begin another with ${commandName('backup', '--new-archive')}`,
     ];
   }
   const newest = made.at(-1);
@@ -95,7 +96,7 @@ export function backupProblems(view: ClusterView): string[] {
   if (failure !== undefined) problems.push(`backups are failing: ${failure}`);
   if (newest?.hasDamagedPages === true) problems.push(damageSentence(newest));
   if (gap !== undefined) {
-    const next = schedule === 'never' ? 'you make with npm run backup' : 'starts when the store is available';
+    const next = schedule === 'never' ? `you make with ${commandName('backup')}` : 'starts when the store is available';
     problems.push(
       `the archive lacks WAL since ${momentText(gap.since)}, which was dropped while the store was unavailable: later moments ` +
         `cannot be restored until the next backup, which ${underWay === undefined ? next : 'is being made'}`,
@@ -106,7 +107,7 @@ export function backupProblems(view: ClusterView): string[] {
   if (failure === undefined && underWay === undefined && newest !== undefined) {
     if (Date.parse(view.takenAt) - newest.stop > planned) {
       problems.push(
-        `the last backup was made ${ageText(view, newest.stop)}; npm run logs tells why there is no newer one`,
+        `the last backup was made ${ageText(view, newest.stop)}; ${commandName('logs')} tells why there is no newer one`,
       );
     }
   }

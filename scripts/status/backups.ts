@@ -1,5 +1,6 @@
 /** Reads backup state from the primary, which caches pgBackRest's last report to avoid querying a remote store. */
 import { z } from 'zod';
+import { serverMessage } from '../../base/commands.mjs';
 import type { Endpoint } from '../access/docker.js';
 import type { Sql } from '../access/sql.js';
 
@@ -186,7 +187,7 @@ const record = z.object({ missingSince: optionalEpoch, verifiedAt: optionalEpoch
 const fault = z.object({
   backup: z.string(),
   kind: z.enum(['files', 'missing-wal', 'damaged-wal', 'abandoned-wal', 'rehearsal']),
-  problem: z.string(),
+  problem: z.string().transform(serverMessage),
   reaches: optionalEpoch,
   found: epoch,
   superseded: z.boolean(),
@@ -211,7 +212,7 @@ export async function readBackups(sql: Sql, primary: Endpoint, deadline: number)
       gaps: gaps.map(({ since, until }) => ({ since: Number(since), until: Number(until) })),
       ...(row['has_record'] === true && (await readRecord(sql, primary, deadline))),
       archivedAt: typeof row['archived'] === 'number' ? row['archived'] : undefined,
-      failure: typeof failure === 'string' ? failure.trim() : undefined,
+      failure: typeof failure === 'string' ? serverMessage(failure.trim()) : undefined,
       schedule: /^schedule=(.*)$/m.exec(String(row['plan']))?.[1] ?? 'never',
     };
   } catch {

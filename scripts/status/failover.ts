@@ -2,6 +2,7 @@
  * Answers "Failover safe now?": if the primary died now, would another server take over with every acknowledged write
  * and accept writes? Pure.
  */
+import { commandName } from '../../base/commands.mjs';
 import { majority, synchronousCount } from '../../cluster/quorum.js';
 import { positionOf } from '../lib/lsn.js';
 import { problemOf, quorumOf, votersOf } from './health.js';
@@ -64,7 +65,7 @@ export function whyNoPrimary(view: ClusterView): string {
     return `${count(up, voters)} and ${needed} must, so writes wait; ${describeProblems(view, silent)}`;
   }
   const leader = leaderOf(view);
-  const hint = 'it usually takes seconds; if it lasts, see npm run logs';
+  const hint = `it usually takes seconds; if it lasts, see ${commandName('logs')}`;
   if (leader === undefined) return `no server leads in term ${newestTerm(view)}: an election is under way; ${hint}`;
   const problem = leader.raft.available ? leader.raft.message : undefined;
   const why = problem === undefined ? '' : ` (${problem})`;
@@ -122,7 +123,7 @@ function pauseReason({ raft }: NodeView): string | undefined {
 function settingReason(view: ClusterView, { container, raft }: NodeView): string | undefined {
   if (raft.available && raft.message !== undefined) return `${container}: ${raft.message}`;
   if (synchronousSetOf(view)?.inForce === true) return undefined;
-  return `${container}: the synchronous setting is not in force yet; it usually takes a moment; if it lasts, see npm run logs`;
+  return `${container}: the synchronous setting is not in force yet; it usually takes a moment; if it lasts, see ${commandName('logs')}`;
 }
 
 /** A commit reaches a majority only while enough standbys confirm it. */
@@ -151,7 +152,7 @@ function others(view: ClusterView, than?: NodeView): NodeView[] {
 }
 
 function describeProblems(view: ClusterView, nodes: readonly NodeView[]): string {
-  const logs = (name: string) => `npm run logs -- ${name} tells more`;
+  const logs = (name: string) => `${commandName('logs', name)} tells more`;
   return nodes.map(({ id, container, name }) => problemOf(view, id) ?? `${container}: ${logs(name)}`).join('; ');
 }
 

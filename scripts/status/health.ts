@@ -1,4 +1,5 @@
 /** Finds and describes the problems that make a cluster unhealthy. Pure. */
+import { commandName } from '../../base/commands.mjs';
 import { majority, quorumState, toleratedFailures } from '../../cluster/quorum.js';
 import { networkName } from '../../cluster/topology.js';
 import { missingProblems } from './dependencies.js';
@@ -103,7 +104,7 @@ function processProblem(view: ClusterView, node: NodeView): string | undefined {
   const since = sincePhrase(view, node);
   if (docker.status === 'paused') return `the container is paused${since}; docker unpause ${container} brings it back`;
   if (docker.lostNetwork === true) {
-    return `the container is ${docker.status}${since}, and its network was removed; npm start recreates both and keeps the data`;
+    return `the container is ${docker.status}${since}, and its network was removed; ${commandName('start')} recreates both and keeps the data`;
   }
   if (docker.status !== 'running') return `the container is ${docker.status}${since}${restartHint(node)}`;
   if (!docker.onNetwork) {
@@ -138,7 +139,7 @@ function lostProblem(view: ClusterView, { id, entryPoint }: NodeView): string {
   const leader = leaderOf(view);
   if (leader === undefined) return `lost its Raft state${why}; a leader would add it again, and there is none`;
   if (!view.members.some((member) => member.id === id)) {
-    const command = `npm run recover -- ${leader.name}`;
+    const command = commandName('recover', leader.name);
     return `lost its Raft state${why}; ${leader.container} knows it no more, and ${command} (or pgraft_add_node()) adds it`;
   }
   return `lost its Raft state${why}; is being added again by ${leader.container}`;
@@ -150,7 +151,7 @@ function restartHint({ container, docker }: NodeView): string {
     return `; ${fix}; then docker start ${container} brings it back`;
   }
   if (docker.status === 'exited' || docker.status === 'created') return `; docker start ${container} brings it back`;
-  return docker.status === 'missing' ? '; npm start recreates it' : '';
+  return docker.status === 'missing' ? `; ${commandName('start')} recreates it` : '';
 }
 
 function membershipProblem(view: ClusterView, { id, raft }: NodeView): string | undefined {
@@ -174,7 +175,7 @@ function roleProblem({ raft }: NodeView): string | undefined {
 function pagesProblem(view: ClusterView, { id, container, postgres }: NodeView): string | undefined {
   const failures = postgres.accepting ? (postgres.checksumFailures ?? 0) : 0;
   if (failures === 0) return undefined;
-  const before = primaryOf(view)?.id === id ? 'npm run switchover, and then ' : '';
+  const before = primaryOf(view)?.id === id ? `${commandName('switchover')}, and then ` : '';
   const command = `docker exec ${container} pgraft-node reinit`;
   const times = failures === 1 ? 'once' : `${failures} times`;
   return `pages of its data are damaged (a wrong checksum was read ${times}): ${before}${command} gets a new copy from the primary (older images call it copy-anew)`;
@@ -218,7 +219,7 @@ export function hopelessSentence(view: ClusterView, voters: readonly number[]): 
   const containers = gone.map(({ container }) => container).join(', ');
   return (
     `no majority of ${voters.length} can come back: the Raft state of ${containers} is lost. Nothing happens by itself; ` +
-    'npm run recover tells from which server the cluster can go on'
+    `${commandName('recover')} tells from which server the cluster can go on`
   );
 }
 

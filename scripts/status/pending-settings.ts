@@ -1,4 +1,5 @@
 /** Finds the settings that a server has been given, and takes only when it is restarted. */
+import { commandName } from '../../base/commands.mjs';
 import { limitChanges, restartSettingsIn, standbyLimits } from '../../cluster/settings/postgres.js';
 import type { Container } from '../access/docker.js';
 import { readEach, type ServerEndpoint, type Sql } from '../access/sql.js';
@@ -37,6 +38,6 @@ export async function readPendingSettings(
 export function pendingRemarks({ pendingSettings = [] }: ClusterView): string[] {
   return [...new Set(pendingSettings.flatMap(({ names }) => names))].map((name) => {
     const containers = pendingSettings.filter(({ names }) => names.includes(name)).map(({ container }) => container);
-    return `setting ${name} waits for a restart of ${containers.join(' and ')}; npm start does that for a declared setting`;
+    return `setting ${name} waits for a restart of ${containers.join(' and ')}; ${commandName('start')} does that for a declared setting`;
   });
 }

@@ -1,5 +1,6 @@
 /** Describes each backlog that pressure.ts finds: its size, cause and remedy. Pure. */
 import prettyMs from 'pretty-ms';
+import { commandName } from '../../base/commands.mjs';
 import type { Pressure } from './pressure.js';
 import { sizeText } from './format.js';
 import { findNode, type ClusterView } from '../access/view.js';
@@ -84,7 +85,7 @@ function slotRemarks({ slots }: Pressure, { name }: ServerContext): string[] {
   return slots
     .filter(({ lost, bytes }) => lost || bytes >= notableSlot)
     .map((slot) => {
-      const drop = `npm run psql -- ${name} -- -c "select pg_drop_replication_slot('${slot.name}')"`;
+      const drop = `${commandName('psql', name)} -- -c "select pg_drop_replication_slot('${slot.name}')"`;
       if (slot.lost) {
         return `the replication slot ${slot.name} is lost: what it held back is gone (pg_replication_slots says why); reinitialize its consumer, and drop the slot: ${drop}`;
       }
@@ -101,7 +102,7 @@ function preparedRemarks({ prepared }: Pressure, { age, isOlder }: ServerContext
   if (oldest === undefined) return [];
   const { gid, database, since } = oldest;
   const which = old.length === 1 ? 'the prepared transaction' : `the oldest of ${old.length} prepared transactions:`;
-  const end = `npm run psql -- -- -d ${database} -c "rollback prepared '${gid.replaceAll("'", "''")}'"`;
+  const end = `${commandName('psql', '-- -d')} ${database} -c "rollback prepared '${gid.replaceAll("'", "''")}'"`;
   return [`${which} '${gid}' is ${age(since)} old: it keeps its locks and holds vacuum back; commit it, or ${end}`];
 }
 
@@ -109,14 +110,14 @@ function transactionRemarks({ transaction }: Pressure, { age, isOlder }: ServerC
   if (transaction === null || !isOlder(transaction.since, reportAfter.transaction)) return [];
   const { pid, user, state, since } = transaction;
   const who = `session ${pid} (${user ?? 'unknown'}, ${state ?? 'unknown'})`;
-  const end = `npm run psql -- -- -c "select pg_terminate_backend(${pid})"`;
+  const end = `${commandName('psql', '-- -c')} "select pg_terminate_backend(${pid})"`;
   return [`${who} has had a transaction open for ${age(since)}, which holds vacuum back; ${end} ends it`];
 }
 
 /** Stalled replay slows a failover: a standby must replay its backlog before promotion. */
 function replayRemarks({ replay }: Pressure, { name, age, isOlder }: ServerContext): string[] {
   if (replay === null) return [];
-  const on = `npm run psql -- ${name} -- -c`;
+  const on = `${commandName('psql', name)} -- -c`;
   if (replay.paused) {
     return [`replay is paused, so that a failover would take longer; ${on} "select pg_wal_replay_resume()" ends that`];
   }

@@ -1,4 +1,5 @@
 /** The protection of `protectData`, as npm run status reports it. */
+import { commandName } from '../../base/commands.mjs';
 import { backupsVolume, volumeName } from '../../cluster/topology.js';
 import { protectionMarker, readProtection, type Holder } from '../lib/protection.js';
 import type { Shell } from '../lib/shell.js';
@@ -54,7 +55,7 @@ export function protectionLines({ protection }: ClusterView): string[] {
 export function protectionProblems({ prefix, protection }: ClusterView): string[] {
   if (protection === undefined || protection.exposed.length === 0) return [];
   return [
-    `protectData is set, but no running container protects ${protection.exposed.join(', ')}; npm start repairs that. ` +
+    `protectData is set, but no running container protects ${protection.exposed.join(', ')}; ${commandName('start')} repairs that. ` +
       `In a stack of your own: TF_CLI_ARGS_apply=-replace=terraform_data.${prefix}-protect npx cdktf deploy`,
   ];
 }

@@ -1,6 +1,7 @@
 /** The failovers of the last day and their causes. A cluster is healthy between them, so nothing else shows them. */
 import prettyMs from 'pretty-ms';
 import { z } from 'zod';
+import { commandName } from '../../base/commands.mjs';
 import { momentText } from './backup-lines.js';
 import type { Docker } from '../access/docker.js';
 import type { Sql } from '../access/sql.js';
@@ -40,7 +41,7 @@ const exitTime = 30_000;
 
 const outOfMemory =
   'the primary ran out of memory, and the kernel killed a process (raise the setting memory, or without it the ' +
-  "machine's memory; npm run logs has the statement)";
+  `machine's memory; ${commandName('logs')} has the statement)`;
 
 /**
  * The failovers of the last day that the Raft log still has events of, oldest first.
@@ -121,7 +122,7 @@ export function failoverRemarks({ failovers = [], takenAt }: ClusterView): strin
     .sort((a, b) => b[1] - a[1])
     .map(([cause, count]) =>
       cause === undefined
-        ? `${count} without a recorded cause, as after a killed container (see npm run logs)`
+        ? `${count} without a recorded cause, as after a killed container (see ${commandName('logs')})`
         : `${count} because ${cause}`,
     );
   const age = Math.max(Date.parse(takenAt) - Date.parse(last.at), 0);

@@ -1,4 +1,5 @@
 /** Conditions that an operator should know about but that do not make the cluster unhealthy. Pure. */
+import { commandName } from '../../base/commands.mjs';
 import { exporterRemarks } from './sidecars.js';
 import { pendingRemarks } from './pending-settings.js';
 import { pressureRemarks } from './pressure-remarks.js';
@@ -44,7 +45,7 @@ function passwordRemarks({ prefix, nodes }: ClusterView): string[] {
   const command = `alter role postgres password '$(docker exec ${refusing.container} pgraft-node secret superuser)'`;
   return [
     `the password of role postgres was changed, or a restore did not find it: our commands go through docker exec. ` +
-      `To keep it, put it into superuser_password of .pgraft/${prefix}/secrets.json; npm run psql -- -- -c "${command}" replaces it with the one on record`,
+      `To keep it, put it into superuser_password of .pgraft/${prefix}/secrets.json; ${commandName('psql', '-- -c')} "${command}" replaces it with the one on record`,
   ];
 }
 

@@ -1,5 +1,6 @@
 /** Prints the status page, once or continuously. */
 import { setTimeout } from 'node:timers/promises';
+import { commandName } from '../../base/commands.mjs';
 import { messageOf, UserError } from '../lib/errors.js';
 import { problemsOf } from './health.js';
 import { withLive } from '../access/open.js';
@@ -38,7 +39,9 @@ export async function printStatus(shown: Shown, { json = false }: { json?: boole
  */
 export async function watchStatus(shown: Shown): Promise<number> {
   if (!process.stdout.isTTY) {
-    throw new UserError('--watch needs a terminal; in a script call npm run status again and again, or with -- --json');
+    throw new UserError(
+      `--watch needs a terminal; in a script call ${commandName('status')} again and again, or with -- --json`,
+    );
   }
   const paint = paintFor(process.stdout);
   const screen = openScreen(process.stdout);
@@ -79,5 +82,5 @@ function header(): string {
 }
 
 export function noClusterMessage({ prefix }: Pick<Shown, 'prefix'>): string {
-  return `there is no cluster ${prefix} on this Docker engine; npm start makes one`;
+  return `there is no cluster ${prefix} on this Docker engine; ${commandName('start')} makes one`;
 }

@@ -1,4 +1,5 @@
 /** Status of the containers that run beside the servers: the poolers and the exporter. */
+import { commandName } from '../../base/commands.mjs';
 import type { Companion } from '../../cluster/image-tag.js';
 import type { Leads } from '../../cluster/pooler.js';
 import type { ClusterObjects, Docker, Exporter } from '../access/docker.js';
@@ -27,13 +28,14 @@ const unpublished = 'its port is not published';
 
 /** The problem of a pooler or exporter that is not running. */
 function stoppedProblem({ container, status }: Pick<Exporter, 'container' | 'status'>): string {
-  const remedy = status === 'paused' ? `docker unpause ${container} brings it back` : 'npm start starts it';
+  const remedy =
+    status === 'paused' ? `docker unpause ${container} brings it back` : `${commandName('start')} starts it`;
   return `the container is ${status}; ${remedy}`;
 }
 
 /** The problem of a pooler or exporter that runs and does not serve. */
 function brokenProblem(container: string, why: string): string {
-  return `${why}; npm start configures it again, and docker logs ${container} tells more`;
+  return `${why}; ${commandName('start')} configures it again, and docker logs ${container} tells more`;
 }
 
 /** Asks each pooler for its targets, and tries a login; undefined if the cluster has no poolers. */

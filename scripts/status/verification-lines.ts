@@ -1,4 +1,5 @@
 /** What the status says about the last verification. Pure. */
+import { commandName } from '../../base/commands.mjs';
 import { disagreementsOf, sentenceOf } from '../verify/result.js';
 import { verdictOf } from '../verify/summary.js';
 import type { ClusterView } from '../access/view.js';
@@ -6,7 +7,7 @@ import type { ClusterView } from '../access/view.js';
 /** One line, or none if the result was not read. */
 export function verificationLines({ verification }: ClusterView): string[] {
   if (verification === undefined) return [];
-  if (verification === null) return ["Last verification: none; npm run verify compares the servers' data"];
+  if (verification === null) return [`Last verification: none; ${commandName('verify')} compares the servers' data`];
   return [`Last verification: ${verification.at.slice(0, 19).replace('T', ' ')} UTC, ${verdictOf(verification)}`];
 }
 
@@ -16,7 +17,7 @@ export function verificationProblems({ verification }: ClusterView): string[] {
   if (first === undefined) return [];
   const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
   return [
-    `the last verification failed: ${sentenceOf(first)}${more}; npm run verify checks again and says how to repair it`,
+    `the last verification failed: ${sentenceOf(first)}${more}; ${commandName('verify')} checks again and says how to repair it`,
   ];
 }
 
@@ -24,5 +25,5 @@ export function verificationProblems({ verification }: ClusterView): string[] {
 export function disagreementReason({ verification }: ClusterView): string | undefined {
   const servers = new Set((verification ? disagreementsOf(verification) : []).map(({ server }) => server));
   if (servers.size === 0) return undefined;
-  return `the servers do not hold the same data, and any of them may be elected; npm run verify tells more about ${[...servers].join(', ')}`;
+  return `the servers do not hold the same data, and any of them may be elected; ${commandName('verify')} tells more about ${[...servers].join(', ')}`;
 }

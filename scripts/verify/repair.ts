@@ -1,4 +1,5 @@
 /** Says how to repair what a verification found. Nothing is done by itself: the majority can be the wrong side. Pure. */
+import { commandName } from '../../base/commands.mjs';
 import type { Finding, Verification } from './result.js';
 
 /** The lines that follow the findings. The last step, running the check again, is the caller's. */
@@ -14,14 +15,13 @@ export function repairLines({ findings, gaps, primary, servers }: Verification):
     ...indexLines(of('index')),
     ...damageLines(serversOf(damage), primary, sound),
     ...(of('links').length > 0
-      ? ['npm start replaces the servers with a version that separates those WAL segments.']
+      ? [`${commandName('start')} replaces the servers with a version that separates those WAL segments.`]
       : []),
     ...(of('wal', 'links').length > 0
-      ? ['If backups are on, the archive may have such WAL: afterwards run npm run backup -- --full']
+      ? [`If backups are on, the archive may have such WAL: afterwards run ${commandName('backup', '--full')}`]
       : []),
   ];
-  const note =
-    'Reinit one server at a time, and wait until npm run status shows it streaming. (Older images call it copy-anew.)';
+  const note = `Reinit one server at a time, and wait until ${commandName('status')} shows it streaming. (Older images call it copy-anew.)`;
   return lines.some((line) => line.includes(' reinit')) ? [...lines, note] : lines;
 }
 
@@ -42,7 +42,7 @@ function differenceLines(differing: readonly string[], primary: string): string[
     `If the primary, ${primary}, is right, replace the data of each server that differs:`,
     ...differing.map(reinit),
     'If a standby is right, make it the primary. The next check then names the servers to replace:',
-    `  npm run switchover -- ${first}`,
+    `  ${commandName('switchover', first)}`,
   ];
 }
 
@@ -62,12 +62,12 @@ function damageLines(damaged: readonly string[], primary: string, sound: readonl
   const [candidate] = sound;
   if (candidate === undefined) {
     return [
-      'No server is known to be sound, so replace none. Save what can be read with pg_dump, and take the rest from a backup (npm run restore).',
+      `No server is known to be sound, so replace none. Save what can be read with pg_dump, and take the rest from a backup (${commandName('restore')}).`,
     ];
   }
   return [
     'Make a sound server the primary, then replace the damaged data with a copy of it:',
-    `  npm run switchover -- ${candidate}`,
+    `  ${commandName('switchover', candidate)}`,
     ...damaged.map(reinit),
   ];
 }
@@ -78,9 +78,7 @@ function reinit(server: string): string {
 
 /** @param server empty for the primary */
 function psql(server: string, database: string, statement: string): string {
-  return ['npm run psql --', server, '-- -d', shellWord(database), '-c', shellWord(statement)]
-    .filter(Boolean)
-    .join(' ');
+  return commandName('psql', ...[server, '-- -d', shellWord(database), '-c', shellWord(statement)].filter(Boolean));
 }
 
 /** Names come from the database's users, and the operator pastes these lines into a shell. */

@@ -1,4 +1,5 @@
 /** Orders a read on one server after a read on another, so that a difference between them cannot be replication lag. */
+import { commandName } from '../../base/commands.mjs';
 import type { Clock } from '../lib/clock.js';
 import { InterruptedError, messageOf, UserError } from '../lib/errors.js';
 import { found, notYet, waitUntil } from '../lib/wait.js';
@@ -15,7 +16,7 @@ export class AbandonedError extends UserError {}
 
 // a query on a standby may hold up its replay for 30 s (max_standby_streaming_delay)
 const deadlines = { query: 10_000, primary: 10_000, replay: 45_000 };
-const fix = 'see npm run status';
+const fix = `see ${commandName('status')}`;
 
 /** The message is flushed, so the standbys receive it and all earlier WAL even if nothing commits. */
 const markSql = `

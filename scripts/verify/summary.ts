@@ -1,4 +1,5 @@
 /** The text of a verification's result. Pure. */
+import { commandName } from '../../base/commands.mjs';
 import { sizeText } from '../status/format.js';
 import { repairLines } from './repair.js';
 import { outcomeOf, sentenceOf, type Verification } from './result.js';
@@ -34,6 +35,8 @@ export function verdictOf(result: Verification): string {
 function listed(heading: string, lines: readonly string[]): string[] {
   if (lines.length === 0) return [];
   const more =
-    lines.length > mostLines ? [`and ${lines.length - mostLines} more; npm run verify -- --json lists all`] : [];
+    lines.length > mostLines
+      ? [`and ${lines.length - mostLines} more; ${commandName('verify', '--json')} lists all`]
+      : [];
   return [heading, ...[...lines.slice(0, mostLines), ...more].map((line) => `- ${line}`)];
 }

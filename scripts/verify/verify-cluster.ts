@@ -1,5 +1,6 @@
 /** Checks that all servers hold the same, sound data while clients keep writing, and records the result. */
 import { z } from 'zod';
+import { commandName } from '../../base/commands.mjs';
 import { stoppableClock } from '../lib/cancellation.js';
 import type { Report } from '../lib/report.js';
 import { whyNoPrimary } from '../status/failover.js';
@@ -69,7 +70,8 @@ export async function verifyCluster(live: Live, options: VerifyOptions): Promise
       closed,
     );
     const problem = await saveVerification(live.docker, result);
-    if (problem !== undefined) options.report.note(`warning: npm run status will not show this result: ${problem}`);
+    if (problem !== undefined)
+      options.report.note(`warning: ${commandName('status')} will not show this result: ${problem}`);
     return result;
   });
 }
@@ -83,7 +85,7 @@ function membersOnly(view: ClusterView): ClusterView {
 function beginInspection(live: Live, view: ClusterView, end: AbortSignal): Inspection {
   const { docker, prefix, secrets, sql } = live;
   if (secrets === undefined || sql === undefined) {
-    throw new AbandonedError('the superuser password is not known; run npm start first');
+    throw new AbandonedError(`the superuser password is not known; run ${commandName('start')} first`);
   }
   const leading = primaryOf(view);
   if (leading?.endpoint === undefined) {

@@ -12,7 +12,7 @@ import { systemClock } from '../../scripts/lib/clock.js';
 import { found, notYet, waitUntil } from '../../scripts/lib/wait.js';
 import { linkMirror, originVariable } from '../../setup/conda.mjs';
 import { ensureEmbedded } from '../../setup/embedded.mjs';
-import { readEnvFile, updateEnvFile } from '../../setup/env-file.mjs';
+import { readEnvFile, updateEnvFile } from '../../base/env-file.mjs';
 import { objectsWith, removeAbandonedObjects, removeObjectsWith } from './docker-objects.js';
 import { ensureImage } from './image.js';
 import { releasePorts, takeAll } from './ports.js';
@@ -27,6 +27,7 @@ const parts = [
   'constructs',
   'scripts',
   'images',
+  'base',
   'setup',
   'pgraft_cluster.mjs',
   'provider',

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { withLock } from '../../setup/lock.mjs';
+import { withLock } from '../../base/lock.mjs';
 import { removeObjectsWith } from './docker-objects.js';
 import { eventually } from './eventually.js';
 import { ensureImage } from './image.js';

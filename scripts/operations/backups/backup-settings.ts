@@ -1,5 +1,6 @@
 /** Sends the backup settings to the running servers. The primary then opens the archive and makes the first backup. */
 import { relative } from 'node:path';
+import { commandName } from '../../../base/commands.mjs';
 import { defaultBackupSettings, type BackupSettings } from '../../../cluster/settings/backup.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
@@ -76,7 +77,7 @@ export async function prepareBackupsForRecovery(
   if (kind === 'add') return sendBackupLines(containers, backupLines(inUse, backup), docker);
   // printed first, because a rerun after a failure closes another, empty archive
   report.note(
-    `closed archives may have commits that ${chosen.container} lacks; npm run backups lists them. The newest: npm run restore -- --from ${inUse.name} --to latest --as <prefix>`,
+    `closed archives may have commits that ${chosen.container} lacks; ${commandName('backups')} lists them. The newest: ${commandName('restore', '--from')} ${inUse.name} --to latest --as <prefix>`,
   );
   const archive = rotateArchive(prefix, inUse);
   await report.step(`backups go to a new archive, ${archive.name}`, async () =>

@@ -1,4 +1,5 @@
 /** `npm run restore` under the cluster's own prefix: a deploy of the declared cluster that begins with a backup. */
+import { commandName } from '../../../base/commands.mjs';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import { isOwnApp } from '../../../cluster/settings/load.js';
 import type { RestoreRequest } from '../../../cluster/settings/restore.js';
@@ -48,10 +49,12 @@ export async function bringBack(
   const expectNoData = async () => {
     const volume = await findData(cluster, { $, docker });
     if (volume === undefined) return;
-    const resume = isDeployUnfinished(prefix) ? 'npm start resumes an interrupted restore or deploy. Otherwise ' : '';
+    const resume = isDeployUnfinished(prefix)
+      ? `${commandName('start')} resumes an interrupted restore or deploy. Otherwise `
+      : '';
     throw new UserError(
       `--as ${prefix}: volume ${volume} holds the cluster, which is never overwritten; ${resume}choose another name for a copy, ` +
-        'or first give up its data with npm run destroy, which keeps the backups',
+        `or first give up its data with ${commandName('destroy')}, which keeps the backups`,
     );
   };
   await expectNoData();

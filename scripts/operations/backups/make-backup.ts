@@ -1,5 +1,6 @@
 /** Makes a backup or archives WAL on demand, and reports progress. */
 import prettyMs from 'pretty-ms';
+import { commandName } from '../../../base/commands.mjs';
 import { noCancellation, unlessAborted } from '../../lib/cancellation.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
@@ -68,7 +69,7 @@ export async function verifyArchive(live: Live, { report, end }: Required<Omit<M
 function failureOf(container: string, { problem }: Outcome, work: string): UserError {
   if (problem.endsWith('ended with status 137')) {
     return new UserError(
-      `${container} was stopped or killed during the ${work}. The archive is not harmed; run this again when npm run status shows a primary`,
+      `${container} was stopped or killed during the ${work}. The archive is not harmed; run this again when ${commandName('status')} shows a primary`,
     );
   }
   if (problem.includes('unknown command')) return new UserError(`${container} has an older image; deploy first`);
@@ -88,7 +89,9 @@ async function whileWaiting(work: Promise<unknown>, meanwhile: () => Promise<voi
 export async function backupServer(live: Live): Promise<string> {
   const primary = primaryOf(await readExistingCluster(live, { askEntryPoint: false }));
   if (primary === undefined)
-    throw new UserError('no server accepts writes, and only the primary makes backups; npm run status tells why');
+    throw new UserError(
+      `no server accepts writes, and only the primary makes backups; ${commandName('status')} tells why`,
+    );
   return primary.container;
 }
 
@@ -122,7 +125,7 @@ const lastStored = 'select last_archived_wal as last, last_archived_wal >= $1 as
 export async function archiveNow(
   live: Live,
   report: Report,
-  { deadline = deadlines.stored, fix = 'npm run status tells what is wrong with the store' } = {},
+  { deadline = deadlines.stored, fix = `${commandName('status')} tells what is wrong with the store` } = {},
 ): Promise<number | undefined> {
   const { sql, clock } = live;
   const endpoint = await primaryEndpoint(live);

@@ -1,4 +1,5 @@
 /** Begins a new archive on purpose. It has a name and a key of its own, so the old one is intact if it comes back. */
+import { commandName } from '../../../base/commands.mjs';
 import { rotateArchive } from '../../lib/archives.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
@@ -16,7 +17,7 @@ export async function beginNewArchive(live: Live, report: Report): Promise<void>
   const down = nodes.filter((node) => node.docker.status !== 'running').map(({ container }) => container);
   if (down.length > 0)
     throw new UserError(
-      `${down.join(', ')} is not running, and would keep the old archive; npm run status tells how to start it`,
+      `${down.join(', ')} is not running, and would keep the old archive; ${commandName('status')} tells how to start it`,
     );
   const primary = await backupServer(live);
   // the command cannot read the props of a construct

@@ -1,4 +1,5 @@
 /** Restores the newest backup into a temporary container, checks the data, and annotates the backup as restorable. */
+import { commandName } from '../../../base/commands.mjs';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { inheritedSettings } from '../../lib/archive-source.js';
 import { isAborted } from '../../lib/cancellation.js';
@@ -27,7 +28,8 @@ export async function rehearse(
   const { prefix } = settings;
   const container = await backupServer(live);
   const newest = (await readBackupsOf(live, container)).made.at(-1);
-  if (newest === undefined) throw new UserError(`cluster ${prefix} has no backup yet; npm run backup makes one`);
+  if (newest === undefined)
+    throw new UserError(`cluster ${prefix} has no backup yet; ${commandName('backup')} makes one`);
   const archive = await chooseArchive(live, settings);
   const server = await buildServer({ ...settings, ...inheritedSettings(archive, settings) }, report);
   const archived = await archiveNow(live, report);
@@ -69,6 +71,6 @@ async function recordRehearsal(
     // an older image has no failure on record
     if (!ok && (input !== '' || !problem.includes('unknown command'))) throw new UserError(problem);
   } catch (error) {
-    report.note(`warning: npm run status will not show this result: ${messageOf(error)}`);
+    report.note(`warning: ${commandName('status')} will not show this result: ${messageOf(error)}`);
   }
 }

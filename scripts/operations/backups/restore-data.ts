@@ -1,5 +1,6 @@
 /** Restores a backup in a temporary container and reports progress. */
 import prettyMs from 'pretty-ms';
+import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { restoringLabel } from '../../../cluster/topology.js';
 import type { Archive } from '../../lib/archives.js';
@@ -38,9 +39,8 @@ export interface RestoredData {
 
 /** Milliseconds between progress lines. */
 const progressInterval = 2_000;
-const restoreFix =
-  'Repair the store and try again, or give up the later commits: npm run restore takes --allow-partial.';
-const rehearsalFix = 'npm run backup makes a backup that has the later commits.';
+const restoreFix = `Repair the store and try again, or give up the later commits: ${commandName('restore')} takes --allow-partial.`;
+const rehearsalFix = `${commandName('backup')} makes a backup that has the later commits.`;
 
 /** @throws UserError when the restore fails, or stops short of what the archive holds; InterruptedError */
 export async function restoreData(options: RestoreDataOptions): Promise<RestoredData> {

@@ -2,6 +2,7 @@
  * Gives a cluster without data its backup as first data, with the passwords that its clients have. The hook Join does
  * this between the start of the servers and their bootstrap, so the next deploy repeats an interrupted restore.
  */
+import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { containerName, volumeName } from '../../../cluster/topology.js';
 import { withCancellation } from '../../lib/cancellation.js';
@@ -33,7 +34,7 @@ export async function restoreFirstData(
     const message = error.message.replaceAll('\n', '\n       ');
     throw new UserError(
       cluster.ownStack
-        ? message.replace('npm run restore takes --allow-partial', 'set restoreFrom.allowPartial')
+        ? message.replace(`${commandName('restore')} takes --allow-partial`, 'set restoreFrom.allowPartial')
         : message,
     );
   });

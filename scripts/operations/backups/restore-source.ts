@@ -1,4 +1,5 @@
 /** Finds and checks the backup that a cluster without data is to begin with. Read-only. */
+import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { RestoreRequest } from '../../../cluster/settings/restore.js';
 import { archiveAt, archivesPath, readArchives, type Archive } from '../../lib/archives.js';
@@ -39,7 +40,7 @@ export async function findSource(
     throw new UserError(
       `the backups of cluster ${prefix} cannot be read without their key; put your copy of backups.json at ${archivesPath(prefix)}` +
         (cluster.restoreFrom === undefined
-          ? ', or give the restore up with npm run destroy'
+          ? `, or give the restore up with ${commandName('destroy')}`
           : ', or remove restoreFrom to begin without data'),
     );
   const { end } = noCancellation;

@@ -5,7 +5,7 @@
  * verification. The first hook of a deploy does the work, and the others use its result.
  */
 import { join } from 'node:path';
-import { withLock } from '../../../setup/lock.mjs';
+import { withLock } from '../../../base/lock.mjs';
 import { noCancellation } from '../../lib/cancellation.js';
 import { UserError } from '../../lib/errors.js';
 import { clusterDirectory } from '../../lib/paths.js';

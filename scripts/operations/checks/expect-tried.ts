@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { trialHash } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { withLock } from '../../../setup/lock.mjs';
+import { withLock } from '../../../base/lock.mjs';
 import { hasImage } from '../../lib/capacity.js';
 import { changeRecord } from '../../lib/deploy-record.js';
 import { messageOf, UserError } from '../../lib/errors.js';

@@ -1,4 +1,5 @@
 /** Applies to a plan the rules of the hooks that it would run. Read-only. */
+import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { companionTag } from '../../../cluster/image-tag.js';
 import { hasImage } from '../../lib/capacity.js';
@@ -68,7 +69,9 @@ export async function findDrift(cluster: HookCluster, situation: Situation): Pro
   const { refusals, restarts } = await findServerObstacles(containers, cluster, docker);
   return [
     ...refusals.map((refusal) => `The declared settings are not in force: ${refusal}.`),
-    ...restarts.map(({ container, settings }) => `npm start restarts ${container} for ${settings.join(', ')}.`),
+    ...restarts.map(
+      ({ container, settings }) => `${commandName('start')} restarts ${container} for ${settings.join(', ')}.`,
+    ),
   ];
 }
 

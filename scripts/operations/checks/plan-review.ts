@@ -1,12 +1,13 @@
 /** Gathers the input of a plan review: Terraform's plan, the running cluster and what the hooks would refuse. Read-only. */
 import { join } from 'node:path';
+import { commandName } from '../../../base/commands.mjs';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import { imageTag } from '../../../cluster/image-tag.js';
 import { claimOutputDirectory } from '../../../cluster/state-path.js';
 import { usualPrefix } from '../../../cluster/settings/load.js';
 import { SettingsError } from '../../../cluster/settings/checks.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
-import { withLockOrFail } from '../../../setup/lock.mjs';
+import { withLockOrFail } from '../../../base/lock.mjs';
 import { askWhetherDockerAnswers } from '../../access/docker-command.js';
 import { UserError } from '../../lib/errors.js';
 import { isFirstDeployUnfinished } from '../../lib/deploy-record.js';
@@ -180,9 +181,9 @@ function outputRemarks(prefix: string): string[] {
 
 async function onePlanAtATime<T>(prefix: string, work: () => Promise<T>): Promise<T> {
   makePrivateDirectory(clusterDirectory(prefix));
-  return withLockOrFail(`${planDirectory(prefix)}.lock`, 'npm run plan', work, ({ pid }) => {
+  return withLockOrFail(`${planDirectory(prefix)}.lock`, commandName('plan'), work, ({ pid }) => {
     return new UserError(
-      `another npm run plan of cluster ${prefix} is under way (process ${pid}); run this again when that has ended`,
+      `another ${commandName('plan')} of cluster ${prefix} is under way (process ${pid}); run this again when that has ended`,
     );
   });
 }

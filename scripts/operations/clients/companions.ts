@@ -3,6 +3,7 @@
  * new password that is stored nowhere else.
  */
 import { randomBytes } from 'node:crypto';
+import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { Companion } from '../../../cluster/image-tag.js';
 import { UserError } from '../../lib/errors.js';
@@ -42,7 +43,7 @@ async function provisionCompanions(
   const { sql, docker } = live;
   const primary = primaryOf(await readExistingCluster(live));
   if (sql === undefined || primary?.endpoint === undefined)
-    throw new UserError('no server accepts writes; npm run status tells why; deploy again when one does');
+    throw new UserError(`no server accepts writes; ${commandName('status')} tells why; deploy again when one does`);
   const role = `pgraft_${companion}`;
   const statements = `
     do $$ begin

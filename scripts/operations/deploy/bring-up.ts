@@ -1,4 +1,5 @@
 /** Brings a cluster from any state to a healthy one. Shared by npm start and npx pgraft_cluster --init. */
+import { commandName } from '../../../base/commands.mjs';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import { imageTag, type Companion } from '../../../cluster/image-tag.js';
 import { reloadableLines } from '../../../cluster/settings/postgres.js';
@@ -64,7 +65,7 @@ export async function bringUp(settings: ClusterSettings, options: BringUpOptions
   const hasDeployed = openDeployRecord(prefix).read() !== undefined;
   if (hasDeployed) await sweep(settings, options.report);
   const terraform = await preflight(settings, options.report);
-  return withOperation(prefix, 'npm start', async () => {
+  return withOperation(prefix, commandName('start'), async () => {
     if (!hasDeployed) await sweep(settings, options.report);
     return bringUpLocked(settings, terraform, options);
   });
@@ -110,12 +111,12 @@ async function bringUpLocked(
   if (status !== 0 && interruptedBy !== undefined) {
     throw new InterruptedError(
       interruptedBy,
-      'interrupted: what was made so far stays; npm start resumes from there, npm run destroy removes it',
+      `interrupted: what was made so far stays; ${commandName('start')} resumes from there, ${commandName('destroy')} removes it`,
     );
   }
   if (status !== 0) {
     const why = (await askWhetherDockerAnswers($)) ?? cause;
-    throw new UserError(`${why}\nnpm start resumes from there; the full Terraform output is in ${log}`);
+    throw new UserError(`${why}\n${commandName('start')} resumes from there; the full Terraform output is in ${log}`);
   }
   changeRecord(prefix, { unfinished: undefined });
   return withLive(settings, async (live) => {
@@ -209,7 +210,7 @@ async function startStopped(prefix: string, report: Report): Promise<void> {
   const paused = containers.filter(({ status }) => status === 'paused').map(({ container }) => container);
   if (paused.length > 0) {
     throw new UserError(
-      `${paused.join(', ')}: paused, and stays so until you say otherwise; run docker unpause ${paused.join(' ')}, then npm start`,
+      `${paused.join(', ')}: paused, and stays so until you say otherwise; run docker unpause ${paused.join(' ')}, then ${commandName('start')}`,
     );
   }
   // a container that never started is left for Terraform to recreate, possibly with other settings

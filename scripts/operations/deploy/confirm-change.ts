@@ -3,7 +3,7 @@ import { hookCluster } from '../../../cluster/container-definition.js';
 import { imageTag } from '../../../cluster/image-tag.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { statePath } from '../../../cluster/state-path.js';
-import { readTextFile } from '../../../setup/text-file.mjs';
+import { readTextFile } from '../../../base/text-file.mjs';
 import { isFirstDeployUnfinished } from '../../lib/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
 import { programDirectory, projectDirectory } from '../../lib/paths.js';

@@ -1,4 +1,5 @@
 /** The end of npm start: repairs the poolers and the exporter, and gives the verdict of npm run status. */
+import { commandName } from '../../../base/commands.mjs';
 import type { Companion } from '../../../cluster/image-tag.js';
 import { debounce, type Clock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
@@ -26,10 +27,11 @@ const deadlines = {
 
 /** Call once the servers have settled. @throws UserError with the problems that npm run status names */
 export async function reachVerdict({ look, repair, clock, progress }: VerdictTools): Promise<ClusterView> {
-  const wait = { deadline: deadlines.healthy, every: 250, fix: 'see npm run status', clock };
+  const wait = { deadline: deadlines.healthy, every: 250, fix: `see ${commandName('status')}`, clock };
   const read = async () => {
     const view = await look();
-    if (view === undefined) throw new UserError('no container of the cluster is left; run npm start again');
+    if (view === undefined)
+      throw new UserError(`no container of the cluster is left; run ${commandName('start')} again`);
     return view;
   };
   const lasts = debounce(deadlines.starting, clock);

@@ -1,4 +1,5 @@
 /** Waits for a healthy cluster when no Terraform hook does, as after servers were only restarted or emptied. */
+import { commandName } from '../../../base/commands.mjs';
 import type { Clock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
 import { found, waitUntil } from '../../lib/wait.js';
@@ -24,7 +25,7 @@ export async function settle(
     const problems = problemsOf(view);
     return problems.length === 0 ? found(view) : notYetIn(view, problems.join('; '));
   };
-  const fix = 'see npm run status and npm run logs';
+  const fix = `see ${commandName('status')} and ${commandName('logs')}`;
   const options = { deadline: () => limit, fix, clock, ...(progress && { progress }) };
   return waitUntil('a healthy cluster', probe, options);
 }

@@ -1,4 +1,5 @@
 /** Removes a cluster and all its resources. Shared by npm run destroy and npx pgraft_cluster --destroy. */
+import { commandName } from '../../../base/commands.mjs';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { refuseWhileAttached } from '../../lib/attached.js';
 import { forgetRecord, forgetSettings, isDeployUnfinished } from '../../lib/deploy-record.js';
@@ -37,7 +38,9 @@ export async function takeDown(
   await refuseWhileProtected(settings, $);
   await refuseWhileAttached(settings.prefix, $);
   if (confirmed !== undefined && !(await confirmed(before))) return undefined;
-  return withOperation(settings.prefix, 'npm run destroy', async () => remove(settings, program, before, progress));
+  return withOperation(settings.prefix, commandName('destroy'), async () =>
+    remove(settings, program, before, progress),
+  );
 }
 
 async function remove(
@@ -59,7 +62,10 @@ async function remove(
   let left = await objectsOf(settings.prefix);
   const rest = left.length === 0 ? 'nothing is left in Docker' : `still there: ${listed(left)}`;
   if (status !== 0 && interruptedBy !== undefined) {
-    throw new InterruptedError(interruptedBy, `interrupted: ${rest}; run npm run destroy again, it removes the rest`);
+    throw new InterruptedError(
+      interruptedBy,
+      `interrupted: ${rest}; run ${commandName('destroy')} again, it removes the rest`,
+    );
   }
   if (status !== 0) {
     const why = (await askWhetherDockerAnswers($)) ?? cause;

@@ -1,4 +1,5 @@
 /** Finds a newer minor release of PostgreSQL 17 and requests it for the next deploy. */
+import { commandName } from '../../../base/commands.mjs';
 import { imageTag } from '../../../cluster/image-tag.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { baseImage } from '../../../setup/docker.mjs';
@@ -46,7 +47,7 @@ async function imageForLookup({ packages, postgresRelease }: ClusterSettings, $:
     if (await hasImage(image, $)) return image;
   }
   throw new UserError(
-    `Docker has neither ${built} nor ${baseImage}: npm start makes them, with the newest release; nothing was changed`,
+    `Docker has neither ${built} nor ${baseImage}: ${commandName('start')} makes them, with the newest release; nothing was changed`,
   );
 }
 

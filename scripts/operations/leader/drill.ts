@@ -1,4 +1,5 @@
 /** The documented failover drill: a leadership transfer, then checks that the cluster is healthy again. */
+import { commandName } from '../../../base/commands.mjs';
 import { noCancellation, orInterrupted, stoppableClock } from '../../lib/cancellation.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
@@ -12,7 +13,7 @@ import { leaderOf, primaryOf, streamOf, type ClusterView, type NodeView } from '
 import { withVerification } from '../../verify/record.js';
 
 const deadlines = { call: 30_000, leads: 10_000, healthy: 60_000 };
-const fix = 'see npm run status and npm run logs';
+const fix = `see ${commandName('status')} and ${commandName('logs')}`;
 
 /**
  * @param end aborted when the user interrupts the drill
@@ -24,8 +25,7 @@ export async function drill(live: Live, report: Report, end = noCancellation.end
     return await orInterrupted(end, runSteps({ ...live, clock: stoppableClock(live.clock, end) }, report));
   } catch (error) {
     if (!(error instanceof InterruptedError)) throw error;
-    const sentence =
-      'interrupted: leadership may have moved; what was begun goes on by itself, npm run status shows how';
+    const sentence = `interrupted: leadership may have moved; what was begun goes on by itself, ${commandName('status')} shows how`;
     throw new InterruptedError(error.signal, sentence);
   }
 }
@@ -34,7 +34,8 @@ async function runSteps(live: Live, report: Report): Promise<ClusterView> {
   const look = openWatch(live, live.clock);
   const view = async () => {
     const seen = await look();
-    if (seen === undefined) throw new UserError(`there is no cluster ${live.prefix}; npm start makes one`);
+    if (seen === undefined)
+      throw new UserError(`there is no cluster ${live.prefix}; ${commandName('start')} makes one`);
     return seen;
   };
   const waiting = { deadline: deadlines.healthy, fix, clock: live.clock };
@@ -77,10 +78,10 @@ async function runSteps(live: Live, report: Report): Promise<ClusterView> {
 
 function expectHealthy(view: ClusterView, { sql }: Live): ClusterView {
   if (sql === undefined)
-    throw new UserError('the superuser password is not known: the secrets are missing; run npm start');
+    throw new UserError(`the superuser password is not known: the secrets are missing; run ${commandName('start')}`);
   if (votersOf(view).length === 1) {
     throw new UserError(
-      'there is one server, and no candidate to take over: a drill needs two or more (PGRAFT_NODES=3 npm start); nothing was changed',
+      `there is one server, and no candidate to take over: a drill needs two or more (PGRAFT_NODES=3 ${commandName('start')}); nothing was changed`,
     );
   }
   const problems = problemsOf(view);
@@ -93,7 +94,7 @@ function expectHealthy(view: ClusterView, { sql }: Live): ClusterView {
 /** The current primary, and the voter with the least lag. Pure. */
 export function chooseCandidate(view: ClusterView): { primary: NodeView; candidate: NodeView } {
   const primary = primaryOf(view);
-  if (primary === undefined) throw new UserError('no server accepts writes now; see npm run status');
+  if (primary === undefined) throw new UserError(`no server accepts writes now; see ${commandName('status')}`);
   const voters = votersOf(view);
   const lag = (node: NodeView) => streamOf(primary, node)?.flushLagBytes ?? Number.POSITIVE_INFINITY;
   const [candidate] = view.nodes

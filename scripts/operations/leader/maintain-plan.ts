@@ -1,4 +1,5 @@
 /** Decides whether a server can be taken out of service now. Pure. */
+import { commandName } from '../../../base/commands.mjs';
 import { majority } from '../../../cluster/quorum.js';
 import { UserError } from '../../lib/errors.js';
 import { whyNoPrimary } from '../../status/failover.js';
@@ -16,7 +17,7 @@ export function whyNeeded(view: ClusterView, node: NodeView): string | undefined
   const voters = votersOf(view);
   const unchanged = 'it was not touched';
   if (voters.length === 1 && voters[0] === node.id) {
-    return `it is the only server that votes; have three (PGRAFT_NODES=3 npm start) to maintain one while writes go on; ${unchanged}`;
+    return `it is the only server that votes; have three (PGRAFT_NODES=3 ${commandName('start')}) to maintain one while writes go on; ${unchanged}`;
   }
   if (primaryOf(view) === undefined) {
     return `no server accepts writes: ${whyNoPrimary(view)}; ${unchanged}`;
@@ -29,12 +30,12 @@ export function whyNeeded(view: ClusterView, node: NodeView): string | undefined
     return `it is the last healthy server: ${troubles}; bring the others back first; ${unchanged}`;
   if (healthy.length < needed) return `${tooFew(healthy.length, voters.length, needed, troubles)}; ${unchanged}`;
   if (troubles === '') return undefined;
-  return `the cluster is not healthy: ${troubles}; fix that first (npm run status, npm run logs tell more); ${unchanged}`;
+  return `the cluster is not healthy: ${troubles}; fix that first (${commandName('status')}, ${commandName('logs')} tell more); ${unchanged}`;
 }
 
 function tooFew(left: number, voters: number, needed: number, troubles: string): string {
   const quorum = `without it ${left} of ${voters} voters would be left, and ${needed} must be, so writes would stop`;
   if (troubles === '')
-    return `${quorum}; have three servers (PGRAFT_NODES=3 npm start) to maintain one while writes go on`;
+    return `${quorum}; have three servers (PGRAFT_NODES=3 ${commandName('start')}) to maintain one while writes go on`;
   return `${quorum}: ${troubles}; bring the others back first`;
 }

@@ -3,6 +3,7 @@
  * the command, rejoin. Once the server is stopped, it is always started again.
  */
 import prettyMs from 'pretty-ms';
+import { commandName } from '../../../base/commands.mjs';
 import { volumeName } from '../../../cluster/topology.js';
 import {
   isAborted,
@@ -25,7 +26,7 @@ import { settle } from '../deploy/settle.js';
 import { switchover } from './switchover.js';
 
 const deadlines = { query: 900, clients: 10_000, caughtUp: 60_000 };
-const fix = 'see npm run status and npm run logs';
+const fix = `see ${commandName('status')} and ${commandName('logs')}`;
 
 /** Runs a command on this machine. @returns its exit status */
 export type RunCommand = (command: readonly string[], environment: Readonly<Record<string, string>>) => Promise<number>;
@@ -76,7 +77,7 @@ class Maintenance {
   async begin(): Promise<NodeView> {
     const view = await readExistingCluster(this.live);
     if (this.live.sql === undefined) {
-      throw new UserError('the superuser password is not known: the secrets are missing; run npm start');
+      throw new UserError(`the superuser password is not known: the secrets are missing; run ${commandName('start')}`);
     }
     const node = pickNode(view.nodes, this.options.node);
     expectCanStop(view, node);
@@ -198,7 +199,7 @@ class Maintenance {
       await this.#step(`5. ${container} streams and counts again`, async (progress) => {
         await docker.start([container]).catch((problem: unknown) => {
           throw new UserError(
-            `${container} could not be started again: ${messageOf(problem)}; npm start then brings it back`,
+            `${container} could not be started again: ${messageOf(problem)}; ${commandName('start')} then brings it back`,
           );
         });
         const watch = openWatch(this.live, clock);
@@ -214,7 +215,10 @@ class Maintenance {
       const command = (ended ?? 0) === 0 ? '' : `the command ended with status ${ended}; `;
       if (!(error instanceof InterruptedError)) throw new UserError(`${command}${messageOf(error)}`);
       const problem = problemOf(await readExistingCluster(this.live), id) ?? `${container} is back`;
-      throw new InterruptedError(error.signal, `interrupted: ${command}${problem}; npm run status shows its progress`);
+      throw new InterruptedError(
+        error.signal,
+        `interrupted: ${command}${problem}; ${commandName('status')} shows its progress`,
+      );
     }
   }
 

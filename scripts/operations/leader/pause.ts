@@ -1,4 +1,5 @@
 /** Pauses failover while the primary restarts in place (safety.md R18, R20). */
+import { commandName } from '../../../base/commands.mjs';
 import { UserError } from '../../lib/errors.js';
 import type { PauseNote } from '../../lib/deploy-record.js';
 import type { Sources } from '../../access/read.js';
@@ -25,7 +26,9 @@ export async function endPause({ sql }: Pick<Sources, 'sql'>, view: ClusterView,
 
 async function setFailover({ sql }: Pick<Sources, 'sql'>, { endpoint, container }: NodeView, enabled: boolean) {
   if (sql === undefined || endpoint === undefined) {
-    throw new UserError(`${container} cannot be asked to ${enabled ? 'enable' : 'pause'} failover; see npm run status`);
+    throw new UserError(
+      `${container} cannot be asked to ${enabled ? 'enable' : 'pause'} failover; see ${commandName('status')}`,
+    );
   }
   await sql.query(endpoint, "select pgraft_set_config('failover_enabled', $1)", {
     values: [String(enabled)],

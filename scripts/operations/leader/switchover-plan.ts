@@ -1,4 +1,5 @@
 /** Decides whether a switchover is possible now, and between which servers. Pure. */
+import { commandName } from '../../../base/commands.mjs';
 import { majority } from '../../../cluster/quorum.js';
 import { UserError } from '../../lib/errors.js';
 import { whyNoPrimary } from '../../status/failover.js';
@@ -25,7 +26,7 @@ export function planSwitchover(view: ClusterView, to?: NodeView): SwitchoverPlan
   const unchanged = 'nothing was changed';
   if (votersOf(view).length === 1) {
     throw new UserError(
-      `there is one server, and no candidate to take over: a switchover needs two or more (PGRAFT_NODES=3 npm start); ${unchanged}`,
+      `there is one server, and no candidate to take over: a switchover needs two or more (PGRAFT_NODES=3 ${commandName('start')}); ${unchanged}`,
     );
   }
   const from = primaryOf(view);
@@ -51,7 +52,7 @@ function noPrimaryText(view: ClusterView): string {
 function pauseObstacle({ raft }: NodeView): string | undefined {
   if (!raft.available || raft.failoverEnabled) return undefined;
   return (
-    'failover is paused (failover_enabled is false): enable it first (npm run psql -- -- -c ' +
+    `failover is paused (failover_enabled is false): enable it first (${commandName('psql', '-- -c')} ` +
     `"select pgraft_set_config('failover_enabled', 'true')"), or transfer leadership by SQL (pgraft_transfer_leadership), which a pause allows`
   );
 }
@@ -68,7 +69,7 @@ function obstacleOf(view: ClusterView, from: NodeView, node: NodeView): string |
   if (lag <= maximumLag) return undefined;
   return (
     `${node.container} lags ${sizeText(lag)} behind ${from.container}, more than ${sizeText(maximumLag)}, and cannot take over: ` +
-    `wait until it has caught up (npm run status -- --watch), or ${otherChoice(view, from)}`
+    `wait until it has caught up (${commandName('status', '--watch')}), or ${otherChoice(view, from)}`
   );
 }
 

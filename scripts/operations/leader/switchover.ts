@@ -1,5 +1,6 @@
 /** A planned change of the primary: leadership goes to another server, and the old one comes back as its standby. */
 import prettyMs from 'pretty-ms';
+import { commandName } from '../../../base/commands.mjs';
 import { codeOf, InterruptedError, messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { isAborted, noCancellation, orInterrupted, stoppableClock, unlessAborted } from '../../lib/cancellation.js';
@@ -16,7 +17,7 @@ import { planSwitchover, type SwitchoverPlan } from './switchover-plan.js';
 
 // a copy takes as long as the data is large
 const deadlines = { call: 30_000, query: 900, writable: 30_000, streaming: 120_000, copied: 3_600_000 };
-const fix = 'see npm run status and npm run logs';
+const fix = `see ${commandName('status')} and ${commandName('logs')}`;
 const attempts = 3;
 /** Milliseconds between polls for the new primary: each takes CPU time from the promotion. */
 const pollInterval = 50;
@@ -79,7 +80,7 @@ class Run {
   async plan(given: string | undefined): Promise<SwitchoverPlan> {
     const view = await readExistingCluster(this.live);
     if (this.live.sql === undefined) {
-      throw new UserError('the superuser password is not known: the secrets are missing; run npm start');
+      throw new UserError(`the superuser password is not known: the secrets are missing; run ${commandName('start')}`);
     }
     const to = given === undefined ? undefined : pickNode(view.nodes, given);
     // during another switchover only one standby streams, which is no fault to report
@@ -255,8 +256,8 @@ async function describeState(live: Live, { from }: SwitchoverPlan): Promise<stri
   const view = await readExistingCluster(live);
   const primary = primaryOf(view);
   if (primary?.id === from.id)
-    return `${from.container} is still the primary; npm run status tells whether it stays so`;
-  const rest = 'what was begun goes on by itself, npm run status shows how';
+    return `${from.container} is still the primary; ${commandName('status')} tells whether it stays so`;
+  const rest = `what was begun goes on by itself, ${commandName('status')} shows how`;
   if (primary === undefined) return `leadership is on its way, and no server accepts writes at this moment; ${rest}`;
   const problem = problemOf(view, from.id);
   const old = problem === undefined ? `${from.container} streams from it` : problem;

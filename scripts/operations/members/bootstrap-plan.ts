@@ -1,4 +1,5 @@
 /** Decides the bootstrap's work from the state of every server. When in doubt, it stops. Pure. */
+import { commandName } from '../../../base/commands.mjs';
 import type { NodeState } from '../../access/node-state.js';
 
 export interface AnsweredNode {
@@ -49,7 +50,7 @@ function planFormed(nodes: readonly AnsweredNode[]): BootstrapPlan {
   if (empty.length === nodes.length) {
     return stop(
       'the cluster existed, and now no server has any data: all volumes were lost. Nothing is initialised on a guess; ' +
-        'restore the volumes from a backup and deploy again, or give the data up: npm run destroy, then npm start',
+        `restore the volumes from a backup and deploy again, or give the data up: ${commandName('destroy')}, then ${commandName('start')}`,
     );
   }
   // an empty server with a formation token was interrupted during the bootstrap, before its clone finished
@@ -69,7 +70,7 @@ function planUnformed(nodes: readonly AnsweredNode[]): BootstrapPlan {
   if (orphans.length > 0) {
     return stop(
       `${list(orphans)} has data of a cluster that is not known here and whose Raft state is lost; nothing is overwritten ` +
-        'on a guess: save the data and run npm run destroy, or bring back the volume that belongs to it',
+        `on a guess: save the data and run ${commandName('destroy')}, or bring back the volume that belongs to it`,
     );
   }
   const [first, ...others] = nodes;
@@ -78,8 +79,8 @@ function planUnformed(nodes: readonly AnsweredNode[]): BootstrapPlan {
   if (first.state.data === 'none' && copies.length > 0) {
     return stop(
       `${list(copies)} has data and ${first.container}, from which it was copied, has none, while the group never formed: ` +
-        `the volume of ${first.container} was lost during the first start; no write was ever accepted, so run npm run ` +
-        'destroy, then npm start',
+        `the volume of ${first.container} was lost during the first start; no write was ever accepted, so run ` +
+        `${commandName('destroy')}, then ${commandName('start')}`,
     );
   }
   const empty = others.filter(({ state }) => state.data === 'none' && state.phase !== 'cloning');

@@ -1,4 +1,5 @@
 /** Checks a server whose container was just created. The check depends on whether it is a member. */
+import { commandName } from '../../../base/commands.mjs';
 import { debounce, type Clock } from '../../lib/clock.js';
 import type { PauseNote } from '../../lib/deploy-record.js';
 import { messageOf, UserError } from '../../lib/errors.js';
@@ -132,7 +133,7 @@ async function checkHealth({ id, container }: Checked, tools: CheckTools): Promi
     const { secrets, nodes } = tools;
     if (secrets !== undefined) return sendSecrets(container, { docker, secrets, nodes });
     throw new UserError(
-      `${container} has lost its volume, and its secrets are neither here nor on a server that runs; start the others (npm start), then deploy again`,
+      `${container} has lost its volume, and its secrets are neither here nor on a server that runs; start the others (${commandName('start')}), then deploy again`,
     );
   }
 

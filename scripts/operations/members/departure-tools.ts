@@ -1,6 +1,7 @@
 /** What the hooks Leave and Roll share. */
+import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { isAlive } from '../../../setup/lock.mjs';
+import { isAlive } from '../../../base/lock.mjs';
 import { openPauseNote, type PauseNote } from '../../lib/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
 import { openReport, type Report } from '../../lib/report.js';
@@ -47,12 +48,12 @@ export function describeHolder(holder: LockHolder, waiting: string, now: number)
   const hopeless = whyStuck(holder, now);
   if (hopeless === undefined) return `${holder.container} ${holder.what}`;
   throw new UserError(
-    `${hopeless}; ${waiting} was not touched and keeps running: fix that (npm run status, npm run logs), then deploy again`,
+    `${hopeless}; ${waiting} was not touched and keeps running: fix that (${commandName('status')}, ${commandName('logs')}), then deploy again`,
   );
 }
 
 /** @throws UserError when the cluster has no containers */
 export function existing(view: ClusterView | undefined, prefix: string): ClusterView {
   if (view !== undefined) return view;
-  throw new UserError(`no container of cluster ${prefix} is left; npm start recreates it`);
+  throw new UserError(`no container of cluster ${prefix} is left; ${commandName('start')} recreates it`);
 }

@@ -1,4 +1,5 @@
 /** Decides whether a member can be removed now, and which server takes over as leader. Pure. */
+import { commandName } from '../../../base/commands.mjs';
 import { fewestLeft, majority } from '../../../cluster/quorum.js';
 import { whyNoPrimary } from '../../status/failover.js';
 import { problemOf, votersOf } from '../../status/health.js';
@@ -22,7 +23,7 @@ export function majorityGuard(
   return (
     `this deploy would remove ${names} with their volumes, which are ${leaving.length} of ${voters.length} voters: a majority of the ` +
     `data at once; nothing was removed. Go in steps (nodes = ${fewest} first), or allow it for this deploy with ` +
-    'PGRAFT_SHRINK_BELOW_MAJORITY=true; npm run destroy removes the whole cluster'
+    `PGRAFT_SHRINK_BELOW_MAJORITY=true; ${commandName('destroy')} removes the whole cluster`
   );
 }
 
@@ -34,7 +35,7 @@ export function whyNotRemovable(view: ClusterView, id: number): string | undefin
   const voters = votersOf(view);
   if (!voters.includes(id)) return undefined;
   const remaining = voters.filter((other) => other !== id);
-  if (remaining.length === 0) return 'it is the only voter; npm run destroy removes the whole cluster';
+  if (remaining.length === 0) return `it is the only voter; ${commandName('destroy')} removes the whole cluster`;
   const troubles = remaining.flatMap((other) => problemOf(view, other) ?? []);
   const live = remaining.length - troubles.length;
   const needed = majority(remaining.length);

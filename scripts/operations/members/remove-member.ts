@@ -1,4 +1,5 @@
 /** Removes a member from a running cluster, after a switchover if it leads. Terraform then deletes its container. */
+import { commandName } from '../../../base/commands.mjs';
 import type { InputOf } from '../../../cluster/hook-input.js';
 import { debounce } from '../../lib/clock.js';
 import { messageOf, UserError } from '../../lib/errors.js';
@@ -17,7 +18,7 @@ import { switchover } from '../leader/switchover.js';
 
 /** The removal may have to wait while other servers are replaced, each under its own deadline. */
 const deadlines = { leaving: 300_000, call: 60_000, settled: 60_000, lock: 180_000, stopped: 20_000 };
-const fix = 'it was not removed and keeps running; fix that (npm run status tells more), then deploy again';
+const fix = `it was not removed and keeps running; fix that (${commandName('status')} tells more), then deploy again`;
 
 /** @throws UserError when the server is still a member, or its group has no majority */
 export async function removeMember(input: InputOf<'leave'>, tools: DepartureTools): Promise<void> {
@@ -94,7 +95,7 @@ export async function removeMember(input: InputOf<'leave'>, tools: DepartureTool
     const names = stopped.map((node) => node.container).join(', ');
     throw new UserError(
       `${container} cannot leave: ${reason}; it was not removed and keeps running. Nobody has started ${names} meanwhile: do so ` +
-        'with docker start (npm start does it, and then deploys), and deploy again',
+        `with docker start (${commandName('start')} does it, and then deploys), and deploy again`,
     );
   }
 

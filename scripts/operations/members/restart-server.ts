@@ -1,4 +1,5 @@
 /** Restarts a server in its container, by the rules of a roll (S6, R20). Only one may run at a time. */
+import { commandName } from '../../../base/commands.mjs';
 import type { PauseNote } from '../../lib/deploy-record.js';
 import { positionOf } from '../../lib/lsn.js';
 import { nestedReport, type Report } from '../../lib/report.js';
@@ -39,7 +40,7 @@ export async function restartServer(
   const { docker, clock } = live;
   const watch = openWatch(live, clock);
   const look = async () => existing(await watch(), live.prefix);
-  const fix = 'fix that (npm run status tells more), then deploy again';
+  const fix = `fix that (${commandName('status')} tells more), then deploy again`;
   await report.step(`${container} is restarted for ${settings.join(', ')}`, async (progress) => {
     const wait = { deadline, fix, clock, progress };
     const healthy = async () => {

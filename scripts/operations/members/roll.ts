@@ -1,4 +1,5 @@
 /** Prepares the replacement of a container in a running cluster: one at a time, and never one that is needed. */
+import { commandName } from '../../../base/commands.mjs';
 import type { InputOf } from '../../../cluster/hook-input.js';
 import { limitChanges, standbyLimits } from '../../../cluster/settings/postgres.js';
 import { debounce } from '../../lib/clock.js';
@@ -30,7 +31,7 @@ const deadlines = {
   leaving: 300_000,
   replaced: 240_000,
 };
-const fix = 'it was not replaced and keeps running; fix that (npm run status tells more), then deploy again';
+const fix = `it was not replaced and keeps running; fix that (${commandName('status')} tells more), then deploy again`;
 
 const orderRemedy =
   'it was not replaced and keeps running: deploy all servers at once, without -target and with the default -parallelism';

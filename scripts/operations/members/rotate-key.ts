@@ -8,6 +8,7 @@
  * key, all servers still challenge with the old one. Once they hold a former key, all servers know both.
  */
 import { createHmac } from 'node:crypto';
+import { commandName, projectNoun } from '../../../base/commands.mjs';
 import { noCancellation, orInterrupted, stoppableClock } from '../../lib/cancellation.js';
 import { InterruptedError, messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
@@ -19,8 +20,7 @@ import type { ClusterView, NodeView } from '../../access/view.js';
 import { runNodeCommand } from '../node-commands.js';
 
 const deadlines = { ask: 5_000, inUse: 30_000 };
-const again =
-  'the cluster keeps running with both keys; fix that, then run npm run rotate-key again: it resumes from here';
+const again = `the cluster keeps running with both keys; fix that, then run ${commandName('rotate-key')} again: it resumes from here`;
 
 const fingerprintsQuery = 'select key_fingerprints from pgraft_log_get_stats()';
 
@@ -87,19 +87,21 @@ class Rotation {
   /** Describes the state of the keys after an interruption. */
   describeKeys(): string {
     if (this.#secrets === undefined || raftKeys(this.#secrets).length === 1) return 'the key is as it was';
-    return 'the servers keep running with both keys; npm run rotate-key resumes from here';
+    return `the servers keep running with both keys; ${commandName('rotate-key')} resumes from here`;
   }
 
   /** @throws UserError, before any change, unless every server answers and uses a known key */
   async #begin(): Promise<{ nodes: readonly NodeView[]; secrets: Secrets }> {
     const { secrets } = this.live;
     if (secrets === undefined) {
-      throw new UserError('the secrets of this cluster are neither here nor given by a server; run npm start');
+      throw new UserError(
+        `the secrets of this cluster are neither here nor given by a server; run ${commandName('start')}`,
+      );
     }
     const view = await readExistingCluster(this.live);
     const nodes = serversOf(view);
     const held = await this.#fingerprints(nodes).catch((error: unknown) => {
-      throw new UserError(`${messageOf(error)}; nothing was changed; see npm run status`);
+      throw new UserError(`${messageOf(error)}; nothing was changed; see ${commandName('status')}`);
     });
     const known = raftKeys(secrets).map(fingerprintOf);
     for (const [index, { container }] of nodes.entries()) expectKnown(container, held[index]?.[0], known);
@@ -187,12 +189,12 @@ class Rotation {
 function expectKnown(container: string, used: string | undefined, known: readonly string[]): void {
   if (used === undefined) {
     throw new UserError(
-      `${container} has no key in use: its consensus worker does not run; nothing was changed; see npm run status`,
+      `${container} has no key in use: its consensus worker does not run; nothing was changed; see ${commandName('status')}`,
     );
   }
   if (known.includes(used)) return;
   throw new UserError(
-    `${container} uses a key (${used}) that is not remembered here (${known.join(', ')}): another checkout has changed it; nothing was ` +
+    `${container} uses a key (${used}) that is not remembered here (${known.join(', ')}): another ${projectNoun} has changed it; nothing was ` +
       'changed; run this there, or move secrets.json of this one away: the secrets are then read from a server',
   );
 }

@@ -1,5 +1,6 @@
 /** Adopts a running cluster into this checkout when its Terraform state is lost or belongs to another checkout. */
 import { rmSync } from 'node:fs';
+import { commandName, projectNoun } from '../../../base/commands.mjs';
 import { loadSettings } from '../../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { statePath } from '../../../cluster/state-path.js';
@@ -74,7 +75,7 @@ async function refuseKnown(prefix: string): Promise<void> {
   const known = await deployedIds(path);
   if (known.size === 0) return;
   throw new UserError(
-    `this checkout has a state of cluster ${prefix} (${path}): npm run plan tells what a deploy would do with it; nothing was changed`,
+    `this ${projectNoun} has a state of cluster ${prefix} (${path}): ${commandName('plan')} tells what a deploy would do with it; nothing was changed`,
   );
 }
 

@@ -1,4 +1,5 @@
 /** Chooses the server from which a cluster without a majority is recovered. When in doubt, it stops. Pure. */
+import { commandName } from '../../../base/commands.mjs';
 import { majority } from '../../../cluster/quorum.js';
 import { hasLostState } from '../../status/health.js';
 import type { NodeState } from '../../access/node-state.js';
@@ -73,7 +74,7 @@ export function planRecovery(survey: Survey, given: Surveyed | undefined): Recov
   if (whole.length >= majority(voters.length) && !waited) {
     return stop(
       `${list(whole)} have their data and their Raft state, and are a majority of ${voters.length}: they elect a leader by ` +
-        'themselves; if they do not, npm run logs tells why',
+        `themselves; if they do not, ${commandName('logs')} tells why`,
     );
   }
   const newest = newestOf(servers);
@@ -107,14 +108,17 @@ function planAdding(survey: Survey, { id, writable }: Leader, given: Surveyed | 
   );
   if (chosen === undefined || others.length === 0) {
     const name = chosen?.container ?? `node ${id}`;
-    if (isStuck(survey)) return stop(`${name} leads alone, and does not become the primary: npm run logs tells why`);
+    if (isStuck(survey))
+      return stop(`${name} leads alone, and does not become the primary: ${commandName('logs')} tells why`);
     const does = writable ? 'accepts writes' : 'leads';
-    return stop(`${name} ${does}: the cluster repairs lost servers by itself, see npm run status; nothing was changed`);
+    return stop(
+      `${name} ${does}: the cluster repairs lost servers by itself, see ${commandName('status')}; nothing was changed`,
+    );
   }
   if (given === chosen) return { kind: 'add', chosen, others };
   return stop(
     `${chosen.container} leads, and ${list(others)} ${others.length === 1 ? 'waits' : 'wait'} to be added to its group; nothing was ` +
-      `changed. To add: npm run recover -- ${chosen.name}`,
+      `changed. To add: ${commandName('recover', chosen.name)}`,
   );
 }
 
@@ -126,21 +130,21 @@ function obstacleOf({ servers }: Survey): string | undefined {
   if (down.length > 0) {
     return (
       `${list(down)} ${down.length === 1 ? 'is' : 'are'} down, and may be all that is missing, or have the newest data: start ` +
-      `${down.length === 1 ? 'it' : 'them'} first (npm start); a container that cannot be started any more can be recreated around its ` +
-      `data: ${down.map(({ container }) => `docker rm ${container}`).join(' && ')} && npm start`
+      `${down.length === 1 ? 'it' : 'them'} first (${commandName('start')}); a container that cannot be started any more can be recreated around its ` +
+      `data: ${down.map(({ container }) => `docker rm ${container}`).join(' && ')} && ${commandName('start')}`
     );
   }
   const bare = servers.filter(({ status, volume }) => status === 'missing' && volume !== undefined);
   if (bare.length > 0) {
     const volumes = bare.map(({ volume }) => volume ?? '').join(' ');
     return (
-      `the container of ${list(bare)} is gone, its volume is not, and may have the newest data: npm start recreates the container; ` +
+      `the container of ${list(bare)} is gone, its volume is not, and may have the newest data: ${commandName('start')} recreates the container; ` +
       `if that data may go: docker volume rm ${volumes} (with protectData, remove the container that holds it first)`
     );
   }
   const silent = servers.filter(({ status, found }) => status === 'running' && found === undefined);
   if (silent.length === 0) return undefined;
-  return `${list(silent)} cannot be asked how far its data goes; see npm run logs, then run this again`;
+  return `${list(silent)} cannot be asked how far its data goes; see ${commandName('logs')}, then run this again`;
 }
 
 /** The running voters that have both their data and their Raft state. */
@@ -215,7 +219,7 @@ interface Choice {
 
 function choice(given: Surveyed | undefined, { newest, stuck, next, servers }: Choice): string {
   const names = namesOf(newest);
-  const command = `npm run recover -- ${newest[0]?.name ?? ''}`;
+  const command = commandName('recover', newest[0]?.name ?? '');
   const rest = `${lastKnownPositions(servers)}${stuckLeaderText(stuck, next)}`;
   if (given === undefined) {
     const whole = newest.some(isIncomplete) ? 'No server has complete data. ' : '';

@@ -4,6 +4,7 @@
  * Every step can be repeated. Forgetting a group is idempotent, and once the chosen server leads, a rerun only adds the
  * others.
  */
+import { commandName } from '../../../base/commands.mjs';
 import type { ClusterTopology, NodeSpec } from '../../../cluster/topology.js';
 import { codeOf, messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
@@ -29,7 +30,7 @@ const deadlines = {
   added: 600 * seconds,
   healthy: 120 * seconds,
 };
-const fix = 'see npm run status and npm run logs, then run this command again: it resumes from here';
+const fix = `see ${commandName('status')} and ${commandName('logs')}, then run this command again: it resumes from here`;
 
 /** @throws UserError naming the server, the step, the last thing seen and what to do */
 export async function recover(

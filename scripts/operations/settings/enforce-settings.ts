@@ -2,6 +2,7 @@
  * The end of a deploy: every server runs with the declared settings, or the deploy fails. Terraform then keeps the hook
  * Join as tainted, so the next plan shows work and the next deploy tries again.
  */
+import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { rollOrder } from '../../../cluster/roll-order.js';
 import { UserError } from '../../lib/errors.js';
@@ -57,7 +58,7 @@ async function inspect(
   const answer = await readServerFacts(live.docker, container, { reload });
   if (!answer.ok)
     throw new UserError(
-      `whether ${container} runs with the declared settings is not known: ${answer.problem}; see npm run status, then deploy again`,
+      `whether ${container} runs with the declared settings is not known: ${answer.problem}; see ${commandName('status')}, then deploy again`,
     );
   const facts = answer.value;
   const problem = overrideProblem(facts, cluster) ?? preparedProblem(facts, cluster) ?? fileProblem(facts, cluster);

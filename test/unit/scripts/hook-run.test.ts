@@ -16,7 +16,7 @@ describe('scripts/hooks/run.mjs', () => {
     directory = mkdtempSync(join(tmpdir(), 'pgraft-hook-run-'));
     const kit = ['load.mjs', 'processes.mjs'].map((name) => join('scripts', 'lib', name));
     const setup = ['commands', 'directories', 'durable', 'env-syntax', 'provider-engine', 'text-file'].map((name) =>
-      join('setup', `${name}.mjs`),
+      join('base', `${name}.mjs`),
     );
     for (const file of [run, ...kit, ...setup]) {
       mkdirSync(dirname(join(directory, file)), { recursive: true });

@@ -1,7 +1,7 @@
 import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
-import { asInstalled, commands } from '../../../setup/commands.mjs';
+import { describe, expect, it, vi } from 'vitest';
+import { commands } from '../../../base/commands.mjs';
 
 const root = join(import.meta.dirname, '../../..');
 
@@ -19,19 +19,35 @@ describe('the commands', () => {
   });
 });
 
-describe('a text for an installed program', () => {
-  it.each([
-    ['npm start makes one', 'npx pgraft-cluster start makes one'],
-    ['see npm run status and npm run logs', 'see npx pgraft-cluster status and npx pgraft-cluster logs'],
-    ['psql "$(npm run -s url)"', 'psql "$(npx pgraft-cluster url)"'],
-    ['npm run status -- --watch', 'npx pgraft-cluster status --watch'],
-    ['npm run psql -- replica1 -- -c "select 1"', 'npx pgraft-cluster psql replica1 -- -c "select 1"'],
-    ['npm run rotate-key again', 'npx pgraft-cluster rotate-key again'],
-    ["npx cdktf deploy '*'", 'npx pgraft-cluster start'],
-    ['TF_CLI_ARGS_apply=-replace=a.b npx cdktf deploy', 'TF_CLI_ARGS_apply=-replace=a.b npx cdktf deploy'],
-    ['the state of this checkout', 'the state of this directory'],
-    ['npm run build', 'npm run build'],
-  ])('%s', (text, expected) => {
-    expect(asInstalled(text)).toBe(expected);
+describe.each([
+  { isInstalled: false, column: 0 },
+  { isInstalled: true, column: 1 },
+])('a message, when installed is $isInstalled', ({ isInstalled, column }) => {
+  async function open() {
+    vi.resetModules();
+    vi.doMock('../../../base/directories.mjs', () => ({ isInstalled }));
+    return import('../../../base/commands.mjs');
+  }
+
+  it('names a command as the user types it', async () => {
+    const { commandName, commandOutput, projectNoun } = await open();
+    const cases: [string, ...string[]][] = [
+      [commandName('start'), 'npm start', 'npx pgraft-cluster start'],
+      [commandName('start', '--help'), 'npm start -- --help', 'npx pgraft-cluster start --help'],
+      [commandName('status'), 'npm run status', 'npx pgraft-cluster status'],
+      [commandName('psql', 'a', '-- -c'), 'npm run psql -- a -- -c', 'npx pgraft-cluster psql a -- -c'],
+      [commandOutput('url'), '$(npm run -s url)', '$(npx pgraft-cluster url)'],
+      [commandOutput('url', '--pooler'), '$(npm run -s url -- --pooler)', '$(npx pgraft-cluster url --pooler)'],
+      [projectNoun, 'checkout', 'directory'],
+    ];
+    for (const [found, ...expected] of cases) expect(found).toBe(expected[column]);
+  });
+
+  it("gives a server's advice in the same form", async () => {
+    const { serverMessage } = await open();
+    const advice = 'see npm run backups, npm run backup -- --new-archive or npm start, not npm run build';
+    const installed =
+      'see npx pgraft-cluster backups, npx pgraft-cluster backup --new-archive or npx pgraft-cluster start, not npm run build';
+    expect(serverMessage(advice)).toBe([advice, installed][column]);
   });
 });

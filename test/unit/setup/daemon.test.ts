@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { startDaemon, stopDaemon } from '../../../setup/daemon.mjs';
-import { isAlive, type Owner, ownerOf } from '../../../setup/lock.mjs';
+import { isAlive, type Owner, ownerOf } from '../../../base/lock.mjs';
 import { eventually } from '../../support/eventually.js';
 
 const command = ['sleep', '60'] as const;
@@ -82,10 +82,10 @@ describe('a Docker engine of our own', () => {
   });
 
   test('is stopped again when setup is interrupted before it answers', async () => {
-    const module = (name: string) => JSON.stringify(join(import.meta.dirname, '..', '..', '..', 'setup', name));
+    const module = (name: string) => JSON.stringify(join(import.meta.dirname, '..', '..', '..', name));
     const script = `
-      import { endCommandsOnSignals } from ${module('subprocess.mjs')};
-      import { startDaemon } from ${module('daemon.mjs')};
+      import { endCommandsOnSignals } from ${module('base/subprocess.mjs')};
+      import { startDaemon } from ${module('setup/daemon.mjs')};
       endCommandsOnSignals();
       const ask = async () => (console.log('asked'), { problem: 'nobody answers' });
       await startDaemon({ directory: ${JSON.stringify(directory)}, ask, seconds: 60, command: ['sleep', '60'] });`;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { withOperation } from '../../../scripts/lib/operation.js';
 import { removePrivateFile, writePrivateFile } from '../../../scripts/lib/paths.js';
-import { updateEnvFile } from '../../../setup/env-file.mjs';
+import { updateEnvFile } from '../../../base/env-file.mjs';
 import { traceSyncs } from '../../support/trace-syncs.js';
 
 describe('what a power cut must not undo', () => {

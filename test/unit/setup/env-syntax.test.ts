@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { parseEnvText } from '../../../setup/env-syntax.mjs';
-import { decodeText } from '../../../setup/text-file.mjs';
+import { parseEnvText } from '../../../base/env-syntax.mjs';
+import { decodeText } from '../../../base/text-file.mjs';
 
 const settings = '{"work_mem": "64MB"}';
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { fileProblem } from '../../../setup/file-problem.mjs';
+import { fileProblem } from '../../../base/file-problem.mjs';
 
 const problem = (code: string, path?: string) =>
   fileProblem(Object.assign(new Error(`${code}: told by Node`), { code, path }));

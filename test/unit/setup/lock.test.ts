@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { isAlive, ownerOf, startTimeFromPs, withLock } from '../../../setup/lock.mjs';
+import { isAlive, ownerOf, startTimeFromPs, withLock } from '../../../base/lock.mjs';
 
 /** On a busy machine. */
 const patience = { timeout: 10_000 };

@@ -13,12 +13,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { describeFix, installEngine, versionIn } from '../../../setup/docker.mjs';
-import { mergeEnv, readEnvFile, updateEnvFile } from '../../../setup/env-file.mjs';
+import { mergeEnv, readEnvFile, updateEnvFile } from '../../../base/env-file.mjs';
 import { staleReason } from '../../../setup/packages.mjs';
 import { registryReachable } from '../../../setup/registry.mjs';
 import { duration } from '../../../setup/report.mjs';
 import { checkNode, isOlder } from '../../../setup/requirements.mjs';
-import { attempt, isDebianLike, run, which } from '../../../setup/subprocess.mjs';
+import { attempt, isDebianLike, run, which } from '../../../base/subprocess.mjs';
 import { findTerraform } from '../../../setup/terraform.mjs';
 
 let directory: string;
@@ -295,13 +295,16 @@ describe('commands', () => {
 describe('setup.mjs', () => {
   test('has no dependencies, since it runs before npm ci', () => {
     const root = join(import.meta.dirname, '..', '..', '..');
-    const modules = ['setup.mjs', ...readdirSync(join(root, 'setup')).map((name) => `setup/${name}`)];
+    const modules = [
+      'setup.mjs',
+      ...['base', 'setup'].flatMap((part) => readdirSync(join(root, part)).map((name) => `${part}/${name}`)),
+    ];
     for (const module of modules) {
       const imports = [...readFileSync(join(root, module), 'utf8').matchAll(/^import .*?from '([^']+)';$/gms)].map(
         (found) => found[1],
       );
       expect(
-        imports.filter((name) => !/^(node:|\.\/)/.test(name ?? '')),
+        imports.filter((name) => !/^(node:|\.\/|\.\.\/base\/)/.test(name ?? '')),
         module,
       ).toEqual([]);
     }

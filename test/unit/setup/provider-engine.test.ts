@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { providerVariables } from '../../../setup/provider-engine.mjs';
+import { providerVariables } from '../../../base/provider-engine.mjs';
 
 const [own, other] = ['unix:///own.sock', 'unix:///other.sock'];
 

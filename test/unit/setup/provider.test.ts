@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { loadSettings } from '../../../cluster/settings/load.js';
 import { mirrorDirectory, mirroredBuild } from '../../../setup/conda.mjs';
 import { embeddedProvider, sourceHash } from '../../../setup/embedded.mjs';
-import { readEnvFile, updateEnvFile } from '../../../setup/env-file.mjs';
+import { readEnvFile, updateEnvFile } from '../../../base/env-file.mjs';
 import { missingMirror, pluginPlace } from '../../../setup/plugins.mjs';
 import { ensureProvider, forgetOtherBuilds, lacksProvider } from '../../../setup/provider.mjs';
 

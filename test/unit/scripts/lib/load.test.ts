@@ -23,11 +23,11 @@ describe('scripts/lib/load.mjs', () => {
       'scripts/run.mjs',
       'scripts/synth.mjs',
       'scripts/lib/load.mjs',
-      'setup/commands.mjs',
-      'setup/directories.mjs',
-      'setup/durable.mjs',
-      'setup/env-syntax.mjs',
-      'setup/text-file.mjs',
+      'base/commands.mjs',
+      'base/directories.mjs',
+      'base/durable.mjs',
+      'base/env-syntax.mjs',
+      'base/text-file.mjs',
     ]) {
       cpSync(join(repository, file), join(project, file), { recursive: true });
     }

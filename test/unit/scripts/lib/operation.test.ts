@@ -13,7 +13,7 @@ import {
 } from '../../../../scripts/lib/operation.js';
 import { actionOf } from '../../../../scripts/lib/processes.mjs';
 import type { ProcessFacts } from '../../../../scripts/lib/processes.mjs';
-import { ownerOf } from '../../../../setup/lock.mjs';
+import { ownerOf } from '../../../../base/lock.mjs';
 
 let directory: string;
 beforeEach(() => {

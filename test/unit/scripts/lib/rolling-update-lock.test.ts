@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ownerOf } from '../../../../setup/lock.mjs';
+import { ownerOf } from '../../../../base/lock.mjs';
 import { openRollingUpdateLock, whyStuck } from '../../../../scripts/lib/rolling-update-lock.js';
 
 const dead = { pid: 2 ** 22 + 1, started: '1' };

@@ -1,4 +1,5 @@
 /** The commands of `npx pgraft-cluster <command>`. In a checkout, `npm run <command>` runs the same ones. */
+import { isInstalled } from './directories.mjs';
 
 /** Descriptions by name. `scripts/<name>.ts` implements each command. */
 export const commands = {
@@ -29,32 +30,45 @@ export const commandList = Object.entries(commands)
   .map(([name, does]) => `  ${name.padEnd(width)}  ${does}`)
   .join('\n');
 
+/** What messages call the user's directory. */
+export const projectNoun = isInstalled ? 'directory' : 'checkout';
+
 /**
- * Rewrite a checkout's commands in `text` to those of the installed package. A deploy with arguments for Terraform is
- * advice for a user's own stack, and stays.
+ * A command as this user types it, for messages.
  *
- * @param {string} text
- * @returns {string}
+ * @param {keyof typeof commands} name
+ * @param {string[]} args as they are typed in a shell
  */
-export function asInstalled(text) {
-  const names = Object.keys(commands).join('|');
-  return text
-    .replaceAll(new RegExp(`\\bnpm run (?:-s |--silent )?(${names})\\b(?: --(?= ))?`, 'g'), 'npx pgraft-cluster $1')
-    .replaceAll(/\bnpm start\b(?: --(?= ))?/g, 'npx pgraft-cluster start')
-    .replaceAll(/(?<!TF_CLI_ARGS_apply=\S+ )\bnpx cdktf deploy(?: '\*')?/g, 'npx pgraft-cluster start')
-    .replaceAll(/\bnpx cdktf destroy(?: '\*')?/g, 'npx pgraft-cluster destroy')
-    .replaceAll(/\b(this|that|another) checkout\b/g, '$1 directory');
+export function commandName(name, ...args) {
+  if (isInstalled) return ['npx pgraft-cluster', name, ...args].join(' ');
+  return npmScript(name === 'start' ? 'npm start' : `npm run ${name}`, args);
 }
 
-/** Apply `asInstalled` to everything that this process prints from now on. */
-export function printAsInstalled() {
-  for (const stream of [process.stdout, process.stderr]) {
-    const write = stream.write.bind(stream);
-    stream.write = /** @type {typeof stream.write} */ (
-      (/** @type {string | Uint8Array} */ chunk, /** @type {any[]} */ ...rest) =>
-        write(typeof chunk === 'string' ? asInstalled(chunk) : chunk, ...rest)
-    );
-  }
+/**
+ * The shell's substitution of a command's output, which must be free of npm's banner.
+ *
+ * @param {keyof typeof commands} name
+ * @param {string[]} args
+ */
+export function commandOutput(name, ...args) {
+  return `$(${isInstalled ? commandName(name, ...args) : npmScript(`npm run -s ${name}`, args)})`;
+}
+
+/** @param {string} script @param {string[]} args */
+function npmScript(script, args) {
+  return args.length === 0 ? script : [script, '--', ...args].join(' ');
+}
+
+const scriptOfCheckout = new RegExp(`\\bnpm (?:start|run (${Object.keys(commands).join('|')}))\\b(?: --(?= ))?`, 'g');
+
+/**
+ * A server's message with the commands as this user types them. An image cannot know how the program was installed, so
+ * its advice names those of a checkout. Not for logs or data, which are shown as they are.
+ *
+ * @param {string} message
+ */
+export function serverMessage(message) {
+  return isInstalled ? message.replaceAll(scriptOfCheckout, (_, name = 'start') => commandName(name)) : message;
 }
 
 /**

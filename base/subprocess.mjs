@@ -5,7 +5,7 @@ import os from 'node:os';
 import { delimiter, join } from 'node:path';
 import { clearTimeout, setTimeout } from 'node:timers';
 import { programDirectory } from './directories.mjs';
-import { SetupError } from './report.mjs';
+import { SetupError } from './setup-error.mjs';
 
 const tailLines = 15;
 /** @type {Set<import('node:child_process').ChildProcess>} */

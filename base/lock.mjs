@@ -4,7 +4,7 @@ import { existsSync, linkSync, readFileSync, renameSync, rmSync, writeFileSync }
 import { dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { makeDirectory } from './durable.mjs';
-import { SetupError } from './report.mjs';
+import { SetupError } from './setup-error.mjs';
 
 const pollMilliseconds = 200;
 

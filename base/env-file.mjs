@@ -3,7 +3,7 @@ import { existsSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceFile } from './durable.mjs';
 import { parseEnvText } from './env-syntax.mjs';
-import { SetupError } from './report.mjs';
+import { SetupError } from './setup-error.mjs';
 import { readTextFile } from './text-file.mjs';
 
 /** @param {string} root @returns {Record<string, string | undefined>} */
