@@ -1,3 +1,5 @@
+import type { PgraftSettings } from './setting-props.js';
+
 /** An S3-compatible store. Its keys come from the variables PGRAFT_S3_KEY and PGRAFT_S3_SECRET. */
 export interface PgraftS3Store {
   readonly bucket: string;
@@ -98,79 +100,12 @@ export interface PgraftDependency {
  * The props of `PgraftCluster`. docs/reference/settings.md lists the same settings for cdktf.json. Their values must be known at
  * synthesis, so none may be a token.
  */
-export interface PgraftClusterProps {
-  /**
-   * Number of servers, 1 to 9.
-   * @default 3
-   */
-  readonly nodes?: number | undefined;
-  /**
-   * Prefix of every Docker name, so that two clusters fit on one machine. Another prefix is another cluster.
-   * @default - the construct's id, in small letters: `ShopDb` gives `shop-db`
-   */
-  readonly prefix?: string | undefined;
-  /**
-   * Host port of PostgreSQL on node 1; further nodes use the following ports.
-   * @default 5432
-   */
-  readonly postgresPort?: number | undefined;
-  /**
-   * Raft port of node 1, in the container and on the host; further nodes use the following ports. Cannot be changed in
-   * a running cluster.
-   * @default 7001
-   */
-  readonly raftPort?: number | undefined;
-  /**
-   * Host port of node 1's health checks, metrics and status page; further nodes use the following ports.
-   * @default - they are reached on the cluster's network only, at port 8008
-   */
-  readonly healthPort?: number | undefined;
-  /**
-   * Address of this machine that the ports are published on.
-   * @default 127.0.0.1
-   */
-  readonly bindAddress?: string | undefined;
-  /**
-   * Memory limit of each server in MiB, 256 or more. `shared_buffers` follows it from a server's next start.
-   * @default - none
-   */
-  readonly memory?: number | undefined;
-  /**
-   * Limit in MiB of the memory that the processes of a parallel query share (/dev/shm), 64 or more. It reserves
-   * nothing, and counts towards `memory`.
-   * @default 8192
-   */
-  readonly sharedMemory?: number | undefined;
-  /**
-   * Libraries that PostgreSQL loads when it starts (`shared_preload_libraries`), beside pgraft.
-   * @default ['pg_stat_statements']
-   */
-  readonly preloadLibraries?: readonly string[] | undefined;
-  /**
-   * Debian packages that are added to the image, such as `postgresql-17-pgvector`.
-   * @default - none
-   */
-  readonly packages?: readonly string[] | undefined;
-  /**
-   * Minimum PostgreSQL release in the image, such as `17.12-0+deb13u1`.
-   * @default - the one that the image was first built with
-   */
-  readonly postgresRelease?: string | undefined;
-  /**
-   * Settings of postgresql.conf by name, such as `{ work_mem: '64MB' }`. Those that belong to the cluster are refused.
-   * @default - PostgreSQL's
-   */
-  readonly postgresSettings?: Readonly<Record<string, string | number | boolean>> | undefined;
+export interface PgraftClusterProps extends PgraftSettings {
   /**
    * Directory for the clusters' secrets, absolute or relative to the app. Commands find it through PGRAFT_HOME.
    * @default '.pgraft'
    */
   readonly home?: string | undefined;
-  /**
-   * Backups with point-in-time recovery; `true` for all defaults.
-   * @default false
-   */
-  readonly backup?: boolean | PgraftBackup | undefined;
   /**
    * Begin with a backup of this cluster, and with the passwords that it had. It acts only when no volume of the cluster
    * has data, so `{ to: 'latest' }` can stay in the code. Remove any other target, `archive` and `allowPartial` after
@@ -178,27 +113,6 @@ export interface PgraftClusterProps {
    * @default - a new cluster begins with an empty database
    */
   readonly restoreFrom?: PgraftRestore | undefined;
-  /**
-   * One address for writes and one for reads, through PgBouncer; `true` for all defaults.
-   * @default false
-   */
-  readonly pooler?: boolean | PgraftPooler | undefined;
-  /**
-   * Metrics of every PostgreSQL for Prometheus; `true` for all defaults.
-   * @default false
-   */
-  readonly exporter?: boolean | PgraftExporter | undefined;
-  /**
-   * Keep the volumes from being deleted, by a destroy or by any edit but a shrink, until a deploy has turned this off.
-   * Deleting the construct then stops the servers, fails at the volumes and keeps the data.
-   * @default false
-   */
-  readonly protectData?: boolean | undefined;
-  /**
-   * Let a deploy remove the volumes of a majority of the servers at once.
-   * @default false
-   */
-  readonly shrinkBelowMajority?: boolean | undefined;
   /**
    * The Docker provider of all the cluster's resources. Its engine has to be on the machine that deploys.
    * @default - the stack's provider without an alias

@@ -1,18 +1,23 @@
-/** npm run docs: generates docs/reference/settings.md. */
+/** npm run docs: generates the settings page and the construct's props from cluster/settings/schema.ts. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import prettier from 'prettier';
 import { settingsPage } from '../cluster/settings/page.js';
+import { propsSource } from '../cluster/settings/props-source.js';
 import { main } from './lib/command.js';
 import { projectDirectory } from './lib/paths.js';
 
-new Command('docs').description('Generate docs/reference/settings.md from the settings schema.').parse();
+new Command('docs').description('Generate the settings page and the props from the settings schema.').parse();
+
+const generated = { 'docs/reference/settings.md': settingsPage, 'constructs/setting-props.ts': propsSource };
 
 await main(async () => {
-  const path = join(projectDirectory, 'docs/reference/settings.md');
-  const options = await prettier.resolveConfig(path);
-  writeFileSync(path, await prettier.format(settingsPage(), { ...options, filepath: path }));
-  console.log('docs/reference/settings.md is up to date');
+  for (const [file, generate] of Object.entries(generated)) {
+    const path = join(projectDirectory, file);
+    const options = await prettier.resolveConfig(path);
+    writeFileSync(path, await prettier.format(generate(), { ...options, filepath: path }));
+    console.log(`${file} is up to date`);
+  }
   return 0;
 });

@@ -2,7 +2,7 @@
 import type { z } from 'zod';
 import { clusterTopology, hostPorts, postgresPortInside } from '../topology.js';
 import { archivingSettings } from './backup.js';
-import { schema, settingNames, variables, type ClusterSettings, type Key } from './schema.js';
+import { isSetting, schema, settingNames, type ClusterSettings, type Key } from './schema.js';
 import { lastPort } from './types.js';
 
 export interface Given {
@@ -30,9 +30,9 @@ export function checkSettings(values: Readonly<Record<string, unknown>>, source:
   const defaults: Readonly<Record<string, unknown>> = schema.parse({});
   // `values` may come from parseSettings(), whose defaults must not count as the user's choices
   const given = Object.entries(values).filter(([key, value]) => value !== undefined && value !== defaults[key]);
-  const unknown = given.filter(([key]) => !(key in variables));
+  const unknown = given.filter(([key]) => !isSetting(key));
   return check(
-    new Map(given.filter(([key]) => key in variables).map(([key, value]) => [key, { value, written: value, source }])),
+    new Map(given.filter(([key]) => isSetting(key)).map(([key, value]) => [key, { value, written: value, source }])),
     unknown.map(
       ([key]) => `${key} (${source}): no such setting; remove it, or choose one of ${settingNames.join(', ')}`,
     ),

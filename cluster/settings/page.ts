@@ -1,27 +1,21 @@
 /** Generates docs/reference/settings.md from the settings schema. Pure. */
 import { ownedSettings, tunableExtensionSettings } from './postgres.js';
-import { settingsReference } from './schema.js';
+import { defaultOf, settingNames, settingTable, type Key } from './schema.js';
 
 /** The page in Markdown, before formatting. */
 export function settingsPage(): string {
-  const rows = settingsReference().map(({ key, variable, default: value, description }) => [
-    `\`${key}\``,
-    `\`${variable}\``,
-    value === undefined ? 'none' : `\`${typeof value === 'string' ? value : JSON.stringify(value)}\``,
-    description,
-  ]);
   const owned = ownedSettings.map(({ name, setter, reason }) => [
     `\`${name}\``,
     setter === undefined ? 'the cluster' : `\`${setter}\``,
     reason,
   ]);
   return [
-    '<!-- made by npm run docs from cluster/settings.ts; changes belong there -->',
+    '<!-- made by npm run docs from cluster/settings/; changes belong there -->',
     '# Settings',
     'Give settings in the `context` of cdktf.json or as environment variables. Later sources override earlier ones: the defaults, cdktf.json, the file .env, the settings that the cluster was created with ' +
       '(`npx pgraft_cluster --init`), the environment.',
     'Put lasting settings into cdktf.json. A variable is for one command: a later deploy from a shell without it undoes the setting.',
-    table(['context key', 'variable', 'default', 'description'], rows),
+    table(['context key', 'variable', 'default', 'description'], settingNames.map(row)),
     'All mistakes are reported together, each with the value, its source, the cause and the fix, before anything is created or changed. ' +
       'An unknown context key or `PGRAFT_` variable is a mistake, too. `npm run plan` shows what a change would do to a running cluster: see [plan.md](plan.md).',
     '## Extensions',
@@ -72,6 +66,18 @@ export function settingsPage(): string {
       [...owned, ['`recovery_target…`', 'the cluster', 'a standby replays everything']],
     ),
   ].join('\n\n');
+}
+
+function row(key: Key): string[] {
+  const { variable, form, description, see } = settingTable[key];
+  const value = defaultOf(key);
+  const link = see === undefined ? '' : `. See [${see.replaceAll(/.*\/|#.*/g, '')}](${see})`;
+  return [
+    `\`${key}\``,
+    `\`${variable}\``,
+    value === undefined ? 'none' : `\`${typeof value === 'string' ? value : JSON.stringify(value)}\``,
+    `${description}${form.inText ?? ''}${link}`,
+  ];
 }
 
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string {

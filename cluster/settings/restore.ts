@@ -1,19 +1,17 @@
 /** The prop `restoreFrom`: the backup that a cluster without data begins with. Pure. */
 import { z } from 'zod';
-import { objectLike } from './types.js';
+import { flag, objectLike } from './types.js';
 
 const text = (what: string) => z.string({ error: `not text; write ${what}` }).min(1, { error: `empty; write ${what}` });
-
-const flag = z.boolean({ error: 'neither true nor false; choose one of them' }).default(false);
 
 export const restoreRequest = objectLike("{ to: 'latest' }", {
   /** As the option --to of npm run restore. */
   to: text("latest, a time, a backup's name or that of a restore point").default('latest'),
   /** @default - the one in use at that time, otherwise the newest */
   archive: text('the name of an archive in backups.json').optional(),
-  allowPartial: flag,
+  allowPartial: flag.default(false),
   /** `to` names a restore point, even if it looks like a time. */
-  restorePoint: flag,
+  restorePoint: flag.default(false),
 });
 
 export type RestoreRequest = Readonly<z.output<typeof restoreRequest>>;

@@ -1,168 +1,207 @@
-/** Every setting of a cluster. Pure. */
-import { isIP } from 'node:net';
+/**
+ * Every setting of a cluster, declared once. Its variable and its name in the review follow from the entry; `npm run docs`
+ * generates its prop and its row on the settings page. Pure.
+ */
 import { z } from 'zod';
 import { exporterSettings } from '../exporter.js';
 import { poolerSettings } from '../pooler.js';
-import { maximumNodes } from '../topology.js';
+import { maximumNodes, packagesLabel, releaseLabel } from '../topology.js';
 import { backupSettings } from './backup.js';
-import { lastPort, libraryList, namesFromText, packageList, postgresSettings, prefix, wholeNumber } from './types.js';
+import { asFeature, asFlag, asNames, asNumber, asPostgresSettings, asText, type Form } from './forms.js';
+import { inLabel, inLimit, inPort, inVariable, type Trace } from './traces.js';
+import {
+  flag,
+  ipAddress,
+  libraryList,
+  packageList,
+  port,
+  postgresRelease,
+  postgresSettings,
+  prefix,
+  wholeNumber,
+} from './types.js';
 
-/** Normalize an address as Docker does. Any other spelling would show as a change in every plan. */
-function canonicalAddress(address: string): string {
-  return isIP(address) === 6 ? new URL(`http://[${address}]`).hostname.slice(1, -1) : address;
+export interface Setting {
+  readonly variable: `PGRAFT_${string}`;
+  /** With the default, if there is one. */
+  readonly schema: z.ZodType;
+  readonly form: Form;
+  /** Markdown, without the last full stop. */
+  readonly description: string;
+  /** The page that says more, relative to the settings page. @default - none */
+  readonly see?: string;
+  /** The prop's default in words. @default - that of the schema, or none */
+  readonly propDefault?: string;
+  /** The construct has no such prop. @default false */
+  readonly isStandaloneOnly?: true;
+  /** How the review finds and shows a change of it. @default - by rules of its own in scripts/plan/, or not at all */
+  readonly review?: Trace;
 }
 
-/** `npm run docs` generates docs/reference/settings.md from the descriptions. */
-export const schema = z.strictObject({
-  nodes: wholeNumber(1, maximumNodes, 'the number of servers').default(3).describe('Number of servers, 1 to 9'),
-  prefix: prefix
-    .default('pgraft')
-    .describe(
+const entries = {
+  nodes: {
+    variable: 'PGRAFT_NODES',
+    schema: wholeNumber(1, maximumNodes, 'the number of servers').default(3),
+    form: asNumber,
+    description: 'Number of servers, 1 to 9',
+  },
+  prefix: {
+    variable: 'PGRAFT_PREFIX',
+    schema: prefix.default('pgraft'),
+    form: asText,
+    description:
       'Prefix of every Docker name, so that two clusters fit on one machine. Another prefix is another cluster',
-    ),
-  postgresPort: wholeNumber(1, lastPort, 'a port')
-    .default(5432)
-    .describe('Host port of PostgreSQL on node 1; further nodes use the following ports'),
-  raftPort: wholeNumber(1, lastPort, 'a port')
-    .default(7001)
-    .describe(
+    propDefault: "the construct's id, in small letters: `ShopDb` gives `shop-db`",
+  },
+  postgresPort: {
+    variable: 'PGRAFT_POSTGRES_PORT',
+    schema: port.default(5432),
+    form: asNumber,
+    description: 'Host port of PostgreSQL on node 1; further nodes use the following ports',
+    review: inPort('postgres', 'external'),
+  },
+  raftPort: {
+    variable: 'PGRAFT_RAFT_PORT',
+    schema: port.default(7001),
+    form: asNumber,
+    description:
       'Raft port of node 1, in the container and on the host; further nodes use the following ports. Cannot be changed in a running cluster',
-    ),
-  healthPort: wholeNumber(1, lastPort, 'a port')
-    .optional()
-    .describe(
-      "Host port of node 1's health checks, metrics and status page; further nodes use the following ports. Without it they are reached on the cluster's network only. See [health.md](health.md)",
-    ),
-  bindAddress: z
-    .string({ error: 'not an IP address; choose one of this machine, such as 127.0.0.1' })
-    // Docker cannot publish ports on an address with a zone
-    .refine((value) => isIP(value) !== 0 && !value.includes('%'), {
-      error: 'not an IP address; choose one of this machine, such as 127.0.0.1',
-    })
-    .transform(canonicalAddress)
-    .default('127.0.0.1')
-    .describe('Address of this machine that the ports are published on'),
-  memory: wholeNumber(256, 1024 * 1024, 'the MiB of each server')
-    .optional()
-    .describe('Memory limit of each server in MiB, 256 or more; without it there is none. `shared_buffers` follows it'),
-  sharedMemory: wholeNumber(64, 1024 * 1024, 'the MiB of each server')
-    .default(8192)
-    .describe(
+    review: inPort('raft', 'external'),
+  },
+  healthPort: {
+    variable: 'PGRAFT_HEALTH_PORT',
+    schema: port.optional(),
+    form: asNumber,
+    description:
+      "Host port of node 1's health checks, metrics and status page; further nodes use the following ports. Without it they are reached on the cluster's network only, at port 8008",
+    see: 'health.md',
+    review: inPort('health', 'external', 'unset'),
+  },
+  bindAddress: {
+    variable: 'PGRAFT_BIND_ADDRESS',
+    schema: ipAddress.default('127.0.0.1'),
+    form: asText,
+    description: 'Address of this machine that the ports are published on',
+    review: inPort('postgres', 'ip'),
+  },
+  memory: {
+    variable: 'PGRAFT_MEMORY',
+    schema: wholeNumber(256, 1024 * 1024, 'the MiB of each server').optional(),
+    form: asNumber,
+    description:
+      "Memory limit of each server in MiB, 256 or more. `shared_buffers` follows it from a server's next start",
+    review: inLimit('memory', 'MiB'),
+  },
+  sharedMemory: {
+    variable: 'PGRAFT_SHARED_MEMORY',
+    schema: wholeNumber(64, 1024 * 1024, 'the MiB of each server').default(8192),
+    form: asNumber,
+    description:
       'Limit in MiB of the memory that the processes of a parallel query share (/dev/shm), 64 or more. It reserves nothing, and counts towards `memory`',
-    ),
-  preloadLibraries: libraryList
-    .prefault(['pg_stat_statements'])
-    .describe(
-      'Libraries that PostgreSQL loads when it starts (`shared_preload_libraries`), beside pgraft: a JSON array, or comma-separated names',
-    ),
-  packages: packageList
-    .prefault([])
-    .describe(
-      'Debian packages that are added to the image, such as `postgresql-17-pgvector`: a JSON array, or comma-separated names',
-    ),
-  postgresRelease: z
-    .string({ error: "not text; write a version of Debian's package postgresql-17, such as 17.12-0+deb13u1" })
-    .regex(/^17\.\d+[A-Za-z0-9.+~-]*$/, {
-      error: "no release of PostgreSQL 17; write a version of Debian's package postgresql-17, such as 17.12-0+deb13u1",
-    })
-    .optional()
-    .describe(
-      'Minimum PostgreSQL release in the image, such as `17.12-0+deb13u1`. `npm run update-postgres` asks for the newest',
-    ),
-  postgresSettings: postgresSettings
-    .default({})
-    .describe('Settings of postgresql.conf by name, as a JSON object, such as `{"work_mem": "64MB"}`'),
-  backup: backupSettings.describe(
-    'Backups with point-in-time recovery: `true`, or a JSON object, such as `{"schedule": "02:00", "days": 14}`. See [backups.md](../guide/backups.md)',
-  ),
-  pooler: poolerSettings.describe(
-    'One address for writes and one for reads, through PgBouncer: `true`, or a JSON object, such as `{"port": 6432, "connections": 20}`. See [pooler.md](pooler.md)',
-  ),
-  exporter: exporterSettings.describe(
-    'Metrics of every PostgreSQL for Prometheus: `true`, or a JSON object, such as `{"port": 9187}`. See [monitoring.md](../guide/monitoring.md)',
-  ),
-  protectData: z
-    .boolean({ error: 'neither true nor false; choose one of them' })
-    .default(false)
-    .describe(
-      'Keep the volumes from being deleted, by a destroy or by any edit but a shrink, until a deploy has turned this off. See [operate.md](../guide/operate.md#protect-the-data)',
-    ),
-  shrinkBelowMajority: z
-    .boolean({ error: 'neither true nor false; choose one of them' })
-    .default(false)
-    .describe('Let a deploy remove the volumes of a majority of the servers at once'),
-  dockerProvider: z
-    .enum(['registry', 'embedded'], { error: 'no such provider; choose registry or embedded' })
-    .default('registry')
-    .describe(
+    review: inLimit('shm_size', 'MiB'),
+  },
+  preloadLibraries: {
+    variable: 'PGRAFT_PRELOAD_LIBRARIES',
+    schema: libraryList.prefault(['pg_stat_statements']),
+    form: asNames,
+    description: 'Libraries that PostgreSQL loads when it starts (`shared_preload_libraries`), beside pgraft',
+    review: inVariable('PGRAFT_PRELOAD_LIBRARIES', 'none'),
+  },
+  packages: {
+    variable: 'PGRAFT_PACKAGES',
+    schema: packageList.prefault([]),
+    form: asNames,
+    description: 'Debian packages that are added to the image, such as `postgresql-17-pgvector`',
+    review: inLabel(packagesLabel, 'none'),
+  },
+  postgresRelease: {
+    variable: 'PGRAFT_POSTGRES_RELEASE',
+    schema: postgresRelease.optional(),
+    form: asText,
+    description:
+      'Minimum PostgreSQL release in the image, such as `17.12-0+deb13u1`. The command `update-postgres` asks for the newest',
+    propDefault: 'the one that the image was first built with',
+    // without the label, withReleases() shows the running release
+    review: inLabel(releaseLabel),
+  },
+  postgresSettings: {
+    variable: 'PGRAFT_POSTGRES_SETTINGS',
+    schema: postgresSettings.default({}),
+    form: asPostgresSettings,
+    description: 'Settings of postgresql.conf by name',
+    propDefault: "PostgreSQL's",
+  },
+  backup: {
+    variable: 'PGRAFT_BACKUP',
+    schema: backupSettings,
+    form: asFeature('PgraftBackup', '{"schedule": "02:00", "days": 14}'),
+    description: 'Backups with point-in-time recovery',
+    see: '../guide/backups.md',
+  },
+  pooler: {
+    variable: 'PGRAFT_POOLER',
+    schema: poolerSettings,
+    form: asFeature('PgraftPooler', '{"port": 6432, "connections": 20}'),
+    description: 'One address for writes and one for reads, through PgBouncer',
+    see: 'pooler.md',
+  },
+  exporter: {
+    variable: 'PGRAFT_EXPORTER',
+    schema: exporterSettings,
+    form: asFeature('PgraftExporter', '{"port": 9187}'),
+    description: 'Metrics of every PostgreSQL for Prometheus',
+    see: '../guide/monitoring.md',
+  },
+  protectData: {
+    variable: 'PGRAFT_PROTECT_DATA',
+    schema: flag.default(false),
+    form: asFlag,
+    description:
+      'Keep the volumes from being deleted, by a destroy or by any edit but a shrink, until a deploy has turned this off. Deleting the construct then stops the servers, fails at the volumes and keeps the data',
+    see: '../guide/operate.md#protect-the-data',
+  },
+  shrinkBelowMajority: {
+    variable: 'PGRAFT_SHRINK_BELOW_MAJORITY',
+    schema: flag.default(false),
+    form: asFlag,
+    description: 'Let a deploy remove the volumes of a majority of the servers at once',
+  },
+  dockerProvider: {
+    variable: 'PGRAFT_DOCKER_PROVIDER',
+    schema: z
+      .enum(['registry', 'embedded'], { error: 'no such provider; choose registry or embedded' })
+      .default('registry'),
+    form: asText,
+    description:
       'The Docker provider of a new cluster: `registry`, the real one, also from conda-forge; or `embedded`, the last resort of setup.mjs. An existing cluster keeps its provider',
-    ),
-});
+    isStandaloneOnly: true,
+  },
+} satisfies Record<string, Setting>;
+
+/** A setting's name: its prop, and its key in the context of cdktf.json. */
+export type Key = keyof typeof entries;
+
+export const settingTable: Readonly<Record<Key, Setting>> = entries;
+
+export const settingNames = Object.keys(entries) as readonly Key[];
+
+export const schema = z.strictObject(
+  Object.fromEntries(settingNames.map((key) => [key, entries[key].schema])) as {
+    [K in Key]: (typeof entries)[K]['schema'];
+  },
+);
 
 export type ClusterSettings = Readonly<z.output<typeof schema>>;
-export type Key = keyof ClusterSettings;
 
-/** The variable of each setting. */
-export const variables: Readonly<Record<Key, string>> = {
-  nodes: 'PGRAFT_NODES',
-  prefix: 'PGRAFT_PREFIX',
-  postgresPort: 'PGRAFT_POSTGRES_PORT',
-  raftPort: 'PGRAFT_RAFT_PORT',
-  healthPort: 'PGRAFT_HEALTH_PORT',
-  bindAddress: 'PGRAFT_BIND_ADDRESS',
-  memory: 'PGRAFT_MEMORY',
-  sharedMemory: 'PGRAFT_SHARED_MEMORY',
-  preloadLibraries: 'PGRAFT_PRELOAD_LIBRARIES',
-  packages: 'PGRAFT_PACKAGES',
-  postgresRelease: 'PGRAFT_POSTGRES_RELEASE',
-  postgresSettings: 'PGRAFT_POSTGRES_SETTINGS',
-  backup: 'PGRAFT_BACKUP',
-  pooler: 'PGRAFT_POOLER',
-  exporter: 'PGRAFT_EXPORTER',
-  protectData: 'PGRAFT_PROTECT_DATA',
-  shrinkBelowMajority: 'PGRAFT_SHRINK_BELOW_MAJORITY',
-  dockerProvider: 'PGRAFT_DOCKER_PROVIDER',
-};
-
-/** The keys in the context of cdktf.json. */
-export const settingNames: readonly string[] = Object.keys(variables);
+export function isSetting(name: string): name is Key {
+  return Object.hasOwn(entries, name);
+}
 
 export function variableOf(key: Key): string {
-  return variables[key];
+  return entries[key].variable;
 }
 
-/** The documentation of a setting. */
-export interface SettingReference {
-  readonly key: string;
-  readonly variable: string;
-  /** Undefined when there is none. */
-  readonly default: unknown;
-  readonly description: string;
-}
-
-/** Every setting, in the order of the schema. */
-export function settingsReference(): SettingReference[] {
-  const defaults: Readonly<Record<string, unknown>> = schema.parse({});
-  return Object.entries(schema.shape).map(([key, { description = '' }]) => ({
-    key,
-    variable: variables[key as Key],
-    default: defaults[key],
-    description,
-  }));
-}
-
-/** Convert text to the setting's type. Invalid text is returned unchanged, for the schema to reject. */
-export function fromText(key: Key, text: string): unknown {
-  if (['prefix', 'bindAddress', 'dockerProvider', 'postgresRelease'].includes(key)) return text;
-  const answer = { true: true, false: false }[text.trim().toLowerCase()];
-  if (key === 'protectData' || key === 'shrinkBelowMajority') return answer ?? text;
-  if (key === 'preloadLibraries' || key === 'packages') return namesFromText(text);
-  const isObject = key === 'backup' || key === 'pooler' || key === 'exporter';
-  if (isObject && answer !== undefined) return answer;
-  if (key !== 'postgresSettings' && !isObject) return /^[+-]?\d+(\.\d+)?$/.test(text.trim()) ? Number(text) : text;
-  try {
-    return JSON.parse(text);
-  } catch {
-    return text;
-  }
+/** Undefined when there is none. */
+export function defaultOf(key: Key): unknown {
+  return entries[key].schema.parse(undefined);
 }

@@ -3,7 +3,7 @@
  * remembered settings, the environment. Pure; load.ts reads the sources.
  */
 import { check, type Given } from './checks.js';
-import { fromText, schema, settingNames, variables, type ClusterSettings, type Key } from './schema.js';
+import { defaultOf, isSetting, settingNames, settingTable, variableOf, type ClusterSettings } from './schema.js';
 import { prefixMistake } from './types.js';
 
 /** Variables that start like ours without being settings. */
@@ -36,8 +36,8 @@ function gather(sources: SettingsSources): { given: Map<string, Given>; mistakes
   const given = new Map<string, Given>();
   const mistakes: string[] = [];
   for (const [key, value] of Object.entries(sources.context ?? {})) {
-    if (key in variables) {
-      const typed = typeof value === 'string' ? fromText(key as Key, value) : value;
+    if (isSetting(key)) {
+      const typed = typeof value === 'string' ? settingTable[key].form.fromText(value) : value;
       given.set(key, { value: typed, written: value, source: `context of cdktf.json` });
     } else if (!otherContext.has(key)) {
       mistakes.push(
@@ -45,14 +45,14 @@ function gather(sources: SettingsSources): { given: Map<string, Given>; mistakes
       );
     }
   }
-  const keys = new Map(Object.entries(variables).map(([key, variable]) => [variable, key as Key]));
+  const keys = new Map(settingNames.map((key) => [variableOf(key), key]));
   for (const [origin, values] of [
     ['.env', sources.envFile],
     ['environment', sources.environment],
   ] as const) {
     for (const [variable, text] of Object.entries(values ?? {})) {
-      if (origin === '.env' && variable in variables) {
-        mistakes.push(`${variable} (.env): not the name of a variable; write ${variables[variable as Key]}`);
+      if (origin === '.env' && isSetting(variable)) {
+        mistakes.push(`${variable} (.env): not the name of a variable; write ${variableOf(variable)}`);
       }
       if (text === undefined || !variable.startsWith('PGRAFT_') || otherVariables.test(variable)) continue;
       const key = keys.get(variable);
@@ -61,7 +61,8 @@ function gather(sources: SettingsSources): { given: Map<string, Given>; mistakes
           `${variable} (${origin}): no such variable; unset it, or choose one of ${[...keys.keys()].join(', ')}`,
         );
       } else if (text !== '') {
-        given.set(key, { value: fromText(key, text), written: text, source: `${variable}, ${origin}` });
+        const value = settingTable[key].form.fromText(text);
+        given.set(key, { value, written: text, source: `${variable}, ${origin}` });
       }
     }
   }
@@ -71,7 +72,7 @@ function gather(sources: SettingsSources): { given: Map<string, Given>; mistakes
 
 /** Remembered settings override every source except the environment. */
 function remember(given: Map<string, Given>, remembered: SettingsSources['remembered']): void {
-  const prefix = given.get('prefix')?.value ?? schema.shape.prefix.parse(undefined);
+  const prefix = given.get('prefix')?.value ?? defaultOf('prefix');
   if (remembered === undefined || typeof prefix !== 'string' || prefixMistake(prefix) !== undefined) return;
   for (const [key, value] of Object.entries(remembered(prefix))) {
     if (given.get(key)?.source.endsWith(', environment')) continue;

@@ -1,4 +1,5 @@
 /** The types of the settings' values: bounded numbers, optional features, names and lists of them. Pure. */
+import { isIP } from 'node:net';
 import { z } from 'zod';
 import { ownedPostgresSetting, refusedValue } from './postgres.js';
 
@@ -52,16 +53,6 @@ export const libraryList = nameList(libraries).transform((names) => names.filter
 /** Sorted, because the order does not affect the image. */
 export const packageList = nameList(packages).transform((names) => [...names].sort());
 
-/** Parse a variable: a JSON array, or comma-separated names. */
-export function namesFromText(text: string): unknown {
-  if (!text.trimStart().startsWith('[')) return text.split(',').map((name) => name.trim());
-  try {
-    return JSON.parse(text);
-  } catch {
-    return text;
-  }
-}
-
 function nameList({ pattern, mistake }: NameList) {
   return z
     .array(z.unknown(), { error: 'not a list of names; write ["one", "two"], or in a variable one,two' })
@@ -78,6 +69,29 @@ export const wholeNumber = (low: number, high: number, what: string) =>
     if (cause === undefined) return value as number;
     context.addIssue({ code: 'custom', message: `${cause}; choose ${what}, a whole number from ${low} to ${high}` });
     return z.NEVER;
+  });
+
+export const port = wholeNumber(1, lastPort, 'a port');
+
+export const flag = z.boolean({ error: 'neither true nor false; choose one of them' });
+
+export const ipAddress = z
+  .string({ error: 'not an IP address; choose one of this machine, such as 127.0.0.1' })
+  // Docker cannot publish ports on an address with a zone
+  .refine((value) => isIP(value) !== 0 && !value.includes('%'), {
+    error: 'not an IP address; choose one of this machine, such as 127.0.0.1',
+  })
+  .transform(canonicalAddress);
+
+/** Normalize an address as Docker does. Any other spelling would show as a change in every plan. */
+function canonicalAddress(address: string): string {
+  return isIP(address) === 6 ? new URL(`http://[${address}]`).hostname.slice(1, -1) : address;
+}
+
+export const postgresRelease = z
+  .string({ error: "not text; write a version of Debian's package postgresql-17, such as 17.12-0+deb13u1" })
+  .regex(/^17\.\d+[A-Za-z0-9.+~-]*$/, {
+    error: "no release of PostgreSQL 17; write a version of Debian's package postgresql-17, such as 17.12-0+deb13u1",
   });
 
 export const prefix = z.string({ error: 'not text; choose a name such as pgraft' }).superRefine((value, context) => {

@@ -1,12 +1,8 @@
 /** Maps a container's changed attributes back to the settings that caused them. Pure. */
 import { contentOf } from '../../cluster/image-tag.js';
-import {
-  definitionLabel,
-  healthPortInside,
-  packagesLabel,
-  postgresPortInside,
-  releaseLabel,
-} from '../../cluster/topology.js';
+import { settingNames, settingTable, type Key } from '../../cluster/settings/schema.js';
+import { labelsIn, variablesIn, type Trace } from '../../cluster/settings/traces.js';
+import { definitionLabel } from '../../cluster/topology.js';
 import { shownValue } from './redact.js';
 import type { Attributes, ResourceChange } from './terraform-plan.js';
 
@@ -18,7 +14,12 @@ export interface Cause {
   readonly to?: string | undefined;
 }
 
-export const releaseSetting = 'postgresRelease';
+export const releaseSetting: Key = 'postgresRelease';
+
+const traces = settingNames.flatMap((setting) => {
+  const { review } = settingTable[setting];
+  return review === undefined ? [] : [{ setting, ...review }];
+});
 
 /** The settings that cause `change`, without duplicates. */
 export function causesOf(change: ResourceChange): Cause[] {
@@ -89,31 +90,33 @@ function canonical(value: unknown): string {
 }
 
 function attributeCauses(key: string, before: Attributes, after: Attributes): Cause[] {
+  const [from, to] = [before[key], after[key]];
+  const named = tracedCauses(({ attribute }) => attribute === key, from, to);
   switch (key) {
     case 'image':
-      return imageCauses(text(before[key]) ?? '', text(after[key]) ?? '');
-    case 'shm_size':
-      return [{ setting: 'sharedMemory', from: memory(before[key]), to: memory(after[key]) }];
+      return imageCauses(text(from) ?? '', text(to) ?? '');
     case 'memory_swap':
       // it comes and goes with the limit
-      return memory(before['memory']) === memory(after['memory']) ? [ownCode(key)] : [];
-    case 'memory':
-      return [{ setting: 'memory', from: memory(before['memory']), to: memory(after['memory']) }];
+      return canonical(before['memory']) === canonical(after['memory']) ? [ownCode(key)] : [];
     case 'env':
-      return environmentCauses(variables(before[key]), variables(after[key]));
+      return environmentCauses(from, to);
     case 'ports':
       // Docker reports no published ports for a stopped container.
-      if (canonical(before[key]) === empty) return [{ setting: 'its container is stopped' }];
-      return portCauses(ports(before[key]), ports(after[key]));
+      if (canonical(from) === empty) return [{ setting: 'its container is stopped' }];
+      return named.length === 0 ? [ownCode(key)] : named;
     case 'labels':
-      return [
-        ...packageCauses(labels(before[key]), labels(after[key])),
-        ...releaseCauses(labels(before[key]), labels(after[key])),
-        ...(canonical(ownLabels(before[key])) === canonical(ownLabels(after[key])) ? [] : [ownCode(key)]),
-      ];
+      return [...named, ...(canonical(ownLabels(from)) === canonical(ownLabels(to)) ? [] : [ownCode(key)])];
     default:
-      return [ownCode(key)];
+      return traces.some(({ attribute }) => attribute === key) ? named : [ownCode(key)];
   }
+}
+
+/** The settings with a chosen trace that differ between two values of its attribute. */
+function tracedCauses(isChosen: (trace: Trace) => boolean, before: unknown, after: unknown): Cause[] {
+  return traces.filter(isChosen).flatMap(({ setting, shown }) => {
+    const [from, to] = [shown(before), shown(after)];
+    return from === to ? [] : [{ setting, from, to: to ?? unset }];
+  });
 }
 
 function ownCode(attribute: string): Cause {
@@ -124,45 +127,25 @@ function text(value: unknown): string | undefined {
   return typeof value === 'string' || typeof value === 'number' ? String(value) : undefined;
 }
 
-function memory(value: unknown): string {
-  return typeof value === 'number' && value > 0 ? `${value} MiB` : 'no limit';
-}
-
-/** Ignores package changes, which packageCauses() reports from a label. */
+/** Ignores package changes, which a label shows. */
 function imageCauses(from: string, to: string): Cause[] {
   return contentOf(from) === contentOf(to) ? [] : [{ setting: 'images/server/', from, to }];
 }
 
-function packageCauses(before: readonly Label[], after: readonly Label[]): Cause[] {
-  const [from, to] = [before, after].map((all) => all.find(({ label }) => label === packagesLabel)?.value ?? 'none');
-  return from === to ? [] : [{ setting: 'packages', from, to }];
-}
-
-/** If no release was pinned, `from` is undefined and withReleases() fills in the running release. */
-function releaseCauses(before: readonly Label[], after: readonly Label[]): Cause[] {
-  const [from, to] = [before, after].map((all) => all.find(({ label }) => label === releaseLabel)?.value);
-  return from === to ? [] : [{ setting: releaseSetting, from, to: to ?? unset }];
-}
-
-function environmentCauses(before: ReadonlyMap<string, string>, after: ReadonlyMap<string, string>): Cause[] {
+function environmentCauses(deployed: unknown, declared: unknown): Cause[] {
+  const [before, after] = [variablesIn(deployed), variablesIn(declared)];
   const names = [...new Set([...before.keys(), ...after.keys()])].sort();
   return names
     .filter((name) => before.get(name) !== after.get(name))
     .flatMap((name) => {
       const [from = '', to = ''] = [before.get(name), after.get(name)];
       if (name === 'PGRAFT_POSTGRES_SETTINGS') return postgresCauses(from, to);
-      if (name === 'PGRAFT_PRELOAD_LIBRARIES') {
-        return [{ setting: 'preloadLibraries', from: from === '' ? 'none' : from, to: to === '' ? 'none' : to }];
-      }
+      const named = tracedCauses(({ attribute, entry }) => attribute === 'env' && entry === name, deployed, declared);
+      if (named.length > 0) return named;
       const [oldPort, newPort] = [/:(\d+)$/.exec(from)?.[1], /:(\d+)$/.exec(to)?.[1]];
       if (oldPort !== newPort && /_ADDRESS$/.test(name)) return [{ setting: 'raftPort', from: oldPort, to: newPort }];
       return [ownCode(`env ${name}`)];
     });
-}
-
-function variables(value: unknown): Map<string, string> {
-  const entries = Array.isArray(value) ? value.filter((entry) => typeof entry === 'string') : [];
-  return new Map(entries.map((entry) => [entry.slice(0, entry.indexOf('=')), entry.slice(entry.indexOf('=') + 1)]));
 }
 
 /** Lines as postgresConfLines writes them. */
@@ -174,43 +157,9 @@ function confSettings(lines: string): Map<string, string> {
   return new Map(settings);
 }
 
-interface Port {
-  readonly internal: unknown;
-  readonly external: unknown;
-  readonly ip: unknown;
-}
-
-function ports(value: unknown): Readonly<Partial<Record<'postgres' | 'raft' | 'health', Port | undefined>>> {
-  const list = Array.isArray(value) ? (value as Port[]) : [];
-  return {
-    postgres: list.find(({ internal }) => internal === postgresPortInside),
-    health: list.find(({ internal }) => internal === healthPortInside),
-    raft: list.find(({ internal }) => internal !== postgresPortInside && internal !== healthPortInside),
-  };
-}
-
-function portCauses(before: ReturnType<typeof ports>, after: ReturnType<typeof ports>): Cause[] {
-  const compared = [
-    { setting: 'postgresPort', from: text(before.postgres?.external), to: text(after.postgres?.external) },
-    { setting: 'raftPort', from: text(before.raft?.external), to: text(after.raft?.external) },
-    { setting: 'healthPort', from: text(before.health?.external) ?? unset, to: text(after.health?.external) ?? unset },
-    { setting: 'bindAddress', from: text(before.postgres?.ip), to: text(after.postgres?.ip) },
-  ];
-  const differing = compared.filter(({ from, to }) => from !== to);
-  return differing.length === 0 ? [ownCode('ports')] : differing;
-}
-
-interface Label {
-  readonly label: string;
-  readonly value: string;
-}
-
-function labels(value: unknown): readonly Label[] {
-  return Array.isArray(value) ? (value as Label[]) : [];
-}
-
 /** The labels, except those derived from a setting that is reported separately. */
-function ownLabels(value: unknown): readonly Label[] {
-  const derived = ['pgraft.memory', packagesLabel, releaseLabel, definitionLabel];
-  return labels(value).filter(({ label }) => !derived.includes(label));
+function ownLabels(value: unknown) {
+  const traced = traces.filter(({ attribute }) => attribute === 'labels').map(({ entry }) => entry);
+  const derived = ['pgraft.memory', definitionLabel, ...traced];
+  return labelsIn(value).filter(({ label }) => !derived.includes(label));
 }

@@ -5,8 +5,6 @@ import { join } from 'node:path';
 import { DockerProvider } from '@cdktf/provider-docker/lib/provider/index.js';
 import { App, TerraformStack } from 'cdktf';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { settingsReference } from '../../cluster/settings/schema.js';
-import { parseSettings } from '../../cluster/settings/sources.js';
 import { PgraftCluster } from '../../constructs/pgraft-cluster.js';
 import type { PgraftCluster as Declared } from '../../index.js';
 
@@ -85,17 +83,5 @@ describe('PgraftCluster', () => {
         ],
       }),
     );
-  });
-
-  it('has a property for every setting but where the provider comes from, with the same words and default', () => {
-    const source = readFileSync(join(import.meta.dirname, '../../constructs/props.ts'), 'utf8');
-    const defaults: Readonly<Record<string, unknown>> = parseSettings({});
-    for (const { key, description } of settingsReference().filter(({ key }) => key !== 'dockerProvider')) {
-      const property = new RegExp(`/\\*\\*((?:(?!\\*/)[^])*)\\*/\\s+readonly ${key}\\?:`).exec(source)?.[1] ?? '';
-      const begins = description.split(/[.;:(]/)[0] ?? '';
-      expect(property.replaceAll(/\s+\*\s+/g, ' '), key).toContain(begins);
-      if (['number', 'boolean'].includes(typeof defaults[key]))
-        expect(property, key).toContain(`@default ${String(defaults[key])}`);
-    }
   });
 });

@@ -1,0 +1,57 @@
+/** How the value of a setting is written: as the text of a variable, and as a prop. Pure. */
+
+export interface Form {
+  /** The prop's type in TypeScript. */
+  readonly type: string;
+  /** Invalid text is returned unchanged, for the schema to reject. */
+  readonly fromText: (text: string) => unknown;
+  /** Continues the description on the settings page. @default - nothing */
+  readonly inText?: string;
+  /** Continues the description in the prop's comment. @default - nothing */
+  readonly inCode?: string;
+}
+
+export const asText: Form = { type: 'string', fromText: (text) => text };
+
+export const asNumber: Form = {
+  type: 'number',
+  fromText: (text) => (/^[+-]?\d+(\.\d+)?$/.test(text.trim()) ? Number(text) : text),
+};
+
+export const asFlag: Form = { type: 'boolean', fromText: (text) => flag(text) ?? text };
+
+export const asNames: Form = {
+  type: 'readonly string[]',
+  fromText: (text) => (text.trimStart().startsWith('[') ? json(text) : text.split(',').map((name) => name.trim())),
+  inText: ': a JSON array, or comma-separated names',
+};
+
+export const asPostgresSettings: Form = {
+  type: 'Readonly<Record<string, string | number | boolean>>',
+  fromText: json,
+  inText: ', as a JSON object, such as `{"work_mem": "64MB"}`',
+  inCode: ", such as `{ work_mem: '64MB' }`. Those that belong to the cluster are refused",
+};
+
+/** `true`, `false`, or an object of the interface `type`. @param example JSON */
+export function asFeature(type: string, example: string): Form {
+  return {
+    type: `boolean | ${type}`,
+    fromText: (text) => flag(text) ?? json(text),
+    inText: `: \`true\`, or a JSON object, such as \`${example}\``,
+    inCode: '; `true` for all defaults',
+  };
+}
+
+function flag(text: string): boolean | undefined {
+  const word = text.trim().toLowerCase();
+  return word === 'true' || word === 'false' ? word === 'true' : undefined;
+}
+
+function json(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
