@@ -9,7 +9,7 @@ import { main } from './lib/command.js';
 import { UserError } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
 import { isPlaceholder, secretsPath, unknownPassword } from './lib/secrets.js';
-import { drivers, driverUrl, type Driver } from './status/driver-urls.js';
+import { drivers, driverUrl, takesSeveralHosts, type Driver } from './status/driver-urls.js';
 import type { Container, Pooler } from './access/docker.js';
 import { withLive, type Live } from './access/open.js';
 import { readExistingCluster } from './access/read.js';
@@ -42,9 +42,9 @@ await main(async () => {
       throw new UserError(`cluster ${prefix} has no secrets yet; ${commandName('start')} finishes it`);
     const servers = pooled
       ? [poolerAmong(poolers)]
-      : driver === 'node-postgres'
-        ? [await serverNow(containers, live)]
-        : containers;
+      : takesSeveralHosts(driver)
+        ? containers
+        : [await serverNow(containers, live)];
     const endpoints = servers.flatMap(({ container, postgres }) =>
       inside ? { host: container, port: postgresPortInside } : (postgres ?? []),
     );
@@ -53,9 +53,7 @@ await main(async () => {
     const password = isPlaceholder(secrets.application_password) ? undefined : secrets.application_password;
     if (password === undefined) console.error(`this URL has no password: ${unknownPassword(prefix)}`);
     else if (await refusesApplication(published, password)) console.error(changedPassword(live));
-    // a pooler is a single host, so the URL needs no options for choosing one
-    const form = pooled && !['jdbc', 'npgsql'].includes(driver) ? 'node-postgres' : driver;
-    console.log(driverUrl(form, { endpoints, session, password }));
+    console.log(driverUrl(driver, { address: pooled ? 'pool' : 'servers', endpoints, session, password }));
     return 0;
   });
 });
@@ -93,5 +91,14 @@ async function serverNow(containers: readonly Container[], live: Live): Promise<
   const wanted = readOnly ? (standby ?? primary) : primary;
   const server = containers.find(({ node }) => node === wanted);
   if (server === undefined) throw new UserError(`no server accepts writes now; ${commandName('status')} tells why`);
+  if (containers.length > 1) console.error(noFailover(server));
   return server;
+}
+
+function noFailover({ container }: Container): string {
+  const follows = commandName('url', `--driver ${driver}`, readOnly ? '--pooler --read-only' : '--pooler');
+  return (
+    `${driver} takes only one host: this URL stays with ${container} after a failover or switchover. ` +
+    `With pooler set to true, ${follows} prints one that follows the ${readOnly ? 'standbys' : 'primary'}`
+  );
 }

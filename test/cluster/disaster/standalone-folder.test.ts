@@ -18,6 +18,7 @@ let [firstUrl, secondUrl, beforeRotation, origin] = ['', '', '', ''];
 let untouched: string[];
 
 const url = async () => project.npm('url', '--driver', 'node-postgres');
+const noPasswordWarning: unknown = expect.not.stringContaining('password');
 const servers = async () => dockerLines('ps', '--quiet', '--filter', `label=pgraft.cluster=${project.prefix}`);
 
 beforeAll(async () => {
@@ -84,7 +85,7 @@ it('comes back on an empty machine, and an application with its old URL reads al
   expect(restored.output).not.toContain('warning');
   expect(await ask(secondUrl, count)).toBe('300');
   expect(await ask(secondUrl, 'show work_mem')).toBe('7MB');
-  expect(await url()).toMatchObject({ stdout: secondUrl, stderr: '' });
+  expect(await url()).toMatchObject({ stdout: secondUrl, stderr: noPasswordWarning });
   expect(await holdersOf(project.prefix)).toHaveLength(3);
   const { replication_password } = JSON.parse(readFileSync(site.file('secrets.json'), 'utf8')) as Secrets;
   expect((await project.run('docker', ['logs', project.container('primary')])).output).not.toContain(
@@ -126,6 +127,6 @@ it('can be run again, and has the password of the restored moment, also where st
   const restored = await project.npm('restore', '--to', beforeRotation, '--from', origin, '--as', project.prefix);
   expect(restored.status, restored.output).toBe(0);
   expect(await ask(firstUrl, count)).toBe('100');
-  expect(await url()).toMatchObject({ stdout: firstUrl, stderr: '' });
+  expect(await url()).toMatchObject({ stdout: firstUrl, stderr: noPasswordWarning });
   expect(checksumsIn(join(site.folder, origin))).toEqual(untouched);
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { drivers, driverUrl, type Driver } from '../../../../scripts/status/driver-urls.js';
+import { drivers, driverUrl, takesSeveralHosts, type Driver } from '../../../../scripts/status/driver-urls.js';
 
 const endpoints = [
   { host: '127.0.0.1', port: 5432 },
@@ -7,6 +7,7 @@ const endpoints = [
 ];
 const target = { endpoints, session: 'read-write', password: 'a/b' } as const;
 const usual = 'postgresql://app:a%2Fb@127.0.0.1:5432,[::1]:5433/app?target_session_attrs=read-write&connect_timeout=2';
+const inQuery = 'app:a%2Fb@/app?host=127.0.0.1,::1&port=5432,5433&target_session_attrs=read-write';
 
 describe('the connection URL of', () => {
   it.each<[Driver, string]>([
@@ -20,6 +21,10 @@ describe('the connection URL of', () => {
       'postgresql://app:a%2Fb@/app?host=127.0.0.1,::1&port=5432,5433&target_session_attrs=read-write&connect_timeout=2&sslmode=disable',
     ],
     ['node-postgres', 'postgresql://app:a%2Fb@127.0.0.1:5432/app'],
+    ['prisma', 'postgresql://app:a%2Fb@127.0.0.1:5432/app'],
+    ['django', `postgresql://${inQuery}&connect_timeout=2`],
+    ['sqlalchemy', `postgresql://${inQuery}&connect_timeout=2`],
+    ['sqlalchemy-asyncpg', `postgresql+asyncpg://${inQuery}`],
     [
       'jdbc',
       'jdbc:postgresql://127.0.0.1:5432,[::1]:5433/app?user=app&password=a%2Fb&targetServerType=primary&hostRecheckSeconds=1&connectTimeout=2',
@@ -33,12 +38,49 @@ describe('the connection URL of', () => {
   });
 
   it('every driver leads to standbys, too', () => {
-    for (const driver of drivers.filter((name) => name !== 'node-postgres')) {
+    for (const driver of drivers.filter(takesSeveralHosts)) {
       expect(driverUrl(driver, { ...target, session: 'prefer-standby' })).toMatch(/prefer-standby|preferSecondary/);
     }
   });
 
   it('a cluster whose ports are not published has none', () => {
     expect(() => driverUrl('libpq', { ...target, endpoints: [] })).toThrow('no server publishes its port');
+  });
+});
+
+describe.each(['session', 'pool'] as const)('the connection URL of the %s address', (address) => {
+  const plain = 'postgresql://app:a%2Fb@[::1]:5433/app';
+  const npgsql = 'Host=[::1]:5433;Username=app;Password=a/b;Database=app';
+  const special: Partial<Record<Driver, string>> = {
+    'lib/pq': `${plain}?sslmode=disable`,
+    'sqlalchemy-asyncpg': 'postgresql+asyncpg://app:a%2Fb@[::1]:5433/app',
+    jdbc: 'jdbc:postgresql://[::1]:5433/app?user=app&password=a%2Fb&targetServerType=primary&hostRecheckSeconds=1&connectTimeout=2',
+    npgsql: address === 'pool' ? `${npgsql};No Reset On Close=true` : npgsql,
+  };
+
+  it.each(drivers)('for %s', (driver) => {
+    expect(driverUrl(driver, { ...target, address, endpoints: endpoints.slice(1) })).toBe(special[driver] ?? plain);
+  });
+});
+
+describe('the connection string of Npgsql', () => {
+  const oneServer = { ...target, endpoints: endpoints.slice(0, 1) };
+
+  it.each(['read-write', 'prefer-standby'] as const)('asks one server for no role: %s', (session) => {
+    expect(driverUrl('npgsql', { ...oneServer, session })).toBe(
+      'Host=127.0.0.1:5432;Username=app;Password=a/b;Database=app',
+    );
+  });
+
+  it.each([
+    ['a;Host=b', '"a;Host=b"'],
+    ['say "a"', '"say ""a"""'],
+    ["'a'", `"'a'"`],
+    ['=a', '"=a"'],
+    [' a', '" a"'],
+    ['a ', '"a "'],
+    ['a b=', 'a b='],
+  ])('has the password %j as %s', (password, written) => {
+    expect(driverUrl('npgsql', { ...oneServer, password })).toContain(`;Password=${written};Database=app`);
   });
 });
