@@ -10,9 +10,9 @@
  * A destroy hook therefore knows both the node that goes and the nodes that stay.
  */
 import { z } from 'zod';
+import { hookNames, hookTable, nodeId, type HookName, type InputOf } from './hooks.js';
 import { backupSettings } from './settings/backup.js';
 import { restoreRequest } from './settings/restore.js';
-import { maximumNodes } from './topology.js';
 
 /** Environment variable with the resource's input. */
 export const hookInputVariable = 'PGRAFT_HOOK_INPUT';
@@ -23,49 +23,11 @@ export const hookClusterVariable = 'PGRAFT_HOOK_CLUSTER';
 /** Environment variable with which Guard in a user's stack learns of that stack. */
 export const hookStackVariable = 'PGRAFT_HOOK_STACK';
 
-const nodeId = z.int().min(1).max(maximumNodes);
+const hookInput = z.discriminatedUnion('hook', hookNames.map(inputSchema) as [ReturnType<typeof inputSchema>]);
 
-/** A slot whose node is not declared has no container: `containerId` is then the empty string. */
-const slot = {
-  prefix: z.string(),
-  /** The slot, which is the node's id. */
-  node: nodeId,
-  /** Name of the slot's container, whether or not it exists. */
-  container: z.string(),
-};
-
-const trial = z.strictObject({ hook: z.literal('trial'), ...slot });
-const leave = z.strictObject({ hook: z.literal('leave'), ...slot, present: z.enum(['yes', 'no']) });
-const roll = z.strictObject({
-  hook: z.literal('roll'),
-  ...slot,
-  present: z.enum(['yes', 'no']),
-  /** Docker id of the container as it was deployed; empty when there was none. */
-  containerId: z.string(),
-  /** The deployed Raft address; empty if the slot was empty or an older version deployed it. */
-  raftAddress: z.string().default(''),
-});
-const check = z.strictObject({ hook: z.literal('check'), ...slot, containerId: z.string().min(1) });
-/** The input of a hook that concerns the whole cluster. */
-const clusterWide = <H extends string>(hook: H) => z.strictObject({ hook: z.literal(hook), prefix: z.string() });
-
-const hookInput = z.discriminatedUnion('hook', [
-  clusterWide('guard'),
-  trial,
-  leave,
-  roll,
-  check,
-  clusterWide('join'),
-  clusterWide('credentials'),
-  clusterWide('pooler-image'),
-  clusterWide('pooler-resume'),
-  clusterWide('pooler'),
-  clusterWide('exporter-image'),
-  clusterWide('exporter'),
-  clusterWide('protect').extend({ protected: z.enum(['yes', 'no']) }),
-  clusterWide('veto'),
-  clusterWide('teardown'),
-]);
+function inputSchema(hook: HookName) {
+  return z.strictObject({ hook: z.literal(hook), prefix: z.string(), ...hookTable[hook].input });
+}
 
 const cluster = z.strictObject({
   prefix: z.string(),
@@ -126,11 +88,6 @@ const cluster = z.strictObject({
   protectData: z.boolean(),
 });
 
-/** The input of any hook; `hook` tells which. */
-export type HookInput = z.infer<typeof hookInput>;
-export type HookName = HookInput['hook'];
-/** The input of hook `H`. */
-export type InputOf<H extends HookName> = Extract<HookInput, { hook: H }>;
 /** The cluster as declared now: a `ClusterTopology` plus the desired configuration of its servers. */
 export type HookCluster = z.infer<typeof cluster>;
 

@@ -47,7 +47,6 @@ export class Companions extends Construct {
     const image = declareHook(this, {
       context,
       input: { hook: `${companion}-image`, prefix },
-      when: 'create',
       triggers: { image: tag },
       dependsOn: [],
     });
@@ -76,13 +75,12 @@ export class Companions extends Construct {
     );
     const ids = declared.map((container) => container.getStringAttribute('id')).join(',');
     const triggers = { containers: ids, nodes: context.cluster.nodes.map((node) => node.id).join(',') };
-    const resume = { context, when: 'create', triggers, dependsOn: declared } as const;
+    const resume = { context, triggers, dependsOn: declared };
     const resumed =
       companion === 'pooler' ? [declareHook(this, { ...resume, input: { hook: 'pooler-resume', prefix } })] : [];
     this.ready = declareHook(this, {
       context,
       input: { hook: companion, prefix },
-      when: 'create',
       triggers,
       dependsOn: [join, ...declared, ...resumed],
     });

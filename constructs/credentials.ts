@@ -34,7 +34,6 @@ export class Credentials extends Construct {
     const hook = declareHook(this, {
       context,
       input: { hook: 'credentials', prefix },
-      when: 'create',
       triggers: {
         join: join.getStringAttribute('id'),
         ...(poolers !== undefined && { poolers: poolers.getStringAttribute('id') }),

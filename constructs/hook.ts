@@ -3,7 +3,8 @@ import { realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import type { ITerraformDependable, LocalExecProvisioner, TerraformResource, TerraformResourceLifecycle } from 'cdktf';
 import type { Construct } from 'constructs';
-import { type HookCluster, hookClusterVariable, type HookInput, hookInputVariable } from '../cluster/hook-input.js';
+import { type HookCluster, hookClusterVariable, hookInputVariable } from '../cluster/hook-input.js';
+import { hookResource, hookTable, type Hook, type HookInput } from '../cluster/hooks.js';
 import { hookEngineVariable } from '../base/provider-engine.mjs';
 import { declareResource, stackOf, terraformLiteral } from './resource.js';
 
@@ -27,13 +28,8 @@ export interface HookContext {
 export interface HookProps {
   readonly context: HookContext;
   readonly input: HookInput;
-  /**
-   * When the command runs. A required destroy hook needs its own resource: a failed create hook taints the resource,
-   * and Terraform skips the destroy hook of a tainted one.
-   */
-  readonly when: 'create' | 'destroy';
-  /** A best-effort hook that runs with the same input when the resource is destroyed. @default - none */
-  readonly onDestroy?: string;
+  /** Leave out the script that the hook has for its destruction. @default false */
+  readonly skipsOnDestroy?: boolean;
   /** The resource is replaced, and so the hook runs, when one of these changes. @default - never */
   readonly triggers?: Readonly<Record<string, string>>;
   readonly dependsOn: readonly ITerraformDependable[];
@@ -45,17 +41,18 @@ export interface HookProps {
 /** Declare the hook `props.input.hook`; its address is `terraform_data.<hook><slot>`, which plans and logs show. */
 export function declareHook(scope: Construct, props: HookProps): TerraformResource {
   const { context, input } = props;
+  const { when, onDestroy } = hookTable[input.hook];
   return declareResource(scope, input.hook, {
     type: 'terraform_data',
-    name: context.named('node' in input ? `${input.hook}${input.node}` : input.hook),
+    name: context.named(hookResource(input.hook, 'node' in input ? input.node : undefined)),
     attributes: { input, triggers_replace: props.triggers },
     dependsOn: props.dependsOn,
     ...(props.lifecycle && { lifecycle: props.lifecycle }),
     provisioners: [
-      provisioner(props, command(props)),
-      ...(props.onDestroy === undefined
+      provisioner(props, when, command(props)),
+      ...(onDestroy === undefined || props.skipsOnDestroy === true
         ? []
-        : [provisioner({ ...props, when: 'destroy' }, commandOf(context, props.onDestroy))]),
+        : [provisioner(props, 'destroy', commandOf(context, onDestroy))]),
     ],
   });
 }
@@ -81,8 +78,8 @@ function shellWord(path: string): string {
 }
 
 /** Destroy provisioners may refer only to `self`. Literals are allowed, and are not stored in the state. */
-function provisioner(props: HookProps, command: string): LocalExecProvisioner {
-  const { context, when } = props;
+function provisioner(props: HookProps, when: Hook['when'], command: string): LocalExecProvisioner {
+  const { context } = props;
   return {
     type: 'local-exec',
     ...(when === 'destroy' && { when }),

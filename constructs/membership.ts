@@ -29,9 +29,8 @@ export class Membership extends Construct {
     this.join = declareHook(this, {
       context,
       input: { hook: 'join', prefix },
-      when: 'create',
       // Join is destroyed before any server, so the primary still has its quorum and can archive
-      ...(backup !== undefined && { onDestroy: 'archive' }),
+      skipsOnDestroy: backup === undefined,
       triggers: {
         nodes: nodes.map((node) => node.id).join(','),
         // if a shrink is interrupted after one removal and then reverted, Join must add that member again
@@ -52,7 +51,6 @@ export class Membership extends Construct {
     this.teardown = declareHook(this, {
       context,
       input: { hook: 'teardown', prefix },
-      when: 'destroy',
       dependsOn: [guard],
       lifecycle: keepingPrefix(prefix),
     });

@@ -35,7 +35,6 @@ export class NodeHooks extends Construct {
     this.roll = declareHook(this, {
       context,
       input: { hook: 'roll', ...about, present, containerId, raftAddress: node?.spec.raftAddress ?? '' },
-      when: 'destroy',
       triggers: { container: containerId },
       dependsOn: containers,
     });
@@ -43,7 +42,6 @@ export class NodeHooks extends Construct {
     this.leave = declareHook(this, {
       context,
       input: { hook: 'leave', ...about, present },
-      when: 'destroy',
       triggers: { present },
       dependsOn: [...containers, this.roll],
     });
@@ -51,7 +49,6 @@ export class NodeHooks extends Construct {
       this.check = declareHook(this, {
         context,
         input: { hook: 'check', ...about, containerId },
-        when: 'create',
         triggers: { container: containerId },
         dependsOn: containers,
       });

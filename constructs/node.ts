@@ -78,7 +78,6 @@ export class Node extends Construct {
     return declareHook(this, {
       context,
       input: { hook: 'trial', prefix, node: id, container },
-      when: 'create',
       triggers: { settings: trialHash(context.cluster) },
       dependsOn: [guard],
     });

@@ -141,9 +141,6 @@ export class PgraftCluster extends Construct {
     return declareHook(this, {
       context,
       input: { hook: 'guard', prefix: context.cluster.prefix },
-      when: 'create',
-      // the guard is also destroyed last
-      onDestroy: 'sweep',
       ...(attempt > 1 && { triggers: { attempt: String(attempt) } }),
       dependsOn,
       ...(context.cluster.ownStack && { environment: { [hookStackVariable]: this.#describeStack() } }),

@@ -27,7 +27,6 @@ export class Protection extends Construct {
     const protect = declareHook(this, {
       context,
       input: { hook: 'protect', prefix, protected: wanted },
-      when: 'create',
       triggers: {
         protected: wanted,
         ...(protectData && {
@@ -46,7 +45,6 @@ export class Protection extends Construct {
     declareHook(this, {
       context,
       input: { hook: 'veto', prefix },
-      when: 'destroy',
       dependsOn: [protect, ...shielded],
     });
     // The error of prevent_destroy comes last in a long output, whose end the cdktf CLI can lose.

@@ -6,6 +6,7 @@ import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { readRecord, recordPath } from '../cluster/cluster-record.js';
+import { hookAddress } from '../cluster/hooks.js';
 import { loadSettings } from '../cluster/settings/load.js';
 import { stackId } from '../cluster/state-path.js';
 import { main, statusOf, waitForExit } from './lib/command.js';
@@ -30,7 +31,7 @@ function argumentsOf(action: string): string[] {
   if (action === 'destroy') return ['destroy', ...options];
   const { restore } = readRecord(recordPath(projectDirectory, loadSettings(projectDirectory).prefix));
   // Join restores the data, and a state that has outlived the volumes says that it has run
-  return ['apply', ...options, ...(restore === undefined ? [] : ['-replace=terraform_data.join'])];
+  return ['apply', ...options, ...(restore === undefined ? [] : [`-replace=${hookAddress('join')}`])];
 }
 
 /** Prints only on failure: the usual output is meant for people who run Terraform directly. */

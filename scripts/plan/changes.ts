@@ -1,4 +1,5 @@
 /** Translates Terraform's plan into changes to the cluster's servers, volumes, network and addresses. Pure. */
+import { hookAddress, hookAt, hookTable, type Hook } from '../../cluster/hooks.js';
 import type { BackupSettings } from '../../cluster/settings/backup.js';
 import { containerName, maximumNodes, nodeName, volumeName } from '../../cluster/topology.js';
 import { backupChange, parseBackupSettings, type BackupChange } from './backups.js';
@@ -79,11 +80,11 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
   const deployed = slots.filter(({ before }) => before).map(({ node }) => node.id);
   const nodes = slots.map(({ node }) => node);
   const from = sentInState(plan) ?? running;
-  const to = sentBy(plan.resources.get('terraform_data.join')?.after);
+  const to = sentBy(plan.resources.get(hookAddress('join'))?.after);
   const sentUnknown = deployed.length > 0 && from === undefined;
   const reloads = from === undefined || to === undefined ? [] : postgresCauses(from.reloadable, to.reloadable);
   const backups = sentUnknown ? undefined : backupChange(from?.backup, to?.backup);
-  const protect = plan.resources.get('terraform_data.protect');
+  const protect = plan.resources.get(hookAddress('protect'));
   const poolers = poolersSentence(plan);
   const exporter = exporterSentence(plan);
   // If hooks run without one of these changes, they belong to an interrupted deploy.
@@ -119,9 +120,13 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
   };
 }
 
-/** A trial hook is not a change: it modifies nothing and reruns after every failure. */
+function meaningAlone(address: string): Hook['alone'] {
+  const hook = hookAt(address);
+  return hook === undefined ? undefined : hookTable[hook].alone;
+}
+
 function isChange(change: ResourceChange): boolean {
-  if (/^terraform_data\.trial\d$/.test(change.address)) return false;
+  if (meaningAlone(change.address) === 'nothing') return false;
   return change.address === imageAddress ? isBuilt(change) : change.action !== 'none';
 }
 
@@ -165,7 +170,7 @@ function slot(prefix: string, id: number, plan: TerraformPlan, byVolume: boolean
   const name = nodeName(id);
   const container = plan.resources.get(`docker_container.${name}`);
   const volume = plan.resources.get(`docker_volume.${name}_data`);
-  const leave = plan.resources.get(`terraform_data.leave${id}`);
+  const leave = plan.resources.get(hookAddress('leave', id));
   const after = container?.after !== undefined;
   // A deleted container is missing from the refreshed state, but its leave hook remains.
   const before =
@@ -250,7 +255,7 @@ function isBuilt({ action, before, after, reason }: ResourceChange): boolean {
 function networkOf({ resources, gone }: TerraformPlan): ClusterChanges['network'] {
   const network = resources.get('docker_network.network');
   if (network?.action === 'create') {
-    return gone.has(network.address) || resources.get('terraform_data.join')?.before !== undefined ? 'lost' : 'new';
+    return gone.has(network.address) || resources.get(hookAddress('join'))?.before !== undefined ? 'lost' : 'new';
   }
   if (network?.action === 'replace') return 'replaced';
   return network?.action === 'delete' ? 'removed' : 'kept';
@@ -258,7 +263,7 @@ function networkOf({ resources, gone }: TerraformPlan): ClusterChanges['network'
 
 /** Undefined before the first deploy, and after one that failed: that leaves no Join hook, or a tainted one. */
 export function sentInState({ resources }: Pick<TerraformPlan, 'resources'>): SentSettings | undefined {
-  const join = resources.get('terraform_data.join');
+  const join = resources.get(hookAddress('join'));
   return join?.reason === 'replace_because_tainted' ? undefined : sentBy(join?.before);
 }
 
@@ -270,14 +275,14 @@ function sentBy(join: Attributes | undefined): SentSettings | undefined {
 
 /** Adding or removing restoreFrom replaces Join. */
 function togglesRestore({ resources }: TerraformPlan): boolean {
-  const join = resources.get('terraform_data.join');
+  const join = resources.get(hookAddress('join'));
   const has = (side: Attributes | undefined) => field(side, 'volumes', 'triggers_replace') !== undefined;
   return sentInState({ resources }) !== undefined && has(join?.before) !== has(join?.after);
 }
 
 function createHooks({ resources }: TerraformPlan): string[] {
   return [...resources.values()]
-    .filter(({ address, action }) => /^terraform_data\.(guard|check\d|join)$/.test(address) && action !== 'none')
+    .filter(({ address, action }) => meaningAlone(address) === 'unfinished' && action !== 'none')
     .map(({ address }) => address);
 }
 

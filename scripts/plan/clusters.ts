@@ -2,6 +2,7 @@
  * Finds the clusters in the plan of a user's stack. A resource belongs to a cluster by its prefix and its Docker name.
  * Its address says little: after an upgrade, one cluster has resources under old and new ones. Pure.
  */
+import { hookAddress } from '../../cluster/hooks.js';
 import {
   clusterLabel,
   credentialsVolume,
@@ -53,7 +54,7 @@ function clusterOf(prefix: string, whole: TerraformPlan): PlannedCluster {
     if (twin !== undefined && address.endsWith('_data')) mishap = 'readdressed';
     resources.set(address, { ...(twin === undefined ? change : joined(twin, change)), address });
   }
-  const join = parts.find(({ address, change }) => address === 'terraform_data.join' && change.action === 'create');
+  const join = parts.find(({ address, change }) => address === hookAddress('join') && change.action === 'create');
   if (join !== undefined && whole.resources.get(join.change.address)?.action === 'update') mishap = 'inherited';
   const gone = parts.filter(({ change }) => whole.gone.has(change.address)).map(({ address }) => address);
   const declared = parts.flatMap(({ address, change }) => {
@@ -61,7 +62,7 @@ function clusterOf(prefix: string, whole: TerraformPlan): PlannedCluster {
     const isTakenOver = change.after === undefined && whole.resources.get(change.address)?.after !== undefined;
     return environment === undefined || isTakenOver ? [] : [[address, environment] as const];
   });
-  const guard = parts.find(({ address, change }) => address === 'terraform_data.guard' && change.after !== undefined);
+  const guard = parts.find(({ address, change }) => address === hookAddress('guard') && change.after !== undefined);
   const upstream = guard === undefined ? [] : changesUpstream(guard.change.address, whole);
   return {
     prefix,
@@ -164,7 +165,7 @@ function isLabelled({ labels }: Attributes, prefix: string): boolean {
 /** Clusters share the name of their image, so it is found beside the guard. */
 function imagesOf(parts: readonly Part[], { resources }: TerraformPlan): Part[] {
   return parts
-    .filter(({ address }) => address === 'terraform_data.guard')
+    .filter(({ address }) => address === hookAddress('guard'))
     .flatMap(({ change: guard }) => {
       const image = resources.get(guard.address.replace(/terraform_data\.([^.]*)guard$/, 'docker_image.$1node'));
       return image === undefined ? [] : [{ address: 'docker_image.node', change: image }];

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { hookClusterVariable, hookInputVariable, readHookCall, type HookCluster } from '../../cluster/hook-input.js';
 import { hookEngineVariable, providerVariables } from '../../base/provider-engine.mjs';
+import { hookAddress } from '../../cluster/hooks.js';
 import type { TerraformPlan } from './terraform-plan.js';
 
 export interface Declaration {
@@ -17,12 +18,12 @@ const common = z.object({ shrinkBelowMajority: z.boolean() });
 
 /** Undefined if the cluster is not in the code any more. */
 export function declarationOf(prefix: string, { declared }: TerraformPlan): Declaration | undefined {
-  const environment = declared.get('terraform_data.teardown');
+  const environment = declared.get(hookAddress('teardown'));
   if (environment === undefined) return undefined;
   const text = environment[hookClusterVariable] ?? '';
   const call = { [hookInputVariable]: JSON.stringify({ hook: 'teardown', prefix }), [hookClusterVariable]: text };
   const home = environment['PGRAFT_HOME'];
-  const isCurrent = declared.has('terraform_data.protect');
+  const isCurrent = declared.has(hookAddress('protect'));
   return {
     cluster: isCurrent ? orUndefined(() => readHookCall('teardown', call).cluster) : undefined,
     shrinkBelowMajority: orUndefined(() => common.parse(JSON.parse(text)).shrinkBelowMajority) ?? false,

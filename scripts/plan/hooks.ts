@@ -1,4 +1,5 @@
 /** What the hooks in a plan do, as far as it decides how a deploy ends. Pure. */
+import { hookAddress, hookAt, hookTable, type Hook } from '../../cluster/hooks.js';
 import { field, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
 
 export interface PlannedHooks {
@@ -15,15 +16,19 @@ export interface PlannedHooks {
 }
 
 export function hooksOf({ resources }: Pick<TerraformPlan, 'resources'>): PlannedHooks {
-  const named = (name: string) =>
-    [...resources.values()].filter(({ address }) => new RegExp(`^terraform_data\\.(${name})$`).test(address));
-  const isCreated = ({ action }: ResourceChange) => action === 'create' || action === 'replace';
-  const departs = ({ action, before }: ResourceChange) =>
-    (action === 'delete' || action === 'replace') && field(before, 'present') === 'yes';
-  const isFirst = named('guard|trial\\d').some(isCreated) || named('roll\\d|leave\\d').some(departs);
+  const running = [...resources.values()].flatMap((change) => {
+    const hook = hookAt(change.address);
+    return hook !== undefined && runs(hookTable[hook], change) ? [hook] : [];
+  });
   return {
-    rules: isFirst ? 'first' : named('join').some(isCreated) ? 'last' : undefined,
-    protects: named('protect').some(isCreated),
-    vetoes: named('veto').some(({ before }) => before !== undefined),
+    rules: (['first', 'last'] as const).find((rules) => running.some((hook) => hookTable[hook].rules === rules)),
+    protects: running.includes('protect'),
+    vetoes: resources.get(hookAddress('veto'))?.before !== undefined,
   };
+}
+
+/** The destroy hook of an empty slot is skipped. */
+function runs({ when }: Hook, { action, before }: ResourceChange): boolean {
+  if (when === 'create') return action === 'create' || action === 'replace';
+  return (action === 'delete' || action === 'replace') && field(before, 'present') !== 'no';
 }

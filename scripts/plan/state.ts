@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { trialHash } from '../../cluster/container-definition.js';
 import type { HookCluster } from '../../cluster/hook-input.js';
+import { hookResource, type HookName } from '../../cluster/hooks.js';
 import { definitionLabel } from '../../cluster/topology.js';
 
 /** A state has the type of a hook's values beside them. */
@@ -33,7 +34,8 @@ export function isDeclaredDifferently(state: string, cluster: HookCluster, conne
     const [first] = resources.find((one) => one.type === type && one.name === name)?.instances ?? [];
     return first?.status === 'tainted' ? undefined : first?.attributes;
   };
-  const triggers = (hook: string) => find('terraform_data', hook)?.triggers_replace?.value ?? {};
+  const hookNamed = (hook: HookName, slot?: number) => find('terraform_data', hookResource(hook, slot));
+  const triggers = (hook: HookName, slot?: number) => hookNamed(hook, slot)?.triggers_replace?.value ?? {};
   const container = (name: string) => find('docker_container', name);
   const port = (name: string) => container(name)?.ports?.[0]?.external;
   const { nodes, definitions, reloadable, backup, protectData, poolers, exporter } = cluster;
@@ -42,8 +44,8 @@ export function isDeclaredDifferently(state: string, cluster: HookCluster, conne
     [triggers('join')['settings'], reloadable],
     [triggers('join')['backup'], JSON.stringify(backup)],
     // has the memory limit, which is no part of a container's definition
-    [triggers('trial1')['settings'], trialHash(cluster)],
-    [find('terraform_data', 'protect')?.input?.value['protected'] === 'yes', protectData],
+    [triggers('trial', 1)['settings'], trialHash(cluster)],
+    [hookNamed('protect')?.input?.value['protected'] === 'yes', protectData],
     ...nodes.map(({ id, name }) => [
       container(name)?.labels?.find(({ label }) => label === definitionLabel)?.value,
       definitions[String(id)],

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type HookName, readHookCall } from '../../cluster/hook-input.js';
+import { readHookCall } from '../../cluster/hook-input.js';
+import type { HookName } from '../../cluster/hooks.js';
 import { parseSettings } from '../../cluster/settings/sources.js';
 import { clusterTopology } from '../../cluster/topology.js';
 import { beginFirstDeploy, finishFirstDeploy } from '../../scripts/lib/deploy-record.js';

@@ -1,6 +1,7 @@
 /** Applies to a plan the rules of the hooks that it would run. Read-only. */
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
+import { hookAddress } from '../../../cluster/hooks.js';
 import { companionTag } from '../../../cluster/image-tag.js';
 import { hasImage } from '../../lib/capacity.js';
 import { isFirstDeployUnfinished } from '../../lib/deploy-record.js';
@@ -76,7 +77,7 @@ export async function findDrift(cluster: HookCluster, situation: Situation): Pro
 }
 
 async function applyRules(cluster: HookCluster, { plan, changes, standalone, deleted }: Checked): Promise<Checks> {
-  const guards = (plan.resources.get('terraform_data.guard')?.action ?? 'none') !== 'none';
+  const guards = (plan.resources.get(hookAddress('guard'))?.action ?? 'none') !== 'none';
   // in a user's stack only the guard minds objects that the state lacks
   const sweepComes = isFirstDeployUnfinished(cluster.prefix) || !(standalone || guards);
   // first, because it binds the ports, and so do the rules

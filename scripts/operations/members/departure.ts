@@ -1,5 +1,6 @@
 /** Decides whether a server's destroy hook has work to do while the rest of the cluster keeps running. Pure. */
-import type { HookCluster, InputOf } from '../../../cluster/hook-input.js';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import type { InputOf } from '../../../cluster/hooks.js';
 import { isOutOfReach } from '../../../cluster/roll-order.js';
 import type { ClusterView, NodeView } from '../../access/view.js';
 

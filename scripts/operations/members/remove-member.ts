@@ -1,6 +1,6 @@
 /** Removes a member from a running cluster, after a switchover if it leads. Terraform then deletes its container. */
 import { commandName } from '../../../base/commands.mjs';
-import type { InputOf } from '../../../cluster/hook-input.js';
+import type { InputOf } from '../../../cluster/hooks.js';
 import { debounce } from '../../lib/clock.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import { nestedReport } from '../../lib/report.js';

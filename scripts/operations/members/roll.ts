@@ -1,6 +1,6 @@
 /** Prepares the replacement of a container in a running cluster: one at a time, and never one that is needed. */
 import { commandName } from '../../../base/commands.mjs';
-import type { InputOf } from '../../../cluster/hook-input.js';
+import type { InputOf } from '../../../cluster/hooks.js';
 import { limitChanges, standbyLimits } from '../../../cluster/settings/postgres.js';
 import { debounce } from '../../lib/clock.js';
 import { messageOf, UserError } from '../../lib/errors.js';

@@ -7,6 +7,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
+import { hookAddress, hookAt, type HookName } from '../../../cluster/hooks.js';
 import { definitionLabel, maximumNodes } from '../../../cluster/topology.js';
 import type { NamedObject } from '../../lib/guards.js';
 import type { Container } from '../../access/docker.js';
@@ -106,25 +107,53 @@ function actualAttributes(declared: Values, { image, environment, definition }: 
   return { labels, ...(image !== undefined && { image }), ...(environment !== undefined && { env: environment }) };
 }
 
-/** The attributes of a hook that has run. The Check of a missing container is omitted, so the next deploy runs it. */
+/** What the plan cannot know of a hook's input and triggers, or what has to be recorded as it is in Docker. */
+interface Actual {
+  readonly input?: Values;
+  readonly triggers?: Values;
+}
+
+/** @param ids of the hooks, by address @returns undefined to omit the hook, so that the next deploy runs it */
+type Rebuild = (declared: Values, present: Present, ids: ReadonlyMap<string, string>) => Actual | undefined;
+
+const asDeclared: Rebuild = () => ({});
+
+const rebuilds: Readonly<Record<HookName, Rebuild>> = {
+  guard: asDeclared,
+  trial: asDeclared,
+  leave: asDeclared,
+  roll: (declared, present) => ofContainer(containerId(declared, present) ?? ''),
+  check: (declared, present) => {
+    const id = containerId(declared, present);
+    return id === undefined ? undefined : ofContainer(id);
+  },
+  join: (_declared, _present, ids) => {
+    const leaves = Array.from({ length: maximumNodes }, (_, index) => ids.get(hookAddress('leave', index + 1)) ?? '');
+    return { triggers: { leaves: leaves.join(',') } };
+  },
+  credentials: asDeclared,
+  'pooler-image': asDeclared,
+  'pooler-resume': ofCompanions('rw', 'ro'),
+  pooler: ofCompanions('rw', 'ro'),
+  'exporter-image': asDeclared,
+  exporter: ofCompanions('exporter'),
+  protect: (_declared, { isProtected }) => {
+    const actual = { protected: isProtected === true ? 'yes' : 'no' };
+    return { input: actual, triggers: actual };
+  },
+  veto: asDeclared,
+  teardown: asDeclared,
+};
+
+/** The attributes of a hook that has run. */
 function hook({ address, change }: Planned, ids: ReadonlyMap<string, string>, present: Present): Values | undefined {
   const after = change.after ?? {};
   const declared = after['input'] as Values;
-  const ofContainer = declared['hook'] === 'roll' || declared['hook'] === 'check';
-  const id = present.containers.find(({ container }) => container === declared['container'])?.id ?? '';
-  if (declared['hook'] === 'check' && id === '') return undefined;
-  const protection = declared['hook'] === 'protect' && { protected: present.isProtected === true ? 'yes' : 'no' };
-  const input = { ...declared, ...protection, ...(ofContainer && { containerId: id }) };
-  const leaves = Array.from({ length: maximumNodes }, (_, index) => ids.get(`terraform_data.leave${index + 1}`) ?? '');
-  const companions = companionNames[String(declared['hook'])];
-  const known = after['triggers_replace'] as Values | null | undefined;
-  const triggers = {
-    ...known,
-    ...protection,
-    ...(ofContainer && { container: id }),
-    ...(declared['hook'] === 'join' && { leaves: leaves.join(',') }),
-    ...(companions !== undefined && { containers: companionIds(String(declared['prefix']), companions, present) }),
-  };
+  const name = hookAt(address);
+  const actual = name === undefined ? {} : rebuilds[name](declared, present, ids);
+  if (actual === undefined) return undefined;
+  const input = { ...declared, ...actual.input };
+  const triggers = { ...(after['triggers_replace'] as Values | null | undefined), ...actual.triggers };
   const hasTriggers = Object.keys(triggers).length > 0;
   return {
     id: ids.get(address),
@@ -134,18 +163,22 @@ function hook({ address, change }: Planned, ids: ReadonlyMap<string, string>, pr
   };
 }
 
-/** The containers that each companion hook configures, in declaration order. */
-const companionNames: Readonly<Record<string, readonly string[]>> = {
-  pooler: ['rw', 'ro'],
-  'pooler-resume': ['rw', 'ro'],
-  exporter: ['exporter'],
-};
+function containerId(declared: Values, { containers }: Present): string | undefined {
+  return containers.find(({ container }) => container === declared['container'])?.id;
+}
 
-function companionIds(prefix: string, names: readonly string[], { objects }: Present): string {
-  return names
-    .map((name) => `${prefix}-${name}`)
-    .flatMap((name) => objects.find((one) => one.kind === 'container' && one.name === name)?.id ?? [])
-    .join(',');
+function ofContainer(id: string): Actual {
+  return { input: { containerId: id }, triggers: { container: id } };
+}
+
+/** @param names the containers that the hook configures, in declaration order */
+function ofCompanions(...names: string[]): Rebuild {
+  return (declared, { objects }) => {
+    const ids = names
+      .map((name) => `${String(declared['prefix'])}-${name}`)
+      .flatMap((name) => objects.find((one) => one.kind === 'container' && one.name === name)?.id ?? []);
+    return { triggers: { containers: ids.join(',') } };
+  };
 }
 
 /** A dynamically typed value, which the state stores with its type. */

@@ -1,0 +1,101 @@
+/**
+ * Every hook, declared once. A hook is a `terraform_data` resource that runs `scripts/hooks/<name>.ts`; the constructs
+ * give it its triggers and its place in the order. Pure.
+ */
+import { z } from 'zod';
+import { maximumNodes } from './topology.js';
+
+export interface Hook {
+  /** Its input beside `hook` and `prefix`. With `node`, each slot has one. @default - nothing */
+  readonly input?: z.ZodRawShape;
+  /**
+   * When its script runs. A required destroy hook needs its own resource: a failed create hook taints the resource, and
+   * Terraform skips the destroy hook of a tainted one.
+   */
+  readonly when: 'create' | 'destroy';
+  /** A best-effort script that runs with the same input when the resource is destroyed. @default - none */
+  readonly onDestroy?: string;
+  /** It applies the rules of refusals.ts: `first`, before any server is touched, or `last`. @default - it does not */
+  readonly rules?: 'first' | 'last';
+  /**
+   * What the review makes of it in a plan that changes nothing else.
+   * - `unfinished`: an earlier deploy was interrupted
+   * - `nothing`: it modifies nothing, and reruns after every failure
+   * @default - a change
+   */
+  readonly alone?: 'unfinished' | 'nothing';
+}
+
+export const nodeId = z.int().min(1).max(maximumNodes);
+
+const yesOrNo = z.enum(['yes', 'no']);
+
+const slot = {
+  /** The slot, which is the node's id. */
+  node: nodeId,
+  /** Name of the slot's container, whether or not it exists. */
+  container: z.string(),
+};
+
+const entries = {
+  // the first to be created, and the last to be destroyed
+  guard: { when: 'create', onDestroy: 'sweep', rules: 'first', alone: 'unfinished' },
+  trial: { when: 'create', rules: 'first', alone: 'nothing', input: slot },
+  leave: { when: 'destroy', rules: 'first', input: { ...slot, present: yesOrNo } },
+  roll: {
+    when: 'destroy',
+    rules: 'first',
+    input: {
+      ...slot,
+      present: yesOrNo,
+      /** Docker id of the container as it was deployed; empty when there was none. */
+      containerId: z.string(),
+      /** The deployed Raft address; empty if the slot was empty or an older version deployed it. */
+      raftAddress: z.string().default(''),
+    },
+  },
+  check: { when: 'create', alone: 'unfinished', input: { ...slot, containerId: z.string().min(1) } },
+  join: { when: 'create', onDestroy: 'archive', rules: 'last', alone: 'unfinished' },
+  credentials: { when: 'create' },
+  'pooler-image': { when: 'create' },
+  'pooler-resume': { when: 'create' },
+  pooler: { when: 'create' },
+  'exporter-image': { when: 'create' },
+  exporter: { when: 'create' },
+  protect: { when: 'create', input: { protected: yesOrNo } },
+  veto: { when: 'destroy' },
+  teardown: { when: 'destroy' },
+} satisfies Record<string, Hook>;
+
+export type HookName = keyof typeof entries;
+
+export const hookTable: Readonly<Record<HookName, Hook>> = entries;
+
+export const hookNames = Object.keys(entries) as readonly HookName[];
+
+type OwnInput<Entry> = Entry extends { input: infer Shape extends z.ZodRawShape }
+  ? z.output<z.ZodObject<Shape>>
+  : unknown;
+
+/** The input of hook `H`. */
+export type InputOf<H extends HookName> = {
+  [Name in H]: { hook: Name; prefix: string } & OwnInput<(typeof entries)[Name]>;
+}[H];
+
+/** The input of any hook; `hook` tells which. */
+export type HookInput = InputOf<HookName>;
+
+/** The name of a hook's resource in the standalone stack. */
+export function hookResource(hook: HookName, slot?: number): string {
+  return `${hook}${slot ?? ''}`;
+}
+
+/** Its address there, which the review also uses for a cluster in a user's stack. */
+export function hookAddress(hook: HookName, slot?: number): string {
+  return `terraform_data.${hookResource(hook, slot)}`;
+}
+
+/** The inverse of hookAddress(); undefined for any other resource. */
+export function hookAt(address: string): HookName | undefined {
+  return hookNames.find((hook) => hookAddress(hook) === address.replace(/\d$/, ''));
+}
