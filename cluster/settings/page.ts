@@ -22,7 +22,7 @@ export function settingsPage(): string {
     'The contrib extensions of PostgreSQL are in the image: `CREATE EXTENSION` is all they need. Add others as Debian 13 packages. If one has to be ' +
       'loaded at startup, list its library too:',
     '```json\n{\n  "context": {\n    "packages": ["postgresql-17-pgvector", "postgresql-17-cron"],\n    "preloadLibraries": ["pg_stat_statements", "pg_cron"],\n    "postgresSettings": { "cron.use_background_workers": "on" }\n  }\n}\n```',
-    'With that in cdktf.json, `npm start` builds an image and replaces the servers one by one. pg_cron needs that setting, because it cannot connect without a password. A list replaces the default, so include `pg_stat_statements` to keep it; `[]` is the empty list. A deploy refuses to remove a package or a library that is [in use](../guide/operate.md#what-a-deploy-refuses). ' +
+    'With that in cdktf.json, `npm start` builds an image and replaces the servers one by one. pg_cron needs that setting, because it cannot connect without a password. A list replaces the default, so include `pg_stat_statements` to keep it; `[]` is the empty list. A deploy refuses to remove a package or a library that is [in use](deploys.md#what-a-deploy-refuses). ' +
       'New clusters have the extension `pg_stat_statements` in the database `postgres`; in one that was made without it run `CREATE EXTENSION pg_stat_statements` there.',
     '## Buffers and WAL',
     'Each server sizes these settings by itself. A value in `postgresSettings` or from `ALTER SYSTEM` overrides that setting only.',
@@ -48,7 +48,7 @@ export function settingsPage(): string {
       'Three servers with 30 GB free get a `max_wal_size` of 1 GB, and keep up to 4 GB for a slot. The limits shrink as the disk fills.',
     'A larger `max_wal_size` means fewer checkpoints and less WAL, but a longer replay after a crash. If you raise it, set `wal_keep_size` to the same ' +
       'and `max_slot_wal_keep_size` to four times as much. Otherwise a former primary may be cloned instead of rewound ([decision 0026](../internals/decisions/0026-a-returning-server-has-little-to-replay.md)).',
-    'A deploy changes `memory` without a restart. It refuses a limit of which the running buffers would take more than two thirds: set `shared_buffers` in the same deploy. ' +
+    'A deploy changes `memory` without a restart, unless it sets the first limit or lifts it. It refuses a limit of which the running buffers would take more than two thirds: set `shared_buffers` in the same deploy. ' +
       'With `huge_pages` set to `on`, `shared_buffers` is 128 MB unless you set it.',
     '## Shared memory',
     'A parallel hash join takes up to `work_mem` × `hash_mem_multiplier` for each process that works on it. A query that exceeds `sharedMemory` fails with ' +

@@ -1,4 +1,4 @@
-/** "First steps" of docs/reference/construct.md as typed, but for the cluster's name, size and ports. */
+/** "First steps" of docs/guide/own-stack.md as typed, but for the cluster's name, size and ports. */
 import { mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ const prefix = `pgtest-${process.pid}`;
 const label = `label=pgraft.cluster=${prefix}`;
 const deadline = 10 * 60_000;
 
-const page = readFileSync(join(repository, 'docs', 'reference', 'construct.md'), 'utf8').replaceAll('shop-db', prefix);
+const page = readFileSync(join(repository, 'docs', 'guide', 'own-stack.md'), 'utf8').replaceAll('shop-db', prefix);
 const section = /^## First steps$([^]*?)^## /m.exec(page)?.[1] ?? '';
 const blocks = [...section.matchAll(/^```\w+\n([^]*?)^```$/gm)].map(([, text = '']) => text.replaceAll(/^\$ /gm, ''));
 const [install = '', main = '', withoutRegistry = '', deploy = '', jestFile = '', jest = ''] = blocks;

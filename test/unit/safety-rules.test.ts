@@ -23,12 +23,13 @@ describe('docs/internals/safety.md', () => {
     expect([...cited].filter((name) => ![...rules, ...promises].includes(name))).toEqual([]);
   });
 
-  it('names for each rule files that are there', () => {
+  it('names for each rule code and a test that are there', () => {
     const sections = page.split(/^### /m).slice(1);
     expect(sections).toHaveLength(rules.length);
     for (const section of sections) {
       const files = [...section.matchAll(/`((?:images|scripts|test)\/[^`]+)`/g)].flatMap(([, file]) => file ?? []);
-      expect(files.length, section).toBeGreaterThan(0);
+      expect(section).toMatch(/^Kept by `/m);
+      expect(section).toMatch(/^Tested by `test\//m);
       expect(files.filter((file) => !existsSync(join(root, file)))).toEqual([]);
     }
   });

@@ -126,7 +126,7 @@ async function judgeByVerify({ cluster }: Stage, totals: Totals): Promise<Findin
   }
 }
 
-/** It replays all WAL since the audit before, unless the cluster has recorded a gap: a full disk drops WAL that waits (docs/guide/backups.md). */
+/** It replays all WAL since the audit before, unless the cluster has recorded a gap: a full disk drops WAL that waits (docs/reference/backups.md). */
 async function judgeRestore({ cluster, load, ledger }: Stage, store: Store, totals: Totals): Promise<Finding[]> {
   try {
     await despiteFailovers(cluster, async () => store.catchUp(recoveryDeadline));

@@ -38,8 +38,8 @@ describe('the tiers', () => {
     expect(() => matching(['cluster/upgr'])).toThrow('no test file matches test/cluster/upgr');
   });
 
-  it('have each nightly part in CONTRIBUTING.md', () => {
-    const page = readFileSync(join(tests, '..', 'CONTRIBUTING.md'), 'utf8');
-    expect(Object.keys(nightly).filter((name) => !page.includes(`| \`${name}\` `))).toEqual([]);
+  it('have each nightly part in the page on testing', () => {
+    const page = readFileSync(join(tests, '..', 'docs', 'internals', 'testing.md'), 'utf8');
+    expect(Object.keys(nightly).filter((name) => !page.includes(`- \`${name}\`: `))).toEqual([]);
   });
 });
