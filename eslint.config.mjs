@@ -29,7 +29,7 @@ const commandNames = {
 };
 
 export default tseslint.config(
-  { ignores: ['node_modules/', 'cdktf.out/', '.pgraft/', '.gen/'] },
+  { ignores: ['node_modules/', 'dist/', 'cdktf.out/', '.pgraft/', '.gen/'] },
   js.configs.recommended,
   {
     files: ['**/*.ts'],
@@ -48,7 +48,6 @@ export default tseslint.config(
       eqeqeq: 'error',
     },
   },
-  { files: ['**/*.cjs'], languageOptions: { globals: { __dirname: 'readonly' } } },
   {
     files: ['scripts/**/*.{ts,mjs}', '{base,setup}/*.mjs', 'cluster/**/*.ts', 'constructs/**/*.ts'],
     ignores: ['scripts/lib/shell.ts'],

@@ -1,70 +1,61 @@
 #!/usr/bin/env node
 /**
- * The command line: `npx pgraft-cluster <command>` (`npm run <command>` in a checkout), and `npx pgraft_cluster` with
- * the flags of the documented cluster script.
+ * The launcher: `npx pgraft-cluster <command>` (`npm run <command>` in a checkout), and `npx pgraft_cluster` with the
+ * flags of the documented cluster script.
  *
- * It has no dependencies, because it runs before `npm ci`. It checks the arguments, sets up what is missing, and then
- * runs a file in scripts/. Setup prints to standard error, so that standard output matches the documented page.
+ * It has no dependencies, because it runs before `npm ci`. It sets up what the command needs, and then runs
+ * scripts/cli.ts. Arguments that would cause a long setup in vain are refused first.
  */
+import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import os from 'node:os';
 import { join } from 'node:path';
-import { readClusterFlags, usage } from './setup/cluster-flags.mjs';
-import { commands } from './base/commands.mjs';
+import { expectCommand } from './base/commands.mjs';
 import { isInstalled, programDirectory, projectDirectory } from './base/directories.mjs';
-import { fileProblem } from './base/file-problem.mjs';
 import { withLock } from './base/lock.mjs';
-import { ensurePackages } from './setup/packages.mjs';
-import { SetupError } from './base/setup-error.mjs';
-import { runSetup } from './base/subprocess.mjs';
+import { readClusterFlags, usage } from './scripts/lib/cluster-flags.mjs';
+import { launch, reportingMistakes } from './scripts/lib/launch.mjs';
+import { readStartFlags, startUsage } from './scripts/lib/start-flags.mjs';
 
-const [first = ''] = process.argv.slice(2);
+const args = process.argv.slice(2);
+const [first = ''] = args;
 const setupLock = join(projectDirectory, '.pgraft', 'setup.lock');
 const note = (/** @type {string} */ line) => console.error(line);
 
-try {
-  if (first === '' || first.startsWith('-')) await documented();
-  else await command(first);
-} catch (error) {
-  const message = error instanceof SetupError ? error.message : fileProblem(error);
-  if (message === undefined) throw error;
-  console.error(`error: ${message}`);
-  process.exitCode = 1;
-}
+await reportingMistakes(async () => {
+  const isReady = first === '' || first.startsWith('-') ? await prepareForFlags() : await prepareFor(first);
+  if (isReady) await launch('cli', 'cli');
+});
 
-/** @param {string} name */
-async function command(name) {
-  if (!Object.hasOwn(commands, name)) {
-    const given = JSON.stringify(name.length <= 63 ? name : `${name.slice(0, 63)}…`);
-    throw new SetupError(`there is no command ${given}`, `choose one of ${Object.keys(commands).join(', ')}`);
-  }
-  process.argv.splice(2, 1);
-  // start.mjs checks its arguments before it sets anything up.
-  if (name === 'start') return import('./start.mjs');
+/** @param {string} command @returns {Promise<boolean>} whether to run it */
+async function prepareFor(command) {
+  expectCommand(command);
+  if (command === 'start') return readStartFlags(args.slice(1)) === 'help' ? help(startUsage) : runSetup(1);
   // npm writes that file last
   const packages = join(programDirectory, 'node_modules', '.package-lock.json');
   if (!isInstalled && !existsSync(packages)) await installPackages();
-  if (['plan', 'destroy', 'adopt', 'restore'].includes(name)) await renewProvider();
-  return run(`scripts/${name}.ts`);
+  if (['plan', 'destroy', 'adopt', 'restore'].includes(command)) await renewProvider();
+  return true;
 }
 
-async function documented() {
-  const call = readClusterFlags(process.argv.slice(2));
-  if (call.action === 'help') {
-    console.log(usage);
-    return;
-  }
-  // a new cluster may need anything; the other commands only read or remove what is there
-  if (call.action === 'init') {
-    process.exitCode = runSetup(2);
-    if (process.exitCode !== 0) return;
-  } else if (!isInstalled) await installPackages();
-  if (call.action === 'destroy') await renewProvider();
-  /** @type {typeof import('./scripts/pgraft-cluster.ts')} */
-  const script = await run('scripts/pgraft-cluster.ts');
-  await script.run(call);
+async function prepareForFlags() {
+  const { action } = readClusterFlags(args);
+  if (action === 'help') return help(usage);
+  // A new cluster may need anything. Setup prints to standard error, so that standard output matches the documented page.
+  if (action === 'init') return runSetup(2);
+  if (!isInstalled) await installPackages();
+  if (action === 'destroy') await renewProvider();
+  return true;
+}
+
+/** @param {string} text */
+function help(text) {
+  console.log(text);
+  return false;
 }
 
 async function installPackages() {
+  const { ensurePackages } = await import('./setup/packages.mjs');
   await withLock(setupLock, () => ensurePackages(programDirectory, note), note);
 }
 
@@ -75,8 +66,22 @@ async function renewProvider() {
   await withLock(setupLock, () => ensureProvider(projectDirectory, note), note);
 }
 
-/** Call only after the packages are installed. @param {string} file */
-async function run(file) {
-  const { load } = await import('./scripts/lib/load.mjs');
-  return load(file);
+/**
+ * Run setup.mjs as a child process and wait for it.
+ *
+ * @param {1 | 2} output where setup prints: standard output or standard error
+ * @returns {boolean} whether it succeeded; its exit status becomes that of this process
+ */
+function runSetup(output) {
+  // The child handles Ctrl-C and cleans up. This process must survive to wait for it.
+  const stay = () => undefined;
+  process.on('SIGINT', stay);
+  try {
+    const program = join(programDirectory, 'setup.mjs');
+    const { status, signal } = spawnSync(process.execPath, [program], { stdio: ['ignore', output, 2] });
+    process.exitCode = signal === null ? (status ?? 1) : 128 + os.constants.signals[signal];
+    return process.exitCode === 0;
+  } finally {
+    process.off('SIGINT', stay);
+  }
 }

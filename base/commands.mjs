@@ -1,5 +1,6 @@
 /** The commands of `npx pgraft-cluster <command>`. In a checkout, `npm run <command>` runs the same ones. */
 import { isInstalled } from './directories.mjs';
+import { SetupError } from './setup-error.mjs';
 
 /** Descriptions by name. `scripts/<name>.ts` implements each command. */
 export const commands = {
@@ -29,6 +30,16 @@ const width = Math.max(...Object.keys(commands).map((name) => name.length));
 export const commandList = Object.entries(commands)
   .map(([name, does]) => `  ${name.padEnd(width)}  ${does}`)
   .join('\n');
+
+/**
+ * @param {string} name
+ * @returns {asserts name is keyof typeof commands}
+ */
+export function expectCommand(name) {
+  if (Object.hasOwn(commands, name)) return;
+  const given = JSON.stringify(name.length <= 63 ? name : `${name.slice(0, 63)}…`);
+  throw new SetupError(`there is no command ${given}`, `choose one of ${Object.keys(commands).join(', ')}`);
+}
 
 /** What messages call the user's directory. */
 export const projectNoun = isInstalled ? 'directory' : 'checkout';

@@ -1,10 +1,8 @@
 /** Finds and runs external programs. `attempt` and `run` have a deadline, and keep the output of a failure. */
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { accessSync, constants, readFileSync, statSync } from 'node:fs';
-import os from 'node:os';
 import { delimiter, join } from 'node:path';
 import { clearTimeout, setTimeout } from 'node:timers';
-import { programDirectory } from './directories.mjs';
 import { SetupError } from './setup-error.mjs';
 
 const tailLines = 15;
@@ -166,23 +164,4 @@ export async function aptInstall(packages) {
     fix,
     env,
   });
-}
-
-/**
- * Run setup.mjs as a child process and wait for it.
- *
- * @param {1 | 2} output where setup prints: standard output or standard error
- * @returns {number} its exit status
- */
-export function runSetup(output) {
-  // The child handles Ctrl-C and cleans up. This process must survive to wait for it.
-  const stay = () => undefined;
-  process.on('SIGINT', stay);
-  try {
-    const program = join(programDirectory, 'setup.mjs');
-    const { status, signal } = spawnSync(process.execPath, [program], { stdio: ['ignore', output, 2] });
-    return signal === null ? (status ?? 1) : 128 + os.constants.signals[signal];
-  } finally {
-    process.off('SIGINT', stay);
-  }
 }

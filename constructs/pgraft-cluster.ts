@@ -13,10 +13,8 @@ import {
   hostPorts,
   maximumNodes,
   type ClusterTopology,
-  type TargetSession,
 } from '../cluster/topology.js';
 import { coreOf, declareResource, stackOf } from './resource.js';
-import type { PgraftCredentials, PgraftServer } from '../index.js';
 import { programDirectory, projectDirectory } from '../base/directories.mjs';
 import { hookCluster } from '../cluster/container-definition.js';
 import { declareMoves, namesOf } from './addresses.js';
@@ -44,6 +42,25 @@ export interface Place {
   readonly attempt?: number;
   /** The stack and its state have this cluster only, so its resources keep their short names. @default false */
   readonly standalone?: boolean;
+}
+
+export interface PgraftServer {
+  /** Docker's name of the container, which is its host name on the cluster's network, too. */
+  readonly container: string;
+  /** PostgreSQL's port on the host. */
+  readonly port: number;
+  /** For `dependsOn`. */
+  readonly fqn: string;
+}
+
+export interface PgraftCredentials {
+  /**
+   * The name of a Docker volume for containers on the cluster's network; mount it read-only. The file `url` holds a
+   * libpq URL with all servers and the password. The file `password` holds the password of role `app`.
+   */
+  readonly volume: string;
+  /** For `dependsOn`: dependents are created once the files exist and the cluster accepts writes. */
+  readonly fqn: string;
 }
 
 /**
@@ -125,7 +142,7 @@ export class PgraftCluster extends Construct {
   }
 
   /** A libpq URL for clients on the host: all servers, role and database `app`, without the password. */
-  url(target: TargetSession = 'read-write'): string {
+  url(target: 'read-write' | 'prefer-standby' = 'read-write'): string {
     return connectionUrl(this.#topology, target);
   }
 

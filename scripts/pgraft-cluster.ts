@@ -2,7 +2,7 @@
 import { loadSettings } from '../cluster/settings/load.js';
 import type { ClusterSettings } from '../cluster/settings/schema.js';
 import { statePath } from '../cluster/state-path.js';
-import type { ClusterCall } from '../setup/cluster-flags.mjs';
+import type { ClusterCall } from './lib/cluster-flags.mjs';
 import { main } from './lib/command.js';
 import { listed } from './lib/guards.js';
 import { projectDirectory } from './lib/paths.js';

@@ -1,5 +1,4 @@
-/** `node scripts/run.mjs <command> [arguments]`: what `npm run <command>` runs. */
-import { load } from './lib/load.mjs';
+/** `node scripts/run.mjs <command> [arguments]`: the command line without the launcher's setup. */
+import { launch } from './lib/launch.mjs';
 
-const [command = ''] = process.argv.splice(2, 1);
-await load(`scripts/${command}.ts`);
+await launch('cli', 'cli');

@@ -1,4 +1,4 @@
-/** What `cdktf` runs, as cdktf.json has it: main.ts, loaded in one piece. */
-import { load } from './lib/load.mjs';
+/** What `cdktf` runs, as cdktf.json has it: main.ts, compiled. */
+import { launch } from './lib/launch.mjs';
 
-await load('main.ts');
+await launch('app', 'main');

@@ -19,7 +19,7 @@ export async function ensureEmbedded(note) {
   const hidden = missingMirror(address, plugins);
   if (hidden !== undefined) note(hidden);
   const hash = sourceHash(code);
-  const upToDate = isEmbeddedCurrent();
+  const upToDate = isBuiltFrom(hash, place);
   if (!upToDate) {
     requireGo();
     note('building the embedded provider from provider/');
@@ -33,7 +33,12 @@ export async function ensureEmbedded(note) {
 /** Whether the installed program was built from these sources. */
 export function isEmbeddedCurrent() {
   const { code, place } = embeddedProvider();
-  return existsSync(place.program) && readTextFile(place.stamp) === sourceHash(code);
+  return isBuiltFrom(sourceHash(code), place);
+}
+
+/** @param {string} hash @param {{ program: string, stamp: string }} place */
+function isBuiltFrom(hash, { program, stamp }) {
+  return existsSync(program) && readTextFile(stamp) === hash;
 }
 
 /** Its address is that of no other provider, so it hides nothing in the directory that all projects search. */

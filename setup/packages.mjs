@@ -15,7 +15,8 @@ export async function ensurePackages(root, note) {
   const reason = staleReason(wanted, readLock(join(root, 'node_modules', '.package-lock.json')));
   if (reason === undefined) return 'up to date';
   note(`npm ci, since ${reason}`);
-  await run('npm', ['ci', '--no-audit', '--no-fund'], {
+  // No package needs its script, and our own `prepare` would generate types that no command needs.
+  await run('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], {
     cwd: root,
     seconds: 900,
     fix: 'see that the npm registry of this machine works (`npm ping`), then run this again',

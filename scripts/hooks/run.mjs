@@ -21,6 +21,6 @@ if (caller !== undefined && !runsUnder(Number(caller))) {
   console.log('nothing to do: the cluster is torn down');
 } else {
   Object.assign(process.env, providerVariables(process.env[hookEngineVariable]));
-  const { load } = await import('../lib/load.mjs');
-  await load(`scripts/hooks/${hook}.ts`);
+  const { launch } = await import('../lib/launch.mjs');
+  await launch('cli', `hook-${hook}`);
 }

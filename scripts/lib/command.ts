@@ -4,6 +4,7 @@ import { constants } from 'node:os';
 import { SettingsError } from '../../cluster/settings/checks.js';
 import { fileProblem } from '../../base/file-problem.mjs';
 import { InterruptedError, messageOf, UserError } from './errors.js';
+import { withSourceFrames } from './source-frames.mjs';
 
 /**
  * The one top-level handler: run a command and set the exit status.
@@ -26,7 +27,7 @@ function explain(error: unknown): string {
   if (!(error instanceof Error)) return `error: ${messageOf(error)}`;
   const problem = fileProblem(error);
   if (problem !== undefined) return `error: ${problem}`;
-  return error.stack ?? error.message;
+  return withSourceFrames(error.stack ?? error.message);
 }
 
 /** The exit status of a child process. As in the shell, death by signal n is 128 + n. */

@@ -1,12 +1,15 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
+import { ensureBuilt } from '../../setup/dist.mjs';
 
 const root = join(import.meta.dirname, '..', '..');
 
+beforeAll(async () => ensureBuilt('lib'));
+
 it.each([
   ['commonjs', "const { PgraftCluster } = require('./');"],
-  ['module', "import { PgraftCluster } from './index.cjs';"],
+  ['module', "import { PgraftCluster } from './dist/lib/index.js';"],
 ])('the package gives the construct to a %s app that, like jest, cannot require an ES module', (type, source) => {
   const options = ['--no-experimental-require-module', `--input-type=${type}`];
   const { stdout, stderr } = spawnSync('node', [...options, '--eval', `${source} console.log(typeof PgraftCluster)`], {

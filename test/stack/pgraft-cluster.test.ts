@@ -6,10 +6,6 @@ import { DockerProvider } from '@cdktf/provider-docker/lib/provider/index.js';
 import { App, TerraformStack } from 'cdktf';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { PgraftCluster } from '../../constructs/pgraft-cluster.js';
-import type { PgraftCluster as Declared } from '../../index.js';
-
-/** What index.d.ts says of it, for the compiler. */
-const declared: typeof Declared = PgraftCluster;
 
 describe('PgraftCluster', () => {
   let outdir: string;
@@ -32,7 +28,7 @@ describe('PgraftCluster', () => {
 
   it('can be used twice in one stack, each cluster under its own name', () => {
     new DockerProvider(stack, 'docker');
-    const shop = new declared(stack, 'shop-db', { nodes: 1 });
+    const shop = new PgraftCluster(stack, 'shop-db', { nodes: 1 });
     const audit = new PgraftCluster(stack, 'audit-db', { nodes: 1, postgresPort: 6001, raftPort: 8001 });
     const { resource } = synthesized();
     expect(Object.keys(resource['docker_container'] ?? {})).toEqual(['audit-db-primary', 'shop-db-primary']);
@@ -46,8 +42,8 @@ describe('PgraftCluster', () => {
 
   it('has a volume with the credentials where an application asks for it', () => {
     new DockerProvider(stack, 'docker');
-    const shop = new declared(stack, 'shop-db', { nodes: 1 });
-    new declared(stack, 'audit-db', { nodes: 1, postgresPort: 6001, raftPort: 8001 });
+    const shop = new PgraftCluster(stack, 'shop-db', { nodes: 1 });
+    new PgraftCluster(stack, 'audit-db', { nodes: 1, postgresPort: 6001, raftPort: 8001 });
     expect(shop.credentials).toBe(shop.credentials);
     const { resource } = synthesized();
     expect(resource['docker_volume']).toMatchObject({ 'shop-db-credentials': { name: shop.credentials.volume } });

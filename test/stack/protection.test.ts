@@ -1,7 +1,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { ensureBuilt } from '../../setup/dist.mjs';
 import { mustRun } from '../support/shell.js';
 import { type Block, resources, synthesize } from './synthesize.js';
 
@@ -40,8 +41,9 @@ describe('the hooks of protectData', () => {
 
 describe('an app with a protected cluster', () => {
   const repository = join(import.meta.dirname, '..', '..');
+  beforeAll(async () => ensureBuilt('lib'));
   const app = `const { App, TerraformStack } = require('${repository}/node_modules/cdktf');
-    import('${repository}/index.cjs').then(({ PgraftCluster }) => {
+    import('${repository}/dist/lib/index.js').then(({ PgraftCluster }) => {
       const app = new App({ skipValidation: true });
       new PgraftCluster(new TerraformStack(app, 'shop'), 'shop-db', { nodes: 1, protectData: true });
       app.synth();

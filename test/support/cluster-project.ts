@@ -11,6 +11,7 @@ import { backupsVolume } from '../../cluster/topology.js';
 import { systemClock } from '../../scripts/lib/clock.js';
 import { found, notYet, waitUntil } from '../../scripts/lib/wait.js';
 import { linkMirror, originVariable } from '../../setup/conda.mjs';
+import { ensureBuilt } from '../../setup/dist.mjs';
 import { ensureEmbedded } from '../../setup/embedded.mjs';
 import { readEnvFile, updateEnvFile } from '../../base/env-file.mjs';
 import { objectsWith, removeAbandonedObjects, removeObjectsWith } from './docker-objects.js';
@@ -29,6 +30,8 @@ const parts = [
   'images',
   'base',
   'setup',
+  'dist/cli',
+  'dist/app',
   'pgraft_cluster.mjs',
   'provider',
   '.env',
@@ -64,6 +67,7 @@ export class ClusterProject {
     await removeAbandonedObjects();
     // a build takes minutes, the commands of a test do not
     ensureImage();
+    for (const target of ['cli', 'app'] as const) await ensureBuilt(target);
     const prefix = `pgtest-${process.pid}`;
     const ports = await takeClusterPorts();
     // a space and an umlaut: whatever is pasted into a command line unquoted fails in every test

@@ -57,7 +57,8 @@ const rows: readonly [command: string, args: readonly string[], says: string][] 
 
 /** The commands as package.json defines them. */
 const programs: Readonly<Record<string, readonly string[]>> = {
-  start: ['start.mjs'],
+  start: ['pgraft_cluster.mjs', 'start'],
+  docs: ['--import', 'tsx', 'scripts/docs.ts'],
   pgraft_cluster: ['pgraft_cluster.mjs'],
   bench: ['--import', 'tsx', 'bench/run.ts'],
   'test:faults': ['--import', 'tsx', 'test/faults/run.ts'],

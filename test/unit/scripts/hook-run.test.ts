@@ -1,7 +1,7 @@
 import { spawn, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
@@ -14,14 +14,8 @@ describe('scripts/hooks/run.mjs', () => {
   beforeAll(() => {
     // a project without packages, in which no TypeScript hook can be loaded
     directory = mkdtempSync(join(tmpdir(), 'pgraft-hook-run-'));
-    const kit = ['load.mjs', 'processes.mjs'].map((name) => join('scripts', 'lib', name));
-    const setup = ['commands', 'directories', 'durable', 'env-syntax', 'provider-engine', 'text-file'].map((name) =>
-      join('base', `${name}.mjs`),
-    );
-    for (const file of [run, ...kit, ...setup]) {
-      mkdirSync(dirname(join(directory, file)), { recursive: true });
-      cpSync(join(repository, file), join(directory, file));
-    }
+    for (const part of ['base', 'setup', 'scripts'])
+      cpSync(join(repository, part), join(directory, part), { recursive: true });
   });
   afterAll(() => {
     rmSync(directory, { recursive: true });
@@ -71,6 +65,6 @@ describe('scripts/hooks/run.mjs', () => {
   it('is refused where it has to load a hook and cannot', async () => {
     const { status, stderr } = await underTerraform('apply', 'leave', directory);
     expect(status).toBe(1);
-    expect(stderr).toContain("Cannot find package 'tsx'");
+    expect(stderr).toContain("Cannot find package 'esbuild'");
   });
 });

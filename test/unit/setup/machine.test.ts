@@ -299,7 +299,9 @@ describe('setup.mjs', () => {
       'setup.mjs',
       ...['base', 'setup'].flatMap((part) => readdirSync(join(root, part)).map((name) => `${part}/${name}`)),
     ];
-    for (const module of modules) {
+    // these two are loaded when the packages are there
+    const compilers = ['setup/bundle.mjs', 'setup/declarations.mjs'];
+    for (const module of modules.filter((name) => !compilers.includes(name))) {
       const imports = [...readFileSync(join(root, module), 'utf8').matchAll(/^import .*?from '([^']+)';$/gms)].map(
         (found) => found[1],
       );

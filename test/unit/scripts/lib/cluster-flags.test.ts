@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { maximumNodes } from '../../../cluster/topology.js';
-import { mostNodes, readClusterFlags } from '../../../setup/cluster-flags.mjs';
+import { maximumNodes } from '../../../../cluster/topology.js';
+import { mostNodes, readClusterFlags } from '../../../../scripts/lib/cluster-flags.mjs';
 
 const read = (line: string) => readClusterFlags(line.split(' ').filter((word) => word !== ''));
 

@@ -3,8 +3,8 @@
  * flag is refused before anything is installed.
  */
 import { parseArgs } from 'node:util';
-import { commandList } from '../base/commands.mjs';
-import { SetupError } from '../base/setup-error.mjs';
+import { commandList } from '../../base/commands.mjs';
+import { SetupError } from '../../base/setup-error.mjs';
 
 /** Copied from cluster/topology.ts, which plain Node cannot import. A test compares the two. */
 export const mostNodes = 9;

@@ -1,0 +1,30 @@
+/** Checks the arguments of `start`. It has no dependencies, so that a wrong one is refused before anything is set up. */
+import { commandName, isRunByNpm } from '../../base/commands.mjs';
+import { SetupError } from '../../base/setup-error.mjs';
+
+export const startUsage =
+  `Usage: ${commandName('start', '--yes').replace(/(-- )?--yes/, '[$&]')}\n\n` +
+  'Bring the cluster up: create what is missing, start what was stopped, and show the status.\n' +
+  'On a terminal it asks before a change that is not Safe; --yes (or -y, --auto-approve) does not ask.';
+
+/**
+ * @param {readonly string[]} args
+ * @returns {'help' | 'start'} what they ask for
+ * @throws {SetupError} naming the first wrong one
+ */
+export function readStartFlags(args) {
+  // npm swallows options before `--`. Ignoring these would deploy something that the user did not ask for.
+  const kept = ['dry_run', 'nodes'].filter((name) => {
+    const value = process.env[`npm_config_${name}`] ?? '';
+    return isRunByNpm('start') && value !== '' && value !== 'false';
+  });
+  const given = args.filter((one) => !['-y', '--yes', '--auto-approve'].includes(one));
+  const [argument, ...more] = [...given, ...kept.map((name) => `--${name.replace('_', '-')}`)];
+  if (argument === undefined) return 'start';
+  if (more.length === 0 && (argument === '--help' || argument === '-h')) return 'help';
+  const value = argument.length <= 63 ? argument : `${argument.slice(0, 63)}…`;
+  throw new SetupError(
+    `${commandName('start')} takes no argument but --yes, and was given ${JSON.stringify(value)}`,
+    'change settings in cdktf.json or by PGRAFT_* variables',
+  );
+}

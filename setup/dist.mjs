@@ -1,0 +1,126 @@
+/**
+ * Keeps dist/ of a checkout up to date with the sources (decision 0022). An installed package brings it along.
+ *
+ * Every command and hook asks first, so the compilers are loaded only when there is something to build.
+ */
+import { createHash } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { programDirectory } from '../base/directories.mjs';
+import { makeDirectory, replaceFile, syncPath } from '../base/durable.mjs';
+import { withLock } from '../base/lock.mjs';
+
+/**
+ * A folder of dist/: the commands and hooks, main.ts, or the library. They are built apart, so that a mistake in a
+ * user's main.ts stops no command, and no command waits for the library's types.
+ *
+ * @typedef {'cli' | 'app' | 'lib'} Target
+ *
+ * @typedef {object} Build
+ * @property {Map<string, string>} files their texts by absolute path, each after the files that it imports
+ * @property {string[]} sources relative to the program's directory
+ */
+
+/** A change of these changes every build. npm writes the last one at the end of each install. */
+const tools = ['package.json', 'setup/bundle.mjs', 'setup/declarations.mjs', 'node_modules/.package-lock.json'];
+/** Milliseconds after which no process is expected to load a part of a former build. */
+const keepFormer = 24 * 3_600_000;
+
+/** @param {Target} target */
+export function directoryOf(target) {
+  return join(programDirectory, 'dist', target);
+}
+
+/** Build `target` unless it is up to date. Of many callers at once, one builds. @param {Target} target */
+export async function ensureBuilt(target) {
+  if (isCurrent(target)) return;
+  const work = async () => (isCurrent(target) ? undefined : build(target));
+  await withLock(`${directoryOf(target)}.lock`, work, () => undefined);
+}
+
+/** Remove the files that only former builds have. @param {Target} target @param {number} [age] in milliseconds */
+export function removeFormer(target, age = 0) {
+  const directory = directoryOf(target);
+  const kept = new Set([stampOf(target), ...readStamp(target).files.map((file) => join(directory, file))]);
+  for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
+    const path = join(directory, name);
+    const found = kept.has(path) ? undefined : statSync(path, { throwIfNoEntry: false });
+    if (found?.isFile() && found.mtimeMs <= Date.now() - age) rmSync(path, { force: true });
+  }
+}
+
+/** @param {Target} target @returns {Record<string, string>} the sources by the names of their outputs */
+function entriesOf(target) {
+  if (target === 'lib') return { index: 'index.ts' };
+  if (target === 'app') return { main: 'main.ts' };
+  const hooks = readdirSync(join(programDirectory, 'scripts', 'hooks')).filter((name) => name.endsWith('.ts'));
+  const ofHooks = hooks.sort().map((name) => [`hook-${name.slice(0, -'.ts'.length)}`, `scripts/hooks/${name}`]);
+  return { cli: 'scripts/cli.ts', ...Object.fromEntries(ofHooks) };
+}
+
+/** @param {Target} target */
+function isCurrent(target) {
+  try {
+    const { sources, hash } = readStamp(target);
+    return hash === hashOf(target, sources);
+  } catch {
+    return false; // never built, a build has not finished, or a source is gone
+  }
+}
+
+/** @param {Target} target */
+function stampOf(target) {
+  return join(directoryOf(target), 'stamp.json');
+}
+
+/** @param {Target} target @returns {{ hash: string, sources: string[], files: string[] }} */
+function readStamp(target) {
+  return JSON.parse(readFileSync(stampOf(target), 'utf8'));
+}
+
+/** Of contents, not times, so that a copy of a checkout needs no build. @param {Target} target @param {string[]} sources */
+function hashOf(target, sources) {
+  const hash = createHash('sha256').update(JSON.stringify(entriesOf(target)));
+  for (const file of [...tools.filter((tool) => existsSync(join(programDirectory, tool))), ...sources])
+    hash.update(`\0${file}\0`).update(readFileSync(join(programDirectory, file)));
+  return hash.digest('hex');
+}
+
+/**
+ * The stamp goes first and comes last, and each file is synced: a command that a power cut has emptied would do nothing,
+ * and exit with 0.
+ *
+ * @param {Target} target
+ */
+async function build(target) {
+  const directory = directoryOf(target);
+  const begun = Date.now();
+  const { files, sources } = await compile(target);
+  const hash = hashOf(target, sources);
+  const wasEdited = sources.some((file) => statSync(join(programDirectory, file)).ctimeMs > begun);
+  makeDirectory(directory);
+  rmSync(stampOf(target), { force: true });
+  syncPath(directory);
+  for (const [path, text] of files) {
+    makeDirectory(dirname(path));
+    replaceFile(path, text);
+  }
+  const names = [...files.keys()].map((path) => path.slice(directory.length + 1));
+  replaceFile(stampOf(target), JSON.stringify({ hash: wasEdited ? '' : hash, sources, files: names }));
+  removeFormer(target, keepFormer);
+}
+
+/** @param {Target} target @returns {Promise<Build>} */
+async function compile(target) {
+  const directory = directoryOf(target);
+  const { bundle } = await import('./bundle.mjs');
+  if (target !== 'lib') return bundle(entriesOf(target), directory, 'esm');
+  const { declarations } = await import('./declarations.mjs');
+  // CommonJS serves `import` too, and jest can load nothing else into the app of `cdktf init`
+  const code = await bundle(entriesOf(target), directory, 'cjs');
+  const types = declarations('index.ts', directory);
+  return {
+    files: new Map([[join(directory, 'package.json'), '{ "type": "commonjs" }\n'], ...code.files, ...types.files]),
+    sources: [...new Set([...code.sources, ...types.sources])],
+  };
+}
