@@ -6,9 +6,9 @@ import { main } from './lib/command.js';
 import { withOperation } from './lib/operation.js';
 import { projectDirectory } from './lib/paths.js';
 import { openReport } from './lib/report.js';
-import { $ } from './lib/shell.js';
 import { adopt } from './operations/recovery/adopt.js';
 import { reviewText } from './plan/markdown.js';
+import { openDocker } from './access/docker.js';
 
 openCommand('adopt')
   .description(
@@ -19,7 +19,9 @@ openCommand('adopt')
 await main(async () => {
   const settings = loadSettings(projectDirectory);
   const { prefix } = settings;
-  const review = await withOperation(prefix, commandName('adopt'), async () => adopt(settings, $, openReport()));
+  const review = await withOperation(prefix, commandName('adopt'), async () =>
+    adopt(settings, openDocker(), openReport()),
+  );
   console.log(`\n${reviewText(review)}\n`);
   console.log(`Cluster ${prefix} is operated from this ${projectNoun} now; operate it from no other one.`);
   return 0;

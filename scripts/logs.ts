@@ -6,7 +6,6 @@ import { openCommand, serverArgument } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { UserError } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
-import { $ } from './lib/shell.js';
 import { openDocker } from './access/docker.js';
 import { mergeLines, readLogs, type LogLine } from './access/follow-logs.js';
 import { paintFor } from './status/format.js';
@@ -25,9 +24,15 @@ const { follow = false, tail } = command.opts<{ follow?: boolean; tail?: number 
 
 await main(async () => {
   const { prefix } = loadSettings(projectDirectory);
-  const { containers } = await openDocker($).objects(prefix);
+  const docker = openDocker();
+  const { containers } = await docker.objects(prefix);
   if (containers.length === 0) throw new UserError(`there is no cluster ${prefix}; ${commandName('start')} makes one`);
-  const servers = containers.map(({ node, name, container }) => ({ id: node, name, container }));
+  const servers = containers.map(({ node, name, container }) => ({
+    id: node,
+    name,
+    container,
+    engine: docker.engineOf(container),
+  }));
   const given = command.args[0];
   const chosen = given === undefined ? servers : [pickNode(servers, given)];
   const paint = paintFor(process.stdout);

@@ -1,5 +1,4 @@
 /** npm run psql: a session as superuser, on the primary unless a server is named. */
-import { spawn } from 'node:child_process';
 import { commandName } from '../base/commands.mjs';
 import { loadSettings } from '../cluster/settings/load.js';
 import { openCommand } from './lib/command-line.js';
@@ -23,16 +22,14 @@ const command = openCommand('psql')
 await main(async () => {
   const { given, rest } = split(command.args, process.argv);
   const settings = loadSettings(projectDirectory);
-  const { container, options } = await withLive(settings, async (live) => {
+  const { container, engine, options } = await withLive(settings, async (live) => {
     const view = await readExistingCluster(live, { askEntryPoint: false });
     const server = given === undefined ? pickPrimary(view) : pickNode(view.nodes, given);
-    return { container: server.container, options: await loginOptions(server.container, live.docker) };
+    const { container } = server;
+    return { container, engine: live.docker.engineOf(container), options: await loginOptions(container, live.docker) };
   });
-  const terminal = process.stdin.isTTY && process.stdout.isTTY ? ['--tty'] : [];
-  const environment = options === '' ? [] : ['--env', `PGOPTIONS=${options}`];
-  const args = ['exec', '--interactive', ...terminal, ...environment, container, 'psql', '-U', 'postgres', ...rest];
-  const child = spawn('docker', args, { stdio: 'inherit' });
-  return waitForExit(child);
+  const environment = options === '' ? [] : [`PGOPTIONS=${options}`];
+  return waitForExit(engine.attach(container, ['psql', '-U', 'postgres', ...rest], environment));
 });
 
 /** Server, database or role settings can block every login. Override them then, so that the user can fix them. */

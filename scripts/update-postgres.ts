@@ -6,8 +6,8 @@ import { main } from './lib/command.js';
 import { withOperation } from './lib/operation.js';
 import { projectDirectory } from './lib/paths.js';
 import { openReport } from './lib/report.js';
-import { $ } from './lib/shell.js';
 import { findReleases, requestRelease } from './operations/deploy/update-postgres.js';
+import { openEngines } from './access/engines.js';
 
 openCommand('update-postgres')
   .description(
@@ -18,7 +18,7 @@ openCommand('update-postgres')
 await main(async () => {
   const settings = loadSettings(projectDirectory);
   return withOperation(settings.prefix, commandName('update-postgres'), async () => {
-    const look = async () => findReleases(settings, $);
+    const look = async () => findReleases(settings, openEngines());
     const { installed, newest } = await openReport().step("Debian's packages were checked", look);
     if (installed === newest) {
       console.log(

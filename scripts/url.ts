@@ -52,7 +52,7 @@ await main(async () => {
     const published = containers.flatMap(({ postgres }) => postgres ?? []);
     const password = isPlaceholder(secrets.application_password) ? undefined : secrets.application_password;
     if (password === undefined) console.error(`this URL has no password: ${unknownPassword(prefix)}`);
-    else if (await refusesApplication(published, password)) console.error(changedPassword(live));
+    else if (await refusesApplication(published, password, docker)) console.error(changedPassword(live));
     console.log(driverUrl(driver, { address: pooled ? 'pool' : 'servers', endpoints, session, password }));
     return 0;
   });

@@ -33,8 +33,6 @@ export async function askServer(docker: Docker, container: string, script: strin
 
 /** Whether PostgreSQL is stopped, starting or hung. False if that cannot be found out either. */
 async function isDown(docker: Docker, container: string): Promise<boolean> {
-  const { stdout, problem } = await docker.exec(container, ['pg_isready', '--timeout', '20'], { deadline });
-  return (
-    /no response|rejecting connections/.test(stdout) || /is not running|is restarting|No such container/.test(problem)
-  );
+  const { stdout, failure } = await docker.exec(container, ['pg_isready', '--timeout', '20'], { deadline });
+  return /no response|rejecting connections/.test(stdout) || failure === 'absent' || failure === 'stopped';
 }

@@ -1,6 +1,6 @@
 /** Connects to PostgreSQL's Unix socket inside a container, where the superuser needs no password. */
-import { spawn } from 'node:child_process';
 import { Duplex } from 'node:stream';
+import type { Engine } from './engine.js';
 
 const socketPath = '/var/run/postgresql/.s.PGSQL.5432';
 
@@ -24,8 +24,8 @@ const relay = String.raw`
  *
  * The stream closes when it is destroyed or either side exits. If docker fails, its stderr becomes the error.
  */
-export function streamInto(container: string): Duplex {
-  const child = spawn('docker', ['exec', '--interactive', container, 'perl', '-e', relay, socketPath]);
+export function streamInto(container: string, engine: Engine): Duplex {
+  const child = engine.spawn(['exec', '--interactive', container, 'perl', '-e', relay, socketPath]);
   const stream = Duplex.from({ writable: child.stdin, readable: child.stdout });
   const stderr: string[] = [];
   child.stderr.setEncoding('utf8').on('data', (text: string) => stderr.push(text));

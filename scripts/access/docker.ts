@@ -1,6 +1,5 @@
-/** Access to the Docker engine through the docker CLI, which knows the user's contexts and hosts. */
+/** A cluster's objects in Docker, over all its engines. */
 import { z } from 'zod';
-import { commandName } from '../../base/commands.mjs';
 import { exporterPortInside } from '../../cluster/exporter.js';
 import {
   clientHost,
@@ -17,10 +16,13 @@ import {
   rewindLabel,
 } from '../../cluster/topology.js';
 import type { Leads } from '../../cluster/pooler.js';
-import { askWhetherDockerAnswers, dockerAnswer, engineProblem } from './docker-command.js';
 import { UserError } from '../lib/errors.js';
-import { dockerWithInput, outcomeOf, type Outcome, type Shell } from '../lib/shell.js';
+import { required } from '../lib/shell.js';
 import { backupFolderFix } from './backup-folder.js';
+import { UnreachableError, type DockerOutcome } from './docker-errors.js';
+import type { Engine } from './engine.js';
+import { onTheirEngines, openEngines, type Engines } from './engines.js';
+import type { RunOptions } from './transport.js';
 
 /** A server's container. */
 export interface Container {
@@ -102,73 +104,98 @@ export function containersOf({
   return [...containers, ...poolers, ...(exporter === undefined ? [] : [exporter])];
 }
 
-export interface Docker {
-  /** Everything that carries the label of cluster `prefix`. */
+export interface Docker extends Engines {
+  /** Everything that carries the label of cluster `prefix`. @throws UnreachableError unless every engine answers */
   objects(prefix: string): Promise<ClusterObjects>;
   /**
-   * Runs a command in a container. `deadline` is in milliseconds. `onOutput` gets standard output as it arrives.
+   * Runs a command in a container.
    *
-   * @throws UserError only when the engine itself does not answer
+   * @throws UnreachableError only when the engine itself does not answer
    */
   exec(
     container: string,
     command: readonly string[],
-    options: { input?: string; deadline: number; onOutput?: (text: string) => void },
-  ): Promise<Outcome>;
+    options: Pick<RunOptions, 'input' | 'deadline' | 'onOutput'>,
+  ): Promise<DockerOutcome>;
   start(containers: readonly string[]): Promise<void>;
   /** Uses each container's own stop timeout. A leader transfers leadership first. */
   stop(containers: readonly string[]): Promise<void>;
 }
 
-/** docker exec exits silently with this code if the engine went away or did not record the command's exit code. */
-const unknownExitCode = 255;
-
-/** Runs outside the terminal's process group, so Ctrl-C cannot interrupt a server's restart. */
-const ownProcessGroup = { detached: true };
-
-/** The Docker engine that the docker CLI talks to. */
-export function openDocker($: Shell, { deadline = 10_000 }: { deadline?: number } = {}): Docker {
-  const quick = $({ timeout: deadline, input: '' });
-  const run = async (args: readonly string[]) =>
-    dockerAnswer(outcomeOf(await quick`docker ${args}`, 'docker', deadline), `docker ${args[0] ?? ''}`);
-  const names = async (args: readonly string[]) => lines(await run(args));
+export function openDocker(engines: Engines = openEngines()): Docker {
+  // detached, so that Ctrl-C cannot interrupt a server's restart
+  const change = async (
+    verb: string,
+    containers: readonly string[],
+    deadline: number,
+    fix: (why: string) => string,
+  ) => {
+    await onTheirEngines(engines, containers, String, async (engine, own) => {
+      const outcome = await engine.run([verb, ...own], { deadline, detached: true }, `docker ${verb}`);
+      required(outcome, `docker ${verb} ${own.join(' ')}`, fix(outcome.problem));
+    });
+  };
   return {
+    ...engines,
     async objects(prefix) {
-      const filter = ['--filter', `label=${clusterLabel}=${prefix}`];
-      const [containers, volumes, networks] = await Promise.all([
-        names(['container', 'ls', '--all', '--quiet', '--no-trunc', ...filter]),
-        names(['volume', 'ls', '--quiet', ...filter]),
-        // unfiltered, because a network without the label is not gone
-        names(['network', 'ls', '--no-trunc', '--format', `{{.Name}}\t{{.ID}}\t{{.Label "${clusterLabel}"}}`]),
-      ]);
-      const rows = networks.map((line) => line.split('\t'));
-      const ids = new Map(rows.map(([name = '', id = '']) => [name, id]));
-      const own = rows.filter(([, , cluster]) => cluster === prefix).map(([name = '']) => name);
-      return { ...(await inspect(quick, containers, { networks: ids, deadline })), volumes, networks: own };
+      const { found, unreachable } = await listCluster(prefix, engines);
+      if (unreachable.length > 0) throw new UnreachableError(unreachable.map(({ problem }) => problem).join('; '));
+      return found;
     },
-    async exec(container, command, { input = '', deadline: limit, onOutput }) {
-      const args = ['exec', '--interactive', container, ...command];
-      const output = await dockerWithInput(args, { $, input, limit, onOutput });
-      const outcome = outcomeOf(output, `docker exec ${container} ${command.join(' ')}`, limit);
-      const isExitUnknown = output.exitCode === unknownExitCode && output.stderr.trim() === '';
-      const problem = isExitUnknown ? await askWhetherDockerAnswers($) : engineProblem(outcome.problem);
-      if (problem !== undefined) throw new UserError(problem);
-      return outcome;
+    async exec(container, command, options) {
+      const what = `docker exec ${container} ${command.join(' ')}`;
+      return engines.engineOf(container).run(['exec', '--interactive', container, ...command], options, what);
     },
     async start(containers) {
-      const limit = 60_000;
-      const output = await $({ ...ownProcessGroup, timeout: limit, input: '' })`docker start ${[...containers]}`;
-      const fix =
-        backupFolderFix(output.stderr) ??
-        `fix that; or remove the container ("docker rm <name>"): ${commandName('start')} recreates it and keeps the data`;
-      dockerAnswer(outcomeOf(output, 'docker start', limit), `docker start ${containers.join(' ')}`, fix);
+      const fix = `fix that; or remove the container ("docker rm <name>"): npm start recreates it and keeps the data`;
+      await change('start', containers, 60_000, (problem) => backupFolderFix(problem) ?? fix);
     },
     async stop(containers) {
-      const limit = 120_000;
-      const output = await $({ ...ownProcessGroup, timeout: limit, input: '' })`docker stop ${[...containers]}`;
-      dockerAnswer(outcomeOf(output, 'docker stop', limit), `docker stop ${containers.join(' ')}`, 'see docker ps');
+      await change('stop', containers, 120_000, () => 'see docker ps');
     },
   };
+}
+
+export interface Listing {
+  /** The objects on the engines that answered. One that is not here is absent only if `unreachable` is empty. */
+  readonly found: ClusterObjects;
+  /** The engines that did not answer, each with the cause and the fix. */
+  readonly unreachable: readonly { readonly engine: Engine; readonly problem: string }[];
+}
+
+/** Asks all engines at once for what carries the label of cluster `prefix`. */
+export async function listCluster(prefix: string, { engines }: Engines): Promise<Listing> {
+  const answers = await Promise.all(
+    engines.map(async (engine) =>
+      objectsOn(engine, prefix).catch((error: unknown) => {
+        if (error instanceof UnreachableError) return { engine, problem: error.message };
+        throw error;
+      }),
+    ),
+  );
+  const parts = answers.filter((answer) => 'containers' in answer);
+  const found = {
+    containers: parts.flatMap(({ containers }) => containers).sort((a, b) => a.node - b.node),
+    poolers: parts.flatMap(({ poolers = [] }) => poolers),
+    exporter: parts.flatMap(({ exporter }) => exporter ?? [])[0],
+    volumes: parts.flatMap(({ volumes }) => volumes),
+    networks: parts.flatMap(({ networks }) => networks),
+  };
+  return { found, unreachable: answers.filter((answer) => 'problem' in answer) };
+}
+
+async function objectsOn(engine: Engine, prefix: string): Promise<ClusterObjects> {
+  const filter = ['--filter', `label=${clusterLabel}=${prefix}`];
+  const [containers, volumes, networks] = await Promise.all([
+    engine.rows(['container', 'ls', '--all', '--quiet', '--no-trunc', ...filter]),
+    engine.rows(['volume', 'ls', '--quiet', ...filter]),
+    // unfiltered, because a network without the label is not gone
+    engine.rows(['network', 'ls', '--no-trunc', '--format', `{{.Name}}\t{{.ID}}\t{{.Label "${clusterLabel}"}}`]),
+  ]);
+  const ids = new Map(networks.map(([name = '', id = '']) => [name, id]));
+  const own = networks.filter(([, , cluster]) => cluster === prefix).map(([name = '']) => name);
+  const json = containers.length === 0 ? '[]' : await engine.inspect(containers.flat());
+  return { ...readContainers(json, ids), volumes: volumes.flat(), networks: own };
 }
 
 const binding = z.object({ HostIp: z.string(), HostPort: z.string() });
@@ -199,21 +226,6 @@ type Containers = Pick<ClusterObjects, 'containers' | 'exporter'> & Required<Pic
 
 /** The ids of the engine's networks, by name. */
 type NetworkIds = ReadonlyMap<string, string>;
-
-async function inspect(
-  $: Shell,
-  ids: readonly string[],
-  { networks, deadline }: { networks: NetworkIds; deadline: number },
-): Promise<Containers> {
-  if (ids.length === 0) return { containers: [], poolers: [] };
-  const output = await $`docker container inspect ${[...ids]}`;
-  const outcome = outcomeOf(output, 'docker inspect', deadline);
-  // If a container was removed meanwhile, docker fails but prints the others. If the engine is gone, it prints [].
-  if (outcome.timedOut === true || output.stdout.trim() === '' || engineProblem(outcome.problem) !== undefined) {
-    dockerAnswer(outcome, 'docker container inspect');
-  }
-  return readContainers(output.stdout, networks);
-}
 
 /** Containers from the JSON of `docker container inspect`, servers in the order of their nodes. */
 export function readContainers(json: string, networks: NetworkIds): Containers {
@@ -289,8 +301,4 @@ function container(one: z.infer<typeof inspected>): Container {
 function endpoint(hostIp: string, port: number): Endpoint {
   const host = clientHost(hostIp === '' ? '0.0.0.0' : hostIp);
   return { host: host.replace(/^\[|\]$/g, ''), port };
-}
-
-function lines(text: string): string[] {
-  return text.split('\n').filter((line) => line !== '');
 }

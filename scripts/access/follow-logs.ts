@@ -1,8 +1,8 @@
 /** Reads the servers' logs with `docker logs`, follows them across restarts and merges them by time. */
-import { spawn, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
+import { waitForExit } from '../lib/command.js';
+import type { Engine } from './engine.js';
 
 export interface LogLine {
   /** Docker's timestamp: RFC 3339 in UTC with nine fractional digits, so string order is time order. */
@@ -27,6 +27,7 @@ export function mergeLines(lines: readonly LogLine[]): LogLine[] {
 export interface LogSource {
   readonly name: string;
   readonly container: string;
+  readonly engine: Engine;
 }
 
 export interface LogReading {
@@ -43,28 +44,36 @@ const retryInterval = 500;
  * Calls `onLine` for each log line of a server.
  *
  * `docker logs --follow` exits when the container stops, so it is restarted from the last line seen.
+ *
+ * @throws UnreachableError when the engine goes away before the end of a log that is not followed
  */
 export async function readLogs(
-  { name, container }: LogSource,
+  { name, container, engine }: LogSource,
   { tail, until }: LogReading,
   onLine: (line: LogLine) => void,
 ): Promise<void> {
   let last = '';
   const read = async (args: readonly string[], from?: string) => {
-    const child = spawn('docker', ['logs', '--timestamps', ...args, container], { stdio: ['ignore', 'pipe', 'pipe'] });
+    const child = engine.spawn(['logs', '--timestamps', ...args, container]);
     const stop = () => child.kill();
     until?.addEventListener('abort', stop, { once: true });
-    await linesOf(child, (text) => {
+    const onText = (text: string) => {
       const line = readLogLine(name, text, last);
       // Skip repeats: --since includes the last line, and each attempt may print "no such container".
       if (from !== undefined && line.time <= from) return;
       if (line.time > last) last = line.time;
       onLine(line);
-    });
+    };
+    for (const input of [child.stdout, child.stderr]) createInterface({ input }).on('line', onText);
+    const status = await waitForExit(child);
     until?.removeEventListener('abort', stop);
+    return status;
   };
   const first = tail === undefined ? [] : ['--tail', String(tail)];
-  if (until === undefined) return read(first);
+  if (until === undefined) {
+    if ((await read(first)) !== 0) await engine.expectReachable();
+    return;
+  }
   await read(['--follow', ...first]);
   for (;;) {
     // The timer rejects only when aborted.
@@ -72,11 +81,4 @@ export async function readLogs(
     if (until.aborted) return;
     await read(['--follow', ...(last === '' ? [] : ['--since', last])], last);
   }
-}
-
-async function linesOf(child: ChildProcess, onLine: (text: string) => void): Promise<void> {
-  for (const stream of [child.stdout, child.stderr]) {
-    if (stream !== null) createInterface({ input: stream }).on('line', onLine);
-  }
-  await once(child, 'close');
 }

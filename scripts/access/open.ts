@@ -1,7 +1,6 @@
 /** Opens the connections to a running cluster: Docker, and SQL as the superuser. */
 import { systemClock, type Clock } from '../lib/clock.js';
 import { readSecrets, secretsPath, type Secrets } from '../lib/secrets.js';
-import { $ } from '../lib/shell.js';
 import { openDocker, type Docker, type Endpoint } from './docker.js';
 import type { Sources } from './read.js';
 import { recoverFromServers, restoreSecrets, SecretsUnansweredError } from './recover-secrets.js';
@@ -19,7 +18,7 @@ export interface Live extends Sources {
 
 /** @throws UserError when Docker does not answer, or the secrets file is damaged */
 export async function openLive(prefix: string, provider?: ClusterView['provider']): Promise<Live> {
-  const docker = openDocker($);
+  const docker = openDocker();
   const secrets = readSecrets(secretsPath(prefix)) ?? (await borrowSecrets(docker, prefix));
   const sql = secrets === undefined ? undefined : openClusterSql(docker, prefix, secrets.superuser_password);
   return { prefix, provider, docker, sql, secrets, clock: systemClock, close: () => sql?.close() };
@@ -30,7 +29,7 @@ export async function withDeployedLive<T>(
   cluster: Parameters<typeof withLive>[0],
   work: (live: Live) => Promise<T>,
 ): Promise<T> {
-  await restoreSecrets(openDocker($), cluster.prefix);
+  await restoreSecrets(openDocker(), cluster.prefix);
   return withLive(cluster, work);
 }
 
@@ -40,7 +39,7 @@ export function openClusterSql(docker: Docker, prefix: string, password: string,
     const { containers } = await docker.objects(prefix);
     return containers.find(({ postgres }) => postgres?.host === host && postgres.port === port)?.container;
   };
-  return openSql(password, { ...options, containerOf });
+  return openSql(password, { ...options, containerOf, engines: docker });
 }
 
 /** Run `work` with the cluster opened, and close it whatever happens. */

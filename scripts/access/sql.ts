@@ -1,5 +1,4 @@
 /** SQL over the published ports, with a deadline on everything. */
-import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
@@ -7,6 +6,8 @@ import { within } from '../lib/clock.js';
 import { codeOf } from '../lib/errors.js';
 import type { Endpoint } from './docker.js';
 import { streamInto } from './container-socket.js';
+import type { Engine } from './engine.js';
+import { openEngines, type Engines } from './engines.js';
 
 /**
  * Settings our sessions rely on. Sent at login, they override postgresql.conf, ALTER DATABASE and ALTER ROLE.
@@ -91,6 +92,8 @@ export interface SqlOptions extends SessionOptions {
    * @default - the query fails
    */
   readonly containerOf?: (endpoint: Endpoint) => Promise<string | undefined>;
+  /** @default - those of openEngines() */
+  readonly engines?: Engines;
 }
 
 interface Login extends SessionOptions {
@@ -104,6 +107,7 @@ interface Session {
 
 /** How to reach a server. */
 interface Route {
+  readonly engine: Engine;
   readonly endpoint: Endpoint;
   /** If set, connect through this container instead of the endpoint. */
   readonly container: string | undefined;
@@ -127,7 +131,7 @@ export const withoutTls = { ssl: false, sslnegotiation: 'postgres' } as const;
  *
  * @param password the superuser's
  */
-export function openSql(password: string, { containerOf, ...options }: SqlOptions = {}): Sql {
+export function openSql(password: string, { containerOf, engines = openEngines(), ...options }: SqlOptions = {}): Sql {
   const sessions = new Map<string, Promise<Session>>();
   const refusing = new Map<string, string>();
   const drop = (key: string, session: Promise<Session>) => {
@@ -153,7 +157,8 @@ export function openSql(password: string, { containerOf, ...options }: SqlOption
     const key = keyOf(endpoint);
     const container = refusing.get(key);
     const limit = container === undefined ? deadline : Math.max(deadline, containerDeadline);
-    const session = sessions.get(key) ?? open({ endpoint, container, deadline: limit }, { password, ...options });
+    const route = { engine: engines.engineAt(endpoint), endpoint, container, deadline: limit };
+    const session = sessions.get(key) ?? open(route, { password, ...options });
     if (!sessions.has(key)) keep(key, session);
     try {
       const work = session.then(async ({ client }) => client.query<SqlRow>(text, [...values]));
@@ -215,25 +220,18 @@ async function open(route: Route, login: Login): Promise<Session> {
 }
 
 async function connect(
-  { endpoint: { host, port }, container, deadline }: Route,
+  { engine, endpoint, container, deadline }: Route,
   { password, database = 'postgres', settings = {} }: Login,
 ): Promise<Session> {
-  // Owning the stream lets us drop an unresponsive server without a termination handshake.
-  const stream = container === undefined ? new Socket() : streamInto(container);
-  const client = new pg.Client({
-    host,
-    port,
+  const stream = container === undefined ? streamTo(endpoint, engine) : streamInto(container, engine);
+  const client = clientOn(stream, endpoint, {
     user: 'postgres',
     database,
     password,
     application_name: 'pgraft-cluster scripts',
     options: optionsWith(settings),
-    ...withoutTls,
     connectionTimeoutMillis: deadline,
-    stream: () => stream,
   });
-  // a connection that breaks between two queries is noticed by the next query, which then drops it
-  client.on('error', () => stream.destroy());
   try {
     await client.connect();
   } catch (error) {
@@ -243,23 +241,47 @@ async function connect(
   return { client, stream };
 }
 
+/** A socket for clientOn(). It is connecting already, so pg's own call of connect() does nothing. */
+export function streamTo(endpoint: Endpoint, engine: Engine): Duplex {
+  const socket = engine.connect(endpoint);
+  return Object.assign(socket, { connect: () => socket });
+}
+
+/**
+ * Every client is made here. Call its connect() at once. Owning the stream lets the caller drop an unresponsive server
+ * without a termination handshake.
+ */
+export function clientOn(stream: Duplex, { host, port }: Endpoint, login: pg.ClientConfig): pg.Client {
+  const client = new pg.Client({ host, port, ...login, ...withoutTls, stream: () => stream });
+  // a connection that breaks between two queries is noticed by the next query, which then drops it
+  client.on('error', () => stream.destroy());
+  return client;
+}
+
 /** Milliseconds. A timeout does not count as a rejected password. */
 const loginDeadline = 1_000;
 
 /** Whether any of `endpoints` rejects `password` for role `app`, which means that the stored password is stale. */
-export async function refusesApplication(endpoints: readonly Endpoint[], password: string): Promise<boolean> {
-  return (await Promise.all(endpoints.map(async (endpoint) => isRefused(endpoint, password)))).includes(true);
+export async function refusesApplication(
+  endpoints: readonly Endpoint[],
+  password: string,
+  { engineAt }: Engines,
+): Promise<boolean> {
+  const asked = endpoints.map(async (endpoint) => isRefused(endpoint, password, engineAt(endpoint)));
+  return (await Promise.all(asked)).includes(true);
 }
 
-async function isRefused({ host, port }: Endpoint, password: string): Promise<boolean> {
-  const login = { host, port, user: 'app', database: 'app', password };
-  const client = new pg.Client({ ...login, ...withoutTls, connectionTimeoutMillis: loginDeadline });
-  client.on('error', () => undefined);
+async function isRefused(endpoint: Endpoint, password: string, engine: Engine): Promise<boolean> {
+  const stream = streamTo(endpoint, engine);
+  const login = { user: 'app', database: 'app', password, connectionTimeoutMillis: loginDeadline };
+  const client = clientOn(stream, endpoint, login);
   try {
     await client.connect();
     await client.end();
     return false;
   } catch (error) {
     return error instanceof pg.DatabaseError && error.code === wrongPassword;
+  } finally {
+    stream.destroy();
   }
 }

@@ -11,26 +11,27 @@ import { UserError } from '../lib/errors.js';
 import { beginFirstDeploy } from '../lib/deploy-record.js';
 import { findObstacles, listObjects } from '../lib/guards.js';
 import { removeSecrets, secretsPath } from '../lib/secrets.js';
-import { $ } from '../lib/shell.js';
 import { backUpState } from '../lib/terraform-state.js';
 import { awaitPorts, findDeletedClusters } from '../operations/deploy/deleted-clusters.js';
 import { expectTried } from '../operations/checks/expect-tried.js';
 import { requestedRestore } from '../operations/backups/pending-restore.js';
 import { sweepFirstDeploy } from '../operations/deploy/sweep.js';
+import { openDocker } from '../access/docker.js';
 
 await main(async () => {
   const { cluster } = readHookCall('guard', process.env);
   const remote = unreachable(chosenEngine());
   if (remote !== undefined) throw new UserError(`nothing was created: ${remote}`);
+  const docker = openDocker();
   await backUpState(cluster.prefix);
-  await sweepFirstDeploy(cluster.prefix, ['container', 'network'], $);
-  const deleted = await findDeletedClusters(cluster, $);
-  const obstacles = await findObstacles(cluster, $, { deleted });
-  if (obstacles.length === 0) await awaitPorts(cluster, deleted, $);
-  obstacles.push(...(await findShortages(cluster, cluster.server, $)));
+  await sweepFirstDeploy(cluster.prefix, ['container', 'network'], docker);
+  const deleted = await findDeletedClusters(cluster, docker);
+  const obstacles = await findObstacles(cluster, docker, { deleted });
+  if (obstacles.length === 0) await awaitPorts(cluster, deleted, docker);
+  obstacles.push(...(await findShortages(cluster, cluster.server, docker)));
   if (obstacles.length > 0) throw new UserError(`nothing was created: ${obstacles.join('\n       ')}`);
   // no hook runs when a cluster is deleted from its stack, so its secrets and archives may still be on record
-  const isNew = !(await listObjects($)).some((object) => object.cluster === cluster.prefix);
+  const isNew = !(await listObjects(docker)).some((object) => object.cluster === cluster.prefix);
   if (isNew) {
     // a restore may need its passwords, and replaces the rest
     if (requestedRestore(cluster) === undefined) removeSecrets(secretsPath(cluster.prefix));

@@ -6,7 +6,6 @@ import { main } from '../lib/command.js';
 import { finishFirstDeploy, openPauseNote } from '../lib/deploy-record.js';
 import { openReport } from '../lib/report.js';
 import { readSecrets, secretsPath, writeSecrets } from '../lib/secrets.js';
-import { $ } from '../lib/shell.js';
 import { backUpState, forgetFormerState } from '../lib/terraform-state.js';
 import { sendBackupSettings } from '../operations/backups/backup-settings.js';
 import { bootstrap } from '../operations/members/bootstrap.js';
@@ -30,10 +29,10 @@ await main(async () => {
   forgetFormerState(prefix);
   // no other hook precedes a change of the backup settings alone, or the retry of a failed Join
   await expectTried(cluster);
-  const docker = openDocker($);
+  const docker = openDocker();
   const path = secretsPath(prefix);
   const report = openReport();
-  const source = await pendingRestore(cluster, { $, docker });
+  const source = await pendingRestore(cluster, docker);
   if (source !== undefined) forgetLostCluster(prefix);
   await bootstrap(cluster, {
     docker,
@@ -50,7 +49,7 @@ await main(async () => {
       recover: async () => recoverFromServers(docker, prefix),
     },
     beforeFirstData: async (secrets) => {
-      await stopAbandonedRestore(prefix, $);
+      await stopAbandonedRestore(prefix, docker);
       if (source === undefined) {
         expectNoRestore(cluster);
         return secrets;

@@ -3,11 +3,11 @@ import { readHookCall } from '../../cluster/hook-input.js';
 import { ownerOf } from '../../base/lock.mjs';
 import { main } from '../lib/command.js';
 import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
-import { $ } from '../lib/shell.js';
 import { withDepartureTools } from '../operations/members/departure-tools.js';
 import { expectTried } from '../operations/checks/expect-tried.js';
 import { releaseVolume } from '../operations/deploy/protect.js';
 import { removeMember } from '../operations/members/remove-member.js';
+import { openEngines } from '../access/engines.js';
 
 await main(async () => {
   const { input, cluster } = readHookCall('leave', process.env);
@@ -15,6 +15,6 @@ await main(async () => {
   // this process owns the lock, because no later hook continues the removal
   const lock = openRollingUpdateLock(cluster.prefix, ownerOf(process.pid));
   await withDepartureTools(cluster, lock, async (tools) => removeMember(input, tools));
-  await releaseVolume(input.node, cluster, $);
+  await releaseVolume(input.node, cluster, openEngines());
   return 0;
 });

@@ -1,10 +1,10 @@
 /** Pooler-image runs before the poolers are created, and builds their image. */
 import { main } from '../lib/command.js';
 import { openReport } from '../lib/report.js';
-import { $ } from '../lib/shell.js';
 import { buildCompanionImage } from '../operations/deploy/build-image.js';
+import { openEngines } from '../access/engines.js';
 
 await main(async () => {
-  await buildCompanionImage('pooler', { $, report: openReport() });
+  await buildCompanionImage('pooler', { docker: openEngines(), report: openReport() });
   return 0;
 });

@@ -2,12 +2,11 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { openReport } from '../lib/report.js';
-import { $ } from '../lib/shell.js';
 import { applyProtection } from '../operations/deploy/protect.js';
 import { openDocker } from '../access/docker.js';
 
 await main(async () => {
   const { cluster } = readHookCall('protect', process.env);
-  await applyProtection(cluster, { $, docker: openDocker($), report: openReport() });
+  await applyProtection(cluster, { docker: openDocker(), report: openReport() });
   return 0;
 });

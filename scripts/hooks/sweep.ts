@@ -2,24 +2,20 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { backupsVolume } from '../../cluster/topology.js';
 import { main } from '../lib/command.js';
-import { askWhetherDockerAnswers } from '../access/docker-command.js';
-import { UserError } from '../lib/errors.js';
-import { $, outcomeOf } from '../lib/shell.js';
+import { openEngines } from '../access/engines.js';
 
-const limit = 30_000;
+const deadline = 30_000;
 
 await main(async () => {
   const { input, cluster } = readHookCall('guard', process.env);
   const volume = backupsVolume(input.prefix);
-  const quick = $({ timeout: limit, input: '' });
-  const options = ['--rm', '--network', 'none', '--volume', `${volume}:/backups:ro`, '--entrypoint', 'ls'];
-  const listing = await quick`docker run ${options} ${cluster.server.image} -A /backups`;
-  const { ok, stdout } = outcomeOf(listing, 'docker run', limit);
+  const engine = openEngines().engineOf(volume);
+  const ls = { image: cluster.server.image, entrypoint: 'ls', command: ['-A', '/backups'] };
+  const { ok, stdout } = await engine.runContainer({ ...ls, volumes: [`${volume}:/backups:ro`] }, { deadline });
   // a volume that cannot be listed may hold backups
-  if (ok && stdout.trim() === '' && (await quick`docker volume rm ${volume}`).ok) return 0;
+  if (ok && stdout.trim() === '' && (await engine.remove('volume', [volume])).ok) return 0;
   // Terraform runs only a failed hook again
-  const unanswered = await askWhetherDockerAnswers($);
-  if (unanswered !== undefined) throw new UserError(unanswered);
+  await engine.expectReachable();
   console.log(`its backups stay, in volume ${volume}; docker volume rm ${volume} removes them`);
   return 0;
 });

@@ -7,10 +7,10 @@ import { ancestorTerraform, isTearingDown } from '../lib/processes.mjs';
 import { refuseWhileProtected } from '../lib/protection.js';
 import { forgetFormerState } from '../lib/terraform-state.js';
 import { removeSecrets, secretsPath } from '../lib/secrets.js';
-import { $ } from '../lib/shell.js';
 import { stopAbandonedRestore } from '../operations/backups/pending-restore.js';
 import { sweepFirstDeploy } from '../operations/deploy/sweep.js';
 import { sweepBeforeTeardown } from '../operations/deploy/sweep-killed.js';
+import { openDocker } from '../access/docker.js';
 
 await main(async () => {
   const { prefix } = readHookCall('teardown', process.env).input;
@@ -18,12 +18,13 @@ await main(async () => {
     console.log('not a destroy of the whole cluster: the servers leave one by one');
     return 0;
   }
+  const docker = openDocker();
   // Veto is missing until a deploy has run to its end
-  await refuseWhileProtected({ prefix, protectData: false }, $);
+  await refuseWhileProtected({ prefix, protectData: false }, docker);
   // an unmanaged container would keep Terraform from removing its volume
-  await stopAbandonedRestore(prefix, $);
-  await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], $);
-  await sweepBeforeTeardown(prefix, $);
+  await stopAbandonedRestore(prefix, docker);
+  await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], docker);
+  await sweepBeforeTeardown(prefix, docker);
   forgetFormerState(prefix);
   changeRecord(prefix, { firstDeploy: undefined, failoverPaused: undefined, tried: undefined, restore: undefined });
   // if the destroy is interrupted, the secrets can be read back from a remaining server

@@ -2,9 +2,9 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { refuseWhileProtected } from '../lib/protection.js';
-import { $ } from '../lib/shell.js';
+import { openEngines } from '../access/engines.js';
 
 await main(async () => {
-  await refuseWhileProtected(readHookCall('veto', process.env).cluster, $);
+  await refuseWhileProtected(readHookCall('veto', process.env).cluster, openEngines());
   return 0;
 });

@@ -1,8 +1,7 @@
 /** Finds foreign containers that use a cluster's network or volumes. Docker removes neither while it is in use. */
 import { clusterLabel, networkName } from '../../cluster/topology.js';
-import { dockerRows } from '../access/docker-command.js';
 import { UserError } from './errors.js';
-import type { Shell } from './shell.js';
+import { rowsOfAll, type Engines } from '../access/engines.js';
 
 export interface Attached {
   readonly container: string;
@@ -12,14 +11,13 @@ export interface Attached {
 }
 
 /** Call before a destroy. @throws UserError naming each foreign container and the command that detaches it */
-export async function refuseWhileAttached(prefix: string, $: Shell): Promise<void> {
-  const query = async (args: readonly string[]) => dockerRows($, args, `docker ${args[0] ?? ''}`);
+export async function refuseWhileAttached(prefix: string, docker: Engines): Promise<void> {
   const usersOf = async (kind: Attached['kind'], name: string, more: readonly string[]): Promise<Attached[]> => {
     const format = `{{.Names}}\t{{.Label "${clusterLabel}"}}`;
-    const rows = await query(['ps', '--all', '--filter', `${kind}=${name}`, ...more, '--format', format]);
+    const rows = await rowsOfAll(docker, ['ps', '--all', '--filter', `${kind}=${name}`, ...more, '--format', format]);
     return rows.flatMap(([container = '', cluster]) => (cluster === prefix ? [] : [{ container, kind, name }]));
   };
-  const volumes = await query(['volume', 'ls', '--quiet', '--filter', `label=${clusterLabel}=${prefix}`]);
+  const volumes = await rowsOfAll(docker, ['volume', 'ls', '--quiet', '--filter', `label=${clusterLabel}=${prefix}`]);
   // a stopped container blocks the removal of a volume, but not of a network
   const up = ['running', 'paused', 'restarting'].flatMap((status) => ['--filter', `status=${status}`]);
   const attached = await Promise.all([

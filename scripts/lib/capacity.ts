@@ -9,9 +9,9 @@ import { freemem, hostname, totalmem } from 'node:os';
 import { z } from 'zod';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import type { ClusterTopology } from '../../cluster/topology.js';
-import { dockerRows } from '../access/docker-command.js';
 import { listObjects, type NamedObject } from './guards.js';
-import type { Shell } from './shell.js';
+import type { Engine } from '../access/engine.js';
+import { onTheirEngines, type Engines } from '../access/engines.js';
 
 /** In MiB, like the next two. An idle primary uses 97 MiB. */
 export const memoryOfServer = 100;
@@ -59,25 +59,46 @@ const info = z.object({
 export async function findShortages(
   topology: ClusterTopology,
   { image, memory }: Pick<HookCluster['server'], 'image' | 'memory'>,
-  $: Shell,
+  docker: Engines,
 ): Promise<string[]> {
-  const [objects, isBuilt, capacity] = await Promise.all([listObjects($), hasImage(image, $), readCapacity($)]);
+  const listing = listObjects(docker);
+  const found = await onTheirEngines(
+    docker,
+    topology.nodes,
+    ({ container }) => container,
+    async (engine, nodes) => shortagesOn(engine, { ...topology, nodes }, { image, memory }, listing),
+  );
+  return found.flat();
+}
+
+/** @param topology with the servers of this engine only */
+async function shortagesOn(
+  engine: Engine,
+  topology: ClusterTopology,
+  { image, memory }: Pick<HookCluster['server'], 'image' | 'memory'>,
+  listing: Promise<NamedObject[]>,
+): Promise<string[]> {
+  const [objects, isBuilt, capacity] = await Promise.all([listing, engine.hasImage(image), readCapacity(engine)]);
   const isTooHigh = memory > capacity.memory || (memory > 0 && capacity.limitsMemory === false);
   return shortages(capacity, {
     ...missingOf(objects, topology),
     image: !isBuilt,
     memoryLimit: memory === 0 ? undefined : memory,
-    changesLimit: isTooHigh && (await limitsOf(objects, topology, $)).some((limit) => limit !== memory),
+    changesLimit: isTooHigh && (await limitsOf(objects, topology, engine)).some((limit) => limit !== memory),
   });
 }
 
 /** The memory limits of the servers that exist, in MiB. */
-async function limitsOf(objects: readonly NamedObject[], { nodes }: ClusterTopology, $: Shell): Promise<number[]> {
+async function limitsOf(
+  objects: readonly NamedObject[],
+  { nodes }: ClusterTopology,
+  engine: Engine,
+): Promise<number[]> {
   const ids = objects
     .filter(({ kind, name }) => kind === 'container' && nodes.some(({ container }) => container === name))
     .map(({ id }) => id);
   if (ids.length === 0) return [];
-  const rows = await dockerRows($, ['container', 'inspect', '--format', '{{.HostConfig.Memory}}', ...ids]);
+  const rows = await engine.rows(['container', 'inspect', '--format', '{{.HostConfig.Memory}}', ...ids]);
   return rows.map(([bytes]) => mebibytes(Number(bytes)));
 }
 
@@ -94,20 +115,16 @@ export function missingOf(
   };
 }
 
-export async function hasImage(tag: string, $: Shell): Promise<boolean> {
-  return (await dockerRows($, ['image', 'ls', '--quiet', tag])).length > 0;
-}
-
-async function readCapacity($: Shell): Promise<Capacity> {
-  const [json = ''] = (await dockerRows($, ['info', '--format', '{{json .}}'])).flat();
-  const engine = info.parse(JSON.parse(json));
-  const local = engine.Name === hostname() && engine.MemTotal === totalmem();
+async function readCapacity(engine: Engine): Promise<Capacity> {
+  const [json = ''] = (await engine.rows(['info', '--format', '{{json .}}'])).flat();
+  const machine = info.parse(JSON.parse(json));
+  const local = machine.Name === hostname() && machine.MemTotal === totalmem();
   return {
-    memory: mebibytes(engine.MemTotal),
-    limitsMemory: engine.MemoryLimit,
+    memory: mebibytes(machine.MemTotal),
+    limitsMemory: machine.MemoryLimit,
     freeMemory: local ? mebibytes(freemem()) : undefined,
-    directory: engine.DockerRootDir,
-    freeDisk: local ? await freeSpace(engine.DockerRootDir) : undefined,
+    directory: machine.DockerRootDir,
+    freeDisk: local ? await freeSpace(machine.DockerRootDir) : undefined,
   };
 }
 

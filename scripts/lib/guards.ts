@@ -6,11 +6,11 @@ import { statePath } from '../../cluster/state-path.js';
 import { variableOf, type ClusterSettings } from '../../cluster/settings/schema.js';
 import { clusterLabel, hostPorts, type ClusterTopology } from '../../cluster/topology.js';
 import { isDeployUnfinished } from './deploy-record.js';
-import { dockerRows } from '../access/docker-command.js';
 import { projectDirectory } from './paths.js';
 import { protectedPorts } from './protection.js';
-import type { Shell } from './shell.js';
+import { $ } from './shell.js';
 import { deployedIds } from './terraform-state.js';
+import { rowsOfAll, type Engines } from '../access/engines.js';
 
 /** A running container that publishes ports on the host. */
 export interface Publisher {
@@ -55,14 +55,14 @@ export interface ObstacleOptions {
  */
 export async function findObstacles(
   topology: Declared,
-  $: Shell,
+  docker: Engines,
   { sweepComes = false, deleted = [] }: ObstacleOptions = {},
 ): Promise<string[]> {
   const { prefix } = topology;
   const [busy, objects, reserved] = await Promise.all([
-    findPortObstacles(topology, $, deleted),
-    listObjects($),
-    protectedPorts($),
+    findPortObstacles(topology, docker, deleted),
+    listObjects(docker),
+    protectedPorts(docker),
   ]);
   // Terraform silently adopts an existing volume, which is safe only if our own unfinished deploy created it
   const unmanaged = (await unmanagedAmong(objects, prefix)).filter(
@@ -80,15 +80,15 @@ export async function findObstacles(
 /** One message for each of the cluster's ports that something else listens on. @param deleted see ObstacleOptions */
 export async function findPortObstacles(
   topology: Declared,
-  $: Shell,
+  docker: Engines,
   deleted: readonly string[] = [],
 ): Promise<string[]> {
   const { prefix, bindAddress } = topology;
-  const publishers = await listPublishers($);
+  const publishers = await listPublishers(docker);
   const yielding = publishers.filter(({ cluster }) => cluster === prefix || deleted.includes(cluster));
   const available = new Set(yielding.flatMap(({ ports }) => ports));
   const toTry = hostPorts(topology).flatMap(({ port }) => (available.has(port) ? [] : [port]));
-  return portObstacles(await busyPorts(toTry, bindAddress, publishers, $), topology);
+  return portObstacles(await busyPorts(toTry, bindAddress, publishers), topology);
 }
 
 /**
@@ -112,8 +112,8 @@ function settingName(key: keyof ClusterSettings, { ownStack }: Declared): string
 }
 
 /** Objects that are labelled for cluster `prefix` but missing from this checkout's Terraform state. */
-export async function findUnmanaged(prefix: string, $: Shell): Promise<NamedObject[]> {
-  return unmanagedAmong(await listObjects($), prefix);
+export async function findUnmanaged(prefix: string, docker: Engines): Promise<NamedObject[]> {
+  return unmanagedAmong(await listObjects(docker), prefix);
 }
 
 async function unmanagedAmong(objects: readonly NamedObject[], prefix: string): Promise<NamedObject[]> {
@@ -203,8 +203,8 @@ const limit = 10_000;
 
 const labelColumn = `{{.Label "${clusterLabel}"}}`;
 
-export async function listPublishers($: Shell): Promise<Publisher[]> {
-  const rows = await dockerRows($, ['ps', '--format', `{{.Names}}\t${labelColumn}\t{{.Ports}}`]);
+export async function listPublishers(docker: Engines): Promise<Publisher[]> {
+  const rows = await rowsOfAll(docker, ['ps', '--format', `{{.Names}}\t${labelColumn}\t{{.Ports}}`]);
   return rows.map(([container = '', cluster = '', ports = '']) => ({
     container,
     cluster,
@@ -213,12 +213,12 @@ export async function listPublishers($: Shell): Promise<Publisher[]> {
 }
 
 /** Every container, network and volume of the Docker engine. */
-export async function listObjects($: Shell): Promise<NamedObject[]> {
+export async function listObjects(docker: Engines): Promise<NamedObject[]> {
   const columns = (name: string, id: string) => ['--format', `{{${name}}}\t{{${id}}}\t${labelColumn}`];
   const [containers, networks, volumes] = await Promise.all([
-    dockerRows($, ['ps', '--all', '--no-trunc', ...columns('.Names', '.ID')]),
-    dockerRows($, ['network', 'ls', '--no-trunc', ...columns('.Name', '.ID')]),
-    dockerRows($, ['volume', 'ls', ...columns('.Name', '.Name')]),
+    rowsOfAll(docker, ['ps', '--all', '--no-trunc', ...columns('.Names', '.ID')]),
+    rowsOfAll(docker, ['network', 'ls', '--no-trunc', ...columns('.Name', '.ID')]),
+    rowsOfAll(docker, ['volume', 'ls', ...columns('.Name', '.Name')]),
   ]);
   const named = (kind: NamedObject['kind'], rows: string[][]) =>
     rows.map(([name = '', id = '', cluster = '']) => ({ kind, name, id, cluster }));
@@ -229,11 +229,10 @@ async function busyPorts(
   ports: readonly number[],
   address: string,
   publishers: readonly Publisher[],
-  $: Shell,
 ): Promise<BusyPort[]> {
   const tried = await Promise.all(ports.map(async (port) => ({ port, free: await isFree(port, address) })));
   const busy = tried.filter(({ free }) => !free).map(({ port }) => port);
-  return Promise.all(busy.map(async (port) => ({ port, holder: await holderOf(port, publishers, $) })));
+  return Promise.all(busy.map(async (port) => ({ port, holder: await holderOf(port, publishers) })));
 }
 
 /** Whether the port is unused. Other errors, such as a non-local address, are left for Docker to report. */
@@ -251,7 +250,7 @@ export async function isFree(port: number, address: string): Promise<boolean> {
   });
 }
 
-async function holderOf(port: number, publishers: readonly Publisher[], $: Shell): Promise<string | undefined> {
+async function holderOf(port: number, publishers: readonly Publisher[]): Promise<string | undefined> {
   const publisher = publishers.find(({ ports }) => ports.includes(port));
   if (publisher !== undefined) return `container ${publisher.container}`;
   const ss = await $({ timeout: limit, input: '' })`ss -Hltnp ${`sport = :${port}`}`;

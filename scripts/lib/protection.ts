@@ -3,9 +3,8 @@
  * it, so that Docker refuses to delete it (decision 0032).
  */
 import { clusterLabel } from '../../cluster/topology.js';
-import { dockerRows } from '../access/docker-command.js';
 import { UserError } from './errors.js';
-import type { Shell } from './shell.js';
+import { rowsOfAll, type Engines } from '../access/engines.js';
 
 /** A holder lacks the cluster's own label, so that nothing takes it for a server or a leftover. */
 export const holderLabels = {
@@ -35,15 +34,15 @@ export interface Protection {
 }
 
 /** @throws UserError when Docker does not answer */
-export async function readProtection(prefix: string, $: Shell): Promise<Protection> {
-  const holders = await listHolders(`${holderLabels.prefix}=${prefix}`, $);
+export async function readProtection(prefix: string, docker: Engines): Promise<Protection> {
+  const holders = await listHolders(`${holderLabels.prefix}=${prefix}`, docker);
   return { held: [...new Set(holders.map(({ volume }) => volume))].sort(), holders };
 }
 
 /** The host ports of every protected cluster by prefix, also of one without servers. @throws as readProtection */
-export async function protectedPorts($: Shell): Promise<ReadonlyMap<string, readonly number[]>> {
+export async function protectedPorts(docker: Engines): Promise<ReadonlyMap<string, readonly number[]>> {
   const byPrefix = new Map<string, number[]>();
-  for (const { prefix, ports } of await listHolders(holderLabels.prefix, $)) {
+  for (const { prefix, ports } of await listHolders(holderLabels.prefix, docker)) {
     byPrefix.set(prefix, [...new Set([...(byPrefix.get(prefix) ?? []), ...ports])]);
   }
   return byPrefix;
@@ -56,12 +55,12 @@ export async function protectedPorts($: Shell): Promise<ReadonlyMap<string, read
  */
 export async function refuseWhileProtected(
   { prefix, protectData }: { readonly prefix: string; readonly protectData: boolean },
-  $: Shell,
+  docker: Engines,
 ): Promise<void> {
-  const { held } = await readProtection(prefix, $);
+  const { held } = await readProtection(prefix, docker);
   const refusal = `cluster ${prefix} was not destroyed`;
   if (protectData) {
-    const volumes = await dockerRows($, ['volume', 'ls', '--quiet', '--filter', `label=${clusterLabel}=${prefix}`]);
+    const volumes = await rowsOfAll(docker, ['volume', 'ls', '--quiet', '--filter', `label=${clusterLabel}=${prefix}`]);
     if (held.length + volumes.length === 0) return;
     const deploy = held.length === 0 ? '' : ', deploy that';
     throw new UserError(
@@ -75,10 +74,10 @@ export async function refuseWhileProtected(
   );
 }
 
-async function listHolders(label: string, $: Shell): Promise<Holder[]> {
+async function listHolders(label: string, docker: Engines): Promise<Holder[]> {
   const labels = [holderLabels.prefix, holderLabels.volume, holderLabels.ports].map((name) => `{{.Label "${name}"}}`);
   const format = ['{{.Names}}', '{{.State}}', ...labels].join('\t');
-  const rows = await dockerRows($, ['ps', '--all', '--filter', `label=${label}`, '--format', format]);
+  const rows = await rowsOfAll(docker, ['ps', '--all', '--filter', `label=${label}`, '--format', format]);
   return rows.map(([container = '', state, prefix = '', volume = '', ports = '']) => ({
     container,
     prefix,

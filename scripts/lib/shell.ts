@@ -28,6 +28,9 @@ async function killAtTimeout(pid: number | `${number}`): Promise<void> {
   });
 }
 
+/** A process that has ended. */
+export type Ended = Pick<ProcessOutput, 'exitCode' | 'signal' | 'stdout' | 'stderr' | 'duration'>;
+
 /** The result of a command. */
 export interface Outcome {
   readonly ok: boolean;
@@ -42,7 +45,7 @@ export interface Outcome {
 const rounding = 10;
 
 /** Interpret a zx result. Only the duration tells a timeout from another signal. */
-export function outcomeOf(output: ProcessOutput, what: string, limit: number): Outcome {
+export function outcomeOf(output: Ended, what: string, limit: number): Outcome {
   const { exitCode, signal, stdout, duration } = output;
   if (duration >= limit - rounding) {
     return { ok: false, stdout, problem: `${what} took longer than ${limit} ms and was stopped`, timedOut: true };
@@ -53,33 +56,6 @@ export function outcomeOf(output: ProcessOutput, what: string, limit: number): O
     .trim()
     .replace(/\s*\n\s*/g, '; ');
   return { ok: false, stdout, problem: error === '' ? `${what} ended with status ${exitCode ?? 'unknown'}` : error };
-}
-
-/** Run docker with `input`. A broken pipe is ignored: docker has then failed early and reports the cause itself. */
-export async function dockerWithInput(
-  args: readonly string[],
-  {
-    $,
-    input,
-    limit,
-    onOutput,
-  }: {
-    readonly $: Shell;
-    readonly input: string;
-    readonly limit: number;
-    readonly onOutput?: ((text: string) => void) | undefined;
-  },
-): Promise<ProcessOutput> {
-  // zx treats an empty string as no input and would never close the pipe
-  const limited = $({ timeout: limit, input: Buffer.from(input) });
-  // an interrupted `docker exec` exits with 0, so the shell, which gets the signal too, sets the status
-  const running = limited`trap 'exit 130' INT; trap 'exit 143' TERM; docker ${args}`;
-  running.stdin.on('error', () => undefined);
-  if (onOutput !== undefined)
-    running.stdout.on('data', (part: Buffer) => {
-      onOutput(part.toString());
-    });
-  return running;
 }
 
 /** The output of a command that must not fail. @throws UserError with the cause and `fix` */

@@ -2,9 +2,9 @@
 import { commandName } from '../../base/commands.mjs';
 import { backupsVolume, volumeName } from '../../cluster/topology.js';
 import { protectionMarker, readProtection, type Holder } from '../lib/protection.js';
-import type { Shell } from '../lib/shell.js';
 import { readEach, type Sql } from '../access/sql.js';
 import { answeringServers, type ClusterView } from '../access/view.js';
+import type { Engines } from '../access/engines.js';
 
 export interface ProtectionView {
   /** The volumes that lack a running holder; empty when the protection is complete. */
@@ -12,7 +12,7 @@ export interface ProtectionView {
 }
 
 export interface ProtectionSources {
-  readonly $: Shell;
+  readonly docker: Engines;
   readonly sql: Sql | undefined;
   /** The cluster's volumes in Docker. */
   readonly volumes: readonly string[];
@@ -25,10 +25,10 @@ const isMarked = 'select (pg_stat_file($1, true)).size is not null as marked';
 /** @returns undefined when neither a holder nor a server that answers says that the cluster is protected */
 export async function readProtectionView(
   view: ClusterView,
-  { $, sql, volumes, deadline }: ProtectionSources,
+  { docker, sql, volumes, deadline }: ProtectionSources,
 ): Promise<ProtectionView | undefined> {
   const [{ holders }, marks] = await Promise.all([
-    readProtection(view.prefix, $),
+    readProtection(view.prefix, docker),
     readEach(answeringServers(view), async ({ endpoint }) => {
       const rows = await sql?.query(endpoint, isMarked, { values: [protectionMarker], deadline });
       return rows?.[0]?.['marked'] === true;

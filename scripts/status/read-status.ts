@@ -1,5 +1,4 @@
 /** Reads everything that the verdict on a cluster depends on. Each command that gives one calls this, so they agree. */
-import { $ } from '../lib/shell.js';
 import { withVerification } from '../verify/record.js';
 import { readBackups } from './backups.js';
 import { readMissing } from './dependencies.js';
@@ -33,7 +32,12 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
   ]);
   if (view === undefined) return undefined;
   const exporter = await readExporter(objects, view);
-  const protection = await readProtectionView(view, { $, sql, volumes: objects.volumes, deadline: detailsDeadline });
+  const protection = await readProtectionView(view, {
+    docker,
+    sql,
+    volumes: objects.volumes,
+    deadline: detailsDeadline,
+  });
   if (sql === undefined) return { ...view, poolers, exporter, protection };
   const answering = answeringServers(view);
   const primary = primaryOf(view)?.endpoint;

@@ -1,9 +1,9 @@
 /** Apps that were deployed with the package of 1c339b6, whose addresses followed the construct's path. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readProtection } from '../../scripts/lib/protection.js';
-import { $ } from '../../scripts/lib/shell.js';
 import { objectsWith } from '../support/docker-objects.js';
 import { OwnApp } from '../support/own-app.js';
+import { openEngines } from '../../scripts/access/engines.js';
 
 const released = '1c339b6';
 /** Milliseconds for a setup that may have to build the released image. */
@@ -97,7 +97,7 @@ describe('a cluster of three servers in a nested scope', () => {
     expect(status, output).toBe(1);
     expect(output).toContain('work_mme');
     expect(await app.servers()).toEqual(before);
-    expect((await readProtection(app.prefix, $)).held).toEqual(
+    expect((await readProtection(app.prefix, openEngines())).held).toEqual(
       ['backups', ...names.map((name) => `${name}-data`)].map((name) => `${app.prefix}-${name}`),
     );
   });

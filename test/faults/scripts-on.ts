@@ -5,7 +5,6 @@ import { clusterDirectory, projectDirectory } from '../../scripts/lib/paths.js';
 import { systemClock } from '../../scripts/lib/clock.js';
 import { lineReport } from '../../scripts/lib/report.js';
 import { generateSecrets } from '../../scripts/lib/secrets.js';
-import { $ } from '../../scripts/lib/shell.js';
 import { openDocker } from '../../scripts/access/docker.js';
 import type { Live } from '../../scripts/access/open.js';
 import { readCluster } from '../../scripts/access/read.js';
@@ -35,7 +34,7 @@ export function openScripts(cluster: FaultCluster): Scripts {
   const live: Live = {
     prefix: topology.prefix,
     provider: 'embedded',
-    docker: openDocker($),
+    docker: openDocker(),
     sql: openSql(secrets.superuser_password),
     secrets: { ...generateSecrets(), ...secrets, formed: true, members: cluster.servers.map(({ id }) => id) },
     clock: systemClock,

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { hookCluster } from '../../cluster/container-definition.js';
 import { imageTag } from '../../cluster/image-tag.js';
 import { checkSettings } from '../../cluster/settings/checks.js';
-import { $ } from '../../scripts/lib/shell.js';
 import { findRefusals } from '../../scripts/operations/checks/refusals.js';
 import { openDocker } from '../../scripts/access/docker.js';
 import type { Ended } from './shell.js';
@@ -12,7 +11,7 @@ import type { Ended } from './shell.js';
 export async function rulesFor(props: object): ReturnType<typeof findRefusals> {
   const settings = checkSettings({ ...props }, 'the test');
   const image = imageTag(join(import.meta.dirname, '..', '..'), settings.packages, settings.postgresRelease);
-  return findRefusals(hookCluster(settings, image), { $, docker: openDocker($) });
+  return findRefusals(hookCluster(settings, image), { docker: openDocker() });
 }
 
 /** The output on one line, without Terraform's border. @throws Error unless the command ended with status 1 */

@@ -3,7 +3,7 @@ import { relative } from 'node:path';
 import { commandName } from '../../../base/commands.mjs';
 import { defaultBackupSettings, type BackupSettings } from '../../../cluster/settings/backup.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
+import { backupsDirectory, backupsVolume, volumeName } from '../../../cluster/topology.js';
 import {
   archiveOf,
   archivesPath,
@@ -15,13 +15,13 @@ import {
   rotateArchive,
   type Archive,
 } from '../../lib/archives.js';
-import { hasVolume } from '../../access/docker-command.js';
 import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
-import { $ } from '../../lib/shell.js';
 import type { Docker } from '../../access/docker.js';
 import type { RecoverPlan } from '../recovery/recover-plan.js';
+import type { Engine } from '../../access/engine.js';
+import type { Engines } from '../../access/engines.js';
 
 export interface BackupSettingsTools {
   readonly docker: Docker;
@@ -154,25 +154,26 @@ export async function findArchive(prefix: string, containers: readonly string[],
   return silent;
 }
 
-/** Docker's arguments for a temporary container that reaches the archive's store as the servers do. */
-export async function runWithStore(
+/** The engine, network and volumes with which a temporary container reaches the archive's store as the servers do. */
+export async function wayToStore(
   { s3 }: Archive,
   { prefix, docker, access }: { readonly prefix: string; readonly docker: Docker; readonly access: 'ro' | 'rw' },
-): Promise<string[]> {
-  const run = ['run', '--rm', '--interactive', '--no-healthcheck'];
+): Promise<{ engine: Engine; network: string; volumes: string[] }> {
+  // a restore writes to the first server's volume
+  const engine = docker.engineOf(volumeName(prefix, 1));
   if (s3 === undefined) {
-    await expectBackupsVolume(prefix);
-    return [...run, '--network', 'none', '--volume', `${backupsVolume(prefix)}:${backupsDirectory}:${access}`];
+    await expectBackupsVolume(prefix, docker);
+    return { engine, network: 'none', volumes: [`${backupsVolume(prefix)}:${backupsDirectory}:${access}`] };
   }
   // the S3 endpoint may be a container on the cluster's network
-  const [network] = (await docker.objects(prefix)).networks;
-  return network === undefined ? run : [...run, '--network', network];
+  const [network = 'default'] = (await docker.objects(prefix)).networks;
+  return { engine, network, volumes: [] };
 }
 
 /** Docker would create a missing volume empty, and then ignore the command that binds it to a folder. */
-export async function expectBackupsVolume(prefix: string): Promise<void> {
+export async function expectBackupsVolume(prefix: string, { engineOf }: Engines): Promise<void> {
   const volume = backupsVolume(prefix);
-  if (await hasVolume(volume, $)) return;
+  if (await engineOf(volume).hasVolume(volume)) return;
   throw new UserError(
     `the backups are in volume ${volume}, which this Docker engine does not have; if they are in a folder, run: docker volume create --opt type=none --opt o=bind --opt device=<folder> ${volume}`,
   );

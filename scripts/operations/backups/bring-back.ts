@@ -12,7 +12,6 @@ import { projectDirectory } from '../../lib/paths.js';
 import type { Progress } from '../../lib/progress.js';
 import { recoveryTargetLine, type RecoveryTarget } from '../../lib/recovery-target.js';
 import { progressReport } from '../../lib/report.js';
-import { $ } from '../../lib/shell.js';
 import { openDocker } from '../../access/docker.js';
 import type { ClusterView } from '../../access/view.js';
 import { bringUp, type BringUpOptions } from '../deploy/bring-up.js';
@@ -33,7 +32,7 @@ export async function bringBack(
       `--as ${prefix}: this app declares its clusters itself; give the construct restoreFrom: { to: 'latest' } and deploy, or choose another name for a copy`,
     );
   const report = progressReport(progress);
-  const docker = openDocker($);
+  const docker = openDocker();
   expectRestorable(moment, Date.now());
   // a resumed restore must have the same target, also after "10 minutes ago"
   const to = moment.kind === 'time' ? recoveryTargetLine(moment).replace('to=time ', '') : given.to;
@@ -47,7 +46,7 @@ export async function bringBack(
   if ((await docker.objects(prefix)).volumes.length === 0) recordEarly();
   const cluster = hookCluster(settings, (await buildServer(settings, report)).image);
   const expectNoData = async () => {
-    const volume = await findData(cluster, { $, docker });
+    const volume = await findData(cluster, docker);
     if (volume === undefined) return;
     const resume = isDeployUnfinished(prefix)
       ? `${commandName('start')} resumes an interrupted restore or deploy. Otherwise `

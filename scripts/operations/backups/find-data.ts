@@ -1,7 +1,6 @@
 /** Finds out whether a cluster has data, also while it has no servers. Read-only. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { UserError } from '../../lib/errors.js';
-import { outcomeOf, type Shell } from '../../lib/shell.js';
 import type { Docker } from '../../access/docker.js';
 import { askState, readState, type NodeAnswer, type NodeState } from '../../access/node-state.js';
 import { volumeDirectory } from '../../access/server-facts.js';
@@ -19,7 +18,7 @@ export class EmptyMembersError extends UserError {}
  */
 export async function findData(
   { prefix, nodes, server }: Pick<HookCluster, 'prefix' | 'nodes' | 'server'>,
-  { $, docker }: { readonly $: Shell; readonly docker: Docker },
+  docker: Docker,
 ): Promise<string | undefined> {
   const { containers, volumes } = await docker.objects(prefix);
   const running = containers.filter(({ status }) => status === 'running');
@@ -28,10 +27,8 @@ export async function findData(
     const own = running.find(({ node }) => node === id);
     const answer = own && (await askState(docker, own.container, deadline));
     if (answer?.asked === true) return answer;
-    const options = ['--rm', '--pull', 'never', '--network', 'none', '--no-healthcheck'];
-    const mount = ['--volume', `${volume}:${volumeDirectory}:ro`];
-    const output = await $({ timeout: deadline, input: '' })`docker run ${options} ${mount} ${server.image} state`;
-    const { ok, stdout, problem } = outcomeOf(output, 'docker run', deadline);
+    const reader = { image: server.image, command: ['state'], volumes: [`${volume}:${volumeDirectory}:ro`] };
+    const { ok, stdout, problem } = await docker.engineOf(volume).runContainer(reader, { deadline });
     return ok ? readState(stdout) : { asked: false, problem };
   };
   let doubt: string | undefined;

@@ -8,6 +8,7 @@ import type { Report } from '../../lib/report.js';
 import type { Backups } from '../../status/backups.js';
 import { expectBackupsVolume } from './backup-settings.js';
 import { listArchive } from './restore-data.js';
+import { openEngines } from '../../access/engines.js';
 
 export interface LocateOptions {
   /** Called only if a store has to be read, because building the image may take minutes. */
@@ -36,7 +37,7 @@ export async function locateArchive(
 ): Promise<Archive> {
   const moved = backup === undefined ? undefined : inDeclaredStore(recorded, backup);
   if (moved === undefined) {
-    if (recorded.s3 === undefined) await expectBackupsVolume(prefix);
+    if (recorded.s3 === undefined) await expectBackupsVolume(prefix, openEngines());
     return recorded;
   }
   const image = await server();

@@ -4,11 +4,9 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { RestoreRequest } from '../../../cluster/settings/restore.js';
 import { clusterLabel, restoringLabel, volumeName } from '../../../cluster/topology.js';
 import { closeArchives } from '../../lib/archives.js';
-import { dockerRows } from '../../access/docker-command.js';
 import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { generateSecrets, readSecrets, secretsPath, writeSecrets } from '../../lib/secrets.js';
-import type { Shell } from '../../lib/shell.js';
 import type { Docker } from '../../access/docker.js';
 import { findData } from './find-data.js';
 import type { RestoreSource } from './restore-source.js';
@@ -24,15 +22,12 @@ export function requestedRestore({ prefix, restoreFrom }: HookCluster): RestoreR
  * @returns undefined if no restore is requested, or the cluster has data
  * @throws UserError when it is requested and cannot begin
  */
-export async function pendingRestore(
-  cluster: HookCluster,
-  tools: { readonly $: Shell; readonly docker: Docker },
-): Promise<RestoreSource | undefined> {
+export async function pendingRestore(cluster: HookCluster, docker: Docker): Promise<RestoreSource | undefined> {
   const request = requestedRestore(cluster);
-  if (request === undefined || (await findData(cluster, tools)) !== undefined) return undefined;
+  if (request === undefined || (await findData(cluster, docker)) !== undefined) return undefined;
   // imported lazily: it brings the libraries that read times
   const { findSource } = await import('./restore-source.js');
-  return findSource(cluster, request, tools.docker);
+  return findSource(cluster, request, docker);
 }
 
 /** Call before empty data is created, which must never stand in for a requested restore. @throws UserError */
@@ -45,11 +40,8 @@ export function expectNoRestore(cluster: HookCluster): void {
 }
 
 /** The archive that a restore is to read gets no further write, not even that of the store's trial. */
-export async function closeArchivesToRestore(
-  cluster: HookCluster,
-  tools: Parameters<typeof findData>[1],
-): Promise<void> {
-  if (requestedRestore(cluster) !== undefined && (await findData(cluster, tools)) === undefined)
+export async function closeArchivesToRestore(cluster: HookCluster, docker: Docker): Promise<void> {
+  if (requestedRestore(cluster) !== undefined && (await findData(cluster, docker)) === undefined)
     closeArchives(cluster.prefix);
 }
 
@@ -67,13 +59,15 @@ export function forgetLostCluster(prefix: string): void {
 }
 
 /** The container of a restore outlives a command that is killed, and goes on writing to the first volume. */
-export async function stopAbandonedRestore(prefix: string, $: Shell): Promise<void> {
-  const filter = `label=${restoringLabel}=${volumeName(prefix, 1)}`;
-  const list = async () => (await dockerRows($, ['ps', '--quiet', '--filter', filter])).flat();
+export async function stopAbandonedRestore(prefix: string, docker: Docker): Promise<void> {
+  const volume = volumeName(prefix, 1);
+  const engine = docker.engineOf(volume);
+  const filter = `label=${restoringLabel}=${volume}`;
+  const list = async () => (await engine.rows(['ps', '--quiet', '--filter', filter])).flat();
   const ids = await list();
   if (ids.length === 0) return;
   // this fails if it has just ended by itself
-  await $({ timeout: 60_000, input: '' })`docker container rm --force ${ids}`;
+  await engine.remove('container', ids, { force: true });
   if ((await list()).length > 0)
     throw new UserError(`an earlier restore still runs; stop it with docker rm --force ${ids.join(' ')}`);
 }

@@ -4,15 +4,13 @@ import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { restoringLabel } from '../../../cluster/topology.js';
 import type { Archive } from '../../lib/archives.js';
-import { dockerLines } from '../../access/docker-command.js';
 import { UserError } from '../../lib/errors.js';
 import { recoveryTargetLine, type RecoveryTarget } from '../../lib/recovery-target.js';
 import type { Report } from '../../lib/report.js';
-import { $ } from '../../lib/shell.js';
 import { readInfo, type Backups } from '../../status/backups.js';
 import { openDocker } from '../../access/docker.js';
 import { sizeText } from '../../status/format.js';
-import { archiveLines, runWithStore } from './backup-settings.js';
+import { archiveLines, wayToStore } from './backup-settings.js';
 
 export interface RestoreDataOptions {
   readonly archive: Archive;
@@ -54,13 +52,15 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
     ...(archived === undefined ? [] : [`archived=${archived}`]),
     ...(allowPartial ? ['partial=yes'] : []),
   ];
-  const args = [
-    ...(await runWithStore(archive, { prefix, docker: openDocker($), access: 'ro' })),
-    ...(volume === undefined ? [] : ['--volume', `${volume}:/var/lib/postgresql`]),
-    ...(volume === undefined ? [] : ['--label', `${restoringLabel}=${volume}`]),
-    ...libraries.flatMap((variable) => ['--env', variable]),
-    ...[server.image, 'restore'],
-  ];
+  const { engine, network, volumes } = await wayToStore(archive, { prefix, docker: openDocker(), access: 'ro' });
+  const container = {
+    image: server.image,
+    command: ['restore'],
+    network,
+    volumes: volume === undefined ? volumes : [...volumes, `${volume}:/var/lib/postgresql`],
+    labels: volume === undefined ? [] : [`${restoringLabel}=${volume}`],
+    environment: libraries,
+  };
   await report.step(
     volume === undefined ? 'the backup is restored and checked' : 'the backup is restored',
     async (progress) => {
@@ -83,12 +83,12 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
         if (key === 'replaying' && value !== '')
           reportProgress(`replays the WAL after the backup, now at segment ${value}`);
       };
-      await dockerLines(args, { input: lines.map((line) => `${line}\n`).join(''), onLine, end }).catch(
-        (error: unknown) => {
+      await engine
+        .followContainer(container, { input: lines.map((line) => `${line}\n`).join(''), onLine, end })
+        .catch((error: unknown) => {
           if (end.aborted || allowPartial || !values.has('shortfall') || !(error instanceof UserError)) throw error;
           throw new UserError(`${error.message}\n${volume === undefined ? rehearsalFix : restoreFix}`);
-        },
-      );
+        });
     },
   );
   for (const warning of warningsOf(values)) report.note(`warning: ${warning}`);
@@ -114,8 +114,9 @@ export async function listArchive({
   end,
 }: Pick<RestoreDataOptions, 'archive' | 'prefix' | 'server' | 'end'>): Promise<Backups> {
   const output: string[] = [];
-  await dockerLines(
-    [...(await runWithStore(archive, { prefix, docker: openDocker($), access: 'ro' })), server.image, 'list-archive'],
+  const { engine, ...store } = await wayToStore(archive, { prefix, docker: openDocker(), access: 'ro' });
+  await engine.followContainer(
+    { ...store, image: server.image, command: ['list-archive'] },
     {
       input: archiveLines(archive).join('\n'),
       onLine: (line) => output.push(line),

@@ -4,7 +4,6 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { RestoreRequest } from '../../../cluster/settings/restore.js';
 import { archiveAt, archivesPath, readArchives, type Archive } from '../../lib/archives.js';
 import { noCancellation } from '../../lib/cancellation.js';
-import { dockerLines } from '../../access/docker-command.js';
 import { UserError } from '../../lib/errors.js';
 import {
   parseRecoveryTarget,
@@ -15,7 +14,7 @@ import {
 import { nestedReport } from '../../lib/report.js';
 import { momentText } from '../../status/backup-lines.js';
 import type { Docker } from '../../access/docker.js';
-import { archiveLines, runWithStore } from './backup-settings.js';
+import { archiveLines, wayToStore } from './backup-settings.js';
 import { locateArchive } from './locate-archive.js';
 import { listArchive } from './restore-data.js';
 import { chooseArchive, expectRestorable } from './restore.js';
@@ -88,11 +87,15 @@ export async function askStore(
   docker: Docker,
 ): Promise<string[]> {
   const lines: string[] = [];
-  await dockerLines([...(await runWithStore(archive, { prefix, docker, access: 'ro' })), server.image, command], {
-    input: archiveLines(archive).join('\n'),
-    onLine: (line) => lines.push(line),
-    end: noCancellation.end,
-  });
+  const { engine, ...store } = await wayToStore(archive, { prefix, docker, access: 'ro' });
+  await engine.followContainer(
+    { ...store, image: server.image, command: [command] },
+    {
+      input: archiveLines(archive).join('\n'),
+      onLine: (line) => lines.push(line),
+      end: noCancellation.end,
+    },
+  );
   return lines.filter((line) => line !== '');
 }
 

@@ -16,14 +16,12 @@ import {
   type Archive,
 } from '../../lib/archives.js';
 import { changeRecord, forgetRecord, forgetSettings, rememberSettings } from '../../lib/deploy-record.js';
-import { dockerAnswer } from '../../access/docker-command.js';
-import { InterruptedError, UserError } from '../../lib/errors.js';
+import { InterruptedError, messageOf, UserError } from '../../lib/errors.js';
 import { isFree, listed } from '../../lib/guards.js';
 import { programDirectory, projectDirectory } from '../../lib/paths.js';
 import type { RecoveryTarget } from '../../lib/recovery-target.js';
 import type { Report } from '../../lib/report.js';
 import { removeSecrets, secretsPath } from '../../lib/secrets.js';
-import { $, outcomeOf } from '../../lib/shell.js';
 import { momentText } from '../../status/backup-lines.js';
 import { readBackups, restorableRanges } from '../../status/backups.js';
 import type { Live } from '../../access/open.js';
@@ -35,6 +33,8 @@ import { locateArchive } from './locate-archive.js';
 import { archiveNow, readBackupsOf, warnOfOpenGap } from './make-backup.js';
 import { restoreData, type RestoredData } from './restore-data.js';
 import { objectsOf } from '../deploy/take-down.js';
+import type { Engine } from '../../access/engine.js';
+import { openEngines } from '../../access/engines.js';
 
 export interface RestoreOptions {
   readonly moment: RecoveryTarget;
@@ -93,6 +93,7 @@ export async function prepareRestore(
   const load = () => loadSettings(projectDirectory, { ...process.env, ...ports.variables });
   const inherited = withOwnCertificate(inheritedSettings(archive, load()), archive, as);
   const volume = volumeName(as, 1);
+  const engine = live.docker.engineOf(volume);
   // a lost cluster of that name may still be on record, and the new one must not write to its archive
   closeArchives(as);
   rememberSettings(as, { ...inherited, ...ports.settings });
@@ -101,11 +102,7 @@ export async function prepareRestore(
     const wanted = load();
     reuseS3Keys(archive, wanted);
     const server = await buildServer(wanted, report);
-    const made = await $({
-      timeout: limit,
-      input: '',
-    })`docker volume create --label ${`${clusterLabel}=${as}`} ${volume}`;
-    dockerAnswer(outcomeOf(made, 'docker volume create', limit), 'docker volume create');
+    await engine.createVolume(volume, `${clusterLabel}=${as}`);
     const restored = await restoreData({
       archive,
       prefix,
@@ -121,17 +118,28 @@ export async function prepareRestore(
     removeSecrets(secretsPath(as));
     return { settings: wanted, restored, variables };
   } catch (error) {
-    await $({ timeout: limit, input: '' })`docker volume rm --force ${volume}`;
+    await discardVolume(volume, engine, report);
     forgetRecord(as);
     forgetSettings(as);
     throw error;
   }
 }
 
+/** The error of the restore is the one to report, so a failure here is only a warning. */
+async function discardVolume(volume: string, engine: Engine, report: Report): Promise<void> {
+  const problem = await engine
+    .remove('volume', [volume], { force: true })
+    .then((outcome) => outcome.problem, messageOf);
+  if (problem !== '')
+    report.note(
+      `warning: volume ${volume} may be left with a part of the data (${problem}); run docker volume rm ${volume}`,
+    );
+}
+
 /** The image and environment for a temporary server with these settings. Builds the image if it is missing. */
 export async function buildServer(settings: ClusterSettings, report: Report): Promise<HookCluster['server']> {
   const { server } = hookCluster(settings, imageTag(programDirectory, settings.packages, settings.postgresRelease));
-  await buildImage(server, { $, report });
+  await buildImage(server, { docker: openEngines(), report });
   return server;
 }
 

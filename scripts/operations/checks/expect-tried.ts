@@ -9,13 +9,11 @@ import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { trialHash } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { withLock } from '../../../base/lock.mjs';
-import { hasImage } from '../../lib/capacity.js';
 import { changeRecord } from '../../lib/deploy-record.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import { clusterDirectory, projectDirectory } from '../../lib/paths.js';
 import { openReport } from '../../lib/report.js';
 import { ownerOfRun } from '../../lib/rolling-update-lock.js';
-import { $ } from '../../lib/shell.js';
 import { openDocker } from '../../access/docker.js';
 import { restoreSecrets } from '../../access/recover-secrets.js';
 import { buildCompanionImage, buildImage } from '../deploy/build-image.js';
@@ -25,6 +23,7 @@ import { holdUnprotected } from '../deploy/protect.js';
 import { closeArchivesToRestore, forgetLostCluster, pendingRestore } from '../backups/pending-restore.js';
 import { checkData, checkHost, hasPassedTrial } from './refusals.js';
 import { repairLogins, trySettings, tryStore, type TrialTools } from './trial.js';
+import { hasImage } from '../../access/engines.js';
 
 const quiet = () => undefined;
 /** Seconds to wait for the first caller to build and try the image. */
@@ -33,7 +32,7 @@ const patience = 3_600;
 /** @throws UserError when the build fails or a rule refuses the deploy; no server was touched */
 export async function expectTried(
   cluster: HookCluster,
-  tools: TrialTools = { $, docker: openDocker($), report: openReport() },
+  tools: TrialTools = { docker: openDocker(), report: openReport() },
 ): Promise<void> {
   const { prefix } = cluster;
   const settings = trialHash(cluster);
@@ -60,7 +59,7 @@ export async function expectTried(
 }
 
 async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void> {
-  const { $, docker, report } = tools;
+  const { docker, report } = tools;
   const expectNone = ({ refusals, unanswered, unchecked }: Findings) => {
     const reasons = [...refusals, ...unanswered.map((problem) => `${problem}; deploy again`)];
     if (reasons.length > 0) throw new UserError(`no server was changed: ${reasons.join('\n       ')}`);
@@ -70,9 +69,9 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
   const { firstDeploy } = readRecord(recordPath(projectDirectory, cluster.prefix));
   if (firstDeploy?.finished !== false) await holdUnprotected(cluster, tools);
   expectNone(await checkHost(cluster, await docker.objects(cluster.prefix), tools));
-  if (!hasPassedTrial(cluster) || !(await hasImage(cluster.server.image, $))) {
+  if (!hasPassedTrial(cluster) || !(await hasImage(cluster.server.image, docker))) {
     await buildImage(cluster.server, tools);
-    await closeArchivesToRestore(cluster, tools);
+    await closeArchivesToRestore(cluster, docker);
     // the quickest trial comes first
     expectNone(await tryStore(cluster, tools));
     // build now: clients are disconnected while a pooler is replaced, and must not wait for a build too
@@ -88,5 +87,5 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
   // last, and never taken from an earlier deploy: the data changes, also during a build
   expectNone(await checkData(cluster, await docker.objects(cluster.prefix), true, tools));
   // the hooks that follow would wait for the lost cluster's leader
-  if ((await pendingRestore(cluster, tools)) !== undefined) forgetLostCluster(cluster.prefix);
+  if ((await pendingRestore(cluster, docker)) !== undefined) forgetLostCluster(cluster.prefix);
 }

@@ -2,7 +2,6 @@
 import { basename } from 'node:path';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { librariesIn } from '../../../cluster/settings/postgres.js';
-import { dockerWithInput, outcomeOf, type Shell } from '../../lib/shell.js';
 import type { Answer } from '../../access/ask-server.js';
 import {
   dependencyLines,
@@ -16,11 +15,11 @@ import {
 } from '../../status/dependencies.js';
 import type { Container, Docker } from '../../access/docker.js';
 import { merged, someOf, type Findings } from './findings.js';
+import type { Engine } from '../../access/engine.js';
 
 type Server = HookCluster['server'];
 
 interface Tools {
-  readonly $: Shell;
   readonly docker: Docker;
 }
 
@@ -100,18 +99,17 @@ async function findLost(
   used: readonly Dependency[],
   source: Container,
   { server, isBuilt }: { readonly server: Server; readonly isBuilt: boolean },
-  { $, docker }: Tools,
+  { docker }: Tools,
 ): Promise<Answer<Dependency[]>> {
   if (source.image === server.image) return { ok: true, value: [] };
-  if (isBuilt) return absentFrom(server.image, used, $);
+  if (isBuilt) return absentFrom(server.image, used, docker.engineOf(source.container));
   return ownedBy(removedPackages(source, server), used, source.container, docker);
 }
 
-async function absentFrom(image: string, used: readonly Dependency[], $: Shell): Promise<Answer<Dependency[]>> {
-  const run = ['run', '--rm', '--interactive', '--network', 'none', '--no-healthcheck', '--entrypoint', 'bash'];
-  const limit = deadlines.image;
-  const output = await dockerWithInput([...run, image, '-c', markScript], { $, input: dependencyLines(used), limit });
-  const { ok, stdout, problem } = outcomeOf(output, 'docker run', limit);
+async function absentFrom(image: string, used: readonly Dependency[], engine: Engine): Promise<Answer<Dependency[]>> {
+  const marker = { image, entrypoint: 'bash', command: ['-c', markScript] };
+  const options = { input: dependencyLines(used), deadline: deadlines.image };
+  const { ok, stdout, problem } = await engine.runContainer(marker, options);
   const { found } = parseDependencies(stdout);
   if (!ok || found.length !== used.length)
     return { ok: false, down: false, problem: ok ? 'the answer of the new image was incomplete' : problem };

@@ -3,21 +3,20 @@ import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { hookAddress } from '../../../cluster/hooks.js';
 import { companionTag } from '../../../cluster/image-tag.js';
-import { hasImage } from '../../lib/capacity.js';
 import { isFirstDeployUnfinished } from '../../lib/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
 import { findObstacles } from '../../lib/guards.js';
 import { programDirectory } from '../../lib/paths.js';
-import { $ } from '../../lib/shell.js';
 import type { ClusterChanges } from '../../plan/changes.js';
 import type { PlannedRestore, Situation } from '../../plan/situation.js';
 import type { TerraformPlan } from '../../plan/terraform-plan.js';
-import { openDocker } from '../../access/docker.js';
+import { openDocker, type Docker } from '../../access/docker.js';
 import { EmptyMembersError, findData } from '../backups/find-data.js';
 import { findServerObstacles, type Restart } from './obstacles.js';
 import { requestedRestore } from '../backups/pending-restore.js';
 import { findRefusals } from './refusals.js';
 import { findSource, sourceText, staleWarning } from '../backups/restore-source.js';
+import { hasImage } from '../../access/engines.js';
 
 export interface Checked {
   readonly plan: TerraformPlan;
@@ -65,7 +64,7 @@ export async function checkPlan(checked: Checked): Promise<Checks> {
 /** What npm start fails or restarts servers for, although Terraform has nothing to do. */
 export async function findDrift(cluster: HookCluster, situation: Situation): Promise<string[]> {
   if (situation.kind !== 'live') return [];
-  const docker = openDocker($);
+  const docker = openDocker();
   const { containers } = await docker.objects(cluster.prefix);
   const { refusals, restarts } = await findServerObstacles(containers, cluster, docker);
   return [
@@ -77,21 +76,22 @@ export async function findDrift(cluster: HookCluster, situation: Situation): Pro
 }
 
 async function applyRules(cluster: HookCluster, { plan, changes, standalone, deleted }: Checked): Promise<Checks> {
+  const docker = openDocker();
   const guards = (plan.resources.get(hookAddress('guard'))?.action ?? 'none') !== 'none';
   // in a user's stack only the guard minds objects that the state lacks
   const sweepComes = isFirstDeployUnfinished(cluster.prefix) || !(standalone || guards);
   // first, because it binds the ports, and so do the rules
-  const obstacles = guards || createsContainers(plan) ? await findObstacles(cluster, $, { sweepComes, deleted }) : [];
-  const ruled =
-    changes.hooks.rules === undefined ? nothing : await findRefusals(cluster, { $, docker: openDocker($), deleted });
+  const obstacles =
+    guards || createsContainers(plan) ? await findObstacles(cluster, docker, { sweepComes, deleted }) : [];
+  const ruled = changes.hooks.rules === undefined ? nothing : await findRefusals(cluster, { docker, deleted });
   const unbuilt: string[] = [];
   for (const companion of ['pooler', 'exporter'] as const) {
     const isNeeded = cluster[companion === 'pooler' ? 'poolers' : 'exporter'] !== undefined;
-    if (isNeeded && !(await hasImage(companionTag(companion, programDirectory), $))) {
+    if (isNeeded && !(await hasImage(companionTag(companion, programDirectory), docker))) {
       unbuilt.push(`Whether the image of the ${companion} builds: it is not built yet.`);
     }
   }
-  const { restore, ...ofRestore } = await checkRestore(cluster);
+  const { restore, ...ofRestore } = await checkRestore(cluster, docker);
   return {
     obstacles: obstacles.filter((obstacle) => !ruled.refusals.includes(obstacle)),
     refusals: [...ruled.refusals, ...(ofRestore.refusals ?? [])],
@@ -101,18 +101,17 @@ async function applyRules(cluster: HookCluster, { plan, changes, standalone, del
   };
 }
 
-async function checkRestore(cluster: HookCluster): Promise<Partial<Checks>> {
+async function checkRestore(cluster: HookCluster, docker: Docker): Promise<Partial<Checks>> {
   const request = requestedRestore(cluster);
   if (request === undefined) return {};
-  const docker = openDocker($);
   try {
-    if ((await findData(cluster, { $, docker })) !== undefined) return { restore: { acts: false } };
+    if ((await findData(cluster, docker)) !== undefined) return { restore: { acts: false } };
   } catch (error) {
     if (!(error instanceof EmptyMembersError)) throw error;
     return { refusals: [error.message] };
   }
   const asRequested = { acts: true, source: `its backups, up to ${request.to}` } as const;
-  if (!(await hasImage(cluster.server.image, $)))
+  if (!(await hasImage(cluster.server.image, docker)))
     return { restore: asRequested, unchecked: ['Whether the store has that backup: the image is not built yet.'] };
   try {
     const source = await findSource(cluster, request, docker);

@@ -8,7 +8,6 @@ import { usualPrefix } from '../../../cluster/settings/load.js';
 import { SettingsError } from '../../../cluster/settings/checks.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { withLockOrFail } from '../../../base/lock.mjs';
-import { askWhetherDockerAnswers } from '../../access/docker-command.js';
 import { UserError } from '../../lib/errors.js';
 import { isFirstDeployUnfinished } from '../../lib/deploy-record.js';
 import { refuseDuringDeploy } from '../../lib/operation.js';
@@ -40,6 +39,7 @@ import { readPlan, type TerraformPlan } from '../../plan/terraform-plan.js';
 import { withVerification } from '../../verify/record.js';
 import { checkPlan, findDrift, type Checked } from './plan-checks.js';
 import { readSentSettings } from '../settings/sent-settings.js';
+import { whyUnreachable } from '../../access/engines.js';
 
 /** @throws UserError when no plan can be made */
 export async function planReview(settings: ClusterSettings): Promise<{ review: Review; raw: string }> {
@@ -119,7 +119,8 @@ async function gather(prefix: string, situation: Situation, checked: Omit<Checke
   const { plan } = checked;
   const withDocker = hasDocker(situation);
   // a deleted line no longer tells its engine, so a cluster that is absent here may be held on another one
-  const held = withDocker && situation.kind !== 'absent' ? (await readProtection(prefix, $)).held : undefined;
+  const held =
+    withDocker && situation.kind !== 'absent' ? (await readProtection(prefix, openDocker())).held : undefined;
   const planned = withHolders(withReleases(changesOf(prefix, plan, await sentTo(situation, plan)), situation), held);
   const { restarts, ...findings } = await checkPlan({ ...checked, changes: planned, withDocker });
   const changes = withRestarts(planned, restarts);
@@ -129,7 +130,7 @@ async function gather(prefix: string, situation: Situation, checked: Omit<Checke
 async function sentTo(situation: Situation, plan: TerraformPlan): Promise<SentSettings | undefined> {
   if (situation.kind !== 'live' || sentInState(plan) !== undefined) return undefined;
   const server = primaryOf(situation.view) ?? situation.view.nodes.find(({ docker }) => docker.status === 'running');
-  return server && readSentSettings(server.container, openDocker($));
+  return server && readSentSettings(server.container, openDocker());
 }
 
 function hasDocker(situation: Situation): boolean {
@@ -150,7 +151,7 @@ async function readSituation(settings: Pick<ClusterSettings, 'prefix'>): Promise
     });
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
-    const withoutDocker = (await askWhetherDockerAnswers($, 5_000)) !== undefined;
+    const withoutDocker = (await whyUnreachable(openDocker(), 5_000)) !== undefined;
     return { kind: 'unknown', problem: error.message, withoutDocker };
   }
 }

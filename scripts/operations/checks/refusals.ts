@@ -7,18 +7,17 @@ import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { trialHash } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { hostPorts } from '../../../cluster/topology.js';
-import { findShortages, hasImage } from '../../lib/capacity.js';
+import { findShortages } from '../../lib/capacity.js';
 import { findObstacles, findPortObstacles, portObstacles } from '../../lib/guards.js';
 import { projectDirectory } from '../../lib/paths.js';
-import type { Shell } from '../../lib/shell.js';
 import type { ClusterObjects, Docker } from '../../access/docker.js';
 import { merged, type Findings } from './findings.js';
 import { findLostDependencies } from './lost-dependencies.js';
 import { findServerObstacles, type Restart } from './obstacles.js';
 import { trySettings } from './trial.js';
+import { hasImage } from '../../access/engines.js';
 
 export interface RuleTools {
-  readonly $: Shell;
   readonly docker: Docker;
   /** The prefixes of the clusters that the same deploy deletes: Guard waits for their ports. @default - none */
   readonly deleted?: readonly string[];
@@ -37,7 +36,7 @@ export async function findRefusals(
 ): Promise<{ refusals: string[]; unchecked: string[]; restarts: readonly Restart[] }> {
   const [objects, isBuilt] = await Promise.all([
     tools.docker.objects(cluster.prefix),
-    hasImage(cluster.server.image, tools.$),
+    hasImage(cluster.server.image, tools.docker),
   ]);
   const [host, data, trial] = await Promise.all([
     checkHost(cluster, objects, tools),
@@ -56,12 +55,12 @@ export async function findRefusals(
 export async function checkHost(
   cluster: HookCluster,
   objects: ClusterObjects,
-  { $, deleted = [] }: RuleTools,
+  { docker, deleted = [] }: RuleTools,
 ): Promise<Findings> {
   const isNew = objects.containers.length + objects.volumes.length + objects.networks.length === 0;
   const [conflicts, shortages] = await Promise.all([
-    isNew ? findObstacles(cluster, $, { sweepComes: true, deleted }) : findBusyPorts(cluster, $),
-    findShortages(cluster, cluster.server, $),
+    isNew ? findObstacles(cluster, docker, { sweepComes: true, deleted }) : findBusyPorts(cluster, docker),
+    findShortages(cluster, cluster.server, docker),
   ]);
   return merged({ refusals: [...conflicts, ...portsOfOtherServers(cluster, objects), ...shortages] });
 }
@@ -104,10 +103,10 @@ async function previewTrial(cluster: HookCluster, isBuilt: boolean, tools: RuleT
 /** Milliseconds in which a pooler that the same deploy starts or stops holds its port without being listed as running. */
 const settling = 3_000;
 
-async function findBusyPorts(cluster: HookCluster, $: Shell): Promise<string[]> {
-  if ((await findPortObstacles(cluster, $)).length === 0) return [];
+async function findBusyPorts(cluster: HookCluster, docker: Docker): Promise<string[]> {
+  if ((await findPortObstacles(cluster, docker)).length === 0) return [];
   await sleep(settling);
-  return findPortObstacles(cluster, $);
+  return findPortObstacles(cluster, docker);
 }
 
 /** Servers are replaced in no fixed order, so one cannot count on another having left its port. */

@@ -3,8 +3,8 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { credentialsVolume, postgresPortInside } from '../../../cluster/topology.js';
 import { UserError } from '../../lib/errors.js';
 import type { Secrets } from '../../lib/secrets.js';
-import { dockerWithInput, outcomeOf, type Shell } from '../../lib/shell.js';
 import { driverUrl } from '../../status/driver-urls.js';
+import type { Engines } from '../../access/engines.js';
 
 const deadline = 60_000;
 
@@ -16,15 +16,18 @@ const write = `cd /credentials && umask 022 &&
 export async function writeCredentials(
   { prefix, nodes, poolers = [], server }: HookCluster,
   { application_password: password }: Pick<Secrets, 'application_password'>,
-  $: Shell,
+  { engineOf }: Engines,
 ): Promise<void> {
   const endpoints = nodes.map(({ hostname }) => ({ host: hostname, port: postgresPortInside }));
   const url = driverUrl('libpq', { endpoints, session: 'read-write', password });
   const volume = credentialsVolume(prefix);
-  const options = [
-    ...['run', '--rm', '--interactive', '--network', 'none', '--no-healthcheck', '--user', 'root'],
-    ...['--volume', `${volume}:/credentials`, '--entrypoint', 'sh', server.image, '-c', write],
-  ];
+  const writer = {
+    image: server.image,
+    user: 'root',
+    entrypoint: 'sh',
+    command: ['-c', write],
+    volumes: [`${volume}:/credentials`],
+  };
   const pooled = poolers
     .filter(({ leads }) => leads === 'primary')
     .map(({ container: host }) => {
@@ -32,7 +35,6 @@ export async function writeCredentials(
       return `pooler_url ${driverUrl('node-postgres', { endpoints, session: 'read-write', password })}\n`;
     });
   const input = `url ${url}\npassword ${password}\n${pooled.join('')}`;
-  const output = await dockerWithInput(options, { $, input, limit: deadline });
-  const { ok, problem } = outcomeOf(output, 'docker run', deadline);
+  const { ok, problem } = await engineOf(volume).runContainer(writer, { input, deadline });
   if (!ok) throw new UserError(`volume ${volume} cannot be written: ${problem}; see "docker info", then deploy again`);
 }

@@ -16,20 +16,21 @@ export async function beginDeploy(settings: ClusterSettings, outdir: string, roo
   claimOutputDirectory(outdir, root, prefix);
   if (begun === undefined) return;
   // imported lazily: most synth runs are read-only and do not need these modules
-  const { $ } = await import('../../lib/shell.js');
+  const { openDocker } = await import('../../access/docker.js');
+  const docker = openDocker();
   if (begun === 'deploy') {
     const { sweepKilledDeploy } = await import('./sweep-killed.js');
-    await sweepKilledDeploy(settings, $);
+    await sweepKilledDeploy(settings, docker);
     return;
   }
   const { expectOwnStates, hasTeardown } = await import('../../lib/terraform-state.js');
   await expectOwnStates(prefix);
   const { refuseWhileProtected } = await import('../../lib/protection.js');
-  await refuseWhileProtected(settings, $);
+  await refuseWhileProtected(settings, docker);
   const { refuseWhileAttached } = await import('../../lib/attached.js');
-  await refuseWhileAttached(prefix, $);
+  await refuseWhileAttached(prefix, docker);
   if (await hasTeardown(prefix)) return;
   // Teardown enters the state after Guard, so a killed first deploy can leave objects without it
   const { sweepFirstDeploy } = await import('./sweep.js');
-  await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], $);
+  await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], docker);
 }

@@ -13,15 +13,14 @@ import {
   openDeployRecord,
   openPauseNote,
 } from '../../lib/deploy-record.js';
-import { askWhetherDockerAnswers, dockerRows } from '../../access/docker-command.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
 import { findObstacles, findUnmanaged } from '../../lib/guards.js';
 import { refuseDuringDeploy, refuseDuringOperation, withOperation } from '../../lib/operation.js';
 import { programDirectory } from '../../lib/paths.js';
 import { nestedReport, type Report } from '../../lib/report.js';
-import { $ } from '../../lib/shell.js';
+import { $, required } from '../../lib/shell.js';
 import { findTerraform, runStacks } from '../../lib/terraform.js';
-import { containersOf, openDocker } from '../../access/docker.js';
+import { containersOf, openDocker, type Docker } from '../../access/docker.js';
 import { askState } from '../../access/node-state.js';
 import { withDeployedLive, withLive, type Live } from '../../access/open.js';
 import { openWatch, readCluster } from '../../access/read.js';
@@ -40,6 +39,8 @@ import { settle } from './settle.js';
 import { storePasswords } from '../backups/stored-passwords.js';
 import { sweepKilledDeploy } from './sweep-killed.js';
 import { removeLeftovers } from './sweep.js';
+import { onTheirEngines, whyUnreachable } from '../../access/engines.js';
+import { engineFix } from '../../access/docker-errors.js';
 
 export interface BringUpOptions {
   readonly report: Report;
@@ -72,23 +73,25 @@ export async function bringUp(settings: ClusterSettings, options: BringUpOptions
 }
 
 async function sweep(settings: ClusterSettings, report: Report): Promise<void> {
-  for (const name of await sweepKilledDeploy(settings, $)) report.note(`removed ${name}, which a killed deploy left`);
+  for (const name of await sweepKilledDeploy(settings, openDocker()))
+    report.note(`removed ${name}, which a killed deploy left`);
 }
 
 /** Creates nothing, not even the directory of the lock. @returns the Terraform binary to use */
 async function preflight(settings: ClusterSettings, report: Report): Promise<string> {
   const { prefix } = settings;
+  const docker = openDocker();
   return report.step('ports and names are free, memory and disk suffice', async () => {
     // after a killed first deploy the Guard hook cleans up, under Terraform's lock
     const sweepComes = isFirstDeployUnfinished(prefix);
     // volumes may already hold data, so they are reused
     if (isDeployUnfinished(prefix) && !sweepComes) {
-      await removeLeftovers(await findUnmanaged(prefix, $), ['container', 'network'], $);
+      await removeLeftovers(await findUnmanaged(prefix, docker), ['container', 'network'], docker);
     }
-    const checking = findObstacles(clusterTopology(settings), $, { sweepComes });
+    const checking = findObstacles(clusterTopology(settings), docker, { sweepComes });
     const [program, obstacles] = await Promise.all([findTerraform($), checking]);
     const [image, memory] = [imageOf(settings), settings.memory ?? 0];
-    obstacles.push(...(await findShortages(clusterTopology(settings), { image, memory }, $)));
+    obstacles.push(...(await findShortages(clusterTopology(settings), { image, memory }, docker)));
     if (obstacles.length > 0) throw new UserError(`nothing was created: ${obstacles.join('\n       ')}`);
     return program;
   });
@@ -100,9 +103,10 @@ async function bringUpLocked(
   { report, beforeDeploy, confirm, output }: BringUpOptions,
 ): Promise<ClusterView> {
   const { prefix } = settings;
+  const docker = openDocker();
   beforeDeploy?.();
-  await startStopped(prefix, report);
-  await rebuildDeployedImage(settings, { $, report });
+  await startStopped(prefix, docker, report);
+  await rebuildDeployedImage(settings, { docker, report });
   // a replaced server may need the replication role to rejoin
   await withDeployedLive(settings, async (live) => repairRole(await readCluster(live), live, report));
   await confirm?.();
@@ -115,7 +119,7 @@ async function bringUpLocked(
     );
   }
   if (status !== 0) {
-    const why = (await askWhetherDockerAnswers($)) ?? cause;
+    const why = (await whyUnreachable(docker)) ?? cause;
     throw new UserError(`${why}\n${commandName('start')} resumes from there; the full Terraform output is in ${log}`);
   }
   changeRecord(prefix, { unfinished: undefined });
@@ -161,7 +165,7 @@ async function awaitHealth(settings: ClusterSettings, live: Live, report: Report
 /** Terraform does not know the holders, so it cannot miss one. */
 async function repairProtection(settings: ClusterSettings, { docker }: Live, report: Report): Promise<void> {
   const image = imageTag(programDirectory, settings.packages, settings.postgresRelease);
-  await applyProtection(hookCluster(settings, image), { $, docker, report });
+  await applyProtection(hookCluster(settings, image), { docker, report });
 }
 
 /** Terraform's hooks configure only new containers. */
@@ -204,8 +208,7 @@ async function resendSettings(settings: ClusterSettings, { docker }: Live, repor
 }
 
 /** Terraform would recreate a stopped container because it publishes no ports (provider/README.md). */
-async function startStopped(prefix: string, report: Report): Promise<void> {
-  const docker = openDocker($);
+async function startStopped(prefix: string, docker: Docker, report: Report): Promise<void> {
   const containers = containersOf(await docker.objects(prefix));
   const paused = containers.filter(({ status }) => status === 'paused').map(({ container }) => container);
   if (paused.length > 0) {
@@ -220,7 +223,10 @@ async function startStopped(prefix: string, report: Report): Promise<void> {
     // Terraform recreates them with their volumes
     await report.step(
       `their network is gone, so they are recreated with their data: ${stranded.join(', ')}`,
-      async () => dockerRows($, ['container', 'rm', ...stranded], 'docker container rm'),
+      async () =>
+        onTheirEngines(docker, stranded, String, async (engine, own) =>
+          required(await engine.remove('container', own), 'docker container rm', engineFix),
+        ),
     );
   }
   const names = stopped.map(({ container }) => container).filter((container) => !stranded.includes(container));

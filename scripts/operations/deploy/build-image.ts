@@ -11,22 +11,20 @@ import {
 } from '../../../cluster/image-tag.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { statePath } from '../../../cluster/state-path.js';
-import { hasImage } from '../../lib/capacity.js';
-import { engineProblem } from '../../access/docker-command.js';
 import { UserError } from '../../lib/errors.js';
 import { programDirectory, projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
-import { outcomeOf, type Shell } from '../../lib/shell.js';
 import { deployedObjects } from '../../lib/terraform-state.js';
+import type { Engines } from '../../access/engines.js';
+import type { Build, Engine } from '../../access/engine.js';
 
-const limit = 1_200_000;
 /** How many lines of a failed build are shown. */
 const shownLines = 40;
 /** How Docker's builders, the classic one and BuildKit, announce a step. */
 const step = /^(?:Step \d+\/\d+ : |#\d+ \[[^\]]*\d+\/\d+\] )(.+)$/;
 
 interface BuildTools {
-  readonly $: Shell;
+  readonly docker: Engines;
   readonly report: Report;
 }
 
@@ -54,42 +52,33 @@ export async function buildCompanionImage(companion: Companion, tools: BuildTool
   await build(`the ${companion}'s image is built`, { image, context, options: [] }, tools);
 }
 
-interface Build {
-  readonly image: string;
-  readonly context: string;
-  readonly options: readonly string[];
+async function build(title: string, wanted: Build, { docker, report }: BuildTools): Promise<void> {
+  for (const engine of docker.engines) {
+    if (await engine.hasImage(wanted.image)) continue;
+    await report.step(title, async (progress) =>
+      buildOn(engine, wanted, progress).catch((error: unknown) => {
+        throw error instanceof UserError ? new UserError(`no server was changed: ${error.message}`) : error;
+      }),
+    );
+  }
 }
 
-async function build(title: string, { image, context, options }: Build, { $, report }: BuildTools): Promise<void> {
-  if (await hasImage(image, $)) return;
-  await report.step(title, async (progress) => {
-    const building = $({
-      timeout: limit,
-      input: '',
-    })`docker build ${['--force-rm', '--tag', image, ...options, context]}`;
-    const onData = (part: Buffer) => {
-      for (const line of part.toString().split('\n')) {
-        const [, what] = step.exec(line) ?? [];
-        if (what !== undefined) progress(`waiting for the image: ${what}`);
-      }
-    };
-    building.stdout.on('data', onData);
-    building.stderr.on('data', onData);
-    const output = await building;
-    const { ok, problem } = outcomeOf(output, 'docker build', limit);
-    if (ok && !(await hasImage(image, $)))
-      throw new UserError(
-        `no server was changed: docker build has left no image ${image}; run docker buildx use default, then deploy again`,
-      );
-    if (!ok)
-      throw new UserError(
-        `no server was changed: ${engineProblem(problem) ?? `the image cannot be built:${endOf(output)}`}`,
-      );
+async function buildOn(engine: Engine, wanted: Build, progress: (line: string) => void): Promise<void> {
+  const { ok, log } = await engine.build(wanted, (text) => {
+    for (const line of text.split('\n')) {
+      const [, what] = step.exec(line) ?? [];
+      if (what !== undefined) progress(`waiting for the image: ${what}`);
+    }
   });
+  if (!ok) throw new UserError(`the image cannot be built:${endOf(log)}`);
+  if (!(await engine.hasImage(wanted.image)))
+    throw new UserError(
+      `docker build has left no image ${wanted.image}; run docker buildx use default, then deploy again`,
+    );
 }
 
 /** The last lines of the output, indented for an error message. */
-function endOf({ stdout, stderr }: { readonly stdout: string; readonly stderr: string }): string {
-  const lines = `${stdout.trimEnd()}\n${stderr.trimEnd()}`.split('\n').slice(-shownLines);
+function endOf(log: string): string {
+  const lines = log.split('\n').slice(-shownLines);
   return lines.map((line) => `\n    ${line}`).join('');
 }

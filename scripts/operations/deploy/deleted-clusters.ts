@@ -8,8 +8,9 @@ import { clusterLabel, hostPorts, type ClusterTopology } from '../../../cluster/
 import { systemClock } from '../../lib/clock.js';
 import { findPortObstacles, listPublishers } from '../../lib/guards.js';
 import { terraformOfRun } from '../../lib/processes.mjs';
-import { outcomeOf, type Shell } from '../../lib/shell.js';
+import { $, outcomeOf } from '../../lib/shell.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
+import type { Engines } from '../../access/engines.js';
 
 const deadlines = {
   command: 30_000,
@@ -32,25 +33,25 @@ const labelled = z.object({
  *
  * @throws UserError when the state cannot be read
  */
-export async function findDeletedClusters(topology: ClusterTopology, $: Shell): Promise<string[]> {
+export async function findDeletedClusters(topology: ClusterTopology, docker: Engines): Promise<string[]> {
   const terraform = terraformOfRun()?.command[0];
   const stack = readHookStack(process.env);
   if (stack === undefined || terraform === undefined) return [];
   const { directory, prefixes } = stack;
   const wanted = hostPorts(topology).map(({ port }) => port);
-  const undeclared = (await listPublishers($))
+  const undeclared = (await listPublishers(docker))
     .filter(
       ({ cluster, ports }) =>
         cluster !== '' && !prefixes.includes(cluster) && ports.some((port) => wanted.includes(port)),
     )
     .map(({ cluster }) => cluster);
   if (undeclared.length === 0) return [];
-  const deployed = await deployedPrefixes(terraform, directory, $);
+  const deployed = await deployedPrefixes(terraform, directory);
   return [...new Set(undeclared)].filter((prefix) => deployed.has(prefix));
 }
 
 /** Asks Terraform, which knows the backend. */
-async function deployedPrefixes(terraform: string, cwd: string, $: Shell): Promise<Set<string>> {
+async function deployedPrefixes(terraform: string, cwd: string): Promise<Set<string>> {
   // the user's arguments are meant for the apply
   const limited = $({ cwd, env: { ...process.env, TF_CLI_ARGS: '' }, timeout: deadlines.command, input: '' });
   let empty = 0;
@@ -70,10 +71,14 @@ async function deployedPrefixes(terraform: string, cwd: string, $: Shell): Promi
 }
 
 /** Wait until the clusters `deleted` have left the ports of `topology`. @throws UserError when they do not */
-export async function awaitPorts(topology: ClusterTopology, deleted: readonly string[], $: Shell): Promise<void> {
+export async function awaitPorts(
+  topology: ClusterTopology,
+  deleted: readonly string[],
+  docker: Engines,
+): Promise<void> {
   if (deleted.length === 0) return;
   const probe = async () => {
-    const { length } = await findPortObstacles(topology, $);
+    const { length } = await findPortObstacles(topology, docker);
     return length === 0 ? found(true) : notYet(`${length} of them in use`);
   };
   await waitUntil(`this deploy to remove cluster ${deleted.join(', ')}, which has the same ports`, probe, {

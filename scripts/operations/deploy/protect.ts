@@ -2,14 +2,14 @@
 import { definitionHash } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsVolume, hostPorts, volumeName } from '../../../cluster/topology.js';
-import { dockerAnswer } from '../../access/docker-command.js';
 import { holderLabels, protectionMarker, readProtection, type Holder } from '../../lib/protection.js';
 import type { Report } from '../../lib/report.js';
-import { outcomeOf, required, type Shell } from '../../lib/shell.js';
+import { required } from '../../lib/shell.js';
 import type { Docker } from '../../access/docker.js';
+import type { Engine } from '../../access/engine.js';
+import { onTheirEngines, type Engines } from '../../access/engines.js';
 
 export interface ProtectTools {
-  readonly $: Shell;
   readonly docker: Docker;
   readonly report: Report;
 }
@@ -24,15 +24,15 @@ const fix = 'fix that, then deploy again';
  * @throws UserError when Docker or a server fails
  */
 export async function applyProtection(cluster: HookCluster, tools: ProtectTools): Promise<void> {
-  const { $, docker, report } = tools;
-  const { holders } = await readProtection(cluster.prefix, $);
+  const { docker, report } = tools;
+  const { holders } = await readProtection(cluster.prefix, docker);
   if (cluster.protectData) {
     await hold(cluster, holders, tools);
     await inServers(cluster, ['touch', protectionMarker], docker);
     return;
   }
   await inServers(cluster, ['rm', '--force', protectionMarker], docker);
-  if (holders.length > 0) await report.step('the data is no longer protected', async () => remove(holders, $));
+  if (holders.length > 0) await report.step('the data is no longer protected', async () => remove(holders, docker));
 }
 
 /**
@@ -43,7 +43,7 @@ export async function holdUnprotected(cluster: HookCluster, tools: ProtectTools)
   if (!cluster.protectData) return;
   const [{ containers, volumes }, { holders }] = await Promise.all([
     tools.docker.objects(cluster.prefix),
-    readProtection(cluster.prefix, tools.$),
+    readProtection(cluster.prefix, tools.docker),
   ]);
   // the declared image may not be built yet
   const image = containers[0]?.image;
@@ -56,27 +56,29 @@ export async function holdUnprotected(cluster: HookCluster, tools: ProtectTools)
 export async function releaseVolume(
   id: number,
   { prefix, nodes }: Pick<HookCluster, 'prefix' | 'nodes'>,
-  $: Shell,
+  docker: Engines,
 ): Promise<void> {
   if (nodes.some((node) => node.id === id)) return;
-  const { holders } = await readProtection(prefix, $);
+  const { holders } = await readProtection(prefix, docker);
   const own = holders.filter(({ volume }) => volume === volumeName(prefix, id));
-  await remove(own, $);
+  await remove(own, docker);
 }
 
-async function hold(cluster: HookCluster, holders: readonly Holder[], { $, report }: ProtectTools): Promise<void> {
+async function hold(cluster: HookCluster, holders: readonly Holder[], { docker, report }: ProtectTools): Promise<void> {
   const volumes = [...cluster.nodes.map(({ volume }) => volume), backupsVolume(cluster.prefix)];
-  const wanted = volumes.map((volume) => holderOf(volume, cluster));
-  const starts = wanted.flatMap(({ container, run }) => {
+  const wanted = volumes.map((volume) => ({ volume, ...holderOf(volume, cluster) }));
+  const starts = wanted.flatMap(({ volume, container, run }) => {
     const present = holders.find((holder) => holder.container === container);
-    if (present === undefined) return [run];
-    return present.running ? [] : [['start', container]];
+    if (present === undefined) return [{ volume, args: run }];
+    return present.running ? [] : [{ volume, args: ['start', container] }];
   });
   if (starts.length > 0) {
-    await report.step('the data is protected', async () => Promise.all(starts.map(async (args) => change(args, $))));
+    await report.step('the data is protected', async () =>
+      Promise.all(starts.map(async ({ volume, args }) => change(args, docker.engineOf(volume)))),
+    );
   }
   const outdated = holders.filter((holder) => !wanted.some(({ container }) => container === holder.container));
-  await remove(outdated, $);
+  await remove(outdated, docker);
 }
 
 /** Labels and image cannot be changed. With their hash in its name, a new holder can start before the old one goes. */
@@ -95,14 +97,18 @@ function holderOf(volume: string, cluster: HookCluster): { container: string; ru
   return { container, run: ['run', '--detach', '--name', container, ...definition] };
 }
 
-async function remove(holders: readonly Holder[], $: Shell): Promise<void> {
-  if (holders.length > 0) await change(['rm', '--force', ...holders.map(({ container }) => container)], $);
+async function remove(holders: readonly Holder[], docker: Engines): Promise<void> {
+  await onTheirEngines(
+    docker,
+    holders,
+    ({ volume }) => volume,
+    async (engine, own) => change(['rm', '--force', ...own.map(({ container }) => container)], engine),
+  );
 }
 
-async function change(args: readonly string[], $: Shell): Promise<void> {
+async function change(args: readonly string[], engine: Engine): Promise<void> {
   const what = `docker ${args[0] ?? ''}`;
-  const output = await $({ timeout: deadline, input: '' })`docker ${args}`;
-  dockerAnswer(outcomeOf(output, what, deadline), `protectData cannot be applied: ${what}`, fix);
+  required(await engine.run(args, { deadline }, what), `protectData cannot be applied: ${what}`, fix);
 }
 
 async function inServers({ nodes }: HookCluster, command: readonly string[], docker: Docker): Promise<void> {

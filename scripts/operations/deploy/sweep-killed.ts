@@ -7,7 +7,7 @@ import { isFirstDeployUnfinished, openDeployRecord, type DeployRecord } from '..
 import { UserError } from '../../lib/errors.js';
 import { findUnmanaged, listObjects, type NamedObject } from '../../lib/guards.js';
 import { projectDirectory } from '../../lib/paths.js';
-import { outcomeOf, required, type Shell } from '../../lib/shell.js';
+import { required } from '../../lib/shell.js';
 import { deployedIds, expectOwnStates } from '../../lib/terraform-state.js';
 import { found, waitUntil } from '../../lib/wait.js';
 import { withLive, type Live } from '../../access/open.js';
@@ -15,8 +15,9 @@ import { notYetIn } from '../../status/outlook.js';
 import { readCluster } from '../../access/read.js';
 import { isMember } from '../members/departure.js';
 import { otherMembers, whyNotStoppable } from '../members/roll-plan.js';
+import type { Engines } from '../../access/engines.js';
 
-const deadlines = { spared: 60_000, remove: 30_000 };
+const deadlines = { spared: 60_000 };
 
 /**
  * The caller holds the operation lock, and no Terraform may be working on this cluster.
@@ -26,7 +27,7 @@ const deadlines = { spared: 60_000, remove: 30_000 };
  */
 export async function sweepKilledDeploy(
   settings: { readonly prefix: string },
-  $: Shell,
+  docker: Engines,
   tools: SweepTools = {},
 ): Promise<readonly string[]> {
   const { prefix } = settings;
@@ -35,11 +36,11 @@ export async function sweepKilledDeploy(
     stopContainer = async (name: string) => withLive(settings, async (live) => stopWhenSafe(name, live)),
   } = tools;
   await expectOwnStates(prefix);
-  const unmanaged = await unmanagedContainers(prefix, $);
-  const leftovers = await leftoversOf(prefix, unmanaged, record, $);
+  const unmanaged = await unmanagedContainers(prefix, docker);
+  const leftovers = await leftoversOf(prefix, unmanaged, record, docker);
   for (const { name, id } of leftovers) {
     await stopContainer(name);
-    await remove({ name, id }, [], $);
+    await remove({ name, id }, { force: false }, docker);
   }
   // for a new cluster, the Guard hook creates the record
   if (record.read() !== undefined || (await deployedIds(clusterState(prefix))).size > 0) {
@@ -57,16 +58,16 @@ export interface SweepTools {
 /** Removes the leftovers without regard for availability, because the cluster is being destroyed. */
 export async function sweepBeforeTeardown(
   prefix: string,
-  $: Shell,
+  docker: Engines,
   record: DeployRecord = openDeployRecord(prefix),
 ): Promise<void> {
-  const leftovers = await leftoversOf(prefix, await unmanagedContainers(prefix, $), record, $);
-  for (const leftover of leftovers) await remove(leftover, ['--force'], $);
+  const leftovers = await leftoversOf(prefix, await unmanagedContainers(prefix, docker), record, docker);
+  for (const leftover of leftovers) await remove(leftover, { force: true }, docker);
   record.forget();
 }
 
-async function unmanagedContainers(prefix: string, $: Shell): Promise<NamedObject[]> {
-  return (await findUnmanaged(prefix, $)).filter(({ kind }) => kind === 'container');
+async function unmanagedContainers(prefix: string, docker: Engines): Promise<NamedObject[]> {
+  return (await findUnmanaged(prefix, docker)).filter(({ kind }) => kind === 'container');
 }
 
 /**
@@ -77,32 +78,31 @@ async function leftoversOf(
   prefix: string,
   unmanaged: readonly NamedObject[],
   record: DeployRecord,
-  $: Shell,
+  docker: Engines,
 ): Promise<NamedObject[]> {
   const before = record.read();
   if (before === undefined || isFirstDeployUnfinished(prefix)) return [];
   const added = unmanaged.filter(({ id }) => !before.includes(id));
-  return added.length > 0 && (await hasOwnNetwork(prefix, $)) ? added : [];
+  return added.length > 0 && (await hasOwnNetwork(prefix, docker)) ? added : [];
 }
 
 function clusterState(prefix: string): string {
   return statePath(projectDirectory, prefix);
 }
 
-async function hasOwnNetwork(prefix: string, $: Shell): Promise<boolean> {
+async function hasOwnNetwork(prefix: string, docker: Engines): Promise<boolean> {
   const deployed = await deployedIds(clusterState(prefix));
-  return (await listObjects($)).some(
+  return (await listObjects(docker)).some(
     ({ kind, cluster, id }) => kind === 'network' && cluster === prefix && deployed.has(id),
   );
 }
 
 async function remove(
   { name, id }: Pick<NamedObject, 'name' | 'id'>,
-  options: readonly string[],
-  $: Shell,
+  options: { readonly force: boolean },
+  docker: Engines,
 ): Promise<void> {
-  const output = await $({ timeout: deadlines.remove, input: '' })`docker container rm ${[...options, id]}`;
-  const outcome = outcomeOf(output, 'docker container rm', deadlines.remove);
+  const outcome = await docker.engineOf(name).remove('container', [id], options);
   required(outcome, `docker container rm ${name}`, 'see docker ps --all, then deploy again');
 }
 

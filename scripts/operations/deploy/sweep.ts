@@ -1,11 +1,10 @@
 /** Removes Docker objects that an interrupted deploy created but did not record in Terraform's state. */
 import { isFirstDeployUnfinished } from '../../lib/deploy-record.js';
 import { findUnmanaged, type NamedObject } from '../../lib/guards.js';
-import type { Shell } from '../../lib/shell.js';
-import { openDocker } from '../../access/docker.js';
+import type { Docker } from '../../access/docker.js';
 import { askState } from '../../access/node-state.js';
+import { onTheirEngines, rowsOfAll } from '../../access/engines.js';
 
-const limit = 30_000;
 const answerLimit = 5_000;
 
 /**
@@ -14,21 +13,24 @@ const answerLimit = 5_000;
  *
  * @param kinds a deploy omits volumes: Terraform adopts them with the data written so far
  */
-export async function sweepFirstDeploy(prefix: string, kinds: readonly NamedObject['kind'][], $: Shell): Promise<void> {
+export async function sweepFirstDeploy(
+  prefix: string,
+  kinds: readonly NamedObject['kind'][],
+  docker: Docker,
+): Promise<void> {
   if (!isFirstDeployUnfinished(prefix)) return;
-  const unmanaged = await findUnmanaged(prefix, $);
-  const started = await startedAndUnformed(unmanaged, $);
-  if (started.length > 0) await $({ timeout: limit, input: '' })`docker container rm --force ${started}`;
-  await removeLeftovers(unmanaged, kinds, $);
+  const unmanaged = await findUnmanaged(prefix, docker);
+  const started = await startedAndUnformed(unmanaged, docker);
+  await remove('container', started, docker, { force: true });
+  await removeLeftovers(unmanaged, kinds, docker);
 }
 
 /** Running containers that report that they never belonged to a formed cluster. */
-async function startedAndUnformed(unmanaged: readonly NamedObject[], $: Shell): Promise<string[]> {
-  const docker = openDocker($);
+async function startedAndUnformed(unmanaged: readonly NamedObject[], docker: Docker): Promise<NamedObject[]> {
   const containers = unmanaged.filter(({ kind }) => kind === 'container');
-  const asked = containers.map(async ({ id, name }) => {
-    const answer = await askState(docker, name, answerLimit);
-    return answer.asked && answer.state.formation !== 'consumed' ? [id] : [];
+  const asked = containers.map(async (container) => {
+    const answer = await askState(docker, container.name, answerLimit);
+    return answer.asked && answer.state.formation !== 'consumed' ? [container] : [];
   });
   return (await Promise.all(asked)).flat();
 }
@@ -38,20 +40,39 @@ async function startedAndUnformed(unmanaged: readonly NamedObject[], $: Shell): 
  * object that Docker cannot remove; the preflight checks report it.
  *
  * @param unmanaged objects with the cluster's label that are not in Terraform's state
+ * @throws UnreachableError, so that no caller forgets leftovers that it could not remove
  */
 export async function removeLeftovers(
   unmanaged: readonly NamedObject[],
   kinds: readonly NamedObject['kind'][],
-  $: Shell,
+  docker: Docker,
 ): Promise<void> {
-  const quick = $({ timeout: limit, input: '' });
-  const listed = await quick`docker ps --all --quiet --no-trunc --filter status=created`;
-  const neverStarted = new Set(listed.stdout.split('\n'));
+  const created = await rowsOfAll(docker, ['ps', '--all', '--quiet', '--no-trunc', '--filter', 'status=created']);
+  const neverStarted = new Set(created.flat());
   // containers go first, because Docker refuses to remove networks and volumes in use
   for (const kind of ['container', 'volume', 'network'] as const) {
-    const ids = unmanaged
-      .filter((object) => object.kind === kind && (kind !== 'container' || neverStarted.has(object.id)))
-      .map(({ id }) => id);
-    if (kinds.includes(kind) && ids.length > 0) await quick`docker ${kind} rm ${ids}`;
+    const unused = unmanaged.filter(
+      (object) => object.kind === kind && (kind !== 'container' || neverStarted.has(object.id)),
+    );
+    if (kinds.includes(kind)) await remove(kind, unused, docker);
   }
+}
+
+async function remove(
+  kind: NamedObject['kind'],
+  objects: readonly NamedObject[],
+  docker: Docker,
+  { force = false } = {},
+): Promise<void> {
+  await onTheirEngines(
+    docker,
+    objects,
+    ({ name }) => name,
+    async (engine, own) =>
+      engine.remove(
+        kind,
+        own.map(({ id }) => id),
+        { force },
+      ),
+  );
 }

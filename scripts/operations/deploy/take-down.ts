@@ -3,7 +3,6 @@ import { commandName } from '../../../base/commands.mjs';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { refuseWhileAttached } from '../../lib/attached.js';
 import { forgetRecord, forgetSettings, isDeployUnfinished } from '../../lib/deploy-record.js';
-import { askWhetherDockerAnswers } from '../../access/docker-command.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
 import { findUnmanaged, listed, removalCommands, type NamedObject } from '../../lib/guards.js';
 import { withOperation } from '../../lib/operation.js';
@@ -16,6 +15,7 @@ import { findTerraform, runStacks } from '../../lib/terraform.js';
 import { containersOf, openDocker } from '../../access/docker.js';
 import { noteIn, progressIn } from './deploy-lines.js';
 import { removeLeftovers } from './sweep.js';
+import { whyUnreachable } from '../../access/engines.js';
 
 export type RemovedObject = Pick<NamedObject, 'kind' | 'name'>;
 
@@ -34,9 +34,10 @@ export async function takeDown(
   { confirmed, progress }: TakeDownOptions,
 ): Promise<readonly RemovedObject[] | undefined> {
   const program = await findTerraform($);
+  const docker = openDocker();
   const before = await objectsOf(settings.prefix);
-  await refuseWhileProtected(settings, $);
-  await refuseWhileAttached(settings.prefix, $);
+  await refuseWhileProtected(settings, docker);
+  await refuseWhileAttached(settings.prefix, docker);
   if (confirmed !== undefined && !(await confirmed(before))) return undefined;
   return withOperation(settings.prefix, commandName('destroy'), async () =>
     remove(settings, program, before, progress),
@@ -49,6 +50,7 @@ async function remove(
   before: readonly RemovedObject[],
   progress: Progress,
 ): Promise<readonly RemovedObject[]> {
+  const docker = openDocker();
   await expectOwnStates(settings.prefix);
   // read it now: the Teardown hook changes the record
   const unfinished = isDeployUnfinished(settings.prefix);
@@ -68,11 +70,11 @@ async function remove(
     );
   }
   if (status !== 0) {
-    const why = (await askWhetherDockerAnswers($)) ?? cause;
+    const why = (await whyUnreachable(docker)) ?? cause;
     throw new UserError(`${why}\n${rest}; run it again. The full Terraform output is in ${log}`);
   }
   if (left.length > 0 && unfinished) {
-    await removeLeftovers(await findUnmanaged(settings.prefix, $), ['container', 'volume', 'network'], $);
+    await removeLeftovers(await findUnmanaged(settings.prefix, docker), ['container', 'volume', 'network'], docker);
     left = await objectsOf(settings.prefix);
   }
   if (left.length > 0) {
@@ -89,7 +91,7 @@ async function remove(
 
 /** Everything that carries the cluster's label. */
 export async function objectsOf(prefix: string): Promise<RemovedObject[]> {
-  const objects = await openDocker($).objects(prefix);
+  const objects = await openDocker().objects(prefix);
   return [
     ...containersOf(objects).map(({ container }) => ({ kind: 'container', name: container }) as const),
     ...objects.volumes.map((name) => ({ kind: 'volume', name }) as const),

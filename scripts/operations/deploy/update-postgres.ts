@@ -3,11 +3,11 @@ import { commandName } from '../../../base/commands.mjs';
 import { imageTag } from '../../../cluster/image-tag.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { baseImage } from '../../../setup/docker.mjs';
-import { hasImage } from '../../lib/capacity.js';
 import { rememberSettings } from '../../lib/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
 import { programDirectory } from '../../lib/paths.js';
-import { outcomeOf, required, type Shell } from '../../lib/shell.js';
+import { required } from '../../lib/shell.js';
+import { hasImage, type Engines } from '../../access/engines.js';
 
 export interface Releases {
   /** The release in the current image; undefined when the image is not built yet. */
@@ -22,13 +22,13 @@ const variable = 'PGRAFT_POSTGRES_RELEASE';
 const lookUp = 'apt-get update --quiet=2 --error-on=any >&2 && apt-cache policy postgresql-17';
 
 /** @throws UserError when Debian's package index cannot be read */
-export async function findReleases(settings: ClusterSettings, $: Shell): Promise<Releases> {
-  const image = await imageForLookup(settings, $);
+export async function findReleases(settings: ClusterSettings, docker: Engines): Promise<Releases> {
+  const image = await imageForLookup(settings, docker);
   // as root, since apt writes its lists
-  const run = ['run', '--rm', '--pull', 'never', '--user', 'root', '--entrypoint', 'sh', image, '-c', lookUp];
-  const output = await $({ timeout: limits.lookup, input: '' })`docker ${run}`;
+  const apt = { image, user: 'root', network: 'default', entrypoint: 'sh', command: ['-c', lookUp] };
+  const outcome = await docker.engines[0].runContainer(apt, { deadline: limits.lookup });
   const fix = "see that containers reach Debian's packages, as a build of the image has to; nothing was changed";
-  const policy = required(outcomeOf(output, 'apt-get update', limits.lookup), 'looking for the newest release', fix);
+  const policy = required(outcome, 'looking for the newest release', fix);
   const { installed, newest } = readPolicy(policy);
   if (newest === undefined) throw new UserError(`Debian's packages have no PostgreSQL 17; ${fix}`);
   return { installed, newest };
@@ -41,10 +41,10 @@ export function readPolicy(text: string): { installed: string | undefined; newes
 }
 
 /** The image of these settings, or its base image if it is not built yet. */
-async function imageForLookup({ packages, postgresRelease }: ClusterSettings, $: Shell): Promise<string> {
+async function imageForLookup({ packages, postgresRelease }: ClusterSettings, docker: Engines): Promise<string> {
   const built = imageTag(programDirectory, packages, postgresRelease);
   for (const image of [built, baseImage]) {
-    if (await hasImage(image, $)) return image;
+    if (await hasImage(image, docker)) return image;
   }
   throw new UserError(
     `Docker has neither ${built} nor ${baseImage}: ${commandName('start')} makes them, with the newest release; nothing was changed`,

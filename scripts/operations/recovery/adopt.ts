@@ -11,14 +11,13 @@ import {
   openDeployRecord,
   rememberSettings,
 } from '../../lib/deploy-record.js';
-import { dockerAnswer } from '../../access/docker-command.js';
 import { UserError } from '../../lib/errors.js';
 import { findUnmanaged, listed } from '../../lib/guards.js';
 import { projectDirectory, writePrivateFile } from '../../lib/paths.js';
 import { readProtection } from '../../lib/protection.js';
 import type { Report } from '../../lib/report.js';
 import { secretsPath, writeSecrets, type Secrets } from '../../lib/secrets.js';
-import { outcomeOf, type Shell } from '../../lib/shell.js';
+import { $ } from '../../lib/shell.js';
 import { planStack } from '../../lib/terraform-plan.js';
 import { deployedIds } from '../../lib/terraform-state.js';
 import { deployDirectory, findTerraform } from '../../lib/terraform.js';
@@ -29,6 +28,7 @@ import { readExistingCluster } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
 import { planReview } from '../checks/plan-review.js';
 import { rebuildState, type Present } from './rebuilt-state.js';
+import { rowsOfAll, type Engines } from '../../access/engines.js';
 
 /**
  * Changes nothing in Docker. A failed attempt leaves no Terraform state behind.
@@ -36,7 +36,11 @@ import { rebuildState, type Present } from './rebuilt-state.js';
  * @returns the review of the next deploy
  * @throws UserError when there is nothing to adopt, or the next deploy would delete data
  */
-export async function adopt({ prefix, dockerProvider }: ClusterSettings, $: Shell, report: Report): Promise<Review> {
+export async function adopt(
+  { prefix, dockerProvider }: ClusterSettings,
+  docker: Engines,
+  report: Report,
+): Promise<Review> {
   await refuseKnown(prefix);
   const found = await withLive({ prefix, dockerProvider }, inspectCluster);
   const { containers, secrets, members } = found;
@@ -50,7 +54,7 @@ export async function adopt({ prefix, dockerProvider }: ClusterSettings, $: Shel
   process.once('exit', undo);
   try {
     await report.step('a Terraform state is made of what runs', async () => {
-      const present = await findPresent(prefix, containers, $);
+      const present = await findPresent(prefix, containers, docker);
       // plan in the deploy directory, because the state holds a path relative to it
       const { json } = await planStack(settings, program, $, { refresh: true, directory: deployDirectory(prefix) });
       writePrivateFile(state, rebuildState(json, present));
@@ -136,13 +140,10 @@ function rememberActualSettings(
   return loadSettings(projectDirectory);
 }
 
-async function findPresent(prefix: string, containers: readonly Container[], $: Shell): Promise<Present> {
-  const objects = await findUnmanaged(prefix, $);
+async function findPresent(prefix: string, containers: readonly Container[], docker: Engines): Promise<Present> {
+  const objects = await findUnmanaged(prefix, docker);
   const format = '{{.Repository}}:{{.Tag}}\t{{.ID}}';
-  const output = await $({ timeout: 10_000, input: '' })`docker image ls --no-trunc --format ${format}`;
-  const images = dockerAnswer(outcomeOf(output, 'docker image ls', 10_000), 'docker image ls')
-    .split('\n')
-    .map((line) => line.split('\t'))
+  const images = (await rowsOfAll(docker, ['image', 'ls', '--no-trunc', '--format', format]))
     // Terraform identifies an image by its id followed by its tag
     .map(([name = '', id = '']) => ({ kind: 'image' as const, name, id: `${id}${name}` }));
   if (!objects.some(({ kind }) => kind === 'network')) {
@@ -150,6 +151,6 @@ async function findPresent(prefix: string, containers: readonly Container[], $: 
       `the network of cluster ${prefix} is gone; there is only ${listed(objects)}; nothing was changed`,
     );
   }
-  const { held } = await readProtection(prefix, $);
+  const { held } = await readProtection(prefix, docker);
   return { objects: [...objects, ...images], containers, isProtected: held.length > 0 };
 }

@@ -6,7 +6,7 @@ import type { LockHolder, RollingUpdateLock } from '../../../scripts/lib/rolling
 import type { Container } from '../../../scripts/access/docker.js';
 import type { Live } from '../../../scripts/access/open.js';
 import type { SqlRow } from '../../../scripts/access/sql.js';
-import { container, failed, fakeClock, ok, state, stateLines } from './fakes.js';
+import { container, failed, fakeClock, idleEngines, ok, state, stateLines } from './fakes.js';
 
 export interface FakeServer {
   readonly id: number;
@@ -57,6 +57,7 @@ export class FakeGroup {
       prefix: 'pgraft',
       provider: 'registry',
       docker: {
+        ...idleEngines,
         objects: () => {
           const containers = this.servers.map((server) => this.#container(server));
           return Promise.resolve({ containers, volumes: [], networks: ['pgraft-network'] });

@@ -1,10 +1,13 @@
 /** Fakes of the clock, Docker, SQL and the report. */
 import type { Clock } from '../../../scripts/lib/clock.js';
 import type { Report } from '../../../scripts/lib/report.js';
-import type { Outcome } from '../../../scripts/lib/shell.js';
-import type { ClusterObjects, Container, Docker } from '../../../scripts/access/docker.js';
+import type { Ended, Outcome } from '../../../scripts/lib/shell.js';
+import { openDocker, type ClusterObjects, type Container, type Docker } from '../../../scripts/access/docker.js';
 import type { NodeState } from '../../../scripts/access/node-state.js';
 import type { ClusterView, NodeView } from '../../../scripts/access/view.js';
+import type { DockerOutcome } from '../../../scripts/access/docker-errors.js';
+import { Engine } from '../../../scripts/access/engine.js';
+import { openEngines } from '../../../scripts/access/engines.js';
 
 /** A clock that advances only during sleep(). */
 export function fakeClock(): Clock & { readonly slept: number[] } {
@@ -75,14 +78,40 @@ export function container(node: number, changes: Partial<Container> = {}): Conta
   };
 }
 
+/** An engine whose docker prints what `answer` returns for its arguments, or ends like that. It starts no process. */
+export function fakeEngine(answer: (args: readonly string[]) => string | Partial<Ended>, name = 'Docker'): Engine {
+  const refuse = () => {
+    throw new Error('the fake engine only runs commands');
+  };
+  const run = (args: readonly string[]) => {
+    const given = answer(args);
+    const ended = typeof given === 'string' ? { stdout: given } : given;
+    return Promise.resolve({ exitCode: 0, signal: null, stdout: '', stderr: '', duration: 1, ...ended });
+  };
+  return new Engine(name, { run, spawn: refuse, connect: refuse });
+}
+
+/** The real Docker of the scripts on a fake engine. */
+export function dockerAnswering(answer: Parameters<typeof fakeEngine>[0]): Docker {
+  return openDocker(openEngines(fakeEngine(answer)));
+}
+
+/** For a test whose commands all go through `objects` and `exec`. */
+export const idleEngines = openEngines(
+  fakeEngine((args) => {
+    throw new Error(`the test does not expect docker ${args.join(' ')}`);
+  }),
+);
+
 /** A fake Docker with the given containers; `answer` implements `exec`. */
 export function fakeDocker(
   containers: readonly Container[],
-  answer: (container: string, command: readonly string[], input: string) => Outcome,
+  answer: (container: string, command: readonly string[], input: string) => DockerOutcome,
   rest: Partial<ClusterObjects> = {},
 ): Docker {
   const objects = { containers, volumes: [], networks: ['pgraft-network'], ...rest };
   return {
+    ...idleEngines,
     objects: () => Promise.resolve(objects),
     exec: (name, command, { input = '' }) => Promise.resolve(answer(name, command, input)),
     start: () => Promise.resolve(),

@@ -4,6 +4,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { $ } from '../../../../scripts/lib/shell.js';
 import { openDocker, type Docker } from '../../../../scripts/access/docker.js';
+import { Engine } from '../../../../scripts/access/engine.js';
+import { openEngines } from '../../../../scripts/access/engines.js';
+import { localTransport } from '../../../../scripts/access/transport.js';
 
 describe('a server', () => {
   let directory: string;
@@ -17,7 +20,8 @@ describe('a server', () => {
   /** A Docker client backed by a stub docker program. */
   function dockerThat(does: string, options: { detached?: boolean } = {}): Docker {
     writeFileSync(join(directory, 'docker'), `#!/bin/sh\n${does}\n`, { mode: 0o755 });
-    return openDocker($({ ...options, env: { ...process.env, PATH: `${directory}:${process.env['PATH'] ?? ''}` } }));
+    const shell = $({ ...options, env: { ...process.env, PATH: `${directory}:${process.env['PATH'] ?? ''}` } });
+    return openDocker(openEngines(new Engine('Docker', localTransport(shell))));
   }
 
   it.each(['', 'a = 1\n'])('runs a command that reads %j and then the end of its input', async (input) => {
@@ -66,6 +70,11 @@ describe('a server', () => {
 
   it('may be asked again where the engine only did not note how a command ended', async () => {
     const outcome = await dockerThat('[ "$1" = version ] || exit 255').exec('server', ['state'], { deadline: 15_000 });
-    expect(outcome).toEqual({ ok: false, stdout: '', problem: 'docker exec server state ended with status 255' });
+    expect(outcome).toEqual({
+      ok: false,
+      stdout: '',
+      problem: 'docker exec server state ended with status 255',
+      failure: 'unanswered',
+    });
   });
 });

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { readLogs } from '../../../../scripts/access/follow-logs.js';
 import { eventually } from '../../../support/eventually.js';
+import { openEngines } from '../../../../scripts/access/engines.js';
 
 const at = (second: number) => `2026-01-02T03:04:0${second}.000000000Z`;
 
@@ -12,6 +13,7 @@ const fakeDocker = `#!/bin/sh
 echo "$*" >> "$CALLS"
 case "$*" in
   *--since*) printf '%s\\n' '${at(2)} two' '${at(3)} three'; exec sleep 60 ;;
+  *away*|version*) echo 'Cannot connect to the Docker daemon at x' >&2; exit 1 ;;
   *gone*) echo 'Error: No such container: gone' >&2; exit 1 ;;
   *) printf '%s\\n' '${at(1)} one' '${at(2)} two' ;;
 esac
@@ -22,7 +24,9 @@ describe('readLogs', () => {
   let directory: string;
   let heard: string[];
   const read = async (container: string, reading: Parameters<typeof readLogs>[1]) =>
-    readLogs({ name: 'replica1', container }, reading, ({ text }) => heard.push(text));
+    readLogs({ name: 'replica1', container, engine: openEngines().engineOf(container) }, reading, ({ text }) =>
+      heard.push(text),
+    );
 
   beforeEach(() => {
     heard = [];
@@ -41,6 +45,10 @@ describe('readLogs', () => {
   it('ends with what there is', async () => {
     await read('server', {});
     expect(heard).toEqual(['one', 'two']);
+  });
+
+  it('fails when the engine goes away, instead of ending as an empty log', async () => {
+    await expect(read('away', {})).rejects.toThrow('Docker does not answer: Cannot connect');
   });
 
   it('follows a server that stopped and was started again, without repeating a line, until it is asked to stop', async () => {

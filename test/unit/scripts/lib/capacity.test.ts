@@ -13,7 +13,6 @@ import {
   type Need,
   type Capacity,
 } from '../../../../scripts/lib/capacity.js';
-import { dockerAnswer } from '../../../../scripts/access/docker-command.js';
 
 const room: Capacity = { memory: 8000, freeMemory: 6000, directory: '/var/lib/docker', freeDisk: 50_000 };
 const three: Need = { containers: 3, volumes: 3, image: false, memoryLimit: undefined };
@@ -113,33 +112,5 @@ describe('freeSpace', () => {
     } finally {
       rmSync(directory, { recursive: true });
     }
-  });
-});
-
-describe('dockerAnswer', () => {
-  const failed = (problem: string) => ({ ok: false, stdout: '', problem });
-
-  it('is what docker printed', () => {
-    expect(dockerAnswer({ ok: true, stdout: 'text', problem: '' }, 'Docker does not answer')).toBe('text');
-  });
-
-  it.each([
-    'permission denied while trying to connect to the Docker daemon socket at unix:///var/run/docker.sock: Get "http://x": ' +
-      'dial unix /var/run/docker.sock: connect: permission denied',
-    'permission denied while trying to connect to the docker API at unix:///var/run/docker.sock',
-  ])('suggests a permission fix, not a start, when access is denied: %s', (problem) => {
-    const ask = () => dockerAnswer(failed(problem), 'Docker does not answer');
-    expect(ask).toThrow(`this user has no right to use Docker: ${problem}; run as a user who may use Docker`);
-    expect(ask).toThrow('usermod -aG docker');
-    expect(ask).not.toThrow('start Docker');
-  });
-
-  it.each([
-    'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?',
-    'error during connect: ssh: Permission denied (publickey).',
-  ])('suggests checking Docker for other errors: %s', (problem) => {
-    const ask = () => dockerAnswer(failed(problem), 'Docker does not answer');
-    expect(ask).toThrow(`Docker does not answer: ${problem}; start Docker`);
-    expect(ask).not.toThrow('usermod');
   });
 });

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { protectedPorts, readProtection, refuseWhileProtected } from '../../../../scripts/lib/protection.js';
-import type { Shell } from '../../../../scripts/lib/shell.js';
+import { dockerAnswering } from '../fakes.js';
+import type { Docker } from '../../../../scripts/access/docker.js';
 
 /** A docker whose `ps` prints `rows`, or fails with `stderr`. */
-function listing(rows: readonly string[], stderr = ''): Shell {
-  const output = { exitCode: stderr === '' ? 0 : 1, signal: null, stderr, duration: 1, stdout: rows.join('\n') };
-  return (() => async () => Promise.resolve(output)) as unknown as Shell;
+function listing(rows: readonly string[], stderr = ''): Docker {
+  return dockerAnswering(() => ({ exitCode: stderr === '' ? 0 : 1, stderr, stdout: rows.join('\n') }));
 }
 
 describe('the protection of a cluster', () => {

@@ -1,10 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { Shell } from '../../../../scripts/lib/shell.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { readProtectionView } from '../../../../scripts/status/protection.js';
 import type { Sql } from '../../../../scripts/access/sql.js';
 import { statusPage } from '../../../../scripts/status/status-page.js';
-import { healthyView } from '../fakes.js';
+import { dockerAnswering, healthyView } from '../fakes.js';
 
 const volumes = ['pgraft-primary-data', 'pgraft-replica1-data'];
 const all = { 'pgraft-primary-data': 'running', 'pgraft-replica1-data': 'running', 'pgraft-backups': 'running' };
@@ -14,9 +13,9 @@ async function viewWith(holders: Readonly<Record<string, string>>, marked: boole
   const stdout = Object.entries(holders)
     .map(([volume, state]) => `holder\t${state}\tpgraft\t${volume}\t5432\n`)
     .join('');
-  const $ = (() => async () => Promise.resolve({ exitCode: 0, signal: null, duration: 1, stdout })) as unknown as Shell;
+  const docker = dockerAnswering(() => stdout);
   const sql = { query: async () => Promise.resolve([{ marked }]) } as unknown as Sql;
-  return { ...view, protection: await readProtectionView(view, { $, sql, volumes, deadline: 1 }) };
+  return { ...view, protection: await readProtectionView(view, { docker, sql, volumes, deadline: 1 }) };
 }
 
 describe('the status', () => {

@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import { hookCluster } from '../../../../../cluster/container-definition.js';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
-import { $ } from '../../../../../scripts/lib/shell.js';
 import { findData } from '../../../../../scripts/operations/backups/find-data.js';
 import type { NodeState } from '../../../../../scripts/access/node-state.js';
 import { container, fakeDocker, ok, state, stateLines } from '../../fakes.js';
@@ -11,7 +10,7 @@ const volumes = ['pgraft-primary-data', 'pgraft-replica1-data'];
 async function foundWith(second: Partial<NodeState>, first: Partial<NodeState> = {}) {
   const answer = (name: string) => ok(stateLines(state(name === 'pgraft-replica1' ? second : first)));
   const docker = fakeDocker([container(1), container(2)], answer, { volumes });
-  return findData(hookCluster(parseSettings({}), 'image'), { $, docker });
+  return findData(hookCluster(parseSettings({}), 'image'), docker);
 }
 
 it.each<Partial<NodeState>>([{}, { configured: 'yes', formation: 'token' }])(

@@ -1,19 +1,14 @@
-import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { defaultBackupSettings } from '../../../../../cluster/settings/backup.js';
-import type { Archive } from '../../../../../scripts/lib/archives.js';
 import { UserError } from '../../../../../scripts/lib/errors.js';
 import { locateArchive } from '../../../../../scripts/operations/backups/locate-archive.js';
+import * as restoreData from '../../../../../scripts/operations/backups/restore-data.js';
 import { silentReport } from '../../fakes.js';
+import { Engine } from '../../../../../scripts/access/engine.js';
+import type { Backup } from '../../../../../scripts/status/backups.js';
 
 /** The number of backups in each bucket that exists. */
 let buckets: Record<string, number>;
-vi.mock('../../../../../scripts/operations/backups/restore-data.js', () => ({
-  listArchive: async ({ archive }: { archive: Archive }) => {
-    const length = buckets[archive.s3?.bucket ?? ''];
-    return length === undefined ? Promise.reject(new UserError('no such bucket')) : { made: Array.from({ length }) };
-  },
-}));
-vi.mock('../../../../../scripts/access/docker-command.js', () => ({ hasVolume: async () => Promise.resolve(false) }));
 
 const place = { endpoint: 'store.example.org', region: 'here', path: '/' };
 const recorded = { name: 'one-1', encryption: 'x', s3: { ...place, bucket: 'old', key: 'k', secret: 's' } };
@@ -22,7 +17,17 @@ const options = { server, report: silentReport(), end: new AbortController().sig
 const locate = async (bucket: string) =>
   locateArchive(recorded, { prefix: 'one', backup: { ...defaultBackupSettings, s3: { ...place, bucket } } }, options);
 
+afterEach(() => {
+  vi.restoreAllMocks();
+});
+// spies, because the test files of a worker share their modules
 beforeEach(() => {
+  vi.spyOn(Engine.prototype, 'hasVolume').mockResolvedValue(false);
+  vi.spyOn(restoreData, 'listArchive').mockImplementation(async ({ archive }) => {
+    const length = buckets[archive.s3?.bucket ?? ''];
+    if (length === undefined) throw new UserError('no such bucket');
+    return Promise.resolve({ made: Array.from<Backup>({ length }), underWay: undefined });
+  });
   server.mockClear();
 });
 

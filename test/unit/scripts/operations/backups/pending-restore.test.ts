@@ -6,7 +6,6 @@ import { hookCluster } from '../../../../../cluster/container-definition.js';
 import { restoreRequest } from '../../../../../cluster/settings/restore.js';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import { currentArchive, keepArchive } from '../../../../../scripts/lib/archives.js';
-import { $ } from '../../../../../scripts/lib/shell.js';
 import { closeArchivesToRestore, expectNoRestore } from '../../../../../scripts/operations/backups/pending-restore.js';
 import { staleWarning } from '../../../../../scripts/operations/backups/restore-source.js';
 import { container, fakeDocker, ok, state, stateLines } from '../../fakes.js';
@@ -40,7 +39,7 @@ it.each([
 ] as const)('the archive %s', async (_, cluster, data, open) => {
   const answer = () => ok(stateLines(state({ data })));
   const docker = fakeDocker([container(1)], answer, { volumes: ['pgraft-primary-data'] });
-  await closeArchivesToRestore(cluster, { $, docker });
+  await closeArchivesToRestore(cluster, docker);
   expect(currentArchive('pgraft')).toEqual(open);
 });
 

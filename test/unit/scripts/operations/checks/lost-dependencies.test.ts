@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { HookCluster } from '../../../../../cluster/hook-input.js';
-import { $, type Outcome } from '../../../../../scripts/lib/shell.js';
+import type { Outcome } from '../../../../../scripts/lib/shell.js';
 import { findLostDependencies } from '../../../../../scripts/operations/checks/lost-dependencies.js';
 import { failed, fakeDocker, ok } from '../../fakes.js';
 import { declare, deployed } from '../server-facts.js';
@@ -19,7 +19,7 @@ async function find({ server: declared }: HookCluster, used: Outcome, answering 
     if (command[0] !== 'dpkg-query') return used;
     return ok(command.includes('postgresql-17-pgvector') ? `${library}/vector.so\n` : '/usr/lib/locale\n');
   });
-  return findLostDependencies(declared, { containers: [server], answering, isBuilt: false }, { $, docker });
+  return findLostDependencies(declared, { containers: [server], answering, isBuilt: false }, { docker });
 }
 
 describe('the removal of a package', () => {

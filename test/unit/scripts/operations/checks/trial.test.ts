@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { HookCluster } from '../../../../../cluster/hook-input.js';
 import { clusterTopology } from '../../../../../cluster/topology.js';
-import type { Shell } from '../../../../../scripts/lib/shell.js';
+import type { Ended } from '../../../../../scripts/lib/shell.js';
 import { repairLogins, trySettings } from '../../../../../scripts/operations/checks/trial.js';
-import { container, failed, fakeDocker, ok, silentReport } from '../../fakes.js';
+import { container, failed, fakeDocker, fakeEngine, ok, silentReport } from '../../fakes.js';
+import { openEngines } from '../../../../../scripts/access/engines.js';
 
 const cluster: HookCluster = {
   ...clusterTopology({ nodes: 3, prefix: 'pgraft', postgresPort: 5432, raftPort: 7001, bindAddress: '127.0.0.1' }),
@@ -15,24 +16,19 @@ const cluster: HookCluster = {
   protectData: false,
 };
 
-/** A fake docker command with the given result; `asked` receives its arguments. */
-function shell(ended: { exitCode: number; stderr?: string }, asked: string[][] = []): Shell {
-  const output = { signal: null, stdout: '', stderr: '', duration: 1, ...ended };
-  const running = Object.assign(Promise.resolve(output), { stdin: { on: () => undefined } });
-  return (() => (_: unknown, args: string[]) => {
+/** A Docker with `volumes`, whose containers end as given; `asked` receives their arguments. */
+function toolsWith(volumes: string[], ended: Partial<Ended>, asked: (readonly string[])[] = []) {
+  const engine = fakeEngine((args) => {
     asked.push(args);
-    return running;
-  }) as unknown as Shell;
+    return ended;
+  });
+  return { docker: { ...fakeDocker([], () => ok(), { volumes }), ...openEngines(engine) } };
 }
 
 describe('settings are tried', () => {
   it('without a network, with the memory of a server, and with the volume of the first that there is', async () => {
     const asked: string[][] = [];
-    const docker = fakeDocker([], () => ok(), { volumes: ['pgraft-replica2-data', 'pgraft-replica1-data', 'other'] });
-    await trySettings(cluster, {
-      $: shell({ exitCode: 0 }, asked),
-      docker,
-    });
+    await trySettings(cluster, toolsWith(['pgraft-replica2-data', 'pgraft-replica1-data', 'other'], {}, asked));
     expect(asked).toHaveLength(1);
     const line = asked[0]?.join(' ');
     expect(line).toMatch(/^run --rm --interactive --network none /);
@@ -43,15 +39,13 @@ describe('settings are tried', () => {
 
   it('with the volume of every server, where each has certificates', async () => {
     const asked: string[][] = [];
-    const docker = fakeDocker([], () => ok(), { volumes: ['pgraft-replica1-data', 'pgraft-primary-data'] });
-    const tools = { $: shell({ exitCode: 0 }, asked), docker };
+    const tools = toolsWith(['pgraft-replica1-data', 'pgraft-primary-data'], {}, asked);
     await trySettings({ ...cluster, reloadable: "ssl = 'on'" }, tools);
     const volumes = asked.map((line) => line[line.indexOf('--volume') + 1]?.split(':')[0]);
     expect(volumes).toEqual(['pgraft-primary-data', 'pgraft-replica1-data']);
   });
 
-  const tried = async (stderr: string) =>
-    trySettings(cluster, { $: shell({ exitCode: 1, stderr }), docker: fakeDocker([], () => ok()) });
+  const tried = async (stderr: string) => trySettings(cluster, toolsWith([], { exitCode: 1, stderr }));
 
   it('and refused with the error of PostgreSQL', async () => {
     const error = "PostgreSQL does not start with ssl = 'on': no";

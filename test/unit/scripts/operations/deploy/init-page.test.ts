@@ -7,7 +7,7 @@ import { bootstrapTitles, trialTitle } from '../../../../../scripts/operations/d
 import { initLines, provenBy } from '../../../../../scripts/operations/deploy/init-page.js';
 import { pageCommands, pageOutput, translated } from '../../../../cluster/pages/page.js';
 
-const page = readFileSync(join(import.meta.dirname, '../../../cluster/pages/cluster-script.md'), 'utf8');
+const page = readFileSync(join(import.meta.dirname, '../../../../cluster/pages/cluster-script.md'), 'utf8');
 const cluster = (nodes: number) => clusterTopology(parseSettings({ context: { nodes } }));
 const hook = (text: string) => `cluster  \x1b[1mterraform_data.join (local-exec):\x1b[0m \x1b[0m${text}`;
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { HookCluster } from '../../../../../cluster/hook-input.js';
-import type { Shell } from '../../../../../scripts/lib/shell.js';
 import { applyProtection, releaseVolume } from '../../../../../scripts/operations/deploy/protect.js';
 import { declared } from '../../fake-group.js';
-import { fakeDocker, ok, silentReport } from '../../fakes.js';
+import { fakeDocker, fakeEngine, ok, silentReport } from '../../fakes.js';
+import { openEngines } from '../../../../../scripts/access/engines.js';
 
 /** An engine that keeps holders and markers, and notes the held volumes after every change. */
 class Engine {
@@ -11,8 +11,7 @@ class Engine {
   readonly marked = new Set<string>();
   readonly history: string[][] = [];
   refusesToRun = false;
-  readonly $ = (() => async (_: TemplateStringsArray, args: readonly string[]) =>
-    Promise.resolve({ exitCode: 0, signal: null, stderr: '', duration: 1, ...this.#answer(args) })) as unknown as Shell;
+  readonly engines = openEngines(fakeEngine((args) => this.#answer(args)));
 
   get held(): string[] {
     return [...new Set([...this.holders.values()].map(({ labels }) => labels[1] ?? ''))].sort();
@@ -24,7 +23,7 @@ class Engine {
       else this.marked.delete(container);
       return ok();
     });
-    await applyProtection(cluster, { $: this.$, docker, report: silentReport() });
+    await applyProtection(cluster, { docker: { ...docker, ...this.engines }, report: silentReport() });
   }
 
   #answer([command, ...args]: readonly string[]) {
@@ -102,13 +101,13 @@ describe('applying protectData', () => {
 describe('a server that has left', () => {
   it('releases its own volume only', async () => {
     const engine = await protectedEngine();
-    await releaseVolume(2, on(1), engine.$);
+    await releaseVolume(2, on(1), engine.engines);
     expect(engine.held).toEqual(['pgraft-backups', 'pgraft-primary-data']);
   });
 
   it('keeps its holder while it is still declared', async () => {
     const engine = await protectedEngine();
-    await releaseVolume(2, on(2), engine.$);
+    await releaseVolume(2, on(2), engine.engines);
     expect(engine.held).toEqual(ofTwo);
   });
 });

@@ -4,27 +4,28 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { statePath } from '../../../../../cluster/state-path.js';
 import type { DeployRecord } from '../../../../../scripts/lib/deploy-record.js';
 import { clusterDirectory, projectDirectory } from '../../../../../scripts/lib/paths.js';
-import type { Shell } from '../../../../../scripts/lib/shell.js';
 import {
   stopWhenSafe,
   sweepBeforeTeardown,
   sweepKilledDeploy,
 } from '../../../../../scripts/operations/deploy/sweep-killed.js';
 import { FakeGroup } from '../../fake-group.js';
+import { dockerAnswering } from '../../fakes.js';
+import type { Docker } from '../../../../../scripts/access/docker.js';
 
 /** No real cluster has this name, so its directory holds only the state that these tests write. */
 const prefix = 'unit-test-sweep-killed';
 const settings = { prefix, dockerProvider: 'embedded' } as const;
 
 /** A docker with containers `known` (Terraform knows it) and `made` (it does not), and the cluster's network. */
-function fakeShell(): { shell: Shell; removed: string[] } {
+function recordingDocker(): { docker: Docker; removed: string[] } {
   const removed: string[] = [];
-  const run = (parts: TemplateStringsArray, ...values: (string | readonly string[])[]) => {
-    const line = parts.map((part, index) => part + [values[index] ?? ''].flat().join(' ')).join('');
+  const docker = dockerAnswering((args) => {
+    const line = `docker ${args.join(' ')}`;
     if (line.includes(' rm ')) removed.push(line);
-    return Promise.resolve({ exitCode: 0, signal: null, stderr: '', duration: 1, stdout: answer(line) });
-  };
-  return { shell: (() => run) as unknown as Shell, removed };
+    return answer(line);
+  });
+  return { docker, removed };
 }
 
 function answer(line: string): string {
@@ -68,9 +69,9 @@ describe('what a killed deploy of a running cluster left', () => {
   });
 
   it('is stopped when that is safe, then removed; managed containers stay', async () => {
-    const { shell, removed } = fakeShell();
+    const { docker, removed } = recordingDocker();
     const record = fakeRecord([]);
-    expect(await sweepKilledDeploy(settings, shell, { record, stopContainer })).toEqual(['made']);
+    expect(await sweepKilledDeploy(settings, docker, { record, stopContainer })).toEqual(['made']);
     expect(spared).toEqual(['made']);
     expect(removed).toEqual(['docker container rm made-id']);
     expect(record.written).toEqual([]);
@@ -80,43 +81,43 @@ describe('what a killed deploy of a running cluster left', () => {
     ['was there when that deploy began', ['made-id']],
     ['may be anybody’s, since no deploy of this checkout ever began', undefined],
   ])('stays when it %s, and is noted', async (_, begun) => {
-    const { shell, removed } = fakeShell();
+    const { docker, removed } = recordingDocker();
     const record = fakeRecord(begun);
-    expect(await sweepKilledDeploy(settings, shell, { record, stopContainer })).toEqual([]);
+    expect(await sweepKilledDeploy(settings, docker, { record, stopContainer })).toEqual([]);
     expect(removed).toEqual([]);
     expect(record.written).toEqual(['made-id']);
   });
 
   it('is not looked for before there is a cluster, and nothing is noted: the hook Guard begins the record', async () => {
     deployed();
-    const { shell, removed } = fakeShell();
+    const { docker, removed } = recordingDocker();
     const record = fakeRecord(undefined);
-    expect(await sweepKilledDeploy(settings, shell, { record, stopContainer })).toEqual([]);
+    expect(await sweepKilledDeploy(settings, docker, { record, stopContainer })).toEqual([]);
     expect(removed).toEqual([]);
     expect(record.written).toBeUndefined();
   });
 
   it('stays when the network is another checkout’s: so is the cluster', async () => {
     deployed('known-id');
-    const { shell, removed } = fakeShell();
-    await sweepKilledDeploy(settings, shell, { record: fakeRecord([]), stopContainer });
+    const { docker, removed } = recordingDocker();
+    await sweepKilledDeploy(settings, docker, { record: fakeRecord([]), stopContainer });
     expect(removed).toEqual([]);
   });
 
   it('is not looked for with a state that is another cluster’s', async () => {
     const resources = [{ type: 'docker_volume', instances: [{ attributes: { id: 'x', name: 'shop-primary-data' } }] }];
     writeFileSync(statePath(projectDirectory, prefix), JSON.stringify({ resources }));
-    const { shell, removed } = fakeShell();
-    await expect(sweepKilledDeploy(settings, shell, { record: fakeRecord([]), stopContainer })).rejects.toThrow(
+    const { docker, removed } = recordingDocker();
+    await expect(sweepKilledDeploy(settings, docker, { record: fakeRecord([]), stopContainer })).rejects.toThrow(
       /is not the state of cluster unit-test-sweep-killed: it has docker_volume shop-primary-data\. A deploy or a destroy would remove that/,
     );
     expect(removed).toEqual([]);
   });
 
   it('goes at once when the whole cluster is torn down, and nothing is remembered', async () => {
-    const { shell, removed } = fakeShell();
+    const { docker, removed } = recordingDocker();
     const record = fakeRecord([]);
-    await sweepBeforeTeardown(prefix, shell, record);
+    await sweepBeforeTeardown(prefix, docker, record);
     expect(removed).toEqual(['docker container rm --force made-id']);
     expect(record.written).toBeUndefined();
   });

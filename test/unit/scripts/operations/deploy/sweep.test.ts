@@ -1,9 +1,9 @@
-import { PassThrough } from 'node:stream';
 import { afterEach, describe, expect, it } from 'vitest';
 import { beginFirstDeploy, finishFirstDeploy, forgetRecord } from '../../../../../scripts/lib/deploy-record.js';
 import type { NamedObject } from '../../../../../scripts/lib/guards.js';
-import type { Shell } from '../../../../../scripts/lib/shell.js';
 import { removeLeftovers, sweepFirstDeploy } from '../../../../../scripts/operations/deploy/sweep.js';
+import { dockerAnswering } from '../../fakes.js';
+import type { Docker } from '../../../../../scripts/access/docker.js';
 
 /** No real cluster has this name, so its directory holds only the record that these tests write. */
 const prefix = 'unit-test-sweep';
@@ -12,20 +12,14 @@ describe('sweepFirstDeploy', () => {
   const states: Readonly<Record<string, string>> = { waiting: 'none', formed: 'consumed' };
 
   /** A docker with a container that waits for data, one of a formed cluster, one never started, a volume and a network. */
-  function fakeShell(): { shell: Shell; removed: string[] } {
+  function recordingDocker(): { docker: Docker; removed: string[] } {
     const removed: string[] = [];
-    const run = (parts: TemplateStringsArray, ...values: (string | readonly string[])[]) => {
-      const line = parts.map((part, index) => part + [values[index] ?? ''].flat().join(' ')).join('');
+    const docker = dockerAnswering((args) => {
+      const line = `docker ${args.join(' ')}`;
       if (line.includes(' rm ')) removed.push(line);
-      const ok = { exitCode: 0, signal: null, stderr: '', duration: 1 };
-      const output = {
-        ...ok,
-        stdout: answer(line),
-        ...(line.includes('exec') && line.includes('idle') && { exitCode: 1 }),
-      };
-      return Object.assign(Promise.resolve(output), { stdin: new PassThrough() });
-    };
-    return { shell: (() => run) as unknown as Shell, removed };
+      return line.includes('exec') && line.includes('idle') ? { exitCode: 1 } : answer(line);
+    });
+    return { docker, removed };
   }
 
   function answer(line: string): string {
@@ -46,8 +40,8 @@ describe('sweepFirstDeploy', () => {
 
   it('takes containers that never were part of a cluster, and on a deploy no volume', async () => {
     beginFirstDeploy(prefix);
-    const { shell, removed } = fakeShell();
-    await sweepFirstDeploy(prefix, ['container', 'network'], shell);
+    const { docker, removed } = recordingDocker();
+    await sweepFirstDeploy(prefix, ['container', 'network'], docker);
     expect(removed).toEqual([
       'docker container rm --force waiting',
       'docker container rm idle',
@@ -56,11 +50,11 @@ describe('sweepFirstDeploy', () => {
   });
 
   it('does nothing once the cluster has formed, nor where no deploy has begun', async () => {
-    const { shell, removed } = fakeShell();
-    await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], shell);
+    const { docker, removed } = recordingDocker();
+    await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], docker);
     beginFirstDeploy(prefix);
     finishFirstDeploy(prefix);
-    await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], shell);
+    await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], docker);
     expect(removed).toEqual([]);
   });
 });
@@ -70,25 +64,34 @@ describe('removeLeftovers', () => {
   const all = [object('network', 'n1'), object('volume', 'v1'), object('container', 'c1'), object('container', 'c2')];
 
   /** A fake docker that lists c1 as never started, and records removals. */
-  function fakeShell(): { shell: Shell; removed: string[] } {
+  function recordingDocker(): { docker: Docker; removed: string[] } {
     const removed: string[] = [];
-    const run = (parts: TemplateStringsArray, ...values: (string | readonly string[])[]) => {
-      const line = parts.map((part, index) => part + [values[index] ?? ''].flat().join(' ')).join('');
+    const docker = dockerAnswering((args) => {
+      const line = `docker ${args.join(' ')}`;
       if (line.includes(' rm ')) removed.push(line);
-      return Promise.resolve({ stdout: line.includes('status=created') ? 'c1\n' : '' });
-    };
-    return { shell: (() => run) as unknown as Shell, removed };
+      return line.includes('status=created') ? 'c1\n' : '';
+    });
+    return { docker, removed };
   }
 
   it('never takes a container that was started, and never uses force', async () => {
-    const { shell, removed } = fakeShell();
-    await removeLeftovers(all, ['container', 'volume', 'network'], shell);
+    const { docker, removed } = recordingDocker();
+    await removeLeftovers(all, ['container', 'volume', 'network'], docker);
     expect(removed).toEqual(['docker container rm c1', 'docker volume rm v1', 'docker network rm n1']);
   });
 
+  it.each(['ps', 'volume'])(
+    'fails when the engine goes away at docker %s, so that nothing is forgotten',
+    async (lost) => {
+      const away = { exitCode: 1, stderr: 'Cannot connect to the Docker daemon at x' };
+      const docker = dockerAnswering(([command]) => (command === lost ? away : ''));
+      await expect(removeLeftovers(all, ['container', 'volume'], docker)).rejects.toThrow('Docker does not answer');
+    },
+  );
+
   it('leaves volumes alone unless they are asked for', async () => {
-    const { shell, removed } = fakeShell();
-    await removeLeftovers(all, ['container', 'network'], shell);
+    const { docker, removed } = recordingDocker();
+    await removeLeftovers(all, ['container', 'network'], docker);
     expect(removed).toEqual(['docker container rm c1', 'docker network rm n1']);
   });
 });

@@ -4,13 +4,12 @@ import { imageTag } from '../../../../../cluster/image-tag.js';
 import { loadSettings } from '../../../../../cluster/settings/load.js';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import { clusterDirectory, projectDirectory } from '../../../../../scripts/lib/paths.js';
-import type { Shell } from '../../../../../scripts/lib/shell.js';
 import { findReleases, readPolicy, requestRelease } from '../../../../../scripts/operations/deploy/update-postgres.js';
 import { causesOf } from '../../../../../scripts/plan/causes.js';
 import type { ClusterChanges } from '../../../../../scripts/plan/changes.js';
 import { withReleases } from '../../../../../scripts/plan/situation.js';
 import type { ResourceChange } from '../../../../../scripts/plan/terraform-plan.js';
-import { healthyView, withNode } from '../../fakes.js';
+import { dockerAnswering, healthyView, withNode } from '../../fakes.js';
 
 const base = 'debian:trixie-slim';
 const [older, newer] = ['17.11-0+deb13u1', '17.12-0+deb13u1'] as const;
@@ -20,21 +19,12 @@ const policy = (installed: string, candidate: string) =>
 /** A docker that has `images`, and in whose containers apt prints `printed`, or fails. */
 function fakeDocker(images: readonly string[], printed: string | undefined) {
   const lines: string[] = [];
-  const run = async (parts: TemplateStringsArray, ...values: (string | readonly string[])[]) => {
-    const line = parts.map((part, index) => `${part}${[values[index] ?? ''].flat().join(' ')}`).join('');
-    lines.push(line);
-    const ended = (exitCode: number, stdout = '', stderr = '') => ({
-      exitCode,
-      signal: null,
-      stdout,
-      stderr,
-      duration: 1,
-    });
-    const inspected = /^docker image ls --quiet (.*)$/.exec(line)?.[1];
-    if (inspected !== undefined) return Promise.resolve(ended(0, images.includes(inspected) ? '0a1b\n' : ''));
-    return Promise.resolve(printed === undefined ? ended(100, '', 'E: Failed to fetch InRelease') : ended(0, printed));
-  };
-  return { $: (() => run) as unknown as Shell, lines };
+  const docker = dockerAnswering((args) => {
+    lines.push(args.join(' '));
+    if (args[0] === 'image') return images.includes(args.at(-1) ?? '') ? '0a1b\n' : '';
+    return printed ?? { exitCode: 100, stderr: 'E: Failed to fetch InRelease' };
+  });
+  return { docker, lines };
 }
 
 describe('npm run update-postgres', () => {
@@ -42,14 +32,14 @@ describe('npm run update-postgres', () => {
   const built = imageTag(projectDirectory);
 
   it('queries apt in the image of the servers', async () => {
-    const { $, lines } = fakeDocker([built, base], policy(older, newer));
-    expect(await findReleases(settings, $)).toEqual({ installed: older, newest: newer });
+    const { docker, lines } = fakeDocker([built, base], policy(older, newer));
+    expect(await findReleases(settings, docker)).toEqual({ installed: older, newest: newer });
     expect(lines.at(-1)).toContain(` ${built} `);
   });
 
   it('queries apt in the base image until the server image is built', async () => {
-    const { $, lines } = fakeDocker([base], policy('(none)', newer));
-    expect(await findReleases(settings, $)).toEqual({ installed: undefined, newest: newer });
+    const { docker, lines } = fakeDocker([base], policy('(none)', newer));
+    expect(await findReleases(settings, docker)).toEqual({ installed: undefined, newest: newer });
     expect(lines.at(-1)).toContain(` ${base} `);
   });
 
@@ -64,7 +54,7 @@ describe('npm run update-postgres', () => {
     ['Debian has no PostgreSQL 17', [base], policy('(none)', '(none)'), 'have no PostgreSQL 17'],
     ['Debian does not know the package', [base], '', 'have no PostgreSQL 17'],
   ])('changes nothing and says so when %s', async (_, images, printed, message) => {
-    const looking = findReleases(settings, fakeDocker(images, printed).$);
+    const looking = findReleases(settings, fakeDocker(images, printed).docker);
     await expect(looking).rejects.toThrow(message);
     await expect(looking).rejects.toThrow('nothing was changed');
   });

@@ -1,0 +1,182 @@
+/**
+ * One Docker engine, and what is done on it. A method that waits for docker throws UnreachableError when the engine does
+ * not answer, so an empty list or `false` always is the engine's own answer.
+ */
+import type { ChildProcess, ChildProcessWithoutNullStreams } from 'node:child_process';
+import type { Socket } from 'node:net';
+import { createInterface } from 'node:readline';
+import { waitForExit } from '../lib/command.js';
+import { UserError, type InterruptedError } from '../lib/errors.js';
+import { outcomeOf, required } from '../lib/shell.js';
+import { engineFix, engineProblem, failureOf, silence, UnreachableError, type DockerOutcome } from './docker-errors.js';
+import type { Endpoint } from './docker.js';
+import { runArguments, type TemporaryContainer } from './temporary-container.js';
+import type { RunOptions, Transport } from './transport.js';
+
+export interface LongCommand {
+  /** Standard input. */
+  readonly input: string;
+  /** Called for each line of standard output. */
+  readonly onLine: (line: string) => void;
+  /** Terminates the command. */
+  readonly end: AbortSignal;
+}
+
+export interface Build {
+  readonly image: string;
+  readonly context: string;
+  /** More options of docker build. */
+  readonly options: readonly string[];
+}
+
+/** Milliseconds. */
+const deadlines = { query: 10_000, change: 60_000, build: 1_200_000 };
+
+/** docker exec exits silently with this code if the engine went away or did not record the command's exit code. */
+const unknownExitCode = 255;
+
+/** How many of the last lines of standard error go into the error message of a long command. */
+const errorLines = 4;
+
+export class Engine {
+  /** @param name what messages call it */
+  constructor(
+    readonly name: string,
+    private readonly transport: Transport,
+  ) {}
+
+  /** Runs `docker <args>`. @param what names the command in a problem */
+  async run(args: readonly string[], options: RunOptions, what = 'docker'): Promise<DockerOutcome> {
+    const ended = await this.transport.run(args, options);
+    const outcome = outcomeOf(ended, what, options.deadline);
+    if (outcome.ok) return outcome;
+    const isExitUnknown = ended.exitCode === unknownExitCode && ended.stderr.trim() === '';
+    const problem = isExitUnknown ? await this.whyUnreachable() : engineProblem(this.name, outcome.problem);
+    if (problem !== undefined) throw new UnreachableError(problem);
+    const failure = outcome.timedOut === true ? 'unanswered' : failureOf(ended);
+    return { ...outcome, ...(failure !== undefined && { failure }) };
+  }
+
+  /** Starts `docker <args>` with pipes, and leaves its end to the caller. */
+  spawn(args: readonly string[], { detached = false } = {}): ChildProcessWithoutNullStreams {
+    return this.transport.spawn(args, { stdio: 'pipe', detached }) as ChildProcessWithoutNullStreams;
+  }
+
+  /** Begins to connect to a published port. */
+  connect(endpoint: Endpoint): Socket {
+    return this.transport.connect(endpoint);
+  }
+
+  /** Cause and fix if it does not answer within `deadline` milliseconds; undefined if it does. */
+  async whyUnreachable(deadline = deadlines.query): Promise<string | undefined> {
+    const ended = await this.transport.run(['version', '--format', '{{.Server.Version}}'], { deadline });
+    const { ok, problem } = outcomeOf(ended, 'docker version', deadline);
+    return ok ? undefined : (engineProblem(this.name, problem) ?? silence(this.name, problem));
+  }
+
+  /** The output of a quick query as rows of tab-separated columns. Any failure counts as no answer. */
+  async rows(args: readonly string[]): Promise<string[][]> {
+    const { ok, stdout, problem } = await this.run(args, { deadline: deadlines.query });
+    if (!ok) throw new UnreachableError(silence(this.name, problem));
+    return stdout
+      .split('\n')
+      .filter((line) => line !== '')
+      .map((line) => line.split('\t'));
+  }
+
+  /** The JSON of `docker container inspect`, without the containers that the engine says are gone. */
+  async inspect(containers: readonly string[]): Promise<string> {
+    const args = ['container', 'inspect', ...containers];
+    // whatever the error, docker prints a valid list of the other containers
+    const { ok, stdout, problem, failure } = await this.run(args, { deadline: deadlines.query });
+    if (ok || failure === 'absent') return stdout;
+    throw new UnreachableError(silence(this.name, problem));
+  }
+
+  async hasImage(tag: string): Promise<boolean> {
+    return (await this.rows(['image', 'ls', '--quiet', tag])).length > 0;
+  }
+
+  async hasVolume(name: string): Promise<boolean> {
+    return (await this.rows(['volume', 'ls', '--quiet', '--filter', `name=${name}`])).flat().includes(name);
+  }
+
+  /** @param label `name=value` */
+  async createVolume(name: string, label: string): Promise<void> {
+    const what = 'docker volume create';
+    const args = ['volume', 'create', '--label', label, name];
+    required(await this.run(args, { deadline: deadlines.change }, what), what, engineFix);
+  }
+
+  /** Succeeds if the objects are gone afterwards, and fails if Docker refuses to remove one. */
+  async remove(
+    kind: 'container' | 'network' | 'volume',
+    names: readonly string[],
+    { force = false } = {},
+  ): Promise<DockerOutcome> {
+    const args = [kind, 'rm', ...(force ? ['--force'] : []), ...names];
+    const outcome = await this.run(args, { deadline: deadlines.change }, `docker ${kind} rm`);
+    if (outcome.timedOut === true) throw new UnreachableError(silence(this.name, outcome.problem));
+    return outcome.failure === 'absent' ? { ok: true, stdout: outcome.stdout, problem: '' } : outcome;
+  }
+
+  /** @param onText gets the builder's output as it arrives @returns also all of that output */
+  async build(
+    { image, context, options }: Build,
+    onText: (text: string) => void,
+  ): Promise<{ ok: boolean; log: string }> {
+    let errors = '';
+    const onErrors = (text: string) => {
+      errors += text;
+      onText(text);
+    };
+    const args = ['build', '--force-rm', '--tag', image, ...options, context];
+    const { ok, stdout } = await this.run(args, { deadline: deadlines.build, onOutput: onText, onErrors });
+    return { ok, log: `${stdout.trimEnd()}\n${errors.trimEnd()}` };
+  }
+
+  async runContainer(container: TemporaryContainer, options: RunOptions): Promise<DockerOutcome> {
+    return this.run(runArguments(container), options, 'docker run');
+  }
+
+  /** Like runContainer, without a deadline. @throws UserError with its last error lines; InterruptedError */
+  async followContainer(container: TemporaryContainer, { input, onLine, end }: LongCommand): Promise<void> {
+    end.throwIfAborted();
+    const child = this.spawn(runArguments(container), { detached: true });
+    const errors: string[] = [];
+    const stop = () => child.kill('SIGTERM');
+    end.addEventListener('abort', stop, { once: true });
+    createInterface({ input: child.stdout }).on('line', onLine);
+    createInterface({ input: child.stderr }).on('line', (line) => {
+      errors.push(line);
+      errors.splice(0, errors.length - errorLines);
+    });
+    // a command that fails early may exit without reading its input
+    child.stdin.on('error', () => undefined);
+    child.stdin.end(input);
+    try {
+      const status = await waitForExit(child);
+      if (end.aborted) throw end.reason as InterruptedError;
+      if (status === 0) return;
+      const own = errors.findLast((line) => line.startsWith('pgraft-node: '))?.slice('pgraft-node: '.length);
+      if (own === undefined) await this.expectReachable();
+      throw new UserError(own ?? (errors.join('; ') || `docker ended with status ${status}`));
+    } finally {
+      end.removeEventListener('abort', stop);
+    }
+  }
+
+  /** For a process of spawn() that has failed: its error need not tell that the engine went away. */
+  async expectReachable(): Promise<void> {
+    const problem = await this.whyUnreachable();
+    if (problem !== undefined) throw new UnreachableError(problem);
+  }
+
+  /** Runs a command in a container with this process's terminal or pipes. @param environment each as `name=value` */
+  attach(container: string, command: readonly string[], environment: readonly string[]): ChildProcess {
+    const terminal = process.stdin.isTTY && process.stdout.isTTY ? ['--tty'] : [];
+    const variables = environment.flatMap((variable) => ['--env', variable]);
+    const args = ['exec', '--interactive', ...terminal, ...variables, container, ...command];
+    return this.transport.spawn(args, { stdio: 'inherit' });
+  }
+}

@@ -1,0 +1,46 @@
+/** The way to an engine and its machine. No other module starts `docker` or opens a connection. */
+import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
+import { connect, type Socket } from 'node:net';
+import { $, type Ended, type Shell } from '../lib/shell.js';
+import type { Endpoint } from './docker.js';
+
+export interface RunOptions {
+  /** Milliseconds, after which docker is killed. */
+  readonly deadline: number;
+  /** Standard input. @default - none */
+  readonly input?: string | undefined;
+  /** Gets standard output as it arrives. */
+  readonly onOutput?: ((text: string) => void) | undefined;
+  /** Gets standard error as it arrives. */
+  readonly onErrors?: ((text: string) => void) | undefined;
+  /** Runs outside the terminal's process group, where Ctrl-C does not interrupt it. @default false */
+  readonly detached?: boolean;
+}
+
+export interface Transport {
+  /** Runs `docker <args>` to its end or its deadline. */
+  run(args: readonly string[], options: RunOptions): Promise<Ended>;
+  /** Starts `docker <args>`, without a deadline. */
+  spawn(args: readonly string[], options: Pick<SpawnOptions, 'stdio' | 'detached'>): ChildProcess;
+  /** Begins to connect to a port that the engine's machine publishes. */
+  connect(endpoint: Endpoint): Socket;
+}
+
+/** To the engine that the docker CLI chooses by the user's contexts and variables, which is on this machine. */
+export function localTransport(shell: Shell = $): Transport {
+  return {
+    async run(args, { deadline, input = '', onOutput, onErrors, detached }) {
+      // zx treats an empty string as no input and would never close the pipe
+      const limited = shell({ timeout: deadline, input: Buffer.from(input), ...(detached === true && { detached }) });
+      // an interrupted `docker exec` exits with 0, so the shell, which gets the signal too, sets the status
+      const running = limited`trap 'exit 130' INT; trap 'exit 143' TERM; docker ${args}`;
+      // on a broken pipe docker has failed early, and reports the cause itself
+      running.stdin.on('error', () => undefined);
+      running.stdout.on('data', (part: Buffer) => onOutput?.(part.toString()));
+      running.stderr.on('data', (part: Buffer) => onErrors?.(part.toString()));
+      return running;
+    },
+    spawn: (args, options) => spawn('docker', args, options),
+    connect: ({ host, port }) => connect({ host, port }),
+  };
+}
