@@ -1,99 +1,71 @@
 /*
  * connections.c
- *	  See relay.h.  Bytes are copied both ways.  Reading from one end pauses while the other cannot take more.
+ *	  The life of a connection: which server it gets, and when it ends.  See relay.h.
+ *
+ * Each state has a queue, oldest first, so that no event of a session makes us look at all the others.
  */
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "relay.h"
+#include "connection.h"
 
-#define BUFFER_SIZE (32 * 1024)
-#define RETRY_MS	20
-#define CONNECT_MS	2000
-#define LIVENESS_MS 500
+#define RETRY_MS   20
+#define WATCH_MS   500
+#define CONNECT_MS 2000
+#define LINGER_MS  5000
+/* For the first packet: PostgreSQL's authentication_timeout, or much less while other clients wait for a place. */
+#define STARTUP_MS		   60000
+#define CROWDED_STARTUP_MS 1000
 
-typedef enum State
-{
-	STARTING,	/* reads PgBouncer's first message, which decides where the connection goes */
-	WAITING,	/* for a server */
-	CONNECTING, /* to a server, or disconnecting from it to wait again */
-	OPEN,
-	CLOSING
-} State;
-
-struct Connection;
-
-typedef struct End
-{
-	union
-	{
-		uv_handle_t handle;
-		uv_stream_t stream;
-		uv_pipe_t pipe;
-		uv_tcp_t tcp;
-	} u;
-	struct Connection *connection;
-	struct End *other;
-	char buffer[BUFFER_SIZE]; /* read from this end, not yet written to the other */
-	uv_write_t write;		  /* to this end */
-	bool writing;
-	bool ended; /* end of file was read */
-} End;
-
-typedef struct Connection
-{
-	struct Connection *next;
-	State state;
-	uint64_t since; /* start of the connection attempt */
-	Server *server;
-	End bouncer;
-	End postgres;
-	bool has_postgres; /* its handle is initialized */
-	int closing;	   /* handles still to be closed */
-	uv_connect_t connect;
-
-	Startup request; /* sent again to another server if this one fails before it replies */
-	Startup reply;
-} Connection;
-
-static Connection *connections;
+static TAILQ_HEAD(, Connection) queues[N_STATES];
 static unsigned long awaited_drain; /* 0: none */
+static Server *latest_server;		/* that a connection was opened to */
 static uv_timer_t retry;
-static uv_timer_t liveness;
+static uv_timer_t watch;
 
 static void retry_waiting(uv_timer_t *timer);
-static void check_liveness(uv_timer_t *timer);
-static void route(Connection *connection);
-static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *text);
-
-void
-connections_begin(void)
-{
-	uv_timer_init(uv_default_loop(), &retry);
-	uv_timer_init(uv_default_loop(), &liveness);
-	uv_timer_start(&liveness, check_liveness, LIVENESS_MS, LIVENESS_MS);
-}
 
 static void
-retry_soon(void)
+enter(Connection *connection, State state)
 {
-	if (!uv_is_active((uv_handle_t *) &retry))
+	TAILQ_REMOVE(&queues[connection->state], connection, link);
+	TAILQ_INSERT_TAIL(&queues[state], connection, link);
+	connection->state = state;
+	connection->since = uv_now(uv_default_loop());
+	if ((state == WAITING || state == CONNECTING) && !uv_is_active((uv_handle_t *) &retry))
 		uv_timer_start(&retry, retry_waiting, RETRY_MS, RETRY_MS);
 }
 
-/* --- closing --- */
+/* `end` must take the connection out of its state. */
+static void
+expire(State state, uint64_t limit_ms, void (*end)(Connection *))
+{
+	Connection *oldest;
+
+	while ((oldest = TAILQ_FIRST(&queues[state])) != NULL && uv_now(uv_default_loop()) - oldest->since > limit_ms)
+		end(oldest);
+}
+
+/* --- draining --- */
+
+static bool
+has_client_off_target(State state)
+{
+	Connection *connection;
+
+	TAILQ_FOREACH(connection, &queues[state], link)
+	{
+		if (!is_target(connection->server) && !startup_is_lookup(&connection->request))
+			return true;
+	}
+	return false;
+}
 
 static void
 check_drained(void)
 {
-	if (awaited_drain == 0)
+	if (awaited_drain == 0 || has_client_off_target(CONNECTING) || has_client_off_target(OPEN))
 		return;
-	for (Connection *connection = connections; connection != NULL; connection = connection->next)
-	{
-		if (connection->has_postgres && !is_target(connection->server) && !startup_is_lookup(&connection->request))
-			return;
-	}
 	printf("drained %lu\n", awaited_drain);
 	fflush(stdout);
 	awaited_drain = 0;
@@ -106,16 +78,17 @@ report_when_drained(unsigned long number)
 	check_drained();
 }
 
-static void
-forget(Connection *connection)
-{
-	Connection **place = &connections;
+/* --- closing --- */
 
-	while (*place != connection)
-		place = &(*place)->next;
-	*place = connection->next;
-	free(connection);
-	check_drained();
+static void
+wait_again(Connection *connection)
+{
+	if (!startup_is_complete(&connection->request))
+		enter(connection, STARTING);
+	else if (is_target(connection->server))
+		enter(connection, WAITING);
+	else
+		route_connection(connection);
 }
 
 static void
@@ -123,144 +96,86 @@ end_closed(uv_handle_t *handle)
 {
 	Connection *connection = ((End *) handle->data)->connection;
 
-	if (--connection->closing == 0)
-		forget(connection);
+	if (--connection->handles == 0)
+	{
+		TAILQ_REMOVE(&queues[CLOSING], connection, link);
+		startup_clear(&connection->request);
+		startup_clear(&connection->reply);
+		free(connection);
+		release_place();
+	}
+	else if (connection->state == LEAVING)
+		wait_again(connection);
+	check_drained();
 }
 
 static void
+disconnect(Connection *connection, State next)
+{
+	if (connection->state == CONNECTING || connection->state == OPEN)
+		uv_close(&connection->postgres.u.handle, end_closed);
+	enter(connection, next);
+}
+
+void
 close_connection(Connection *connection)
 {
 	if (connection->state == CLOSING)
 		return;
-	connection->state = CLOSING;
-	connection->closing = connection->has_postgres ? 2 : 1;
-	uv_close(&connection->bouncer.u.handle, end_closed);
-	if (connection->has_postgres && !uv_is_closing(&connection->postgres.u.handle))
-		uv_close(&connection->postgres.u.handle, end_closed);
+	disconnect(connection, CLOSING);
+	uv_close(&connection->client.u.handle, end_closed);
+}
+
+/* Closing a socket with unread input would reset it, and drop what is not sent yet. */
+void
+finish_connection(Connection *connection)
+{
+	disconnect(connection, LINGERING);
+	if (connection->client_ended || uv_shutdown(&connection->client.shutdown, &connection->client.u.stream, NULL) != 0)
+		close_connection(connection);
 }
 
 /* --- losing a server --- */
 
-static void
-server_left(uv_handle_t *handle)
+bool
+retry_connection(Connection *connection)
 {
-	Connection *connection = ((End *) handle->data)->connection;
-
-	connection->has_postgres = false;
-	if (connection->state == CLOSING)
-	{
-		end_closed(handle);
-		return;
-	}
-	connection->state = WAITING;
-	retry_soon();
-	check_drained();
+	if (connection->settled || connection->client_ended || startup_is_cancel(&connection->request) ||
+		(connection->state == OPEN && !startup_is_repeatable(&connection->request)))
+		return false;
+	disconnect(connection, LEAVING);
+	return true;
 }
 
-/* A login without a reply waits for the next server.  A session, or a request to cancel one, ends with its server. */
 static void
 server_failed(Connection *connection)
 {
-	if (connection->reply.size > 0 || startup_is_cancel(&connection->request))
-	{
+	if (!retry_connection(connection))
 		close_connection(connection);
-		return;
-	}
-	if (uv_is_closing(&connection->postgres.u.handle))
-		return;
-	connection->state = CONNECTING;
-	uv_read_stop(&connection->bouncer.u.stream);
-	uv_close(&connection->postgres.u.handle, server_left);
 }
 
-/* --- copying --- */
-
-static void
-provide_buffer(uv_handle_t *handle, size_t unused, uv_buf_t *buffer)
+void
+cut_connections(const Server *server)
 {
-	End *end = handle->data;
-
-	(void) unused;
-	*buffer = uv_buf_init(end->buffer, sizeof end->buffer);
-}
-
-static void
-start_reading(End *end)
-{
-	uv_read_start(&end->u.stream, provide_buffer, on_read);
-}
-
-static void
-written(uv_write_t *write, int status)
-{
-	End *to = write->data;
-
-	to->writing = false;
-	if (to->connection->state != OPEN)
-		return;
-	if (status != 0 || to->other->ended)
-		close_connection(to->connection);
-	else
-		start_reading(to->other);
-}
-
-static void
-forward(End *to, uv_buf_t text)
-{
-	int done = uv_try_write(&to->u.stream, &text, 1);
-
-	if (done == (int) text.len)
-		return;
-	if (done < 0 && done != UV_EAGAIN)
+	for (State state = CONNECTING; state <= OPEN; state++)
 	{
-		server_failed(to->connection);
-		return;
+		for (Connection *connection = TAILQ_FIRST(&queues[state]), *next; connection != NULL; connection = next)
+		{
+			next = TAILQ_NEXT(connection, link);
+			if (connection->server == server)
+				server_failed(connection);
+		}
 	}
-	if (done > 0)
-		text = uv_buf_init(text.base + done, (unsigned int) text.len - (unsigned int) done);
-	uv_read_stop(&to->other->u.stream);
-	to->writing = true;
-	to->write.data = to;
-	if (uv_write(&to->write, &to->u.stream, &text, 1, written) != 0)
-		close_connection(to->connection);
 }
 
 static void
-read_request(Connection *connection, const char *text, ssize_t size)
+fail_unreachable(void)
 {
-	if (size < 0 || !startup_append(&connection->request, text, (size_t) size))
-		close_connection(connection);
-	else if (startup_is_complete(&connection->request))
-		route(connection);
-}
-
-static void
-on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *text)
-{
-	End *end = stream->data;
-	Connection *connection = end->connection;
-
-	if (size != 0 && connection->state == STARTING)
+	for (Connection *connection = TAILQ_FIRST(&queues[OPEN]), *next; connection != NULL; connection = next)
 	{
-		read_request(connection, text->base, size);
-		return;
-	}
-	if (size == 0 || connection->state != OPEN)
-		return;
-	if (end == &connection->postgres && connection->reply.size == 0 &&
-		(size < 0 || startup_is_unavailable(text->base, (size_t) size)))
-		server_failed(connection);
-	else if (size > 0)
-	{
-		if (end == &connection->postgres)
-			startup_append(&connection->reply, text->base, (size_t) size);
-		forward(end->other, uv_buf_init(text->base, (unsigned int) size));
-	}
-	else
-	{
-		end->ended = true;
-		if (!end->other->writing)
-			close_connection(connection);
+		next = TAILQ_NEXT(connection, link);
+		if (is_unreachable(&connection->postgres.u.tcp))
+			server_failed(connection);
 	}
 }
 
@@ -271,7 +186,7 @@ connected(uv_connect_t *connect, int status)
 {
 	Connection *connection = connect->data;
 
-	if (connection->state != CONNECTING || uv_is_closing(&connection->postgres.u.handle))
+	if (connection->state != CONNECTING)
 		return;
 	if (status != 0)
 	{
@@ -279,129 +194,135 @@ connected(uv_connect_t *connect, int status)
 		server_failed(connection);
 		return;
 	}
-	connection->state = OPEN;
-	start_reading(&connection->postgres);
-	start_reading(&connection->bouncer);
-	forward(&connection->postgres, uv_buf_init(connection->request.bytes, (unsigned int) connection->request.size));
+	latest_server = connection->server;
+	enter(connection, OPEN);
+	start_copying(connection);
 }
 
 static void
 connect_to(Connection *connection, Server *server)
 {
-	const struct sockaddr *address = server_address(server);
 	uv_tcp_t *tcp = &connection->postgres.u.tcp;
 
-	connection->state = CONNECTING;
-	connection->since = uv_now(uv_default_loop());
+	enter(connection, CONNECTING);
 	connection->server = server;
 	connection->connect.data = connection;
-	uv_tcp_init_ex(uv_default_loop(), tcp, address->sa_family);
+	connection->handles++;
+	uv_tcp_init(uv_default_loop(), tcp);
 	tcp->data = &connection->postgres;
-	connection->has_postgres = true;
 	uv_tcp_nodelay(tcp, 1);
-	enable_keepalive(tcp);
-	if (uv_tcp_connect(&connection->connect, tcp, address, connected) != 0)
+	if (uv_tcp_connect(&connection->connect, tcp, server_address(server), connected) != 0)
 		server_failed(connection);
+	else if (serves_pool)
+		enable_quick_keepalive(tcp);
+	else
+		enable_patient_keepalive(tcp);
+}
+
+bool
+serve_first_waiting(void)
+{
+	Connection *first = TAILQ_FIRST(&queues[WAITING]);
+	Server *server = first == NULL ? NULL : next_server();
+
+	if (server != NULL)
+		connect_to(first, server);
+	return server != NULL;
 }
 
 void
 serve_waiting(void)
 {
-	for (Connection *connection = connections; connection != NULL; connection = connection->next)
-	{
-		Server *server;
-
-		if (connection->state != WAITING)
-			continue;
-		server = next_server();
-		if (server == NULL)
-			return;
-		connect_to(connection, server);
-	}
+	while (serve_first_waiting())
+		continue;
 }
 
+/* One at a time: each attempt costs a starting server a process.  The first answer brings all the others. */
 static void
 retry_waiting(uv_timer_t *timer)
 {
-	bool all_open = true;
-
-	for (Connection *connection = connections; connection != NULL; connection = connection->next)
-	{
-		if (connection->state == CONNECTING && uv_now(timer->loop) - connection->since > CONNECT_MS)
-			server_failed(connection);
-		if (connection->state == CONNECTING || connection->state == WAITING)
-			all_open = false;
-	}
-	if (all_open)
+	expire(CONNECTING, CONNECT_MS, server_failed);
+	serve_first_waiting();
+	if (TAILQ_EMPTY(&queues[WAITING]) && TAILQ_EMPTY(&queues[CONNECTING]))
 		uv_timer_stop(timer);
-	else
-		serve_waiting();
 }
 
-static void
-route(Connection *connection)
+/* The pool may have sessions on several servers.  The session address has all on one, even while it has no target. */
+static Server *
+server_to_cancel_on(const Startup *request)
 {
-	uv_read_stop(&connection->bouncer.u.stream);
-	retry_soon();
-	if (!startup_is_cancel(&connection->request))
+	Connection *session;
+
+	if (!serves_pool)
+		return TAILQ_EMPTY(&queues[OPEN]) ? NULL : latest_server;
+	TAILQ_FOREACH(session, &queues[OPEN], link)
 	{
-		connection->state = WAITING;
-		serve_waiting();
-		return;
+		if (startup_cancels(request, &session->reply))
+			return session->server;
 	}
-	for (Connection *session = connections; session != NULL; session = session->next)
-	{
-		if (startup_cancels(&connection->request, &session->reply))
-		{
-			connect_to(connection, session->server);
-			return;
-		}
-	}
-	close_connection(connection);
+	return NULL;
+}
+
+void
+route_connection(Connection *connection)
+{
+	bool cancels = startup_is_cancel(&connection->request);
+	Server *server = cancels ? server_to_cancel_on(&connection->request) : next_server();
+
+	if (server != NULL)
+		connect_to(connection, server);
+	else if (cancels)
+		close_connection(connection);
+	else
+		enter(connection, WAITING);
+}
+
+/* --- beginning --- */
+
+bool
+accept_connection(uv_stream_t *listener)
+{
+	Connection *connection = calloc(1, sizeof *connection);
+	End *client;
+
+	if (connection == NULL)
+		return false;
+	client = &connection->client;
+	client->connection = connection->postgres.connection = connection;
+	client->other = &connection->postgres;
+	connection->postgres.other = client;
+	connection->since = uv_now(uv_default_loop());
+	connection->handles = 1;
+	TAILQ_INSERT_TAIL(&queues[STARTING], connection, link);
+	if (serves_pool)
+		uv_pipe_init(uv_default_loop(), &client->u.pipe, 0);
+	else
+		uv_tcp_init(uv_default_loop(), &client->u.tcp);
+	client->u.handle.data = client;
+	if (uv_accept(listener, &client->u.stream) != 0)
+		close_connection(connection);
+	else
+		start_reading(client);
+	return true;
 }
 
 static void
-check_liveness(uv_timer_t *unused)
+watch_connections(uv_timer_t *unused)
 {
 	(void) unused;
-	for (Connection *connection = connections; connection != NULL; connection = connection->next)
-	{
-		if (connection->state == OPEN && is_unreachable(&connection->postgres.u.tcp))
-			server_failed(connection);
-	}
+	accept_deferred();
+	expire(STARTING, is_crowded() ? CROWDED_STARTUP_MS : STARTUP_MS, close_connection);
+	expire(LINGERING, LINGER_MS, close_connection);
+	if (serves_pool)
+		fail_unreachable();
 }
 
 void
-accept_connection(uv_stream_t *listener, int status)
+connections_begin(void)
 {
-	Connection *connection;
-
-	if (status != 0)
-		return;
-	connection = calloc(1, sizeof *connection);
-	if (connection == NULL)
-		fail("take a connection", "out of memory");
-	connection->bouncer.connection = connection->postgres.connection = connection;
-	connection->bouncer.other = &connection->postgres;
-	connection->postgres.other = &connection->bouncer;
-	uv_pipe_init(uv_default_loop(), &connection->bouncer.u.pipe, 0);
-	connection->bouncer.u.handle.data = &connection->bouncer;
-	connection->next = connections;
-	connections = connection;
-	if (uv_accept(listener, &connection->bouncer.u.stream) != 0)
-	{
-		close_connection(connection);
-		return;
-	}
-	start_reading(&connection->bouncer);
-}
-
-void
-cut_connections(const Server *server)
-{
-	for (Connection *connection = connections; connection != NULL; connection = connection->next)
-	{
-		if (connection->server == server && (connection->state == CONNECTING || connection->state == OPEN))
-			server_failed(connection);
-	}
+	for (State state = 0; state < N_STATES; state++)
+		TAILQ_INIT(&queues[state]);
+	uv_timer_init(uv_default_loop(), &retry);
+	uv_timer_init(uv_default_loop(), &watch);
+	uv_timer_start(&watch, watch_connections, WATCH_MS, WATCH_MS);
 }

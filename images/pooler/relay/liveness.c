@@ -1,6 +1,6 @@
 /*
  * liveness.c
- *	  Detects a server that is cut off from the network, within about three seconds.
+ *	  Detects a peer that is cut off from the network.
  *
  * TCP_USER_TIMEOUT cannot be used for this.  It also expires while a live server advertises a zero window, as it does
  * when a COPY waits for a lock or for flow control.
@@ -12,21 +12,30 @@
 
 #define SILENCE_MS 3000
 
-void
-enable_keepalive(uv_tcp_t *tcp)
+static void
+enable_keepalive(uv_tcp_t *tcp, int idle_seconds, int interval_seconds, int probes)
 {
-	static const struct
-	{
-		int option;
-		int value;
-	} options[] = {{TCP_KEEPIDLE, 1}, {TCP_KEEPINTVL, 1}, {TCP_KEEPCNT, 2}};
+	static const int on = 1;
 	uv_os_fd_t fd;
 
-	uv_tcp_keepalive(tcp, 1, 1);
 	if (uv_fileno((uv_handle_t *) tcp, &fd) != 0)
 		return;
-	for (size_t i = 0; i < sizeof options / sizeof *options; i++)
-		setsockopt(fd, IPPROTO_TCP, options[i].option, &options[i].value, sizeof options[i].value);
+	setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_seconds, sizeof idle_seconds);
+	setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval_seconds, sizeof interval_seconds);
+	setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof probes);
+	setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+}
+
+void
+enable_quick_keepalive(uv_tcp_t *tcp)
+{
+	enable_keepalive(tcp, 1, 1, 2);
+}
+
+void
+enable_patient_keepalive(uv_tcp_t *tcp)
+{
+	enable_keepalive(tcp, 60, 10, 6);
 }
 
 bool

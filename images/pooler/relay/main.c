@@ -3,12 +3,15 @@
  *	  The program pgraft-relay, see relay.h.
  *
  * usage: pgraft-relay <Unix socket to listen on> <port of the servers>
+ *		  pgraft-relay <address to listen on, or *> <port to listen on> <port of the servers>
+ *
+ * The first form serves PgBouncer, the second is the session address.
  *
  * Reads commands from standard input, one a line, and exits at its end.
  *	 lead [<server>...]		new connections go to these, round robin; without a server they wait
  *	 cut <server>...		close the connections to these
  *
- * After the n-th "lead" it prints "drained <n>" as soon as no connection to another server is left.
+ * After the n-th "lead" the first form prints "drained <n>" as soon as no connection to another server is left.
  */
 #include <signal.h>
 #include <stdbool.h>
@@ -18,6 +21,8 @@
 #include <unistd.h>
 
 #include "relay.h"
+
+bool serves_pool;
 
 void
 fail(const char *what, const char *why)
@@ -47,7 +52,7 @@ execute(char *line)
 		else
 			cut_connections(server);
 	}
-	if (leads)
+	if (leads && serves_pool)
 		report_when_drained(++routes);
 }
 
@@ -85,7 +90,7 @@ provide_text(uv_handle_t *unused, size_t wanted, uv_buf_t *buffer)
 	*buffer = uv_buf_init(text, sizeof text);
 }
 
-static void
+void
 expect_done(int status, const char *what)
 {
 	if (status != 0)
@@ -96,18 +101,18 @@ int
 main(int argc, char **argv)
 {
 	uv_pipe_t commands;
-	uv_pipe_t listener;
 
-	if (argc != 3 || atoi(argv[2]) <= 0)
-		fail("use", "pgraft-relay <socket> <port>");
+	if (argc < 3 || argc > 4 || atoi(argv[2]) <= 0 || atoi(argv[argc - 1]) <= 0)
+		fail("use", "pgraft-relay (<socket> | <address> <port>) <port of the servers>");
+	serves_pool = argc == 3;
 	/* A write to a closed socket must fail that connection, not the whole pooler. */
 	signal(SIGPIPE, SIG_IGN);
-	servers_begin(atoi(argv[2]));
+	servers_begin(atoi(argv[argc - 1]));
 	connections_begin();
-	unlink(argv[1]);
-	expect_done(uv_pipe_init(uv_default_loop(), &listener, 0), "make a socket");
-	expect_done(uv_pipe_bind(&listener, argv[1]), argv[1]);
-	expect_done(uv_listen((uv_stream_t *) &listener, 128, accept_connection), argv[1]);
+	if (serves_pool)
+		listen_on_socket(argv[1]);
+	else
+		listen_on_port(argv[1], atoi(argv[2]));
 	expect_done(uv_pipe_init(uv_default_loop(), &commands, 0), "read commands");
 	expect_done(uv_pipe_open(&commands, STDIN_FILENO), "read commands");
 	expect_done(uv_read_start((uv_stream_t *) &commands, provide_text, read_commands), "read commands");

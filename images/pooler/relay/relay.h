@@ -1,7 +1,9 @@
 /*
  * relay.h
- *	  Routes PgBouncer's connections to the servers.  A new connection waits until there is a server for it, because
- *	  PgBouncer rejects clients after one of its own logins has failed.
+ *	  Passes connections through to the servers.  A new connection waits until a server answers it.
+ *
+ * One process serves PgBouncer, which rejects clients after one of its own logins has failed.  Another is the session
+ * address: it faces unauthenticated clients, and has one target at most.
  *
  * One thread, libuv's default loop.
  */
@@ -41,15 +43,23 @@ extern void forget_address(Server *server);
 typedef struct Startup
 {
 	size_t size;
-	char bytes[4096];
+	char *bytes; /* owned; NULL while there are none */
 } Startup;
 
 /* Keeps as much as fits.  Returns whether everything did. */
 extern bool startup_append(Startup *startup, const char *bytes, size_t size);
+extern void startup_clear(Startup *startup);
 
-/* For PgBouncer's side: has its first message arrived, and is that a CancelRequest? */
+/* Has the client's first packet arrived?  Also true if it is no startup packet, as in TLS: the server judges that. */
 extern bool startup_is_complete(const Startup *request);
+
+/* Is it one startup packet, or the beginning of one?  Anything else may be the reason why a server hangs up. */
+extern bool startup_is_repeatable(const Startup *request);
+
 extern bool startup_is_cancel(const Startup *request);
+
+/* Is this the server's "no" to an SSLRequest or a GSSENCRequest? */
+extern bool startup_declines_encryption(const Startup *request, const char *reply, size_t size);
 
 /* Is this the login of pgraft-lookup, which survives the loss of its server? */
 extern bool startup_is_lookup(const Startup *request);
@@ -60,21 +70,43 @@ extern bool startup_cancels(const Startup *request, const Startup *reply);
 /* Has the server refused the login only because it is starting or stopping? */
 extern bool startup_is_unavailable(const char *reply, size_t size);
 
-/* --- liveness.c: servers that are cut off from the network --- */
+/* --- liveness.c: peers that are cut off from the network --- */
 
-/* Makes an idle connection fail when the server stops acknowledging. */
-extern void enable_keepalive(uv_tcp_t *tcp);
+/* Makes an idle connection fail three seconds after the peer has stopped acknowledging. */
+extern void enable_quick_keepalive(uv_tcp_t *tcp);
 
 /* The same check for a connection with unacknowledged data, which keepalive does not cover. */
 extern bool is_unreachable(const uv_tcp_t *tcp);
 
-/* --- connections.c: each between PgBouncer and a server --- */
+/* Two minutes: a session has state to lose, and a change of the primary cuts it anyway. */
+extern void enable_patient_keepalive(uv_tcp_t *tcp);
+
+/* --- listener.c: admitting clients --- */
+
+extern void listen_on_socket(const char *path);
+extern void listen_on_port(const char *host, int port);
+
+/* Does a client wait because there is no place for it? */
+extern bool is_crowded(void);
+
+/* Accepts that client, if that is possible now. */
+extern void accept_deferred(void);
+
+/* Must be called when an accepted connection has been freed. */
+extern void release_place(void);
+
+/* --- connections.c: each between a client and a server --- */
 
 extern void connections_begin(void);
-extern void accept_connection(uv_stream_t *listener, int status);
+
+/* Returns false, and leaves the client where it is, if there is no memory. */
+extern bool accept_connection(uv_stream_t *listener);
 
 /* Connects the waiting connections, if there is a target. */
 extern void serve_waiting(void);
+
+/* The same for the one that has waited longest.  Returns whether it did. */
+extern bool serve_first_waiting(void);
 
 /* Closes the sessions on this server. */
 extern void cut_connections(const Server *server);
@@ -83,6 +115,12 @@ extern void cut_connections(const Server *server);
 extern void report_when_drained(unsigned long number);
 
 /* --- main.c --- */
+
+/* The clients are PgBouncer's connections, not those of the session address. */
+extern bool serves_pool;
+
+/* Exits unless this status of libuv is 0. */
+extern void expect_done(int status, const char *what);
 
 /* Prints the reason and exits. */
 extern void fail(const char *what, const char *why) __attribute__((noreturn));

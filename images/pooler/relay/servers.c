@@ -16,6 +16,7 @@ struct Server
 	char name[NAME_SIZE]; /* "": an unused slot */
 	bool target;		  /* new connections go there */
 	bool known;			  /* address is valid */
+	bool untried;		  /* no connection has gone there since it became a target */
 	bool resolving;		  /* lookup is in use */
 	struct sockaddr_storage address;
 	uv_getaddrinfo_t lookup;
@@ -60,7 +61,10 @@ resolved(uv_getaddrinfo_t *lookup, int status, struct addrinfo *first)
 	memcpy(&server->address, first->ai_addr, first->ai_addrlen);
 	server->known = true;
 	uv_freeaddrinfo(first);
-	serve_waiting();
+	if (server->untried)
+		serve_waiting();
+	else
+		serve_first_waiting();
 }
 
 static void
@@ -86,6 +90,7 @@ void
 add_target(Server *server)
 {
 	server->target = true;
+	server->untried = true;
 	forget_address(server);
 	resolve(server);
 }
@@ -108,6 +113,7 @@ next_server(void)
 		if (server->known)
 		{
 			last_used = (last_used + i) % MAX_SERVERS;
+			server->untried = false;
 			return server;
 		}
 		resolve(server);

@@ -7,12 +7,20 @@
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "relay.h"
 
 #define CANCEL_CODE 80877102
+#define SSL_CODE	80877103
+#define GSS_CODE	80877104
 #define KEY_SIZE	8
+#define LENGTH_SIZE 4
+/* PostgreSQL's limit does not count the length. */
+#define MAX_REQUEST (LENGTH_SIZE + 10000)
+/* One TLS record, such as the ClientHello of a direct handshake. */
+#define MAX_KEPT (5 + 16384)
 /* Length and code. */
 #define REQUEST_HEADER 8
 /* Type and length. */
@@ -30,24 +38,63 @@ number_at(const Startup *startup, size_t offset)
 bool
 startup_append(Startup *startup, const char *bytes, size_t size)
 {
-	size_t space = sizeof startup->bytes - startup->size;
+	size_t space = MAX_KEPT - startup->size;
 	size_t kept = size < space ? size : space;
+	char *grown = kept == 0 ? NULL : realloc(startup->bytes, startup->size + kept);
 
-	memcpy(startup->bytes + startup->size, bytes, kept);
+	if (grown == NULL)
+		return false;
+	memcpy(grown + startup->size, bytes, kept);
+	startup->bytes = grown;
 	startup->size += kept;
 	return kept == size;
+}
+
+void
+startup_clear(Startup *startup)
+{
+	free(startup->bytes);
+	*startup = (Startup){0};
+}
+
+/* The length that the first packet claims; 0 if no startup packet can have it. */
+static size_t
+packet_length(const Startup *request)
+{
+	size_t length = number_at(request, 0);
+
+	return length >= REQUEST_HEADER && length <= MAX_REQUEST ? length : 0;
+}
+
+static bool
+has_code(const Startup *request, size_t code)
+{
+	return request->size >= REQUEST_HEADER && packet_length(request) != 0 && number_at(request, LENGTH_SIZE) == code;
 }
 
 bool
 startup_is_complete(const Startup *request)
 {
-	return request->size >= REQUEST_HEADER && request->size >= number_at(request, 0);
+	return request->size >= LENGTH_SIZE && request->size >= packet_length(request);
+}
+
+bool
+startup_is_repeatable(const Startup *request)
+{
+	return request->size < LENGTH_SIZE || request->size <= packet_length(request);
 }
 
 bool
 startup_is_cancel(const Startup *request)
 {
-	return request->size == REQUEST_HEADER + KEY_SIZE && number_at(request, 4) == CANCEL_CODE;
+	return has_code(request, CANCEL_CODE);
+}
+
+bool
+startup_declines_encryption(const Startup *request, const char *reply, size_t size)
+{
+	return size == 1 && reply[0] == 'N' && request->size == REQUEST_HEADER &&
+		   (has_code(request, SSL_CODE) || has_code(request, GSS_CODE));
 }
 
 bool
@@ -61,14 +108,24 @@ startup_is_lookup(const Startup *request)
 bool
 startup_is_unavailable(const char *reply, size_t size)
 {
-	static const char cannot_connect_now[] = "\0C57P03";
+	/* admin_shutdown, crash_shutdown and cannot_connect_now; an immediate shutdown sends a notice, not an error */
+	static const char codes[][8] = {"\0C57P01", "\0C57P02", "\0C57P03"};
 
-	return reply[0] == 'E' && memmem(reply, size, cannot_connect_now, sizeof cannot_connect_now) != NULL;
+	if (reply[0] != 'E' && reply[0] != 'N')
+		return false;
+	for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
+	{
+		if (memmem(reply, size, codes[i], sizeof codes[i]) != NULL)
+			return true;
+	}
+	return false;
 }
 
 bool
 startup_cancels(const Startup *request, const Startup *reply)
 {
+	if (request->size != REQUEST_HEADER + KEY_SIZE)
+		return false;
 	for (size_t at = 0; at + REPLY_HEADER + KEY_SIZE <= reply->size; at += 1 + number_at(reply, at + 1))
 	{
 		if (reply->bytes[at] == 'K')

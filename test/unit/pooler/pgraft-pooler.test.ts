@@ -54,13 +54,14 @@ beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'pgraft-pooler-'));
   mkdirSync(join(root, 'bin'));
   mkdirSync(join(root, 'var/lib/pgraft-pooler'), { recursive: true });
-  writeFileSync(join(root, 'orders.log'), '');
+  for (const log of ['orders.log', 'sessions.log']) writeFileSync(join(root, log), '');
   for (const server of servers) writeFileSync(join(root, `news-${server}`), '');
   program('curl', `url="\${@: -1}"; host="\${url#http://}"; exec tail -n +1 -f "${root}/news-\${host%%:*}"`);
   // reports each route as drained, unless the file `busy` exists
   program(
     'pgraft-relay',
-    `while IFS= read -r line; do
+    `(($# == 2)) || exec cat >>"${root}/sessions.log"
+     while IFS= read -r line; do
        echo "relay \${line% }" >>"${root}/orders.log"
        [[ $line == lead* ]] && ((++routes)) && [[ ! -e "${root}/busy" ]] && echo "drained $routes"
      done`,
@@ -153,6 +154,53 @@ describe('the pooler for writes', () => {
     await sees('relay lead one');
     await seesLifetime(3600);
     expect(reloads()).toContain('server_lifetime = 0');
+  });
+});
+
+describe('the session address', () => {
+  const sessionOrders = () =>
+    linesOf('sessions.log')
+      .map((line) => line.trim())
+      .join(', ');
+  const gets = async (all: string) =>
+    eventually(`the orders "${all}"`, sessionOrders, (text) => text === all, deadline);
+
+  beforeEach(async () => {
+    await start('primary');
+    says('one', 'primary');
+    await gets('lead one');
+  });
+
+  it('is not held, and its sessions end before anybody is led to the next primary', async () => {
+    expect(order('hold', '60').stdout).toBe('drained\n');
+    says('two', 'primary', 2);
+    await gets('lead one, lead, cut one, lead two');
+  });
+
+  it('keeps its sessions when it is configured again, and while the primary is not writable', async () => {
+    const input = `password=new\n${servers.map((server) => `server=${server}\n`).join('')}`;
+    expect(spawnSync('bash', [script, 'configure'], { env: environment(), input }).status).toBe(0);
+    await gets('lead one, lead, lead one');
+    says('one', 'waiting');
+    says('one', 'primary');
+    await gets('lead one, lead, lead one, lead, lead one');
+  });
+
+  it('ends the sessions of a primary that has become a standby, while there is no other', async () => {
+    says('one', 'standby', 2);
+    await gets('lead one, lead, cut one');
+  });
+
+  it('ends the sessions of a primary that is elected again', async () => {
+    says('one', 'primary', 2);
+    await gets('lead one, lead, cut one, lead one');
+  });
+
+  it('does not go back to a frozen primary when the next one falls silent', async () => {
+    says('two', 'primary', 2);
+    says('two', 'waiting', 2);
+    says('two', 'primary', 2);
+    await gets('lead one, lead, cut one, lead two, lead, lead two');
   });
 });
 
