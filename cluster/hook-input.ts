@@ -53,7 +53,13 @@ const cluster = z.strictObject({
   /** @default - there are none */
   poolers: z
     .array(
-      z.strictObject({ name: z.string(), container: z.string(), leads: z.enum(['primary', 'standby']), port: z.int() }),
+      z.strictObject({
+        name: z.string(),
+        container: z.string(),
+        leads: z.enum(['primary', 'standby']),
+        port: z.int(),
+        sessionPort: z.int().optional(),
+      }),
     )
     .readonly()
     .optional(),

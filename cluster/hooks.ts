@@ -58,7 +58,8 @@ const entries = {
   join: { when: 'create', onDestroy: 'archive', rules: 'last', alone: 'unfinished' },
   credentials: { when: 'create' },
   'pooler-image': { when: 'create' },
-  'pooler-resume': { when: 'create' },
+  // destroyed before the poolers, and never tainted: its own script reports a failure and goes on
+  'pooler-resume': { when: 'create', onDestroy: 'pooler-check' },
   pooler: { when: 'create' },
   'exporter-image': { when: 'create' },
   exporter: { when: 'create' },

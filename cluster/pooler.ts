@@ -4,6 +4,7 @@ import { numberBetween, objectLike, optional } from './settings/types.js';
 
 const settings = objectLike('{"port": 6432}, or true', {
   port: numberBetween(1, 65534, 'the port for writes, before the one for reads').optional(),
+  sessionPort: numberBetween(1, 65535, 'the port of the session address').optional(),
   connections: numberBetween(1, 10_000, "the server's connections for each role and database").default(20),
 });
 
@@ -21,25 +22,52 @@ export interface PoolerSpec {
   readonly leads: Leads;
   /** On the host. */
   readonly port: number;
+  /** The session address on the host. Only the pooler for writes has one. */
+  readonly sessionPort?: number | undefined;
 }
+
+/** The session address inside the container of the pooler for writes. */
+export const sessionPortInside = 5433;
 
 /** The offset from `postgresPort`, so that clusters with distinct server ports get distinct pooler ports. */
 const portOffset = 1000;
 
-/** The poolers of a cluster, none unless `pooler` is set. */
-export function poolersOf({
-  prefix,
-  postgresPort,
-  pooler,
-}: {
-  readonly prefix: string;
-  readonly postgresPort: number;
-  readonly pooler?: PoolerSettings | undefined;
-}): PoolerSpec[] {
+/**
+ * The offset of the session address from the pooler's port. Neighbouring clusters lie a few ports or a round number
+ * apart, and had chosen their ports before there was a session address. So this is neither small nor round.
+ */
+const sessionOffset = 345;
+
+/**
+ * The poolers of a cluster, none unless `pooler` is set.
+ *
+ * @param reserved the cluster's other ports, which the default session port avoids
+ */
+export function poolersOf(
+  {
+    prefix,
+    postgresPort,
+    pooler,
+  }: {
+    readonly prefix: string;
+    readonly postgresPort: number;
+    readonly pooler?: PoolerSettings | undefined;
+  },
+  reserved: readonly number[] = [],
+): PoolerSpec[] {
   if (pooler === undefined) return [];
-  const { port = postgresPort + portOffset } = pooler;
+  const { port = postgresPort + portOffset, sessionPort = defaultSessionPort(port, reserved) } = pooler;
   return [
-    { name: 'rw', container: `${prefix}-rw`, leads: 'primary', port },
+    { name: 'rw', container: `${prefix}-rw`, leads: 'primary', port, sessionPort },
     { name: 'ro', container: `${prefix}-ro`, leads: 'standby', port: port + 1 },
   ];
+}
+
+/** Never invalid, so that settings without a session port stay valid whatever their other ports are. */
+function defaultSessionPort(poolerPort: number, reserved: readonly number[]): number {
+  for (let distance = sessionOffset; ; distance += sessionOffset) {
+    const candidates = [poolerPort + distance, poolerPort - distance];
+    const free = candidates.find((port) => port >= 1024 && port <= 65535 && !reserved.includes(port));
+    if (free !== undefined) return free;
+  }
 }

@@ -128,14 +128,19 @@ export function networkName(prefix: string): string {
 
 /** The cluster that `props` describe; `props` are valid settings. */
 export function clusterTopology(props: TopologyProps): ClusterTopology {
-  const poolers = poolersOf(props);
   const exporter = exporterOf(props);
+  // of all slots, so that the session address stays where it is when the cluster grows
+  const slots = Array.from({ length: maximumNodes }, (_, index) => nodeSpec(props, index + 1));
+  const poolers = poolersOf(
+    props,
+    hostPorts({ nodes: slots, exporter }).map(({ port }) => port),
+  );
   return {
     prefix: props.prefix,
     network: networkName(props.prefix),
     alias: props.prefix,
     bindAddress: props.bindAddress,
-    nodes: Array.from({ length: props.nodes }, (_, index) => nodeSpec(props, index + 1)),
+    nodes: slots.slice(0, props.nodes),
     ...(poolers.length > 0 && { poolers }),
     ...(exporter !== undefined && { exporter }),
   };
@@ -146,7 +151,7 @@ export interface HostPort {
   readonly port: number;
   readonly container: string;
   /** The service behind the port. */
-  readonly use: 'PostgreSQL' | 'Raft' | 'health checks' | 'the pooler' | 'the exporter';
+  readonly use: 'PostgreSQL' | 'Raft' | 'health checks' | 'the pooler' | 'the session address' | 'the exporter';
   /** The setting that chooses it. */
   readonly setting: 'postgresPort' | 'raftPort' | 'healthPort' | 'pooler' | 'exporter';
 }
@@ -166,6 +171,9 @@ export function hostPorts({
         : [{ port: healthPort, container, use: 'health checks', setting: 'healthPort' } as const]),
     ]),
     ...poolers.map(({ port, container }) => ({ port, container, use: 'the pooler', setting: 'pooler' }) as const),
+    ...poolers.flatMap(({ sessionPort: port, container }): HostPort[] =>
+      port === undefined ? [] : [{ port, container, use: 'the session address', setting: 'pooler' }],
+    ),
     ...(exporter === undefined ? [] : [{ ...exporter, use: 'the exporter', setting: 'exporter' } as const]),
   ];
 }
@@ -181,6 +189,12 @@ export function connectionUrl({ bindAddress, nodes }: ClusterTopology, targetSes
   const host = clientHost(bindAddress);
   const hosts = nodes.map(({ postgresPort }) => `${host}:${postgresPort}`);
   return clientUrl('app', hosts, targetSession);
+}
+
+/** The URL of the session address on the host, for role and database `app`, without the password; undefined without poolers. */
+export function sessionUrl({ bindAddress, poolers = [] }: ClusterTopology): string | undefined {
+  const port = poolers.find(({ leads }) => leads === 'primary')?.sessionPort;
+  return port === undefined ? undefined : `postgresql://app@${clientHost(bindAddress)}:${port}/app`;
 }
 
 /** Seconds until libpq tries the next host. A paused or partitioned server accepts connections but never replies. */

@@ -3,7 +3,7 @@ import type { TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
 import { exporterPortInside, type ExporterSpec } from '../cluster/exporter.js';
 import { type Companion, companionTag } from '../cluster/image-tag.js';
-import type { PoolerSettings } from '../cluster/pooler.js';
+import { type PoolerSettings, sessionPortInside } from '../cluster/pooler.js';
 import type { ClusterSettings } from '../cluster/settings/schema.js';
 import { clusterLabel, exporterLabel, poolerLabel, postgresPortInside } from '../cluster/topology.js';
 import { declareHook, type HookContext } from './hook.js';
@@ -16,7 +16,8 @@ export interface CompanionContainer {
   readonly environment: readonly string[];
   /** The label by which commands find the container. */
   readonly label: { readonly label: string; readonly value: string };
-  readonly port: { readonly internal: number; readonly external: number };
+  /** By rising internal port, as the provider reads them back. */
+  readonly ports: readonly { readonly internal: number; readonly external: number }[];
 }
 
 /** What all companions of a cluster have in common. */
@@ -50,7 +51,7 @@ export class Companions extends Construct {
       triggers: { image: tag },
       dependsOn: [],
     });
-    const declared = containers.map(({ name, container, environment, label, port }) =>
+    const declared = containers.map(({ name, container, environment, label, ports }) =>
       declareResource(this, container, {
         type: 'docker_container',
         name: context.named(name),
@@ -66,7 +67,7 @@ export class Companions extends Construct {
           log_driver: 'json-file',
           log_opts: { 'max-size': '10m', 'max-file': '3' },
           labels: [{ label: clusterLabel, value: prefix }, label],
-          ports: [{ ...port, ip: bindAddress, protocol: 'tcp' }],
+          ports: ports.map((port) => ({ ...port, ip: bindAddress, protocol: 'tcp' })),
           networks_advanced: [{ name: network.getStringAttribute('name') }],
         },
         dependsOn: [image],
@@ -95,22 +96,25 @@ export class Exporter extends Companions {
       container,
       environment: [],
       label: { label: exporterLabel, value: 'prometheus' },
-      port: { internal: exporterPortInside, external: port },
+      ports: [{ internal: exporterPortInside, external: port }],
     };
     super(scope, id, site, { companion: 'exporter', containers: [only] });
   }
 }
 
-/** Two PgBouncer containers, one for writes and one for reads. They follow role changes by themselves. */
+/** Two PgBouncer containers, one for writes, with the session address, and one for reads. They follow role changes by themselves. */
 export class Poolers extends Companions {
   constructor(scope: Construct, id: string, site: CompanionSite, { connections }: PoolerSettings) {
     const { poolers = [] } = site.context.cluster;
-    const containers = poolers.map(({ name, container, leads, port }) => ({
+    const containers = poolers.map(({ name, container, leads, port, sessionPort }) => ({
       name,
       container,
       environment: [`PGRAFT_POOLER=${leads}`, `PGRAFT_POOL_SIZE=${connections}`],
       label: { label: poolerLabel, value: leads },
-      port: { internal: postgresPortInside, external: port },
+      ports: [
+        { internal: postgresPortInside, external: port },
+        ...(sessionPort === undefined ? [] : [{ internal: sessionPortInside, external: sessionPort }]),
+      ],
     }));
     super(scope, id, site, { companion: 'pooler', containers });
   }

@@ -12,6 +12,7 @@ import {
   connectionUrl,
   hostPorts,
   maximumNodes,
+  sessionUrl,
   type ClusterTopology,
 } from '../cluster/topology.js';
 import { coreOf, declareResource, stackOf } from './resource.js';
@@ -56,7 +57,8 @@ export interface PgraftServer {
 export interface PgraftCredentials {
   /**
    * The name of a Docker volume for containers on the cluster's network; mount it read-only. The file `url` holds a
-   * libpq URL with all servers and the password. The file `password` holds the password of role `app`.
+   * libpq URL with all servers and the password. The file `password` holds the password of role `app`. With
+   * `pooler`, `session_url` holds the session address, which suits any driver, and `pooler_url` the transaction pool.
    */
   readonly volume: string;
   /** For `dependsOn`: dependents are created once the files exist and the cluster accepts writes. */
@@ -147,6 +149,18 @@ export class PgraftCluster extends Construct {
   }
 
   /**
+   * The session address for clients on the host: one host that always leads to the primary, for any driver. Role and
+   * database `app`, without the password.
+   *
+   * @throws SettingsError unless `pooler` is set
+   */
+  sessionUrl(): string {
+    const url = sessionUrl(this.#topology);
+    if (url !== undefined) return url;
+    throw new SettingsError([`PgraftCluster ${this.node.path} has no session address; set the prop pooler to true`]);
+  }
+
+  /**
    * The first hook: the network and volumes wait until it has found no obstacle. It runs again for each attempt at the
    * first deploy, and removes the leftovers of a killed one.
    *
@@ -201,8 +215,12 @@ export class PgraftCluster extends Construct {
         return [`prefix = "${prefix}" (PgraftCluster ${id}): ${node.path} has the same; choose another one`];
       const taken = ports(this.#topology).filter((port) => ports(other).includes(port));
       if (taken.length === 0) return [];
+      const isSessionOnly = taken.every((port) =>
+        [this.#topology, other].some(({ poolers = [] }) => poolers.some(({ sessionPort }) => sessionPort === port)),
+      );
+      const settings = isSessionOnly ? 'pooler.sessionPort' : 'postgresPort and raftPort';
       return [
-        `ports ${taken.join(', ')} (PgraftCluster ${id}): ${node.path} has them, too; choose another postgresPort and raftPort`,
+        `ports ${taken.join(', ')} (PgraftCluster ${id}): ${node.path} has them, too; choose another ${settings}`,
       ];
     });
     if (mistakes.length > 0) throw new SettingsError(mistakes);

@@ -71,6 +71,11 @@ export interface PgraftPooler {
    */
   readonly port?: number | undefined;
   /**
+   * Port of the session address on this machine.
+   * @default 6777, or 345 above `port`
+   */
+  readonly sessionPort?: number | undefined;
+  /**
    * Connections to a server for each role and database.
    * @default 20
    */

@@ -73,7 +73,7 @@ export interface PgraftSettings {
    */
   readonly backup?: boolean | PgraftBackup | undefined;
   /**
-   * One address for writes and one for reads, through PgBouncer; `true` for all defaults.
+   * A session address that follows the primary, and transaction pools for writes and reads; `true` for all defaults.
    * @default - none
    */
   readonly pooler?: boolean | PgraftPooler | undefined;

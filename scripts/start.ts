@@ -43,7 +43,7 @@ await main(async () => {
     progress.end();
   });
   console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);
-  const url = settings.pooler === undefined ? commandOutput('url') : commandOutput('url', '--pooler');
+  const url = settings.pooler === undefined ? commandOutput('url') : commandOutput('url', '--session');
   console.log(`Done in ${prettyMs(performance.now() - begin)}. Connect with: psql "${url}"`);
   return 0;
 });

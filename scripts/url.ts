@@ -2,6 +2,7 @@
 import { relative } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { commandName } from '../base/commands.mjs';
+import { sessionPortInside } from '../cluster/pooler.js';
 import { loadSettings } from '../cluster/settings/load.js';
 import { postgresPortInside } from '../cluster/topology.js';
 import { cut, openCommand } from './lib/command-line.js';
@@ -10,7 +11,7 @@ import { UserError } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
 import { isPlaceholder, secretsPath, unknownPassword } from './lib/secrets.js';
 import { drivers, driverUrl, takesSeveralHosts, type Driver } from './status/driver-urls.js';
-import type { Container, Pooler } from './access/docker.js';
+import type { Container, Endpoint, Pooler } from './access/docker.js';
 import { withLive, type Live } from './access/open.js';
 import { readExistingCluster } from './access/read.js';
 import { refusesApplication } from './access/sql.js';
@@ -21,7 +22,8 @@ const command = openCommand('url')
   .option('--read-only', 'the URL for reads: standbys first')
   .option('--driver <name>', `in the form that this driver takes: ${drivers.join(', ')}`, driverName)
   .option('--container', "for clients in containers on the cluster's network")
-  .option('--pooler', 'the one address that always leads to the right server, for every driver')
+  .option('--session', 'the one address that always leads to the primary, for every driver and tool')
+  .option('--pooler', 'the transaction pool, for many short connections that keep no session state')
   .addHelpText('after', '\nWhat each driver does at a failover: docs/guide/clients.md')
   .parse();
 const {
@@ -29,7 +31,11 @@ const {
   driver = 'libpq',
   container: inside = false,
   pooler: pooled = false,
-} = command.opts<{ readOnly?: boolean; driver?: Driver; container?: boolean; pooler?: boolean }>();
+  session: wantsSession = false,
+} = command.opts<{ readOnly?: boolean; driver?: Driver; container?: boolean; pooler?: boolean; session?: boolean }>();
+if (wantsSession && pooled) command.error('error: --session and --pooler are two addresses; choose one of them');
+if (wantsSession && readOnly)
+  command.error('error: the session address leads only to the primary; for reads leave out --session, or use --pooler');
 
 await main(async () => {
   const settings = loadSettings(projectDirectory);
@@ -40,20 +46,24 @@ await main(async () => {
       throw new UserError(`there is no cluster ${prefix}; ${commandName('start')} makes one`);
     if (secrets === undefined)
       throw new UserError(`cluster ${prefix} has no secrets yet; ${commandName('start')} finishes it`);
-    const servers = pooled
-      ? [poolerAmong(poolers)]
-      : takesSeveralHosts(driver)
-        ? containers
-        : [await serverNow(containers, live)];
-    const endpoints = servers.flatMap(({ container, postgres }) =>
-      inside ? { host: container, port: postgresPortInside } : (postgres ?? []),
-    );
+    const servers =
+      pooled || wantsSession
+        ? [poolerAmong(poolers)]
+        : takesSeveralHosts(driver)
+          ? containers
+          : [await serverNow(containers, live)];
+    const endpoints = wantsSession
+      ? [sessionAddress(poolerAmong(poolers))]
+      : servers.flatMap(({ container, postgres }) =>
+          inside ? { host: container, port: postgresPortInside } : (postgres ?? []),
+        );
     const session = readOnly ? 'prefer-standby' : 'read-write';
     const published = containers.flatMap(({ postgres }) => postgres ?? []);
     const password = isPlaceholder(secrets.application_password) ? undefined : secrets.application_password;
     if (password === undefined) console.error(`this URL has no password: ${unknownPassword(prefix)}`);
     else if (await refusesApplication(published, password, docker)) console.error(changedPassword(live));
-    console.log(driverUrl(driver, { address: pooled ? 'pool' : 'servers', endpoints, session, password }));
+    const address = wantsSession ? 'session' : pooled ? 'pool' : 'servers';
+    console.log(driverUrl(driver, { address, endpoints, session, password }));
     return 0;
   });
 });
@@ -65,6 +75,14 @@ function poolerAmong(poolers: readonly Pooler[]): Pooler {
       `this cluster has no poolers; set pooler to true (PGRAFT_POOLER=true), then ${commandName('start')}`,
     );
   return pooler;
+}
+
+function sessionAddress({ container, session }: Pooler): Endpoint {
+  if (session === undefined)
+    throw new UserError(
+      `${container} is of a version without the session address; ${commandName('start')} replaces it`,
+    );
+  return inside ? { host: container, port: sessionPortInside } : session;
 }
 
 /** The warning for a changed password, as after restoring a dump that includes roles. */

@@ -1,6 +1,6 @@
 /** Validates settings. All mistakes are reported together, each with the value, its source, the cause and the fix. Pure. */
 import type { z } from 'zod';
-import { clusterTopology, hostPorts, postgresPortInside } from '../topology.js';
+import { clusterTopology, hostPorts, type HostPort, postgresPortInside } from '../topology.js';
 import { archivingSettings } from './backup.js';
 import { isSetting, schema, settingNames, type ClusterSettings, type Key } from './schema.js';
 import { lastPort } from './types.js';
@@ -118,10 +118,10 @@ function sharedPortMistakes(settings: ClusterSettings, about: (key: Key, cause: 
   const all = hostPorts(clusterTopology(settings));
   return (['healthPort', 'pooler', 'exporter'] as const).flatMap((setting) => {
     const own = all.filter((one) => one.setting === setting);
-    const taken = (port: number) => all.find((other) => other.port === port && other.setting !== setting);
-    const wrong = own.find(({ port }) => port > lastPort || taken(port) !== undefined);
+    const taken = (one: HostPort) => all.find((other) => other.port === one.port && other !== one);
+    const wrong = own.find((one) => one.port > lastPort || taken(one) !== undefined);
     if (wrong === undefined) return [];
-    const other = taken(wrong.port);
+    const other = taken(wrong);
     const cause = other === undefined ? `above ${lastPort}` : `that of ${other.use} of ${other.container}`;
     return [about(setting, `port ${wrong.port} of ${wrong.container} would be ${cause}; choose another one`)];
   });

@@ -141,8 +141,8 @@ const entries = {
   pooler: {
     variable: 'PGRAFT_POOLER',
     schema: poolerSettings,
-    form: asFeature('PgraftPooler', '{"port": 6432, "connections": 20}'),
-    description: 'One address for writes and one for reads, through PgBouncer',
+    form: asFeature('PgraftPooler', '{"port": 6432, "sessionPort": 6777, "connections": 20}'),
+    description: 'A session address that follows the primary, and transaction pools for writes and reads',
     see: 'pooler.md',
   },
   exporter: {

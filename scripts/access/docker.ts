@@ -15,7 +15,7 @@ import {
   releaseLabel,
   rewindLabel,
 } from '../../cluster/topology.js';
-import type { Leads } from '../../cluster/pooler.js';
+import { type Leads, sessionPortInside } from '../../cluster/pooler.js';
 import { UserError } from '../lib/errors.js';
 import { required } from '../lib/shell.js';
 import { backupFolderFix } from './backup-folder.js';
@@ -69,6 +69,8 @@ export interface Endpoint {
 /** A container that routes clients to the servers. */
 export interface Pooler extends Pick<Container, 'container' | 'status' | 'postgres' | 'lostNetwork'> {
   readonly leads: Leads;
+  /** Where this machine reaches the session address. @default - it is for reads, or an older version created it */
+  readonly session?: Endpoint;
   /** Pool size: server connections for each role and database. */
   readonly connections: number;
   /** Source IP address of its server connections; undefined while it is not running. */
@@ -268,7 +270,9 @@ function pooler(one: z.infer<typeof inspected>): Pooler {
   const [address] = Object.values(one.NetworkSettings.Networks ?? {}).flatMap((network) => network?.IPAddress || []);
   const leads = one.Config.Labels[poolerLabel] === 'standby' ? 'standby' : 'primary';
   const size = one.Config.Env?.flatMap((variable) => /^PGRAFT_POOL_SIZE=(\d+)$/.exec(variable)?.[1] ?? [])[0];
-  return { container: name, status, postgres, leads, address, connections: Number(size) };
+  const published = publishedAt(one, sessionPortInside);
+  const session = published && { session: endpoint(published.HostIp, Number(published.HostPort)) };
+  return { container: name, status, postgres, ...session, leads, address, connections: Number(size) };
 }
 
 function container(one: z.infer<typeof inspected>): Container {

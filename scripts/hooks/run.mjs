@@ -8,7 +8,7 @@ import { hookEngineVariable, providerVariables } from '../../base/provider-engin
 import { isTearingDown, runsUnder, terraformOfRun } from '../lib/processes.mjs';
 
 const [hook = '', caller] = process.argv.slice(2);
-const ofOneServer = ['leave', 'roll'];
+const ofRunningCluster = ['leave', 'roll', 'pooler-check'];
 // do this before anything slow: later the hook could no longer detect that its Terraform has ended
 const terraform = terraformOfRun();
 
@@ -17,7 +17,7 @@ if (caller !== undefined && !runsUnder(Number(caller))) {
   // a destroy for a change to a running cluster.
   console.error('error: the Terraform that has called this has ended: nothing was begun');
   process.exitCode = 1;
-} else if (ofOneServer.includes(hook) && isTearingDown(terraform)) {
+} else if (ofRunningCluster.includes(hook) && isTearingDown(terraform)) {
   console.log('nothing to do: the cluster is torn down');
 } else {
   Object.assign(process.env, providerVariables(process.env[hookEngineVariable]));

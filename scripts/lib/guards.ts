@@ -127,9 +127,14 @@ export function portObstacles(busy: readonly BusyPort[], topology: Declared): st
   return busy.flatMap(({ port, holder }) => {
     const own = wanted.find((one) => one.port === port);
     if (own === undefined) return [];
+    const setting = settingName(own.setting, topology);
+    const fix =
+      own.use === 'the session address'
+        ? `another port with "sessionPort" in ${setting}`
+        : `other ports with ${setting}`;
     return (
       `port ${port} (${own.use} of ${own.container}) is in use${holder === undefined ? '' : ` by ${holder}`}; ` +
-      `stop that, or choose other ports with ${settingName(own.setting, topology)}`
+      `stop that, or choose ${fix}`
     );
   });
 }

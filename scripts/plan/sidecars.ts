@@ -1,14 +1,18 @@
 /** What a deploy means for clients of the poolers, and for Prometheus. Pure. */
+import { sessionPortInside } from '../../cluster/pooler.js';
 import type { ResourceChange, TerraformPlan } from './terraform-plan.js';
 
 /** Undefined if the poolers do not change. */
 export function poolersSentence(plan: Pick<TerraformPlan, 'resources'>): string | undefined {
-  return sentence(plan, ['rw', 'ro'], {
+  const words = sentence(plan, ['rw', 'ro'], {
     create: (port) => `created: clients reach the cluster at port ${port}, too.`,
     delete: (port) => `removed: clients that connect to port ${port} are cut off.`,
     replace: (port) =>
       `replaced: clients that connect through them are cut off, and can connect to port ${port} again after some seconds.`,
   });
+  const writes = plan.resources.get('docker_container.rw');
+  const session = writes?.action === 'none' ? undefined : sessionPortOf(writes?.after);
+  return words === undefined || session === undefined ? words : `${words} The session address is port ${session}.`;
 }
 
 /** Undefined where nothing changes for Prometheus. */
@@ -28,10 +32,18 @@ export function cutOffBy({ resources }: Pick<TerraformPlan, 'resources'>): strin
     if (change?.before === undefined) return [];
     const [from, to] = [portOf(change.before), portOf(change.after)];
     // a stopped container publishes no port
-    if (change.after !== undefined && (from === undefined || from === to)) return [];
+    if (change.after !== undefined && (from === undefined || from === to)) return movedSessionAddress(change);
     const values = `from ${from === undefined ? 'on' : `port ${from}`} to ${to === undefined ? 'off' : `port ${to}`}`;
     return [`${setting} goes ${values}. ${who} are cut off${to === undefined ? '' : ' until they use the new port'}.`];
   });
+}
+
+function movedSessionAddress({ before, after }: ResourceChange): string[] {
+  const [from, to] = [sessionPortOf(before), sessionPortOf(after)];
+  if (from === undefined || to === undefined || from === to) return [];
+  return [
+    `the session address goes from port ${from} to port ${to}. Its clients are cut off until they use the new port.`,
+  ];
 }
 
 /** Those whose containers are removed, for good or to be replaced. */
@@ -56,7 +68,19 @@ function sentence(
 }
 
 function portOf(attributes: ResourceChange['after']): string | undefined {
+  return publishedPort(attributes, (internal) => internal !== sessionPortInside);
+}
+
+function sessionPortOf(attributes: ResourceChange['after']): string | undefined {
+  return publishedPort(attributes, (internal) => internal === sessionPortInside);
+}
+
+function publishedPort(
+  attributes: ResourceChange['after'],
+  isWanted: (internal: unknown) => boolean,
+): string | undefined {
   const ports = attributes?.['ports'];
-  const [first] = Array.isArray(ports) ? (ports as readonly { readonly external?: unknown }[]) : [];
-  return typeof first?.external === 'number' ? String(first.external) : undefined;
+  const all = Array.isArray(ports) ? (ports as readonly Readonly<Record<'internal' | 'external', unknown>>[]) : [];
+  const external = all.find(({ internal }) => isWanted(internal))?.external;
+  return typeof external === 'number' ? String(external) : undefined;
 }

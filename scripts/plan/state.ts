@@ -51,6 +51,7 @@ export function isDeclaredDifferently(state: string, cluster: HookCluster, conne
       definitions[String(id)],
     ]),
     [port('rw'), poolers?.[0]?.port],
+    [container('rw')?.ports?.[1]?.external, poolers?.[0]?.sessionPort],
     [container('rw')?.env?.includes(`PGRAFT_POOL_SIZE=${connections ?? ''}`), poolers && true],
     [port('exporter'), exporter?.port],
   ];

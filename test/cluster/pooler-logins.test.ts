@@ -3,6 +3,7 @@ import { ClusterProject } from '../support/cluster-project.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { wrongLogins } from '../support/pooler-logins.js';
 import { ask, throughPoolers } from './pooler-clients.js';
+import { sessionStateSuite } from './session-address.js';
 
 describe('a cluster with poolers', () => {
   let project: ClusterProject;
@@ -16,6 +17,8 @@ describe('a cluster with poolers', () => {
   afterAll(async () => {
     await project.close();
   });
+
+  sessionStateSuite(() => project);
 
   it('leads writes to the primary and reads to a standby, also of roles that were made since', async () => {
     expect(await ask(await url(), 'select pg_is_in_recovery()')).toBe(false);

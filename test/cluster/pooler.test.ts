@@ -6,6 +6,7 @@ import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { docker, dockerLines } from '../support/shell.js';
 import { ask, throughPoolers } from './pooler-clients.js';
+import { sessionChangesSuite } from './session-address.js';
 
 const clients = 20;
 
@@ -45,6 +46,8 @@ describe('a cluster with poolers', () => {
     );
     expect((await project.npm('plan')).status).toBe(0);
   });
+
+  sessionChangesSuite(() => project);
 
   it.each([[[]], [['--read-only']]])('cancels a query on Ctrl-C, on the server that runs it: %j', async (options) => {
     const query = `do \\$\\$ begin raise notice 'running'; perform pg_sleep(30); end \\$\\$`;

@@ -171,7 +171,14 @@ describe('the cluster stack', () => {
     const { rw, ro, ...servers } = resources(pooled, 'docker_container');
     expect(servers).toEqual(resources(synthesize({}), 'docker_container'));
     expect([rw, ro]).toMatchObject([
-      { name: 'pgraft-rw', env: ['PGRAFT_POOLER=primary', 'PGRAFT_POOL_SIZE=20'], ports: [{ external: 6432 }] },
+      {
+        name: 'pgraft-rw',
+        env: ['PGRAFT_POOLER=primary', 'PGRAFT_POOL_SIZE=20'],
+        ports: [
+          { internal: 5432, external: 6432 },
+          { internal: 5433, external: 6777 },
+        ],
+      },
       { name: 'pgraft-ro', env: ['PGRAFT_POOLER=standby', 'PGRAFT_POOL_SIZE=20'], ports: [{ external: 6433 }] },
     ]);
   });

@@ -82,6 +82,13 @@ describe('the hooks of three servers', () => {
     expect(declared['pooler']?.['depends_on']).toContain('terraform_data.pooler-resume');
   });
 
+  it('check the ports of the poolers before those are removed', () => {
+    expect(resources(synthesize({ pooler: true }), 'terraform_data')['pooler-resume']?.['provisioner']).toMatchObject([
+      {},
+      { 'local-exec': { when: 'destroy', command: 'node scripts/hooks/run.mjs pooler-check $PPID' } },
+    ]);
+  });
+
   it('refer in destroy provisioners to nothing but self', () => {
     const references = Object.values(hooks)
       .flatMap((one) => one.provisioner)

@@ -40,6 +40,17 @@ describe('PgraftCluster', () => {
     expect(audit.url()).toContain('app@127.0.0.1:6001/app?');
   });
 
+  it('has a session address with poolers, and says how to get one or another port for it', () => {
+    new DockerProvider(stack, 'docker');
+    const shop = new PgraftCluster(stack, 'shop-db', { nodes: 1, pooler: true });
+    const audit = new PgraftCluster(stack, 'audit-db', { nodes: 1, postgresPort: 6001, raftPort: 8001 });
+    expect(shop.sessionUrl()).toBe('postgresql://app@127.0.0.1:6777/app');
+    expect(() => audit.sessionUrl()).toThrow('has no session address; set the prop pooler to true');
+    expect(() => new PgraftCluster(stack, 'late-db', { nodes: 1, postgresPort: 6777, raftPort: 8101 })).toThrow(
+      'choose another pooler.sessionPort',
+    );
+  });
+
   it('has a volume with the credentials where an application asks for it', () => {
     new DockerProvider(stack, 'docker');
     const shop = new PgraftCluster(stack, 'shop-db', { nodes: 1 });

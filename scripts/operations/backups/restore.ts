@@ -241,7 +241,14 @@ async function freePorts(settings: ClusterSettings) {
       postgresPort: postgresPort + offset,
       raftPort: raftPort + offset,
       ...(healthPort !== undefined && { healthPort: healthPort + offset }),
-      ...(pooler?.port !== undefined && { pooler: { ...pooler, port: pooler.port + offset } }),
+      ...(pooler !== undefined &&
+        (pooler.port ?? pooler.sessionPort) !== undefined && {
+          pooler: {
+            ...pooler,
+            ...(pooler.port !== undefined && { port: pooler.port + offset }),
+            ...(pooler.sessionPort !== undefined && { sessionPort: pooler.sessionPort + offset }),
+          },
+        }),
       ...(exporter?.port !== undefined && { exporter: { port: exporter.port + offset } }),
     };
     const wanted = hostPorts(clusterTopology({ ...settings, ...moved }));

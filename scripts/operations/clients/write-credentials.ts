@@ -1,5 +1,6 @@
-/** Fills the volume that application containers read: `url` and `password` of role `app`, and any `pooler_url`. */
+/** Fills the volume that application containers read: `url` and `password` of role `app`, and with poolers `session_url` and `pooler_url`. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
+import { sessionPortInside } from '../../../cluster/pooler.js';
 import { credentialsVolume, postgresPortInside } from '../../../cluster/topology.js';
 import { UserError } from '../../lib/errors.js';
 import type { Secrets } from '../../lib/secrets.js';
@@ -30,10 +31,12 @@ export async function writeCredentials(
   };
   const pooled = poolers
     .filter(({ leads }) => leads === 'primary')
-    .map(({ container: host }) => {
-      const endpoints = [{ host, port: postgresPortInside }];
-      return `pooler_url ${driverUrl('node-postgres', { endpoints, session: 'read-write', password })}\n`;
-    });
+    .flatMap(({ container: host }) =>
+      Object.entries({ session_url: sessionPortInside, pooler_url: postgresPortInside }).map(([file, port]) => {
+        const endpoints = [{ host, port }];
+        return `${file} ${driverUrl('node-postgres', { endpoints, session: 'read-write', password })}\n`;
+      }),
+    );
   const input = `url ${url}\npassword ${password}\n${pooled.join('')}`;
   const { ok, problem } = await engineOf(volume).runContainer(writer, { input, deadline });
   if (!ok) throw new UserError(`volume ${volume} cannot be written: ${problem}; see "docker info", then deploy again`);

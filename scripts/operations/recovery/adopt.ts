@@ -4,6 +4,7 @@ import { commandName, projectNoun } from '../../../base/commands.mjs';
 import { loadSettings } from '../../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { statePath } from '../../../cluster/state-path.js';
+import { clusterTopology } from '../../../cluster/topology.js';
 import {
   beginFirstDeploy,
   finishFirstDeploy,
@@ -22,7 +23,7 @@ import { planStack } from '../../lib/terraform-plan.js';
 import { deployedIds } from '../../lib/terraform-state.js';
 import { deployDirectory, findTerraform } from '../../lib/terraform.js';
 import type { Review } from '../../plan/review.js';
-import type { ClusterObjects, Container } from '../../access/docker.js';
+import type { ClusterObjects, Container, Pooler } from '../../access/docker.js';
 import { withLive, type Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
@@ -127,9 +128,7 @@ function rememberActualSettings(
     raftPort: raft[0] ?? declared.raftPort,
     postgresRelease: releases.at(-1) ?? declared.postgresRelease,
     healthPort: health[0] ?? declared.healthPort,
-    pooler: poolers.flatMap(({ leads, postgres: endpoint, connections }) =>
-      leads === 'primary' && endpoint !== undefined ? { port: endpoint.port, connections } : [],
-    )[0],
+    pooler: actualPooler(poolers, declared),
     exporter: exporter?.port === undefined ? undefined : { port: exporter.port },
   };
   const other = Object.entries(found).filter(
@@ -138,6 +137,22 @@ function rememberActualSettings(
   );
   if (other.length > 0) rememberSettings(prefix, Object.fromEntries(other));
   return loadSettings(projectDirectory);
+}
+
+/** Leaves out a session port that is the default, so that equal settings compare as equal. */
+function actualPooler(poolers: readonly Pooler[], declared: ClusterSettings): ClusterSettings['pooler'] {
+  const writes = poolers.find(({ leads }) => leads === 'primary');
+  if (writes?.postgres === undefined) return undefined;
+  const {
+    postgres: { port },
+    session,
+    connections,
+  } = writes;
+  const byDefault = clusterTopology({ ...declared, pooler: { port, connections } }).poolers?.[0]?.sessionPort;
+  const chosen = declared.pooler?.sessionPort;
+  const actual = session?.port ?? chosen;
+  const isImplied = actual === undefined || (chosen === undefined && actual === byDefault);
+  return { port, ...(!isImplied && { sessionPort: actual }), connections };
 }
 
 async function findPresent(prefix: string, containers: readonly Container[], docker: Engines): Promise<Present> {

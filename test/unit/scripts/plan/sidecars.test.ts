@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { exporterSentence, poolersSentence } from '../../../../scripts/plan/sidecars.js';
+import { cutOffBy, exporterSentence, poolersSentence } from '../../../../scripts/plan/sidecars.js';
 import type { Action, ResourceChange } from '../../../../scripts/plan/terraform-plan.js';
 
 const ports = (port: number) => ({ ports: [{ internal: 5432, external: port }] });
@@ -33,6 +33,28 @@ describe('the plan for clients of the poolers', () => {
     expect(sentence('replace', 'none')).toBe(
       'replaced: clients that connect through them are cut off, and can connect to port 6432 again after some seconds.',
     );
+  });
+});
+
+describe('the plan for clients of the session address', () => {
+  const writes = (session?: number) => ({
+    ports: [...ports(6432).ports, ...(session === undefined ? [] : [{ internal: 5433, external: session }])],
+  });
+  const plan = (from: number | undefined, to: number) => {
+    const [address, replaced] = change('docker_container.rw', 'replace', 6432);
+    return { resources: new Map([[address, { ...replaced, before: writes(from), after: writes(to) }]]) };
+  };
+
+  it('names the port that an older cluster gets, which cuts nobody off for good', () => {
+    expect(poolersSentence(plan(undefined, 6777))).toMatch(/port 6432 again .* The session address is port 6777\.$/);
+    expect(cutOffBy(plan(undefined, 6777))).toEqual([]);
+    expect(cutOffBy(plan(6777, 6777))).toEqual([]);
+  });
+
+  it('warns when the port moves', () => {
+    expect(cutOffBy(plan(6777, 6000))).toEqual([
+      'the session address goes from port 6777 to port 6000. Its clients are cut off until they use the new port.',
+    ]);
   });
 });
 

@@ -19,7 +19,7 @@ const resources = [
   hook('protect', { protected: 'yes' }),
   resource('docker_volume', 'primary_data', {}),
   resource('docker_container', 'primary', { labels: [{ label: 'pgraft.definition', value: cluster.definitions[1] }] }),
-  resource('docker_container', 'rw', { ports: [{ external: 6432 }], env: ['PGRAFT_POOL_SIZE=20'] }),
+  resource('docker_container', 'rw', { ports: [{ external: 6432 }, { external: 6777 }], env: ['PGRAFT_POOL_SIZE=20'] }),
   resource('docker_container', 'exporter', { ports: [{ external: cluster.exporter?.port }] }),
 ];
 const state = JSON.stringify({ resources });
@@ -39,6 +39,7 @@ describe('the quick comparison with the state', () => {
     { backup: { days: 1 } },
     { pooler: false },
     { pooler: { connections: 5 } },
+    { pooler: { sessionPort: 6000 } },
     { exporter: false },
     { protectData: false },
   ])('finds %j', (changes) => {

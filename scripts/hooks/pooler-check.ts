@@ -1,0 +1,20 @@
+/**
+ * Pooler-check runs before a deploy removes the poolers to replace them. Terraform does not wait for the trial with that,
+ * so their clients would be left without an address by a port that is taken, and would wait for the image's build.
+ */
+import { readHookCall } from '../../cluster/hook-input.js';
+import { openEngines } from '../access/engines.js';
+import { main } from '../lib/command.js';
+import { UserError } from '../lib/errors.js';
+import { findPortObstacles } from '../lib/guards.js';
+import { openReport } from '../lib/report.js';
+import { buildCompanionImage } from '../operations/deploy/build-image.js';
+
+await main(async () => {
+  const { cluster } = readHookCall('pooler-resume', process.env);
+  const docker = openEngines();
+  const obstacles = await findPortObstacles({ ...cluster, nodes: [], exporter: undefined }, docker);
+  if (obstacles.length > 0) throw new UserError(`the poolers were not changed: ${obstacles.join('\n       ')}`);
+  await buildCompanionImage('pooler', { docker, report: openReport() });
+  return 0;
+});
