@@ -7,18 +7,19 @@ import { clusterDirectory } from '../lib/paths.js';
 import { readSecrets, recoverSecrets, secretsPath, writeSecrets, type Secrets } from '../lib/secrets.js';
 import type { Docker } from './docker.js';
 import { readState } from './node-state.js';
+import { isUnanswered } from './docker-errors.js';
 
 export interface Patience {
   /** Milliseconds for each command in a container. */
   readonly deadline: number;
-  /** Milliseconds for which servers that time out are asked again. @default 0 */
+  /** Milliseconds for which servers that give no answer are asked again. @default 0 */
   readonly retryFor?: number;
 }
 
 /** A deploy must not fail half-way because the machine is busy. */
 const ofDeploy: Patience = { deadline: 60_000, retryFor: 180_000 };
 
-/** Running servers may have the secrets, but did not answer in time. */
+/** Running servers may have the secrets, but gave no answer. */
 export class SecretsUnansweredError extends UserError {}
 
 /**
@@ -49,10 +50,13 @@ export async function recoverFromServers(
 async function askServers(docker: Docker, prefix: string, deadline: number): Promise<Secrets | undefined> {
   const { containers } = await docker.objects(prefix);
   const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
-  const slow = new Set<string>();
+  const silent = new Set<string>();
+  let cause: string | undefined;
   const run = async (container: string, ...command: string[]) => {
     const outcome = await docker.exec(container, ['pgraft-node', ...command], { deadline });
-    if (outcome.timedOut === true) slow.add(container);
+    if (!isUnanswered(outcome)) return outcome;
+    silent.add(container);
+    if (outcome.timedOut !== true) cause = outcome.problem;
     return outcome;
   };
   const answers = await Promise.all(
@@ -64,7 +68,7 @@ async function askServers(docker: Docker, prefix: string, deadline: number): Pro
   );
   const formed = answers.flat().some(({ formation }) => formation === 'consumed');
   // a server that did not answer may be the one that knows that the group has formed
-  const sources = formed || slow.size === 0 ? answers.flat().filter(({ configured }) => configured === 'yes') : [];
+  const sources = formed || silent.size === 0 ? answers.flat().filter(({ configured }) => configured === 'yes') : [];
   let failure: UserError | undefined;
   for (const { container } of sources) {
     const ask = async (name: string) => {
@@ -79,10 +83,12 @@ async function askServers(docker: Docker, prefix: string, deadline: number): Pro
       failure = error;
     }
   }
-  if (slow.size > 0)
+  if (silent.size > 0)
     throw new SecretsUnansweredError(
-      `the secrets are not in this directory, and ${[...slow].sort().join(', ')} did not give them within ${deadline / 1000} s; ` +
-        'run this again when the machine is less busy',
+      `the secrets are not in this directory, and ${[...silent].sort().join(', ')} did not give them` +
+        (cause === undefined
+          ? ` within ${deadline / 1000} s; run this again when the machine is less busy`
+          : `: ${cause}; fix that, then run this again`),
     );
   if (failure !== undefined) throw failure;
   return undefined;

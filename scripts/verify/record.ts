@@ -11,19 +11,21 @@ import { verificationSchema, type Verification } from './result.js';
 const path = '/var/lib/postgresql/cluster/verification.json';
 const deadlines = { read: 5_000, write: 30_000 };
 
-/** @returns the newest result that a server has; null if none has one, undefined if none could be asked */
+/** @returns the newest result that a server has; null if all that run say they have none; else undefined */
 export async function readVerification(
   { sql }: Pick<Live, 'sql'>,
   view: ClusterView,
 ): Promise<Verification | null | undefined> {
   if (sql === undefined) return undefined;
-  const results = await readEach(answeringServers(view), async ({ endpoint }) => {
+  const servers = answeringServers(view);
+  const results = await readEach(servers, async ({ endpoint }) => {
     const options = { values: [path], deadline: deadlines.read };
     const [row] = await sql.query(endpoint, 'select pg_read_file($1, true) as text', options);
     return typeof row?.['text'] === 'string' ? [verificationSchema.parse(JSON.parse(row['text']))] : [];
   });
-  if (results.length === 0) return undefined;
-  return results.flat().sort((a, b) => Date.parse(b.at) - Date.parse(a.at))[0] ?? null;
+  const [newest] = results.flat().sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
+  // a new server has no result, so its answer does not stand for one that failed
+  return newest ?? (servers.length > 0 && results.length === servers.length ? null : undefined);
 }
 
 /** `view` with the last result, so that its health includes it. */

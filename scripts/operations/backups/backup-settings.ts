@@ -22,6 +22,7 @@ import type { Docker } from '../../access/docker.js';
 import type { RecoverPlan } from '../recovery/recover-plan.js';
 import type { Engine } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
+import { isUnanswered } from '../../access/docker-errors.js';
 
 export interface BackupSettingsTools {
   readonly docker: Docker;
@@ -128,22 +129,20 @@ async function archiveInUse({ prefix, nodes }: BackedUpCluster, docker: Docker):
   const silent = await findArchive(prefix, containers, docker);
   // otherwise a new archive would be begun, or backups that are to be turned off would go on
   if (silent.length > 0 && currentArchive(prefix) === undefined)
-    throw new UserError(
-      `${silent.join(', ')} did not tell within ${deadline / 1000} s where its backups go; run this again when it answers`,
-    );
+    throw new UserError(`${silent.join(', ')} did not tell where its backups go; run this again when it answers`);
   return currentArchive(prefix);
 }
 
 /**
  * Takes the archive in use from the servers, if this machine's record is lost or is a copy from before it began.
  *
- * @returns the servers that did not answer in time
+ * @returns the servers that gave no answer, and so may have an archive
  */
 export async function findArchive(prefix: string, containers: readonly string[], docker: Docker): Promise<string[]> {
   const answers = await Promise.all(
     containers.map(async (container) => docker.exec(container, ['pgraft-node', 'secret', 'backup'], { deadline })),
   );
-  const silent = containers.filter((_, index) => answers[index]?.timedOut === true);
+  const silent = answers.flatMap((answer, index) => (isUnanswered(answer) ? (containers[index] ?? []) : []));
   const found = answers.flatMap(({ ok, stdout }) => (ok ? (archiveOf(stdout) ?? []) : []));
   const newest = found.sort((one, other) => one.name.localeCompare(other.name)).at(-1);
   if (newest === undefined) return silent;

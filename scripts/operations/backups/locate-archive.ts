@@ -9,6 +9,7 @@ import type { Backups } from '../../status/backups.js';
 import { expectBackupsVolume } from './backup-settings.js';
 import { listArchive } from './restore-data.js';
 import { openEngines } from '../../access/engines.js';
+import { UnreachableError } from '../../access/docker-errors.js';
 
 export interface LocateOptions {
   /** Called only if a store has to be read, because building the image may take minutes. */
@@ -46,7 +47,9 @@ export async function locateArchive(
       const backups = await listArchive({ archive: archive(), prefix, server: image, end });
       return backups.made.length > 0 ? { backups } : { backups, problem: 'it has no backups of that archive' };
     } catch (error) {
-      if (error instanceof UserError && !end.aborted) return { problem: error.message };
+      // without the engine, nothing is known of the store
+      if (error instanceof UserError && !(error instanceof UnreachableError) && !end.aborted)
+        return { problem: error.message };
       throw error;
     }
   };

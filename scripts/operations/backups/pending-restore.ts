@@ -19,12 +19,17 @@ export function requestedRestore({ prefix, restoreFrom }: HookCluster): RestoreR
 /**
  * What a deploy of `cluster` restores. The image must be built.
  *
+ * @param isDue the result of closeArchivesToRestore(), if no server was touched since. @default - the volumes are read
  * @returns undefined if no restore is requested, or the cluster has data
  * @throws UserError when it is requested and cannot begin
  */
-export async function pendingRestore(cluster: HookCluster, docker: Docker): Promise<RestoreSource | undefined> {
+export async function pendingRestore(
+  cluster: HookCluster,
+  docker: Docker,
+  isDue?: boolean,
+): Promise<RestoreSource | undefined> {
   const request = requestedRestore(cluster);
-  if (request === undefined || (await findData(cluster, docker)) !== undefined) return undefined;
+  if (request === undefined || !(isDue ?? (await isRestoreDue(cluster, docker)))) return undefined;
   // imported lazily: it brings the libraries that read times
   const { findSource } = await import('./restore-source.js');
   return findSource(cluster, request, docker);
@@ -39,10 +44,19 @@ export function expectNoRestore(cluster: HookCluster): void {
   );
 }
 
-/** The archive that a restore is to read gets no further write, not even that of the store's trial. */
-export async function closeArchivesToRestore(cluster: HookCluster, docker: Docker): Promise<void> {
-  if (requestedRestore(cluster) !== undefined && (await findData(cluster, docker)) === undefined)
-    closeArchives(cluster.prefix);
+/**
+ * The archive that a restore is to read gets no further write, not even that of the store's trial.
+ *
+ * @returns whether a restore is requested and no volume has data
+ */
+export async function closeArchivesToRestore(cluster: HookCluster, docker: Docker): Promise<boolean> {
+  const isDue = await isRestoreDue(cluster, docker);
+  if (isDue) closeArchives(cluster.prefix);
+  return isDue;
+}
+
+async function isRestoreDue(cluster: HookCluster, docker: Docker): Promise<boolean> {
+  return requestedRestore(cluster) !== undefined && (await findData(cluster, docker)) === undefined;
 }
 
 /**

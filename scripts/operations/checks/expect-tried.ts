@@ -69,9 +69,10 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
   const { firstDeploy } = readRecord(recordPath(projectDirectory, cluster.prefix));
   if (firstDeploy?.finished !== false) await holdUnprotected(cluster, tools);
   expectNone(await checkHost(cluster, await docker.objects(cluster.prefix), tools));
+  let isRestoreDue: boolean | undefined;
   if (!hasPassedTrial(cluster) || !(await hasImage(cluster.server.image, docker))) {
     await buildImage(cluster.server, tools);
-    await closeArchivesToRestore(cluster, docker);
+    isRestoreDue = await closeArchivesToRestore(cluster, docker);
     // the quickest trial comes first
     expectNone(await tryStore(cluster, tools));
     // build now: clients are disconnected while a pooler is replaced, and must not wait for a build too
@@ -87,5 +88,5 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
   // last, and never taken from an earlier deploy: the data changes, also during a build
   expectNone(await checkData(cluster, await docker.objects(cluster.prefix), true, tools));
   // the hooks that follow would wait for the lost cluster's leader
-  if ((await pendingRestore(cluster, docker)) !== undefined) forgetLostCluster(cluster.prefix);
+  if ((await pendingRestore(cluster, docker, isRestoreDue)) !== undefined) forgetLostCluster(cluster.prefix);
 }

@@ -17,6 +17,7 @@ import { requestedRestore } from '../backups/pending-restore.js';
 import { findRefusals } from './refusals.js';
 import { findSource, sourceText, staleWarning } from '../backups/restore-source.js';
 import { hasImage } from '../../access/engines.js';
+import { UnreachableError } from '../../access/docker-errors.js';
 
 export interface Checked {
   readonly plan: TerraformPlan;
@@ -66,9 +67,10 @@ export async function findDrift(cluster: HookCluster, situation: Situation): Pro
   if (situation.kind !== 'live') return [];
   const docker = openDocker();
   const { containers } = await docker.objects(cluster.prefix);
-  const { refusals, restarts } = await findServerObstacles(containers, cluster, docker);
+  const { refusals, restarts, unanswered } = await findServerObstacles(containers, cluster, docker);
   return [
     ...refusals.map((refusal) => `The declared settings are not in force: ${refusal}.`),
+    ...unanswered.map((problem) => `Whether the declared settings are in force is not known: ${problem}.`),
     ...restarts.map(
       ({ container, settings }) => `${commandName('start')} restarts ${container} for ${settings.join(', ')}.`,
     ),
@@ -117,7 +119,7 @@ async function checkRestore(cluster: HookCluster, docker: Docker): Promise<Parti
     const source = await findSource(cluster, request, docker);
     return { restore: { acts: true, source: sourceText(source), warning: staleWarning(cluster, source) } };
   } catch (error) {
-    if (!(error instanceof UserError)) throw error;
+    if (!(error instanceof UserError) || error instanceof UnreachableError) throw error;
     return { restore: asRequested, refusals: [error.message] };
   }
 }

@@ -11,6 +11,7 @@ import { openWatch } from '../../access/read.js';
 import { sessionOptions } from '../../access/sql.js';
 import { leaderOf, type ClusterView, type NodeView } from '../../access/view.js';
 import { intactVoters, isAlone, type Leader, type Position, type Survey, type Surveyed } from './recover-plan.js';
+import { isUnanswered } from '../../access/docker-errors.js';
 
 // `psql` includes the time that docker needs to start a process in the container
 const deadlines = { psql: 10_000, state: 5_000, position: 60_000, election: 30_000, promotion: 60_000 };
@@ -23,6 +24,9 @@ const schema = z.object({
   witness_lsn: z.string().default(''),
   raft_term: z.coerce.number(),
 });
+
+/** A server that has no connection left for us is serving others. */
+const isFull = /too many clients|connection slots are reserved/;
 
 /** Read-only. */
 export async function survey(live: Live, first: ClusterView): Promise<Survey> {
@@ -97,7 +101,7 @@ export function readPosition(text: string): Position | undefined {
  * The containers that report that they accept writes. The query runs inside each container, so it does not depend on
  * published ports or passwords.
  *
- * @throws UserError when Docker does not answer, or a server does not in time
+ * @throws UserError when Docker does not answer, or a server that may accept writes does not
  */
 async function writableContainers(docker: Docker, containers: readonly string[]): Promise<string[]> {
   const query = 'select writable from pgraft_get_cluster_status()';
@@ -106,9 +110,10 @@ async function writableContainers(docker: Docker, containers: readonly string[])
     const answer = await docker.exec(container, ['env', `PGOPTIONS=${sessionOptions}`, ...psql], {
       deadline: deadlines.psql,
     });
-    if (answer.timedOut === true)
+    const why = answer.timedOut === true ? `it did not answer in ${deadlines.psql / 1000} s` : answer.problem;
+    if (isUnanswered(answer) || isFull.test(answer.problem))
       throw new UserError(
-        `whether ${container} accepts writes is not known: it did not answer in ${deadlines.psql / 1000} s; run this again, after "docker restart ${container}" if it hangs`,
+        `whether ${container} accepts writes is not known: ${why}; run this again, after "docker restart ${container}" if it hangs`,
       );
     return answer.ok && answer.stdout.trim() === 't' ? [container] : [];
   });

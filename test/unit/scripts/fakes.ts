@@ -38,6 +38,8 @@ export function silentReport(): Report & { readonly titles: string[] } {
 
 export const ok = (stdout = ''): Outcome => ({ ok: true, stdout, problem: '' });
 export const failed = (problem: string): Outcome => ({ ok: false, stdout: '', problem });
+/** As when the engine cannot start the command in a container that runs. */
+export const unanswered: DockerOutcome = { ...failed('OCI runtime exec failed'), failure: 'unanswered' };
 
 /** The state of an empty, unconfigured node. */
 export function state(changes: Partial<NodeState> = {}): NodeState {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Outcome } from '../../../../scripts/lib/shell.js';
 import { findArchive } from '../../../../scripts/operations/backups/backup-settings.js';
 import { recoverFromServers } from '../../../../scripts/access/recover-secrets.js';
-import { container, failed, fakeClock, fakeDocker, ok, state, stateLines } from '../fakes.js';
+import { container, failed, fakeClock, fakeDocker, ok, state, stateLines, unanswered } from '../fakes.js';
 
 const timedOut: Outcome = { ...failed('took too long'), timedOut: true };
 const member = stateLines(state({ configured: 'yes', formation: 'consumed' }));
@@ -35,6 +35,10 @@ describe('the secrets of a running cluster', () => {
     );
   });
 
+  it('are unknown, not absent, when no command can be started in the servers', async () => {
+    await expect(recover(() => unanswered)).rejects.toThrow('did not give them: OCI runtime exec failed; fix that');
+  });
+
   it('are not taken for those of an unformed cluster while a server is silent', async () => {
     const newcomer = ok(stateLines(state({ configured: 'yes' })));
     const recovering = recover((server, command) => {
@@ -53,5 +57,12 @@ describe('the archive in use', () => {
   it('is unknown, not absent, on a server that times out', async () => {
     const docker = fakeDocker([], (server) => (server === 'slow' ? timedOut : failed('no backup settings')));
     expect(await findArchive('pgraft', ['quick', 'slow'], docker)).toEqual(['slow']);
+  });
+
+  it('is unknown on a server whose command was cut off, but not on one that is stopped or gone', async () => {
+    const docker = fakeDocker([], (server) =>
+      server === 'absent' || server === 'stopped' ? { ...failed('no'), failure: server } : unanswered,
+    );
+    expect(await findArchive('pgraft', ['absent', 'cut', 'stopped'], docker)).toEqual(['cut']);
   });
 });

@@ -6,6 +6,7 @@ import * as restoreData from '../../../../../scripts/operations/backups/restore-
 import { silentReport } from '../../fakes.js';
 import { Engine } from '../../../../../scripts/access/engine.js';
 import type { Backup } from '../../../../../scripts/status/backups.js';
+import { UnreachableError } from '../../../../../scripts/access/docker-errors.js';
 
 /** The number of backups in each bucket that exists. */
 let buckets: Record<string, number>;
@@ -46,6 +47,12 @@ describe('an archive', () => {
   it('that is in neither store has both named', async () => {
     buckets = { new: 0 };
     await expect(locate('new')).rejects.toThrow(/names bucket old at .*no such bucket\n.*bucket new at .*no backups/);
+  });
+
+  it('is not taken for moved because the engine did not answer', async () => {
+    buckets = { old: 1, new: 1 };
+    vi.mocked(restoreData.listArchive).mockRejectedValueOnce(new UnreachableError('Docker does not answer'));
+    await expect(locate('new')).rejects.toThrow(/^Docker does not answer$/);
   });
 
   it('is not searched for while the settings name its store', async () => {

@@ -9,7 +9,18 @@ import type { NodeState } from '../../../../../scripts/access/node-state.js';
 import type { Live } from '../../../../../scripts/access/open.js';
 import { readCluster } from '../../../../../scripts/access/read.js';
 import type { Sql, SqlRow } from '../../../../../scripts/access/sql.js';
-import { container, fakeClock, fakeDocker, ok, silentReport, state, stateLines } from '../../fakes.js';
+import {
+  container,
+  failed,
+  fakeClock,
+  fakeDocker,
+  ok,
+  silentReport,
+  state,
+  stateLines,
+  unanswered,
+} from '../../fakes.js';
+import type { DockerOutcome } from '../../../../../scripts/access/docker-errors.js';
 
 const coded = (code: string, message: string) => Object.assign(new Error(message), { code });
 const ids = [1, 2, 3];
@@ -31,6 +42,8 @@ class Group {
   readonly incomplete = new Set<number>();
   volumes: string[] = [];
   running = [...ids];
+  /** How the question whether it accepts writes fails in each container. */
+  psqlFailure: DockerOutcome | undefined;
 
   get live(): Live {
     const containers = ids.filter((id) => this.running.includes(id)).map((id) => container(id));
@@ -38,7 +51,7 @@ class Group {
       containers,
       (name, [program, command = '', ...args], input) => {
         const id = containers.find((one) => one.container === name)?.node ?? 0;
-        if (program === 'env') return ok(id === this.members[0] && this.writable ? 't\n' : 'f\n');
+        if (program === 'env') return this.psqlFailure ?? ok(id === this.members[0] && this.writable ? 't\n' : 'f\n');
         if (command === 'state') return ok(stateLines(this.#state(id)));
         if (command === 'position') return ok(this.#position(id));
         this.orders.push([name, command, ...args].join(' '));
@@ -225,4 +238,15 @@ describe('isRetryable', () => {
   it.each(['42501', '42710', '22023', '42883'])('not %s', (code) => {
     expect(isRetryable(coded(code, ''))).toBe(false);
   });
+});
+
+describe('a server that cannot be asked whether it accepts writes', () => {
+  it.each([unanswered, failed('psql: error: FATAL:  sorry, too many clients already')])(
+    'stops the recovery: $problem',
+    async (failure) => {
+      const servers = Object.assign(new Group(), { psqlFailure: failure });
+      await expect(servers.run(2)).rejects.toThrow(`accepts writes is not known: ${failure.problem}`);
+      expect(servers.orders).toEqual([]);
+    },
+  );
 });
