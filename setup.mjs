@@ -11,7 +11,7 @@ import { withLock } from './base/lock.mjs';
 import { ensurePackages } from './setup/packages.mjs';
 import { ensureProvider } from './setup/provider.mjs';
 import { Report } from './setup/report.mjs';
-import { checkNode } from './setup/requirements.mjs';
+import { checkNode } from './base/requirements.mjs';
 import { endCommandsOnSignals } from './base/subprocess.mjs';
 import { findTerraform } from './setup/terraform.mjs';
 

@@ -6,9 +6,8 @@ import { chosenEngine } from '../cluster/docker-engine.js';
 import type { ClusterSettings } from '../cluster/settings/schema.js';
 import { stackId, statePath } from '../cluster/state-path.js';
 import { clusterTopology } from '../cluster/topology.js';
-import { embeddedProvider } from '../setup/embedded.mjs';
-import { registryVersion } from '../setup/registry.mjs';
-import { oldestVersion } from '../setup/requirements.mjs';
+import { embeddedProvider, registryVersion } from '../base/docker-provider.mjs';
+import { oldestVersion } from '../base/requirements.mjs';
 import { PgraftCluster, placeKey, type Place } from './pgraft-cluster.js';
 
 /**

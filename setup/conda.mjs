@@ -1,38 +1,20 @@
 /** Installs conda-forge's build of the real Docker provider, for machines that cannot reach Terraform's registry. */
-import {
-  chmodSync,
-  copyFileSync,
-  linkSync,
-  lstatSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readlinkSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-} from 'node:fs';
-import { homedir } from 'node:os';
+import { chmodSync, copyFileSync, linkSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { makeDirectory, renameDurably } from '../base/durable.mjs';
-import { missingMirror, pluginPlace } from './plugins.mjs';
-import { registryAddresses, registrySource, registryVersion } from './registry.mjs';
+import {
+  mirrorDirectory,
+  pluginPlace,
+  registryAddresses,
+  registrySource,
+  registryVersion,
+} from '../base/docker-provider.mjs';
+import { missingMirror } from './plugins.mjs';
 import { SetupError } from '../base/setup-error.mjs';
 import { run, which } from '../base/subprocess.mjs';
 
-/** The variable of .env that remembers where setup found the provider: `registry`, `conda-forge` or `embedded`. */
-export const originVariable = 'TERRAFORM_PROVIDER_FROM';
-
 const managers = ['micromamba', 'mamba', 'conda'];
 const spec = `terraform-provider-docker=${registryVersion}`;
-
-/**
- * Not ~/.terraform.d/plugins: Terraform asks no registry for a provider that it finds there, so the user's other
- * projects would lose every other version.
- */
-export function mirrorDirectory() {
-  return join(homedir(), '.terraform.d', 'pgraft-mirror');
-}
 
 function programs() {
   return registryAddresses.map((address) => pluginPlace(mirrorDirectory(), address, registryVersion).program);
@@ -88,23 +70,4 @@ async function install(manager) {
   } finally {
     rmSync(temporary, { recursive: true, force: true });
   }
-}
-
-/**
- * Offer the mirror to one stack, or withdraw it. Terraform and OpenTofu search terraform.d/plugins in their working
- * directory, without any variable or configuration.
- *
- * @param {string} stack the stack's directory
- * @param {string | undefined} origin the value of `originVariable`
- */
-export function linkMirror(stack, origin) {
-  const link = join(stack, 'terraform.d', 'plugins');
-  const wanted = origin === 'conda-forge' ? mirrorDirectory() : undefined;
-  const present = lstatSync(link, { throwIfNoEntry: false });
-  // a directory is the user's own
-  if (present !== undefined && (!present.isSymbolicLink() || readlinkSync(link) === wanted)) return;
-  rmSync(link, { force: true });
-  if (wanted === undefined) return;
-  mkdirSync(dirname(link), { recursive: true });
-  symlinkSync(wanted, link);
 }

@@ -6,7 +6,9 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { startDaemon, untilReady } from './daemon.mjs';
 import { SetupError } from '../base/setup-error.mjs';
-import { aptInstall, attempt, mayInstall, run, tail, which } from '../base/subprocess.mjs';
+import { aptInstall, mayInstall } from './apt.mjs';
+import { baseImage, permissionFix } from '../base/docker.mjs';
+import { attempt, run, tail, which } from '../base/subprocess.mjs';
 
 const readySeconds = 60;
 
@@ -114,20 +116,6 @@ async function startEngine(root, note) {
   return `engine ${version} started, log in .pgraft/dockerd.log`;
 }
 
-/**
- * The fix for a user who may not use Docker. Undefined if docker's error is about something else.
- *
- * @param {string} problem
- */
-export function permissionFix(problem) {
-  // Must not match ssh's "Permission denied (publickey)", which no group membership fixes.
-  if (!/permission denied while trying to connect to the docker|connect: permission denied/i.test(problem)) {
-    return undefined;
-  }
-  return 'run as a user who may use Docker: root, or a member of the group docker (`sudo usermod -aG docker $USER`, then log in again)';
-}
-
-export const baseImage = 'debian:trixie-slim';
 const release = 'trixie';
 const pullSeconds = 180;
 

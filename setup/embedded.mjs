@@ -1,11 +1,10 @@
 /** Builds the embedded Docker provider from provider/, and installs it in Terraform's default plugin directory. */
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { programDirectory } from '../base/directories.mjs';
 import { makeDirectory, renameDurably, replaceFile } from '../base/durable.mjs';
-import { missingMirror, pluginPlace } from './plugins.mjs';
+import { embeddedProvider } from '../base/docker-provider.mjs';
+import { missingMirror } from './plugins.mjs';
 import { SetupError } from '../base/setup-error.mjs';
 import { run, which } from '../base/subprocess.mjs';
 import { readTextFile } from '../base/text-file.mjs';
@@ -39,27 +38,6 @@ export function isEmbeddedCurrent() {
 /** @param {string} hash @param {{ program: string, stamp: string }} place */
 function isBuiltFrom(hash, { program, stamp }) {
   return existsSync(program) && readTextFile(stamp) === hash;
-}
-
-/** Its address is that of no other provider, so it hides nothing in the directory that all projects search. */
-export function embeddedProvider() {
-  const code = join(programDirectory, 'provider');
-  /** @type {{ version: string }} */
-  const { version } = JSON.parse(readFileSync(join(code, 'version.json'), 'utf8'));
-  const address = sourceAddress(code);
-  const plugins = join(homedir(), '.terraform.d', 'plugins');
-  return { code, version, address, plugins, place: pluginPlace(plugins, address, version) };
-}
-
-/**
- * The provider's address in a Terraform configuration: the path of its Go module.
- *
- * @param {string} code
- */
-function sourceAddress(code) {
-  const address = /^module (\S+)$/m.exec(readFileSync(join(code, 'go.mod'), 'utf8'))?.[1];
-  if (address === undefined) throw new SetupError('provider/go.mod names no module', 'check the project out again');
-  return address;
 }
 
 /**

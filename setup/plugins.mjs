@@ -6,23 +6,6 @@ import { which } from '../base/subprocess.mjs';
 import { readTextFile } from '../base/text-file.mjs';
 
 /**
- * The path of the Docker provider in a mirror, and the path of its source hash. The hash is kept outside the directory
- * that Terraform checksums.
- *
- * @param {string} mirror @param {string} address with the host @param {string} version
- * @param {string} platform as Node names it @param {string} architecture
- */
-export function pluginPlace(mirror, address, version, platform = process.platform, architecture = process.arch) {
-  const system = platform === 'win32' ? 'windows' : platform;
-  const target = `${system}_${architecture === 'x64' ? 'amd64' : architecture}`;
-  const directory = join(mirror, address, version);
-  return {
-    program: join(directory, target, `terraform-provider-docker_v${version}`),
-    stamp: join(directory, `${target}.source`),
-  };
-}
-
-/**
  * Advice for a user whose Terraform CLI configuration hides a mirror of ours.
  *
  * @param {string} address of the provider, such as pgraft.local/embedded/docker

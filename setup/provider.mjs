@@ -4,14 +4,16 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { ensureMirror, mirroredBuild, originVariable } from './conda.mjs';
+import { originVariable } from '../base/docker-provider.mjs';
+import { deployedProviders } from '../base/state-provider.mjs';
+import { forgetChecksums } from '../base/terraform-run.mjs';
+import { ensureMirror, mirroredBuild } from './conda.mjs';
 import { makeDirectory, replaceFile } from '../base/durable.mjs';
 import { ensureEmbedded, isEmbeddedCurrent } from './embedded.mjs';
 import { readEnvFile, updateEnvFile } from '../base/env-file.mjs';
 import { registryReachable } from './registry.mjs';
 import { SetupError } from '../base/setup-error.mjs';
-import { deployedProviders } from './state-provider.mjs';
-import { forgetChecksums, terraformBinary } from './terraform.mjs';
+import { terraformBinary } from './terraform.mjs';
 import { readTextFile } from '../base/text-file.mjs';
 
 const choices = ['registry', 'embedded'];

@@ -6,18 +6,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { attempt } from '../base/subprocess.mjs';
-import { withoutForeign } from './terraform.mjs';
-
-/** The version that the stacks require. The bindings ask for 3.6.2, which panics on `cpus`. */
-export const registryVersion = '3.9.0';
-
-export const registrySource = 'kreuzwerker/docker';
-
-/** What Terraform, and what OpenTofu, makes of that source. */
-export const registryAddresses = /** @type {const} */ ([
-  `registry.terraform.io/${registrySource}`,
-  `registry.opentofu.org/${registrySource}`,
-]);
+import { withoutForeign } from '../base/terraform-run.mjs';
+import { registrySource, registryVersion } from '../base/docker-provider.mjs';
 
 const seconds = 120;
 // Probe for this exact version, which a mirror may lack.

@@ -6,7 +6,7 @@ import { isInstalled } from '../../base/directories.mjs';
 import { fileProblem } from '../../base/file-problem.mjs';
 import { readConfiguration } from '../configuration-file.js';
 import { chosenEngine, unreachable } from '../docker-engine.js';
-import { providerOfState } from '../../setup/state-provider.mjs';
+import { providerOfState } from '../../base/state-provider.mjs';
 import { readTextFile } from '../../base/text-file.mjs';
 import { SettingsError } from './checks.js';
 import { type ClusterSettings, settingNames } from './schema.js';

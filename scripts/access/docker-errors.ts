@@ -1,5 +1,5 @@
 /** Tells docker's failures apart, and turns them into messages with a cause and a fix. Pure. */
-import { permissionFix } from '../../setup/docker.mjs';
+import { permissionFix } from '../../base/docker.mjs';
 import { UserError } from '../lib/errors.js';
 import type { Ended, Outcome } from '../lib/shell.js';
 

@@ -2,9 +2,13 @@
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
-import { linkMirror, originVariable } from '../../setup/conda.mjs';
-import { embeddedProvider } from '../../setup/embedded.mjs';
-import { registryAddresses, registryVersion } from '../../setup/registry.mjs';
+import {
+  embeddedProvider,
+  linkMirror,
+  originVariable,
+  registryAddresses,
+  registryVersion,
+} from '../../base/docker-provider.mjs';
 import { readTextFile } from '../../base/text-file.mjs';
 
 /**

@@ -6,8 +6,8 @@ import { projectEnvironment, usualPrefix } from '../../cluster/settings/load.js'
 import { claimOutputDirectory, stateDirectory } from '../../cluster/state-path.js';
 import { SettingsError } from '../../cluster/settings/checks.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
-import { forgetChecksums, withoutForeign } from '../../setup/terraform.mjs';
-import { oldestVersion } from '../../setup/requirements.mjs';
+import { forgetChecksums, withoutForeign } from '../../base/terraform-run.mjs';
+import { oldestVersion } from '../../base/requirements.mjs';
 import { hasColours } from './progress.js';
 import { UserError } from './errors.js';
 import { runToCompletion, type Ended } from './interruption.js';

@@ -10,7 +10,7 @@ import { dirname, join } from 'node:path';
 import { backupsVolume } from '../../cluster/topology.js';
 import { systemClock } from '../../scripts/lib/clock.js';
 import { found, notYet, waitUntil } from '../../scripts/lib/wait.js';
-import { linkMirror, originVariable } from '../../setup/conda.mjs';
+import { linkMirror, originVariable } from '../../base/docker-provider.mjs';
 import { ensureBuilt } from '../../setup/dist.mjs';
 import { ensureEmbedded } from '../../setup/embedded.mjs';
 import { readEnvFile, updateEnvFile } from '../../base/env-file.mjs';

@@ -13,10 +13,14 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { loadSettings, projectEnvironment } from '../../cluster/settings/load.js';
-import { mirrorDirectory, originVariable } from '../../setup/conda.mjs';
-import { embeddedProvider } from '../../setup/embedded.mjs';
-import { pluginPlace } from '../../setup/plugins.mjs';
-import { registryAddresses, registryVersion } from '../../setup/registry.mjs';
+import {
+  embeddedProvider,
+  mirrorDirectory,
+  originVariable,
+  pluginPlace,
+  registryAddresses,
+  registryVersion,
+} from '../../base/docker-provider.mjs';
 import { mustRun } from './shell.js';
 
 const repository = join(import.meta.dirname, '..', '..');

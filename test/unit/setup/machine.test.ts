@@ -17,8 +17,9 @@ import { mergeEnv, readEnvFile, updateEnvFile } from '../../../base/env-file.mjs
 import { staleReason } from '../../../setup/packages.mjs';
 import { registryReachable } from '../../../setup/registry.mjs';
 import { duration } from '../../../setup/report.mjs';
-import { checkNode, isOlder } from '../../../setup/requirements.mjs';
-import { attempt, isDebianLike, run, which } from '../../../base/subprocess.mjs';
+import { checkNode, isOlder } from '../../../base/requirements.mjs';
+import { isDebianLike } from '../../../setup/apt.mjs';
+import { attempt, run, which } from '../../../base/subprocess.mjs';
 import { findTerraform } from '../../../setup/terraform.mjs';
 
 let directory: string;

@@ -3,10 +3,11 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { loadSettings } from '../../../cluster/settings/load.js';
-import { mirrorDirectory, mirroredBuild } from '../../../setup/conda.mjs';
-import { embeddedProvider, sourceHash } from '../../../setup/embedded.mjs';
+import { embeddedProvider, mirrorDirectory, pluginPlace } from '../../../base/docker-provider.mjs';
+import { mirroredBuild } from '../../../setup/conda.mjs';
+import { sourceHash } from '../../../setup/embedded.mjs';
 import { readEnvFile, updateEnvFile } from '../../../base/env-file.mjs';
-import { missingMirror, pluginPlace } from '../../../setup/plugins.mjs';
+import { missingMirror } from '../../../setup/plugins.mjs';
 import { ensureProvider, forgetOtherBuilds, lacksProvider } from '../../../setup/provider.mjs';
 
 const real = 'registry.terraform.io/kreuzwerker/docker';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { offerProvider } from '../../../../scripts/lib/terraform-provider.js';
-import { mirrorDirectory } from '../../../../setup/conda.mjs';
+import { mirrorDirectory } from '../../../../base/docker-provider.mjs';
 
 let stack: string;
 beforeEach(() => {

@@ -1,7 +1,7 @@
 /** Tells which Docker provider has made a cluster. Neither provider can take over the state of the other. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { registrySource } from './registry.mjs';
+import { registrySource } from './docker-provider.mjs';
 
 /** @typedef {'registry' | 'embedded'} Provider */
 

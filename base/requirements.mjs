@@ -1,8 +1,8 @@
 /** The oldest supported versions. They are in `engines` of package.json, where npm also checks that of Node.js. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { programDirectory } from '../base/directories.mjs';
-import { SetupError } from '../base/setup-error.mjs';
+import { programDirectory } from './directories.mjs';
+import { SetupError } from './setup-error.mjs';
 
 /**
  * The oldest version of a program, such as 20.19.0.
