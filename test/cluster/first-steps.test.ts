@@ -1,8 +1,9 @@
-/** "First steps" of docs/guide/own-stack.md as typed, but for the cluster's name, size and ports. */
+/** "First steps" of docs/guide/own-stack.md as typed, but for the cluster's name, size and ports; then again from a git URL. */
 import { mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { pathToFileURL } from 'node:url';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { objectsWith, removeAbandonedObjects, removeObjectsWith } from '../support/docker-objects.js';
 import { ensureImage } from '../support/image.js';
 import { condaMirror, userEnvironment } from '../support/packed-project.js';
@@ -48,16 +49,36 @@ it('installs the package into the app of cdktf init', { timeout: deadline }, asy
   await type(install, directory);
 });
 
-it('tests a stack with jest', async () => {
-  writeFileSync(join(directory, 'shop', '__tests__', 'main-test.ts'), jestFile);
-  expect(await type(jest)).toMatch(/Tests: +1 passed, 1 total/);
+describe('from the tarball, the package', works);
+
+describe('from a git URL, the package', () => {
+  // npm clones it, installs what its build needs, and runs `prepare`: only committed work is tested
+  beforeAll(async () => {
+    const { stdout: commit } = await mustRun('git', ['rev-parse', 'HEAD'], { cwd: repository });
+    const url = `git+${pathToFileURL(repository).href}#${commit.trim()}`;
+    await type(`npm uninstall pgraft-cluster && npm install --allow-git=root '${url}'`);
+  }, deadline);
+  works();
 });
 
-it('deploys a healthy cluster, and destroys it', { timeout: deadline }, async () => {
-  const small = `nodes: 1, postgresPort: ${ports[0]}, raftPort: ${ports[1]}`;
-  expect(main).toContain('nodes: 3');
-  writeFileSync(join(directory, 'shop', 'main.ts'), main.replace('nodes: 3', small));
-  const output = await type(condaMirror() === undefined ? deploy : withoutRegistry + deploy);
-  expect(output).toContain('Cluster is healthy: 1 of 1');
-  expect(await objectsWith(label)).toEqual([]);
-});
+function works(): void {
+  it('brings no compiler', () => {
+    const installed = readFileSync(join(directory, 'shop', 'package-lock.json'), 'utf8');
+    expect(installed).toContain('"node_modules/pgraft-cluster"');
+    expect(installed).not.toMatch(/node_modules\/(esbuild|tsx)"/);
+  });
+
+  it('is tested with jest', async () => {
+    writeFileSync(join(directory, 'shop', '__tests__', 'main-test.ts'), jestFile);
+    expect(await type(jest)).toMatch(/Tests: +1 passed, 1 total/);
+  });
+
+  it('deploys a healthy cluster, and destroys it', { timeout: deadline }, async () => {
+    const small = `nodes: 1, postgresPort: ${ports[0]}, raftPort: ${ports[1]}`;
+    expect(main).toContain('nodes: 3');
+    writeFileSync(join(directory, 'shop', 'main.ts'), main.replace('nodes: 3', small));
+    const output = await type(condaMirror() === undefined ? deploy : withoutRegistry + deploy);
+    expect(output).toContain('Cluster is healthy: 1 of 1');
+    expect(await objectsWith(label)).toEqual([]);
+  });
+}

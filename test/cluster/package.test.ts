@@ -62,7 +62,7 @@ function files(): string[] {
 
 it('has what a user needs, and neither tests nor benchmarks', () => {
   const parts = readdirSync(join(directory, 'node_modules', 'pgraft-cluster'));
-  expect(parts).toEqual(expect.arrayContaining(['README.md', 'images', 'provider', 'pgraft_cluster.mjs']));
+  expect(parts).toEqual(expect.arrayContaining(['README.md', 'dist', 'images', 'provider', 'pgraft_cluster.mjs']));
   expect(parts).not.toEqual(expect.arrayContaining(['test']));
   expect(parts).not.toEqual(expect.arrayContaining(['bench']));
 });

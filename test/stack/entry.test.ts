@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 import { ensureBuilt } from '../../setup/dist.mjs';
@@ -17,4 +18,13 @@ it.each([
     encoding: 'utf8',
   });
   expect(stdout, stderr).toBe('function\n');
+});
+
+it('exports every type that the props and the construct have', () => {
+  const text = (file: string) => readFileSync(join(root, 'dist', 'lib', `${file}.d.ts`), 'utf8');
+  const declared = (text('constructs/props') + text('constructs/pgraft-cluster')).match(
+    /(?<=^export interface )Pgraft\w+/gm,
+  );
+  expect(declared).toContain('PgraftPooler');
+  expect(text('index').match(/Pgraft\w+/g)).toEqual(expect.arrayContaining(declared ?? []));
 });
