@@ -29,7 +29,7 @@ export interface Tools {
   readonly minutes?: number;
   /** Where a picture is to be written. @default - where the benchmark says */
   readonly svg?: string;
-  /** A revision of git to compare this checkout with. @default HEAD */
+  /** A revision of git to compare this checkout with. @default - the one that the benchmark says */
   readonly beside?: string;
   /** Factor on the amount of data and work. @default 1 */
   readonly size?: number;

@@ -19,7 +19,7 @@ const command = new Command('bench')
   .option('--only <cases>', 'of a benchmark with cases, such as outage: these only, with commas between', words)
   .option('--minutes <m>', 'of false-failover: how long each case lasts; of idle: how long it looks', minutes)
   .option('--svg <file>', 'of timeline: where to write the picture')
-  .option('--beside <revision>', 'of revisions and throughput: the revision to compare this checkout with')
+  .option('--beside <revision>', 'of everyday, revisions and throughput: the revision to compare this checkout with')
   .option(
     '--size <factor>',
     'of loads: how much data and work, where 1 is 2.5 million rows; of disaster: gigabytes',

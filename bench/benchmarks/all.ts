@@ -4,6 +4,7 @@ import { backups } from './backups.js';
 import { changing } from './changes.js';
 import { deploy, destroy, imageSize, noOp, plan, start } from './commands.js';
 import { disaster } from './disaster.js';
+import { everyday } from './everyday.js';
 import { falseFailover } from './false-failover.js';
 import { idle } from './idle.js';
 import { loads } from './loads.js';
@@ -23,6 +24,7 @@ export const benchmarks: readonly Benchmark[] = [
   deploy(5, 20),
   deploy(9, 30),
   noOp,
+  everyday,
   plan,
   changing,
   destroy(3),

@@ -62,13 +62,17 @@ export class ClusterProject {
     private readonly variables: Readonly<Record<string, string>> = {},
   ) {}
 
-  /** A project without a cluster yet, its image built. Whatever a killed test run left behind is removed first. */
-  static async open(context: Context = {}): Promise<ClusterProject> {
+  /**
+   * A project without a cluster yet, its image built. Whatever a killed test run left behind is removed first.
+   *
+   * @param suffix of the prefix, for a second project of one process
+   */
+  static async open(context: Context = {}, suffix = ''): Promise<ClusterProject> {
     await removeAbandonedObjects();
     // a build takes minutes, the commands of a test do not
     ensureImage();
     for (const target of ['cli', 'app'] as const) await ensureBuilt(target);
-    const prefix = `pgtest-${process.pid}`;
+    const prefix = `pgtest-${process.pid}${suffix}`;
     const ports = await takeClusterPorts();
     // a space and an umlaut: whatever is pasted into a command line unquoted fails in every test
     const directory = mkdtempSync(join(tmpdir(), `${prefix} prüf-`));
