@@ -1,5 +1,6 @@
 /** The declared containers and cluster as plain values, and the hashes that detect changes in them. Pure. */
 import { createHash } from 'node:crypto';
+import { addressOf, portsInside } from './endpoints.js';
 import type { HookCluster } from './hook-input.js';
 import { declaredLimits, postgresConfLines, reloadableLines, splitPostgresSettings } from './settings/postgres.js';
 import type { ClusterSettings } from './settings/schema.js';
@@ -7,10 +8,8 @@ import {
   clusterLabel,
   clusterTopology,
   definitionLabel,
-  healthPortInside,
   nodeLabel,
   packagesLabel,
-  postgresPortInside,
   releaseLabel,
   type ClusterTopology,
   type NodeSpec,
@@ -44,9 +43,9 @@ export function containerDefinition(spec: NodeSpec, settings: ClusterSettings, i
       ...(settings.packages.length === 0 ? [] : [{ label: packagesLabel, value: settings.packages.join(',') }]),
     ],
     ports: [
-      published(postgresPortInside, spec.postgresPort, settings.bindAddress),
+      published(portsInside.postgres, spec.postgresPort, settings.bindAddress),
       published(spec.raftPort, spec.raftPort, settings.bindAddress),
-      ...(spec.healthPort === undefined ? [] : [published(healthPortInside, spec.healthPort, settings.bindAddress)]),
+      ...(spec.healthPort === undefined ? [] : [published(portsInside.health, spec.healthPort, settings.bindAddress)]),
     ],
   };
   const hash = definitionHash(definition);
@@ -72,7 +71,7 @@ function environment(spec: NodeSpec, settings: ClusterSettings): string[] {
   return [
     `PGRAFT_NODE_ID=${spec.id}`,
     `PGRAFT_NAME=${spec.name}`,
-    `PGRAFT_LISTEN_ADDRESS=0.0.0.0:${spec.raftPort}`,
+    `PGRAFT_LISTEN_ADDRESS=${addressOf({ host: '0.0.0.0', port: spec.raftPort })}`,
     `PGRAFT_ADVERTISE_ADDRESS=${spec.raftAddress}`,
     `PGRAFT_PRELOAD_LIBRARIES=${settings.preloadLibraries.join(',')}`,
     `PGRAFT_POSTGRES_SETTINGS=${postgresConfLines(splitPostgresSettings(settings.postgresSettings).restart)}`,

@@ -1,5 +1,6 @@
 /** The setting `exporter` and the container that it declares. Pure. */
 import type { z } from 'zod';
+import { portOffsets } from './endpoints.js';
 import { numberBetween, objectLike, optional } from './settings/types.js';
 
 const settings = objectLike('{"port": 9187}, or true', {
@@ -16,12 +17,6 @@ export interface ExporterSpec {
   readonly port: number;
 }
 
-/** The conventional port of PostgreSQL exporters. */
-export const exporterPortInside = 9187;
-
-/** The offset from `postgresPort`, chosen so that the default cluster gets the conventional port. */
-const portOffset = exporterPortInside - 5432;
-
 /** The cluster's exporter; undefined unless `exporter` is set. */
 export function exporterOf({
   prefix,
@@ -33,5 +28,5 @@ export function exporterOf({
   readonly exporter?: ExporterSettings | undefined;
 }): ExporterSpec | undefined {
   if (exporter === undefined) return undefined;
-  return { container: `${prefix}-exporter`, port: exporter.port ?? postgresPort + portOffset };
+  return { container: `${prefix}-exporter`, port: exporter.port ?? postgresPort + portOffsets.exporter };
 }

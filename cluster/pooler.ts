@@ -1,5 +1,6 @@
 /** The setting `pooler` and the containers that it declares. Pure. */
 import type { z } from 'zod';
+import { portOffsets } from './endpoints.js';
 import { numberBetween, objectLike, optional } from './settings/types.js';
 
 const settings = objectLike('{"port": 6432}, or true', {
@@ -26,18 +27,6 @@ export interface PoolerSpec {
   readonly sessionPort?: number | undefined;
 }
 
-/** The session address inside the container of the pooler for writes. */
-export const sessionPortInside = 5433;
-
-/** The offset from `postgresPort`, so that clusters with distinct server ports get distinct pooler ports. */
-const portOffset = 1000;
-
-/**
- * The offset of the session address from the pooler's port. Neighbouring clusters lie a few ports or a round number
- * apart, and had chosen their ports before there was a session address. So this is neither small nor round.
- */
-const sessionOffset = 345;
-
 /**
  * The poolers of a cluster, none unless `pooler` is set.
  *
@@ -56,7 +45,7 @@ export function poolersOf(
   reserved: readonly number[] = [],
 ): PoolerSpec[] {
   if (pooler === undefined) return [];
-  const { port = postgresPort + portOffset, sessionPort = defaultSessionPort(port, reserved) } = pooler;
+  const { port = postgresPort + portOffsets.pool, sessionPort = defaultSessionPort(port, reserved) } = pooler;
   return [
     { name: 'rw', container: `${prefix}-rw`, leads: 'primary', port, sessionPort },
     { name: 'ro', container: `${prefix}-ro`, leads: 'standby', port: port + 1 },
@@ -65,7 +54,7 @@ export function poolersOf(
 
 /** Never invalid, so that settings without a session port stay valid whatever their other ports are. */
 function defaultSessionPort(poolerPort: number, reserved: readonly number[]): number {
-  for (let distance = sessionOffset; ; distance += sessionOffset) {
+  for (let distance = portOffsets.session; ; distance += portOffsets.session) {
     const candidates = [poolerPort + distance, poolerPort - distance];
     const free = candidates.find((port) => port >= 1024 && port <= 65535 && !reserved.includes(port));
     if (free !== undefined) return free;

@@ -4,17 +4,12 @@
  * Names are a contract with users and with the state on disk: node i keeps its names whatever N is.
  */
 
+import { addressOf, endpointUrl, publishedEndpoint, serverPort, serversUrl, type TargetSession } from './endpoints.js';
 import { type ExporterSettings, type ExporterSpec, exporterOf } from './exporter.js';
 import { type PoolerSettings, type PoolerSpec, poolersOf } from './pooler.js';
 
 /** The most servers a cluster can have; also the number of hook slots that are always declared. */
 export const maximumNodes = 9;
-
-/** PostgreSQL's port inside every container. */
-export const postgresPortInside = 5432;
-
-/** Where every server answers health checks inside its container. */
-export const healthPortInside = 8008;
 
 /** Docker label of everything that belongs to a cluster; its value is the prefix. */
 export const clusterLabel = 'pgraft.cluster';
@@ -178,57 +173,30 @@ export function hostPorts({
   ];
 }
 
-/** A value of libpq's `target_session_attrs`. */
-export type TargetSession = 'read-write' | 'prefer-standby';
-
-/**
- * A libpq URL that lists all declared nodes, for role and database `app`, without the password. libpq tries the hosts
- * in order and picks one that matches `targetSession`.
- */
+/** The libpq URL of all declared nodes, for role and database `app`, without the password. */
 export function connectionUrl({ bindAddress, nodes }: ClusterTopology, targetSession: TargetSession): string {
-  const host = clientHost(bindAddress);
-  const hosts = nodes.map(({ postgresPort }) => `${host}:${postgresPort}`);
-  return clientUrl('app', hosts, targetSession);
+  const endpoints = nodes.map(({ postgresPort }) => publishedEndpoint(bindAddress, postgresPort));
+  return serversUrl('app', endpoints, targetSession);
 }
 
 /** The URL of the session address on the host, for role and database `app`, without the password; undefined without poolers. */
 export function sessionUrl({ bindAddress, poolers = [] }: ClusterTopology): string | undefined {
   const port = poolers.find(({ leads }) => leads === 'primary')?.sessionPort;
-  return port === undefined ? undefined : `postgresql://app@${clientHost(bindAddress)}:${port}/app`;
-}
-
-/** Seconds until libpq tries the next host. A paused or partitioned server accepts connections but never replies. */
-const connectTimeout = 2;
-
-/**
- * The form of every URL that clients get.
- *
- * @param user the role, with `:` and the escaped password where it may be shown
- * @param hosts `host:port`, IPv6 addresses in brackets
- */
-export function clientUrl(user: string, hosts: readonly string[], targetSession: TargetSession): string {
-  return `postgresql://${user}@${hosts.join(',')}/app?target_session_attrs=${targetSession}&connect_timeout=${connectTimeout}`;
+  return port === undefined ? undefined : endpointUrl('app', publishedEndpoint(bindAddress, port));
 }
 
 function nodeSpec(props: TopologyProps, id: number): NodeSpec {
   const container = containerName(props.prefix, id);
-  const raftPort = props.raftPort + id - 1;
+  const raftPort = serverPort(props.raftPort, id);
   return {
     id,
     name: nodeName(id),
     container,
     volume: volumeName(props.prefix, id),
     hostname: container,
-    postgresPort: props.postgresPort + id - 1,
+    postgresPort: serverPort(props.postgresPort, id),
     raftPort,
-    ...(props.healthPort !== undefined && { healthPort: props.healthPort + id - 1 }),
-    raftAddress: `${container}:${raftPort}`,
+    ...(props.healthPort !== undefined && { healthPort: serverPort(props.healthPort, id) }),
+    raftAddress: addressOf({ host: container, port: raftPort }),
   };
-}
-
-/** The URL host by which this machine reaches ports published on `bindAddress`. */
-export function clientHost(bindAddress: string): string {
-  if (bindAddress === '0.0.0.0') return '127.0.0.1';
-  if (bindAddress === '::') return '[::1]';
-  return bindAddress.includes(':') ? `[${bindAddress}]` : bindAddress;
 }

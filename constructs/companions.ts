@@ -1,11 +1,12 @@
 /** The poolers and the exporter. They have their own images, so adding, changing or removing them touches no server. */
 import type { TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
-import { exporterPortInside, type ExporterSpec } from '../cluster/exporter.js';
+import { portsInside } from '../cluster/endpoints.js';
+import type { ExporterSpec } from '../cluster/exporter.js';
 import { type Companion, companionTag } from '../cluster/image-tag.js';
-import { type PoolerSettings, sessionPortInside } from '../cluster/pooler.js';
+import type { PoolerSettings } from '../cluster/pooler.js';
 import type { ClusterSettings } from '../cluster/settings/schema.js';
-import { clusterLabel, exporterLabel, poolerLabel, postgresPortInside } from '../cluster/topology.js';
+import { clusterLabel, exporterLabel, poolerLabel } from '../cluster/topology.js';
 import { declareHook, type HookContext } from './hook.js';
 import { declareResource } from './resource.js';
 
@@ -96,7 +97,7 @@ export class Exporter extends Companions {
       container,
       environment: [],
       label: { label: exporterLabel, value: 'prometheus' },
-      ports: [{ internal: exporterPortInside, external: port }],
+      ports: [{ internal: portsInside.exporter, external: port }],
     };
     super(scope, id, site, { companion: 'exporter', containers: [only] });
   }
@@ -112,8 +113,8 @@ export class Poolers extends Companions {
       environment: [`PGRAFT_POOLER=${leads}`, `PGRAFT_POOL_SIZE=${connections}`],
       label: { label: poolerLabel, value: leads },
       ports: [
-        { internal: postgresPortInside, external: port },
-        ...(sessionPort === undefined ? [] : [{ internal: sessionPortInside, external: sessionPort }]),
+        { internal: portsInside.pool, external: port },
+        ...(sessionPort === undefined ? [] : [{ internal: portsInside.session, external: sessionPort }]),
       ],
     }));
     super(scope, id, site, { companion: 'pooler', containers });

@@ -2,16 +2,15 @@
 import { relative } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { commandName } from '../base/commands.mjs';
-import { sessionPortInside } from '../cluster/pooler.js';
+import { insideEndpoint, type Endpoint } from '../cluster/endpoints.js';
 import { loadSettings } from '../cluster/settings/load.js';
-import { postgresPortInside } from '../cluster/topology.js';
 import { cut, openCommand } from './lib/command-line.js';
 import { main } from './lib/command.js';
 import { UserError } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
 import { isPlaceholder, secretsPath, unknownPassword } from './lib/secrets.js';
 import { drivers, driverUrl, takesSeveralHosts, type Driver } from './status/driver-urls.js';
-import type { Container, Endpoint, Pooler } from './access/docker.js';
+import type { Container, Pooler } from './access/docker.js';
 import { withLive, type Live } from './access/open.js';
 import { readExistingCluster } from './access/read.js';
 import { refusesApplication } from './access/sql.js';
@@ -55,7 +54,7 @@ await main(async () => {
     const endpoints = wantsSession
       ? [sessionAddress(poolerAmong(poolers))]
       : servers.flatMap(({ container, postgres }) =>
-          inside ? { host: container, port: postgresPortInside } : (postgres ?? []),
+          inside ? insideEndpoint(pooled ? 'pool' : 'postgres', container) : (postgres ?? []),
         );
     const session = readOnly ? 'prefer-standby' : 'read-write';
     const published = containers.flatMap(({ postgres }) => postgres ?? []);
@@ -82,7 +81,7 @@ function sessionAddress({ container, session }: Pooler): Endpoint {
     throw new UserError(
       `${container} is of a version without the session address; ${commandName('start')} replaces it`,
     );
-  return inside ? { host: container, port: sessionPortInside } : session;
+  return inside ? insideEndpoint('session', container) : session;
 }
 
 /** The warning for a changed password, as after restoring a dump that includes roles. */

@@ -1,6 +1,6 @@
 /** What the outages are measured on: a cluster that serves a write load and can be broken, ours or one that it is compared with. */
 import type pg from 'pg';
-import type { Endpoint } from '../../scripts/access/docker.js';
+import type { Endpoint } from '../../cluster/endpoints.js';
 import type { Victim } from '../../test/faults/fault.js';
 import type { Login } from '../../test/support/primary-connection.js';
 import type { WriteLoad } from '../../test/support/write-load.js';

@@ -1,6 +1,7 @@
 /** Validates settings. All mistakes are reported together, each with the value, its source, the cause and the fix. Pure. */
 import type { z } from 'zod';
-import { clusterTopology, hostPorts, type HostPort, postgresPortInside } from '../topology.js';
+import { portsInside } from '../endpoints.js';
+import { clusterTopology, hostPorts, type HostPort } from '../topology.js';
 import { archivingSettings } from './backup.js';
 import { isSetting, schema, settingNames, type ClusterSettings, type Key } from './schema.js';
 import { lastPort } from './types.js';
@@ -106,8 +107,8 @@ function portMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Give
     const ranges = `${raftPort}-${raftPort + nodes - 1} overlaps postgresPort's ${postgresPort}-${postgresPort + nodes - 1}`;
     mistakes.push(about('raftPort', `${ranges}; choose ports at least ${nodes} apart`));
   }
-  if (raftPort <= postgresPortInside && postgresPortInside < raftPort + nodes) {
-    const cause = `${raftPort}-${raftPort + nodes - 1} holds ${postgresPortInside}, PostgreSQL's port inside each container`;
+  if (raftPort <= portsInside.postgres && portsInside.postgres < raftPort + nodes) {
+    const cause = `${raftPort}-${raftPort + nodes - 1} holds ${portsInside.postgres}, PostgreSQL's port inside each container`;
     mistakes.push(about('raftPort', `${cause}; choose a range without it`));
   }
   return mistakes.length > 0 ? mistakes : sharedPortMistakes(settings, about);

@@ -3,6 +3,7 @@
  * generates its prop and its row on the settings page. Pure.
  */
 import { z } from 'zod';
+import { defaultPorts, portsInside } from '../endpoints.js';
 import { exporterSettings } from '../exporter.js';
 import { poolerSettings } from '../pooler.js';
 import { maximumNodes, packagesLabel, releaseLabel } from '../topology.js';
@@ -55,14 +56,14 @@ const entries = {
   },
   postgresPort: {
     variable: 'PGRAFT_POSTGRES_PORT',
-    schema: port.default(5432),
+    schema: port.default(defaultPorts.postgres),
     form: asNumber,
     description: 'Host port of PostgreSQL on node 1; further nodes use the following ports',
     review: inPort('postgres', 'external'),
   },
   raftPort: {
     variable: 'PGRAFT_RAFT_PORT',
-    schema: port.default(7001),
+    schema: port.default(defaultPorts.raft),
     form: asNumber,
     description:
       'Raft port of node 1, in the container and on the host; further nodes use the following ports. Cannot be changed in a running cluster',
@@ -72,8 +73,7 @@ const entries = {
     variable: 'PGRAFT_HEALTH_PORT',
     schema: port.optional(),
     form: asNumber,
-    description:
-      "Host port of node 1's health checks, metrics and status page; further nodes use the following ports. Without it they are reached on the cluster's network only, at port 8008",
+    description: `Host port of node 1's health checks, metrics and status page; further nodes use the following ports. Without it they are reached on the cluster's network only, at port ${portsInside.health}`,
     see: 'health.md',
     review: inPort('health', 'external', 'unset'),
   },

@@ -1,5 +1,5 @@
 /** Where a server's container shows a setting in Terraform's plan. The review names a change by it. Pure. */
-import { healthPortInside, postgresPortInside } from '../topology.js';
+import { portsInside } from '../endpoints.js';
 
 export interface Trace {
   /** Of `docker_container`. */
@@ -46,8 +46,8 @@ export function inPort(use: ReturnType<typeof useOf>, part: 'external' | 'ip', a
 }
 
 function useOf({ internal }: Port): 'postgres' | 'health' | 'raft' {
-  if (internal === postgresPortInside) return 'postgres';
-  return internal === healthPortInside ? 'health' : 'raft';
+  if (internal === portsInside.postgres) return 'postgres';
+  return internal === portsInside.health ? 'health' : 'raft';
 }
 
 /** @param value of the attribute `labels` */

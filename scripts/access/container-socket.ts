@@ -1,8 +1,9 @@
 /** Connects to PostgreSQL's Unix socket inside a container, where the superuser needs no password. */
 import { Duplex } from 'node:stream';
+import { portsInside } from '../../cluster/endpoints.js';
 import type { Engine } from './engine.js';
 
-const socketPath = '/var/run/postgresql/.s.PGSQL.5432';
+const socketPath = `/var/run/postgresql/.s.PGSQL.${portsInside.postgres}`;
 
 /**
  * Relays stdin and stdout to the socket, with one process per direction so that neither blocks the other. It is written

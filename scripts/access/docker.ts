@@ -1,21 +1,19 @@
 /** A cluster's objects in Docker, over all its engines. */
 import { z } from 'zod';
-import { exporterPortInside } from '../../cluster/exporter.js';
+import { commandName } from '../../base/commands.mjs';
+import { portsInside, publishedEndpoint, type Endpoint } from '../../cluster/endpoints.js';
 import {
-  clientHost,
   clusterLabel,
   definitionLabel,
   exporterLabel,
-  healthPortInside,
   networkName,
   nodeLabel,
   packagesLabel,
   poolerLabel,
-  postgresPortInside,
   releaseLabel,
   rewindLabel,
 } from '../../cluster/topology.js';
-import { type Leads, sessionPortInside } from '../../cluster/pooler.js';
+import type { Leads } from '../../cluster/pooler.js';
 import { UserError } from '../lib/errors.js';
 import { required } from '../lib/shell.js';
 import { backupFolderFix } from './backup-folder.js';
@@ -59,11 +57,6 @@ export interface Container {
   readonly packages?: readonly string[];
   /** Its image recovers to the end of WAL before a rewind. Older ones could skip changes. @default false */
   readonly rewindsSafely?: boolean;
-}
-
-export interface Endpoint {
-  readonly host: string;
-  readonly port: number;
 }
 
 /** A container that routes clients to the servers. */
@@ -149,7 +142,7 @@ export function openDocker(engines: Engines = openEngines()): Docker {
       return engines.engineOf(container).run(['exec', '--interactive', container, ...command], options, what);
     },
     async start(containers) {
-      const fix = `fix that; or remove the container ("docker rm <name>"): npm start recreates it and keeps the data`;
+      const fix = `fix that; or remove the container ("docker rm <name>"): ${commandName('start')} recreates it and keeps the data`;
       await change('start', containers, 60_000, (problem) => backupFolderFix(problem) ?? fix);
     },
     async stop(containers) {
@@ -256,22 +249,23 @@ function hasLostNetwork({ Config, State, NetworkSettings }: z.infer<typeof inspe
 
 function exporter(one: z.infer<typeof inspected>): Exporter {
   const { container: name, status } = container(one);
-  const published = publishedAt(one, exporterPortInside);
-  const { host, port } = published === undefined ? {} : endpoint(published.HostIp, Number(published.HostPort));
+  const { host, port } = publishedAt(one, portsInside.exporter) ?? {};
   return { container: name, status, host, port };
 }
 
-function publishedAt({ HostConfig }: z.infer<typeof inspected>, port: number) {
-  return HostConfig.PortBindings?.[`${port}/tcp`]?.[0];
+function publishedAt({ HostConfig }: z.infer<typeof inspected>, port: number): Endpoint | undefined {
+  const published = HostConfig.PortBindings?.[`${port}/tcp`]?.[0];
+  return published && publishedEndpoint(published.HostIp, Number(published.HostPort));
 }
 
 function pooler(one: z.infer<typeof inspected>): Pooler {
-  const { container: name, status, postgres } = container(one);
+  const { container: name, status } = container(one);
+  const postgres = publishedAt(one, portsInside.pool);
   const [address] = Object.values(one.NetworkSettings.Networks ?? {}).flatMap((network) => network?.IPAddress || []);
   const leads = one.Config.Labels[poolerLabel] === 'standby' ? 'standby' : 'primary';
   const size = one.Config.Env?.flatMap((variable) => /^PGRAFT_POOL_SIZE=(\d+)$/.exec(variable)?.[1] ?? [])[0];
-  const published = publishedAt(one, sessionPortInside);
-  const session = published && { session: endpoint(published.HostIp, Number(published.HostPort)) };
+  const published = publishedAt(one, portsInside.session);
+  const session = published && { session: published };
   return { container: name, status, postgres, ...session, leads, address, connections: Number(size) };
 }
 
@@ -279,7 +273,7 @@ function container(one: z.infer<typeof inspected>): Container {
   const { Id, Name, State, Config, NetworkSettings } = one;
   const full = Name.replace(/^\//, '');
   const prefix = Config.Labels[clusterLabel] ?? '';
-  const [published, health] = [publishedAt(one, postgresPortInside), publishedAt(one, healthPortInside)];
+  const [postgres, health] = [publishedAt(one, portsInside.postgres), publishedAt(one, portsInside.health)];
   const up = State.Status === 'running' || State.Status === 'paused';
   return {
     id: Id,
@@ -290,8 +284,8 @@ function container(one: z.infer<typeof inspected>): Container {
     health: State.Health?.Status,
     since: up || State.Status === 'created' ? State.StartedAt : State.FinishedAt,
     ...(!up && State.Error !== undefined && State.Error !== '' && { startError: State.Error }),
-    postgres: published === undefined ? undefined : endpoint(published.HostIp, Number(published.HostPort)),
-    ...(health !== undefined && { healthPort: Number(health.HostPort) }),
+    postgres,
+    ...(health !== undefined && { healthPort: health.port }),
     networks: Object.keys(NetworkSettings.Networks ?? {}),
     definition: Config.Labels[definitionLabel],
     image: Config.Image,
@@ -300,9 +294,4 @@ function container(one: z.infer<typeof inspected>): Container {
     ...(Config.Labels[packagesLabel] !== undefined && { packages: Config.Labels[packagesLabel].split(',') }),
     ...(Config.Labels[rewindLabel] !== undefined && { rewindsSafely: true }),
   };
-}
-
-function endpoint(hostIp: string, port: number): Endpoint {
-  const host = clientHost(hostIp === '' ? '0.0.0.0' : hostIp);
-  return { host: host.replace(/^\[|\]$/g, ''), port };
 }

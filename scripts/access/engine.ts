@@ -5,11 +5,11 @@
 import type { ChildProcess, ChildProcessWithoutNullStreams } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
+import type { Endpoint } from '../../cluster/endpoints.js';
 import { waitForExit } from '../lib/command.js';
 import { UserError, type InterruptedError } from '../lib/errors.js';
 import { outcomeOf, required } from '../lib/shell.js';
 import { engineFix, engineProblem, failureOf, silence, UnreachableError, type DockerOutcome } from './docker-errors.js';
-import type { Endpoint } from './docker.js';
 import { runArguments, type TemporaryContainer } from './temporary-container.js';
 import type { RunOptions, Transport } from './transport.js';
 

@@ -1,5 +1,5 @@
 /** Which engines a cluster runs on, and which of them has what. Nothing else decides that. */
-import type { Endpoint } from './docker.js';
+import type { Endpoint } from '../../cluster/endpoints.js';
 import { Engine } from './engine.js';
 import { localTransport } from './transport.js';
 

@@ -1,7 +1,8 @@
 /** Opens the connections to a running cluster: Docker, and SQL as the superuser. */
+import type { Endpoint } from '../../cluster/endpoints.js';
 import { systemClock, type Clock } from '../lib/clock.js';
 import { readSecrets, secretsPath, type Secrets } from '../lib/secrets.js';
-import { openDocker, type Docker, type Endpoint } from './docker.js';
+import { openDocker, type Docker } from './docker.js';
 import type { Sources } from './read.js';
 import { recoverFromServers, restoreSecrets, SecretsUnansweredError } from './recover-secrets.js';
 import { openSql, type SessionOptions, type Sql } from './sql.js';

@@ -1,7 +1,7 @@
 /** Reads one server's PostgreSQL and Raft state over SQL. */
+import type { Endpoint } from '../../cluster/endpoints.js';
 import { nodeName } from '../../cluster/topology.js';
 import { messageOf } from '../lib/errors.js';
-import type { Endpoint } from './docker.js';
 import type { Sql, SqlRow } from './sql.js';
 import type { CopyView, MemberView, PostgresView, Promotion, RaftView, StreamView } from './view.js';
 

@@ -2,9 +2,9 @@
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
+import { addressOf, withoutTls, type Endpoint } from '../../cluster/endpoints.js';
 import { within } from '../lib/clock.js';
 import { codeOf } from '../lib/errors.js';
-import type { Endpoint } from './docker.js';
 import { streamInto } from './container-socket.js';
 import type { Engine } from './engine.js';
 import { openEngines, type Engines } from './engines.js';
@@ -122,8 +122,6 @@ const retryPause = 50;
 const wrongPassword = '28P01';
 const refusals = [wrongPassword, '28000'];
 const tooManyConnections = '53300';
-/** Overrides PGSSLMODE and similar variables: the servers are on this machine. */
-export const withoutTls = { ssl: false, sslnegotiation: 'postgres' } as const;
 
 /**
  * Keeps one connection per server: wait loops poll many times a second, and each new connection costs the server a
@@ -154,7 +152,7 @@ export function openSql(password: string, { containerOf, engines = openEngines()
     );
   };
   const ask = async (endpoint: Endpoint, text: string, values: readonly unknown[], deadline: number) => {
-    const key = keyOf(endpoint);
+    const key = addressOf(endpoint);
     const container = refusing.get(key);
     const limit = container === undefined ? deadline : Math.max(deadline, containerDeadline);
     const route = { engine: engines.engineAt(endpoint), endpoint, container, deadline: limit };
@@ -174,14 +172,14 @@ export function openSql(password: string, { containerOf, engines = openEngines()
       try {
         return await ask(endpoint, text, values, deadline);
       } catch (error) {
-        const isNew = refusals.includes(codeOf(error)) && !refusing.has(keyOf(endpoint));
+        const isNew = refusals.includes(codeOf(error)) && !refusing.has(addressOf(endpoint));
         const container = isNew ? await containerOf?.(endpoint) : undefined;
         if (container === undefined) throw error;
-        refusing.set(keyOf(endpoint), container);
+        refusing.set(addressOf(endpoint), container);
         return ask(endpoint, text, values, deadline);
       }
     },
-    refusesPassword: (endpoint) => refusing.has(keyOf(endpoint)),
+    refusesPassword: (endpoint) => refusing.has(addressOf(endpoint)),
     close() {
       for (const [key, session] of [...sessions]) drop(key, session);
     },
@@ -200,10 +198,6 @@ export async function readEach<T>(
 ): Promise<T[]> {
   const results = await Promise.allSettled(servers.map(read));
   return results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
-}
-
-function keyOf({ host, port }: Endpoint): string {
-  return `${host}:${port}`;
 }
 
 /** Retries on too_many_connections: other clients occupy even the superuser's reserved slots while they log in. */

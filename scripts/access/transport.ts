@@ -1,8 +1,8 @@
 /** The way to an engine and its machine. No other module starts `docker` or opens a connection. */
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { connect, type Socket } from 'node:net';
+import type { Endpoint } from '../../cluster/endpoints.js';
 import { $, type Ended, type Shell } from '../lib/shell.js';
-import type { Endpoint } from './docker.js';
 
 export interface RunOptions {
   /** Milliseconds, after which docker is killed. */

@@ -1,8 +1,8 @@
 /** ClusterView, a snapshot of a running cluster as plain values, and lookups in it. */
 import { commandName } from '../../base/commands.mjs';
+import type { Endpoint } from '../../cluster/endpoints.js';
 import type { BackupsView } from '../status/backups.js';
 import type { NodeAnswer } from './node-state.js';
-import type { Endpoint } from './docker.js';
 import type { ExporterView, PoolerView } from '../status/sidecars.js';
 import type { PendingSettings } from '../status/pending-settings.js';
 import type { Pressure } from '../status/pressure.js';

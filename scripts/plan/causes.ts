@@ -1,4 +1,5 @@
 /** Maps a container's changed attributes back to the settings that caused them. Pure. */
+import { portOf } from '../../cluster/endpoints.js';
 import { contentOf } from '../../cluster/image-tag.js';
 import { settingNames, settingTable, type Key } from '../../cluster/settings/schema.js';
 import { labelsIn, variablesIn, type Trace } from '../../cluster/settings/traces.js';
@@ -142,7 +143,7 @@ function environmentCauses(deployed: unknown, declared: unknown): Cause[] {
       if (name === 'PGRAFT_POSTGRES_SETTINGS') return postgresCauses(from, to);
       const named = tracedCauses(({ attribute, entry }) => attribute === 'env' && entry === name, deployed, declared);
       if (named.length > 0) return named;
-      const [oldPort, newPort] = [/:(\d+)$/.exec(from)?.[1], /:(\d+)$/.exec(to)?.[1]];
+      const [oldPort, newPort] = [from, to].map((address) => portOf(address)?.toString());
       if (oldPort !== newPort && /_ADDRESS$/.test(name)) return [{ setting: 'raftPort', from: oldPort, to: newPort }];
       return [ownCode(`env ${name}`)];
     });

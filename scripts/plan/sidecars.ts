@@ -1,5 +1,5 @@
 /** What a deploy means for clients of the poolers, and for Prometheus. Pure. */
-import { sessionPortInside } from '../../cluster/pooler.js';
+import { portsInside } from '../../cluster/endpoints.js';
 import type { ResourceChange, TerraformPlan } from './terraform-plan.js';
 
 /** Undefined if the poolers do not change. */
@@ -68,11 +68,11 @@ function sentence(
 }
 
 function portOf(attributes: ResourceChange['after']): string | undefined {
-  return publishedPort(attributes, (internal) => internal !== sessionPortInside);
+  return publishedPort(attributes, (internal) => internal !== portsInside.session);
 }
 
 function sessionPortOf(attributes: ResourceChange['after']): string | undefined {
-  return publishedPort(attributes, (internal) => internal === sessionPortInside);
+  return publishedPort(attributes, (internal) => internal === portsInside.session);
 }
 
 function publishedPort(

@@ -1,7 +1,7 @@
 /** Reads backup state from the primary, which caches pgBackRest's last report to avoid querying a remote store. */
 import { z } from 'zod';
 import { serverMessage } from '../../base/commands.mjs';
-import type { Endpoint } from '../access/docker.js';
+import type { Endpoint } from '../../cluster/endpoints.js';
 import type { Sql } from '../access/sql.js';
 
 const seconds = z.number().transform((time) => time * 1000);

@@ -1,6 +1,13 @@
 /** Connection strings for each client driver. Pure. */
-import { clientUrl, type TargetSession } from '../../cluster/topology.js';
-import type { Endpoint } from '../access/docker.js';
+import {
+  addressOf,
+  connectTimeoutSeconds,
+  endpointUrl,
+  serversUrl,
+  sslMode,
+  type Endpoint,
+  type TargetSession,
+} from '../../cluster/endpoints.js';
 
 /** All servers, among which the driver chooses; the session address; or a transaction pool. */
 export type Address = 'servers' | 'session' | 'pool';
@@ -14,14 +21,10 @@ export interface Target {
   readonly password: string | undefined;
 }
 
-/** Seconds for each server. A paused or partitioned server accepts the connection and never responds. */
-const connectTimeoutSeconds = 2;
-
 const userInfo = (password: Target['password']) =>
   password === undefined ? 'app' : `app:${encodeURIComponent(password)}`;
 
-const libpqUrl = ({ endpoints, session, password }: Target) =>
-  clientUrl(userInfo(password), endpoints.map(hostAndPort), session);
+const libpqUrl = ({ endpoints, session, password }: Target) => serversUrl(userInfo(password), endpoints, session);
 
 const connectTimeout = `connect_timeout=${connectTimeoutSeconds}`;
 
@@ -32,10 +35,9 @@ function hostsInQuery({ endpoints, session, password }: Target): string {
   return `postgresql://${userInfo(password)}@/app?host=${hosts}&port=${ports}&target_session_attrs=${session}`;
 }
 
-/** Without a timeout: at the session address and the pools, a new connection waits for the next primary. */
 function oneHostUrl({ endpoints: [first], password }: Target): string {
   if (first === undefined) throw new Error('a driver for one server needs one');
-  return `postgresql://${userInfo(password)}@${hostAndPort(first)}/app`;
+  return endpointUrl(userInfo(password), first);
 }
 
 function jdbcUrl({ endpoints, session, password }: Target): string {
@@ -43,12 +45,12 @@ function jdbcUrl({ endpoints, session, password }: Target): string {
   // By default, JDBC caches a server's role for ten seconds.
   const query = `targetServerType=${type}&hostRecheckSeconds=1&connectTimeout=${connectTimeoutSeconds}`;
   const login = password === undefined ? 'user=app' : `user=app&password=${encodeURIComponent(password)}`;
-  return `jdbc:postgresql://${endpoints.map(hostAndPort).join(',')}/app?${login}&${query}`;
+  return `jdbc:postgresql://${endpoints.map(addressOf).join(',')}/app?${login}&${query}`;
 }
 
 function npgsqlString({ address, endpoints, session, password }: Target): string {
   const login = password === undefined ? 'Username=app' : `Username=app;Password=${dotNetValue(password)}`;
-  const common = `Host=${endpoints.map(hostAndPort).join(',')};${login};Database=app`;
+  const common = `Host=${endpoints.map(addressOf).join(',')};${login};Database=app`;
   // Npgsql's DISCARD ALL would reach another client's server connection.
   if (address === 'pool') return `${common};No Reset On Close=true`;
   // Npgsql refuses Target Session Attributes with one host.
@@ -79,8 +81,8 @@ const forms = {
   asyncpg: { servers: (target) => libpqUrl(target).replace(/&connect_timeout=\d+/, '') },
   // lib/pq demands TLS by default.
   'lib/pq': {
-    servers: (target) => `${hostsInQuery(target)}&${connectTimeout}&sslmode=disable`,
-    oneHost: (target) => `${oneHostUrl(target)}?sslmode=disable`,
+    servers: (target) => `${hostsInQuery(target)}&${connectTimeout}&${sslMode}`,
+    oneHost: (target) => `${oneHostUrl(target)}?${sslMode}`,
   },
   // For read-write, this driver checks a setting that standbys do not have.
   postgres: { servers: (target) => libpqUrl(target).replace('=read-write', '=primary') },
@@ -113,8 +115,4 @@ export function driverUrl(driver: Driver, target: Target): string {
   if (target.endpoints.length === 0) throw new Error('no server publishes its port');
   const { oneHost = oneHostUrl, servers = oneHost }: Forms = forms[driver];
   return (target.address ?? 'servers') === 'servers' ? servers(target) : oneHost(target);
-}
-
-function hostAndPort({ host, port }: Endpoint): string {
-  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }

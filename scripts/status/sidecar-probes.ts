@@ -3,10 +3,9 @@ import { get, type IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import pg from 'pg';
+import { withoutTls, type Endpoint } from '../../cluster/endpoints.js';
 import { within } from '../lib/clock.js';
 import { messageOf } from '../lib/errors.js';
-import type { Endpoint } from '../access/docker.js';
-import { withoutTls } from '../access/sql.js';
 
 /**
  * Why clients cannot log in; undefined if they can. A pooler asks for the password only after it has looked the role up

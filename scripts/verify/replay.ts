@@ -1,9 +1,9 @@
 /** Orders a read on one server after a read on another, so that a difference between them cannot be replication lag. */
 import { commandName } from '../../base/commands.mjs';
+import type { Endpoint } from '../../cluster/endpoints.js';
 import type { Clock } from '../lib/clock.js';
 import { InterruptedError, messageOf, UserError } from '../lib/errors.js';
 import { found, notYet, waitUntil } from '../lib/wait.js';
-import type { Endpoint } from '../access/docker.js';
 import type { Sql } from '../access/sql.js';
 
 export interface Server {

@@ -1,6 +1,6 @@
 /** A client that writes as much WAL as the primary takes: a table is filled and emptied, again and again. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Endpoint } from '../../scripts/access/docker.js';
+import type { Endpoint } from '../../cluster/endpoints.js';
 import { connectPrimary, type Login, type Session } from './primary-connection.js';
 import { SessionLoop } from './session-loop.js';
 

@@ -2,7 +2,7 @@
 import { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
-import type { Endpoint } from '../../scripts/access/docker.js';
+import type { Endpoint } from '../../cluster/endpoints.js';
 
 export interface Login {
   readonly user: string;

@@ -1,6 +1,6 @@
 /** One statement in a connection of its own. */
 import pg from 'pg';
-import type { Endpoint } from '../../scripts/access/docker.js';
+import type { Endpoint } from '../../cluster/endpoints.js';
 import type { Login } from './primary-connection.js';
 
 const connectDeadline = 5_000;

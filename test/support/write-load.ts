@@ -1,8 +1,8 @@
 /** Clients that write a row after the other, and note what was acknowledged and what went wrong. */
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Endpoint } from '../../cluster/endpoints.js';
 import { messageOf } from '../../scripts/lib/errors.js';
-import type { Endpoint } from '../../scripts/access/docker.js';
 import { connectPrimary, openSession, type Login, type Patience, type Session } from './primary-connection.js';
 import { isAcknowledged, type Acknowledged, type Write } from './write-record.js';
 

@@ -1,7 +1,7 @@
 /** One container with etcd, Patroni and PostgreSQL. */
 import { spawnSync } from 'node:child_process';
 import type pg from 'pg';
-import type { Endpoint } from '../../../scripts/access/docker.js';
+import type { Endpoint } from '../../../cluster/endpoints.js';
 import { queryOnce } from '../../../test/support/query.js';
 import type { Login } from '../../../test/support/primary-connection.js';
 import { docker, type Place, secrets } from '../../../test/support/node-container.js';

@@ -1,7 +1,7 @@
 /** Fills the volume that application containers read: `url` and `password` of role `app`, and with poolers `session_url` and `pooler_url`. */
+import { insideEndpoint } from '../../../cluster/endpoints.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { sessionPortInside } from '../../../cluster/pooler.js';
-import { credentialsVolume, postgresPortInside } from '../../../cluster/topology.js';
+import { credentialsVolume } from '../../../cluster/topology.js';
 import { UserError } from '../../lib/errors.js';
 import type { Secrets } from '../../lib/secrets.js';
 import { driverUrl } from '../../status/driver-urls.js';
@@ -19,7 +19,7 @@ export async function writeCredentials(
   { application_password: password }: Pick<Secrets, 'application_password'>,
   { engineOf }: Engines,
 ): Promise<void> {
-  const endpoints = nodes.map(({ hostname }) => ({ host: hostname, port: postgresPortInside }));
+  const endpoints = nodes.map(({ hostname }) => insideEndpoint('postgres', hostname));
   const url = driverUrl('libpq', { endpoints, session: 'read-write', password });
   const volume = credentialsVolume(prefix);
   const writer = {
@@ -32,8 +32,8 @@ export async function writeCredentials(
   const pooled = poolers
     .filter(({ leads }) => leads === 'primary')
     .flatMap(({ container: host }) =>
-      Object.entries({ session_url: sessionPortInside, pooler_url: postgresPortInside }).map(([file, port]) => {
-        const endpoints = [{ host, port }];
+      Object.entries({ session_url: 'session', pooler_url: 'pool' } as const).map(([file, service]) => {
+        const endpoints = [insideEndpoint(service, host)];
         return `${file} ${driverUrl('node-postgres', { endpoints, session: 'read-write', password })}\n`;
       }),
     );

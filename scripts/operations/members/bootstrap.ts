@@ -3,6 +3,7 @@
  *
  * It can be interrupted at any point and run again, because its work is derived from the servers' states.
  */
+import { insideEndpoint } from '../../../cluster/endpoints.js';
 import type { ClusterTopology } from '../../../cluster/topology.js';
 import type { Clock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
@@ -128,7 +129,8 @@ class Bootstrap {
     });
     if (this.#cluster.nodes.length === 1) return;
     await report.step(bootstrapTitles.others, async (progress) => {
-      const command = ['clone', first.hostname, '5432'];
+      const { host, port } = insideEndpoint('postgres', first.hostname);
+      const command = ['clone', host, String(port)];
       await Promise.all(clone.map(async (id) => runNodeCommand(this.#node(id).container, command, { docker })));
       const others = this.#cluster.nodes.filter(({ id }) => id !== 1);
       await Promise.all(others.map(async ({ id }) => this.#accepting(id, deadlines.copies, progress)));

@@ -1,4 +1,5 @@
 /** Decides whether a server's destroy hook has work to do while the rest of the cluster keeps running. Pure. */
+import { firstPort, portOf } from '../../../cluster/endpoints.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { InputOf } from '../../../cluster/hooks.js';
 import { isOutOfReach } from '../../../cluster/roll-order.js';
@@ -40,7 +41,7 @@ export function whyUnreachable(
   if (declared === undefined || !isOutOfReach(raftAddress, declared.raftAddress)) return undefined;
   return (
     `${container} is a member of the Raft group at ${raftAddress}, and would come back at ${declared.raftAddress}, where no other server ` +
-    `looks for it; nothing was replaced: set raftPort back to ${Number(raftAddress.split(':').at(-1)) - node + 1}. ` +
+    `looks for it; nothing was replaced: set raftPort back to ${firstPort(Number(portOf(raftAddress)), node)}. ` +
     'If that port is itself a mistake, made while no server had a container, remove the containers and deploy: the data stays'
   );
 }

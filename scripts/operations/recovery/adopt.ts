@@ -1,6 +1,7 @@
 /** Adopts a running cluster into this checkout when its Terraform state is lost or belongs to another checkout. */
 import { rmSync } from 'node:fs';
 import { commandName, projectNoun } from '../../../base/commands.mjs';
+import { firstPort, portOf } from '../../../cluster/endpoints.js';
 import { loadSettings } from '../../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { statePath } from '../../../cluster/state-path.js';
@@ -113,11 +114,17 @@ function rememberActualSettings(
 ): ClusterSettings {
   const declared = loadSettings(projectDirectory);
   const raft = containers.flatMap(({ node, environment = [] }) => {
-    const port = environment.flatMap((text) => /^PGRAFT_LISTEN_ADDRESS=.*:(\d+)$/.exec(text)?.[1] ?? [])[0];
-    return port === undefined ? [] : [Number(port) - node + 1];
+    const port = environment.flatMap((text) =>
+      text.startsWith('PGRAFT_LISTEN_ADDRESS=') ? (portOf(text) ?? []) : [],
+    )[0];
+    return port === undefined ? [] : [firstPort(port, node)];
   });
-  const postgres = containers.flatMap(({ node, postgres: endpoint }) => (endpoint ? [endpoint.port - node + 1] : []));
-  const health = containers.flatMap(({ node, healthPort }) => (healthPort === undefined ? [] : healthPort - node + 1));
+  const postgres = containers.flatMap(({ node, postgres: endpoint }) =>
+    endpoint ? [firstPort(endpoint.port, node)] : [],
+  );
+  const health = containers.flatMap(({ node, healthPort }) =>
+    healthPort === undefined ? [] : firstPort(healthPort, node),
+  );
   // an interrupted rolling update leaves two releases; the newer one wins
   const releases = containers
     .flatMap(({ release }) => release ?? [])

@@ -1,5 +1,5 @@
 /** What else clients do with a cluster that is written to: each kind can be in a failover's way. All end with the round. */
-import type { Endpoint } from '../../../scripts/access/docker.js';
+import type { Endpoint } from '../../../cluster/endpoints.js';
 import { BulkLoad } from '../../support/bulk-load.js';
 import { connectPrimary, openSession, type Session } from '../../support/primary-connection.js';
 import { SessionLoop } from '../../support/session-loop.js';

@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { addressOf, publishedEndpoint } from '../../../cluster/endpoints.js';
 import { parseSettings } from '../../../cluster/settings/sources.js';
-import { clientHost, clusterTopology, connectionUrl, type TopologyProps } from '../../../cluster/topology.js';
+import { clusterTopology, connectionUrl, type TopologyProps } from '../../../cluster/topology.js';
 
 const props: fc.Arbitrary<TopologyProps> = fc.record({
   nodes: fc.integer({ min: 1, max: 9 }),
@@ -80,6 +81,6 @@ describe('connection URLs', () => {
     ['::', '[::1]'],
     ['fd00::7', '[fd00::7]'],
   ])('for ports published on %s reach %s', (bindAddress, host) => {
-    expect(clientHost(bindAddress)).toBe(host);
+    expect(addressOf(publishedEndpoint(bindAddress, 5432))).toBe(`${host}:5432`);
   });
 });

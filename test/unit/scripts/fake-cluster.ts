@@ -1,6 +1,7 @@
 /** An in-memory cluster that answers as `pgraft-node` and PostgreSQL do during a bootstrap. */
+import type { Endpoint } from '../../../cluster/endpoints.js';
 import type { Outcome } from '../../../scripts/lib/shell.js';
-import type { Docker, Endpoint } from '../../../scripts/access/docker.js';
+import type { Docker } from '../../../scripts/access/docker.js';
 import type { NodeState } from '../../../scripts/access/node-state.js';
 import type { Live } from '../../../scripts/access/open.js';
 import type { Sql, SqlRow } from '../../../scripts/access/sql.js';
