@@ -4,8 +4,10 @@
  *
  * Each state has a queue, oldest first, so that no event of a session makes us look at all the others.
  */
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "connection.h"
 
@@ -48,6 +50,31 @@ expire(State state, uint64_t limit_ms, void (*end)(Connection *))
 
 /* --- draining --- */
 
+/* A replication connection never returns to the pool, so nobody waits for it.  It ends with its server. */
+static bool
+is_pooled(const Connection *connection)
+{
+	return !startup_is_lookup(&connection->request) && !startup_is_replication(&connection->request);
+}
+
+/* Never blocks: the reader may be gone. */
+void
+report_backends(const Server *server, const char *pipe)
+{
+	int answer = open(pipe, O_WRONLY | O_NONBLOCK);
+	Connection *connection;
+
+	if (answer < 0)
+		return;
+	TAILQ_FOREACH(connection, &queues[OPEN], link)
+	{
+		if (connection->server == server && is_pooled(connection) && startup_process(&connection->reply) != 0)
+			dprintf(answer, "%zu ", startup_process(&connection->reply));
+	}
+	dprintf(answer, "\n");
+	close(answer);
+}
+
 static bool
 has_client_off_target(State state)
 {
@@ -55,7 +82,7 @@ has_client_off_target(State state)
 
 	TAILQ_FOREACH(connection, &queues[state], link)
 	{
-		if (!is_target(connection->server) && !startup_is_lookup(&connection->request))
+		if (!is_target(connection->server) && is_pooled(connection))
 			return true;
 	}
 	return false;
@@ -164,6 +191,22 @@ cut_connections(const Server *server)
 			next = TAILQ_NEXT(connection, link);
 			if (connection->server == server)
 				server_failed(connection);
+		}
+	}
+}
+
+/* PgBouncer logs in one connection at a time, so one that waits for a frozen server would stop its whole pool. */
+void
+leave_other_servers(void)
+{
+	for (State state = CONNECTING; state <= OPEN; state++)
+	{
+		for (Connection *connection = TAILQ_FIRST(&queues[state]), *next; connection != NULL; connection = next)
+		{
+			next = TAILQ_NEXT(connection, link);
+			if (!is_target(connection->server) && !retry_connection(connection) &&
+				startup_is_lookup(&connection->request))
+				close_connection(connection);
 		}
 	}
 }

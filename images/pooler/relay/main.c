@@ -10,6 +10,7 @@
  * Reads commands from standard input, one a line, and exits at its end.
  *	 lead [<server>...]		new connections go to these, round robin; without a server they wait
  *	 cut <server>...		close the connections to these
+ *	 backends <server> <pipe>	write the process ids of the pooled sessions on that server to a named pipe
  *
  * After the n-th "lead" the first form prints "drained <n>" as soon as no connection to another server is left.
  */
@@ -32,13 +33,29 @@ fail(const char *what, const char *why)
 }
 
 static void
+list_backends(char *arguments)
+{
+	char *pipe = NULL;
+	const char *name = strtok_r(arguments, " ", &pipe);
+	const Server *server = name == NULL ? NULL : find_server(name);
+
+	report_backends(server, pipe);
+}
+
+static void
 execute(char *line)
 {
 	static unsigned long routes;
 	char *rest = NULL;
 	const char *word = strtok_r(line, " ", &rest);
 	bool leads = word != NULL && strcmp(word, "lead") == 0;
+	bool has_target = false;
 
+	if (word != NULL && strcmp(word, "backends") == 0)
+	{
+		list_backends(rest);
+		return;
+	}
 	if (!leads && (word == NULL || strcmp(word, "cut") != 0))
 		fail("unknown command", word == NULL ? "" : word);
 	if (leads)
@@ -47,11 +64,14 @@ execute(char *line)
 	{
 		Server *server = server_named(word);
 
+		has_target = leads;
 		if (leads)
 			add_target(server);
 		else
 			cut_connections(server);
 	}
+	if (has_target && serves_pool)
+		leave_other_servers();
 	if (leads && serves_pool)
 		report_when_drained(++routes);
 }

@@ -22,6 +22,9 @@ typedef struct Server Server;
 /* All servers listen on this port. */
 extern void servers_begin(int port);
 
+/* NULL for a server that was never named. */
+extern Server *find_server(const char *name);
+
 /* Finds or adds a server.  Servers are never freed. */
 extern Server *server_named(const char *name);
 
@@ -63,6 +66,12 @@ extern bool startup_declines_encryption(const Startup *request, const char *repl
 
 /* Is this the login of pgraft-lookup, which survives the loss of its server? */
 extern bool startup_is_lookup(const Startup *request);
+
+/* Is this the login of a replication connection, physical or logical? */
+extern bool startup_is_replication(const Startup *request);
+
+/* The id of the server's process; 0 until the login is complete. */
+extern size_t startup_process(const Startup *reply);
 
 /* Is this CancelRequest meant for the session to which a server sent this reply? */
 extern bool startup_cancels(const Startup *request, const Startup *reply);
@@ -111,7 +120,13 @@ extern bool serve_first_waiting(void);
 /* Closes the sessions on this server. */
 extern void cut_connections(const Server *server);
 
-/* Prints "drained <number>" once all sessions of clients are on targets.  Replaces an earlier request. */
+/* Moves what can be repeated, logins without a reply and password lookups, off the servers that are no targets. */
+extern void leave_other_servers(void);
+
+/* Writes the process ids of the pooled sessions on this server to a named pipe, as one line. */
+extern void report_backends(const Server *server, const char *pipe);
+
+/* Prints "drained <number>" once all pooled sessions are on targets.  Replaces an earlier request. */
 extern void report_when_drained(unsigned long number);
 
 /* --- main.c --- */

@@ -33,17 +33,24 @@ servers_begin(int port)
 }
 
 Server *
-server_named(const char *name)
+find_server(const char *name)
 {
-	Server *place = NULL;
-
 	for (Server *server = servers; server < servers + MAX_SERVERS; server++)
 	{
 		if (strcmp(server->name, name) == 0)
 			return server;
-		if (place == NULL && server->name[0] == '\0')
-			place = server;
 	}
+	return NULL;
+}
+
+Server *
+server_named(const char *name)
+{
+	Server *place = find_server(name);
+
+	if (place != NULL)
+		return place;
+	place = find_server("");
 	if (place == NULL || strlen(name) >= sizeof place->name)
 		fail("lead to one more server", name);
 	strcpy(place->name, name);

@@ -105,6 +105,22 @@ startup_is_lookup(const Startup *request)
 	return memmem(request->bytes, request->size, user, sizeof user) != NULL;
 }
 
+/* PgBouncer sends the parameter only for a replication connection.  A role or a database may have that name, too. */
+bool
+startup_is_replication(const Startup *request)
+{
+	static const char wanted[] = "replication";
+	bool is_name = true;
+
+	for (size_t at = REQUEST_HEADER; at + sizeof wanted <= request->size; is_name = !is_name)
+	{
+		if (is_name && memcmp(request->bytes + at, wanted, sizeof wanted) == 0)
+			return true;
+		at += strnlen(request->bytes + at, request->size - at) + 1;
+	}
+	return false;
+}
+
 bool
 startup_is_unavailable(const char *reply, size_t size)
 {
@@ -121,15 +137,32 @@ startup_is_unavailable(const char *reply, size_t size)
 	return false;
 }
 
-bool
-startup_cancels(const Startup *request, const Startup *reply)
+/* Where the content of BackendKeyData begins; 0 before it has arrived. */
+static size_t
+key_offset(const Startup *reply)
 {
-	if (request->size != REQUEST_HEADER + KEY_SIZE)
-		return false;
 	for (size_t at = 0; at + REPLY_HEADER + KEY_SIZE <= reply->size; at += 1 + number_at(reply, at + 1))
 	{
 		if (reply->bytes[at] == 'K')
-			return memcmp(reply->bytes + at + REPLY_HEADER, request->bytes + REQUEST_HEADER, KEY_SIZE) == 0;
+			return at + REPLY_HEADER;
 	}
-	return false;
+	return 0;
+}
+
+bool
+startup_cancels(const Startup *request, const Startup *reply)
+{
+	size_t key = key_offset(reply);
+
+	if (request->size != REQUEST_HEADER + KEY_SIZE)
+		return false;
+	return key != 0 && memcmp(reply->bytes + key, request->bytes + REQUEST_HEADER, KEY_SIZE) == 0;
+}
+
+size_t
+startup_process(const Startup *reply)
+{
+	size_t key = key_offset(reply);
+
+	return key == 0 ? 0 : number_at(reply, key);
 }

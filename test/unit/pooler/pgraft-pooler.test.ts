@@ -55,13 +55,25 @@ beforeEach(() => {
   mkdirSync(join(root, 'bin'));
   mkdirSync(join(root, 'var/lib/pgraft-pooler'), { recursive: true });
   for (const log of ['orders.log', 'sessions.log']) writeFileSync(join(root, log), '');
-  for (const server of servers) writeFileSync(join(root, `news-${server}`), '');
-  program('curl', `url="\${@: -1}"; host="\${url#http://}"; exec tail -n +1 -f "${root}/news-\${host%%:*}"`);
+  for (const server of servers)
+    for (const kind of ['news', 'positions']) writeFileSync(join(root, `${kind}-${server}`), '');
+  // a server sends keepalive lines, and nothing at all while the file `frozen-<server>` exists
+  program(
+    'curl',
+    `url="\${@: -1}"; host="\${url#http://}"; host="\${host%%:*}"
+     [[ $url == */events ]] && exec <"${root}/news-$host" || exec <"${root}/positions-$host"
+     while sleep 0.05; do
+       [[ ! -e "${root}/frozen-$host" ]] || continue
+       while IFS= read -r line; do echo "$line"; done
+       echo ': ' || exit
+     done`,
+  );
   // reports each route as drained, unless the file `busy` exists
   program(
     'pgraft-relay',
     `(($# == 2)) || exec cat >>"${root}/sessions.log"
      while IFS= read -r line; do
+       [[ $line != backends* ]] || { echo '41 42 ' >"\${line#backends * }"; continue; }
        echo "relay \${line% }" >>"${root}/orders.log"
        [[ $line == lead* ]] && ((++routes)) && [[ ! -e "${root}/busy" ]] && echo "drained $routes"
      done`,
@@ -147,13 +159,19 @@ describe('the pooler for writes', () => {
     await eventually('both again', orders, (all) => all.join().endsWith(twice), deadline);
   });
 
-  it('gives up a hold when a connection stays open, and serves its clients again', async () => {
+  it('says when a connection stays open, and holds until it is released', async () => {
     await seesState('target=one\nheld=no\n');
     writeFileSync(join(root, 'busy'), '');
     expect(order('hold', '60').stdout).toBe('busy\n');
+    await seesState('target=one\nheld=yes\n');
+    order('release');
     await sees('relay lead one');
     await seesLifetime(3600);
     expect(reloads()).toContain('server_lifetime = 0');
+  });
+
+  it('asks the relay for the sessions of the pool', () => {
+    expect(order('backends', 'one')).toMatchObject({ status: 0, stdout: '41 42\n' });
   });
 });
 
@@ -265,10 +283,89 @@ describe('the pooler for reads', () => {
   });
 });
 
+describe('the pooler for reads, and standbys that fall behind', () => {
+  const leadsTo = () => /^target=(.*)$/m.exec(order('state').stdout)?.[1];
+
+  /** One round of reports for each position of the primary. @returns where the pooler then leads */
+  function reports(positions: readonly number[], replayed: (position: number) => Record<string, number>) {
+    const lines = positions.flatMap((position) => [
+      `position one location ${position}\n`,
+      ...Object.entries(replayed(position)).map(([host, at]) => `position ${host} replayed_location ${at}\n`),
+    ]);
+    appendFileSync(join(root, 'var/lib/pgraft-pooler/orders'), lines.join(''));
+    // answered after the orders before it
+    expect(order('backends', 'one').status).toBe(0);
+    return leadsTo();
+  }
+
+  beforeEach(async () => {
+    await start('standby');
+    says('one', 'primary');
+    await sees('relay lead one');
+    says('two', 'standby');
+    says('three', 'standby');
+    await seesState('target=two three\nheld=no\n');
+  });
+
+  it('avoids one that lacks a few bytes for seconds, until it has kept up for a while', async () => {
+    const stuck = (at: number) => ({ two: 100, three: at });
+    const level = (at: number) => ({ two: at, three: at });
+    expect(reports([100, 101, 101, 101], stuck)).toBe('two three');
+    expect(reports([101], stuck)).toBe('three');
+    expect(reports([102, 103, 104, 105], level)).toBe('three');
+    expect(reports([106, 107], (at) => ({ two: 104, three: at }))).toBe('three');
+    expect(reports([108, 109, 110, 111], level)).toBe('three');
+    expect(reports([112], level)).toBe('two three');
+    // connections are replaced for a moment, so that it gets its share
+    await seesLifetime(2);
+    await seesLifetime(3600);
+    expect(orders().filter((line) => line.includes('cut'))).toEqual([]);
+  });
+
+  it('takes neither a busy cluster nor a record that is flushed in part for lag', () => {
+    const busy = [3, 4, 5, 6, 7, 8].map((second) => second * 1e8 + 8);
+    expect(reports(busy, (at) => ({ two: at - 2e8, three: at }))).toBe('two three');
+    const page = 8192 * 100_000;
+    expect(reports(Array<number>(8).fill(page), () => ({ two: page - 40, three: page - 40 }))).toBe('two three');
+  });
+
+  it('leads to the primary when all lag, and to them when there is no primary', async () => {
+    expect(reports([101, 101, 101, 101], () => ({ two: 100, three: 100 }))).toBe('one');
+    says('one', 'waiting');
+    await sees('relay lead two three');
+  });
+
+  it('does not expect WAL that was lost with its primary', async () => {
+    expect(reports([900, 900, 900], () => ({ two: 100, three: 100 }))).toBe('two three');
+    says('one', 'standby');
+    await sees('relay lead one two three');
+    says('one', 'primary', 2);
+    await sees('relay lead two three');
+    expect(reports([200], () => ({ two: 200, three: 200 }))).toBe('two three');
+  });
+
+  it("reads the positions in the servers' documents", async () => {
+    appendFileSync(join(root, 'positions-one'), '{"role":"primary","xlog":{"location":900},"timeline":1}\n'.repeat(4));
+    const behind = () => {
+      appendFileSync(join(root, 'positions-two'), '{"xlog":{"received_location":900,"replayed_location":100}}\n');
+      return leadsTo();
+    };
+    await eventually('the other standby', behind, (target) => target === 'three', deadline);
+  });
+
+  it('leaves a server that is silent, and returns to it', async () => {
+    writeFileSync(join(root, 'frozen-two'), '');
+    await sees('relay lead three');
+    rmSync(join(root, 'frozen-two'));
+    await sees('relay lead two three');
+  });
+});
+
 describe('the command line', () => {
   it.each([
     [['hold', 'long'], "'long' is no number of seconds"],
     [['spare', '', '5'], "'' is not a host name"],
+    [['backends', 'a b'], "'a b' is not a host name"],
     [['hold'], 'use: pgraft-pooler hold <seconds>'],
     [['leave'], "unknown command 'leave'"],
     [['release'], 'it does not run'],
