@@ -10,9 +10,10 @@ import { maintain, maintainedSentence, type RunCommand } from './operations/lead
 
 const command = openCommand('maintain')
   .description('Take one server out of service, run a command, and bring the server back.')
-  .usage('<node> [-- command]')
+  .usage('[--force] <node> [-- command]')
   .argument('<node>', 'name, container or id of the server', serverArgument)
   .argument('[command...]', 'what to run on this machine while its container is stopped; without it, it is restarted')
+  .option('--force', 'end the long transactions of the pool that keep a leader from switching over, and name them')
   .addHelpText(
     'after',
     `
@@ -32,7 +33,10 @@ Example: ${commandName('maintain')} replica1 -- sh -c 'docker run --rm --volumes
   .passThroughOptions()
   .parse();
 
-const [node = '', ...rest] = command.args;
+const [node = '', ...after] = command.args;
+// commander passes on all that follows the server
+const rest = after[0] === '--force' ? after.slice(1) : after;
+const force = after[0] === '--force' || command.opts<{ force?: boolean }>().force === true;
 // npm takes the first -- away, and leaves a second one
 const given = rest[0] === '--' ? rest.slice(1) : rest;
 
@@ -51,7 +55,7 @@ const run: RunCommand = async ([program = '', ...args], environment) => {
 await main(async () => {
   await expectProgram(given[0]);
   return changeCluster(`${commandName('maintain')} ${node}`, async (live, { report, cancellation }) => {
-    const maintained = await maintain(live, { node, command: given, run, report, cancellation });
+    const maintained = await maintain(live, { node, command: given, force, run, report, cancellation });
     console.log(maintainedSentence(maintained));
     return maintained.status;
   });

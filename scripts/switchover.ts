@@ -8,6 +8,7 @@ import { switchedSentence, switchover } from './operations/leader/switchover.js'
 const command = openCommand('switchover')
   .description('Make another server the primary, and wait until the old one streams from it.')
   .argument('[node]', 'name, container or id of that server; without it the standby that suits best', serverArgument)
+  .option('--force', 'end the long transactions of the pool, and name them, instead of giving up')
   .addHelpText(
     'after',
     '\nCommits under way are finished first; those that come meanwhile wait, and fail with SQLSTATE 57P03, not made, once the other\n' +
@@ -16,12 +17,13 @@ const command = openCommand('switchover')
   )
   .parse();
 const [to] = command.args;
+const { force = false } = command.opts<{ force?: boolean }>();
 
 await main(async () =>
   changeCluster(
     [commandName('switchover'), ...command.args].join(' '),
     async (live, { report, cancellation: { end } }) => {
-      console.log(switchedSentence(await switchover(live, { to, report, end })));
+      console.log(switchedSentence(await switchover(live, { to, force, report, end })));
       return 0;
     },
   ),

@@ -27,7 +27,8 @@ class ScriptCommand extends Command {
 
   #keptByNpm({ long, required }: Option): string[] {
     // many users have yes=true in ~/.npmrc for npm's prompts; that must not confirm the deletion of data
-    if (long === undefined || long === '--yes') return [];
+    // nor may force=true end transactions
+    if (long === undefined || long === '--yes' || long === '--force') return [];
     const value = this.#npmHas(long);
     if (value === undefined) return [];
     if (!required) return [long];

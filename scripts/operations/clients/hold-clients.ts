@@ -1,56 +1,131 @@
 /** Hides planned changes from the clients of the poolers: their next transaction waits, or goes to another server. */
+import { commandName } from '../../../base/commands.mjs';
+import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import type { ClusterObjects, Pooler } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
 import type { NodeView } from '../../access/view.js';
+import { endPoolTransactions, readPoolSessions, type PoolOnServer, type PoolSession } from './pool-sessions.js';
 
 /** Milliseconds. */
-const deadlines = { command: 10_000, query: 900, openTransactions: 30_000 };
+const deadlines = { command: 15_000, openTransactions: 30_000 };
 /** A pooler releases its clients by itself after this, in case this process dies. */
 const holdSeconds = 15;
 /** How long a standby that is about to stop gets no new transactions. */
 const spareSeconds = 120;
-/** Clients are not held while an older transaction is open: it may go on for long. */
-const shortTransactionSeconds = 1;
+/** Held clients wait this long for the transactions of others: drain_limit in images/pooler/pgraft-pooler. */
+const longTransactionSeconds = 5;
+/** The second is for a long transaction that began just before the first. */
+const mostHolds = 2;
+
+export interface HoldOptions {
+  readonly primary: NodeView;
+  readonly objects: ClusterObjects;
+  readonly report: Report;
+  /** End the transactions that are in the way. @default false */
+  readonly force?: boolean;
+  /** The command that a refusal recommends. @default - a forced switchover */
+  readonly forcedCommand?: string | undefined;
+}
 
 /**
- * Runs `change` with no transaction of the pooler open. The pooler resumes as soon as another server is the primary.
+ * Runs `change` with no transaction of the pool open. The pool resumes as soon as another server is the primary.
  *
  * @throws UserError when a transaction does not end; `change` has not run then
  */
-export async function withClientsHeld<T>(
-  live: Live,
-  {
-    primary,
-    objects,
-    report,
-  }: { readonly primary: NodeView; readonly objects: ClusterObjects; readonly report: Report },
-  change: () => Promise<T>,
-): Promise<T> {
+export async function withClientsHeld<T>(live: Live, options: HoldOptions, change: () => Promise<T>): Promise<T> {
+  const { primary, objects, report, force = false, forcedCommand = commandName('switchover', '--force') } = options;
   const pooler = poolerOf(objects, 'primary');
   if (pooler === undefined) return change();
-  const { clock } = live;
-  const hold = async (): Promise<ProbeResult<true>> => {
-    const long = await sessions(live, { node: primary, pooler, age: shortTransactionSeconds });
-    if (long.length > 0) return notYet(long.join('; '));
-    // a pooler that does not answer serves no clients, and must not block the change
-    const result = await command(live, pooler, ['hold', String(holdSeconds)]);
-    return result === 'busy' ? notYet('a transaction has begun that takes longer') : found(true);
-  };
+  const pool = { pooler, node: primary };
+  const fix = `end it and run this again, or have it ended by ${forcedCommand}; nothing was changed`;
+  const ended: string[] = [];
   try {
-    await report.step('transactions through the pooler end', async (progress) =>
-      waitUntil('them to end', hold, {
-        clock,
-        progress,
-        deadline: deadlines.openTransactions,
-        fix: 'end it, then run this again; nothing was changed',
-      }),
-    );
+    await report
+      .step('transactions through the pooler end', async (progress) =>
+        force ? holdByForce(live, pool, { fix, progress }, ended) : holdPatiently(live, pool, { fix, progress }),
+      )
+      .finally(() => {
+        for (const who of ended) report.note(`ended by --force: ${who}`);
+      });
     return await change();
   } finally {
     await command(live, pooler, ['release']);
   }
+}
+
+interface Waiting {
+  readonly fix: string;
+  readonly progress: (line: string) => void;
+}
+
+/** Holds only after a trial in which nobody waits: the open transactions have ended, and none has become a long one. */
+async function holdPatiently(live: Live, pool: PoolOnServer, waiting: Waiting): Promise<void> {
+  const { clock } = live;
+  const until = clock.now() + deadlines.openTransactions;
+  for (let holds = 1; ; holds += 1) {
+    let stillOpen = followFirst();
+    let lastLong = '';
+    const trial = async (): Promise<ProbeResult<true>> => {
+      const open = await openTransactions(live, pool);
+      if (open.some(isLong)) {
+        stillOpen = followFirst();
+        lastLong = names(open.filter(isLong));
+        return notYet(lastLong);
+      }
+      const left = stillOpen(open);
+      return left.length === 0 ? found(true) : notYet(names(left) + (lastLong && `; before that, ${lastLong}`));
+    };
+    await waitUntil('them to end', trial, { ...waiting, clock, deadline: until - clock.now() });
+    if (await hold(live, pool)) return;
+    // while clients are held, all that is open is in the way
+    const left = await openTransactions(live, pool).catch(() => []);
+    if (holds === mostHolds || clock.now() >= until) {
+      const who = names(left) || `a client keeps its connection of ${pool.pooler.container} in use`;
+      throw new UserError(`clients were held in vain: ${who}; ${waiting.fix}`);
+    }
+    await command(live, pool.pooler, ['release']);
+  }
+}
+
+/** Short transactions may still finish. Long ones are ended before the hold, so that nobody waits for them. */
+async function holdByForce(live: Live, pool: PoolOnServer, waiting: Waiting, ended: string[]): Promise<void> {
+  const stillOpen = followFirst();
+  const decided = async (): Promise<ProbeResult<true>> => {
+    const young = stillOpen(await openTransactions(live, pool)).filter((one) => !isLong(one));
+    return young.length === 0 ? found(true) : notYet(names(young));
+  };
+  await waitUntil('them to end', decided, { ...waiting, clock: live.clock, deadline: deadlines.openTransactions });
+  ended.push(...(await endPoolTransactions(live, pool, longTransactionSeconds)));
+  if (!(await hold(live, pool))) ended.push(...(await endPoolTransactions(live, pool, 0)));
+}
+
+/** Clients are held until their release. @returns false if a transaction is still open */
+async function hold(live: Live, { pooler }: PoolOnServer): Promise<boolean> {
+  // a pooler that does not answer serves no clients, and must not block the change
+  return (await command(live, pooler, ['hold', String(holdSeconds)])) !== 'busy';
+}
+
+/** @returns a filter for the transactions that were open at its first call */
+function followFirst(): (open: readonly PoolSession[]) => PoolSession[] {
+  let first: ReadonlySet<string> | undefined;
+  return (open) => {
+    const keys = (first ??= new Set(open.map(({ key }) => key)));
+    return open.filter(({ key }) => keys.has(key));
+  };
+}
+
+async function openTransactions(live: Live, pool: PoolOnServer): Promise<PoolSession[]> {
+  return (await readPoolSessions(live, pool)).filter(({ seconds }) => seconds !== undefined);
+}
+
+function isLong({ seconds = 0 }: PoolSession): boolean {
+  return seconds >= longTransactionSeconds;
+}
+
+function names(sessions: readonly PoolSession[]): string {
+  return sessions.map(({ who }) => who).join('; ');
 }
 
 /**
@@ -63,9 +138,9 @@ export async function spareStandby(live: Live, node: Pick<NodeView, 'container' 
   if ((await command(live, pooler, ['spare', node.container, String(spareSeconds)])) === undefined) return;
   const until = live.clock.now() + deadlines.openTransactions;
   while (live.clock.now() < until) {
-    const open = await sessions(live, { node, pooler, age: 0 }).catch(() => []);
+    const open = await readPoolSessions(live, { node, pooler }).catch(() => []);
     if (open.length === 0) return;
-    await live.clock.sleep(50);
+    await live.clock.sleep(100);
   }
 }
 
@@ -94,24 +169,3 @@ async function command({ docker }: Live, { container }: Pooler, args: readonly s
       .then(resolve);
   });
 }
-
-interface SessionFilter {
-  readonly node: Pick<NodeView, 'endpoint'>;
-  readonly pooler: Pooler;
-  /** Minimum age of the transaction in seconds; 0 includes idle sessions. */
-  readonly age: number;
-}
-
-/** Sessions of the pooler on a server, described for people. */
-async function sessions({ sql }: Live, { node, pooler, age }: SessionFilter): Promise<string[]> {
-  if (sql === undefined || node.endpoint === undefined || pooler.address === undefined) return [];
-  const rows = await sql.query(node.endpoint, query, { values: [pooler.address, age], deadline: deadlines.query });
-  return rows.map(({ who }) => String(who));
-}
-
-const query = `
-  select format('%s%s has a transaction open for %s s, process %s', usename, ' (' || nullif(application_name, '') || ')',
-                coalesce(extract(epoch from clock_timestamp() - xact_start)::int, 0), pid) as who
-    from pg_stat_activity
-   where client_addr = $1::inet and usename <> 'pgraft_pooler'
-     and ($2::int = 0 or xact_start < clock_timestamp() - $2::int * interval '1 s')`;

@@ -37,6 +37,8 @@ export interface MaintainOptions {
   /** Runs while the server is stopped; empty for a plain restart. */
   readonly command: readonly string[];
   readonly run: RunCommand;
+  /** End the pool's transactions that keep a primary from switching over. @default false */
+  readonly force?: boolean;
   readonly report: Report;
   readonly cancellation?: Cancellation;
 }
@@ -148,15 +150,23 @@ class Maintenance {
   }
 
   async #ensureStandby(node: NodeView): Promise<void> {
+    const { force = false, report } = this.options;
+    const { end } = this.#cancellation;
     const leads = primaryOf(await readExistingCluster(this.live))?.id === node.id;
+    const forcedCommand = commandName('maintain', '--force', node.name);
+    // Printed after the step: a terminal does not keep its progress, and these name what was ended.
+    const notes: string[] = [];
     await this.#step(
       leads ? `2. Another server takes over from ${node.container}` : `2. ${node.container} follows`,
       async (progress) => {
         if (!leads) return;
-        await switchover(this.live, { report: nestedReport(progress), end: this.#cancellation.end });
-        await unlessAborted(this.#cancellation.end, spareStandby(this.live, node));
+        const nested = { ...nestedReport(progress), note: (line: string) => void notes.push(line) };
+        await switchover(this.live, { report: nested, end, force, forcedCommand });
+        await unlessAborted(end, spareStandby(this.live, node));
       },
-    );
+    ).finally(() => {
+      for (const line of notes) report.note(line);
+    });
   }
 
   /** Waits for the WAL written up to now, because under load the lag may never reach zero. */

@@ -12,7 +12,7 @@ import { notYetIn } from '../../status/outlook.js';
 import { pickNode, primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
 import { openWatch, readExistingCluster } from '../../access/read.js';
 import { readSynchronousNames } from '../../status/synchronous-set.js';
-import { withClientsHeld } from '../clients/hold-clients.js';
+import { withClientsHeld, type HoldOptions } from '../clients/hold-clients.js';
 import { planSwitchover, type SwitchoverPlan } from './switchover-plan.js';
 
 // a copy takes as long as the data is large
@@ -22,13 +22,15 @@ const attempts = 3;
 /** Milliseconds between polls for the new primary: each takes CPU time from the promotion. */
 const pollInterval = 50;
 
-export interface SwitchoverOptions {
+export interface SwitchoverOptions extends Forcing {
   /** Name, container or id of the server that is to lead. @default - the best standby */
   readonly to?: string | undefined;
   readonly report: Report;
   /** Aborted with an InterruptedError when the user cancels. @default - never */
   readonly end?: AbortSignal;
 }
+
+type Forcing = Pick<HoldOptions, 'force' | 'forcedCommand'>;
 
 export interface Switched {
   readonly from: NodeView;
@@ -48,12 +50,12 @@ export interface Switched {
  */
 export async function switchover(
   live: Live,
-  { to, report, end = noCancellation.end }: SwitchoverOptions,
+  { to, report, end = noCancellation.end, ...forcing }: SwitchoverOptions,
 ): Promise<Switched> {
   const run = new Run(live, report, end);
   const plan = await report.step(`1. ${to ?? 'A standby'} can take over`, async () => run.plan(to)).catch(notBegun);
   try {
-    return await orInterrupted(end, run.perform(plan));
+    return await orInterrupted(end, run.perform(plan, forcing));
   } catch (error) {
     if (!(error instanceof InterruptedError)) throw error;
     throw new InterruptedError(error.signal, `interrupted: ${await describeState(live, plan)}`);
@@ -92,7 +94,7 @@ class Run {
   }
 
   /** Retries: with two servers the old primary must be back before the promotion, and may win that election. */
-  async perform(plan: SwitchoverPlan): Promise<Switched> {
+  async perform(plan: SwitchoverPlan, forcing: Forcing): Promise<Switched> {
     const { from } = plan;
     const { report, live } = this;
     this.end.throwIfAborted();
@@ -102,8 +104,10 @@ class Run {
     for (let attempt = 1; attempt <= attempts; attempt += 1) {
       // read before the clients wait
       const former = (await this.#promotion(from)) ?? Infinity;
-      const switched = await withClientsHeld(this.#stoppable, { primary: from, objects, report }, async () =>
-        this.#transfer(plan, objects, { former, begun: (begun ??= live.clock.now()) }),
+      const switched = await withClientsHeld(
+        this.#stoppable,
+        { primary: from, objects, report, ...forcing },
+        async () => this.#transfer(plan, objects, { former, begun: (begun ??= live.clock.now()) }),
       );
       if (switched !== undefined) return switched;
       report.note(`${from.container} was elected again: leadership came back to it`);

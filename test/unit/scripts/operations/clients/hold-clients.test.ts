@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { spareStandby, withClientsHeld } from '../../../../../scripts/operations/clients/hold-clients.js';
 import type { Pooler } from '../../../../../scripts/access/docker.js';
 import type { Live } from '../../../../../scripts/access/open.js';
-import { container, fakeClock, fakeDocker, healthyView, ok, silentReport } from '../../fakes.js';
+import { spareStandby, withClientsHeld } from '../../../../../scripts/operations/clients/hold-clients.js';
+import { container, failed, fakeClock, fakeDocker, healthyView, ok, silentReport } from '../../fakes.js';
 
 const pooler = (leads: Pooler['leads']): Pooler => ({
   container: leads === 'primary' ? 'pgraft-rw' : 'pgraft-ro',
@@ -13,78 +13,154 @@ const pooler = (leads: Pooler['leads']): Pooler => ({
   connections: 20,
 });
 
-/**
- * @param sessions the results of successive queries for the pooler's sessions; the last one repeats
- * @param holds what the first holds print; later ones print drained
- */
-function clusterWith(poolers: readonly Pooler[], sessions: readonly (readonly string[])[], holds: string[] = []) {
+interface Given {
+  readonly poolers?: readonly Pooler[];
+  /** For each process, the second at which its open transaction began; undefined if it has none. */
+  readonly began?: (second: number) => Readonly<Record<number, number | undefined>>;
+  /** What the first holds print; later ones print drained. */
+  readonly holds?: string[];
+  /** Why the pooler does not list its sessions. */
+  readonly problem?: string;
+}
+
+function clusterWith({ poolers = [pooler('primary')], began = () => ({}), holds = [], problem }: Given) {
   const done: string[] = [];
-  let asked = 0;
+  const filters: unknown[] = [];
+  const ended = new Set<string>();
+  const clock = fakeClock();
+  const start = clock.now();
+  const second = () => (clock.now() - start) / 1000;
+  const sessions = () =>
+    Object.entries(began(second()))
+      .filter(([pid]) => !ended.has(pid))
+      .map(([pid, at]) => ({
+        pid,
+        key: `${pid} ${String(at)}`,
+        who: `process ${pid}`,
+        seconds: at === undefined ? null : second() - at,
+      }));
   const live: Live = {
     prefix: 'pgraft',
-    clock: fakeClock(),
+    clock,
     secrets: undefined,
     close: () => undefined,
     docker: fakeDocker(
       [container(1)],
-      (name, [, ...words]) => {
-        done.push(`${name} ${words.join(' ')}`);
+      (_, [, ...words]) => {
+        if (words[0] === 'backends') return problem === undefined ? ok('7 8\n') : failed(problem);
+        done.push(words.join(' '));
         return ok(words[0] === 'hold' ? `${holds.shift() ?? 'drained'}\n` : '');
       },
       { poolers },
     ),
     sql: {
-      query: async () => {
-        const rows = sessions[Math.min(asked, sessions.length - 1)] ?? [];
-        asked += 1;
-        return Promise.resolve(rows.map((who) => ({ who })));
+      query: async (_, text, { values = [] }) => {
+        filters.push(values.slice(0, 2));
+        if (!text.includes('pg_terminate_backend')) return Promise.resolve(sessions());
+        const old = sessions().filter(({ seconds }) => seconds !== null && seconds >= Number(values[2]));
+        for (const { pid } of old) ended.add(pid);
+        done.push(...old.map(({ pid }) => `terminate ${pid}`));
+        return old.map((row) => ({ ...row, ended: true }));
       },
       close: () => undefined,
     },
   };
   const [primary] = healthyView(3).nodes;
   if (primary === undefined) throw new Error('no node');
-  const change = async () => {
-    done.push('change');
-    return Promise.resolve('changed');
-  };
   const objects = { containers: [], volumes: [], networks: [], poolers };
-  return { done, live, primary, hold: withClientsHeld(live, { primary, objects, report: silentReport() }, change) };
+  const report = { ...silentReport(), note: (line: string) => void done.push(line) };
+  const change = async (force = false) =>
+    withClientsHeld(live, { primary, objects, report, force }, async () => Promise.resolve(void done.push('change')));
+  return { done, filters, live, primary, second, change };
 }
+
+/** Two clients that repeat a transaction of `length` seconds, half of that apart. */
+const overlapping = (length: number) => (second: number) => ({
+  7: second - (second % length),
+  8: second - ((second + length / 2) % length),
+});
 
 describe('a planned change of the primary', () => {
   it('starts immediately without poolers', async () => {
-    const { done, hold } = clusterWith([], []);
-    expect(await hold).toBe('changed');
+    const { done, change } = clusterWith({ poolers: [] });
+    await change();
     expect(done).toEqual(['change']);
   });
 
   it('has clients of the pooler wait until it is done', async () => {
-    const { done, hold } = clusterWith([pooler('primary')], [[]]);
-    expect(await hold).toBe('changed');
-    expect(done).toEqual(['pgraft-rw hold 15', 'change', 'pgraft-rw release']);
+    const { done, second, change } = clusterWith({ began: () => ({ 7: undefined }) });
+    await change();
+    expect(done).toEqual(['hold 15', 'change', 'release']);
+    expect(second()).toBe(0);
   });
 
-  it('waits for an open transaction and names it, without holding other clients', async () => {
-    const { done, hold } = clusterWith(
-      [pooler('primary')],
-      [['app (report) has a transaction open for 40 s, process 7']],
+  it('holds once for short transactions that always overlap', async () => {
+    const { done, change } = clusterWith({ began: overlapping(3) });
+    await change();
+    expect(done).toEqual(['hold 15', 'change', 'release']);
+  });
+
+  it('waits for a long transaction without a hold', async () => {
+    const { done, second, change } = clusterWith({ began: (now) => ({ 7: now < 20 ? 0 : undefined }) });
+    await change();
+    expect(done).toEqual(['hold 15', 'change', 'release']);
+    expect(second()).toBeGreaterThanOrEqual(20);
+  });
+
+  it.each([
+    ['one that has only just begun', () => ({ 7: 0 })],
+    ['long ones that overlap', overlapping(8)],
+    ['long ones in a row', (second: number) => ({ 7: second - (second % 7) })],
+  ])('refuses, names the transaction and --force, and holds nobody: %s', async (_, began) => {
+    const { done, change } = clusterWith({ began });
+    await expect(change()).rejects.toThrow(
+      /process [78]; end it .* npm run switchover -- --force; nothing was changed/,
     );
-    await expect(hold).rejects.toThrow(/process 7.*end it, then run this again; nothing was changed/s);
-    expect(done).toEqual(['pgraft-rw release']);
+    expect(done).toEqual(['release']);
   });
 
-  it('releases the clients and retries when a new transaction takes too long', async () => {
-    const { done, hold } = clusterWith([pooler('primary')], [[]], ['busy']);
-    expect(await hold).toBe('changed');
-    expect(done).toEqual(['pgraft-rw hold 15', 'pgraft-rw hold 15', 'change', 'pgraft-rw release']);
+  it('holds a second time when a new transaction took too long, and no third time', async () => {
+    const once = clusterWith({ holds: ['busy'] });
+    await once.change();
+    expect(once.done).toEqual(['hold 15', 'release', 'hold 15', 'change', 'release']);
+    const twice = clusterWith({ holds: ['busy', 'busy'] });
+    await expect(twice.change()).rejects.toThrow(/^clients were held in vain: .*--force; nothing was changed$/);
+    expect(twice.done).toEqual(['hold 15', 'release', 'hold 15', 'release']);
+  });
+
+  it.each([
+    ['the processes that the pooler lists', undefined, [[['7', '8'], null]]],
+    ['the address of an older pooler', "pgraft-pooler: unknown command 'backends'", [[[], '172.18.0.9']]],
+    ['nothing if the pooler does not answer', 'it took too long', []],
+  ])('looks for %s', async (_, problem, expected) => {
+    const { done, filters, change } = clusterWith(problem === undefined ? {} : { problem });
+    await change();
+    expect(filters).toEqual(expected);
+    expect(done).toContain('change');
+  });
+});
+
+describe('a forced change of the primary', () => {
+  it('ends a long transaction before anybody waits for it, names it, and lets a short one finish', async () => {
+    const { done, change } = clusterWith({ began: (second) => ({ 7: 0, 8: second < 2 ? 0 : undefined }) });
+    await change(true);
+    expect(done).toEqual(['terminate 7', 'hold 15', 'ended by --force: process 7', 'change', 'release']);
+  });
+
+  it('ends what outlasts the hold, and keeps holding', async () => {
+    const { done, change } = clusterWith({ began: overlapping(3), holds: ['busy'] });
+    await change(true);
+    const named = ['ended by --force: process 7', 'ended by --force: process 8'];
+    expect(done).toEqual(['hold 15', 'terminate 7', 'terminate 8', ...named, 'change', 'release']);
   });
 });
 
 describe('a standby that is about to stop', () => {
   it('gets no new clients, and those that it has may end', async () => {
-    const { done, live, primary } = clusterWith([pooler('standby')], [['app'], ['app'], []]);
+    const began = (second: number) => (second < 2 ? { 7: undefined } : {});
+    const { done, live, primary, second } = clusterWith({ poolers: [pooler('standby')], began });
     await spareStandby(live, primary);
-    expect(done.filter((line) => line !== 'change')).toEqual(['pgraft-ro spare pgraft-primary 120']);
+    expect(done).toEqual(['spare pgraft-primary 120']);
+    expect(second()).toBeCloseTo(2, 0);
   });
 });
