@@ -120,7 +120,7 @@ func (r *containerResource) Read(ctx context.Context, req resource.ReadRequest, 
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
-// Update changes the restart policy and the memory limits of the running
+// Update changes the restart policy and the limits of the running
 // container; what is left (destroy_grace_seconds) lives in the state alone.
 func (r *containerResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	var plan, state containerModel
@@ -129,7 +129,7 @@ func (r *containerResource) Update(ctx context.Context, req resource.UpdateReque
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	if !plan.Restart.Equal(state.Restart) || !plan.Memory.Equal(state.Memory) || !plan.MemorySwap.Equal(state.MemorySwap) {
+	if !plan.Restart.Equal(state.Restart) || plan.limitsModel != state.limitsModel {
 		ctx, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
 		if _, err := r.docker.ContainerUpdate(ctx, plan.ID.ValueString(), plan.updateOptions()); err != nil {

@@ -14,9 +14,8 @@ import (
 	"github.com/moby/moby/client"
 )
 
-const megabyte = 1024 * 1024
-
 type containerModel struct {
+	limitsModel
 	ID                  types.String      `tfsdk:"id"`
 	Name                types.String      `tfsdk:"name"`
 	Image               types.String      `tfsdk:"image"`
@@ -26,8 +25,6 @@ type containerModel struct {
 	MustRun             types.Bool        `tfsdk:"must_run"`
 	StopTimeout         types.Int64       `tfsdk:"stop_timeout"`
 	DestroyGraceSeconds types.Int64       `tfsdk:"destroy_grace_seconds"`
-	Memory              types.Int64       `tfsdk:"memory"`
-	MemorySwap          types.Int64       `tfsdk:"memory_swap"`
 	ShmSize             types.Int64       `tfsdk:"shm_size"`
 	LogDriver           types.String      `tfsdk:"log_driver"`
 	LogOpts             map[string]string `tfsdk:"log_opts"`
@@ -113,14 +110,6 @@ func (m *containerModel) updateOptions() client.ContainerUpdateOptions {
 
 func (m *containerModel) restartPolicy() container.RestartPolicy {
 	return container.RestartPolicy{Name: container.RestartPolicyMode(m.Restart.ValueString())}
-}
-
-func (m *containerModel) resources() container.Resources {
-	swap := m.MemorySwap.ValueInt64()
-	if swap > 0 {
-		swap *= megabyte
-	}
-	return container.Resources{Memory: m.Memory.ValueInt64() * megabyte, MemorySwap: swap}
 }
 
 func (m *containerModel) portBindings() (network.PortSet, network.PortMap, error) {
@@ -218,8 +207,7 @@ func (m *containerModel) refresh(found container.InspectResponse) {
 	m.Hostname = types.StringValue(found.Config.Hostname)
 	m.StopTimeout = stopTimeout(found)
 	m.Restart = types.StringValue(string(found.HostConfig.RestartPolicy.Name))
-	m.Memory = sizeOrNull(m.Memory, found.HostConfig.Memory)
-	m.MemorySwap = sizeOrNull(m.MemorySwap, found.HostConfig.MemorySwap)
+	m.refreshLimits(found.HostConfig.Resources)
 	m.ShmSize = types.Int64Value(found.HostConfig.ShmSize / megabyte)
 	m.LogDriver = types.StringValue(found.HostConfig.LogConfig.Type)
 	if len(found.HostConfig.LogConfig.Config) > 0 || len(m.LogOpts) > 0 {
@@ -233,18 +221,6 @@ func stopTimeout(found container.InspectResponse) types.Int64 {
 		return types.Int64Value(0)
 	}
 	return types.Int64Value(int64(*found.Config.StopTimeout))
-}
-
-// sizeOrNull converts bytes to MB and keeps "not set" where the engine says
-// the same with a zero.
-func sizeOrNull(state types.Int64, bytes int64) types.Int64 {
-	if bytes == 0 && state.IsNull() {
-		return state
-	}
-	if bytes > 0 {
-		bytes /= megabyte
-	}
-	return types.Int64Value(bytes)
 }
 
 // publishedPorts lists what the running container publishes, by inner port.

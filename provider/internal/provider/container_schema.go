@@ -56,16 +56,6 @@ func (r *containerResource) Schema(_ context.Context, _ resource.SchemaRequest, 
 			"stop_timeout":          replacingSize("Seconds that `docker stop` waits before it kills."),
 			"shm_size":              replacingSize("Size of /dev/shm in MB.", int64validator.AtLeast(0)),
 			"destroy_grace_seconds": schema.Int64Attribute{Optional: true, Description: "Seconds given to the container to stop before it is removed; without it, none."},
-			"memory": schema.Int64Attribute{
-				Optional:    true,
-				Description: "Memory limit in MB.",
-				Validators:  []validator.Int64{int64validator.AtLeast(0)},
-			},
-			"memory_swap": schema.Int64Attribute{
-				Optional:    true,
-				Description: "Limit of memory and swap together in MB, -1 for none.",
-				Validators:  []validator.Int64{int64validator.AtLeast(-1)},
-			},
 			"log_opts": schema.MapAttribute{
 				Optional:      true,
 				ElementType:   types.StringType,
@@ -80,6 +70,9 @@ func (r *containerResource) Schema(_ context.Context, _ resource.SchemaRequest, 
 			"volumes":           volumesBlock(),
 			"ulimit":            ulimitBlock(),
 		},
+	}
+	for name, limit := range limits {
+		resp.Schema.Attributes[name] = limit.attribute
 	}
 }
 
