@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { addressOf, portsInside } from './endpoints.js';
 import type { HookCluster } from './hook-input.js';
 import { declaredLimits, postgresConfLines, reloadableLines, splitPostgresSettings } from './settings/postgres.js';
-import type { ClusterSettings } from './settings/schema.js';
+import { settingNames, settingTable, type ClusterSettings } from './settings/schema.js';
 import {
   clusterLabel,
   clusterTopology,
@@ -47,9 +47,21 @@ export function containerDefinition(spec: NodeSpec, settings: ClusterSettings, i
       published(spec.raftPort, spec.raftPort, settings.bindAddress),
       ...(spec.healthPort === undefined ? [] : [published(portsInside.health, spec.healthPort, settings.bindAddress)]),
     ],
+    ...declaredAttributes(settings),
   };
   const hash = definitionHash(definition);
   return { ...definition, labels: [...definition.labels, { label: definitionLabel, value: hash }] };
+}
+
+/** The settings that are attributes of the container as they are. One that is unset leaves no mark on the definition. */
+function declaredAttributes(settings: ClusterSettings): Record<string, string> {
+  return Object.fromEntries(
+    settingNames.flatMap((key) => {
+      const [{ attribute }, value] = [settingTable[key], settings[key]];
+      if (attribute === undefined || value === undefined) return [];
+      return [[attribute, typeof value === 'string' ? value : JSON.stringify(value)]];
+    }),
+  );
 }
 
 /** The definition hash of each declared node, by id. Its container has the same hash in a label. */
@@ -102,6 +114,7 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
   const [first] = topology.nodes;
   if (first === undefined) throw new Error('a cluster has one server at least');
   const { packages, postgresRelease, memory = 0 } = settings;
+  const attributes = declaredAttributes(settings);
   return {
     ...topology,
     definitions: declaredDefinitions(topology, settings, image),
@@ -113,6 +126,7 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
       },
       memory,
       environment: containerDefinition(first, settings, image).env,
+      ...(Object.keys(attributes).length > 0 && { attributes }),
     },
     reloadable: reloadableLines(settings),
     ...(settings.backup !== undefined && { backup: settings.backup }),

@@ -77,6 +77,8 @@ const cluster = z.strictObject({
     memory: z.int(),
     /** The environment of node 1, as `NAME=value`. */
     environment: z.array(z.string()),
+    /** The container's attributes that come straight from a setting. @default - none */
+    attributes: z.record(z.string(), z.string()).optional(),
   }),
   /** The reloadable PostgreSQL settings, as lines of postgresql.conf. */
   reloadable: z.string(),

@@ -61,9 +61,9 @@ export class Node extends Construct {
         ],
       },
       dependsOn: [],
-      // The provider reads back the engine's defaults, which would replace every server at each deploy. Our own changes
-      // still take effect through the definition label.
-      lifecycle: { ignoreChanges: ['log_opts', 'ulimit'] },
+      // The provider reads back the engine's defaults, and our values in a spelling of its own. Either would replace
+      // every server at each deploy. Our own changes still take effect through the definition label.
+      lifecycle: { ignoreChanges: ['log_opts', 'ulimit', ...Object.keys(context.cluster.server.attributes ?? {})] },
     });
   }
 

@@ -35,6 +35,11 @@ export interface Setting {
   readonly propDefault?: string;
   /** The construct has no such prop. @default false */
   readonly isStandaloneOnly?: true;
+  /**
+   * The attribute of each server's `docker_container` that gets the value, as text. A change replaces the servers one by
+   * one. @default - none, or container-definition.ts places the value
+   */
+  readonly attribute?: string;
   /** How the review finds and shows a change of it. @default - by rules of its own in scripts/plan/, or not at all */
   readonly review?: Trace;
 }

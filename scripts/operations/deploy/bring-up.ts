@@ -90,8 +90,8 @@ async function preflight(settings: ClusterSettings, report: Report): Promise<str
     }
     const checking = findObstacles(clusterTopology(settings), docker, { sweepComes });
     const [program, obstacles] = await Promise.all([findTerraform($), checking]);
-    const [image, memory] = [imageOf(settings), settings.memory ?? 0];
-    obstacles.push(...(await findShortages(clusterTopology(settings), { image, memory }, docker)));
+    const { server } = hookCluster(settings, imageOf(settings));
+    obstacles.push(...(await findShortages(clusterTopology(settings), server, docker)));
     if (obstacles.length > 0) throw new UserError(`nothing was created: ${obstacles.join('\n       ')}`);
     return program;
   });
