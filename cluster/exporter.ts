@@ -4,10 +4,13 @@ import { portOffsets } from './endpoints.js';
 import { numberBetween, objectLike, optional } from './settings/types.js';
 
 const settings = objectLike('{"port": 9187}, or true', {
-  port: numberBetween(1, 65535, 'the port that Prometheus scrapes').optional(),
+  port: numberBetween(1, 65535, 'the port that Prometheus scrapes').optional().meta({
+    description: 'Host port that Prometheus scrapes',
+    propDefault: '9187, or 3755 above `postgresPort`',
+  }),
 });
 
-export const exporterSettings = optional(settings);
+export const exporterSettings = optional(settings.meta({ title: 'PgraftExporter' }));
 
 export type ExporterSettings = Readonly<z.output<typeof settings>>;
 

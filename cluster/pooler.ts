@@ -4,12 +4,20 @@ import { portOffsets } from './endpoints.js';
 import { numberBetween, objectLike, optional } from './settings/types.js';
 
 const settings = objectLike('{"port": 6432}, or true', {
-  port: numberBetween(1, 65534, 'the port for writes, before the one for reads').optional(),
-  sessionPort: numberBetween(1, 65535, 'the port of the session address').optional(),
-  connections: numberBetween(1, 10_000, "the server's connections for each role and database").default(20),
+  port: numberBetween(1, 65534, 'the port for writes, before the one for reads').optional().meta({
+    description: 'Port for writes on this machine; the next one is for reads',
+    propDefault: '6432, or 1000 above `postgresPort`',
+  }),
+  sessionPort: numberBetween(1, 65535, 'the port of the session address').optional().meta({
+    description: 'Port of the session address on this machine',
+    propDefault: '6777, or 345 above `port`',
+  }),
+  connections: numberBetween(1, 10_000, "the server's connections for each role and database")
+    .default(20)
+    .describe('Connections to a server for each role and database'),
 });
 
-export const poolerSettings = optional(settings);
+export const poolerSettings = optional(settings.meta({ title: 'PgraftPooler' }));
 
 export type PoolerSettings = Readonly<z.output<typeof settings>>;
 

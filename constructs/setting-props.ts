@@ -1,5 +1,4 @@
-// made by npm run docs from cluster/settings/schema.ts; changes belong there
-import type { PgraftBackup, PgraftExporter, PgraftPooler } from './props.js';
+// made by npm run docs from cluster/settings/; changes belong there
 
 /** The props that are settings of cdktf.json, too. */
 export interface PgraftSettings {
@@ -93,4 +92,100 @@ export interface PgraftSettings {
    * @default false
    */
   readonly shrinkBelowMajority?: boolean | undefined;
+}
+
+export interface PgraftBackup {
+  /**
+   * Comma-separated times of day in UTC, or `never`.
+   * @default 02:00
+   */
+  readonly schedule?: string | undefined;
+  /**
+   * Retention: how many days back the cluster can be restored.
+   * @default 14
+   */
+  readonly days?: number | undefined;
+  /**
+   * MiB of WAL that may queue while the store is unavailable. Beyond that WAL is dropped, which leaves a gap in the
+   * archive until the next backup.
+   * @default 3072
+   */
+  readonly waiting?: number | undefined;
+  /**
+   * @default - a Docker volume on this machine
+   */
+  readonly s3?: PgraftS3Store | undefined;
+}
+
+/** An S3-compatible store. Its keys come from the variables PGRAFT_S3_KEY and PGRAFT_S3_SECRET. */
+export interface PgraftS3Store {
+  readonly bucket: string;
+  /**
+   * The host, with a port unless that is 443.
+   */
+  readonly endpoint: string;
+  /**
+   * @default us-east-1
+   */
+  readonly region?: string | undefined;
+  /**
+   * Path within the bucket.
+   * @default /
+   */
+  readonly path?: string | undefined;
+  /**
+   * PEM file with the store's CA certificate.
+   * @default - Debian's trusted CAs
+   */
+  readonly certificate?: string | undefined;
+}
+
+export interface PgraftPooler {
+  /**
+   * Port for writes on this machine; the next one is for reads.
+   * @default - 6432, or 1000 above `postgresPort`
+   */
+  readonly port?: number | undefined;
+  /**
+   * Port of the session address on this machine.
+   * @default - 6777, or 345 above `port`
+   */
+  readonly sessionPort?: number | undefined;
+  /**
+   * Connections to a server for each role and database.
+   * @default 20
+   */
+  readonly connections?: number | undefined;
+}
+
+export interface PgraftExporter {
+  /**
+   * Host port that Prometheus scrapes.
+   * @default - 9187, or 3755 above `postgresPort`
+   */
+  readonly port?: number | undefined;
+}
+
+/** A backup of the cluster itself. Its store and key are read from `.pgraft/<prefix>/backups.json`. */
+export interface PgraftRestore {
+  /**
+   * `latest`, a time, the name of a backup, or that of a restore point. Give a time its zone.
+   * @default latest
+   */
+  readonly to?: string | undefined;
+  /**
+   * The name of an archive in backups.json.
+   * @default - the one in use at that time, otherwise the newest
+   */
+  readonly archive?: string | undefined;
+  /**
+   * If WAL is missing or damaged, restore what precedes it instead of failing.
+   * @default false
+   */
+  readonly allowPartial?: boolean | undefined;
+  /**
+   * `to` names a restore point, even if it looks like a time.
+   * @default false
+   */
+  readonly restorePoint?: boolean | undefined;
 }

@@ -41,24 +41,34 @@ const s3 = objectLike('{"bucket": "…", "endpoint": "…"}', {
   bucket: text('the name of the bucket').refine((name) => !name.includes('.'), {
     error: 'has a dot, and pgBackRest cannot use such a bucket over TLS; choose a bucket without dots in its name',
   }),
-  endpoint,
+  endpoint: endpoint.describe('The host, with a port unless that is 443'),
   region: text('the region of the bucket').default('us-east-1'),
-  /** Within the bucket. */
   path: text('a path within the bucket, such as /backups')
     .transform((path) => `/${path.replaceAll(/^\/+|\/+$/g, '')}`)
-    .default('/'),
-  /** The file with the store's CA certificate. @default - Debian's trusted CAs */
-  certificate: text('the path of a PEM file').optional(),
+    .default('/')
+    .describe('Path within the bucket'),
+  certificate: text('the path of a PEM file')
+    .optional()
+    .meta({ description: "PEM file with the store's CA certificate", propDefault: "Debian's trusted CAs" }),
+}).meta({
+  title: 'PgraftS3Store',
+  description: 'An S3-compatible store. Its keys come from the variables PGRAFT_S3_KEY and PGRAFT_S3_SECRET',
 });
 
 const settings = objectLike('{"schedule": "02:00"}, or true', {
-  schedule: schedule.default('02:00'),
-  days: numberBetween(1, 3650, 'the retention in days').default(14),
-  waiting: numberBetween(64, 3072, 'the MiB of WAL that may wait for the store').default(3072),
-  s3: s3.optional(),
+  schedule: schedule.default('02:00').describe('Comma-separated times of day in UTC, or `never`'),
+  days: numberBetween(1, 3650, 'the retention in days')
+    .default(14)
+    .describe('Retention: how many days back the cluster can be restored'),
+  waiting: numberBetween(64, 3072, 'the MiB of WAL that may wait for the store')
+    .default(3072)
+    .describe(
+      'MiB of WAL that may queue while the store is unavailable. Beyond that WAL is dropped, which leaves a gap in the archive until the next backup',
+    ),
+  s3: s3.optional().meta({ propDefault: 'a Docker volume on this machine' }),
 });
 
-export const backupSettings = optional(settings);
+export const backupSettings = optional(settings.meta({ title: 'PgraftBackup' }));
 
 export type BackupSettings = Readonly<z.output<typeof settings>>;
 export type S3Store = Readonly<z.output<typeof s3>>;

@@ -5,13 +5,20 @@ import { flag, objectLike } from './types.js';
 const text = (what: string) => z.string({ error: `not text; write ${what}` }).min(1, { error: `empty; write ${what}` });
 
 export const restoreRequest = objectLike("{ to: 'latest' }", {
-  /** As the option --to of npm run restore. */
-  to: text("latest, a time, a backup's name or that of a restore point").default('latest'),
-  /** @default - the one in use at that time, otherwise the newest */
-  archive: text('the name of an archive in backups.json').optional(),
-  allowPartial: flag.default(false),
-  /** `to` names a restore point, even if it looks like a time. */
-  restorePoint: flag.default(false),
+  to: text("latest, a time, a backup's name or that of a restore point")
+    .default('latest')
+    .describe('`latest`, a time, the name of a backup, or that of a restore point. Give a time its zone'),
+  archive: text('the name of an archive in backups.json').optional().meta({
+    description: 'The name of an archive in backups.json',
+    propDefault: 'the one in use at that time, otherwise the newest',
+  }),
+  allowPartial: flag
+    .default(false)
+    .describe('If WAL is missing or damaged, restore what precedes it instead of failing'),
+  restorePoint: flag.default(false).describe('`to` names a restore point, even if it looks like a time'),
+}).meta({
+  title: 'PgraftRestore',
+  description: 'A backup of the cluster itself. Its store and key are read from `.pgraft/<prefix>/backups.json`',
 });
 
 export type RestoreRequest = Readonly<z.output<typeof restoreRequest>>;

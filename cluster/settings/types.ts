@@ -12,7 +12,12 @@ export function numberBetween(low: number, high: number, what: string) {
   return z.int({ error }).min(low, { error }).max(high, { error });
 }
 
-/** An object with exactly these keys. `example` is suggested when the value is not an object. */
+/**
+ * An object with exactly these keys. `example` is suggested when the value is not an object.
+ *
+ * Its interface in the props is generated from zod's metadata: the object's `title`, and the `description` and
+ * `propDefault` of each field, as in `Setting`.
+ */
 export function objectLike<Shape extends z.ZodRawShape>(example: string, shape: Shape) {
   return z.strictObject(shape, {
     error: (issue) => (issue.code === 'invalid_type' ? `not an object; write ${example}` : undefined),
