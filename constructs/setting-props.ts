@@ -46,6 +46,12 @@ export interface PgraftSettings {
    */
   readonly sharedMemory?: number | undefined;
   /**
+   * CPU limit of each server, such as `1.5`: from 0.5 to the cores of Docker's machine. A change replaces the servers
+   * one by one.
+   * @default - none
+   */
+  readonly cpus?: number | undefined;
+  /**
    * Libraries that PostgreSQL loads when it starts (`shared_preload_libraries`), beside pgraft.
    * @default ['pg_stat_statements']
    */

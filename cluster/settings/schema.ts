@@ -105,6 +105,21 @@ const entries = {
       'Limit in MiB of the memory that the processes of a parallel query share (/dev/shm), 64 or more. It reserves nothing, and counts towards `memory`',
     review: inLimit('shm_size', 'MiB'),
   },
+  cpus: {
+    variable: 'PGRAFT_CPUS',
+    schema: z
+      .number({ error: 'not a number; choose the CPUs of each server, such as 2 or 1.5' })
+      .min(0.5, { error: 'below 0.5; choose the CPUs of each server, such as 2 or 1.5' })
+      .refine((cpus) => Number(cpus.toFixed(2)) === cpus, {
+        error: 'more than two decimals; round it, such as to 1.25',
+      })
+      .optional(),
+    form: asNumber,
+    description:
+      "CPU limit of each server, such as `1.5`: from 0.5 to the cores of Docker's machine. A change replaces the servers one by one",
+    attribute: 'cpus',
+    review: inLimit('cpus', 'CPUs'),
+  },
   preloadLibraries: {
     variable: 'PGRAFT_PRELOAD_LIBRARIES',
     schema: libraryList.prefault(['pg_stat_statements']),

@@ -1,5 +1,6 @@
 /**
- * Checks that the Docker host has enough memory and disk for the servers that do not exist yet.
+ * Checks that the Docker host has enough memory and disk for the servers that do not exist yet, and the cores for
+ * their CPU limit.
  *
  * Only a deploy that cannot work is refused. A memory limit is a cap, not a reservation, so the limits may add up to
  * more than the host has.
@@ -27,6 +28,10 @@ export interface Capacity {
   readonly limitsMemory?: boolean;
   /** Undefined when the engine is on another machine. */
   readonly freeMemory: number | undefined;
+  /** @default - the engine does not tell */
+  readonly cores?: number | undefined;
+  /** Whether its kernel can limit the CPU time of a container. @default true */
+  readonly limitsCpus?: boolean;
   /** Where Docker keeps images and volumes. */
   readonly directory: string;
   /** Free space there; undefined when the engine is on another machine. */
@@ -42,11 +47,15 @@ export interface Need {
   readonly memoryLimit: number | undefined;
   /** Servers that exist are to get that limit in place of another. @default false */
   readonly changesLimit?: boolean;
+  /** CPU limit of each server. @default - none */
+  readonly cpuLimit?: number;
 }
 
 const info = z.object({
   MemTotal: z.number(),
   MemoryLimit: z.boolean().default(true),
+  NCPU: z.number().optional(),
+  CpuCfsQuota: z.boolean().default(true),
   DockerRootDir: z.string(),
   Name: z.string(),
 });
@@ -58,7 +67,7 @@ const info = z.object({
  */
 export async function findShortages(
   topology: ClusterTopology,
-  { image, memory }: Pick<HookCluster['server'], 'image' | 'memory'>,
+  { image, memory, attributes }: Pick<HookCluster['server'], 'image' | 'memory' | 'attributes'>,
   docker: Engines,
 ): Promise<string[]> {
   const listing = listObjects(docker);
@@ -66,7 +75,7 @@ export async function findShortages(
     docker,
     topology.nodes,
     ({ container }) => container,
-    async (engine, nodes) => shortagesOn(engine, { ...topology, nodes }, { image, memory }, listing),
+    async (engine, nodes) => shortagesOn(engine, { ...topology, nodes }, { image, memory, attributes }, listing),
   );
   return found.flat();
 }
@@ -75,7 +84,7 @@ export async function findShortages(
 async function shortagesOn(
   engine: Engine,
   topology: ClusterTopology,
-  { image, memory }: Pick<HookCluster['server'], 'image' | 'memory'>,
+  { image, memory, attributes }: Pick<HookCluster['server'], 'image' | 'memory' | 'attributes'>,
   listing: Promise<NamedObject[]>,
 ): Promise<string[]> {
   const [objects, isBuilt, capacity] = await Promise.all([listing, engine.hasImage(image), readCapacity(engine)]);
@@ -84,6 +93,7 @@ async function shortagesOn(
     ...missingOf(objects, topology),
     image: !isBuilt,
     memoryLimit: memory === 0 ? undefined : memory,
+    ...(attributes?.['cpus'] !== undefined && { cpuLimit: Number(attributes['cpus']) }),
     changesLimit: isTooHigh && (await limitsOf(objects, topology, engine)).some((limit) => limit !== memory),
   });
 }
@@ -123,6 +133,8 @@ async function readCapacity(engine: Engine): Promise<Capacity> {
     memory: mebibytes(machine.MemTotal),
     limitsMemory: machine.MemoryLimit,
     freeMemory: local ? mebibytes(freemem()) : undefined,
+    cores: machine.NCPU,
+    limitsCpus: machine.CpuCfsQuota,
     directory: machine.DockerRootDir,
     freeDisk: local ? await freeSpace(machine.DockerRootDir) : undefined,
   };
@@ -140,7 +152,7 @@ export async function freeSpace(directory: string): Promise<number | undefined> 
 
 /** One message for each shortage. */
 export function shortages(capacity: Capacity, need: Need): string[] {
-  return [...shortagesOfMemory(capacity, need), ...shortagesOfDisk(capacity, need)];
+  return [...shortagesOfMemory(capacity, need), ...shortagesOfCpus(capacity, need), ...shortagesOfDisk(capacity, need)];
 }
 
 function shortagesOfMemory(
@@ -171,6 +183,19 @@ function shortagesOfMemory(
     );
   }
   return found;
+}
+
+/** Docker would refuse the new container only after the old one is gone. */
+function shortagesOfCpus({ cores, limitsCpus = true }: Capacity, { cpuLimit }: Need): string[] {
+  if (cpuLimit === undefined) return [];
+  const limit = `cpus = ${cpuLimit} for each server`;
+  if (!limitsCpus) {
+    return [`${limit} cannot be enforced: Docker has no CPU cgroup with quotas; enable that, or remove the setting`];
+  }
+  if (cores === undefined || cpuLimit <= cores) return [];
+  return [
+    `${limit} is more than the ${cores} that Docker's machine has, so no server would start; choose at most ${cores}, or none`,
+  ];
 }
 
 function shortagesOfDisk({ directory, freeDisk }: Capacity, { volumes, image }: Need): string[] {

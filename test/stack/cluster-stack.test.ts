@@ -156,6 +156,15 @@ describe('the cluster stack', () => {
     expect(limited).toMatchObject({ memory: 512, memory_swap: -1 });
   });
 
+  it('has a CPU limit take effect through the definition label, however the provider spells it back', () => {
+    const primary = (context: Readonly<Record<string, unknown>>) =>
+      resources(synthesize(context), 'docker_container')['primary'];
+    const limited = primary({ cpus: 10 });
+    expect(limited).toMatchObject({ cpus: '10', lifecycle: { ignore_changes: ['log_opts', 'ulimit', 'cpus'] } });
+    expect(limited?.['labels']).not.toEqual(primary({ cpus: 1.5 })?.['labels']);
+    expect(synthesize({}).text).not.toMatch(/cpus|attributes/);
+  });
+
   it('publishes on the address that the settings give', () => {
     const container = resources(synthesize({ bindAddress: '0.0.0.0' }), 'docker_container')['primary'];
     expect(container).toMatchObject({ ports: [{ ip: '0.0.0.0' }, { ip: '0.0.0.0' }] });

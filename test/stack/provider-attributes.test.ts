@@ -34,6 +34,7 @@ function settingsOfEveryKind(): Block[] {
     {
       nodes: 9,
       memory: 512,
+      cpus: 1.5,
       packages: ['postgresql-17-cron'],
       protectData: true,
       bindAddress: '0.0.0.0',

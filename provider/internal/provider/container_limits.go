@@ -1,8 +1,15 @@
 package provider
 
 import (
+	"math"
+	"regexp"
+	"strconv"
+
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema/planmodifier"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema/stringplanmodifier"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/moby/moby/api/types/container"
@@ -12,8 +19,9 @@ const megabyte = 1024 * 1024
 
 // limitsModel has a field for each row of limits.
 type limitsModel struct {
-	Memory     types.Int64 `tfsdk:"memory"`
-	MemorySwap types.Int64 `tfsdk:"memory_swap"`
+	Memory     types.Int64  `tfsdk:"memory"`
+	MemorySwap types.Int64  `tfsdk:"memory_swap"`
+	CPUs       types.String `tfsdk:"cpus"`
 }
 
 // limits are the attributes that become the container's resources, by name.
@@ -43,6 +51,29 @@ var limits = map[string]struct {
 			m.MemorySwap = sizeOrNull(m.MemorySwap, found.MemorySwap)
 		},
 	},
+	"cpus": {
+		attribute: schema.StringAttribute{
+			Optional:      true,
+			Description:   "CPU limit, such as 1.5. Read back only where it is set.",
+			Validators:    []validator.String{stringvalidator.RegexMatches(decimal, "must be a number such as 1.5")},
+			PlanModifiers: []planmodifier.String{stringplanmodifier.RequiresReplace()},
+		},
+		send: func(m *limitsModel, to *container.Resources) { to.NanoCPUs = nanoCPUs(m.CPUs) },
+		refresh: func(m *limitsModel, found container.Resources) {
+			// a limit that was set by hand alone must not replace a container
+			if !m.CPUs.IsNull() && found.NanoCPUs != nanoCPUs(m.CPUs) {
+				m.CPUs = types.StringValue(strconv.FormatFloat(float64(found.NanoCPUs)/1e9, 'f', -1, 64))
+			}
+		},
+	},
+}
+
+var decimal = regexp.MustCompile(`^\d+(\.\d{1,9})?$`)
+
+// nanoCPUs is 0, no limit, for an attribute that is not set.
+func nanoCPUs(cpus types.String) int64 {
+	number, _ := strconv.ParseFloat(cpus.ValueString(), 64)
+	return int64(math.Round(number * 1e9))
 }
 
 func (m *limitsModel) resources() container.Resources {

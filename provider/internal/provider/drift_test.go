@@ -71,6 +71,12 @@ func TestWhatIsDoneByHandIsSeenAsTheRealOneSeesIt(t *testing.T) {
 	}
 }
 
+func TestACPULimitByHandStaysWhereNoneIsDeclared(t *testing.T) {
+	h, kind := onEngine(t), "docker_container"
+	config := with(prepared(h, readTable(t), kind), "cpus", nil)
+	seeWhatIsDoneByHand(h, kind, config, byHandRow{Docker: []string{"update --cpus 1 " + prefix + "row"}, Plan: "nothing"})
+}
+
 func seeWhatIsDoneByHand(h *harness, kind string, config values, row byHandRow) {
 	if kind == "docker_network" { // one that was made by hand, which the destroy does not know of
 		h.t.Cleanup(func() { _ = exec.Command("docker", "network", "rm", prefix+"row").Run() })

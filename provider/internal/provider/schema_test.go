@@ -197,6 +197,7 @@ func TestBadValuesAreRefused(t *testing.T) {
 		{"docker_container", "restart", "sometimes", "unless-stopped"},
 		{"docker_container", "memory", -1, "at least 0"},
 		{"docker_container", "memory_swap", -2, "at least -1"},
+		{"docker_container", "cpus", "two", "a number such as 1.5"},
 		{"docker_container", "shm_size", -1, "at least 0"},
 		{"docker_container", "ports", port(0, 17400), "between 1 and 65535"},
 		{"docker_container", "ports", port(5432, 65536), "between 1 and 65535"},

@@ -7,6 +7,7 @@ export interface Props {
   readonly postgresPort: number;
   readonly raftPort: number;
   readonly memory?: number | undefined;
+  readonly cpus?: number | undefined;
   readonly postgresSettings?: Readonly<Record<string, string>>;
   readonly packages?: readonly string[];
   readonly preloadLibraries?: readonly string[];
@@ -106,6 +107,7 @@ export const edits = {
   },
   memory: { make: ofProps((now, stock) => ({ memory: other(stock, [undefined, 512, 2048], now.memory) })) },
   'huge-memory': { make: ofProps(() => ({ memory: 1024 * 1024 })), isRefused: always },
+  cpus: { make: ofProps((now, stock) => ({ cpus: other(stock, [undefined, 1, 1.5], now.cpus) })) },
   reload: { make: setting('work_mem', 'autovacuum') },
   restart: { make: setting('shared_buffers', 'max_connections') },
   typo: {

@@ -99,7 +99,8 @@ async function ofServer(container: string, props: Props): Promise<Compared[]> {
   const shown = [...settings.map(([name]) => name), 'shared_preload_libraries'].map(
     (name) => `current_setting('${name}')`,
   );
-  const format = '{{.HostConfig.Memory}} {{(index (index .HostConfig.PortBindings "5432/tcp") 0).HostPort}}';
+  const format =
+    '{{.HostConfig.Memory}} {{.HostConfig.NanoCpus}} {{(index (index .HostConfig.PortBindings "5432/tcp") 0).HostPort}}';
   const [answer = '', available, inspected, store] = await Promise.all([
     sql(container, `select ${shown.join(', ')}`),
     sql(container, `select count(*) from pg_available_extensions where name = '${extension.name}'`),
@@ -108,13 +109,14 @@ async function ofServer(container: string, props: Props): Promise<Compared[]> {
   ]);
   const values = answer.split('|');
   const libraries = (values.at(-1) ?? '').split(/, */).filter((name) => name !== 'pgraft');
-  const [bytes, port] = inspected.split(' ');
+  const [bytes, nanoCpus, port] = inspected.split(' ');
   const offset = Number(/-replica(\d)$/.exec(container)?.[1] ?? 0);
   const compared: Compared[] = [
     ...settings.map(([name, value], index) => [name, values[index], value] as const),
     ['libraries', libraries.sort().join(), preloadLibraries.toSorted().join()],
     ['packages', available, packages.length],
     ['memory', Number(bytes) / 1024 ** 2, memory],
+    ['cpus', Number(nanoCpus) / 1e9, props.cpus ?? 0],
     ['port', port, props.postgresPort + offset],
     ['days of backup', /^repo1-retention-full=(\d+)$/m.exec(store.stdout)?.[1], backup?.days],
   ];

@@ -20,7 +20,7 @@ import { fill, notInForce, observe } from './observe.js';
 const named = process.env['PGRAFT_TEST_EDITS'];
 const dealt = named
   ? parseEdits(named)
-  : dealEdits(seed, byDepth({ small: 3, full: 60 }), { builds: byDepth({ small: false, full: true }) });
+  : dealEdits(seed, byDepth({ small: 3, full: 62 }), { builds: byDepth({ small: false, full: true }) });
 
 describe(`the review tells what the deploy does, with seed ${seed}:`, () => {
   let app: OwnApp;

@@ -157,6 +157,17 @@ describe('bad settings are refused with value, source, cause and fix:', () => {
     expect(mistakes({ context: { packages: 1 } })).toEqual([`packages = 1 (context of cdktf.json): ${fix}`]);
   });
 
+  it('a CPU limit that is no number, too low or too fine', () => {
+    expect(
+      ['two', '0', '0.49', '1.255', '0.5', '1.15'].flatMap((cpus) => fromEnvironment({ PGRAFT_CPUS: cpus })),
+    ).toEqual([
+      'cpus = "two" (PGRAFT_CPUS, environment): not a number; choose the CPUs of each server, such as 2 or 1.5',
+      'cpus = "0" (PGRAFT_CPUS, environment): below 0.5; choose the CPUs of each server, such as 2 or 1.5',
+      'cpus = "0.49" (PGRAFT_CPUS, environment): below 0.5; choose the CPUs of each server, such as 2 or 1.5',
+      'cpus = "1.255" (PGRAFT_CPUS, environment): more than two decimals; round it, such as to 1.25',
+    ]);
+  });
+
   it('more shared memory than there may be memory at all', () => {
     expect(fromEnvironment({ PGRAFT_MEMORY: '512', PGRAFT_SHARED_MEMORY: '513' })).toEqual([
       'sharedMemory = "513" (PGRAFT_SHARED_MEMORY, environment): above memory = 512, towards which it counts, so it limits nothing; choose at most 512',

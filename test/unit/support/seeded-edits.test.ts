@@ -5,10 +5,10 @@ import { dealEdits, edits, type Design } from '../../cluster/review/edits.js';
 import type { Seen } from '../../cluster/review/observe.js';
 import { deployed, plannedFrom } from '../scripts/plan/worlds.js';
 
-describe('60 edits', () => {
+describe('62 edits', () => {
   it('have every kind and some pairs, in an order that follows from the seed', () => {
-    const dealt = (seed: number) => dealEdits(seed, 60, { builds: true });
-    expect(dealt(1)).toHaveLength(60);
+    const dealt = (seed: number) => dealEdits(seed, 62, { builds: true });
+    expect(dealt(1)).toHaveLength(62);
     expect(new Set(dealt(1).flat())).toEqual(new Set(Object.keys(edits)));
     expect(dealt(1).filter(({ length }) => length === 2).length).toBeGreaterThanOrEqual(8);
     expect(dealt(1)).toEqual(dealt(1));

@@ -55,6 +55,18 @@ describe('capacity for the servers', () => {
     ]);
   });
 
+  it('is short when the CPU limit exceeds the cores, or the kernel cannot enforce it', () => {
+    const running = { ...three, containers: 0, volumes: 0 };
+    expect(shortages({ ...room, cores: 2 }, { ...running, cpuLimit: 2 })).toEqual([]);
+    expect(shortages({ ...room, cores: 2 }, { ...running, cpuLimit: 2.5 })).toEqual([
+      "cpus = 2.5 for each server is more than the 2 that Docker's machine has, so no server would start; choose at most 2, or none",
+    ]);
+    expect(shortages({ ...room, limitsCpus: false }, running)).toEqual([]);
+    expect(shortages({ ...room, limitsCpus: false }, { ...running, cpuLimit: 1 })).toEqual([
+      expect.stringContaining('cpus = 1 for each server cannot be enforced'),
+    ]);
+  });
+
   it('is short with too little disk, with figures and fix', () => {
     expect(shortages({ ...room, freeDisk: 767 }, three)).toEqual([
       '/var/lib/docker, where Docker keeps images and volumes, has 767 MiB free, and 768 MiB are needed: 256 MiB for the data of ' +
