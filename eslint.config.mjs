@@ -63,7 +63,7 @@ export default tseslint.config(
   {
     files: ['{cluster,constructs,scripts,setup}/**/*.{ts,mjs}', 'main.ts'],
     // the settings' descriptions are text of the manual
-    ignores: ['cluster/settings/{schema,page}.ts'],
+    ignores: ['cluster/settings/{schema,page,props-source}.ts'],
     plugins: { pgraft: { rules: { 'command-names': commandNames } } },
     rules: { 'pgraft/command-names': 'error' },
   },
