@@ -6,14 +6,14 @@ import { readHookCall } from '../../cluster/hook-input.js';
 import { openEngines } from '../access/engines.js';
 import { main } from '../lib/command.js';
 import { UserError } from '../lib/errors.js';
-import { findPortObstacles } from '../lib/guards.js';
+import { findPoolerObstacles } from '../lib/guards.js';
 import { openReport } from '../lib/report.js';
 import { buildCompanionImage } from '../operations/deploy/build-image.js';
 
 await main(async () => {
   const { cluster } = readHookCall('pooler-resume', process.env);
   const docker = openEngines();
-  const obstacles = await findPortObstacles({ ...cluster, nodes: [], exporter: undefined }, docker);
+  const obstacles = await findPoolerObstacles(cluster, docker);
   if (obstacles.length > 0) throw new UserError(`the poolers were not changed: ${obstacles.join('\n       ')}`);
   await buildCompanionImage('pooler', { docker, report: openReport() });
   return 0;

@@ -91,6 +91,11 @@ export async function findPortObstacles(
   return portObstacles(await busyPorts(toTry, bindAddress, publishers), topology);
 }
 
+/** The same for the ports of the poolers alone. */
+export async function findPoolerObstacles(topology: Declared, docker: Engines): Promise<string[]> {
+  return findPortObstacles({ ...topology, nodes: [], exporter: undefined }, docker);
+}
+
 /**
  * One message for each protected cluster that has ports of this one. Its clients would write to an empty database, and
  * it could not come back.

@@ -120,14 +120,15 @@ function changeOf(input: ReviewInput, facts: Facts): Judgement {
 /** A hook that fails stops only what depends on it. Terraform goes on with the rest of the plan. */
 function endingOf(
   decisive: Finding | undefined,
-  { changes, removed = [] }: ReviewInput,
+  { changes, removed = [], keepsPoolers = false }: ReviewInput,
   { first }: Facts,
 ): string | undefined {
   if (decisive?.ending === undefined) return undefined;
   if (first && removed.length > 0 && decisive.outcome === 'refused')
     return `As things stand, the deploy refuses to create it, and still removes ${list(removed)}.`;
-  if (changes.displaced.length === 0) return decisive.ending;
-  return `${decisive.ending} It still takes ${list(changes.displaced)} out of service.`;
+  const displaced = changes.displaced.filter((who) => !keepsPoolers || who !== 'the poolers');
+  if (displaced.length === 0) return decisive.ending;
+  return `${decisive.ending} It still takes ${list(displaced)} out of service.`;
 }
 
 /** 0 no change, 2 changes, 3 dangerous ones. */

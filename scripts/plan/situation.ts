@@ -36,6 +36,8 @@ export interface ReviewInput {
   readonly obstacles: readonly string[];
   /** What the hooks would refuse the declared cluster for, in their own words. @default - nothing */
   readonly refusals?: readonly string[];
+  /** A refusal comes before the poolers are replaced. @default false */
+  readonly keepsPoolers?: boolean;
   /** What could make the deploy fail and was not checked; one sentence each. @default - everything was checked */
   readonly unchecked?: readonly string[];
   /** The volumes that Docker refuses to delete. @default - not known, so the state is believed */

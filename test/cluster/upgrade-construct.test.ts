@@ -1,8 +1,12 @@
 /** Apps that were deployed with the package of 1c339b6, whose addresses followed the construct's path. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { readProtection } from '../../scripts/lib/protection.js';
 import { objectsWith } from '../support/docker-objects.js';
 import { OwnApp } from '../support/own-app.js';
+import { docker } from '../support/shell.js';
+import { askInside, credentialsUrl } from './disaster/construct.js';
 import { openEngines } from '../../scripts/access/engines.js';
 
 const released = '1c339b6';
@@ -149,6 +153,58 @@ describe('a cluster with the id Default', () => {
       ['network', 'primary', 'primary-data', 'replica1', 'replica1-data'].map((name) => `${prefix}-${name}`),
     );
     expect(await app.sql(rows)).toBe('1000|500500');
+    await expectEmptyPlan(app);
+  });
+});
+
+describe('a cluster with poolers', () => {
+  let app: OwnApp;
+  let props: object;
+  let sessionPort: number;
+  const declare = () => {
+    app.write(`new PgraftCluster(stack, 'db', ${JSON.stringify(props)}).credentials;`);
+  };
+  const pooler = async () => docker('inspect', '--format', '{{.Id}} {{.State.StartedAt}}', `${app.prefix}-rw`);
+
+  beforeAll(async () => {
+    app = await OwnApp.open();
+    const ports = await app.clusterPorts();
+    props = { prefix: app.prefix, nodes: 1, pooler: true, ...ports };
+    sessionPort = ports.postgresPort + 1345;
+    await deployRelease(app, declare);
+    declare();
+  }, withBuild);
+  afterAll(async () => {
+    await app.close();
+  });
+
+  it('has no session address yet, and url says how to get it', async () => {
+    const { status, stderr } = await app.command(['url', '--session']);
+    expect(stderr).toContain(`${app.prefix}-rw is of a version without the session address`);
+    expect(status).toBe(1);
+  });
+
+  it('keeps its poolers and its server while the default session port is taken, as the review says', async () => {
+    const before = [await pooler(), await app.servers()];
+    const holder = createServer().listen(sessionPort, '127.0.0.1');
+    onTestFinished(() => void holder.close());
+    await once(holder, 'listening');
+    const { stdout } = await app.review();
+    expect(stdout).toContain(`The deploy refuses: port ${sessionPort} (the session address`);
+    expect(stdout).not.toContain('takes the poolers out of service');
+    const { status, output } = await app.deploy();
+    expect(status, output).toBe(1);
+    expect(output.replaceAll(/[\s│]+/g, ' ')).toContain('choose another port with "sessionPort" in the prop pooler');
+    expect([await pooler(), await app.servers()]).toEqual(before);
+  });
+
+  it('then gets the session address, also in its credentials', async () => {
+    await app.mustDeploy();
+    expect((await app.command(['url', '--session'])).stdout).toContain(`@127.0.0.1:${sessionPort}/app`);
+    const url = await credentialsUrl(app, 'session_url');
+    expect(url).toContain(`@${app.prefix}-rw:5433/`);
+    expect(await askInside(app, url, 'select current_user')).toBe('app');
+    expect(await askInside(app, await credentialsUrl(app, 'pooler_url'), 'select current_user')).toBe('app');
     await expectEmptyPlan(app);
   });
 });

@@ -5,7 +5,7 @@ import { hookAddress } from '../../../cluster/hooks.js';
 import { companionTag } from '../../../cluster/image-tag.js';
 import { isFirstDeployUnfinished } from '../../lib/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
-import { findObstacles } from '../../lib/guards.js';
+import { findObstacles, findPoolerObstacles } from '../../lib/guards.js';
 import { programDirectory } from '../../lib/paths.js';
 import type { ClusterChanges } from '../../plan/changes.js';
 import type { PlannedRestore, Situation } from '../../plan/situation.js';
@@ -36,6 +36,8 @@ export interface Checks {
   readonly refusals: readonly string[];
   readonly unchecked: readonly string[];
   readonly restarts: readonly Restart[];
+  /** A refusal comes before the poolers are replaced. @default false */
+  readonly keepsPoolers?: boolean;
   /** @default - no restore is requested */
   readonly restore?: PlannedRestore;
 }
@@ -86,6 +88,9 @@ async function applyRules(cluster: HookCluster, { plan, changes, standalone, del
   const obstacles =
     guards || createsContainers(plan) ? await findObstacles(cluster, docker, { sweepComes, deleted }) : [];
   const ruled = changes.hooks.rules === undefined ? nothing : await findRefusals(cluster, { docker, deleted });
+  const checksPoolers = plan.resources.get(hookAddress('pooler-resume'))?.action === 'replace';
+  const ofPoolers = checksPoolers ? await findPoolerObstacles(cluster, docker) : [];
+  const refusals = [...new Set([...ruled.refusals, ...ofPoolers])];
   const unbuilt: string[] = [];
   for (const companion of ['pooler', 'exporter'] as const) {
     const isNeeded = cluster[companion === 'pooler' ? 'poolers' : 'exporter'] !== undefined;
@@ -95,8 +100,9 @@ async function applyRules(cluster: HookCluster, { plan, changes, standalone, del
   }
   const { restore, ...ofRestore } = await checkRestore(cluster, docker);
   return {
-    obstacles: obstacles.filter((obstacle) => !ruled.refusals.includes(obstacle)),
-    refusals: [...ruled.refusals, ...(ofRestore.refusals ?? [])],
+    obstacles: obstacles.filter((obstacle) => !refusals.includes(obstacle)),
+    ...(ofPoolers.length > 0 && { keepsPoolers: true }),
+    refusals: [...refusals, ...(ofRestore.refusals ?? [])],
     unchecked: [...ruled.unchecked, ...unbuilt, ...(ofRestore.unchecked ?? [])],
     restarts: ruled.restarts,
     ...(restore !== undefined && { restore }),

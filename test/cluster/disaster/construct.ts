@@ -10,9 +10,9 @@ export function declare(app: OwnApp, props: object, { restores }: { readonly res
   app.write(`new PgraftCluster(stack, '${app.prefix}', { ...${JSON.stringify(props)}, ${line} }).credentials;`);
 }
 
-export async function credentialsUrl({ prefix }: OwnApp): Promise<string> {
+export async function credentialsUrl({ prefix }: OwnApp, file = 'url'): Promise<string> {
   const mount = ['--volume', `${prefix}-credentials:/run/db:ro`];
-  return docker('run', '--rm', '--network', 'none', ...mount, '--entrypoint', 'cat', ensureImage(), '/run/db/url');
+  return docker('run', '--rm', '--network', 'none', ...mount, '--entrypoint', 'cat', ensureImage(), `/run/db/${file}`);
 }
 
 /** A statement of an application in a container on the cluster's network. */

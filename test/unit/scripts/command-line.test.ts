@@ -35,6 +35,8 @@ const rows: readonly [command: string, args: readonly string[], says: string][] 
   ['logs', [''], server],
   ['psql', ['primary', 'replica1'], '"replica1" is one argument too many'],
   ['url', [`--${long}`], `unknown option '--${'x'.repeat(61)}…'`],
+  ['url', ['--session', '--pooler'], 'two addresses; choose one'],
+  ['url', ['--session', '--read-only'], 'leads only to the primary; for reads leave out --session'],
   ['url', ['--read-only', 'yes'], '"yes": too many arguments'],
   ['plan', ['--markdown'], 'argument missing'],
   ['plan', [long], '…: too many arguments, this command takes none'],
