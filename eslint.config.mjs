@@ -29,7 +29,7 @@ const commandNames = {
 };
 
 export default tseslint.config(
-  { ignores: ['node_modules/', 'dist/', 'cdktf.out/', '.pgraft/', '.gen/'] },
+  { ignores: ['node_modules/', 'dist/', 'cdktf.out/', '.pgraft/', '.gen/', 'test/cluster/clients/programs/'] },
   js.configs.recommended,
   {
     files: ['**/*.ts'],

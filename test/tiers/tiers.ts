@@ -39,6 +39,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
       'bad-input examples first-steps foreign-files package page pooler pooler-switchover shared-defaults terminals',
     ),
   },
+  clients: { long: ['cluster/clients'] },
   operations: {
     long: inside('faults', 'hardship new-voter operations running-cluster slow-replay spoilt-files verification'),
   },
