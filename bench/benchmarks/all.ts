@@ -12,6 +12,7 @@ import { outage } from './outage.js';
 import { patroni } from './patroni.js';
 import { pooler } from './pooler.js';
 import { revisions } from './revisions.js';
+import { session } from './session.js';
 import { sqlFunctions } from './sql-functions.js';
 import { throughput } from './throughput.js';
 import { timeline } from './timeline.js';
@@ -41,5 +42,6 @@ export const benchmarks: readonly Benchmark[] = [
   backups,
   disaster,
   pooler,
+  session,
   verify,
 ];

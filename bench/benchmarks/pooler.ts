@@ -1,10 +1,12 @@
 /** What clients of the pooler notice of planned and unplanned changes of the primary, and what it costs them. */
 import pg from 'pg';
+import { ask } from '../../test/cluster/pooler-clients.js';
 import { eventually } from '../../test/support/eventually.js';
 import { docker, mustRun } from '../../test/support/shell.js';
 import { Writers } from '../../test/support/writers.js';
 import type { BenchCluster } from '../cluster.js';
 import { inTurns, type Benchmark, type Series, type Tools } from '../kit.js';
+import { killPrimary, poolerOf, primaryOf, tpsIn } from '../pooled-cluster.js';
 
 const nodes = 3;
 const clients = 100;
@@ -189,32 +191,6 @@ async function withPgbench(cluster: BenchCluster, url: string, work: () => Promi
   }
 }
 
-async function poolerOf(cluster: BenchCluster): Promise<string> {
-  return (await cluster.containers()).find((name) => name.endsWith('-rw')) ?? '';
-}
-
-async function killPrimary(cluster: BenchCluster): Promise<void> {
-  const container = await primaryOf(cluster);
-  await cluster.docker('kill', container);
-  const other = async () => primaryOf(cluster).catch(() => container);
-  await eventually('another primary', other, (name) => name !== container, deadline);
-  await cluster.docker('start', container);
-  const healthy = async () =>
-    cluster.npm('status').then(
-      () => true,
-      () => false,
-    );
-  await eventually('a healthy cluster', healthy, Boolean, deadline);
-}
-
-/** Where the pooler leads writes to. */
-async function primaryOf(cluster: BenchCluster): Promise<string> {
-  const state = await cluster.docker('exec', await poolerOf(cluster), 'pgraft-pooler', 'state');
-  const [, target] = /^target=(.+)$/m.exec(state) ?? [];
-  if (target === undefined) throw new Error('no server accepts writes');
-  return target;
-}
-
 /** The same login for a client in a container. */
 function inside(url: string, host: string): string {
   return url.replace(/@[^/]+/, `@${host}:5432`);
@@ -222,10 +198,7 @@ function inside(url: string, host: string): string {
 
 async function transactions(cluster: BenchCluster, container: string, url: string): Promise<number> {
   const load = ['-n', '-c', '16', '-j', '2', '-T', String(seconds), '-M', 'prepared', url];
-  const output = await cluster.docker('exec', container, 'pgbench', ...load);
-  const tps = /tps = ([\d.]+)/.exec(output)?.[1];
-  if (tps === undefined) throw new Error(`pgbench gave no tps:\n${output}`);
-  return Number(tps);
+  return tpsIn(await cluster.docker('exec', container, 'pgbench', ...load));
 }
 
 /** How many of `wanted` connections are open at once, and each has had an answer. */
@@ -242,10 +215,4 @@ async function connect(url: string, wanted: number): Promise<number> {
   } finally {
     await Promise.all(open.map(async (client) => client.end()));
   }
-}
-
-async function ask(url: string, text: string): Promise<void> {
-  const client = new pg.Client({ connectionString: url });
-  await client.connect();
-  await client.query(text).finally(async () => client.end());
 }

@@ -1,9 +1,13 @@
-"""Writes rows with psycopg 3 until it is ended, and prints when each was acknowledged (milliseconds)."""
+"""Writes rows with psycopg 3 until it is ended, and prints when each was acknowledged (milliseconds).
+
+Arguments: the URL, and optionally the seconds to wait after an error.
+"""
 import sys
 import time
 
 import psycopg
 
+retry = float(sys.argv[2]) if len(sys.argv) > 2 else 0.05
 connection = None
 while True:
     try:
@@ -16,4 +20,4 @@ while True:
         if connection is not None:
             connection.close()
         connection = None
-        time.sleep(0.05)
+        time.sleep(retry)
