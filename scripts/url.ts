@@ -9,7 +9,7 @@ import { main } from './lib/command.js';
 import { UserError } from './lib/errors.js';
 import { projectDirectory } from './lib/paths.js';
 import { isPlaceholder, secretsPath, unknownPassword } from './lib/secrets.js';
-import { drivers, driverUrl, takesSeveralHosts, type Driver } from './status/driver-urls.js';
+import { drivers, driverUrl, takesSeveralHosts, type Address, type Driver } from './status/driver-urls.js';
 import type { Container, Pooler } from './access/docker.js';
 import { withLive, type Live } from './access/open.js';
 import { readExistingCluster } from './access/read.js';
@@ -45,27 +45,38 @@ await main(async () => {
       throw new UserError(`there is no cluster ${prefix}; ${commandName('start')} makes one`);
     if (secrets === undefined)
       throw new UserError(`cluster ${prefix} has no secrets yet; ${commandName('start')} finishes it`);
-    const servers =
-      pooled || wantsSession
-        ? [poolerAmong(poolers)]
-        : takesSeveralHosts(driver)
-          ? containers
-          : [await serverNow(containers, live)];
-    const endpoints = wantsSession
-      ? [sessionAddress(poolerAmong(poolers))]
-      : servers.flatMap(({ container, postgres }) =>
-          inside ? insideEndpoint(pooled ? 'pool' : 'postgres', container) : (postgres ?? []),
-        );
+    const address = chooseAddress(poolers);
+    const endpoints =
+      address === 'session'
+        ? [sessionAddress(poolerAmong(poolers))]
+        : endpointsOf(pooled ? [poolerAmong(poolers)] : await serversAmong(containers, live));
     const session = readOnly ? 'prefer-standby' : 'read-write';
     const published = containers.flatMap(({ postgres }) => postgres ?? []);
     const password = isPlaceholder(secrets.application_password) ? undefined : secrets.application_password;
     if (password === undefined) console.error(`this URL has no password: ${unknownPassword(prefix)}`);
     else if (await refusesApplication(published, password, docker)) console.error(changedPassword(live));
-    const address = wantsSession ? 'session' : pooled ? 'pool' : 'servers';
     console.log(driverUrl(driver, { address, endpoints, session, password }));
     return 0;
   });
 });
+
+function chooseAddress(poolers: readonly Pooler[]): Address {
+  if (pooled) return 'pool';
+  if (wantsSession) return 'session';
+  // a single server would be the wrong one after the next change of the primary
+  const needsOne = !takesSeveralHosts(driver) && !readOnly;
+  return needsOne && poolers.some(({ session }) => session !== undefined) ? 'session' : 'servers';
+}
+
+async function serversAmong(containers: readonly Container[], live: Live): Promise<readonly Container[]> {
+  return takesSeveralHosts(driver) ? containers : [await serverNow(containers, live)];
+}
+
+function endpointsOf(servers: readonly (Container | Pooler)[]): Endpoint[] {
+  return servers.flatMap(({ container, postgres }) =>
+    inside ? insideEndpoint(pooled ? 'pool' : 'postgres', container) : (postgres ?? []),
+  );
+}
 
 function poolerAmong(poolers: readonly Pooler[]): Pooler {
   const pooler = poolers.find(({ leads }) => leads === (readOnly ? 'standby' : 'primary'));
@@ -113,7 +124,7 @@ async function serverNow(containers: readonly Container[], live: Live): Promise<
 }
 
 function noFailover({ container }: Container): string {
-  const follows = commandName('url', `--driver ${driver}`, readOnly ? '--pooler --read-only' : '--pooler');
+  const follows = commandName('url', `--driver ${driver}`, readOnly ? '--pooler --read-only' : '--session');
   return (
     `${driver} takes only one host: this URL stays with ${container} after a failover or switchover. ` +
     `With pooler set to true, ${follows} prints one that follows the ${readOnly ? 'standbys' : 'primary'}`
