@@ -2,7 +2,7 @@
 import { isInstalled } from './directories.mjs';
 import { SetupError } from './setup-error.mjs';
 
-/** Descriptions by name. `scripts/<name>.ts` implements each command. */
+/** Descriptions by name. `scripts/commands/<name>.ts` implements each command. */
 export const commands = {
   start: 'bring the cluster up: create what is missing, start what was stopped',
   status: 'containers, roles, Raft, lag, and what is wrong',

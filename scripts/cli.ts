@@ -1,36 +1,52 @@
-/** The command line. Only the module of the command that runs is loaded. */
+/** The command line: one program, which loads only the module of the command that runs. */
+import { Command } from 'commander';
 import { expectCommand, type commands } from '../base/commands.mjs';
 import { readClusterFlags, usage } from './lib/cluster-flags.mjs';
+import { optionsKeptByNpm } from './lib/command-line.js';
+import { main } from './lib/command.js';
 
-const modules = {
-  start: async () => import('./start.js'),
-  status: async () => import('./status.js'),
-  url: async () => import('./url.js'),
-  psql: async () => import('./psql.js'),
-  logs: async () => import('./logs.js'),
-  plan: async () => import('./plan.js'),
-  switchover: async () => import('./switchover.js'),
-  maintain: async () => import('./maintain.js'),
-  verify: async () => import('./verify.js'),
-  drill: async () => import('./drill.js'),
-  backup: async () => import('./backup.js'),
-  backups: async () => import('./backups.js'),
-  restore: async () => import('./restore.js'),
-  'rotate-key': async () => import('./rotate-key.js'),
-  'update-postgres': async () => import('./update-postgres.js'),
-  recover: async () => import('./recover.js'),
-  adopt: async () => import('./adopt.js'),
-  destroy: async () => import('./destroy.js'),
-  stacks: async () => import('./stacks.js'),
-} satisfies Record<keyof typeof commands | 'stacks', unknown>;
+interface Subcommand {
+  /** Its arguments, options and help. */
+  readonly command: Command;
+  /** Call after `command` has parsed. @returns the exit status */
+  readonly run: () => Promise<number>;
+}
 
-const [name = ''] = process.argv.slice(2);
+/** `stacks` is for our own use, and the launcher refuses it. */
+const subcommands: Readonly<Record<keyof typeof commands | 'stacks', () => Promise<Subcommand>>> = {
+  start: async () => import('./commands/start.js'),
+  status: async () => import('./commands/status.js'),
+  url: async () => import('./commands/url.js'),
+  psql: async () => import('./commands/psql.js'),
+  logs: async () => import('./commands/logs.js'),
+  plan: async () => import('./commands/plan.js'),
+  switchover: async () => import('./commands/switchover.js'),
+  maintain: async () => import('./commands/maintain.js'),
+  verify: async () => import('./commands/verify.js'),
+  drill: async () => import('./commands/drill.js'),
+  backup: async () => import('./commands/backup.js'),
+  backups: async () => import('./commands/backups.js'),
+  restore: async () => import('./commands/restore.js'),
+  'rotate-key': async () => import('./commands/rotate-key.js'),
+  'update-postgres': async () => import('./commands/update-postgres.js'),
+  recover: async () => import('./commands/recover.js'),
+  adopt: async () => import('./commands/adopt.js'),
+  destroy: async () => import('./commands/destroy.js'),
+  stacks: async () => import('./commands/stacks.js'),
+};
+
+const [name = '', ...args] = process.argv.slice(2);
+
 if (name === '' || name.startsWith('-')) {
+  // not commander's: the launcher reads these flags the same way before any package is installed
   const call = readClusterFlags(process.argv.slice(2));
   if (call.action === 'help') console.log(usage);
-  else await (await import('./pgraft-cluster.js')).run(call);
+  else await main(async () => (await import('./commands/pgraft-cluster.js')).run(call));
 } else {
   if (name !== 'stacks') expectCommand(name);
-  process.argv.splice(2, 1);
-  await modules[name]();
+  const { command, run } = await subcommands[name]();
+  await new Command('pgraft-cluster')
+    .enablePositionalOptions()
+    .addCommand(command.action(async () => main(run)))
+    .parseAsync([name, ...optionsKeptByNpm(command), ...args], { from: 'user' });
 }

@@ -1,5 +1,5 @@
 /** Argument parsing for all commands. An error names the value, the cause and the command that prints the help. */
-import { Command, InvalidArgumentError, type Option } from 'commander';
+import { Command, InvalidArgumentError } from 'commander';
 import { commandName, isRunByNpm, type commands } from '../../base/commands.mjs';
 
 type Name = keyof typeof commands;
@@ -8,40 +8,35 @@ type Name = keyof typeof commands;
 const longestName = 63;
 
 /** Recovers options written before `--`, which npm consumes and passes on only as npm_config_* variables. */
-class ScriptCommand extends Command {
-  override parse(): this {
-    // npm has a --dry-run of its own, which a command without that option would silently ignore
-    if (this.#npmHas('--dry-run') && !this.options.some(({ long }) => long === '--dry-run')) {
-      this.error("error: unknown option '--dry-run'");
-    }
-    const kept = this.options.flatMap((option) => this.#keptByNpm(option));
-    return super.parse([...process.argv.slice(0, 2), ...kept, ...process.argv.slice(2)]);
+export function optionsKeptByNpm(command: Command): string[] {
+  if (!isRunByNpm(command.name())) return [];
+  // npm has a --dry-run of its own, which a command without that option would silently ignore
+  if (valueOfNpm('--dry-run') !== undefined && !command.options.some(({ long }) => long === '--dry-run')) {
+    command.error("error: unknown option '--dry-run'");
   }
-
-  /** The value that npm captured for this option, if any. */
-  #npmHas(long: string): string | undefined {
-    if (!isRunByNpm(this.name())) return undefined;
-    const value = process.env[`npm_config_${long.slice(2).replaceAll('-', '_')}`];
-    return value === '' || value === 'false' ? undefined : value;
-  }
-
-  #keptByNpm({ long, required }: Option): string[] {
+  return command.options.flatMap(({ long, required }) => {
     // many users have yes=true in ~/.npmrc for npm's prompts; that must not confirm the deletion of data
     // nor may force=true end transactions
     if (long === undefined || long === '--yes' || long === '--force') return [];
-    const value = this.#npmHas(long);
+    const value = valueOfNpm(long);
     if (value === undefined) return [];
     if (!required) return [long];
     // npm parsed the option as a flag, so its value has become a positional argument
     if (value === 'true')
-      this.error(`error: npm has kept ${long} for itself; write ${commandName(this.name() as Name, long)} …`);
+      command.error(`error: npm has kept ${long} for itself; write ${commandName(command.name() as Name, long)} …`);
     return [`${long}=${value}`];
-  }
+  });
+}
+
+/** The value that npm captured for this option, if any. */
+function valueOfNpm(long: string): string | undefined {
+  const value = process.env[`npm_config_${long.slice(2).replaceAll('-', '_')}`];
+  return value === '' || value === 'false' ? undefined : value;
 }
 
 /** The parser for `npm run <name>`. It rejects undeclared arguments. */
 export function openCommand(name: Name): Command {
-  const command = new ScriptCommand(name).allowExcessArguments(false);
+  const command = new Command(name).allowExcessArguments(false);
   return command.configureOutput({
     outputError: (text, write) => {
       write(`${describeMistake(text.trim(), command)}; see ${commandName(name, '--help')}\n`);

@@ -104,7 +104,7 @@ export function terraformEnvironment(
 }
 
 /**
- * The equivalent of `cdktf deploy '*'` or `cdktf destroy '*'`, through scripts/stacks.ts. The cdktf CLI takes six
+ * The equivalent of `cdktf deploy '*'` or `cdktf destroy '*'`, through scripts/commands/stacks.ts. The cdktf CLI takes six
  * seconds to start, and reports success when its Terraform is killed.
  *
  * A signal stops Terraform gracefully. The output is logged in the cluster's directory.

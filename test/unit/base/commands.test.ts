@@ -13,8 +13,8 @@ describe('the commands', () => {
     for (const name of Object.keys(commands)) expect(scripts[name]).toBe(`node pgraft_cluster.mjs ${name}`);
   });
 
-  it('are programs in scripts/', () => {
-    const programs = readdirSync(join(root, 'scripts'));
+  it('are modules in scripts/commands/', () => {
+    const programs = readdirSync(join(root, 'scripts', 'commands'));
     for (const name of Object.keys(commands)) expect(programs).toContain(`${name}.ts`);
   });
 });

@@ -42,6 +42,7 @@ const rows: readonly [command: string, args: readonly string[], says: string][] 
   ['plan', [long], '…: too many arguments, this command takes none'],
   ['rotate-key', ['now'], '"now": too many arguments, this command takes none'],
   ['rotate-key', ['--force'], "unknown option '--force'"],
+  ['scripts/status.ts', ['--bogus'], "unknown option '--bogus'"],
   ['docs', ['--bogus'], "unknown option '--bogus'"],
   ['bench', ['--runs', '0'], "argument '0' is invalid. it must be a number from 1 to 999"],
   ['bench', ['no-such-benchmark'], 'no-such-benchmark'],
@@ -60,6 +61,7 @@ const rows: readonly [command: string, args: readonly string[], says: string][] 
 /** The commands as package.json defines them. */
 const programs: Readonly<Record<string, readonly string[]>> = {
   start: ['pgraft_cluster.mjs', 'start'],
+  'scripts/status.ts': ['--import', 'tsx', 'scripts/status.ts'],
   docs: ['--import', 'tsx', 'scripts/docs.ts'],
   pgraft_cluster: ['pgraft_cluster.mjs'],
   bench: ['--import', 'tsx', 'bench/run.ts'],

@@ -129,7 +129,7 @@ describe('claimDeploy', () => {
     const processes: ProcessFacts[] = [
       { pid: 1_000_000, parent: cdktf, command: ['node', 'scripts/synth.mjs'] },
       { pid: cdktf, parent: above, command: ['node', '/p/node_modules/.bin/cdktf', action, '*'] },
-      { pid: above, parent: 1, command: ['node', 'scripts/start.ts'] },
+      { pid: above, parent: 1, command: ['node', 'pgraft_cluster.mjs', 'start'] },
     ];
     const describe = (pid: number) => processes.find((facts) => facts.pid === pid);
     return claimDeploy('pgraft', { outdir, directory, describe, from: 1_000_000, terraform: () => terraform });

@@ -1,42 +1,44 @@
 /** npm run url: prints the application role's connection URL with its password. No other command prints a secret. */
 import { relative } from 'node:path';
 import { InvalidArgumentError } from 'commander';
-import { commandName } from '../base/commands.mjs';
-import { insideEndpoint, type Endpoint } from '../cluster/endpoints.js';
-import { loadSettings } from '../cluster/settings/load.js';
-import { cut, openCommand } from './lib/command-line.js';
-import { main } from './lib/command.js';
-import { UserError } from './lib/errors.js';
-import { projectDirectory } from './lib/paths.js';
-import { isPlaceholder, secretsPath, unknownPassword } from './lib/secrets.js';
-import { drivers, driverUrl, takesSeveralHosts, type Address, type Driver } from './status/driver-urls.js';
-import type { Container, Pooler } from './access/docker.js';
-import { withLive, type Live } from './access/open.js';
-import { readExistingCluster } from './access/read.js';
-import { refusesApplication } from './access/sql.js';
-import { primaryOf } from './access/view.js';
+import { commandName } from '../../base/commands.mjs';
+import { insideEndpoint, type Endpoint } from '../../cluster/endpoints.js';
+import { loadSettings } from '../../cluster/settings/load.js';
+import { cut, openCommand } from '../lib/command-line.js';
+import { UserError } from '../lib/errors.js';
+import { projectDirectory } from '../lib/paths.js';
+import { isPlaceholder, secretsPath, unknownPassword } from '../lib/secrets.js';
+import { drivers, driverUrl, takesSeveralHosts, type Address, type Driver } from '../status/driver-urls.js';
+import type { Container, Pooler } from '../access/docker.js';
+import { withLive, type Live } from '../access/open.js';
+import { readExistingCluster } from '../access/read.js';
+import { refusesApplication } from '../access/sql.js';
+import { primaryOf } from '../access/view.js';
 
-const command = openCommand('url')
+interface Options {
+  readonly readOnly?: boolean;
+  readonly driver?: Driver;
+  readonly container?: boolean;
+  readonly pooler?: boolean;
+  readonly session?: boolean;
+}
+
+export const command = openCommand('url')
   .description('Print the read-write URL, password included, for libpq and drivers that take several hosts.')
   .option('--read-only', 'the URL for reads: standbys first')
   .option('--driver <name>', `in the form that this driver takes: ${drivers.join(', ')}`, driverName)
   .option('--container', "for clients in containers on the cluster's network")
   .option('--session', 'the one address that always leads to the primary, for every driver and tool')
   .option('--pooler', 'the transaction pool, for many short connections that keep no session state')
-  .addHelpText('after', '\nWhat each driver does at a failover: docs/guide/clients.md')
-  .parse();
-const {
-  readOnly = false,
-  driver = 'libpq',
-  container: inside = false,
-  pooler: pooled = false,
-  session: wantsSession = false,
-} = command.opts<{ readOnly?: boolean; driver?: Driver; container?: boolean; pooler?: boolean; session?: boolean }>();
-if (wantsSession && pooled) command.error('error: --session and --pooler are two addresses; choose one of them');
-if (wantsSession && readOnly)
-  command.error('error: the session address leads only to the primary; for reads leave out --session, or use --pooler');
+  .addHelpText('after', '\nWhat each driver does at a failover: docs/guide/clients.md');
 
-await main(async () => {
+export async function run(): Promise<number> {
+  const { readOnly, driver, pooled, wantsSession } = options();
+  if (wantsSession && pooled) command.error('error: --session and --pooler are two addresses; choose one of them');
+  if (wantsSession && readOnly)
+    command.error(
+      'error: the session address leads only to the primary; for reads leave out --session, or use --pooler',
+    );
   const settings = loadSettings(projectDirectory);
   return withLive(settings, async (live) => {
     const { docker, secrets, prefix } = live;
@@ -58,9 +60,21 @@ await main(async () => {
     console.log(driverUrl(driver, { address, endpoints, session, password }));
     return 0;
   });
-});
+}
+
+function options() {
+  const {
+    readOnly = false,
+    driver = 'libpq',
+    container = false,
+    pooler = false,
+    session = false,
+  } = command.opts<Options>();
+  return { readOnly, driver, inside: container, pooled: pooler, wantsSession: session };
+}
 
 function chooseAddress(poolers: readonly Pooler[]): Address {
+  const { readOnly, driver, pooled, wantsSession } = options();
   if (pooled) return 'pool';
   if (wantsSession) return 'session';
   // a single server would be the wrong one after the next change of the primary
@@ -69,16 +83,18 @@ function chooseAddress(poolers: readonly Pooler[]): Address {
 }
 
 async function serversAmong(containers: readonly Container[], live: Live): Promise<readonly Container[]> {
-  return takesSeveralHosts(driver) ? containers : [await serverNow(containers, live)];
+  return takesSeveralHosts(options().driver) ? containers : [await serverNow(containers, live)];
 }
 
 function endpointsOf(servers: readonly (Container | Pooler)[]): Endpoint[] {
+  const { inside, pooled } = options();
   return servers.flatMap(({ container, postgres }) =>
     inside ? insideEndpoint(pooled ? 'pool' : 'postgres', container) : (postgres ?? []),
   );
 }
 
 function poolerAmong(poolers: readonly Pooler[]): Pooler {
+  const { readOnly } = options();
   const pooler = poolers.find(({ leads }) => leads === (readOnly ? 'standby' : 'primary'));
   if (pooler === undefined)
     throw new UserError(
@@ -88,6 +104,7 @@ function poolerAmong(poolers: readonly Pooler[]): Pooler {
 }
 
 function sessionAddress({ container, session }: Pooler): Endpoint {
+  const { inside } = options();
   if (session === undefined)
     throw new UserError(
       `${container} is of a version without the session address; ${commandName('start')} replaces it`,
@@ -113,6 +130,7 @@ function driverName(text: string): Driver {
 
 /** The server that currently has the wanted role, for a driver that takes only one host. */
 async function serverNow(containers: readonly Container[], live: Live): Promise<Container> {
+  const { readOnly } = options();
   const view = await readExistingCluster(live, { askEntryPoint: false });
   const primary = primaryOf(view)?.id;
   const standby = view.nodes.find(({ id, postgres }) => id !== primary && postgres.accepting)?.id;
@@ -124,6 +142,7 @@ async function serverNow(containers: readonly Container[], live: Live): Promise<
 }
 
 function noFailover({ container }: Container): string {
+  const { readOnly, driver } = options();
   const follows = commandName('url', `--driver ${driver}`, readOnly ? '--pooler --read-only' : '--session');
   return (
     `${driver} takes only one host: this URL stays with ${container} after a failover or switchover. ` +

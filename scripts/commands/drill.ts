@@ -1,22 +1,20 @@
 /** npm run drill: the documented failover drill, with times. */
 import prettyMs from 'pretty-ms';
-import { commandName } from '../base/commands.mjs';
-import { openCommand } from './lib/command-line.js';
-import { main } from './lib/command.js';
-import { changeCluster } from './operations/change-cluster.js';
-import { drill } from './operations/leader/drill.js';
-import { failoverSentence } from './status/failover.js';
-import { primaryOf } from './access/view.js';
+import { commandName } from '../../base/commands.mjs';
+import { openCommand } from '../lib/command-line.js';
+import { changeCluster } from '../operations/change-cluster.js';
+import { drill } from '../operations/leader/drill.js';
+import { failoverSentence } from '../status/failover.js';
+import { primaryOf } from '../access/view.js';
 
-openCommand('drill')
+export const command = openCommand('drill')
   .description('Transfer leadership to another server, then check that it leads and that failover is enabled.')
   .addHelpText(
     'after',
     '\nIt begins only with a healthy cluster of two servers or more. Clients have to connect again.',
-  )
-  .parse();
+  );
 
-await main(async () => {
+export async function run(): Promise<number> {
   const begin = performance.now();
   return changeCluster(commandName('drill'), async (live, { report, cancellation: { end } }) => {
     const view = await drill(live, report, end);
@@ -26,4 +24,4 @@ await main(async () => {
     );
     return 0;
   });
-});
+}

@@ -1,28 +1,26 @@
 /** npm start: brings the cluster up from any state and shows its status. */
 import prettyMs from 'pretty-ms';
-import { commandOutput } from '../base/commands.mjs';
-import { loadSettings } from '../cluster/settings/load.js';
-import { openCommand } from './lib/command-line.js';
-import { main } from './lib/command.js';
-import { projectDirectory } from './lib/paths.js';
-import { openProgress } from './lib/progress.js';
-import { progressReport } from './lib/report.js';
-import { paintFor } from './status/format.js';
-import { statusPage } from './status/status-page.js';
-import { bringUp } from './operations/deploy/bring-up.js';
-import { confirmChange } from './operations/deploy/confirm-change.js';
-import { finishedIn, progressIn } from './operations/deploy/deploy-lines.js';
+import { commandOutput } from '../../base/commands.mjs';
+import { loadSettings } from '../../cluster/settings/load.js';
+import { openCommand } from '../lib/command-line.js';
+import { projectDirectory } from '../lib/paths.js';
+import { openProgress } from '../lib/progress.js';
+import { progressReport } from '../lib/report.js';
+import { paintFor } from '../status/format.js';
+import { statusPage } from '../status/status-page.js';
+import { bringUp } from '../operations/deploy/bring-up.js';
+import { confirmChange } from '../operations/deploy/confirm-change.js';
+import { finishedIn, progressIn } from '../operations/deploy/deploy-lines.js';
 
-const command = openCommand('start')
+export const command = openCommand('start')
   .description('Bring the cluster up: create what is missing, start what was stopped, and show the status.')
   .option('-y, --yes', 'do not ask before a change that is not Safe')
-  .option('--auto-approve', 'the same as --yes')
-  .parse();
-const { yes = false, autoApprove = false } = command.opts<{ yes?: boolean; autoApprove?: boolean }>();
-// the question goes to standard error, where it is seen although the output is redirected
-const asks = !yes && !autoApprove && process.stdin.isTTY && process.stderr.isTTY;
+  .option('--auto-approve', 'the same as --yes');
 
-await main(async () => {
+export async function run(): Promise<number> {
+  const { yes = false, autoApprove = false } = command.opts<{ yes?: boolean; autoApprove?: boolean }>();
+  // the question goes to standard error, where it is seen although the output is redirected
+  const asks = !yes && !autoApprove && process.stdin.isTTY && process.stderr.isTTY;
   const begin = performance.now();
   const settings = loadSettings(projectDirectory);
   const { prefix, nodes } = settings;
@@ -46,4 +44,4 @@ await main(async () => {
   const url = settings.pooler === undefined ? commandOutput('url') : commandOutput('url', '--session');
   console.log(`Done in ${prettyMs(performance.now() - begin)}. Connect with: psql "${url}"`);
   return 0;
-});
+}

@@ -1,11 +1,10 @@
 /** npm run switchover: a planned change of the primary. */
-import { commandName } from '../base/commands.mjs';
-import { openCommand, serverArgument } from './lib/command-line.js';
-import { main } from './lib/command.js';
-import { changeCluster } from './operations/change-cluster.js';
-import { switchedSentence, switchover } from './operations/leader/switchover.js';
+import { commandName } from '../../base/commands.mjs';
+import { openCommand, serverArgument } from '../lib/command-line.js';
+import { changeCluster } from '../operations/change-cluster.js';
+import { switchedSentence, switchover } from '../operations/leader/switchover.js';
 
-const command = openCommand('switchover')
+export const command = openCommand('switchover')
   .description('Make another server the primary, and wait until the old one streams from it.')
   .argument('[node]', 'name, container or id of that server; without it the standby that suits best', serverArgument)
   .option('--force', 'end the long transactions of the pool, and name them, instead of giving up')
@@ -14,17 +13,16 @@ const command = openCommand('switchover')
     '\nCommits under way are finished first; those that come meanwhile wait, and fail with SQLSTATE 57P03, not made, once the other\n' +
       'server leads. Clients have to connect again. Without a candidate it refuses and changes nothing.\n' +
       `\nExample: ${commandName('switchover', 'replica1')}`,
-  )
-  .parse();
-const [to] = command.args;
-const { force = false } = command.opts<{ force?: boolean }>();
+  );
 
-await main(async () =>
-  changeCluster(
+export async function run(): Promise<number> {
+  const [to] = command.args;
+  const { force = false } = command.opts<{ force?: boolean }>();
+  return changeCluster(
     [commandName('switchover'), ...command.args].join(' '),
     async (live, { report, cancellation: { end } }) => {
       console.log(switchedSentence(await switchover(live, { to, force, report, end })));
       return 0;
     },
-  ),
-);
+  );
+}

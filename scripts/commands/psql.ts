@@ -1,25 +1,24 @@
 /** npm run psql: a session as superuser, on the primary unless a server is named. */
-import { commandName } from '../base/commands.mjs';
-import { loadSettings } from '../cluster/settings/load.js';
-import { openCommand } from './lib/command-line.js';
-import { main, waitForExit } from './lib/command.js';
-import { UserError } from './lib/errors.js';
-import { projectDirectory } from './lib/paths.js';
-import type { Docker } from './access/docker.js';
-import { withLive } from './access/open.js';
-import { readExistingCluster } from './access/read.js';
-import { asSuperuser, sessionOptions } from './access/sql.js';
-import { pickNode, pickPrimary } from './access/view.js';
+import { commandName } from '../../base/commands.mjs';
+import { loadSettings } from '../../cluster/settings/load.js';
+import { openCommand } from '../lib/command-line.js';
+import { waitForExit } from '../lib/command.js';
+import { UserError } from '../lib/errors.js';
+import { projectDirectory } from '../lib/paths.js';
+import type { Docker } from '../access/docker.js';
+import { withLive } from '../access/open.js';
+import { readExistingCluster } from '../access/read.js';
+import { asSuperuser, sessionOptions } from '../access/sql.js';
+import { pickNode, pickPrimary } from '../access/view.js';
 
-const command = openCommand('psql')
+export const command = openCommand('psql')
   .description('Open psql on a server, by default the one that accepts writes.')
   .usage('[node] [-- psql arguments]')
   .argument('[node]', 'name, container or id of the server')
   .argument('[psql...]', 'arguments for psql, after --')
-  .addHelpText('after', `\nExample: ${commandName('psql', 'replica1')} -- -c "select pg_is_in_recovery()"`)
-  .parse();
+  .addHelpText('after', `\nExample: ${commandName('psql', 'replica1')} -- -c "select pg_is_in_recovery()"`);
 
-await main(async () => {
+export async function run(): Promise<number> {
   const { given, rest } = split(command.args, process.argv);
   const settings = loadSettings(projectDirectory);
   const { container, engine, options } = await withLive(settings, async (live) => {
@@ -30,7 +29,7 @@ await main(async () => {
   });
   const environment = options === '' ? [] : [`PGOPTIONS=${options}`];
   return waitForExit(engine.attach(container, ['psql', '-U', 'postgres', ...rest], environment));
-});
+}
 
 /** Server, database or role settings can block every login. Override them then, so that the user can fix them. */
 async function loginOptions(container: string, docker: Docker): Promise<string> {

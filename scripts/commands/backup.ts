@@ -1,23 +1,22 @@
 /** npm run backup: makes a backup now, rehearses a restore, verifies the archive, or begins a new one. */
 import { Option } from 'commander';
 import prettyMs from 'pretty-ms';
-import { commandName } from '../base/commands.mjs';
-import { loadSettings } from '../cluster/settings/load.js';
-import { withCancellation } from './lib/cancellation.js';
-import { openCommand } from './lib/command-line.js';
-import { main } from './lib/command.js';
-import { messageOf } from './lib/errors.js';
-import { projectDirectory } from './lib/paths.js';
-import { openReport } from './lib/report.js';
-import { changeCluster } from './operations/change-cluster.js';
-import { makeBackup, verifyArchive } from './operations/backups/make-backup.js';
-import { beginNewArchive } from './operations/backups/new-archive.js';
-import { rehearse } from './operations/backups/rehearse.js';
-import { storePasswords } from './operations/backups/stored-passwords.js';
-import { sizeText } from './status/format.js';
-import { withLive } from './access/open.js';
+import { commandName } from '../../base/commands.mjs';
+import { loadSettings } from '../../cluster/settings/load.js';
+import { withCancellation } from '../lib/cancellation.js';
+import { openCommand } from '../lib/command-line.js';
+import { messageOf } from '../lib/errors.js';
+import { projectDirectory } from '../lib/paths.js';
+import { openReport } from '../lib/report.js';
+import { changeCluster } from '../operations/change-cluster.js';
+import { makeBackup, verifyArchive } from '../operations/backups/make-backup.js';
+import { beginNewArchive } from '../operations/backups/new-archive.js';
+import { rehearse } from '../operations/backups/rehearse.js';
+import { storePasswords } from '../operations/backups/stored-passwords.js';
+import { sizeText } from '../status/format.js';
+import { withLive } from '../access/open.js';
 
-const command = openCommand('backup')
+export const command = openCommand('backup')
   .description('Make a backup now, in addition to the scheduled ones.')
   .option('--full', 'make a full backup instead of an incremental one')
   .option('--rehearse', 'only restore the newest backup into a temporary container and check it')
@@ -33,16 +32,18 @@ const command = openCommand('backup')
       'close the archive, as when it is lost, and back up to a new one in the same store',
     ).conflicts(['rehearse', 'verify']),
   )
-  .addHelpText('after', '\nThe primary makes it and keeps serving. Backups must be enabled: see docs/guide/backups.md.')
-  .parse();
-const {
-  full = false,
-  rehearse: only = false,
-  verify = false,
-  newArchive = false,
-} = command.opts<{ full?: boolean; rehearse?: boolean; verify?: boolean; newArchive?: boolean }>();
+  .addHelpText(
+    'after',
+    '\nThe primary makes it and keeps serving. Backups must be enabled: see docs/guide/backups.md.',
+  );
 
-await main(async () => {
+export async function run(): Promise<number> {
+  const {
+    full = false,
+    rehearse: only = false,
+    verify = false,
+    newArchive = false,
+  } = command.opts<{ full?: boolean; rehearse?: boolean; verify?: boolean; newArchive?: boolean }>();
   const settings = loadSettings(projectDirectory);
   const report = openReport();
   if (newArchive) {
@@ -79,4 +80,4 @@ await main(async () => {
       return 0;
     }),
   );
-});
+}

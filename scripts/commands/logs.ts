@@ -1,28 +1,26 @@
 /** npm run logs: merges the servers' logs in time order. */
 import { InvalidArgumentError } from 'commander';
-import { commandName } from '../base/commands.mjs';
-import { loadSettings } from '../cluster/settings/load.js';
-import { openCommand, serverArgument } from './lib/command-line.js';
-import { main } from './lib/command.js';
-import { UserError } from './lib/errors.js';
-import { projectDirectory } from './lib/paths.js';
-import { openDocker } from './access/docker.js';
-import { mergeLines, readLogs, type LogLine } from './access/follow-logs.js';
-import { paintFor } from './status/format.js';
-import { pickNode } from './access/view.js';
+import { commandName } from '../../base/commands.mjs';
+import { loadSettings } from '../../cluster/settings/load.js';
+import { openCommand, serverArgument } from '../lib/command-line.js';
+import { UserError } from '../lib/errors.js';
+import { projectDirectory } from '../lib/paths.js';
+import { openDocker } from '../access/docker.js';
+import { mergeLines, readLogs, type LogLine } from '../access/follow-logs.js';
+import { paintFor } from '../status/format.js';
+import { pickNode } from '../access/view.js';
 
 /** With --follow, lines are buffered for this many milliseconds so that they can be sorted across servers. */
 const mergeWindow = 250;
 
-const command = openCommand('logs')
+export const command = openCommand('logs')
   .description('Show the output of the servers (PostgreSQL, Raft and the entry point) in time order.')
   .argument('[node]', 'name, container or id of one server', serverArgument)
   .option('-f, --follow', 'keep printing new lines')
-  .option('-n, --tail <lines>', 'only the last lines of each server', wholeNumber)
-  .parse();
-const { follow = false, tail } = command.opts<{ follow?: boolean; tail?: number }>();
+  .option('-n, --tail <lines>', 'only the last lines of each server', wholeNumber);
 
-await main(async () => {
+export async function run(): Promise<number> {
+  const { follow = false, tail } = command.opts<{ follow?: boolean; tail?: number }>();
   const { prefix } = loadSettings(projectDirectory);
   const docker = openDocker();
   const { containers } = await docker.objects(prefix);
@@ -52,7 +50,7 @@ await main(async () => {
     print();
   }
   return 0;
-});
+}
 
 /** Aborted by Ctrl-C or another termination signal. */
 function untilSignal(): AbortSignal {

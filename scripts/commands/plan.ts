@@ -1,20 +1,25 @@
 /** npm run plan: reviews the next deploy. Exit status: 0 no change, 2 changes, 3 dangerous changes, 1 error. */
 import { existsSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { isOwnApp, loadSettings } from '../cluster/settings/load.js';
-import { statePath } from '../cluster/state-path.js';
-import { readTextFile } from '../base/text-file.mjs';
-import { openCommand } from './lib/command-line.js';
-import { main } from './lib/command.js';
-import { messageOf, UserError } from './lib/errors.js';
-import { projectDirectory } from './lib/paths.js';
-import { knownSecrets } from './lib/secrets.js';
-import { planReview, reviewsOf } from './operations/checks/plan-review.js';
-import { errorMarkdown, reviewMarkdown, reviewsMarkdown, reviewText } from './plan/markdown.js';
-import { withoutCredentials, withoutSecrets } from './plan/redact.js';
-import { exitStatusOf } from './plan/review.js';
+import { isOwnApp, loadSettings } from '../../cluster/settings/load.js';
+import { statePath } from '../../cluster/state-path.js';
+import { readTextFile } from '../../base/text-file.mjs';
+import { openCommand } from '../lib/command-line.js';
+import { messageOf, UserError } from '../lib/errors.js';
+import { projectDirectory } from '../lib/paths.js';
+import { knownSecrets } from '../lib/secrets.js';
+import { planReview, reviewsOf } from '../operations/checks/plan-review.js';
+import { errorMarkdown, reviewMarkdown, reviewsMarkdown, reviewText } from '../plan/markdown.js';
+import { withoutCredentials, withoutSecrets } from '../plan/redact.js';
+import { exitStatusOf } from '../plan/review.js';
 
-const command = openCommand('plan')
+interface Options {
+  readonly json?: boolean;
+  readonly markdown?: string;
+  readonly from?: string;
+}
+
+export const command = openCommand('plan')
   .description("Show what cdktf deploy '*' would do to the cluster, and change nothing.")
   .option('--json', 'print one JSON value')
   .option('--from <file>', 'review the plan of a stack of your own: what terraform show -json has printed of it')
@@ -23,20 +28,20 @@ const command = openCommand('plan')
     'after',
     '\nExit status: 0 no change, 2 changes, 3 dangerous changes, 1 error. It works while the cluster is stopped or out of reach,\n' +
       'and says what it then cannot know.',
-  )
-  .parse();
-const { json = false, markdown, from } = command.opts<{ json?: boolean; markdown?: string; from?: string }>();
+  );
 
-await main(async () => {
+export async function run(): Promise<number> {
+  const { from } = command.opts<Options>();
   try {
     return from === undefined ? await reviewStandalone() : await reviewFile(from);
   } catch (error) {
     writeError(error);
     throw error;
   }
-});
+}
 
 async function reviewStandalone(): Promise<number> {
+  const { json = false } = command.opts<Options>();
   const settings = loadSettings(projectDirectory);
   // such a project may also have a standalone cluster, which its state shows
   if (isOwnApp(projectDirectory) && !existsSync(statePath(projectDirectory, settings.prefix))) {
@@ -55,6 +60,7 @@ async function reviewStandalone(): Promise<number> {
 
 /** The worst verdict decides the exit status. */
 async function reviewFile(path: string): Promise<number> {
+  const { json = false, markdown } = command.opts<Options>();
   const text = readTextFile(userPath(path));
   if (text === undefined) throw new UserError(`there is no file ${path}; write terraform show -json tfplan > ${path}`);
   const { reviews, secrets } = await reviewsOf(text);
@@ -66,6 +72,7 @@ async function reviewFile(path: string): Promise<number> {
 
 /** Writes the error to the outputs too, so that the comment of an earlier plan does not stay. */
 function writeError(error: unknown): void {
+  const { json = false, from } = command.opts<Options>();
   const cluster = from === undefined ? prefixInUse() : undefined;
   const message = withoutSecrets(messageOf(error), cluster === undefined ? [] : knownSecrets(cluster));
   // a mistake in the settings quotes their values
@@ -76,6 +83,7 @@ function writeError(error: unknown): void {
 }
 
 function writeComment(text: string): void {
+  const { markdown } = command.opts<Options>();
   if (markdown !== undefined) writeFileSync(userPath(markdown), text);
 }
 

@@ -1,24 +1,23 @@
 /** npm run recover: the last resort when no majority can come back. Restarts from the server with the newest data. */
-import { commandName } from '../base/commands.mjs';
-import { loadSettings } from '../cluster/settings/load.js';
-import { clusterTopology } from '../cluster/topology.js';
-import { openCommand, serverArgument } from './lib/command-line.js';
-import { main } from './lib/command.js';
-import { UserError } from './lib/errors.js';
-import { projectDirectory } from './lib/paths.js';
-import { openReport } from './lib/report.js';
-import { prepareBackupsForRecovery } from './operations/backups/backup-settings.js';
-import { changeCluster } from './operations/change-cluster.js';
-import { describeSurvey, planRecovery } from './operations/recovery/recover-plan.js';
-import { recover } from './operations/recovery/recover.js';
-import { survey } from './operations/recovery/survey.js';
-import { paintFor } from './status/format.js';
-import { withLive, type Live } from './access/open.js';
-import { readExistingCluster } from './access/read.js';
-import { statusPage } from './status/status-page.js';
-import { pickNode } from './access/view.js';
+import { commandName } from '../../base/commands.mjs';
+import { loadSettings } from '../../cluster/settings/load.js';
+import { clusterTopology } from '../../cluster/topology.js';
+import { openCommand, serverArgument } from '../lib/command-line.js';
+import { UserError } from '../lib/errors.js';
+import { projectDirectory } from '../lib/paths.js';
+import { openReport } from '../lib/report.js';
+import { prepareBackupsForRecovery } from '../operations/backups/backup-settings.js';
+import { changeCluster } from '../operations/change-cluster.js';
+import { describeSurvey, planRecovery } from '../operations/recovery/recover-plan.js';
+import { recover } from '../operations/recovery/recover.js';
+import { survey } from '../operations/recovery/survey.js';
+import { paintFor } from '../status/format.js';
+import { withLive, type Live } from '../access/open.js';
+import { readExistingCluster } from '../access/read.js';
+import { statusPage } from '../status/status-page.js';
+import { pickNode } from '../access/view.js';
 
-const command = openCommand('recover')
+export const command = openCommand('recover')
   .description(
     'The last resort, when no majority of the Raft group can come back: recover from the server with the newest data.',
   )
@@ -31,12 +30,11 @@ const command = openCommand('recover')
   .addHelpText(
     'after',
     '\nData that only the lost servers had is gone. It refuses while a majority exists. If interrupted, run it again.',
-  )
-  .parse();
-const [given] = command.args;
-const { dryRun = false } = command.opts<{ dryRun?: boolean }>();
+  );
 
-await main(async () => {
+export async function run(): Promise<number> {
+  const [given] = command.args;
+  const { dryRun = false } = command.opts<{ dryRun?: boolean }>();
   const settings = loadSettings(projectDirectory);
   const report = openReport();
   const work = async (live: Live) => {
@@ -64,4 +62,4 @@ await main(async () => {
   // read-only runs need no lock
   if (dryRun || given === undefined) return withLive(settings, work);
   return changeCluster(`${commandName('recover')} ${given}`, work, { stoppable: false });
-});
+}

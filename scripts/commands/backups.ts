@@ -1,35 +1,38 @@
 /** npm run backups: lists the backups and the time ranges that can be restored. */
 import { relative } from 'node:path';
-import { commandName } from '../base/commands.mjs';
-import { loadSettings } from '../cluster/settings/load.js';
-import type { ClusterSettings } from '../cluster/settings/schema.js';
-import { archivesPath, readArchives } from './lib/archives.js';
-import { withCancellation } from './lib/cancellation.js';
-import { openCommand } from './lib/command-line.js';
-import { main } from './lib/command.js';
-import { projectDirectory } from './lib/paths.js';
-import { openReport } from './lib/report.js';
-import { locateArchive, storeText } from './operations/backups/locate-archive.js';
-import { readBackupsOf } from './operations/backups/make-backup.js';
-import { listArchive } from './operations/backups/restore-data.js';
-import { buildServer, chooseArchive } from './operations/backups/restore.js';
-import { backupLines, momentText } from './status/backup-lines.js';
-import { readBackups, type Backup, type Backups } from './status/backups.js';
-import { sizeText } from './status/format.js';
-import { withLive, type Live } from './access/open.js';
-import { readCluster } from './access/read.js';
-import { primaryOf } from './access/view.js';
-
-const command = openCommand('backups')
-  .description('List the backups and the time ranges that can be restored.')
-  .option('--json', 'print one JSON value')
-  .option('--from <archive>', 'list an older archive')
-  .parse();
-const { json = false, from } = command.opts<{ json?: boolean; from?: string }>();
+import { commandName } from '../../base/commands.mjs';
+import { loadSettings } from '../../cluster/settings/load.js';
+import type { ClusterSettings } from '../../cluster/settings/schema.js';
+import { archivesPath, readArchives } from '../lib/archives.js';
+import { withCancellation } from '../lib/cancellation.js';
+import { openCommand } from '../lib/command-line.js';
+import { projectDirectory } from '../lib/paths.js';
+import { openReport } from '../lib/report.js';
+import { locateArchive, storeText } from '../operations/backups/locate-archive.js';
+import { readBackupsOf } from '../operations/backups/make-backup.js';
+import { listArchive } from '../operations/backups/restore-data.js';
+import { buildServer, chooseArchive } from '../operations/backups/restore.js';
+import { backupLines, momentText } from '../status/backup-lines.js';
+import { readBackups, type Backup, type Backups } from '../status/backups.js';
+import { sizeText } from '../status/format.js';
+import { withLive, type Live } from '../access/open.js';
+import { readCluster } from '../access/read.js';
+import { primaryOf } from '../access/view.js';
 
 const deadline = 10_000;
 
-await main(async () => {
+interface Options {
+  readonly json?: boolean;
+  readonly from?: string;
+}
+
+export const command = openCommand('backups')
+  .description('List the backups and the time ranges that can be restored.')
+  .option('--json', 'print one JSON value')
+  .option('--from <archive>', 'list an older archive');
+
+export async function run(): Promise<number> {
+  const { json = false, from } = command.opts<Options>();
   const settings = loadSettings(projectDirectory);
   const { prefix } = settings;
   return withLive({ prefix }, async (live) => {
@@ -49,7 +52,7 @@ await main(async () => {
     console.log(`Their keys are in ${relative(process.cwd(), archivesPath(prefix))}: keep a copy of it elsewhere.`);
     return 0;
   });
-});
+}
 
 /** @returns undefined if there is no primary, or backups are off */
 async function askPrimary(live: Live) {
@@ -64,6 +67,7 @@ async function askPrimary(live: Live) {
 }
 
 async function askStore(live: Live, settings: ClusterSettings) {
+  const { from } = command.opts<Options>();
   const { prefix } = settings;
   const report = openReport(process.stderr);
   const server = async () => buildServer(settings, report);

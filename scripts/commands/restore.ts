@@ -1,32 +1,39 @@
 /** npm run restore: creates a cluster from a backup, next to the source cluster or in place of a lost one. */
 import prettyMs from 'pretty-ms';
-import { commandName, commandOutput } from '../base/commands.mjs';
-import { loadSettings } from '../cluster/settings/load.js';
-import { restoreRequest } from '../cluster/settings/restore.js';
-import type { ClusterSettings } from '../cluster/settings/schema.js';
-import { backupsVolume } from '../cluster/topology.js';
-import { withCancellation } from './lib/cancellation.js';
-import { openCommand } from './lib/command-line.js';
-import { main } from './lib/command.js';
-import { projectDirectory } from './lib/paths.js';
-import { openProgress } from './lib/progress.js';
+import { commandName, commandOutput } from '../../base/commands.mjs';
+import { loadSettings } from '../../cluster/settings/load.js';
+import { restoreRequest } from '../../cluster/settings/restore.js';
+import type { ClusterSettings } from '../../cluster/settings/schema.js';
+import { backupsVolume } from '../../cluster/topology.js';
+import { withCancellation } from '../lib/cancellation.js';
+import { openCommand } from '../lib/command-line.js';
+import { projectDirectory } from '../lib/paths.js';
+import { openProgress } from '../lib/progress.js';
 import {
   parseRecoveryTarget,
   parseRestorePoint,
   recoveryTargetText,
   type RecoveryTarget,
-} from './lib/recovery-target.js';
-import { openReport } from './lib/report.js';
-import { bringBack } from './operations/backups/bring-back.js';
-import { bringUp } from './operations/deploy/bring-up.js';
-import { finishedIn, progressIn } from './operations/deploy/deploy-lines.js';
-import { restoredText } from './operations/backups/restore-data.js';
-import { exportCommand, prepareRestore } from './operations/backups/restore.js';
-import { paintFor } from './status/format.js';
-import { withLive } from './access/open.js';
-import { statusPage } from './status/status-page.js';
+} from '../lib/recovery-target.js';
+import { openReport } from '../lib/report.js';
+import { bringBack } from '../operations/backups/bring-back.js';
+import { bringUp } from '../operations/deploy/bring-up.js';
+import { finishedIn, progressIn } from '../operations/deploy/deploy-lines.js';
+import { restoredText } from '../operations/backups/restore-data.js';
+import { exportCommand, prepareRestore } from '../operations/backups/restore.js';
+import { paintFor } from '../status/format.js';
+import { withLive } from '../access/open.js';
+import { statusPage } from '../status/status-page.js';
 
-const command = openCommand('restore')
+interface Options {
+  readonly to: string;
+  readonly as: string;
+  readonly from?: string;
+  readonly allowPartial?: boolean;
+  readonly restorePoint?: boolean;
+}
+
+export const command = openCommand('restore')
   .description('Make a new cluster from a backup, or bring back a lost one. No data is overwritten.')
   .requiredOption(
     '--to <moment>',
@@ -44,17 +51,10 @@ subscriptions are disabled. Commands find it by the variable PGRAFT_PREFIX. Unde
 declared ports and its passwords again: docs/guide/disaster-recovery.md.
 
 Example: ${commandName('restore', '--to')} "2026-12-21 17:59:30" --as before-the-drop`,
-  )
-  .parse();
-const { to, as, from, allowPartial, restorePoint } = command.opts<{
-  to: string;
-  as: string;
-  from?: string;
-  allowPartial?: boolean;
-  restorePoint?: boolean;
-}>();
+  );
 
-await main(async () => {
+export async function run(): Promise<number> {
+  const { to, as, from, allowPartial, restorePoint } = command.opts<Options>();
   const begun = performance.now();
   const moment = restorePoint ? parseRestorePoint(to) : parseRecoveryTarget(to);
   const settings = loadSettings(projectDirectory);
@@ -78,7 +78,7 @@ await main(async () => {
       `Connect with: psql "${commandOutput('url')}". ${commandName('destroy')} removes it${backupsLeft(prepared.settings)}.`,
   );
   return 0;
-});
+}
 
 /** A destroy keeps backups, because the restored cluster may have become the one in use. */
 function backupsLeft({ prefix, backup }: ClusterSettings): string {
@@ -88,6 +88,7 @@ function backupsLeft({ prefix, backup }: ClusterSettings): string {
 }
 
 async function restoreInPlace(settings: ClusterSettings, moment: RecoveryTarget, begun: number): Promise<number> {
+  const { to, as, from, allowPartial, restorePoint } = command.opts<Options>();
   const progress = openProgress(process.stdout, process.stderr);
   const output = (line: string) => {
     const finished = finishedIn(line, as);

@@ -5,26 +5,29 @@
 import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { readRecord, recordPath } from '../cluster/cluster-record.js';
-import { hookAddress } from '../cluster/hooks.js';
-import { loadSettings } from '../cluster/settings/load.js';
-import { stackId } from '../cluster/state-path.js';
-import { main, statusOf, waitForExit } from './lib/command.js';
-import { programDirectory, projectDirectory } from './lib/paths.js';
-import { $ } from './lib/shell.js';
+import { Command } from 'commander';
+import { readRecord, recordPath } from '../../cluster/cluster-record.js';
+import { hookAddress } from '../../cluster/hooks.js';
+import { loadSettings } from '../../cluster/settings/load.js';
+import { stackId } from '../../cluster/state-path.js';
+import { statusOf, waitForExit } from '../lib/command.js';
+import { programDirectory, projectDirectory } from '../lib/paths.js';
+import { $ } from '../lib/shell.js';
 
-const [action = '', output = ''] = process.argv.slice(2);
 const terraform = process.env['TERRAFORM_BINARY_NAME'] ?? 'terraform';
 const initLimit = 600_000;
 
-await main(async () => {
+export const command = new Command('stacks').argument('<action>').argument('<directory>');
+
+export async function run(): Promise<number> {
+  const [action = '', output = ''] = command.args;
   const synthesis = [join(programDirectory, 'scripts/synth.mjs')];
-  const status = await run(process.execPath, synthesis, projectDirectory, { CDKTF_OUTDIR: output });
+  const status = await runChild(process.execPath, synthesis, projectDirectory, { CDKTF_OUTDIR: output });
   if (status !== 0) return status;
   const directory = join(output, 'stacks', stackId);
   const initialized = await initialize(directory);
-  return initialized === 0 ? run(terraform, argumentsOf(action), directory) : initialized;
-});
+  return initialized === 0 ? runChild(terraform, argumentsOf(action), directory) : initialized;
+}
 
 function argumentsOf(action: string): string[] {
   const options = ['-auto-approve', '-input=false'];
@@ -46,7 +49,7 @@ async function initialize(directory: string): Promise<number> {
 }
 
 /** The child inherits stdout and stderr, so that Terraform can still write if it outlives this process. */
-async function run(program: string, args: readonly string[], cwd: string, env = {}): Promise<number> {
+async function runChild(program: string, args: readonly string[], cwd: string, env = {}): Promise<number> {
   const child = spawn(program, [...args], {
     cwd,
     env: { ...process.env, ...env },

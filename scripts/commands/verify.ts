@@ -1,33 +1,35 @@
 /** npm run verify: checks that all servers hold the same, sound data. */
-import { commandName } from '../base/commands.mjs';
-import { loadSettings } from '../cluster/settings/load.js';
-import { withCancellation } from './lib/cancellation.js';
-import { openCommand } from './lib/command-line.js';
-import { main } from './lib/command.js';
-import { projectDirectory } from './lib/paths.js';
-import { openProgress } from './lib/progress.js';
-import { progressReport } from './lib/report.js';
-import { withLive } from './access/open.js';
-import { noClusterMessage } from './status/show-status.js';
-import { AbandonedError } from './verify/replay.js';
-import { outcomeOf, type Verification } from './verify/result.js';
-import { detailLines, verdictOf } from './verify/summary.js';
-import { verifyCluster } from './verify/verify-cluster.js';
+import { commandName } from '../../base/commands.mjs';
+import { loadSettings } from '../../cluster/settings/load.js';
+import { withCancellation } from '../lib/cancellation.js';
+import { openCommand } from '../lib/command-line.js';
+import { projectDirectory } from '../lib/paths.js';
+import { openProgress } from '../lib/progress.js';
+import { progressReport } from '../lib/report.js';
+import { withLive } from '../access/open.js';
+import { noClusterMessage } from '../status/show-status.js';
+import { AbandonedError } from '../verify/replay.js';
+import { outcomeOf, type Verification } from '../verify/result.js';
+import { detailLines, verdictOf } from '../verify/summary.js';
+import { verifyCluster } from '../verify/verify-cluster.js';
 
 const statuses = { passed: 0, failed: 1, noCluster: 2, incomplete: 3 };
 
-const command = openCommand('verify')
+interface Options {
+  readonly json?: boolean;
+}
+
+export const command = openCommand('verify')
   .description('Check that all servers hold the same, sound data: rows, indexes, page checksums and retained WAL.')
   .option('--json', 'print the result as one JSON value')
   .addHelpText(
     'after',
     '\nIt reads all data on every server while clients keep writing, and discards nothing. See docs/reference/verify.md.\n' +
       '\nExit status: 0 passed, 1 failed, 2 no cluster, 3 not all could be checked.',
-  )
-  .parse();
-const { json = false } = command.opts<{ json?: boolean }>();
+  );
 
-await main(async () => {
+export async function run(): Promise<number> {
+  const { json = false } = command.opts<Options>();
   const settings = loadSettings(projectDirectory);
   return withLive(settings, async (live) => {
     if ((await live.docker.objects(settings.prefix)).containers.length === 0) {
@@ -46,9 +48,10 @@ await main(async () => {
       return statuses.incomplete;
     }
   });
-});
+}
 
 function print(result: Verification): number {
+  const { json = false } = command.opts<Options>();
   const outcome = outcomeOf(result);
   const again =
     outcome === 'failed'

@@ -1,14 +1,26 @@
 /** npm run maintain: stops one server for the duration of a command, while the others keep serving. */
 import { spawn } from 'node:child_process';
-import { commandName } from '../base/commands.mjs';
-import { openCommand, serverArgument } from './lib/command-line.js';
-import { main, waitForExit } from './lib/command.js';
-import { UserError } from './lib/errors.js';
-import { $ } from './lib/shell.js';
-import { changeCluster } from './operations/change-cluster.js';
-import { maintain, maintainedSentence, type RunCommand } from './operations/leader/maintain.js';
+import { commandName } from '../../base/commands.mjs';
+import { openCommand, serverArgument } from '../lib/command-line.js';
+import { waitForExit } from '../lib/command.js';
+import { UserError } from '../lib/errors.js';
+import { $ } from '../lib/shell.js';
+import { changeCluster } from '../operations/change-cluster.js';
+import { maintain, maintainedSentence, type RunCommand } from '../operations/leader/maintain.js';
 
-const command = openCommand('maintain')
+const runProgram: RunCommand = async ([program = '', ...args], environment) => {
+  const child = spawn(program, args, { stdio: 'inherit', env: { ...process.env, ...environment } });
+  // forward the signals that reach only this process
+  const pass = (name: NodeJS.Signals) => child.kill(name);
+  for (const name of ['SIGTERM', 'SIGHUP'] as const) process.on(name, pass);
+  try {
+    return await waitForExit(child);
+  } finally {
+    for (const name of ['SIGTERM', 'SIGHUP'] as const) process.off(name, pass);
+  }
+};
+
+export const command = openCommand('maintain')
   .description('Take one server out of service, run a command, and bring the server back.')
   .usage('[--force] <node> [-- command]')
   .argument('<node>', 'name, container or id of the server', serverArgument)
@@ -30,36 +42,22 @@ status is the command's. Take the server out of your connection poolers before: 
 
 Example: ${commandName('maintain')} replica1 -- sh -c 'docker run --rm --volumes-from $MAINTAIN_CONTAINER alpine du -sh /var/lib/postgresql'`,
   )
-  .passThroughOptions()
-  .parse();
+  .passThroughOptions();
 
-const [node = '', ...after] = command.args;
-// commander passes on all that follows the server
-const rest = after[0] === '--force' ? after.slice(1) : after;
-const force = after[0] === '--force' || command.opts<{ force?: boolean }>().force === true;
-// npm takes the first -- away, and leaves a second one
-const given = rest[0] === '--' ? rest.slice(1) : rest;
-
-const run: RunCommand = async ([program = '', ...args], environment) => {
-  const child = spawn(program, args, { stdio: 'inherit', env: { ...process.env, ...environment } });
-  // forward the signals that reach only this process
-  const pass = (name: NodeJS.Signals) => child.kill(name);
-  for (const name of ['SIGTERM', 'SIGHUP'] as const) process.on(name, pass);
-  try {
-    return await waitForExit(child);
-  } finally {
-    for (const name of ['SIGTERM', 'SIGHUP'] as const) process.off(name, pass);
-  }
-};
-
-await main(async () => {
+export async function run(): Promise<number> {
+  const [node = '', ...after] = command.args;
+  // commander passes on all that follows the server
+  const rest = after[0] === '--force' ? after.slice(1) : after;
+  const force = after[0] === '--force' || command.opts<{ force?: boolean }>().force === true;
+  // npm takes the first -- away, and leaves a second one
+  const given = rest[0] === '--' ? rest.slice(1) : rest;
   await expectProgram(given[0]);
   return changeCluster(`${commandName('maintain')} ${node}`, async (live, { report, cancellation }) => {
-    const maintained = await maintain(live, { node, command: given, force, run, report, cancellation });
+    const maintained = await maintain(live, { node, command: given, force, run: runProgram, report, cancellation });
     console.log(maintainedSentence(maintained));
     return maintained.status;
   });
-});
+}
 
 /** Checks the command first, so that no server is stopped in vain. */
 async function expectProgram(program: string | undefined): Promise<void> {

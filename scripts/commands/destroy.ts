@@ -1,24 +1,26 @@
 /** npm run destroy: removes the cluster and all its resources, including the data. */
 import prettyMs from 'pretty-ms';
-import { commandName } from '../base/commands.mjs';
-import { loadSettings } from '../cluster/settings/load.js';
-import { openCommand } from './lib/command-line.js';
-import { main } from './lib/command.js';
-import { UserError } from './lib/errors.js';
-import { listed } from './lib/guards.js';
-import { projectDirectory } from './lib/paths.js';
-import { openProgress } from './lib/progress.js';
-import { ask } from './lib/question.js';
-import { takeDown, type RemovedObject } from './operations/deploy/take-down.js';
+import { commandName } from '../../base/commands.mjs';
+import { loadSettings } from '../../cluster/settings/load.js';
+import { openCommand } from '../lib/command-line.js';
+import { UserError } from '../lib/errors.js';
+import { listed } from '../lib/guards.js';
+import { projectDirectory } from '../lib/paths.js';
+import { openProgress } from '../lib/progress.js';
+import { ask } from '../lib/question.js';
+import { takeDown, type RemovedObject } from '../operations/deploy/take-down.js';
 
-const command = openCommand('destroy')
+interface Options {
+  readonly yes?: boolean;
+  readonly autoApprove?: boolean;
+}
+
+export const command = openCommand('destroy')
   .description('Remove the cluster: containers, network and volumes with all data.')
   .option('-y, --yes', 'do not ask')
-  .option('--auto-approve', 'the same as --yes')
-  .parse();
-const options = command.opts<{ yes?: boolean; autoApprove?: boolean }>();
+  .option('--auto-approve', 'the same as --yes');
 
-await main(async () => {
+export async function run(): Promise<number> {
   const begin = performance.now();
   const settings = loadSettings(projectDirectory);
   const { prefix } = settings;
@@ -40,10 +42,11 @@ await main(async () => {
   console.log(removed.length === 0 ? 'there was nothing to remove' : `removed: ${listed(removed)}`);
   console.log(`Done in ${prettyMs(performance.now() - begin)}.`);
   return 0;
-});
+}
 
 async function confirmed(prefix: string, found: readonly RemovedObject[]): Promise<boolean> {
-  if (options.yes === true || options.autoApprove === true) return true;
+  const { yes = false, autoApprove = false } = command.opts<Options>();
+  if (yes || autoApprove) return true;
   if (!process.stdin.isTTY)
     throw new UserError(
       `this removes all data; without a terminal, confirm it with: ${commandName('destroy', '--yes')}`,

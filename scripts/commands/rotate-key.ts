@@ -1,24 +1,22 @@
 /** npm run rotate-key: rotates the Raft authentication key while the servers run. */
 import prettyMs from 'pretty-ms';
-import { commandName } from '../base/commands.mjs';
-import { openCommand } from './lib/command-line.js';
-import { main } from './lib/command.js';
-import { readSecrets, secretsPath, writeSecrets, type Secrets } from './lib/secrets.js';
-import { changeCluster } from './operations/change-cluster.js';
-import { rotateKey } from './operations/members/rotate-key.js';
+import { commandName } from '../../base/commands.mjs';
+import { openCommand } from '../lib/command-line.js';
+import { readSecrets, secretsPath, writeSecrets, type Secrets } from '../lib/secrets.js';
+import { changeCluster } from '../operations/change-cluster.js';
+import { rotateKey } from '../operations/members/rotate-key.js';
 
-openCommand('rotate-key')
+export const command = openCommand('rotate-key')
   .description('Rotate the key with which the servers authenticate each other, without interrupting writes.')
   .addHelpText(
     'after',
     '\nEvery server has to answer: first all of them learn the new key, then all use it, then all forget the former one. Each step is\n' +
       'seen on every server before the next. After an interruption or failure the cluster keeps running with both keys: run it again.\n' +
       `\nExample: ${commandName('rotate-key')}`,
-  )
-  .parse();
+  );
 
-await main(async () =>
-  changeCluster(commandName('rotate-key'), async (live, { report, cancellation: { end } }) => {
+export async function run(): Promise<number> {
+  return changeCluster(commandName('rotate-key'), async (live, { report, cancellation: { end } }) => {
     const begin = performance.now();
     const path = secretsPath(live.prefix);
     const remembered = readSecrets(path) !== undefined;
@@ -33,5 +31,5 @@ await main(async () =>
         'Connections that were open stay open.',
     );
     return 0;
-  }),
-);
+  });
+}

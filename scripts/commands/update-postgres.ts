@@ -1,21 +1,18 @@
 /** npm run update-postgres: makes the next deploy install the newest minor release of PostgreSQL 17. */
-import { commandName } from '../base/commands.mjs';
-import { loadSettings } from '../cluster/settings/load.js';
-import { openCommand } from './lib/command-line.js';
-import { main } from './lib/command.js';
-import { withOperation } from './lib/operation.js';
-import { projectDirectory } from './lib/paths.js';
-import { openReport } from './lib/report.js';
-import { findReleases, requestRelease } from './operations/deploy/update-postgres.js';
-import { openEngines } from './access/engines.js';
+import { commandName } from '../../base/commands.mjs';
+import { loadSettings } from '../../cluster/settings/load.js';
+import { openCommand } from '../lib/command-line.js';
+import { withOperation } from '../lib/operation.js';
+import { projectDirectory } from '../lib/paths.js';
+import { openReport } from '../lib/report.js';
+import { findReleases, requestRelease } from '../operations/deploy/update-postgres.js';
+import { openEngines } from '../access/engines.js';
 
-openCommand('update-postgres')
-  .description(
-    "Look for a newer minor release of PostgreSQL 17 in Debian's packages; where there is one, the next deploy builds an image with it. No server is touched.",
-  )
-  .parse();
+export const command = openCommand('update-postgres').description(
+  "Look for a newer minor release of PostgreSQL 17 in Debian's packages; where there is one, the next deploy builds an image with it. No server is touched.",
+);
 
-await main(async () => {
+export async function run(): Promise<number> {
   const settings = loadSettings(projectDirectory);
   return withOperation(settings.prefix, commandName('update-postgres'), async () => {
     const look = async () => findReleases(settings, openEngines());
@@ -34,4 +31,4 @@ await main(async () => {
     );
     return 0;
   });
-});
+}

@@ -1,30 +1,27 @@
 /** npx pgraft_cluster: the documented cluster script, built on npm start. pgraft_cluster.mjs has checked the flags. */
-import { loadSettings } from '../cluster/settings/load.js';
-import type { ClusterSettings } from '../cluster/settings/schema.js';
-import { statePath } from '../cluster/state-path.js';
-import type { ClusterCall } from './lib/cluster-flags.mjs';
-import { main } from './lib/command.js';
-import { listed } from './lib/guards.js';
-import { projectDirectory } from './lib/paths.js';
-import { openProgress, type Progress } from './lib/progress.js';
-import { rememberSettings } from './lib/deploy-record.js';
-import { deployedIds } from './lib/terraform-state.js';
-import { initialize } from './operations/deploy/initialize.js';
-import { objectsOf, takeDown } from './operations/deploy/take-down.js';
-import { printStatus } from './status/show-status.js';
+import { loadSettings } from '../../cluster/settings/load.js';
+import type { ClusterSettings } from '../../cluster/settings/schema.js';
+import { statePath } from '../../cluster/state-path.js';
+import type { ClusterCall } from '../lib/cluster-flags.mjs';
+import { listed } from '../lib/guards.js';
+import { projectDirectory } from '../lib/paths.js';
+import { openProgress, type Progress } from '../lib/progress.js';
+import { rememberSettings } from '../lib/deploy-record.js';
+import { deployedIds } from '../lib/terraform-state.js';
+import { initialize } from '../operations/deploy/initialize.js';
+import { objectsOf, takeDown } from '../operations/deploy/take-down.js';
+import { printStatus } from '../status/show-status.js';
 
-/** Do what the flags ask for, and set the exit status. */
-export async function run(call: Exclude<ClusterCall, { action: 'help' }>): Promise<void> {
-  await main(async () => {
-    if (call.action === 'status') return printStatus(loadSettings(projectDirectory));
-    const progress = openProgress(process.stdout, process.stderr);
-    try {
-      await (call.action === 'init' ? init(call.nodes, progress) : destroy(progress));
-      return 0;
-    } finally {
-      progress.end();
-    }
-  });
+/** Do what the flags ask for. @returns the exit status */
+export async function run(call: Exclude<ClusterCall, { action: 'help' }>): Promise<number> {
+  if (call.action === 'status') return printStatus(loadSettings(projectDirectory));
+  const progress = openProgress(process.stdout, process.stderr);
+  try {
+    await (call.action === 'init' ? init(call.nodes, progress) : destroy(progress));
+    return 0;
+  } finally {
+    progress.end();
+  }
 }
 
 async function init(asked: number | undefined, progress: Progress): Promise<void> {

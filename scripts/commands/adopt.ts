@@ -1,0 +1,25 @@
+/** npm run adopt: adopts a running cluster whose Terraform state is lost or belongs to another checkout. */
+import { commandName, projectNoun } from '../../base/commands.mjs';
+import { loadSettings } from '../../cluster/settings/load.js';
+import { openCommand } from '../lib/command-line.js';
+import { withOperation } from '../lib/operation.js';
+import { projectDirectory } from '../lib/paths.js';
+import { openReport } from '../lib/report.js';
+import { adopt } from '../operations/recovery/adopt.js';
+import { reviewText } from '../plan/markdown.js';
+import { openDocker } from '../access/docker.js';
+
+export const command = openCommand('adopt').description(
+  `Adopt a running cluster into this ${projectNoun} when its Terraform state was lost or is in another ${projectNoun}. Nothing in Docker is changed.`,
+);
+
+export async function run(): Promise<number> {
+  const settings = loadSettings(projectDirectory);
+  const { prefix } = settings;
+  const review = await withOperation(prefix, commandName('adopt'), async () =>
+    adopt(settings, openDocker(), openReport()),
+  );
+  console.log(`\n${reviewText(review)}\n`);
+  console.log(`Cluster ${prefix} is operated from this ${projectNoun} now; operate it from no other one.`);
+  return 0;
+}
