@@ -23,8 +23,8 @@ import { withLock } from '../base/lock.mjs';
 
 /** A change of these changes every build. npm writes the last one at the end of each install. */
 const tools = ['package.json', 'setup/bundle.mjs', 'setup/declarations.mjs', 'node_modules/.package-lock.json'];
-/** Milliseconds after which no process is expected to load a part of a former build. */
-const keepFormer = 24 * 3_600_000;
+/** Milliseconds after a build by which no process is expected to load a part of the one before. */
+const keepFormer = 3_600_000;
 
 /** @param {Target} target */
 export function directoryOf(target) {
@@ -38,14 +38,13 @@ export async function ensureBuilt(target) {
   await withLock(`${directoryOf(target)}.lock`, work, () => undefined);
 }
 
-/** Remove the files that only former builds have. @param {Target} target @param {number} [age] in milliseconds */
-export function removeFormer(target, age = 0) {
+/** Remove the files that only former builds have. @param {Target} target */
+export function removeFormer(target) {
   const directory = directoryOf(target);
-  const kept = new Set([stampOf(target), ...readStamp(target).files.map((file) => join(directory, file))]);
+  const kept = new Set([stampOf(target), ...(readStamp(target)?.files ?? []).map((file) => join(directory, file))]);
   for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
     const path = join(directory, name);
-    const found = kept.has(path) ? undefined : statSync(path, { throwIfNoEntry: false });
-    if (found?.isFile() && found.mtimeMs <= Date.now() - age) rmSync(path, { force: true });
+    if (!kept.has(path) && statSync(path, { throwIfNoEntry: false })?.isFile()) rmSync(path, { force: true });
   }
 }
 
@@ -60,11 +59,11 @@ function entriesOf(target) {
 
 /** @param {Target} target */
 function isCurrent(target) {
+  const stamp = readStamp(target);
   try {
-    const { sources, hash } = readStamp(target);
-    return hash === hashOf(target, sources);
+    return stamp !== undefined && stamp.hash === hashOf(target, stamp.sources);
   } catch {
-    return false; // never built, a build has not finished, or a source is gone
+    return false; // a source is gone
   }
 }
 
@@ -73,9 +72,13 @@ function stampOf(target) {
   return join(directoryOf(target), 'stamp.json');
 }
 
-/** @param {Target} target @returns {{ hash: string, sources: string[], files: string[] }} */
+/** @param {Target} target @returns {{ hash: string, sources: string[], files: string[] } | undefined} */
 function readStamp(target) {
-  return JSON.parse(readFileSync(stampOf(target), 'utf8'));
+  try {
+    return JSON.parse(readFileSync(stampOf(target), 'utf8'));
+  } catch {
+    return undefined; // never built, or the build has not finished
+  }
 }
 
 /** Of contents, not times, so that a copy of a checkout needs no build. @param {Target} target @param {string[]} sources */
@@ -99,6 +102,8 @@ async function build(target) {
   const hash = hashOf(target, sources);
   const wasEdited = sources.some((file) => statSync(join(programDirectory, file)).ctimeMs > begun);
   makeDirectory(directory);
+  const last = statSync(stampOf(target), { throwIfNoEntry: false });
+  if (last !== undefined && last.mtimeMs < begun - keepFormer) removeFormer(target);
   rmSync(stampOf(target), { force: true });
   syncPath(directory);
   for (const [path, text] of files) {
@@ -107,7 +112,6 @@ async function build(target) {
   }
   const names = [...files.keys()].map((path) => path.slice(directory.length + 1));
   replaceFile(stampOf(target), JSON.stringify({ hash: wasEdited ? '' : hash, sources, files: names }));
-  removeFormer(target, keepFormer);
 }
 
 /** @param {Target} target @returns {Promise<Build>} */

@@ -11,6 +11,7 @@ import {
   rmSync,
   statSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -42,6 +43,7 @@ describe('the build of a checkout', () => {
   const setWord = (word: string) => {
     write('cluster/word.ts', `export const word: string = '${word}';\n`);
   };
+  const parts = () => readdirSync(join(project, 'dist/cli'));
   const lastBuild = () => statSync(join(project, 'dist/cli/cli.js')).ino;
   const moveTo = (...path: string[]) => {
     mkdirSync(dirname(join(parent, ...path)), { recursive: true });
@@ -133,7 +135,21 @@ describe('the build of a checkout', () => {
       }
       console.log((await import('../cluster/word.js')).word);`,
     );
+    node('scripts/run.mjs', 'first');
+    for (const file of parts()) utimesSync(join(project, 'dist/cli', file), 0, 0);
     expect(command().stdout).toBe('newer\nhello\n');
+  });
+
+  it('removes the parts that were replaced long ago', () => {
+    command();
+    const first = parts();
+    setWord('second');
+    command();
+    expect(parts()).toEqual(expect.arrayContaining(first));
+    utimesSync(join(project, 'dist/cli/stamp.json'), 0, 0);
+    setWord('third');
+    expect(command().stdout).toBe('third\n');
+    expect(parts()).not.toEqual(expect.arrayContaining(first));
   });
 
   it('bundles packages, and notices a new npm install', () => {
