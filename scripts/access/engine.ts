@@ -94,7 +94,11 @@ export class Engine {
   }
 
   async hasImage(tag: string): Promise<boolean> {
-    return (await this.rows(['image', 'ls', '--quiet', tag])).length > 0;
+    // `image ls` goes through all of the engine's images
+    const args = ['image', 'inspect', '--format', '{{.Id}}', tag];
+    const { ok, problem, failure } = await this.run(args, { deadline: deadlines.query });
+    if (ok || failure === 'absent') return ok;
+    throw new UnreachableError(silence(this.name, problem));
   }
 
   async hasVolume(name: string): Promise<boolean> {

@@ -1,7 +1,9 @@
 /** Reads everything that the verdict on a cluster depends on. Each command that gives one calls this, so they agree. */
-import { withVerification } from '../verify/record.js';
+import { readVerification } from '../verify/record.js';
 import { readBackups } from './backups.js';
 import { readMissing } from './dependencies.js';
+import type { ClusterObjects, Docker } from '../access/docker.js';
+import type { Sql } from '../access/sql.js';
 import type { Live } from '../access/open.js';
 import { readPendingSettings } from './pending-settings.js';
 import { readPressures } from './pressure.js';
@@ -31,35 +33,31 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
     readPoolers(docker, objects, detailsDeadline),
   ]);
   if (view === undefined) return undefined;
-  const exporter = await readExporter(objects, view);
-  const protection = await readProtectionView(view, {
-    docker,
-    sql,
-    volumes: objects.volumes,
-    deadline: detailsDeadline,
-  });
-  if (sql === undefined) return { ...view, poolers, exporter, protection };
+  // first, because it counts the connections, and readMissing() makes some
+  const pressures = sql && (await readPressures(sql, answeringServers(view), detailsDeadline));
+  const writer = sql && primaryOf(view)?.container;
+  const [missing, exporter, protection, details] = await Promise.all([
+    writer === undefined ? undefined : readMissing(docker, writer, databasesDeadline),
+    readExporter(objects, view),
+    readProtectionView(view, { docker, sql, volumes: objects.volumes, deadline: detailsDeadline }),
+    sql && readDetails({ docker, sql }, view, objects),
+  ]);
+  return { ...view, poolers, exporter, protection, ...(details && { ...details, pressures, missing }) };
+}
+
+/** A server has one session, and a query's deadline includes its wait for those before it. */
+async function readDetails(
+  { docker, sql }: { readonly docker: Docker; readonly sql: Sql },
+  view: ClusterView,
+  { containers }: ClusterObjects,
+) {
   const answering = answeringServers(view);
   const primary = primaryOf(view)?.endpoint;
   const differences = await readSettingDifferences(sql, answering, detailsDeadline);
-  const pressures = await readPressures(sql, answering, detailsDeadline);
   const backups = primary === undefined ? undefined : await readBackups(sql, primary, detailsDeadline);
-  const writer = primaryOf(view)?.container;
-  const [failovers, pendingSettings, missing] = await Promise.all([
+  const [failovers, pendingSettings] = await Promise.all([
     readFailovers({ docker, sql }, view, detailsDeadline),
-    readPendingSettings(sql, answering, { containers: objects.containers, deadline: detailsDeadline }),
-    writer === undefined ? undefined : readMissing(docker, writer, databasesDeadline),
+    readPendingSettings(sql, answering, { containers, deadline: detailsDeadline }),
   ]);
-  return withVerification(live, {
-    ...view,
-    poolers,
-    exporter,
-    protection,
-    differences,
-    pressures,
-    backups,
-    failovers,
-    pendingSettings,
-    missing,
-  });
+  return { differences, backups, failovers, pendingSettings, verification: await readVerification({ sql }, view) };
 }

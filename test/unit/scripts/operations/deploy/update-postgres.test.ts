@@ -21,7 +21,10 @@ function fakeDocker(images: readonly string[], printed: string | undefined) {
   const lines: string[] = [];
   const docker = dockerAnswering((args) => {
     lines.push(args.join(' '));
-    if (args[0] === 'image') return images.includes(args.at(-1) ?? '') ? '0a1b\n' : '';
+    if (args[0] === 'image')
+      return images.includes(args.at(-1) ?? '')
+        ? '0a1b\n'
+        : { exitCode: 1, stderr: 'Error response from daemon: No such image: x' };
     return printed ?? { exitCode: 100, stderr: 'E: Failed to fetch InRelease' };
   });
   return { docker, lines };
