@@ -15,17 +15,30 @@ const nodeGlobals = [
   'setTimeout',
 ];
 
+/**
+ * A rule of its own, because a second use of no-restricted-syntax for the same files would replace the first.
+ *
+ * @param {string} selector @param {string} message
+ * @returns {import('eslint').Rule.RuleModule}
+ */
+function forbid(selector, message) {
+  return {
+    create: (context) => ({
+      [selector]: (/** @type {import('eslint').Rule.Node} */ node) => context.report({ node, message }),
+    }),
+  };
+}
+
 const ofCheckout = '/npm (run|start)|(this|that|another) checkout/';
-/** A rule of its own, because a second use of no-restricted-syntax for the same files would replace the first. */
-const commandNames = {
-  /** @param {import('eslint').Rule.RuleContext} context */
-  create: (context) => ({
-    /** @param {import('eslint').Rule.Node} node */
-    [`Literal[value=${ofCheckout}], TemplateElement[value.raw=${ofCheckout}]`](node) {
-      const message = 'An installed package has no npm scripts: use commandName() or projectNoun of base/commands.mjs.';
-      context.report({ node, message });
-    },
-  }),
+const ownRules = {
+  'command-names': forbid(
+    `Literal[value=${ofCheckout}], TemplateElement[value.raw=${ofCheckout}]`,
+    'An installed package has no npm scripts: use commandName() or projectNoun of base/commands.mjs.',
+  ),
+  'zod-import': forbid(
+    "ImportDeclaration[source.value='zod'][importKind='value'] > ImportSpecifier[imported.name='z']",
+    'Write import * as z: this form bundles all of zod, which every command then has to parse.',
+  ),
 };
 
 export default tseslint.config(
@@ -64,8 +77,8 @@ export default tseslint.config(
     files: ['{cluster,constructs,scripts,setup}/**/*.{ts,mjs}', 'main.ts'],
     // the settings' descriptions are text of the manual
     ignores: ['cluster/settings/{schema,page,props-source}.ts'],
-    plugins: { pgraft: { rules: { 'command-names': commandNames } } },
-    rules: { 'pgraft/command-names': 'error' },
+    plugins: { pgraft: { rules: ownRules } },
+    rules: { 'pgraft/command-names': 'error', 'pgraft/zod-import': 'error' },
   },
   {
     files: ['**/*.mjs'],

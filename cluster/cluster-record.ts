@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { commandName } from '../base/commands.mjs';
 import { readTextFile } from '../base/text-file.mjs';
 import { restoreRequest } from './settings/restore.js';

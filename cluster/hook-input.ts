@@ -9,7 +9,7 @@
  *
  * A destroy hook therefore knows both the node that goes and the nodes that stay.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { hookNames, hookTable, nodeId, type HookName, type InputOf } from './hooks.js';
 import { backupSettings } from './settings/backup.js';
 import { restoreRequest } from './settings/restore.js';

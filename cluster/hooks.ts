@@ -2,7 +2,7 @@
  * Every hook, declared once. A hook is a `terraform_data` resource that runs `scripts/hooks/<name>.ts`; the constructs
  * give it its triggers and its place in the order. Pure.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { maximumNodes } from './topology.js';
 
 export interface Hook {

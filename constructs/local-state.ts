@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Construct } from 'constructs';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { HookName } from '../cluster/hooks.js';
 import { stackDirectory } from './hook.js';
 import { coreOf, stackOf } from './resource.js';

@@ -23,7 +23,10 @@ const bundledPackages = [
 
 /** What each format lacks of the other: the bundled CommonJS packages need `require`, our sources their own URL. */
 const banners = {
-  esm: "import { createRequire as bundleRequire } from 'node:module'; const bundleUrl = import.meta.url, require = bundleRequire(bundleUrl);",
+  esm:
+    "import { createRequire as bundleRequire } from 'node:module'; const bundleUrl = import.meta.url, require = bundleRequire(bundleUrl);" +
+    // as Node.js 21 has it; otherwise pg loads all of fetch to find out that it does not run at Cloudflare
+    " const navigator = globalThis.navigator ?? { userAgent: 'Node.js' };",
   cjs: "'use strict'; const bundleUrl = require('node:url').pathToFileURL(__filename).href;",
 };
 
@@ -39,6 +42,8 @@ export async function bundle(entryPoints, outdir, format) {
     ...{ absWorkingDir: programDirectory, entryPoints, outdir, write: false, metafile: true, logLevel: 'silent' },
     ...{ bundle: true, format, splitting: isModule, platform: 'node', target: 'node20', preserveSymlinks: true },
     ...{ sourcemap: true, sourcesContent: false, banner: { js: banners[format] } },
+    // Less to parse at each start. Node prints the whole line of an uncaught error.
+    ...{ minifyWhitespace: isModule, lineLimit: 200 },
     plugins: [ownLocation(outdir), packages, ...(isModule ? [sharedWithLauncher(outdir)] : [])],
   }).catch(explain);
   const entries = Object.keys(entryPoints).map((name) => join(outdir, `${name}.js`));

@@ -1,5 +1,5 @@
 /** The setting `backup`: where backups go, when they are made, and how long they are kept. Pure. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { numberBetween, objectLike, optional } from './types.js';
 
 const text = (what: string) => z.string({ error: `not text; write ${what}` }).min(1, { error: `empty; write ${what}` });

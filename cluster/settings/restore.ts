@@ -1,5 +1,5 @@
 /** The prop `restoreFrom`: the backup that a cluster without data begins with. Pure. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { flag, objectLike } from './types.js';
 
 const text = (what: string) => z.string({ error: `not text; write ${what}` }).min(1, { error: `empty; write ${what}` });

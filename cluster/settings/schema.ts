@@ -2,7 +2,7 @@
  * Every setting of a cluster, declared once. Its variable and its name in the review follow from the entry; `npm run docs`
  * generates its prop and its row on the settings page. Pure.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { defaultPorts, portsInside } from '../endpoints.js';
 import { exporterSettings } from '../exporter.js';
 import { poolerSettings } from '../pooler.js';

@@ -1,6 +1,6 @@
 /** The types of the settings' values: bounded numbers, optional features, names and lists of them. Pure. */
 import { isIP } from 'node:net';
-import { z } from 'zod';
+import * as z from 'zod';
 import { ownedPostgresSetting, refusedValue } from './postgres.js';
 
 /** The longest prefix for which the longest host name, `<prefix>-replica8`, still has at most 63 characters. */

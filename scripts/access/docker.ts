@@ -1,5 +1,5 @@
 /** A cluster's objects in Docker, over all its engines. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { commandName } from '../../base/commands.mjs';
 import { portsInside, publishedEndpoint, type Endpoint } from '../../cluster/endpoints.js';
 import {

@@ -1,5 +1,5 @@
 /** Runs and parses `pgraft-node state`, which works without PostgreSQL. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { serverMessage } from '../../base/commands.mjs';
 import type { Docker } from './docker.js';
 

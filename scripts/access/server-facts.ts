@@ -1,6 +1,6 @@
 /** Reads what a deploy has to know of a running server: its settings, and the objects that depend on them. */
 import pg from 'pg';
-import { z } from 'zod';
+import * as z from 'zod';
 import { askServer, type Answer } from './ask-server.js';
 import type { Docker } from './docker.js';
 

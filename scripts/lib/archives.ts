@@ -7,7 +7,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { join, resolve } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { backupSettings, type BackupSettings, type S3Store } from '../../cluster/settings/backup.js';
 import { projectEnvironment } from '../../cluster/settings/load.js';
 import { readTextFile } from '../../base/text-file.mjs';

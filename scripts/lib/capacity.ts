@@ -7,7 +7,7 @@
  */
 import { statfs } from 'node:fs/promises';
 import { freemem, hostname, totalmem } from 'node:os';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import type { ClusterTopology } from '../../cluster/topology.js';
 import { listObjects, type NamedObject } from './guards.js';

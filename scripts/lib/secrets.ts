@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { join, relative } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { readTextFile } from '../../base/text-file.mjs';
 import { readArchives } from './archives.js';
 import { messageOf, UserError } from './errors.js';

@@ -6,7 +6,7 @@
  */
 import { accessSync, constants, existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { commandName } from '../../base/commands.mjs';
 import { lockInfoPath, statePath } from '../../cluster/state-path.js';
 import { systemClock, type Clock } from './clock.js';

@@ -1,6 +1,6 @@
 /** What a deploy means for backups. Pure. */
 import { isDeepStrictEqual } from 'node:util';
-import { z } from 'zod';
+import * as z from 'zod';
 import { commandName } from '../../base/commands.mjs';
 import { scheduleText, type BackupSettings } from '../../cluster/settings/backup.js';
 import { count } from './format.js';

@@ -1,5 +1,5 @@
 /** Reads the declared cluster from the environment that a plan gives to the hooks. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { hookClusterVariable, hookInputVariable, readHookCall, type HookCluster } from '../../cluster/hook-input.js';
 import { hookEngineVariable, providerVariables } from '../../base/provider-engine.mjs';
 import { hookAddress } from '../../cluster/hooks.js';

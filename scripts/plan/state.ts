@@ -1,6 +1,6 @@
 /** Compares the declared cluster with the standalone stack's Terraform state, which is much faster than a plan. Pure. */
 import { isDeepStrictEqual } from 'node:util';
-import { z } from 'zod';
+import * as z from 'zod';
 import { trialHash } from '../../cluster/container-definition.js';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { hookResource, type HookName } from '../../cluster/hooks.js';

@@ -1,5 +1,5 @@
 /** Parses the parts of `terraform show -json` that the review uses. Pure. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { UserError } from '../lib/errors.js';
 
 const attributes = z.record(z.string(), z.unknown());

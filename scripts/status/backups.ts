@@ -1,5 +1,5 @@
 /** Reads backup state from the primary, which caches pgBackRest's last report to avoid querying a remote store. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { serverMessage } from '../../base/commands.mjs';
 import type { Endpoint } from '../../cluster/endpoints.js';
 import type { Sql } from '../access/sql.js';

@@ -1,5 +1,5 @@
 /** Reads backlogs that can eventually stop a server or slow a failover: WAL, slots, transactions and replay. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { readEach, type ServerEndpoint, type Sql } from '../access/sql.js';
 
 // Converts PostgreSQL's timestamp format to ISO 8601.

@@ -1,6 +1,6 @@
 /** The failovers of the last day and their causes. A cluster is healthy between them, so nothing else shows them. */
 import prettyMs from 'pretty-ms';
-import { z } from 'zod';
+import * as z from 'zod';
 import { commandName } from '../../base/commands.mjs';
 import { momentText } from './backup-lines.js';
 import type { Docker } from '../access/docker.js';

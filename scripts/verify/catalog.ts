@@ -1,5 +1,5 @@
 /** Lists what a database contains, as its primary has it. */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Sql } from '../access/sql.js';
 import type { Range } from './blocks.js';
 import { deadlineFor, type Inspection, type Subject } from './inspection.js';

@@ -2,7 +2,7 @@
  * Checks the page checksums on each server's disk, by reading its files. A query would get cached pages instead,
  * pg_checksums needs a stopped server, and a base backup skips a page whose header is garbage.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Sql } from '../access/sql.js';
 import { blockBytes, rangesOf } from './blocks.js';
 import { deadlineFor, type Inspection } from './inspection.js';

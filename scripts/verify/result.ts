@@ -1,5 +1,5 @@
 /** The result of a verification, as it is stored on the servers and printed by --json. Pure. */
-import { z } from 'zod';
+import * as z from 'zod';
 
 const place = {
   /** The container. */

@@ -2,7 +2,7 @@
  * Checks that no server would hand out a value of a sequence that another has used. Equality is not required: a primary
  * logs some values ahead of their use, and its standbys count those as used.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Database, Relation } from './catalog.js';
 import type { Server } from './replay.js';
 

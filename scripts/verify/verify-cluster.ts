@@ -1,5 +1,5 @@
 /** Checks that all servers hold the same, sound data while clients keep writing, and records the result. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { commandName } from '../../base/commands.mjs';
 import { stoppableClock } from '../lib/cancellation.js';
 import type { Report } from '../lib/report.js';

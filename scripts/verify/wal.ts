@@ -1,5 +1,5 @@
 /** Reads every record of the WAL that each server retains, with pg_walinspect, which follows the timelines. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { lsnOf, positionOf } from '../lib/lsn.js';
 import type { Docker } from '../access/docker.js';
 import { Damage, deadlineFor, type Inspection } from './inspection.js';

@@ -2,7 +2,7 @@
  * The clusters that the running deploy deletes, as after a change of prefix. Terraform removes their containers while
  * the new cluster's guard runs, and cannot be told to order the two.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { readHookStack } from '../../../cluster/hook-input.js';
 import { clusterLabel, hostPorts, type ClusterTopology } from '../../../cluster/topology.js';
 import { systemClock } from '../../lib/clock.js';

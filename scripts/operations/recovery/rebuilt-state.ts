@@ -6,7 +6,7 @@
  * server that differs from its declaration is recorded as it is, so that the next deploy replaces it normally.
  */
 import { randomUUID } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import { hookAddress, hookAt, type HookName } from '../../../cluster/hooks.js';
 import { definitionLabel, maximumNodes } from '../../../cluster/topology.js';
 import type { NamedObject } from '../../lib/guards.js';

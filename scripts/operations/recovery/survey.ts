@@ -1,5 +1,5 @@
 /** Collects each server's state and position for a recovery, from the entry points, which need no PostgreSQL. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { majority } from '../../../cluster/quorum.js';
 import { volumeName } from '../../../cluster/topology.js';
 import { UserError } from '../../lib/errors.js';
