@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 import { ensureBuilt } from '../../setup/dist.mjs';
@@ -21,10 +21,10 @@ it.each([
 });
 
 it('exports every type that the props and the construct have', () => {
-  const text = (file: string) => readFileSync(join(root, 'dist', 'lib', `${file}.d.ts`), 'utf8');
-  const declared = (text('constructs/props') + text('constructs/pgraft-cluster')).match(
-    /(?<=^export interface )Pgraft\w+/gm,
-  );
+  const text = (...path: string[]) => readFileSync(join(root, 'dist', 'lib', ...path), 'utf8');
+  const declarations = readdirSync(join(root, 'dist', 'lib', 'constructs')).map((file) => text('constructs', file));
+  // PgraftSettings is only the generated part of the props
+  const declared = declarations.join('').match(/(?<=^export interface )Pgraft(?!Settings)\w+/gm);
   expect(declared).toContain('PgraftPooler');
-  expect(text('index').match(/Pgraft\w+/g)).toEqual(expect.arrayContaining(declared ?? []));
+  expect(text('index.d.ts').match(/Pgraft\w+/g)).toEqual(expect.arrayContaining(declared ?? []));
 });
