@@ -10,7 +10,13 @@ const stack = new TerraformStack(app, 'shop');
 new DockerProvider(stack, 'docker');
 stack.addOverride('terraform.required_providers.docker.version', '3.9.0');
 
-const db = new PgraftCluster(stack, 'shop-db', { nodes: 3, postgresPort: 5432, raftPort: 7001, protectData: true });
+const db = new PgraftCluster(stack, 'shop-db', {
+  nodes: 3,
+  postgresPort: 5432,
+  raftPort: 7001,
+  pooler: true,
+  protectData: true,
+});
 
 const source = new TerraformAsset(stack, 'web-source', { path: 'web', type: AssetType.DIRECTORY });
 const image = new Image(stack, 'web-image', {

@@ -98,6 +98,9 @@ describe('web-application', () => {
     );
     const first = await visit();
     expect(first).toBe(1);
+    expect(await docker('exec', `${prefix}-shop-web`, 'cat', '/run/db/session_url')).toContain(
+      `@${prefix}-shop-db-rw:5433/app`,
+    );
 
     await docker('kill', `${prefix}-shop-db-primary`);
     expect(await visit()).toBe(first + 1);

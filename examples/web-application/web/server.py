@@ -5,8 +5,8 @@ import time
 
 import psycopg
 
-# all servers of the cluster; libpq takes the one that accepts writes
-with open("/run/db/url") as file:
+# the session address: one host that always leads to the primary
+with open("/run/db/session_url") as file:
     url = file.read()
 
 # a failover takes less than a second, a server that is cut off from the network some more
@@ -28,7 +28,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 text = f"visit {visit()}\n"
                 break
             except psycopg.OperationalError:
-                # the connection broke with the old primary: the new one is found by connecting again
+                # the session ended with the old primary; a new connection waits for the next one
                 if time.monotonic() > until:
                     raise
                 time.sleep(0.05)
