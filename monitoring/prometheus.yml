@@ -1,7 +1,8 @@
 # Scrape configuration of Prometheus for a cluster named pgraft with three servers; docs/guide/monitoring.md says how to use it.
 #
-# The names are those of the cluster's network (pgraft-network), on which Prometheus runs. Elsewhere on this machine write 127.0.0.1:8008, 127.0.0.1:8009
-# and 127.0.0.1:8010 for the servers (healthPort: 8008), and 127.0.0.1:9187 for pgraft-exporter:9187.
+# The addresses are those of the cluster's network (pgraft-network), on which Prometheus runs. Elsewhere on this machine write 127.0.0.1:8008, 127.0.0.1:8009
+# and 127.0.0.1:8010 for those of the servers (healthPort: 8008), and 127.0.0.1:9187 for pgraft-exporter:9187. Names without a port stay: the alerts match
+# a server's metrics of both jobs by `instance`.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -14,10 +15,12 @@ scrape_configs:
   - job_name: pgraft
     scrape_interval: 5s
     static_configs:
-      - targets: ['pgraft-primary:8008', 'pgraft-replica1:8008', 'pgraft-replica2:8008']
-        labels: { cluster: pgraft }
-    relabel_configs:
-      - { source_labels: [__address__], regex: '([^:]+):\d+', target_label: instance }
+      - targets: ['pgraft-primary:8008']
+        labels: { cluster: pgraft, instance: pgraft-primary }
+      - targets: ['pgraft-replica1:8008']
+        labels: { cluster: pgraft, instance: pgraft-replica1 }
+      - targets: ['pgraft-replica2:8008']
+        labels: { cluster: pgraft, instance: pgraft-replica2 }
 
   # PostgreSQL: the exporter asks the server that is named
   - job_name: pgraft-postgres

@@ -1,4 +1,7 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { monitoringDirectory } from '../support/monitoring-files.js';
 import { promtool } from '../support/promtool.js';
 
 describe('the alert PgraftRepeatedFailovers, evaluated by Prometheus', () => {
@@ -32,4 +35,27 @@ describe('the alert PgraftRepeatedFailovers, evaluated by Prometheus', () => {
   it('is silent for two, also when a new server catches up with the term', async () => {
     await expectFiring(['7 7 8 8 9 9 9 9', '7 7 8 8 9 9 9 9', '_ 0 8 8 9 9 9 9'], { minute: 7, fires: false });
   });
+});
+
+describe('the targets of prometheus.yml, as Prometheus labels them,', () => {
+  const asShipped = readFileSync(join(monitoringDirectory, 'prometheus.yml'), 'utf8');
+  /** As the file's first lines say. */
+  const onTheHost = asShipped
+    .replace('pgraft-primary:8008', '127.0.0.1:8008')
+    .replace('pgraft-replica1:8008', '127.0.0.1:8009')
+    .replace('pgraft-replica2:8008', '127.0.0.1:8010')
+    .replaceAll('pgraft-exporter:9187', '127.0.0.1:9187');
+
+  it.each(Object.entries({ asShipped, onTheHost }))(
+    'have the name of their server in both jobs: %s',
+    async (_, file) => {
+      for (const job of ['pgraft', 'pgraft-postgres']) {
+        const check = `promtool check service-discovery --timeout=7s /tmp/prometheus.yml ${job}`;
+        const found = await promtool(`cat >/tmp/prometheus.yml && ${check} 2>/dev/null`, file);
+        const targets = JSON.parse(found) as readonly { labels: { instance: string } }[];
+        const names = targets.map(({ labels }) => labels.instance);
+        expect(names.sort()).toEqual(['pgraft-primary', 'pgraft-replica1', 'pgraft-replica2']);
+      }
+    },
+  );
 });
