@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProject } from '../support/cluster-project.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
-import { wrongLogins } from '../support/pooler-logins.js';
+import { wrongDatabaseLogins, wrongLogins } from '../support/pooler-logins.js';
 import { ask, throughPoolers } from './pooler-clients.js';
 import { sessionStateSuite } from './session-address.js';
 
@@ -29,10 +29,21 @@ describe('a cluster with poolers', () => {
     await expect(ask(later.replace('own', 'former'), 'select 1')).rejects.toThrow(/authentication failed/);
   });
 
-  it('keeps the database of its password lookups from other roles', async () => {
-    const reserved = (await url()).replace(/\/app\b(?!:)/, '/pgraft_pooler');
-    await expect(ask(reserved, 'select current_user')).rejects.toThrow(/reserved for the pooler/);
-    expect(await ask(await url(), 'select current_user')).toBe('app');
+  it('passes on that a database does not exist, and keeps few connections however many are asked for', async () => {
+    const address = await url();
+    const missing = Array.from({ length: 12 }, async (_, index) =>
+      expect(ask(address.replace(/\/app\b(?!:)/, `/no${index}`), 'select 1')).rejects.toThrow(/"no\d+" does not exist/),
+    );
+    await Promise.all(missing);
+    const lookups = "select count(*) from pg_stat_activity where usename = 'pgraft_pooler'";
+    expect(Number(await project.sqlAtPrimary(lookups))).toBeLessThanOrEqual(8);
+    expect(await ask(address, 'select current_user')).toBe('app');
+  });
+
+  it('refuses a role that has lost a database, although the pool has a connection to it', async () => {
+    const primary = await project.primary();
+    const { port } = new URL(await url());
+    expect(await wrongDatabaseLogins(Number(port), async (text) => project.sql(primary, text))).toEqual([]);
   });
 
   it.each([[[]], [['--read-only']]])('refuses locked roles, and its console to all: %j', async (options) => {
@@ -48,7 +59,7 @@ describe('a cluster with poolers', () => {
     await sql(`create or replace function pgraft_pooler.login(role text) returns table (name text, secret text)
       language sql stable security definer set search_path = pg_catalog, pg_temp
       as 'select rolname::text, case when rolvaliduntil < now() then null else rolpassword end
-            from pg_authid where rolname = role and rolcanlogin'`);
+            from pg_authid where rolname = role and rolcanlogin and rolconnlimit <> 0'`);
     try {
       expect(await wrongLogins(Number(new URL(await url()).port), sql)).toEqual([]);
     } finally {

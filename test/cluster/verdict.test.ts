@@ -79,7 +79,7 @@ describe('npm run status and npm start on a cluster with poolers and an exporter
   });
 
   it('name and repair them when one file of each is empty', async () => {
-    await emptyFiles({ rw: 'pgpass', ro: 'users', exporter: 'haproxy.cfg' });
+    await emptyFiles({ rw: 'pgpass', ro: 'cluster', exporter: 'haproxy.cfg' });
     await expectAllNamed();
     await expectRepaired();
   });

@@ -26,6 +26,7 @@ const locks = {
   'without a password': alter('password null'),
   'with an MD5 hash': alter(`password 'md5${'0'.repeat(32)}'`),
   NOLOGIN: alter('nologin'),
+  'with CONNECTION LIMIT 0': alter('connection limit 0'),
   dropped: (role: string) => `drop role ${role}`,
 };
 
@@ -55,7 +56,7 @@ export async function wrongLogins(port: number, sql: Sql): Promise<string[]> {
   const valid = `valid_${id}`.padEnd(63, '_');
   const control = `control_${id}`;
   const names = [valid, control, ...roles.map(({ user }) => user)];
-  const usable = `login password '${password}' valid until 'infinity'`;
+  const usable = `login password '${password}' valid until 'infinity' connection limit -1`;
   const superuser = await sql("select quote_nullable(rolpassword) from pg_authid where rolname = 'postgres'");
   try {
     await replicate(sql, [
@@ -71,8 +72,8 @@ export async function wrongLogins(port: number, sql: Sql): Promise<string[]> {
 
     await replicate(sql, [...roles.map(({ lock, user }) => lock(user)), 'alter role postgres password null']);
     for (const { state, user } of roles) await expectRefused(`a role ${state}`, { user }, own);
-    for (const user of ['postgres', 'pgbouncer', 'pgraft_pooler']) {
-      for (const database of ['postgres', 'pgbouncer', 'pgraft_pooler'])
+    for (const user of ['postgres', 'pgbouncer', 'pgraft_pooler', 'pg_lookup']) {
+      for (const database of ['postgres', 'pgbouncer'])
         await expectRefused(`${user} in database ${database}`, { user, database }, own);
     }
     await expectRefused('an unknown role', { user: `unknown_${id}` });
@@ -88,6 +89,47 @@ export async function wrongLogins(port: number, sql: Sql): Promise<string[]> {
     for (const { state, user } of roles) await expectAdmitted(`a role no longer ${state}`, { user, password });
   } finally {
     await replicate(sql, [`alter role postgres password ${superuser}`, `drop role if exists ${names.join(', ')}`]);
+  }
+  return wrong;
+}
+
+/** Ways to close a database, and whether they concern a superuser too. */
+const closures = [
+  { close: 'revoke connect on database % from public', open: 'grant connect on database % to public', all: false },
+  { close: 'alter database % connection limit 0', open: 'alter database % connection limit -1', all: false },
+  { close: 'alter database % allow_connections false', open: 'alter database % allow_connections true', all: true },
+];
+
+/** As wrongLogins(), for a database that is closed to a role while the pool has a connection for it. */
+export async function wrongDatabaseLogins(port: number, sql: Sql): Promise<string[]> {
+  const id = randomBytes(4).toString('hex');
+  const password = randomBytes(16).toString('hex');
+  const [user, superuser] = [`user_${id}`, `super_${id}`];
+  // pgraft-lookup passes the name on among the options of a login
+  const database = `é\\ -crole=app '${id}`;
+  const onDatabase = (statement: string) => statement.replace('%', `"${database}"`);
+  const wrong: string[] = [];
+  const expectLogin = async (when: string, login: Omit<Login, 'password'>, isAdmitted: boolean) => {
+    const outcome = await attempt(port, { database, password, ...login });
+    if (isAdmitted ? outcome !== admitted : !refusal.test(outcome)) wrong.push(`${login.user} ${when}: ${outcome}`);
+  };
+  await sql(onDatabase('create database %'));
+  try {
+    await replicate(sql, [
+      `create role ${user} login password '${password}'`,
+      `create role ${superuser} login superuser connection limit 0 password '${password}'`,
+    ]);
+    for (const { close, open, all } of closures) {
+      for (const name of [user, superuser]) await expectLogin(`before ${close}`, { user: name }, true);
+      await replicate(sql, [onDatabase(close)]);
+      await expectLogin(`after ${close}`, { user }, false);
+      await expectLogin(`after ${close}`, { user: superuser }, !all);
+      await expectLogin(`in another database, after ${close}`, { user, database: 'postgres' }, true);
+      await replicate(sql, [onDatabase(open)]);
+    }
+  } finally {
+    await sql(onDatabase('drop database % with (force)'));
+    await sql(`drop role if exists ${user}, ${superuser}`);
   }
   return wrong;
 }

@@ -1,12 +1,19 @@
 /*
  * main.c
- *	  The program pgraft-lookup, which repeats PgBouncer's password lookup on the next server if its server dies.
+ *	  The program pgraft-lookup, which runs PgBouncer's password lookup: for the client's database, and again on the next
+ *	  server if its server dies.
  *
- * usage: pgraft-lookup <Unix socket to listen on> <role> <libpq connection string, without the role>
+ * usage: pgraft-lookup <Unix socket to listen on> <libpq connection string>
+ *
+ * Standard input has the password with which PgBouncer logs in here.
  *
  * PgBouncer runs auth_query at every client login, and rejects the client if that connection breaks.  The query only
  * reads, so it is safe to repeat.  pgraft-relay cannot do that, because a SCRAM login cannot be replayed.  Here libpq
  * logs in, and the messages then bypass it.
+ *
+ * auth_query gets only the role's name, but PgBouncer runs it in a connection to the client's database.  pgraft-relay
+ * passes those connections here (relay/lookup.c).  The query then runs in the database of the connection string, and
+ * finds the name of the client's in the setting pgraft_pooler.database.
  *
  * One process for each of PgBouncer's connections.
  */
@@ -28,6 +35,8 @@
 #define RETRY_US 100000
 /* Length and protocol version. */
 #define STARTUP_HEADER 8
+/* Type and length. */
+#define MESSAGE_HEADER 5
 
 typedef struct Messages
 {
@@ -35,8 +44,9 @@ typedef struct Messages
 	char bytes[16 * 1024];
 } Messages;
 
-static const char *role;
+static char password[128];
 static const char *connection_string;
+static char options[256];
 static int bouncer;
 static PGconn *server;
 
@@ -110,34 +120,66 @@ refuse(const char *why)
 
 /* --- one connection of PgBouncer --- */
 
-/* Any client can ask PgBouncer for this database, and must not get the role that reads all verifiers. */
-static bool
-is_login_of_role(const Messages *startup)
+/* NULL if the startup packet lacks it. */
+static const char *
+parameter_of(const Messages *startup, const char *wanted)
 {
 	const char *end = startup->bytes + startup->size;
 	const char *name = startup->bytes + STARTUP_HEADER;
 
-	if (end[-1] != '\0')
-		return false;
+	if (startup->size <= STARTUP_HEADER || end[-1] != '\0')
+		return NULL;
 	while (name < end)
 	{
 		const char *value = name + strlen(name) + 1;
 
 		if (value >= end)
-			return false;
-		if (strcmp(name, "user") == 0)
-			return strcmp(value, role) == 0;
+			return NULL;
+		if (strcmp(name, wanted) == 0)
+			return value;
 		name = value + strlen(value) + 1;
 	}
-	return false;
+	return NULL;
+}
+
+/*
+ * The client chooses the name, so each byte is escaped: a space would begin another option.  The role has the other
+ * settings of our sessions (scripts/operations/clients/companions.ts).
+ */
+static bool
+set_options(const char *database)
+{
+	char *end = stpcpy(options, "-clocal_preload_libraries= -cpgraft_pooler.database=");
+
+	if (database == NULL || 2 * strlen(database) >= sizeof options - strlen(options))
+		return false;
+	for (; *database != '\0'; database++)
+	{
+		*end++ = '\\';
+		*end++ = *database;
+	}
+	*end = '\0';
+	return true;
+}
+
+/* No client of the relay but PgBouncer may get the role that reads all verifiers. */
+static bool
+knows_password(void)
+{
+	static Messages answer;
+	size_t size = strlen(password) + 1;
+
+	reply('R', "\0\0\0\3", 4); /* AuthenticationCleartextPassword */
+	return read_until(bouncer, &answer, "p") && answer.size == MESSAGE_HEADER + size &&
+		   memcmp(answer.bytes + MESSAGE_HEADER, password, size) == 0;
 }
 
 /* libpq reads the password file at each attempt, so a login also outlasts a change of the role's password. */
 static void
 connect_to_server(void)
 {
-	const char *names[] = {"dbname", "user", NULL};
-	const char *values[] = {connection_string, role, NULL};
+	const char *names[] = {"dbname", "options", NULL};
+	const char *values[] = {connection_string, options, NULL};
 
 	for (int attempt = 0; attempt < ATTEMPTS; attempt++)
 	{
@@ -167,14 +209,17 @@ run_query(const Messages *request, Messages *response)
 }
 
 static void
-serve(void)
+serve(const Messages *startup)
 {
 	static const char parameter[] = "integer_datetimes\0on";
 	static Messages request;
 	static Messages response;
 
-	if (!read_body(bouncer, &request) || !is_login_of_role(&request))
-		refuse("this database name is reserved for the pooler");
+	fcntl(bouncer, F_SETFL, 0); /* blocking */
+	if (!knows_password())
+		refuse("this role name is reserved for the pooler");
+	if (!set_options(parameter_of(startup, "database")))
+		refuse("the name of the database is missing or too long");
 	/* Before the reply: PgBouncer logs in one connection at a time, so processes do not pile up during an outage. */
 	connect_to_server();
 	reply('R', "\0\0\0\0", 4);				 /* AuthenticationOk */
@@ -190,37 +235,56 @@ serve(void)
 	PQfinish(server);
 }
 
+/* One datagram has a connection and the startup packet that was read from it.  Returns -1 on an error. */
+static int
+receive_connection(int listener, Messages *startup)
+{
+	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))];
+	struct iovec text = {.iov_base = startup->bytes, .iov_len = sizeof startup->bytes};
+	struct msghdr datagram = {
+		.msg_iov = &text, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof control};
+	ssize_t size = recvmsg(listener, &datagram, 0);
+	int connection;
+
+	if (size < 0 || CMSG_FIRSTHDR(&datagram) == NULL)
+		return -1;
+	startup->size = (size_t) size;
+	memcpy(&connection, CMSG_DATA(CMSG_FIRSTHDR(&datagram)), sizeof connection);
+	return connection;
+}
+
 int
 main(int argc, char **argv)
 {
+	static Messages startup;
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	int listener = socket(AF_UNIX, SOCK_STREAM, 0);
+	int listener = socket(AF_UNIX, SOCK_DGRAM, 0);
 
-	if (argc != 4 || strlen(argv[1]) >= sizeof address.sun_path)
+	if (argc != 3 || strlen(argv[1]) >= sizeof address.sun_path || scanf("%127s", password) != 1)
 	{
-		fputs("pgraft-lookup: use: pgraft-lookup <socket> <role> <connection string>\n", stderr);
+		fputs("pgraft-lookup: use: pgraft-lookup <socket> <connection string>, with a password on standard input\n",
+			  stderr);
 		return 1;
 	}
 	strcpy(address.sun_path, argv[1]);
-	role = argv[2];
-	connection_string = argv[3];
+	connection_string = argv[2];
 	unlink(address.sun_path);
-	if (bind(listener, (struct sockaddr *) &address, sizeof address) != 0 || listen(listener, SOMAXCONN) != 0)
+	if (bind(listener, (struct sockaddr *) &address, sizeof address) != 0)
 	{
-		perror("pgraft-lookup: listen");
+		perror("pgraft-lookup: bind");
 		return 1;
 	}
 	signal(SIGCHLD, SIG_IGN); /* no zombies */
-	while ((bouncer = accept(listener, NULL, NULL)) >= 0)
+	while ((bouncer = receive_connection(listener, &startup)) >= 0)
 	{
 		if (fork() == 0)
 		{
 			close(listener);
-			serve();
+			serve(&startup);
 			return 0;
 		}
 		close(bouncer);
 	}
-	perror("pgraft-lookup: accept");
+	perror("pgraft-lookup: receive a connection");
 	return 1;
 }

@@ -48,6 +48,7 @@ struct Connection
 	int handles;	   /* initialized and not yet closed */
 	bool client_ended; /* end of file was read */
 	bool settled;	   /* it can no longer move to another server */
+	bool outdated;	   /* a drain waits for it even on a target */
 	uv_connect_t connect;
 
 	Startup request; /* what the client has sent and no server has answered; PgBouncer's is kept */

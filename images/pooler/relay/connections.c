@@ -82,7 +82,7 @@ has_client_off_target(State state)
 
 	TAILQ_FOREACH(connection, &queues[state], link)
 	{
-		if (!is_target(connection->server) && is_pooled(connection))
+		if ((connection->outdated || !is_target(connection->server)) && is_pooled(connection))
 			return true;
 	}
 	return false;
@@ -103,6 +103,17 @@ report_when_drained(unsigned long number)
 {
 	awaited_drain = number;
 	check_drained();
+}
+
+void
+outdate_connections(void)
+{
+	Connection *connection;
+
+	TAILQ_FOREACH(connection, &queues[OPEN], link)
+	{
+		connection->outdated = true;
+	}
 }
 
 /* --- closing --- */

@@ -102,7 +102,12 @@ read_from_client(Connection *connection, char *bytes, size_t size)
 	if (connection->state == OPEN)
 		forward(&connection->postgres, bytes, size);
 	else if (connection->state == STARTING && startup_is_complete(&connection->request))
-		route_connection(connection);
+	{
+		if (serves_pool && pass_to_lookup(&connection->client.u.handle, &connection->request))
+			close_connection(connection);
+		else
+			route_connection(connection);
+	}
 }
 
 /* Returns whether the client is to get this answer. */

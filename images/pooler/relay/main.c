@@ -11,8 +11,10 @@
  *	 lead [<server>...]		new connections go to these, round robin; without a server they wait
  *	 cut <server>...		close the connections to these
  *	 backends <server> <pipe>	write the process ids of the pooled sessions on that server to a named pipe
+ *	 outdate				like the last "lead", but the open connections count as ones to another server
  *
- * After the n-th "lead" the first form prints "drained <n>" as soon as no connection to another server is left.
+ * After the n-th "lead" or "outdate" the first form prints "drained <n>" as soon as no connection to another server is
+ * left.
  */
 #include <signal.h>
 #include <stdbool.h>
@@ -54,6 +56,12 @@ execute(char *line)
 	if (word != NULL && strcmp(word, "backends") == 0)
 	{
 		list_backends(rest);
+		return;
+	}
+	if (word != NULL && strcmp(word, "outdate") == 0)
+	{
+		outdate_connections();
+		report_when_drained(++routes);
 		return;
 	}
 	if (!leads && (word == NULL || strcmp(word, "cut") != 0))

@@ -79,6 +79,11 @@ extern bool startup_cancels(const Startup *request, const Startup *reply);
 /* Has the server refused the login only because it is starting or stopping? */
 extern bool startup_is_unavailable(const char *reply, size_t size);
 
+/* --- lookup.c: PgBouncer's password lookups --- */
+
+/* Returns whether this connection is one.  The caller then closes its own handle. */
+extern bool pass_to_lookup(const uv_handle_t *client, const Startup *request);
+
 /* --- liveness.c: peers that are cut off from the network --- */
 
 /* Makes an idle connection fail three seconds after the peer has stopped acknowledging. */
@@ -119,6 +124,9 @@ extern bool serve_first_waiting(void);
 
 /* Closes the sessions on this server. */
 extern void cut_connections(const Server *server);
+
+/* The connections that are open now no longer count as being on a target. */
+extern void outdate_connections(void);
 
 /* Moves what can be repeated, logins without a reply and password lookups, off the servers that are no targets. */
 extern void leave_other_servers(void);

@@ -96,15 +96,26 @@ async function waitForCompanion(
 /**
  * The pooler can log in and read password verifiers, also of roles created later, and nothing else. A role that may not
  * log in gets a random secret, because PgBouncer takes NULL for the password `md5`, and no row for the empty password.
+ *
+ * The checks are those of PostgreSQL's login, which a pooled connection has behind it. images/pooler/lookup names the
+ * client's database. One that does not exist has no pooled connection, and PostgreSQL's own error reaches the client.
  */
 const poolerGrants = `
   grant usage on schema pgraft_pooler to pgraft_pooler;
   create or replace function pgraft_pooler.login(role text) returns table (name text, secret text)
     language sql volatile security definer set search_path = pg_catalog, pg_temp
-    as 'select role, coalesce(
-          (select rolpassword from pg_authid
-            where rolname = role and rolcanlogin and (rolvaliduntil is null or rolvaliduntil >= now())),
-          gen_random_uuid()::text)';
+    as $$
+      select role, coalesce(
+        (select rolpassword from pg_authid r
+          where rolname = role and rolcanlogin and (rolvaliduntil is null or rolvaliduntil >= now())
+            and (rolsuper or rolconnlimit <> 0)
+            and not exists (
+              select from pg_database d
+               where datname = current_setting('pgraft_pooler.database', true)
+                 and not (datallowconn and (rolsuper or datconnlimit <> 0)
+                          and has_database_privilege(r.oid, d.oid, 'connect')))),
+        gen_random_uuid()::text)
+    $$;
   revoke all on function pgraft_pooler.login(text) from public;
   grant execute on function pgraft_pooler.login(text) to pgraft_pooler;`;
 
@@ -144,12 +155,22 @@ const archiveMetrics = `
       verified_timestamp_seconds := coalesce(verified_timestamp_seconds, 0);
     end $$`;
 
+/** What the exporter uses through PUBLIC, from which hardening guides revoke it. */
+const catalogGrants = `
+  grant select on pg_database, pg_locks, pg_replication_slots, pg_roles, pg_settings, pg_stat_activity, pg_stat_archiver,
+    pg_stat_bgwriter, pg_stat_checkpointer, pg_stat_database, pg_stat_database_conflicts, pg_stat_replication
+    to pg_monitor;
+  grant execute on function version(), current_setting(text), pg_show_all_settings(), pg_stat_get_activity(int),
+    pg_stat_get_wal_senders(), pg_get_replication_slots(), pg_lock_status(), pg_database_size(name), pg_database_size(oid)
+    to pg_monitor`;
+
 /**
  * The exporter has only pg_monitor. Only superusers can read the files with pgBackRest's latest result, so
  * images/exporter/queries.yml calls this function. It answers on the primary only: a former primary's files are stale.
  */
 export const exporterGrants = `
   grant pg_monitor to pgraft_exporter;
+  ${catalogGrants};
   grant usage on schema pgraft_exporter to pg_monitor;
   create or replace function pgraft_exporter.backup() returns table (last_timestamp_seconds bigint, failed int)
     language sql stable security definer set search_path = pg_catalog, pg_temp

@@ -120,7 +120,7 @@ describe('the pooler for writes', () => {
 
   it('leads to the primary, with the password where only it can read it', async () => {
     await seesState('target=one\nheld=no\n');
-    expect(readFileSync(join(root, 'var/lib/pgraft-pooler/users'), 'utf8')).toBe('"pgraft_pooler" "a""b"\n');
+    expect(readFileSync(join(root, 'var/lib/pgraft-pooler/pgpass'), 'utf8')).toBe('*:*:*:pgraft_pooler:a"b\n');
   });
 
   it('has clients wait while there is none, and then leads to the new one; the old connections end', async () => {
@@ -237,20 +237,18 @@ describe('a pooler that is not configured yet', () => {
 
 describe('the pooler and a power cut', () => {
   const home = () => join(root, 'var/lib/pgraft-pooler');
-  const stored = ['users', 'pgpass', 'cluster'];
+  const stored = ['pgpass', 'cluster'];
 
   it('syncs what it is configured with before the rename and the directory after it, and nothing in a failover', async () => {
-    program('sync', `echo "$1" $(cd "${home()}" && ls -d users* pgpass* cluster* 2>/dev/null) >>"${root}/syncs.log"`);
+    program('sync', `echo "$1" $(cd "${home()}" && ls -d pgpass* cluster* 2>/dev/null) >>"${root}/syncs.log"`);
     await start('primary');
     says('one', 'primary');
     await seesState('target=one\nheld=no\n');
     expect(linesOf('syncs.log').map((line) => line.replace(home(), '.'))).toEqual([
-      './users.new users.new',
-      '. users',
-      './pgpass.new pgpass.new users',
-      '. pgpass users',
-      './cluster.new cluster.new pgpass users',
-      '. cluster pgpass users',
+      './pgpass.new pgpass.new',
+      '. pgpass',
+      './cluster.new cluster.new pgpass',
+      '. cluster pgpass',
     ]);
   });
 
@@ -370,6 +368,7 @@ describe('the command line', () => {
     [['leave'], "unknown command 'leave'"],
     [['release'], 'it does not run'],
     [['state'], 'it is not configured'],
+    [['reconnect'], 'it is not configured'],
   ])('refuses %j', (args, cause) => {
     const { status, stderr } = order(...args);
     expect(status).toBe(1);
