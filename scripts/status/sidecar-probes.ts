@@ -2,30 +2,50 @@
 import { get, type IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { withoutTls, type Endpoint } from '../../cluster/endpoints.js';
 import { within } from '../lib/clock.js';
 import { messageOf } from '../lib/errors.js';
 
+/** After a login at a server has failed, PgBouncer repeats that error to the next client, and only then tries again. */
+const formerFailure = { message: /^server login has been failing/, attempts: 5, pause: 100 };
 /**
- * Why clients cannot log in; undefined if they can. A pooler asks for the password only after it has looked the role up
- * on a server. So this needs no password, and leaves no connection in a pool. No client uses this role.
+ * A user's local_preload_libraries ends the session after PostgreSQL has admitted it. Our other sessions override that
+ * setting at login, which PgBouncer does not allow, and ALTER ROLE cannot.
+ */
+const usersLibrary = '$libdir/plugins/';
+
+/**
+ * Why clients cannot log in and run a query; undefined if they can. It uses the pooler's own role and the database
+ * postgres: users may change or drop any other, and a switchover does not wait for this role.
  *
  * @param deadline milliseconds
  */
-export async function whyNoLogin({ host, port }: Endpoint, deadline: number): Promise<string | undefined> {
-  const asked = new Error('asked for the password');
+export async function whyNoLogin(endpoint: Endpoint, password: string, deadline: number): Promise<string | undefined> {
+  for (let attempt = 1; ; attempt += 1) {
+    const why = await logIn(endpoint, password, deadline).then(() => undefined, messageOf);
+    if (why === undefined || why.includes(usersLibrary)) return undefined;
+    if (!formerFailure.message.test(why) || attempt === formerFailure.attempts) return why;
+    await sleep(formerFailure.pause);
+  }
+}
+
+async function logIn({ host, port }: Endpoint, password: string, deadline: number): Promise<void> {
   const stream = new Socket();
-  const login = { user: 'pgraft_replication', database: 'postgres', password: async () => Promise.reject(asked) };
+  const login = { user: 'pgraft_pooler', database: 'postgres', password };
   // overrides PGOPTIONS, most of which PgBouncer would refuse
   const options = '-c application_name=pgraft-cluster';
   const client = new pg.Client({ host, port, ...login, ...withoutTls, options, stream: () => stream });
   client.on('error', () => undefined);
+  const work = async () => {
+    await client.connect();
+    // PgBouncer closes a server connection that is left in a transaction, so the next check logs in there again
+    await client.query('begin; select 1');
+    await client.end();
+  };
   try {
-    await within(deadline, 'the pooler', client.connect());
-    return undefined;
-  } catch (error) {
-    return error === asked ? undefined : messageOf(error);
+    await within(deadline, 'the pooler', work());
   } finally {
     stream.destroy();
   }

@@ -35,10 +35,23 @@ async function listen(server: Server) {
   return { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
 }
 
-/** Answers a startup packet with one message of PostgreSQL's protocol. */
-function poolerThatSends(type: string, body: string): Server {
-  const header = Buffer.from(`${type}\0\0\0${String.fromCharCode(body.length + 4)}`);
-  return createServer((socket) => socket.once('data', () => socket.write(Buffer.concat([header, Buffer.from(body)]))));
+const password = 'its-password';
+const leading = (hosts: string, held = 'no') => ok(`target=${hosts}\nheld=${held}\n*:*:*:pgraft_pooler:${password}\n`);
+
+const message = (type: string, body: string) => `${type}\0\0\0${String.fromCharCode(body.length + 4)}${body}`;
+const fatal = (text: string) => message('E', `SFATAL\0M${text}\0\0`);
+const ready = message('Z', 'I');
+
+/** Speaks PostgreSQL's protocol. It asks for the password; the arguments are its answers to that and to a query. */
+function address({ atLogin = message('R', '\0\0\0\0') + ready, atQuery = ready } = {}): Server {
+  return createServer((socket) =>
+    socket.on('data', (data) => {
+      const text = data.toString('latin1');
+      if (text.startsWith('\0')) socket.write(message('R', '\0\0\0\x03'));
+      if (text.startsWith('p')) socket.write(text.endsWith(`${password}\0`) ? atLogin : fatal('wrong password'));
+      if (text.startsWith('Q')) socket.write(atQuery);
+    }),
+  );
 }
 
 describe('the poolers on the status page', () => {
@@ -47,14 +60,15 @@ describe('the poolers on the status page', () => {
   });
 
   it('say where they lead', async () => {
-    const postgres = await listen(poolerThatSends('R', '\0\0\0\x0aSCRAM-SHA-256\0\0'));
+    const postgres = await listen(address());
     const reads = pooler({ container: 'pgraft-ro', leads: 'standby', postgres });
-    const views = await read([pooler({ postgres }), reads], ok('target=pgraft-replica1 pgraft-replica2\nheld=no\n'));
+    const views = await read([pooler({ postgres }), reads], leading('pgraft-replica1 pgraft-replica2'));
     expect(poolerLines(views ?? [])).toEqual([
       `pgraft-rw : port ${postgres.port} for writes, leads to pgraft-replica1, pgraft-replica2`,
       `pgraft-ro : port ${postgres.port} for reads, leads to pgraft-replica1, pgraft-replica2`,
     ]);
     expect(problemsOf({ ...healthyView(3), poolers: views })).toEqual([]);
+    expect(JSON.stringify(views)).not.toContain(password);
   });
 
   it('say that clients wait while there is no server for them', async () => {
@@ -63,7 +77,11 @@ describe('the poolers on the status page', () => {
   });
 
   it.each([
-    [pooler({ status: 'exited' }), ok(), 'pgraft-rw: the container is exited; npm start starts it'],
+    [
+      pooler({ status: 'exited', session: { host: '127.0.0.1', port: 6777 } }),
+      ok(),
+      'pgraft-rw: the container is exited; npm start starts it',
+    ],
     [pooler(), failed('it does not run'), `pgraft-rw: it does not run; ${repair('pgraft-rw')}`],
     [pooler({ status: 'paused' }), ok(), 'pgraft-rw: the container is paused; docker unpause pgraft-rw brings it back'],
     [pooler(), ok('target=\nheld=no\n'), `pgraft-rw: it finds no server; ${repair('pgraft-rw')}`],
@@ -72,13 +90,48 @@ describe('the poolers on the status page', () => {
   });
 
   it.each([
-    ['no lookup', () => poolerThatSends('E', 'SFATAL\0Mno lookup\0\0')],
+    ['SASL authentication failed', () => address({ atLogin: fatal('SASL authentication failed') })],
+    ['server conn crashed?', () => address({ atQuery: fatal('server conn crashed?') })],
+    ['server login has been failing', () => address({ atQuery: fatal('server login has been failing') })],
     ['the pooler did not answer within 1000 ms', () => createServer((socket) => socket.resume())],
   ])('make it unhealthy when they know the primary and let nobody log in: %s', async (why, server) => {
-    const poolers = await read([pooler({ postgres: await listen(server()) })], ok('target=pgraft-primary\nheld=no\n'));
+    const poolers = await read([pooler({ postgres: await listen(server()) })], leading('pgraft-primary'));
     const problem = `pgraft-rw: clients cannot log in: ${why}; ${repair('pgraft-rw')}`;
     expect(problemsOf({ ...healthyView(3), poolers })).toEqual([problem]);
   });
+
+  it('show the session address, and make it unhealthy when only that one lets nobody log in', async () => {
+    const [postgres, refusing] = [await listen(address()), await listen(address({ atLogin: fatal('too many') }))];
+    const working = await read([pooler({ postgres, session: postgres })], leading('pgraft-primary'));
+    expect(poolerLines(working ?? [])[0]).toBe(
+      `pgraft-rw : port ${postgres.port} for sessions, leads to pgraft-primary`,
+    );
+    const poolers = await read([pooler({ postgres, session: refusing })], leading('pgraft-primary'));
+    const problem = `clients of the session address cannot log in: too many; ${repair('pgraft-rw')}`;
+    expect(poolerLines(poolers ?? [])).toEqual([
+      `pgraft-rw : port ${refusing.port} for sessions, ${problem}`,
+      `pgraft-rw : port ${postgres.port} for writes, leads to pgraft-primary`,
+    ]);
+    expect(problemsOf({ ...healthyView(3), poolers })).toEqual([`pgraft-rw: ${problem}`]);
+  });
+
+  it('are not blamed for an error that PgBouncer remembers from an earlier login', async () => {
+    const servers = [address({ atQuery: fatal('server login has been failing') }), address()];
+    const postgres = await listen(createServer((socket) => servers.shift()?.emit('connection', socket)));
+    const poolers = await read([pooler({ postgres })], leading('pgraft-primary'));
+    expect(problemsOf({ ...healthyView(3), poolers })).toEqual([]);
+  });
+
+  it.each([leading('pgraft-primary', 'yes'), leading('pgraft-replica1')])(
+    'are not blamed for a login that met a switchover: %j',
+    async (after) => {
+      const postgres = await listen(createServer((socket) => socket.destroy()));
+      const states = [leading('pgraft-primary')];
+      const docker = fakeDocker([], () => states.shift() ?? after);
+      const poolers = await readPoolers(docker, { poolers: [pooler({ postgres })] }, 1_000);
+      expect(problemsOf({ ...healthyView(3), poolers })).toEqual([]);
+    },
+  );
 
   it('are not tried while they hold clients', async () => {
     const postgres = await listen(createServer((socket) => socket.destroy()));
