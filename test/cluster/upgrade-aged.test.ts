@@ -5,7 +5,7 @@ import { ClusterProject } from '../support/cluster-project.js';
 import { byDepth } from '../support/depth.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
-import { wrongLogins } from '../support/pooler-logins.js';
+import { wrongDatabaseLogins, wrongLogins } from '../support/pooler-logins.js';
 import { docker, run } from '../support/shell.js';
 
 /** Its primaries link two names in pg_wal to one file, and its poolers admit locked roles. */
@@ -111,6 +111,20 @@ describe(`a cluster of ${released} with backups and poolers, after ${switchovers
 
   it('then refuses locked roles', async () => {
     expect(await logins()).toEqual([]);
+    expect(
+      await wrongDatabaseLogins(project.ports.postgres + 1000, async (text) => project.sqlAtPrimary(text)),
+    ).toEqual([]);
+  });
+
+  it('then admits clients at each address after REVOKE CONNECT and a switchover', async () => {
+    await project.sqlAtPrimary('revoke all on database postgres, template1, app from public');
+    await succeeds('switchover');
+    await eventually(
+      'a healthy cluster',
+      async () => project.npm('status'),
+      ({ status }) => status === 0,
+      minutes,
+    );
   });
 
   it(

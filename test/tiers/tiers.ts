@@ -36,7 +36,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   usage: {
     long: inside(
       'cluster',
-      'bad-input examples first-steps foreign-files package page pooler pooler-switchover shared-defaults terminals',
+      'bad-input examples first-steps foreign-files hardening package page pooler pooler-page pooler-switchover shared-defaults terminals',
     ),
   },
   clients: { long: ['cluster/clients'] },
