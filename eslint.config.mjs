@@ -41,6 +41,33 @@ const ownRules = {
   ),
 };
 
+/**
+ * Forbids starting docker and opening connections. The option lists the modules that a file may import all the same.
+ *
+ * @type {import('eslint').Rule.RuleModule}
+ */
+const accessLayer = {
+  meta: { schema: { type: 'array', items: { type: 'string' } } },
+  create(context) {
+    const message = 'Only scripts/access/ starts docker or connects to a server: ask docker.engineOf() for an Engine.';
+    /** @param {import('eslint').Rule.Node} node */
+    const report = (node) => context.report({ node, message });
+    const modules = ['pg', 'child_process', 'net', 'tls', 'http', 'https', 'http2'];
+    const source = `[source.value=/^(node:)?(${modules.filter((name) => !context.options.includes(name)).join('|')})$/]`;
+    const value = `ImportDeclaration${source}[importKind!="type"] > [type=/Specifier$/][importKind!="type"]`;
+    return {
+      // these open no connection
+      [`${value}:not([imported.name=/^(isIP|createServer)$/])`]: report,
+      [`:matches(ImportExpression, ExportNamedDeclaration, ExportAllDeclaration)${source}`]: report,
+      'CallExpression[callee.name="fetch"]': report,
+      'TaggedTemplateExpression TemplateElement[value.raw=/(^|[;&|(])\\s*docker(\\s|$)/]': report,
+      'TaggedTemplateExpression > TemplateLiteral > Literal[value="docker"]': report,
+      'CallExpression[callee.name=/^(spawn|exec|execFile)(Sync)?$/] > Literal[value=/^docker(\\s|$)/]': report,
+      'Property[key.name="program"] > Literal[value="docker"]': report,
+    };
+  },
+};
+
 export default tseslint.config(
   { ignores: ['node_modules/', 'dist/', 'cdktf.out/', '.pgraft/', '.gen/', 'test/cluster/clients/programs/'] },
   js.configs.recommended,
@@ -79,6 +106,31 @@ export default tseslint.config(
     ignores: ['cluster/settings/{schema,page,props-source}.ts'],
     plugins: { pgraft: { rules: ownRules } },
     rules: { 'pgraft/command-names': 'error', 'pgraft/zod-import': 'error' },
+  },
+  {
+    // setup/ runs before npm ci, and only installs
+    files: ['{base,cluster,constructs,scripts}/**/*.{ts,mjs}', 'main.ts', 'index.ts'],
+    ignores: ['scripts/access/transport.ts'],
+    plugins: { access: { rules: { layer: accessLayer } } },
+    rules: { 'access/layer': 'error' },
+  },
+  // these speak the protocols, on an engine's connections
+  {
+    files: ['scripts/access/*.ts'],
+    ignores: ['scripts/access/transport.ts'],
+    rules: { 'access/layer': ['error', 'pg', 'http'] },
+  },
+  // these start Terraform, ps, our own programs or the user's command
+  {
+    files: [
+      'base/lock.mjs',
+      'base/subprocess.mjs',
+      'scripts/lib/interruption.ts',
+      'scripts/lib/processes.mjs',
+      'scripts/commands/maintain.ts',
+      'scripts/commands/stacks.ts',
+    ],
+    rules: { 'access/layer': ['error', 'child_process'] },
   },
   {
     files: ['**/*.mjs'],
