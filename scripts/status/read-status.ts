@@ -38,7 +38,7 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
   const writer = sql && primaryOf(view)?.container;
   const [missing, exporter, protection, details] = await Promise.all([
     writer === undefined ? undefined : readMissing(docker, writer, databasesDeadline),
-    readExporter(objects, view),
+    readExporter(docker, objects, view),
     readProtectionView(view, { docker, sql, volumes: objects.volumes, deadline: detailsDeadline }),
     sql && readDetails({ docker, sql }, view, objects),
   ]);

@@ -4,8 +4,9 @@ import type { Endpoint } from '../../cluster/endpoints.js';
 import type { Companion } from '../../cluster/image-tag.js';
 import type { Leads } from '../../cluster/pooler.js';
 import type { ClusterObjects, Docker, Exporter, Pooler } from '../access/docker.js';
-import { whyNoLogin, whyNoMetrics } from './sidecar-probes.js';
+import { whyNoLogin, whyNoMetrics } from '../access/sidecar-probes.js';
 import { primaryOf, type ClusterView } from '../access/view.js';
+import type { Engines } from '../access/engines.js';
 
 export interface PoolerView {
   readonly container: string;
@@ -60,7 +61,10 @@ async function readPooler(docker: Docker, pooler: Pooler, deadline: number): Pro
   if (status !== 'running') return viewOf([], stoppedProblem(pooler), stoppedProblem(pooler));
   const before = await readState(docker, container, deadline);
   const logIn = async (address: Endpoint | undefined, what: string) => {
-    const why = address === undefined ? unpublished : await whyNoLogin(address, before.password, deadline);
+    const why =
+      address === undefined
+        ? unpublished
+        : await whyNoLogin(docker.engineOf(container), address, before.password, deadline);
     return why && `${what}: ${why}`;
   };
   const [atPool, atSession] = await Promise.all([
@@ -114,6 +118,7 @@ export function poolerProblems(view: ClusterView): string[] {
 
 /** Asks the exporter for the primary's metrics; undefined if the cluster has no exporter. */
 export async function readExporter(
+  { engineOf }: Engines,
   { exporter }: Pick<ClusterObjects, 'exporter'>,
   view: ClusterView,
 ): Promise<ExporterView | undefined> {
@@ -123,7 +128,7 @@ export async function readExporter(
   const why =
     host === undefined || port === undefined
       ? unpublished
-      : await whyNoMetrics({ host, port }, primaryOf(view)?.container, scrapeDeadline);
+      : await whyNoMetrics(engineOf(container), { host, port }, primaryOf(view)?.container, scrapeDeadline);
   return { ...exporter, problem: why && brokenProblem(container, `Prometheus gets no metrics: ${why}`) };
 }
 

@@ -8,6 +8,7 @@ import { problemsOf } from '../../../../scripts/status/health.js';
 import { remarksOf } from '../../../../scripts/status/remarks.js';
 import { exporterLine, poolerLines, readExporter, readPoolers } from '../../../../scripts/status/sidecars.js';
 import { failed, fakeDocker, healthyView, ok } from '../fakes.js';
+import { openEngines } from '../../../../scripts/access/engines.js';
 
 const pooler = (changes: Partial<Pooler> = {}): Pooler => ({
   container: 'pgraft-rw',
@@ -20,11 +21,7 @@ const pooler = (changes: Partial<Pooler> = {}): Pooler => ({
 });
 
 async function read(poolers: readonly Pooler[], answer: Outcome) {
-  return readPoolers(
-    fakeDocker([], () => answer),
-    { poolers },
-    1_000,
-  );
+  return readPoolers({ ...fakeDocker([], () => answer), ...openEngines() }, { poolers }, 1_000);
 }
 
 const repair = (container: string) => `npm start configures it again, and docker logs ${container} tells more`;
@@ -127,7 +124,7 @@ describe('the poolers on the status page', () => {
     async (after) => {
       const postgres = await listen(createServer((socket) => socket.destroy()));
       const states = [leading('pgraft-primary')];
-      const docker = fakeDocker([], () => states.shift() ?? after);
+      const docker = { ...fakeDocker([], () => states.shift() ?? after), ...openEngines() };
       const poolers = await readPoolers(docker, { poolers: [pooler({ postgres })] }, 1_000);
       expect(problemsOf({ ...healthyView(3), poolers })).toEqual([]);
     },
@@ -148,7 +145,7 @@ describe('the exporter on the status page', () => {
       response.writeHead(request.url === '/probe?target=pgraft-primary' ? status : 500).end(body);
     });
   async function statusWith(changes: Partial<Exporter>) {
-    const read = await readExporter({ exporter: { ...exporter, ...changes } }, healthyView(3));
+    const read = await readExporter(openEngines(), { exporter: { ...exporter, ...changes } }, healthyView(3));
     const view = { ...healthyView(3), exporter: read };
     return { line: read && exporterLine(read), remarks: remarksOf(view), problems: problemsOf(view) };
   }

@@ -1,12 +1,12 @@
 /** Tries the published ports of the poolers and the exporter as their clients do. A running container proves nothing. */
 import { get, type IncomingMessage } from 'node:http';
-import { Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import pg from 'pg';
-import { withoutTls, type Endpoint } from '../../cluster/endpoints.js';
+import type { Endpoint } from '../../cluster/endpoints.js';
 import { within } from '../lib/clock.js';
 import { messageOf } from '../lib/errors.js';
+import type { Engine } from './engine.js';
+import { clientOn, streamTo } from './sql.js';
 
 /** After a login at a server has failed, PgBouncer repeats that error to the next client, and only then tries again. */
 const formerFailure = { message: /^server login has been failing/, attempts: 5, pause: 100 };
@@ -22,22 +22,26 @@ const usersLibrary = '$libdir/plugins/';
  *
  * @param deadline milliseconds
  */
-export async function whyNoLogin(endpoint: Endpoint, password: string, deadline: number): Promise<string | undefined> {
+export async function whyNoLogin(
+  engine: Engine,
+  endpoint: Endpoint,
+  password: string,
+  deadline: number,
+): Promise<string | undefined> {
   for (let attempt = 1; ; attempt += 1) {
-    const why = await logIn(endpoint, password, deadline).then(() => undefined, messageOf);
+    const why = await logIn(engine, endpoint, password, deadline).then(() => undefined, messageOf);
     if (why === undefined || why.includes(usersLibrary)) return undefined;
     if (!formerFailure.message.test(why) || attempt === formerFailure.attempts) return why;
     await sleep(formerFailure.pause);
   }
 }
 
-async function logIn({ host, port }: Endpoint, password: string, deadline: number): Promise<void> {
-  const stream = new Socket();
+async function logIn(engine: Engine, endpoint: Endpoint, password: string, deadline: number): Promise<void> {
+  const stream = streamTo(endpoint, engine);
   const login = { user: 'pgraft_pooler', database: 'postgres', password };
   // overrides PGOPTIONS, most of which PgBouncer would refuse
   const options = '-c application_name=pgraft-cluster';
-  const client = new pg.Client({ host, port, ...login, ...withoutTls, options, stream: () => stream });
-  client.on('error', () => undefined);
+  const client = clientOn(stream, endpoint, { ...login, options });
   const work = async () => {
     await client.connect();
     // PgBouncer closes a server connection that is left in a transaction, so the next check logs in there again
@@ -58,12 +62,13 @@ async function logIn({ host, port }: Endpoint, password: string, deadline: numbe
  * @param deadline milliseconds
  */
 export async function whyNoMetrics(
-  { host, port }: Endpoint,
+  engine: Engine,
+  endpoint: Endpoint,
   server: string | undefined,
   deadline: number,
 ): Promise<string | undefined> {
   const path = server === undefined ? '/metrics' : `/probe?target=${server}`;
-  const request = get({ host, port, path, agent: false });
+  const request = get({ ...endpoint, path, createConnection: () => engine.connect(endpoint) });
   const answer = new Promise<IncomingMessage>((resolve, reject) => request.on('response', resolve).on('error', reject));
   const whole = answer.then(async (response) => ({ status: response.statusCode, body: await text(response) }));
   try {
