@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { serverMessage } from '../../base/commands.mjs';
 import type { Endpoint } from '../../cluster/endpoints.js';
 import type { Sql } from '../access/sql.js';
+import { messageOf } from '../lib/errors.js';
 
 const seconds = z.number().transform((time) => time * 1000);
 
@@ -199,8 +200,13 @@ async function readRecord(sql: Sql, primary: Endpoint, deadline: number) {
   return { ...record.optional().parse(row), faults };
 }
 
-/** @returns undefined if backups are off or the primary does not answer */
-export async function readBackups(sql: Sql, primary: Endpoint, deadline: number): Promise<BackupsView | undefined> {
+/** @returns undefined if backups are off, or after calling `onUnknown` if the primary does not answer */
+export async function readBackups(
+  sql: Sql,
+  primary: Endpoint,
+  deadline: number,
+  onUnknown?: (problem: string) => void,
+): Promise<BackupsView | undefined> {
   try {
     const [row] = await sql.query(primary, facts, { deadline });
     if (row?.['wanted'] !== true) return undefined;
@@ -215,8 +221,8 @@ export async function readBackups(sql: Sql, primary: Endpoint, deadline: number)
       failure: typeof failure === 'string' ? serverMessage(failure.trim()) : undefined,
       schedule: /^schedule=(.*)$/m.exec(String(row['plan']))?.[1] ?? 'never',
     };
-  } catch {
-    // health.ts reports a server that does not answer.
+  } catch (error) {
+    onUnknown?.(messageOf(error));
     return undefined;
   }
 }

@@ -161,7 +161,9 @@ export async function archiveBeforeTeardown(prefix: string, report: Report): Pro
 export async function warnOfOpenGap(live: Live, report: Report): Promise<void> {
   const endpoint = await primaryEndpoint(live);
   if (live.sql === undefined || endpoint === undefined) return;
-  const backups = await readBackups(live.sql, endpoint, deadlines.query);
+  const backups = await readBackups(live.sql, endpoint, deadlines.query, (problem) => {
+    report.note(`warning: whether the archive has a gap is not known: ${problem}`);
+  });
   if (backups === undefined) return;
   for (const problem of faultProblems(backups)) report.note(`warning: ${problem}`);
   const gap = openGap(backups);

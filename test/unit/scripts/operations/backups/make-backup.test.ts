@@ -60,6 +60,13 @@ describe('a gap in the archive', () => {
     await warnOfOpenGap(live, report);
     expect(shown()).toMatch(warning);
   });
+
+  it('is unknown, not absent, when the primary does not tell', async () => {
+    vi.mocked(readBackups).mockReset();
+    query.mockRejectedValue(new Error('timed out'));
+    await warnOfOpenGap(live, report);
+    expect(shown()).toBe('warning: whether the archive has a gap is not known: timed out');
+  });
 });
 
 describe('progress', () => {
