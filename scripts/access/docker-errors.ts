@@ -31,7 +31,8 @@ const firstStatusOfDocker = 125;
 
 /** Why a docker command failed. One error of another kind is enough to make the objects unknown. */
 export function failureOf({ exitCode, stderr }: Ended): DockerOutcome['failure'] {
-  const lines = stderr.split('\n').filter((line) => line.trim() !== '');
+  // docker network rm ends its errors with its exit status
+  const lines = stderr.split('\n').filter((line) => !/^(exit status \d+)?$/.test(line.trim()));
   const all = (pattern: RegExp) =>
     lines.length > 0 && lines.every((line) => fromDocker.test(line) && pattern.test(line));
   if (exitCode === null) return 'unanswered';

@@ -16,7 +16,7 @@ describe('a failed command', () => {
     ['absent', failing('Error: No such container: x')],
     ['absent', failing(`${daemon} No such container: x\n${daemon} No such container: y`)],
     ['absent', failing(`${daemon} get x: no such volume`)],
-    ['absent', failing(`${daemon} network x not found`)],
+    ['absent', failing(`${daemon} network x not found\nexit status 1`)],
     ['stopped', failing(`${daemon} container 0a1b is not running`)],
     ['stopped', failing(`${daemon} Container 0a1b is restarting, wait until the container is running`)],
     ['unanswered', failing(`${daemon} Container x is paused, unpause the container before exec`)],
