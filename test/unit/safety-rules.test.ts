@@ -27,9 +27,7 @@ describe('docs/internals/safety.md', () => {
     const sections = page.split(/^### /m).slice(1);
     expect(sections).toHaveLength(rules.length);
     for (const section of sections) {
-      const files = [...section.matchAll(/`((?:images|scripts|test)\/[^`]+)`/g)].flatMap(
-        ([, file]) => file ?? [],
-      );
+      const files = [...section.matchAll(/`((?:images|scripts|test)\/[^`]+)`/g)].flatMap(([, file]) => file ?? []);
       expect(section).toMatch(/^Kept by `/m);
       expect(section).toMatch(/^Tested by `test\//m);
       expect(files.filter((file) => !existsSync(join(root, file)))).toEqual([]);
