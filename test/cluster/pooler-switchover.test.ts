@@ -175,9 +175,18 @@ describe('transactions through the pool', () => {
     expect(await ask(writes, 'select count(*)::int from written where client = -1')).toBe(0);
   });
 
-  it('are ended by maintain --force too', async () => {
-    await (await connect(writes, 'job')).query('begin; select 1');
-    expect(await switchOver('maintain', await project.primary(), '--force')).toContain('ended by --force: app (job)');
+  it('are ended by maintain --force too, and only once if their client retries', async () => {
+    const job = await connect(writes, 'job');
+    await job.query('begin; select 1');
+    job.once(
+      'error',
+      () =>
+        void connect(writes, 'job')
+          .then(async (again) => again.query('begin; select 1'))
+          .catch(() => undefined),
+    );
+    const forced = await switchOver('maintain', await project.primary(), '--force');
+    expect(forced.match(/ended by --force: app \(job\)/g)).toHaveLength(1);
   });
 });
 

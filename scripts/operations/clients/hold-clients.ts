@@ -1,6 +1,6 @@
 /** Hides planned changes from the clients of the poolers: their next transaction waits, or goes to another server. */
 import { commandName } from '../../../base/commands.mjs';
-import { UserError } from '../../lib/errors.js';
+import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import type { ClusterObjects, Pooler } from '../../access/docker.js';
@@ -40,14 +40,14 @@ export async function withClientsHeld<T>(live: Live, options: HoldOptions, chang
   if (pooler === undefined) return change();
   const pool = { pooler, node: primary };
   const fix = `end it and run this again, or have it ended by ${forcedCommand}; nothing was changed`;
-  const ended: string[] = [];
+  const notes: string[] = [];
   try {
     await report
       .step('transactions through the pooler end', async (progress) =>
-        force ? holdByForce(live, pool, { fix, progress }, ended) : holdPatiently(live, pool, { fix, progress }),
+        force ? holdByForce(live, pool, { fix, progress }, notes) : holdPatiently(live, pool, { fix, progress }),
       )
       .finally(() => {
-        for (const who of ended) report.note(`ended by --force: ${who}`);
+        for (const note of notes) report.note(note);
       });
     return await change();
   } finally {
@@ -79,26 +79,55 @@ async function holdPatiently(live: Live, pool: PoolOnServer, waiting: Waiting): 
     };
     await waitUntil('them to end', trial, { ...waiting, clock, deadline: until - clock.now() });
     if (await hold(live, pool)) return;
-    // while clients are held, all that is open is in the way
-    const left = await openTransactions(live, pool).catch(() => []);
+    await command(live, pool.pooler, ['release']);
     if (holds === mostHolds || clock.now() >= until) {
+      // a transaction that has outlasted the hold is a long one by now
+      const left = (await openTransactions(live, pool).catch(() => [])).filter(isLong);
       const who = names(left) || `a client keeps its connection of ${pool.pooler.container} in use`;
       throw new UserError(`clients were held in vain: ${who}; ${waiting.fix}`);
     }
-    await command(live, pool.pooler, ['release']);
   }
 }
 
-/** Short transactions may still finish. Long ones are ended before the hold, so that nobody waits for them. */
-async function holdByForce(live: Live, pool: PoolOnServer, waiting: Waiting, ended: string[]): Promise<void> {
+/** Short transactions may still finish. Long ones are ended once clients are held, so that a retry waits like all others. */
+async function holdByForce(live: Live, pool: PoolOnServer, waiting: Waiting, notes: string[]): Promise<void> {
   const stillOpen = followFirst();
-  const decided = async (): Promise<ProbeResult<true>> => {
-    const young = stillOpen(await openTransactions(live, pool)).filter((one) => !isLong(one));
-    return young.length === 0 ? found(true) : notYet(names(young));
+  const decided = async (): Promise<ProbeResult<PoolSession[]>> => {
+    const open = await openTransactions(live, pool);
+    const young = stillOpen(open).filter((one) => !isLong(one));
+    return young.length === 0 ? found(open.filter(isLong)) : notYet(names(young));
   };
-  await waitUntil('them to end', decided, { ...waiting, clock: live.clock, deadline: deadlines.openTransactions });
-  ended.push(...(await endPoolTransactions(live, pool, longTransactionSeconds)));
-  if (!(await hold(live, pool))) ended.push(...(await endPoolTransactions(live, pool, 0)));
+  const options = { ...waiting, clock: live.clock, deadline: deadlines.openTransactions };
+  const long = await waitUntil('them to end', decided, options);
+  const holding = hold(live, pool);
+  if (long.length > 0 && (await comesIntoForce(live, pool, holding))) {
+    notes.push(...(await end(live, pool, longTransactionSeconds, names(long))));
+  }
+  if (!(await holding)) notes.push(...(await end(live, pool, 0, 'the open transactions of the pool')));
+}
+
+/** @returns true as soon as clients are held; false if `holding` is settled before that is seen */
+async function comesIntoForce(live: Live, { pooler }: PoolOnServer, holding: Promise<unknown>): Promise<boolean> {
+  const settled = holding.then(() => false as const);
+  for (;;) {
+    const state = await Promise.race([settled, command(live, pooler, ['state'])]);
+    if (state === false) return false;
+    if (state?.includes('held=yes') === true) return true;
+    await live.clock.sleep(20);
+  }
+}
+
+/**
+ * A failure does not stop the change, which ends these sessions anyway. The server may have ended them without answering.
+ *
+ * @returns the lines for the report
+ */
+async function end(live: Live, pool: PoolOnServer, seconds: number, expected: string): Promise<string[]> {
+  try {
+    return (await endPoolTransactions(live, pool, seconds)).map((who) => `ended by --force: ${who}`);
+  } catch (error) {
+    return [`possibly ended by --force (not confirmed: ${messageOf(error)}): ${expected}`];
+  }
 }
 
 /** Clients are held until their release. @returns false if a transaction is still open */

@@ -3,8 +3,8 @@ import type { Pooler } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
 import type { NodeView } from '../../access/view.js';
 
-/** Milliseconds. */
-const deadlines = { command: 5_000, query: 900 };
+/** Milliseconds. A poll is repeated; a termination is not, and has to fit into a hold. */
+const deadlines = { command: 5_000, poll: 900, termination: 3_000 };
 
 export interface PoolOnServer {
   readonly pooler: Pooler;
@@ -22,7 +22,7 @@ export interface PoolSession {
 
 /** None for a pooler that does not answer: it serves no clients, and must not block a change. */
 export async function readPoolSessions(live: Live, pool: PoolOnServer): Promise<PoolSession[]> {
-  const rows = await ask(live, pool, sessionsQuery);
+  const rows = await ask(live, pool, sessionsQuery, deadlines.poll);
   return rows.map(({ key, who, seconds }) => ({
     key: String(key),
     who: String(who),
@@ -33,11 +33,17 @@ export async function readPoolSessions(live: Live, pool: PoolOnServer): Promise<
 /** Terminates the sessions whose transaction is at least `seconds` old. @returns who they were */
 export async function endPoolTransactions(live: Live, pool: PoolOnServer, seconds: number): Promise<string[]> {
   const text = `select who, pg_terminate_backend(pid) as ended from (${sessionsQuery}) sessions where seconds >= $3`;
-  const rows = await ask(live, pool, text, [seconds]);
+  const rows = await ask(live, pool, text, deadlines.termination, [seconds]);
   return rows.filter(({ ended }) => ended === true).map(({ who }) => String(who));
 }
 
-async function ask({ docker, sql }: Live, { pooler, node }: PoolOnServer, text: string, values: number[] = []) {
+async function ask(
+  { docker, sql }: Live,
+  { pooler, node }: PoolOnServer,
+  text: string,
+  deadline: number,
+  values: number[] = [],
+) {
   if (sql === undefined || node.endpoint === undefined) return [];
   const { ok, stdout, problem } = await docker.exec(pooler.container, ['pgraft-pooler', 'backends', node.container], {
     deadline: deadlines.command,
@@ -46,7 +52,7 @@ async function ask({ docker, sql }: Live, { pooler, node }: PoolOnServer, text: 
   // An older pooler lacks the command. It has no session address either, so all sessions from its address are the pool's.
   const address = problem.includes('unknown command') ? pooler.address : undefined;
   if (processes.length === 0 && address === undefined) return [];
-  return sql.query(node.endpoint, text, { values: [processes, address ?? null, ...values], deadline: deadlines.query });
+  return sql.query(node.endpoint, text, { values: [processes, address ?? null, ...values], deadline });
 }
 
 /** A transaction that has failed has no xact_start, and keeps its connection until the client rolls it back. */

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { Pooler } from '../../../../../scripts/access/docker.js';
 import type { Live } from '../../../../../scripts/access/open.js';
@@ -21,9 +22,16 @@ interface Given {
   readonly holds?: string[];
   /** Why the pooler does not list its sessions. */
   readonly problem?: string;
+  /** A terminated client repeats its transaction at once, unless clients are held. */
+  readonly retries?: boolean;
+  /** Milliseconds until the server answers a termination, which it carries out in any case. */
+  readonly ending?: number;
 }
 
-function clusterWith({ poolers = [pooler('primary')], began = () => ({}), holds = [], problem }: Given) {
+function clusterWith(given: Given) {
+  const { poolers = [pooler('primary')], began = () => ({}), holds = [], problem, retries = false, ending = 0 } = given;
+  let held = false;
+  const readWhileHeld: boolean[] = [];
   const done: string[] = [];
   const filters: unknown[] = [];
   const ended = new Set<string>();
@@ -31,7 +39,7 @@ function clusterWith({ poolers = [pooler('primary')], began = () => ({}), holds 
   const start = clock.now();
   const second = () => (clock.now() - start) / 1000;
   const sessions = () =>
-    Object.entries(began(second()))
+    Object.entries<number | undefined>(began(second()))
       .filter(([pid]) => !ended.has(pid))
       .map(([pid, at]) => ({
         pid,
@@ -44,22 +52,37 @@ function clusterWith({ poolers = [pooler('primary')], began = () => ({}), holds 
     clock,
     secrets: undefined,
     close: () => undefined,
-    docker: fakeDocker(
-      [container(1)],
-      (_, [, ...words]) => {
+    docker: {
+      ...fakeDocker([container(1)], () => ok(), { poolers }),
+      exec: async (_, [, ...words]) => {
         if (words[0] === 'backends') return problem === undefined ? ok('7 8\n') : failed(problem);
-        done.push(words.join(' '));
-        return ok(words[0] === 'hold' ? `${holds.shift() ?? 'drained'}\n` : '');
+        if (words[0] === 'state') return nextTurn(ok(`target=pgraft-primary\nheld=${held ? 'yes' : 'no'}\n`));
+        if (words[0] === 'release') held = false;
+        if (words[0] !== 'hold') return ok(void done.push(words.join(' ')));
+        // a hold takes a while to be in force, and another to answer
+        for (let turn = 0; turn < 6; turn += 1) {
+          await nextTurn();
+          if (turn !== 2) continue;
+          held = true;
+          done.push(words.join(' '));
+        }
+        const isBlocked = sessions().some(({ seconds }) => seconds !== null && seconds >= 5);
+        const answer = holds.shift() ?? (isBlocked ? 'busy' : 'drained');
+        if (answer === 'busy') await clock.sleep(5_000);
+        return ok(`${answer}\n`);
       },
-      { poolers },
-    ),
+    },
     sql: {
-      query: async (_, text, { values = [] }) => {
+      query: async (_, text, { values = [], deadline }) => {
         filters.push(values.slice(0, 2));
-        if (!text.includes('pg_terminate_backend')) return Promise.resolve(sessions());
+        if (!text.includes('pg_terminate_backend')) {
+          readWhileHeld.push(held);
+          return Promise.resolve(sessions());
+        }
         const old = sessions().filter(({ seconds }) => seconds !== null && seconds >= Number(values[2]));
-        for (const { pid } of old) ended.add(pid);
+        if (held || !retries) for (const { pid } of old) ended.add(pid);
         done.push(...old.map(({ pid }) => `terminate ${pid}`));
+        if (ending > deadline) throw new Error('no answer');
         return old.map((row) => ({ ...row, ended: true }));
       },
       close: () => undefined,
@@ -71,7 +94,7 @@ function clusterWith({ poolers = [pooler('primary')], began = () => ({}), holds 
   const report = { ...silentReport(), note: (line: string) => void done.push(line) };
   const change = async (force = false) =>
     withClientsHeld(live, { primary, objects, report, force }, async () => Promise.resolve(void done.push('change')));
-  return { done, filters, live, primary, second, change };
+  return { done, filters, readWhileHeld, live, primary, second, change };
 }
 
 /** Two clients that repeat a transaction of `length` seconds, half of that apart. */
@@ -125,7 +148,14 @@ describe('a planned change of the primary', () => {
     expect(once.done).toEqual(['hold 15', 'release', 'hold 15', 'change', 'release']);
     const twice = clusterWith({ holds: ['busy', 'busy'] });
     await expect(twice.change()).rejects.toThrow(/^clients were held in vain: .*--force; nothing was changed$/);
-    expect(twice.done).toEqual(['hold 15', 'release', 'hold 15', 'release']);
+    expect(twice.done).toEqual(['hold 15', 'release', 'hold 15', 'release', 'release']);
+  });
+
+  it('releases the clients of a failed hold before it asks who was in the way', async () => {
+    const began = (now: number) => ({ 7: now < 10 ? undefined : 5, 8: now < 10 ? undefined : now });
+    const { readWhileHeld, change } = clusterWith({ began, holds: ['busy', 'busy'] });
+    await expect(change()).rejects.toThrow('in vain: process 7; end it');
+    expect(readWhileHeld).not.toContain(true);
   });
 
   it.each([
@@ -141,10 +171,33 @@ describe('a planned change of the primary', () => {
 });
 
 describe('a forced change of the primary', () => {
-  it('ends a long transaction before anybody waits for it, names it, and lets a short one finish', async () => {
+  it('ends a long transaction, names it, and lets a short one finish', async () => {
     const { done, change } = clusterWith({ began: (second) => ({ 7: 0, 8: second < 2 ? 0 : undefined }) });
     await change(true);
-    expect(done).toEqual(['terminate 7', 'hold 15', 'ended by --force: process 7', 'change', 'release']);
+    expect(done).toEqual(['hold 15', 'terminate 7', 'ended by --force: process 7', 'change', 'release']);
+  });
+
+  it('ends a client that would retry only once, and lets nobody wait for it', async () => {
+    const { done, second, change } = clusterWith({ began: () => ({ 7: -60 }), retries: true });
+    await change(true);
+    expect(done).toEqual(['hold 15', 'terminate 7', 'ended by --force: process 7', 'change', 'release']);
+    expect(second()).toBeLessThan(1);
+  });
+
+  it('gives a busy server some seconds to end a transaction', async () => {
+    const { done, change } = clusterWith({ began: () => ({ 7: -60 }), ending: 2_000 });
+    await change(true);
+    expect(done).toContain('ended by --force: process 7');
+  });
+
+  it.each([
+    ['a long transaction', { began: () => ({ 7: -60 }) }, 'process 7'],
+    ['what outlasts the hold', { began: overlapping(3), holds: ['busy'] }, 'the open transactions of the pool'],
+  ])('goes on and says so when the server does not confirm the end of %s', async (_, given, who) => {
+    const { done, change } = clusterWith({ ...given, ending: Infinity });
+    await change(true);
+    const note = `possibly ended by --force (not confirmed: no answer): ${who}`;
+    expect(done.slice(-3)).toEqual([note, 'change', 'release']);
   });
 
   it('ends what outlasts the hold, and keeps holding', async () => {
