@@ -204,6 +204,12 @@ describe('the session address', () => {
     await gets('lead one, lead, lead one, lead, lead one');
   });
 
+  it('keeps the sessions of a primary that tries to give up leadership, and stays', async () => {
+    says('one', 'promoting');
+    says('one', 'primary');
+    await gets('lead one, lead, lead one');
+  });
+
   it('ends the sessions of a primary that has become a standby, while there is no other', async () => {
     says('one', 'standby', 2);
     await gets('lead one, lead, cut one');
