@@ -10,7 +10,7 @@ import { projectDirectory } from './paths.js';
 import { protectedPorts } from './protection.js';
 import { $ } from './shell.js';
 import { deployedIds } from './terraform-state.js';
-import { rowsOfAll, type Engines } from '../access/engines.js';
+import { onTheirEngines, rowsOfAll, type Engines } from '../access/engines.js';
 
 /** A running container that publishes ports on the host. */
 export interface Publisher {
@@ -91,9 +91,27 @@ export async function findPortObstacles(
   return portObstacles(await busyPorts(toTry, bindAddress, publishers), topology);
 }
 
-/** The same for the ports of the poolers alone. */
+/** The same for the ports of the poolers alone, and for protected clusters that keep a port which is new to them. */
 export async function findPoolerObstacles(topology: Declared, docker: Engines): Promise<string[]> {
-  return findPortObstacles({ ...topology, nodes: [], exporter: undefined }, docker);
+  const poolers = { ...topology, nodes: [], exporter: undefined };
+  const [busy, reserved] = await Promise.all([findPortObstacles(poolers, docker), protectedPorts(docker)]);
+  if (reservedObstacles(reserved, poolers).length === 0) return busy;
+  const own = [...(reserved.get(topology.prefix) ?? []), ...(await boundPorts(topology.prefix, docker))];
+  const others = [...reserved].map(([prefix, ports]) => [prefix, ports.filter((port) => !own.includes(port))] as const);
+  return [...busy, ...reservedObstacles(new Map(others), poolers)];
+}
+
+/** The host ports of a cluster's containers. `docker ps` shows none for those that are stopped. */
+async function boundPorts(prefix: string, docker: Engines): Promise<number[]> {
+  const list = ['ps', '--all', '--filter', `label=${clusterLabel}=${prefix}`, '--format', '{{.Names}}'];
+  const format = '{{range .HostConfig.PortBindings}}{{range .}}{{.HostPort}} {{end}}{{end}}';
+  const rows = await onTheirEngines(
+    docker,
+    (await rowsOfAll(docker, list)).flat(),
+    (name) => name,
+    async (engine, names) => engine.rows(['container', 'inspect', '--format', format, ...names]),
+  );
+  return (rows.flat(2).join(' ').match(/\d+/g) ?? []).map(Number);
 }
 
 /**

@@ -1,7 +1,9 @@
 import { createServer, type AddressInfo } from 'node:net';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { clusterTopology } from '../../../../cluster/topology.js';
+import { openEngines } from '../../../../scripts/access/engines.js';
 import {
+  findPoolerObstacles,
   isFree,
   nameObstacles,
   portObstacles,
@@ -33,6 +35,34 @@ describe('portObstacles', () => {
       'port 5433 (PostgreSQL of pgraft-replica1) is in use by container other-db; stop that, or choose other ports with PGRAFT_POSTGRES_PORT',
       'port 7003 (Raft of pgraft-replica2) is in use; stop that, or choose other ports with PGRAFT_RAFT_PORT',
     ]);
+  });
+});
+
+describe('findPoolerObstacles', () => {
+  /** The poolers of a stopped cluster were created with `own`. A protected cluster without servers has `reserved`. */
+  async function obstacles(own: string, reserved: string): Promise<string[]> {
+    const docker = openEngines();
+    vi.spyOn(docker.engines[0], 'rows').mockImplementation(async (args) => {
+      if (args.includes('label=pgraft.protects'))
+        return Promise.resolve([['holder', 'running', 'other', 'v', reserved]]);
+      if (args.includes('label=pgraft.cluster=pgraft')) return [['pgraft-rw']];
+      return args.includes('inspect') ? [[own]] : [];
+    });
+    const poolers = [
+      { name: 'rw', container: 'pgraft-rw', leads: 'primary', port: 26432, sessionPort: 26777 } as const,
+    ];
+    const found = await findPoolerObstacles({ ...topology, poolers }, docker);
+    return found.filter((message) => message.includes('protectData'));
+  }
+
+  it('refuses a new port that a protected cluster keeps', async () => {
+    expect(await obstacles('26432 ', '26432,26777')).toEqual([
+      expect.stringContaining('cluster other has protectData and keeps its ports (26777)'),
+    ]);
+  });
+
+  it('lets the poolers keep the ports that they have, also while they are stopped', async () => {
+    expect(await obstacles('26432 26777 ', '5432,26432,26777')).toEqual([]);
   });
 });
 
