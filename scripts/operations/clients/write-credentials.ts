@@ -12,6 +12,7 @@ const deadline = 60_000;
 /** Each file is replaced atomically. Every user of a container that mounts the volume can read it. */
 const write = `cd /credentials && umask 022 &&
   while read -r name value; do printf %s "$value" >"$name.new" && mv "$name.new" "$name" || exit 1; done`;
+const removePooled = 'rm -f session_url pooler_url';
 
 /** @throws UserError when Docker cannot write them */
 export async function writeCredentials(
@@ -26,7 +27,7 @@ export async function writeCredentials(
     image: server.image,
     user: 'root',
     entrypoint: 'sh',
-    command: ['-c', write],
+    command: ['-c', poolers.length === 0 ? `${write} && ${removePooled}` : write],
     volumes: [`${volume}:/credentials`],
   };
   const pooled = poolers
