@@ -132,6 +132,7 @@ export default tseslint.config(
     ],
     rules: { 'access/layer': ['error', 'child_process'] },
   },
+  { files: ['**/*.cjs'], languageOptions: { globals: { __dirname: 'readonly', process: 'readonly' } } },
   {
     files: ['**/*.mjs'],
     // checked with the types that their comments give

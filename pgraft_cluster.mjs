@@ -7,7 +7,6 @@
  * scripts/cli.ts. Arguments that would cause a long setup in vain are refused first.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import os from 'node:os';
 import { join } from 'node:path';
 import { expectCommand } from './base/commands.mjs';
@@ -31,9 +30,7 @@ await reportingMistakes(async () => {
 async function prepareFor(command) {
   expectCommand(command);
   if (command === 'start') return readStartFlags(args.slice(1)) === 'help' ? help(startUsage) : runSetup(1);
-  // npm writes that file last
-  const packages = join(programDirectory, 'node_modules', '.package-lock.json');
-  if (!isInstalled && !existsSync(packages)) await installPackages();
+  if (!isInstalled) await installPackages();
   if (['plan', 'destroy', 'adopt', 'restore'].includes(command)) await renewProvider();
   return true;
 }
@@ -55,8 +52,8 @@ function help(text) {
 }
 
 async function installPackages() {
-  const { ensurePackages } = await import('./setup/packages.mjs');
-  await withLock(setupLock, () => ensurePackages(programDirectory, note), note);
+  const { ensureDependencies } = await import('./setup/packages.mjs');
+  await ensureDependencies(note);
 }
 
 /** For the commands that run Terraform without setup, as right after an upgrade of the checkout. */

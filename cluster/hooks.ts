@@ -15,6 +15,12 @@ export interface Hook {
   readonly when: 'create' | 'destroy';
   /** A best-effort script that runs with the same input when the resource is destroyed. @default - none */
   readonly onDestroy?: string;
+  /**
+   * The script that runs at its destruction has no work in a teardown. scripts/hooks/run.mjs exits before it could load
+   * this file, so it repeats the names, and a test holds the two equal.
+   * @default - it runs
+   */
+  readonly idleInTeardown?: true;
   /** It applies the rules of refusals.ts: `first`, before any server is touched, or `last`. @default - it does not */
   readonly rules?: 'first' | 'last';
   /**
@@ -41,9 +47,10 @@ const entries = {
   // the first to be created, and the last to be destroyed
   guard: { when: 'create', onDestroy: 'sweep', rules: 'first', alone: 'unfinished' },
   trial: { when: 'create', rules: 'first', alone: 'nothing', input: slot },
-  leave: { when: 'destroy', rules: 'first', input: { ...slot, present: yesOrNo } },
+  leave: { when: 'destroy', idleInTeardown: true, rules: 'first', input: { ...slot, present: yesOrNo } },
   roll: {
     when: 'destroy',
+    idleInTeardown: true,
     rules: 'first',
     input: {
       ...slot,
@@ -59,7 +66,7 @@ const entries = {
   credentials: { when: 'create' },
   'pooler-image': { when: 'create' },
   // destroyed before the poolers, and never tainted: its own script reports a failure and goes on
-  'pooler-resume': { when: 'create', onDestroy: 'pooler-check' },
+  'pooler-resume': { when: 'create', onDestroy: 'pooler-check', idleInTeardown: true },
   pooler: { when: 'create' },
   'exporter-image': { when: 'create' },
   exporter: { when: 'create' },

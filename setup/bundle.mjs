@@ -67,10 +67,14 @@ function isOfPackage(path) {
   return relative(programDirectory, path).split(sep).includes('node_modules');
 }
 
+/** @param {string} outdir @param {string} path */
+function relativeUrl(outdir, path) {
+  return relative(outdir, path).split(sep).map(encodeURIComponent).join('/');
+}
+
 /** `import.meta` goes on naming the source file. @param {string} outdir @returns {import('esbuild').Plugin} */
 function ownLocation(outdir) {
-  const urlOf = (/** @type {string} */ path) =>
-    `new URL(${JSON.stringify(relative(outdir, path).split(sep).map(encodeURIComponent).join('/'))}, bundleUrl)`;
+  const urlOf = (/** @type {string} */ path) => `new URL(${JSON.stringify(relativeUrl(outdir, path))}, bundleUrl)`;
   const pathOf = (/** @type {string} */ path) =>
     `require('node:path').resolve(require('node:url').fileURLToPath(${urlOf(path)}))`;
   return {
@@ -97,7 +101,7 @@ function sharedWithLauncher(outdir) {
     name: 'shared with the launcher',
     setup(bundler) {
       bundler.onResolve({ filter: /^\..*\.mjs$/ }, ({ path, resolveDir, importer }) =>
-        isOfPackage(importer) ? undefined : { path: relative(outdir, join(resolveDir, path)), external: true },
+        isOfPackage(importer) ? undefined : { path: relativeUrl(outdir, join(resolveDir, path)), external: true },
       );
     },
   };

@@ -4,7 +4,18 @@
  * Every command and hook asks first, so the compilers are loaded only when there is something to build.
  */
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { programDirectory } from '../base/directories.mjs';
 import { makeDirectory, replaceFile, syncPath } from '../base/durable.mjs';
@@ -36,6 +47,28 @@ export async function ensureBuilt(target) {
   if (isCurrent(target)) return;
   const work = async () => (isCurrent(target) ? undefined : build(target));
   await withLock(`${directoryOf(target)}.lock`, work, () => undefined);
+}
+
+/**
+ * The directory of an up-to-date build. A user who cannot write to the checkout, such as one for monitoring, gets a
+ * private build that ends with the process.
+ *
+ * @param {'cli' | 'app'} target
+ */
+export async function runnableBuild(target) {
+  try {
+    await ensureBuilt(target);
+    return directoryOf(target);
+  } catch (error) {
+    if (!['EACCES', 'EPERM', 'EROFS'].includes(/** @type {NodeJS.ErrnoException} */ (error).code ?? '')) throw error;
+  }
+  const directory = realpathSync(mkdtempSync(join(tmpdir(), 'pgraft-dist-')));
+  process.on('exit', () => rmSync(directory, { recursive: true, force: true }));
+  const { bundle } = await import('./bundle.mjs');
+  for (const [path, text] of (await bundle(entriesOf(target), directory, 'esm')).files) writeFileSync(path, text);
+  writeFileSync(join(directory, 'package.json'), '{ "type": "module" }');
+  symlinkSync(join(programDirectory, 'node_modules'), join(directory, 'node_modules'));
+  return directory;
 }
 
 /** Remove the files that only former builds have. @param {Target} target */

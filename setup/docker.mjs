@@ -127,6 +127,13 @@ const pullSeconds = 180;
 export async function ensureBaseImage(note) {
   const present = await attempt('docker', ['image', 'inspect', '--format', '{{.Id}}', baseImage], { seconds: 15 });
   if (present.code === 0) return `${baseImage} is present`;
+  // Unknown is not absent: what follows would replace the image.
+  if (!/no such image/i.test(present.stderr)) {
+    throw new SetupError(
+      `the Docker engine did not say whether it has ${baseImage}: ${present.timedOut ? 'no answer within 15 s' : tail(present.stderr)}`,
+      'see that it answers (`docker images`), then run this again',
+    );
+  }
   note(`pulling ${baseImage}`);
   const pull = await attempt('docker', ['pull', '--quiet', baseImage], { seconds: pullSeconds });
   if (pull.code === 0) return `${baseImage} pulled`;

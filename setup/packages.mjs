@@ -1,7 +1,8 @@
 /** Installs the npm packages of the lock file. */
-import { readFileSync } from 'node:fs';
+import { accessSync, constants, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isInstalled } from '../base/directories.mjs';
+import { isInstalled, programDirectory } from '../base/directories.mjs';
+import { withLock } from '../base/lock.mjs';
 import { SetupError } from '../base/setup-error.mjs';
 import { run, tail } from '../base/subprocess.mjs';
 
@@ -23,6 +24,38 @@ export async function ensurePackages(root, note) {
     excerpt: npmErrors,
   });
   return 'installed with npm ci';
+}
+
+/**
+ * Install the packages of a checkout only if its commands lack one, as after a pull. Other differences wait for setup:
+ * npm ci needs the registry, and `status` must work without it.
+ *
+ * @param {(line: string) => void} note
+ */
+export async function ensureDependencies(note) {
+  const root = programDirectory;
+  const reason = missingDependency(root);
+  if (reason === undefined) return;
+  try {
+    accessSync(root, constants.W_OK);
+  } catch {
+    // the command may not need that package
+    note(`warning: ${reason}, and this user cannot write to ${root}; its owner has to run npm ci there`);
+    return;
+  }
+  await withLock(join(root, '.pgraft', 'setup.lock'), () => ensurePackages(root, note), note);
+}
+
+/** @param {string} root @returns {string | undefined} */
+function missingDependency(root) {
+  // npm writes that file last
+  const installed = readLock(join(root, 'node_modules', '.package-lock.json'));
+  if (installed === undefined) return 'nothing is installed yet';
+  const { dependencies = {} } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  const name = Object.keys(dependencies).find(
+    (each) => installed[`node_modules/${each}`]?.version !== dependencies[each],
+  );
+  return name && `${name} ${dependencies[name]} is not installed`;
 }
 
 /** npm prints the error first and its usage afterwards. @param {string} output */

@@ -8,6 +8,7 @@ import { hookEngineVariable, providerVariables } from '../../base/provider-engin
 import { isTearingDown, runsUnder, terraformOfRun } from '../lib/processes.mjs';
 
 const [hook = '', caller] = process.argv.slice(2);
+// `idleInTeardown` of cluster/hooks.ts
 const ofRunningCluster = ['leave', 'roll', 'pooler-check'];
 // do this before anything slow: later the hook could no longer detect that its Terraform has ended
 const terraform = terraformOfRun();

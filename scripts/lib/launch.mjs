@@ -25,11 +25,11 @@ export async function launch(target, entry) {
     if (error instanceof Error && error.stack !== undefined) error.stack = withSourceFrames(error.stack);
   });
   await reportingMistakes(async () => {
-    const directory = join(programDirectory, 'dist', target);
+    let directory = join(programDirectory, 'dist', target);
     if (isInstalled) {
       expectBuilt(directory);
       keepOutOfGit();
-    } else await (await import('../../setup/dist.mjs')).ensureBuilt(target);
+    } else directory = await (await import('../../setup/dist.mjs')).runnableBuild(target);
     await import(pathToFileURL(join(directory, `${entry}.js`)).href);
   });
 }

@@ -62,10 +62,10 @@ describe('from a git URL, the package', () => {
 });
 
 function works(): void {
-  it('brings no compiler', () => {
+  it('brings tsx, for apps that run it without listing it', () => {
     const installed = readFileSync(join(directory, 'shop', 'package-lock.json'), 'utf8');
     expect(installed).toContain('"node_modules/pgraft-cluster"');
-    expect(installed).not.toMatch(/node_modules\/(esbuild|tsx)"/);
+    expect(installed).toContain('"node_modules/tsx"');
   });
 
   it('is tested with jest', async () => {

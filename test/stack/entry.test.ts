@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 import { ensureBuilt } from '../../setup/dist.mjs';
@@ -18,6 +19,11 @@ it.each([
     encoding: 'utf8',
   });
   expect(stdout, stderr).toBe('function\n');
+});
+
+it('exports every value of index.ts', () => {
+  const load = (path: string) => ({ ...(createRequire(import.meta.url)(path) as object) });
+  expect(load(root)).toEqual(load(join(root, 'dist', 'lib', 'index.js')));
 });
 
 it('exports every type that the props and the construct have', () => {

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { hookTable } from '../../../cluster/hooks.js';
 
 const repository = join(import.meta.dirname, '..', '..', '..');
 const run = join('scripts', 'hooks', 'run.mjs');
@@ -38,6 +39,15 @@ describe('scripts/hooks/run.mjs', () => {
       stdout: 'nothing to do: the cluster is torn down\n',
       stderr: '',
     });
+  });
+
+  it('skips in a teardown exactly the scripts that cluster/hooks.ts declares idle', { timeout: 60_000 }, async () => {
+    const hooks = Object.entries(hookTable);
+    const skipped = [];
+    for (const script of hooks.flatMap(([name, { onDestroy }]) => (onDestroy ? [name, onDestroy] : [name])))
+      if ((await underTerraform('destroy', script, directory)).status === 0) skipped.push(script);
+    const idle = hooks.filter(([, hook]) => hook.idleInTeardown);
+    expect(skipped).toEqual(idle.map(([name, { onDestroy }]) => onDestroy ?? name));
   });
 
   it.each([

@@ -1,6 +1,7 @@
 /** dist/ of a checkout, in a project with the real launcher and tiny sources. */
 import { execFile, spawnSync } from 'node:child_process';
 import {
+  chmodSync,
   cpSync,
   existsSync,
   mkdirSync,
@@ -19,16 +20,10 @@ import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import manifest from '../../../package.json' with { type: 'json' };
 
 const repository = join(import.meta.dirname, '..', '..', '..');
-const launcher = [
-  'base',
-  'setup',
-  'scripts/run.mjs',
-  'scripts/synth.mjs',
-  'scripts/lib/launch.mjs',
-  'scripts/lib/source-frames.mjs',
-];
+const launcher = ['base', 'setup', 'pgraft_cluster.mjs', 'scripts/lib', 'scripts/run.mjs', 'scripts/synth.mjs'];
 
 describe('the build of a checkout', () => {
   let parent: string;
@@ -179,6 +174,105 @@ describe('the build of a checkout', () => {
   it('has stack traces that lead to the sources', () => {
     write('cluster/word.ts', "type Word = string;\n\nexport const word: Word = '';\nthrow new Error('a bug');\n");
     expect(command().stderr).toContain(`${join(project, 'cluster/word.ts')}:4:7`);
+  });
+
+  /** The real manifest's entries, and what the library's build needs. */
+  const makePackage = () => {
+    const { name, version, type, main, bin, scripts } = manifest;
+    write('package.json', JSON.stringify({ name, version, type, main, bin, scripts }));
+    write('node_modules/.package-lock.json', '{ "packages": {} }');
+    write('tsconfig.json', '{ "compilerOptions": { "module": "nodenext", "types": [], "lib": ["es5"] } }');
+    write('index.ts', "export { word as PgraftCluster } from './cluster/word.js';\n");
+    symlinkSync(join(repository, 'node_modules', 'typescript'), join(project, 'node_modules', 'typescript'));
+  };
+  /** As after a pull that adds a dependency. */
+  const wantLuxon = () => {
+    write('package.json', '{ "type": "module", "dependencies": { "luxon": "3.7.2" } }');
+    write('package-lock.json', '{ "packages": { "node_modules/luxon": { "version": "3.7.2" } } }');
+    write('node_modules/.package-lock.json', '{ "packages": {} }');
+  };
+
+  it('is not needed for npx to reach the launcher of a fresh clone', { timeout: 60_000 }, () => {
+    makePackage();
+    moveTo('clone');
+    rmSync(join(project, 'node_modules'), { recursive: true });
+    const env = { PATH: process.env['PATH'], HOME: parent, npm_config_offline: 'true' };
+    const { status, stdout } = spawnSync('npx', ['pgraft_cluster', '--help'], { cwd: project, env, encoding: 'utf8' });
+    expect(stdout).toContain('--init');
+    expect(status).toBe(0);
+  });
+
+  it('is preceded by npm ci if a pull has added a dependency, but not for a package too many', () => {
+    wantLuxon();
+    write('bin/npm', '#!/bin/sh\ntouch "ran-$1"\n');
+    chmodSync(join(project, 'bin/npm'), 0o755);
+    const env = { PATH: `${join(project, 'bin')}:${process.env['PATH']}` };
+    const backups = () => spawnSync('node', ['pgraft_cluster.mjs', 'backups'], { cwd: project, env, encoding: 'utf8' });
+    expect(backups().stdout).toBe('hello\n');
+    expect(readdirSync(project)).toContain('ran-ci');
+    rmSync(join(project, 'ran-ci'));
+    const packages = { 'node_modules/luxon': { version: '3.7.2' }, 'node_modules/own': { version: '1.0.0' } };
+    write('node_modules/.package-lock.json', JSON.stringify({ packages }));
+    expect(backups().stdout).toBe('hello\n');
+    expect(readdirSync(project)).not.toContain('ran-ci');
+  });
+
+  it('is made for one run if the user cannot write to the checkout', () => {
+    wantLuxon();
+    rmSync(join(project, 'node_modules', 'esbuild'));
+    for (const part of ['node_modules/esbuild', 'node_modules/@esbuild'])
+      cpSync(join(repository, part), join(project, part), { recursive: true });
+    write('node_modules/external/index.js', "exports.word = 'external';");
+    write(
+      'scripts/cli.ts',
+      `import { word } from 'external';
+      import { programDirectory } from '../base/directories.mjs';
+      console.log(word, programDirectory, import.meta.dirname);`,
+    );
+    write('nobody.cjs', 'if (process.getuid() === 0) process.setuid(65534);');
+    const temporary = join(parent, 'tmp');
+    mkdirSync(temporary);
+    chmodSync(temporary, 0o777);
+    chmodSync(parent, 0o755);
+    chmodSync(project, 0o555);
+    const { stdout, stderr } = spawnSync('node', ['--require', './nobody.cjs', 'pgraft_cluster.mjs', 'status'], {
+      cwd: project,
+      env: { ...process.env, TMPDIR: temporary },
+      encoding: 'utf8',
+    });
+    chmodSync(project, 0o755);
+    expect(stdout, stderr).toBe(`external ${project}/ ${project}/scripts\n`);
+    expect(stderr).toMatch(/^warning: .*luxon.*npm ci/);
+    expect(readdirSync(temporary)).toEqual([]);
+  });
+
+  it('gives an app that links the checkout the library as it is now', { timeout: 60_000 }, () => {
+    makePackage();
+    mkdirSync(join(parent, 'node_modules'));
+    symlinkSync(project, join(parent, 'node_modules', manifest.name));
+    const app = [
+      '--input-type=module',
+      '--eval',
+      `import { PgraftCluster as word } from '${manifest.name}'; console.log(word)`,
+    ];
+    for (const word of ['one', 'two']) {
+      setWord(word);
+      const { stdout, stderr } = spawnSync('node', app, { cwd: parent, encoding: 'utf8' });
+      expect(stdout, stderr).toBe(`${word}\n`);
+    }
+  });
+
+  it('keeps former parts at an npm install, and leaves them out of a tarball', { timeout: 60_000 }, () => {
+    makePackage();
+    command();
+    const first = parts();
+    setWord('second');
+    const prepare = (npm_command: string) =>
+      spawnSync('node', ['setup/prepare.mjs'], { cwd: project, env: { ...process.env, npm_command } }).status;
+    expect(prepare('install')).toBe(0);
+    expect(parts()).toEqual(expect.arrayContaining(first));
+    expect(prepare('pack')).toBe(0);
+    expect(parts()).not.toEqual(expect.arrayContaining(first));
   });
 
   it('is all that an installed package runs, without esbuild', () => {

@@ -12,3 +12,7 @@ it('no package needs its install script', () => {
   expect(scripted.map((path) => path.replace(/^.*node_modules\//, '')).sort()).toEqual(Object.keys(allowScripts));
   expect(Object.values(allowScripts)).not.toContain(true);
 });
+
+it('brings tsx, which apps made from the released examples run without listing it', () => {
+  expect(read('package.json')).toHaveProperty('dependencies.tsx');
+});

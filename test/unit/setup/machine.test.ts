@@ -11,8 +11,8 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { describeFix, installEngine, versionIn } from '../../../setup/docker.mjs';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describeFix, ensureBaseImage, installEngine, versionIn } from '../../../setup/docker.mjs';
 import { mergeEnv, readEnvFile, updateEnvFile } from '../../../base/env-file.mjs';
 import { staleReason } from '../../../setup/packages.mjs';
 import { registryReachable } from '../../../setup/registry.mjs';
@@ -321,4 +321,18 @@ describe('setup.mjs', () => {
       '61.2 s',
     ]);
   });
+});
+
+test('the base image is pulled only if the engine says that it is absent', async () => {
+  vi.stubEnv('PATH', directory);
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+  });
+  const afterInspect = async (answer: string) => {
+    const docker = `#!/bin/sh\n[ "$1" = pull ] && exit 0\necho '${answer}' >&2\nexit 1\n`;
+    writeFileSync(join(directory, 'docker'), docker, { mode: 0o755 });
+    return ensureBaseImage(() => undefined);
+  };
+  expect(await afterInspect('Error response from daemon: No such image: debian')).toMatch(/pulled$/);
+  await expect(afterInspect('error during connect: EOF')).rejects.toThrow('error during connect: EOF');
 });
