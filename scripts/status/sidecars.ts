@@ -29,6 +29,10 @@ export interface ExporterView extends Exporter {
 /** Milliseconds. The exporter adds up the sizes of all databases. */
 const scrapeDeadline = 5_000;
 const unpublished = 'its port is not published';
+/** PostgreSQL's words, because an error that PgBouncer remembers has lost its SQLSTATE. */
+const fullServer = /too many clients|remaining connection slots/;
+const fullProblem =
+  'the server is full, so no new connection to it opens; end sessions there, or raise max_connections';
 
 /** The problem of a pooler or exporter that is not running. */
 function stoppedProblem({ container, status }: Pick<Exporter, 'container' | 'status'>): string {
@@ -76,7 +80,7 @@ async function readPooler(docker: Docker, pooler: Pooler, deadline: number): Pro
   const isUnchanged = now.serves && String(now.to) === String(before.to);
   const problemOf = (atLogin: string | undefined) => {
     const why = now.failure ?? (isUnchanged ? atLogin : undefined);
-    return why && brokenProblem(container, why);
+    return why && (fullServer.test(why) ? fullProblem : brokenProblem(container, why));
   };
   return viewOf(now.to, problemOf(atPool), problemOf(atSession));
 }
@@ -142,8 +146,9 @@ export function exporterRemarks({ exporter }: Pick<ClusterView, 'exporter'>): st
   return exporter?.problem === undefined ? [] : [`${exporter.container}: ${exporter.problem}`];
 }
 
-/** The companions that the status page names as not working. Pure. */
+/** The companions that the status page names as not working. A full server is not their fault. Pure. */
 export function brokenCompanions(view: ClusterView): Companion[] {
-  const named = { pooler: poolerProblems(view), exporter: exporterRemarks(view) };
+  const pooler = poolerProblems(view).filter((problem) => !problem.endsWith(fullProblem));
+  const named = { pooler, exporter: exporterRemarks(view) };
   return (['pooler', 'exporter'] as const).filter((companion) => named[companion].length > 0);
 }

@@ -6,7 +6,13 @@ import type { Outcome } from '../../../../scripts/lib/shell.js';
 import { containersOf, readContainers, type Exporter, type Pooler } from '../../../../scripts/access/docker.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { remarksOf } from '../../../../scripts/status/remarks.js';
-import { exporterLine, poolerLines, readExporter, readPoolers } from '../../../../scripts/status/sidecars.js';
+import {
+  brokenCompanions,
+  exporterLine,
+  poolerLines,
+  readExporter,
+  readPoolers,
+} from '../../../../scripts/status/sidecars.js';
 import { failed, fakeDocker, healthyView, ok } from '../fakes.js';
 import { openEngines } from '../../../../scripts/access/engines.js';
 
@@ -110,6 +116,17 @@ describe('the poolers on the status page', () => {
       `pgraft-rw : port ${postgres.port} for writes, leads to pgraft-primary`,
     ]);
     expect(problemsOf({ ...healthyView(3), poolers })).toEqual([`pgraft-rw: ${problem}`]);
+  });
+
+  it.each([
+    'sorry, too many clients already',
+    'server login has been failing, cached error: remaining connection slots are reserved',
+  ])('name a full server, which no repair of theirs helps: %s', async (why) => {
+    const postgres = await listen(address({ atLogin: fatal(why) }));
+    const poolers = await read([pooler({ postgres, session: postgres })], leading('pgraft-primary'));
+    const view = { ...healthyView(3), poolers };
+    expect(problemsOf(view)).toEqual([expect.stringMatching(/^pgraft-rw: the server is full.*max_connections$/)]);
+    expect(brokenCompanions(view)).toEqual([]);
   });
 
   it('are not blamed for an error that PgBouncer remembers from an earlier login', async () => {
