@@ -12,7 +12,8 @@ import { clientOn, streamTo } from './sql.js';
 const formerFailure = { message: /^server login has been failing/, attempts: 5, pause: 100 };
 /**
  * A user's local_preload_libraries ends the session after PostgreSQL has admitted it. Our other sessions override that
- * setting at login, which PgBouncer does not allow, and ALTER ROLE cannot.
+ * setting at login, which PgBouncer does not allow, and ALTER ROLE cannot. The setting may be for this role or
+ * database alone; scripts/status/preloads.ts tries the one for everybody.
  */
 const usersLibrary = '$libdir/plugins/';
 

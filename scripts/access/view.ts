@@ -34,6 +34,8 @@ export interface ClusterView {
   readonly backups?: BackupsView | undefined;
   /** Undefined if there are no poolers or they were not read. */
   readonly poolers?: readonly PoolerView[] | undefined;
+  /** Libraries that end the sessions of all the poolers' clients at login; undefined if not read. */
+  readonly preloadProblems?: readonly string[];
   readonly exporter?: ExporterView | undefined;
   /** Undefined if the cluster is not protected, or that was not read. */
   readonly protection?: ProtectionView | undefined;

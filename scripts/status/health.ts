@@ -31,6 +31,7 @@ export function problemsOf(view: ClusterView): string[] {
     ...verificationProblems(view),
     ...archivingProblems(view),
     ...backupProblems(view),
+    ...(view.preloadProblems ?? []),
     ...poolerProblems(view),
     ...protectionProblems(view),
   ];

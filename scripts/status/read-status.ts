@@ -6,6 +6,7 @@ import type { ClusterObjects, Docker } from '../access/docker.js';
 import type { Sql } from '../access/sql.js';
 import type { Live } from '../access/open.js';
 import { readPendingSettings } from './pending-settings.js';
+import { readPreloadProblems } from './preloads.js';
 import { readPressures } from './pressure.js';
 import { readProtectionView } from './protection.js';
 import { readCluster } from '../access/read.js';
@@ -40,7 +41,7 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
     writer === undefined ? undefined : readMissing(docker, writer, databasesDeadline),
     readExporter(docker, objects, view),
     readProtectionView(view, { docker, sql, volumes: objects.volumes, deadline: detailsDeadline }),
-    sql && readDetails({ docker, sql }, view, objects),
+    sql && readDetails({ docker, sql }, { ...view, poolers }, objects),
   ]);
   return { ...view, poolers, exporter, protection, ...(details && { ...details, pressures, missing }) };
 }
@@ -59,5 +60,7 @@ async function readDetails(
     readFailovers({ docker, sql }, view, detailsDeadline),
     readPendingSettings(sql, answering, { containers, deadline: detailsDeadline }),
   ]);
-  return { differences, backups, failovers, pendingSettings, verification: await readVerification({ sql }, view) };
+  const verification = await readVerification({ sql }, view);
+  const preloadProblems = await readPreloadProblems({ docker, sql }, view, detailsDeadline);
+  return { differences, backups, failovers, pendingSettings, verification, preloadProblems };
 }

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { asSuperuser, sessionOptions } from '../../scripts/access/sql.js';
 import { ClusterProject } from '../support/cluster-project.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
@@ -81,6 +82,29 @@ describe('a cluster whose users have revoked the rights of PUBLIC', () => {
     await project.sqlAtPrimary("alter role pgraft_pooler set local_preload_libraries = 'not_there'");
     const ended = await status();
     await project.sqlAtPrimary('alter role pgraft_pooler reset local_preload_libraries');
+    expect(ended.status, ended.output).toBe(0);
+  });
+
+  it.each([
+    ['role all', 'local_preload_libraries'],
+    ['system', 'session_preload_libraries'],
+  ])('is unhealthy when a library ends the sessions of everybody: alter %s set %s', async (where, name) => {
+    const primary = project.container(await project.primary());
+    const psql = ['exec', '--env', `PGOPTIONS=${sessionOptions}`, primary, ...asSuperuser];
+    const alter = async (how: string) =>
+      docker(...psql, '-c', `alter ${where} ${how}`, '-c', 'select pg_reload_conf()');
+    await alter(`set ${name} = not_there, nor_this`);
+    const ended = await status();
+    await alter(`reset ${name}`);
+    expect(ended.stdout).toMatch(new RegExp(`^- ${primary}: a login with ${name} = .* fails: .*not_there"`, 'm'));
+    expect(ended.status).toBe(1);
+    await healthy();
+  });
+
+  it('is healthy with a library for everybody that loads', async () => {
+    await project.sqlAtPrimary('alter role all set session_preload_libraries = auto_explain, plpgsql');
+    const ended = await status();
+    await project.sqlAtPrimary('alter role all reset session_preload_libraries');
     expect(ended.status, ended.output).toBe(0);
   });
 

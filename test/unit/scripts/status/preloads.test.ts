@@ -1,0 +1,42 @@
+import { describe, expect, it } from 'vitest';
+import { problemsOf } from '../../../../scripts/status/health.js';
+import { readPreloadProblems } from '../../../../scripts/status/preloads.js';
+import { failed, fakeDocker, healthyView, ok } from '../fakes.js';
+
+const pooler = { container: 'pgraft-rw', leads: 'primary', port: 6432, problem: undefined } as const;
+const view = { ...healthyView(3), poolers: [{ ...pooler, to: ['pgraft-primary'] }] };
+
+async function statusWith(value: string | Error, login = ok()) {
+  const logins: string[] = [];
+  const docker = fakeDocker([], (_, command) => {
+    logins.push(command.join(' '));
+    return login;
+  });
+  const query = () =>
+    value instanceof Error ? Promise.reject(value) : Promise.resolve([{ name: 'local_preload_libraries', value }]);
+  const preloadProblems = await readPreloadProblems({ docker, sql: { query, close: () => undefined } }, view, 1_000);
+  return { problems: problemsOf({ ...view, preloadProblems }), logins };
+}
+
+describe('the libraries that all sessions load', () => {
+  it('cost no login when there are none', async () => {
+    expect(await statusWith('')).toEqual({ problems: [], logins: [] });
+  });
+
+  it('are no problem if a login with them works', async () => {
+    const login: unknown = expect.stringContaining('-c local_preload_libraries=a,\\ b psql');
+    expect(await statusWith('a, b')).toEqual({ problems: [], logins: [login] });
+  });
+
+  it('make the cluster unhealthy if it fails', async () => {
+    expect((await statusWith('typo', failed('no such file'))).problems).toEqual([
+      expect.stringMatching(/^pgraft-primary: a login with local_preload_libraries = 'typo' fails: no such file; /),
+    ]);
+  });
+
+  it('are not taken for none when the server does not tell', async () => {
+    expect((await statusWith(new Error('timeout'))).problems).toEqual([
+      'pgraft-primary: it is not known whether clients can log in: timeout',
+    ]);
+  });
+});
