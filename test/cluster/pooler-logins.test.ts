@@ -46,6 +46,18 @@ describe('a cluster with poolers', () => {
     expect(await wrongDatabaseLogins(Number(port), async (text) => project.sql(primary, text))).toEqual([]);
   });
 
+  it('asks a physical replication login for CONNECT, which the session address does not', async () => {
+    await project.sqlAtPrimary("create role copier login replication password 'own'");
+    await project.sqlAtPrimary('create database closed');
+    await project.sqlAtPrimary('revoke connect on database closed from public');
+    const identify = async (port: number) => {
+      const login = `host=${project.container('rw')} port=${port} user=copier password=own dbname=closed`;
+      return shell(`psql '${login} replication=true' -Atc IDENTIFY_SYSTEM`);
+    };
+    expect((await identify(5432)).output).toContain('SASL authentication failed');
+    expect((await identify(5433)).output).toMatch(/^\d+\|\d+\|/);
+  });
+
   it.each([[[]], [['--read-only']]])('refuses locked roles, and its console to all: %j', async (options) => {
     const primary = await project.primary();
     const { port } = new URL(await url(...options));
