@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { addressOf, withoutTls, type Endpoint } from '../../cluster/endpoints.js';
 import { within } from '../lib/clock.js';
-import { codeOf } from '../lib/errors.js';
+import { codeOf, messageOf } from '../lib/errors.js';
 import { streamInto } from './container-socket.js';
 import type { Engine } from './engine.js';
 import { openEngines, type Engines } from './engines.js';
@@ -191,12 +191,20 @@ export interface ServerEndpoint {
   readonly endpoint: Endpoint;
 }
 
-/** Runs `read` on all servers in parallel and omits failures: health.ts reports servers that do not answer. */
+/** Is told why server `id` is missing from a result. */
+export type OnUnknown = (id: number, problem: string) => void;
+
+/** Runs `read` on all servers in parallel, and omits those where it fails. */
 export async function readEach<T>(
   servers: readonly ServerEndpoint[],
   read: (server: ServerEndpoint) => Promise<T>,
+  onUnknown?: OnUnknown,
 ): Promise<T[]> {
   const results = await Promise.allSettled(servers.map(read));
+  for (const [index, { id }] of servers.entries()) {
+    const result = results[index];
+    if (result?.status === 'rejected') onUnknown?.(id, messageOf(result.reason));
+  }
   return results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
 }
 

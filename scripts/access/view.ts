@@ -8,6 +8,7 @@ import type { PendingSettings } from '../status/pending-settings.js';
 import type { Pressure } from '../status/pressure.js';
 import type { ProtectionView } from '../status/protection.js';
 import type { Failover } from '../status/recent-failovers.js';
+import type { Unchecked } from '../status/unchecked.js';
 import type { Verification } from '../verify/result.js';
 import { cut } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
@@ -43,6 +44,8 @@ export interface ClusterView {
   readonly failovers?: readonly Failover[] | undefined;
   /** The last result of npm run verify; null if there is none, undefined if it was not read. */
   readonly verification?: Verification | null | undefined;
+  /** The details that a server was asked for in vain; undefined if none were read. */
+  readonly unchecked?: readonly Unchecked[];
 }
 
 /** A PostgreSQL setting whose value differs between servers. */

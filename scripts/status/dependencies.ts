@@ -81,10 +81,19 @@ export const markScript = String.raw`
     printf '%s\t%s\t%s\t%s\n' "$state" "$kind" "$target" "$rest"
   done`;
 
-// PGDATABASE, because psql would take a name with = for a connection string
+// PGDATABASE, because psql would take a name with = for a connection string. It tries again on a full server, where
+// other clients occupy even the superuser's reserved slots while they log in.
 const readScript = String.raw`
   set -o pipefail
-  ask() { PGDATABASE=$1 psql -XAtq --username postgres --command "$2" $3 </dev/null; }
+  ask() {
+    for _ in {1..40}; do
+      { error=$(PGDATABASE=$1 psql -XAtq --username postgres --command "$2" $3 </dev/null 2>&1 >&3); } 3>&1 && return
+      [[ $error == *'too many clients'* ]] || break
+      sleep 0.05
+    done
+    printf '%s\n' "$error" >&2
+    return 1
+  }
   {
     ask postgres "$1" &&
       ask postgres "$2" --record-separator-zero | while IFS= read -r -d '' database; do
@@ -112,6 +121,11 @@ export async function readDependencies(
   const { ok, stdout, problem, timedOut } = await docker.exec(container, command, { deadline });
   if (ok) return { ok, value: parseDependencies(stdout) };
   return { ok, down: false, problem: timedOut === true ? `it did not answer in ${deadline / 1000} s` : problem };
+}
+
+/** A database that was dropped meanwhile, or has lost its locale already, has nothing more to lose. */
+export function blockingErrors({ unread }: Dependencies): string[] {
+  return unread.filter((error) => !/database locale is incompatible|database ".*" does not exist/.test(error));
 }
 
 /** The input of markScript. */
@@ -143,9 +157,18 @@ export function needsOf(dependencies: readonly Dependency[]): string[] {
 const databasesOfStatus = 20;
 
 /** The libraries of extensions and the locales of databases that the server lacks; undefined without an answer. */
-export async function readMissing(docker: Docker, container: string, deadline: number): Promise<string[] | undefined> {
+export async function readMissing(
+  docker: Docker,
+  container: string,
+  deadline: number,
+  onUnknown: (problem: string) => void,
+): Promise<string[] | undefined> {
   const answer = await readDependencies(docker, container, { deadline, databases: databasesOfStatus });
-  if (!answer.ok) return undefined;
+  if (!answer.ok) {
+    onUnknown(answer.problem);
+    return undefined;
+  }
+  for (const error of blockingErrors(answer.value)) onUnknown(`database ${error}`);
   return needsOf(
     answer.value.found.filter(({ kind, present }) => !present && ['extension', 'database'].includes(kind)),
   );

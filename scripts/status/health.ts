@@ -9,6 +9,7 @@ import { poolerProblems } from './sidecars.js';
 import { archivingProblems } from './pressure-remarks.js';
 import { protectionProblems } from './protection.js';
 import { sizeText } from './format.js';
+import { uncheckedProblems } from './unchecked.js';
 import { verificationProblems } from './verification-lines.js';
 import {
   findNode,
@@ -24,7 +25,7 @@ import prettyMs from 'pretty-ms';
 
 /** All problems, most severe first; empty when the cluster is healthy. */
 export function problemsOf(view: ClusterView): string[] {
-  return [
+  const found = [
     ...clusterProblems(view),
     ...view.nodes.flatMap((node) => nodeProblems(view, node)),
     ...missingProblems(view),
@@ -35,6 +36,8 @@ export function problemsOf(view: ClusterView): string[] {
     ...poolerProblems(view),
     ...protectionProblems(view),
   ];
+  // beside a known problem, which is often its cause, an unread detail is a remark
+  return found.length > 0 ? found : uncheckedProblems(view);
 }
 
 /** Problems of the cluster and its members only. Ignores server `except` and servers being added or removed. */

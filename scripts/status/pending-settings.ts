@@ -2,7 +2,7 @@
 import { commandName } from '../../base/commands.mjs';
 import { limitChanges, restartSettingsIn, standbyLimits } from '../../cluster/settings/postgres.js';
 import type { Container } from '../access/docker.js';
-import { readEach, type ServerEndpoint, type Sql } from '../access/sql.js';
+import { readEach, type OnUnknown, type ServerEndpoint, type Sql } from '../access/sql.js';
 import type { ClusterView } from '../access/view.js';
 
 export interface PendingSettings {
@@ -21,17 +21,22 @@ export async function readPendingSettings(
   sql: Sql,
   servers: readonly ServerEndpoint[],
   { containers, deadline }: { readonly containers: readonly Container[]; readonly deadline: number },
+  onUnknown?: OnUnknown,
 ): Promise<PendingSettings[]> {
-  const answers = await readEach(servers, async ({ id, endpoint }) => {
-    const rows = await sql.query(endpoint, query, { values: [standbyLimits], deadline });
-    const { container = `node ${id}`, environment = [] } = containers.find(({ node }) => node === id) ?? {};
-    const declared = restartSettingsIn(environment);
-    const settings = rows.map((row) => ({ name: String(row['name']), from: String(row['setting']), row }));
-    // a server starts with the limits that its data requires (images/server/node/limits.sh), so these have no flag
-    const { lowered } = limitChanges(settings.map(({ name, from }) => ({ name, from, to: declared[name] })));
-    const flagged = settings.filter(({ row }) => row['pending'] === true);
-    return { container, names: [...lowered, ...flagged].map(({ name }) => name) };
-  });
+  const answers = await readEach(
+    servers,
+    async ({ id, endpoint }) => {
+      const rows = await sql.query(endpoint, query, { values: [standbyLimits], deadline });
+      const { container = `node ${id}`, environment = [] } = containers.find(({ node }) => node === id) ?? {};
+      const declared = restartSettingsIn(environment);
+      const settings = rows.map((row) => ({ name: String(row['name']), from: String(row['setting']), row }));
+      // a server starts with the limits that its data requires (images/server/node/limits.sh), so these have no flag
+      const { lowered } = limitChanges(settings.map(({ name, from }) => ({ name, from, to: declared[name] })));
+      const flagged = settings.filter(({ row }) => row['pending'] === true);
+      return { container, names: [...lowered, ...flagged].map(({ name }) => name) };
+    },
+    onUnknown,
+  );
   return answers.filter(({ names }) => names.length > 0);
 }
 

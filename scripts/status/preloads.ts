@@ -4,7 +4,8 @@
  */
 import * as z from 'zod';
 import type { Docker } from '../access/docker.js';
-import { asSuperuser, sessionOptions, type Sql } from '../access/sql.js';
+import { isUnanswered } from '../access/docker-errors.js';
+import { asSuperuser, sessionOptions, type OnUnknown, type Sql } from '../access/sql.js';
 import type { ClusterView } from '../access/view.js';
 import { messageOf } from '../lib/errors.js';
 
@@ -25,21 +26,25 @@ export async function readPreloadProblems(
   { docker, sql }: { readonly docker: Docker; readonly sql: Sql },
   { nodes, poolers = [] }: Pick<ClusterView, 'nodes' | 'poolers'>,
   deadline: number,
+  onUnknown: OnUnknown,
 ): Promise<string[]> {
   const inUse = nodes.filter(({ container }) => poolers.some(({ to }) => to.includes(container)));
-  const problems = inUse.map(async ({ container, endpoint, postgres }) => {
+  const problems = inUse.map(async ({ id, container, endpoint, postgres }) => {
     if (endpoint === undefined || !postgres.accepting) return [];
     try {
       const set = defaults.parse(await sql.query(endpoint, query, { deadline })).filter(({ value }) => value !== '');
       if (set.length === 0) return [];
       const options = set.map(({ name, value }) => `-c ${name}=${value.replaceAll(/[\s\\]/g, '\\$&')}`);
       const login = ['env', `PGOPTIONS=${sessionOptions} ${options.join(' ')}`, ...asSuperuser, '--command', 'select'];
-      const { ok, problem } = await docker.exec(container, login, { deadline: loginDeadline });
+      const outcome = await docker.exec(container, login, { deadline: Math.max(deadline, loginDeadline) });
+      const { ok, problem } = outcome;
+      if (isUnanswered(outcome)) throw new Error(problem);
       const settings = set.map(({ name, value }) => `${name} = '${value}'`).join(' and ');
       const fix = 'correct the setting, which is for all roles, or install the library';
       return ok ? [] : [`${container}: a login with ${settings} fails: ${problem}; ${fix}`];
     } catch (error) {
-      return [`${container}: it is not known whether clients can log in: ${messageOf(error)}`];
+      onUnknown(id, messageOf(error));
+      return [];
     }
   });
   return (await Promise.all(problems)).flat();

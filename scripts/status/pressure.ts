@@ -1,6 +1,6 @@
 /** Reads backlogs that can eventually stop a server or slow a failover: WAL, slots, transactions and replay. */
 import * as z from 'zod';
-import { readEach, type ServerEndpoint, type Sql } from '../access/sql.js';
+import { readEach, type OnUnknown, type ServerEndpoint, type Sql } from '../access/sql.js';
 
 // Converts PostgreSQL's timestamp format to ISO 8601.
 const time = z.string().transform((text) => new Date(text).toISOString());
@@ -110,9 +110,14 @@ export async function readPressures(
   sql: Sql,
   servers: readonly ServerEndpoint[],
   deadline: number,
+  onUnknown?: OnUnknown,
 ): Promise<Pressure[]> {
-  return readEach(servers, async ({ id, endpoint }) => {
-    const [row] = await sql.query(endpoint, query, { deadline });
-    return { ...pressure.parse(row), id };
-  });
+  return readEach(
+    servers,
+    async ({ id, endpoint }) => {
+      const [row] = await sql.query(endpoint, query, { deadline });
+      return { ...pressure.parse(row), id };
+    },
+    onUnknown,
+  );
 }

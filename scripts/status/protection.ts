@@ -1,10 +1,9 @@
 /** The protection of `protectData`, as npm run status reports it. */
 import { commandName } from '../../base/commands.mjs';
 import { backupsVolume, volumeName } from '../../cluster/topology.js';
-import { protectionMarker, readProtection, type Holder } from '../lib/protection.js';
-import { readEach, type Sql } from '../access/sql.js';
+import { protectionMarker, type Holder } from '../lib/protection.js';
+import { readEach, type OnUnknown, type Sql } from '../access/sql.js';
 import { answeringServers, type ClusterView } from '../access/view.js';
-import type { Engines } from '../access/engines.js';
 
 export interface ProtectionView {
   /** The volumes that lack a running holder; empty when the protection is complete. */
@@ -12,7 +11,7 @@ export interface ProtectionView {
 }
 
 export interface ProtectionSources {
-  readonly docker: Engines;
+  readonly holders: readonly Holder[];
   readonly sql: Sql | undefined;
   /** The cluster's volumes in Docker. */
   readonly volumes: readonly string[];
@@ -25,16 +24,23 @@ const isMarked = 'select (pg_stat_file($1, true)).size is not null as marked';
 /** @returns undefined when neither a holder nor a server that answers says that the cluster is protected */
 export async function readProtectionView(
   view: ClusterView,
-  { docker, sql, volumes, deadline }: ProtectionSources,
+  { holders, sql, volumes, deadline }: ProtectionSources,
+  onUnknown?: OnUnknown,
 ): Promise<ProtectionView | undefined> {
-  const [{ holders }, marks] = await Promise.all([
-    readProtection(view.prefix, docker),
-    readEach(answeringServers(view), async ({ endpoint }) => {
+  const protection = { exposed: exposedVolumes(view, volumes, holders) };
+  if (holders.length > 0) return protection;
+  const silent = new Map<number, string>();
+  const marks = await readEach(
+    answeringServers(view),
+    async ({ endpoint }) => {
       const rows = await sql?.query(endpoint, isMarked, { values: [protectionMarker], deadline });
       return rows?.[0]?.['marked'] === true;
-    }),
-  ]);
-  return holders.length > 0 || marks.includes(true) ? { exposed: exposedVolumes(view, volumes, holders) } : undefined;
+    },
+    (id, problem) => silent.set(id, problem),
+  );
+  if (marks.includes(true)) return protection;
+  for (const [id, problem] of silent) onUnknown?.(id, problem);
+  return undefined;
 }
 
 /** A server that is being added or removed is not counted: its deploy is about to protect or delete the volume. */

@@ -2,8 +2,9 @@
 import { readVerification } from '../verify/record.js';
 import { readBackups } from './backups.js';
 import { readMissing } from './dependencies.js';
-import type { ClusterObjects, Docker } from '../access/docker.js';
-import type { Sql } from '../access/sql.js';
+import { problemsOf } from './health.js';
+import { readProtection, type Protection } from '../lib/protection.js';
+import type { ClusterObjects } from '../access/docker.js';
 import type { Live } from '../access/open.js';
 import { readPendingSettings } from './pending-settings.js';
 import { readPreloadProblems } from './preloads.js';
@@ -13,12 +14,11 @@ import { readCluster } from '../access/read.js';
 import { readFailovers } from './recent-failovers.js';
 import { readSettingDifferences } from './setting-differences.js';
 import { readExporter, readPoolers } from './sidecars.js';
+import { openDetailReader, type DetailReader } from './unchecked.js';
 import { answeringServers, primaryOf, type ClusterView } from '../access/view.js';
 
-/** Milliseconds for each detail query. */
-const detailsDeadline = 2_000;
-/** Milliseconds for a command that connects to each database. */
-const databasesDeadline = 10_000;
+/** Milliseconds for each step. */
+const poolersDeadline = 2_000;
 
 /**
  * The view for problemsOf() and the status page.
@@ -27,40 +27,59 @@ const databasesDeadline = 10_000;
  * @throws UserError when the Docker engine does not answer
  */
 export async function readStatus(live: Live): Promise<ClusterView | undefined> {
-  const { docker, sql } = live;
-  const objects = await docker.objects(live.prefix);
-  const [view, poolers] = await Promise.all([
+  const { prefix, docker, sql } = live;
+  const [objects, { holders }] = await Promise.all([docker.objects(prefix), readProtection(prefix, docker)]);
+  const [cluster, poolers] = await Promise.all([
     readCluster(live, { objects }),
-    readPoolers(docker, objects, detailsDeadline),
+    readPoolers(docker, objects, poolersDeadline),
   ]);
-  if (view === undefined) return undefined;
-  // first, because it counts the connections, and readMissing() makes some
-  const pressures = sql && (await readPressures(sql, answeringServers(view), detailsDeadline));
-  const writer = sql && primaryOf(view)?.container;
-  const [missing, exporter, protection, details] = await Promise.all([
-    writer === undefined ? undefined : readMissing(docker, writer, databasesDeadline),
+  if (cluster === undefined) return undefined;
+  const view = { ...cluster, poolers };
+  const { read, unchecked } = openDetailReader(problemsOf(view).length === 0);
+  const primary = primaryOf(view);
+  const [missing, exporter, details] = await Promise.all([
+    primary &&
+      read('missing', async (deadline, onUnknown) =>
+        readMissing(docker, primary.container, deadline, (problem) => {
+          onUnknown(primary.id, problem);
+        }),
+      ),
     readExporter(docker, objects, view),
-    readProtectionView(view, { docker, sql, volumes: objects.volumes, deadline: detailsDeadline }),
-    sql && readDetails({ docker, sql }, { ...view, poolers }, objects),
+    readDetails({ docker, sql, read }, view, { ...objects, holders }),
   ]);
-  return { ...view, poolers, exporter, protection, ...(details && { ...details, pressures, missing }) };
+  return { ...view, exporter, missing, ...details, unchecked };
 }
 
-/** A server has one session, and a query's deadline includes its wait for those before it. */
+/** One at a time: a server has one session, and a query that times out in its queue ends the one that runs. */
 async function readDetails(
-  { docker, sql }: { readonly docker: Docker; readonly sql: Sql },
+  { docker, sql, read }: Pick<Live, 'docker' | 'sql'> & Pick<DetailReader, 'read'>,
   view: ClusterView,
-  { containers }: ClusterObjects,
-) {
-  const answering = answeringServers(view);
-  const primary = primaryOf(view)?.endpoint;
-  const differences = await readSettingDifferences(sql, answering, detailsDeadline);
-  const backups = primary === undefined ? undefined : await readBackups(sql, primary, detailsDeadline);
-  const [failovers, pendingSettings] = await Promise.all([
-    readFailovers({ docker, sql }, view, detailsDeadline),
-    readPendingSettings(sql, answering, { containers, deadline: detailsDeadline }),
-  ]);
-  const verification = await readVerification({ sql }, view);
-  const preloadProblems = await readPreloadProblems({ docker, sql }, view, detailsDeadline);
-  return { differences, backups, failovers, pendingSettings, verification, preloadProblems };
+  { containers, volumes, holders }: ClusterObjects & Pick<Protection, 'holders'>,
+): Promise<Partial<ClusterView>> {
+  const protection = await read('protection', async (deadline, onUnknown) =>
+    readProtectionView(view, { holders, sql, volumes, deadline }, onUnknown),
+  );
+  if (sql === undefined) return { protection };
+  const servers = answeringServers(view);
+  const { id = 0, endpoint } = primaryOf(view) ?? {};
+  return {
+    protection,
+    pressures: await read('pressures', async (...asking) => readPressures(sql, servers, ...asking)),
+    backups:
+      endpoint &&
+      (await read('backups', async (deadline, onUnknown) =>
+        readBackups(sql, endpoint, deadline, (problem) => {
+          onUnknown(id, problem);
+        }),
+      )),
+    verification: await read('verification', async (...asking) => readVerification({ sql }, view, ...asking)),
+    preloadProblems: await read('preloadProblems', async (...asking) =>
+      readPreloadProblems({ docker, sql }, view, ...asking),
+    ),
+    differences: await read('differences', async (...asking) => readSettingDifferences(sql, servers, ...asking)),
+    failovers: await read('failovers', async (...asking) => readFailovers({ docker, sql }, view, ...asking)),
+    pendingSettings: await read('pendingSettings', async (deadline, onUnknown) =>
+      readPendingSettings(sql, servers, { containers, deadline }, onUnknown),
+    ),
+  };
 }

@@ -4,8 +4,9 @@ import * as z from 'zod';
 import { commandName } from '../../base/commands.mjs';
 import { momentText } from './backup-lines.js';
 import type { Docker } from '../access/docker.js';
-import type { Sql } from '../access/sql.js';
+import type { OnUnknown, Sql } from '../access/sql.js';
 import { findNode, leaderOf, type ClusterView } from '../access/view.js';
+import { messageOf } from '../lib/errors.js';
 
 /** A change of the primary that nobody asked for. */
 export interface Failover {
@@ -52,10 +53,14 @@ export async function readFailovers(
   { docker, sql }: { readonly docker: Docker; readonly sql: Sql },
   view: ClusterView,
   deadline: number,
+  onUnknown?: OnUnknown,
 ): Promise<Failover[] | undefined> {
-  const endpoint = (leaderOf(view) ?? view.nodes.find(({ raft }) => raft.available))?.endpoint;
-  // health.ts reports a server that does not answer
-  const rows = endpoint && (await sql.query(endpoint, eventsQuery, { deadline }).catch(() => undefined));
+  const asked = leaderOf(view) ?? view.nodes.find(({ raft }) => raft.available);
+  if (asked?.endpoint === undefined) return undefined;
+  const rows = await sql.query(asked.endpoint, eventsQuery, { deadline }).catch((error: unknown) => {
+    onUnknown?.(asked.id, messageOf(error));
+    return undefined;
+  });
   if (rows === undefined) return undefined;
   const events = z.array(event).parse(rows);
   const changes = unplannedChanges(events).filter(({ next }) => Date.parse(view.takenAt) - next.at < day);

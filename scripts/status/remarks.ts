@@ -5,14 +5,17 @@ import { pendingRemarks } from './pending-settings.js';
 import { pressureRemarks } from './pressure-remarks.js';
 import { failoverRemarks } from './recent-failovers.js';
 import { sizeText } from './format.js';
+import { problemsOf } from './health.js';
+import { uncheckedRemarks } from './unchecked.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type SettingDifference } from '../access/view.js';
 
 /** Report a standby that lags by at least this many bytes. */
 const notableLag = 16 * 1024 * 1024;
 
-/** Remarks on failovers, lagging standbys, backlogs, a changed password, a broken exporter and settings that differ. */
+/** Remarks on unread details, failovers, lag, backlogs, a changed password, a broken exporter and settings. */
 export function remarksOf(view: ClusterView): string[] {
   return [
+    ...uncheckedRemarks(view, problemsOf(view)),
     ...failoverRemarks(view),
     ...lagRemarks(view),
     ...pressureRemarks(view),

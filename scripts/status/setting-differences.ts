@@ -1,5 +1,5 @@
 /** Finds PostgreSQL settings that differ unexpectedly between servers. */
-import { readEach, type ServerEndpoint, type Sql } from '../access/sql.js';
+import { readEach, type OnUnknown, type ServerEndpoint, type Sql } from '../access/sql.js';
 import type { SettingDifference } from '../access/view.js';
 
 /** Settings that depend on a server's name, address or current role. */
@@ -50,11 +50,16 @@ export async function readSettingDifferences(
   sql: Sql,
   servers: readonly ServerEndpoint[],
   deadline: number,
+  onUnknown?: OnUnknown,
 ): Promise<SettingDifference[]> {
-  const answers = await readEach(servers, async ({ id, endpoint }) => {
-    const rows = await sql.query(endpoint, settings, { values: [perServerSettings], deadline });
-    return { id, values: new Map(rows.map(({ name, value }) => [String(name), String(value)])) };
-  });
+  const answers = await readEach(
+    servers,
+    async ({ id, endpoint }) => {
+      const rows = await sql.query(endpoint, settings, { values: [perServerSettings], deadline });
+      return { id, values: new Map(rows.map(({ name, value }) => [String(name), String(value)])) };
+    },
+    onUnknown,
+  );
   return compareSettings(answers);
 }
 

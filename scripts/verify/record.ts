@@ -4,7 +4,7 @@
  */
 import type { Docker } from '../access/docker.js';
 import type { Live } from '../access/open.js';
-import { readEach } from '../access/sql.js';
+import { readEach, type OnUnknown } from '../access/sql.js';
 import { answeringServers, type ClusterView } from '../access/view.js';
 import { verificationSchema, type Verification } from './result.js';
 
@@ -15,14 +15,20 @@ const deadlines = { read: 5_000, write: 30_000 };
 export async function readVerification(
   { sql }: Pick<Live, 'sql'>,
   view: ClusterView,
+  deadline = deadlines.read,
+  onUnknown?: OnUnknown,
 ): Promise<Verification | null | undefined> {
   if (sql === undefined) return undefined;
   const servers = answeringServers(view);
-  const results = await readEach(servers, async ({ endpoint }) => {
-    const options = { values: [path], deadline: deadlines.read };
-    const [row] = await sql.query(endpoint, 'select pg_read_file($1, true) as text', options);
-    return typeof row?.['text'] === 'string' ? [verificationSchema.parse(JSON.parse(row['text']))] : [];
-  });
+  const results = await readEach(
+    servers,
+    async ({ endpoint }) => {
+      const options = { values: [path], deadline };
+      const [row] = await sql.query(endpoint, 'select pg_read_file($1, true) as text', options);
+      return typeof row?.['text'] === 'string' ? [verificationSchema.parse(JSON.parse(row['text']))] : [];
+    },
+    onUnknown,
+  );
   const [newest] = results.flat().sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
   // a new server has no result, so its answer does not stand for one that failed
   return newest ?? (servers.length > 0 && results.length === servers.length ? null : undefined);

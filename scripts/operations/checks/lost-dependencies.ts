@@ -4,13 +4,13 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { librariesIn } from '../../../cluster/settings/postgres.js';
 import type { Answer } from '../../access/ask-server.js';
 import {
+  blockingErrors,
   dependencyLines,
   isLocale,
   markScript,
   needsOf,
   parseDependencies,
   readDependencies,
-  type Dependencies,
   type Dependency,
 } from '../../status/dependencies.js';
 import type { Container, Docker } from '../../access/docker.js';
@@ -74,11 +74,6 @@ export async function findLostDependencies(
       ? { unchecked: ['Whether the data needs a package that came with a removed one: the image is not built yet.'] }
       : {},
   );
-}
-
-/** A database that was dropped meanwhile, or has lost its locale already, has nothing more to lose. */
-function blockingErrors({ unread }: Dependencies): string[] {
-  return unread.filter((error) => !/database locale is incompatible|database ".*" does not exist/.test(error));
 }
 
 function removedPackages({ packages = [] }: Container, { buildArguments }: Server): string[] {

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { readPreloadProblems } from '../../../../scripts/status/preloads.js';
-import { failed, fakeDocker, healthyView, ok } from '../fakes.js';
+import { openDetailReader } from '../../../../scripts/status/unchecked.js';
+import { failed, fakeDocker, healthyView, ok, unanswered } from '../fakes.js';
 
 const pooler = { container: 'pgraft-rw', leads: 'primary', port: 6432, problem: undefined } as const;
 const view = { ...healthyView(3), poolers: [{ ...pooler, to: ['pgraft-primary'] }] };
@@ -14,8 +15,12 @@ async function statusWith(value: string | Error, login = ok()) {
   });
   const query = () =>
     value instanceof Error ? Promise.reject(value) : Promise.resolve([{ name: 'local_preload_libraries', value }]);
-  const preloadProblems = await readPreloadProblems({ docker, sql: { query, close: () => undefined } }, view, 1_000);
-  return { problems: problemsOf({ ...view, preloadProblems }), logins };
+  const { read, unchecked } = openDetailReader(true);
+  const sql = { query, close: () => undefined };
+  const preloadProblems = await read('preloadProblems', async (...asking) =>
+    readPreloadProblems({ docker, sql }, view, ...asking),
+  );
+  return { problems: problemsOf({ ...view, preloadProblems, unchecked }), logins };
 }
 
 describe('the libraries that all sessions load', () => {
@@ -36,7 +41,8 @@ describe('the libraries that all sessions load', () => {
 
   it('are not taken for none when the server does not tell', async () => {
     expect((await statusWith(new Error('timeout'))).problems).toEqual([
-      'pgraft-primary: it is not known whether clients can log in: timeout',
+      expect.stringContaining('pgraft-primary: could not check whether clients can log in: timeout'),
     ]);
+    expect((await statusWith('a', unanswered)).problems).toEqual([expect.stringContaining('could not check')]);
   });
 });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { readProtection } from '../../../../scripts/lib/protection.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { readProtectionView } from '../../../../scripts/status/protection.js';
 import type { Sql } from '../../../../scripts/access/sql.js';
@@ -13,9 +14,12 @@ async function viewWith(holders: Readonly<Record<string, string>>, marked: boole
   const stdout = Object.entries(holders)
     .map(([volume, state]) => `holder\t${state}\tpgraft\t${volume}\t5432\n`)
     .join('');
-  const docker = dockerAnswering(() => stdout);
+  const held = await readProtection(
+    'pgraft',
+    dockerAnswering(() => stdout),
+  );
   const sql = { query: async () => Promise.resolve([{ marked }]) } as unknown as Sql;
-  return { ...view, protection: await readProtectionView(view, { docker, sql, volumes, deadline: 1 }) };
+  return { ...view, protection: await readProtectionView(view, { holders: held.holders, sql, volumes, deadline: 1 }) };
 }
 
 describe('the status', () => {

@@ -1,0 +1,130 @@
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import type { DockerOutcome } from '../../../../scripts/access/docker-errors.js';
+import type { Live } from '../../../../scripts/access/open.js';
+import { readCluster } from '../../../../scripts/access/read.js';
+import type { Sql, SqlRow } from '../../../../scripts/access/sql.js';
+import { problemsOf } from '../../../../scripts/status/health.js';
+import { readStatus } from '../../../../scripts/status/read-status.js';
+import { remarksOf } from '../../../../scripts/status/remarks.js';
+import { container, dockerAnswering, failed, healthyView, ok, withNode } from '../fakes.js';
+
+vi.mock('../../../../scripts/access/read.js');
+
+const calm = { archiving: null, slots: [], prepared: [], transaction: null, replay: null };
+/** By a part of the query: the answers of a server without backups, marker or verification, as the released ones. */
+const answers: Readonly<Record<string, SqlRow[]>> = {
+  pg_ls_waldir: [{ ...calm, wal: { bytes: 1, expected: 1, maximum: 1 } }],
+  has_gaps: [{ wanted: false }],
+  'as marked': [{ marked: false }],
+  'as text': [{ text: null }],
+};
+const judged = [
+  ['WAL archiving and backlogs', 'pg_ls_waldir'],
+  ['the backups', 'has_gaps'],
+  ['data protection', 'as marked'],
+  ['the last verification', 'as text'],
+];
+
+interface Trouble {
+  /** The primary needs so many milliseconds for the queries that contain one of `parts`. */
+  readonly slow?: { readonly parts: readonly string[]; readonly needs: number };
+  readonly rows?: typeof answers;
+  readonly exec?: (deadline: number) => DockerOutcome;
+}
+
+async function statusWith({ slow, rows, exec = () => ok() }: Trouble = {}) {
+  const waits: number[] = [];
+  const sql: Sql = {
+    query: async ({ port }, text, { deadline }) => {
+      if (port === 5432 && slow?.parts.some((part) => text.includes(part)) === true && deadline < slow.needs) {
+        waits.push(deadline);
+        return Promise.reject(new Error('timed out'));
+      }
+      return Object.entries({ ...answers, ...rows }).find(([part]) => text.includes(part))?.[1] ?? [];
+    },
+    close: () => undefined,
+  };
+  const docker: Live['docker'] = {
+    ...dockerAnswering(() => ''),
+    objects: async () => Promise.resolve({ containers: [container(1), container(2)], volumes: [], networks: [] }),
+    exec: async (_, __, { deadline }) => Promise.resolve(exec(deadline)),
+  };
+  const view = await readStatus({ prefix: 'pgraft', docker, sql } as Live);
+  if (view === undefined) throw new Error('no cluster');
+  return { problems: problemsOf(view), remarks: remarksOf(view), waits };
+}
+
+const never = (...parts: string[]) => ({ slow: { parts, needs: Infinity } });
+const unchecked = (text: string): unknown => expect.stringContaining(`pgraft-primary: could not check ${text}`);
+
+beforeEach(() => {
+  vi.mocked(readCluster).mockResolvedValue(healthyView(2));
+});
+
+describe('the status', () => {
+  it('is healthy when the servers say that they have no such thing', async () => {
+    expect(await statusWith()).toMatchObject({ problems: [], remarks: [] });
+  });
+
+  it.each(judged)('is not healthy without %s', async (subject, part) => {
+    expect(await statusWith(never(part))).toMatchObject({
+      problems: [unchecked(`${subject}: timed out`)],
+      remarks: [],
+    });
+  });
+
+  it.each(judged)('waits for %s on a busy machine', async (_, part) => {
+    const status = await statusWith({ slow: { parts: [part], needs: 20_000 } });
+    expect(status).toMatchObject({ problems: [], remarks: [] });
+  });
+
+  it('reports what the second try finds', async () => {
+    const rows = { has_gaps: [{ wanted: true, failure: 'the store is full' }] };
+    const { problems } = await statusWith({ slow: { parts: ['has_gaps'], needs: 20_000 }, rows });
+    expect(problems).toContain('backups are failing: the store is full');
+  });
+
+  it('takes a damaged record for unknown', async () => {
+    const { problems } = await statusWith({ rows: { 'as text': [{ text: '{' }] } });
+    expect(problems).toContainEqual(unchecked('the last verification'));
+  });
+
+  it.each([
+    ['the command fails', failed('no psql'), 'no psql'],
+    ['a database cannot be read', ok('absent\tunread\t-\tapp: too many clients\n'), 'database app: too many clients'],
+  ])('does not know what the image lacks when %s', async (_, outcome, why) => {
+    const { problems } = await statusWith({ exec: () => outcome });
+    expect(problems).toEqual([unchecked(`whether the image has what the data needs: ${why}`)]);
+    const late = await statusWith({ exec: (deadline) => (deadline < 20_000 ? outcome : ok()) });
+    expect(late.problems).toEqual([]);
+  });
+
+  it('does not miss a database that was just dropped', async () => {
+    const exec = () => ok('absent\tunread\t-\told: database "old" does not exist\n');
+    expect(await statusWith({ exec })).toMatchObject({ problems: [], remarks: [] });
+  });
+
+  it.each([
+    ['differences of settings', 's.boot_val'],
+    ['settings that wait for a restart', 'pending_restart'],
+    ['recent failovers', 'pgraft_get_events'],
+  ])('only remarks that it lacks %s', async (subject, part) => {
+    expect(await statusWith(never(part))).toEqual({ problems: [], remarks: [unchecked(subject)], waits: [2_000] });
+  });
+
+  it('waits long only once for a server that has begun to hang', async () => {
+    const { waits, problems } = await statusWith(never(''));
+    expect(waits.filter((wait) => wait > 5_000)).toHaveLength(1);
+    expect(problems).toHaveLength(judged.length);
+  });
+
+  it('remarks at once while the cluster is unhealthy anyway', async () => {
+    const postgres = { accepting: false, problem: 'refused' } as const;
+    vi.mocked(readCluster).mockResolvedValue(withNode(healthyView(2), 2, { postgres }));
+    expect(await statusWith(never('has_gaps'))).toEqual({
+      problems: [expect.stringContaining('pgraft-replica1: PostgreSQL does not answer')],
+      remarks: [unchecked('the backups')],
+      waits: [2_000],
+    });
+  });
+});
