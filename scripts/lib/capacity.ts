@@ -69,8 +69,8 @@ export async function findShortages(
   topology: ClusterTopology,
   { image, memory, attributes }: Pick<HookCluster['server'], 'image' | 'memory' | 'attributes'>,
   docker: Engines,
+  listing = listObjects(docker),
 ): Promise<string[]> {
-  const listing = listObjects(docker);
   const found = await onTheirEngines(
     docker,
     topology.nodes,

@@ -45,6 +45,8 @@ export interface ObstacleOptions {
   readonly sweepComes?: boolean;
   /** The prefixes of the clusters that the same deploy deletes. Their ports count as free, unless they are protected. */
   readonly deleted?: readonly string[];
+  /** A call of listObjects() that is shared with another check. @default - its own */
+  readonly listing?: Promise<NamedObject[]>;
 }
 
 /**
@@ -56,12 +58,12 @@ export interface ObstacleOptions {
 export async function findObstacles(
   topology: Declared,
   docker: Engines,
-  { sweepComes = false, deleted = [] }: ObstacleOptions = {},
+  { sweepComes = false, deleted = [], listing = listObjects(docker) }: ObstacleOptions = {},
 ): Promise<string[]> {
   const { prefix } = topology;
   const [busy, objects, reserved] = await Promise.all([
     findPortObstacles(topology, docker, deleted),
-    listObjects(docker),
+    listing,
     protectedPorts(docker),
   ]);
   // Terraform silently adopts an existing volume, which is safe only if our own unfinished deploy created it

@@ -1,6 +1,7 @@
 /** Brings a cluster from any state to a healthy one. Shared by npm start and npx pgraft_cluster --init. */
 import { commandName } from '../../../base/commands.mjs';
 import { hookCluster } from '../../../cluster/container-definition.js';
+import type { HookCluster } from '../../../cluster/hook-input.js';
 import { imageTag, type Companion } from '../../../cluster/image-tag.js';
 import { reloadableLines } from '../../../cluster/settings/postgres.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
@@ -14,13 +15,13 @@ import {
   openPauseNote,
 } from '../../lib/deploy-record.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
-import { findObstacles, findUnmanaged } from '../../lib/guards.js';
+import { findObstacles, findUnmanaged, listObjects } from '../../lib/guards.js';
 import { refuseDuringDeploy, refuseDuringOperation, withOperation } from '../../lib/operation.js';
 import { programDirectory } from '../../lib/paths.js';
 import { nestedReport, type Report } from '../../lib/report.js';
 import { $, required } from '../../lib/shell.js';
 import { findTerraform, runStacks } from '../../lib/terraform.js';
-import { containersOf, openDocker, type Docker } from '../../access/docker.js';
+import { containersOf, openDocker, type ClusterObjects, type Docker } from '../../access/docker.js';
 import { askState } from '../../access/node-state.js';
 import { withDeployedLive, withLive, type Live } from '../../access/open.js';
 import { openWatch, readCluster } from '../../access/read.js';
@@ -65,10 +66,11 @@ export async function bringUp(settings: ClusterSettings, options: BringUpOptions
   // directory for the record does not exist yet.
   const hasDeployed = openDeployRecord(prefix).read() !== undefined;
   if (hasDeployed) await sweep(settings, options.report);
-  const terraform = await preflight(settings, options.report);
+  const cluster = hookCluster(settings, imageTag(programDirectory, settings.packages, settings.postgresRelease));
+  const terraform = await preflight(settings, cluster, options.report);
   return withOperation(prefix, commandName('start'), async () => {
     if (!hasDeployed) await sweep(settings, options.report);
-    return bringUpLocked(settings, terraform, options);
+    return bringUpLocked(settings, cluster, terraform, options);
   });
 }
 
@@ -78,9 +80,10 @@ async function sweep(settings: ClusterSettings, report: Report): Promise<void> {
 }
 
 /** Creates nothing, not even the directory of the lock. @returns the Terraform binary to use */
-async function preflight(settings: ClusterSettings, report: Report): Promise<string> {
+async function preflight(settings: ClusterSettings, { server }: HookCluster, report: Report): Promise<string> {
   const { prefix } = settings;
   const docker = openDocker();
+  const topology = clusterTopology(settings);
   return report.step('ports and names are free, memory and disk suffice', async () => {
     // after a killed first deploy the Guard hook cleans up, under Terraform's lock
     const sweepComes = isFirstDeployUnfinished(prefix);
@@ -88,10 +91,13 @@ async function preflight(settings: ClusterSettings, report: Report): Promise<str
     if (isDeployUnfinished(prefix) && !sweepComes) {
       await removeLeftovers(await findUnmanaged(prefix, docker), ['container', 'network'], docker);
     }
-    const checking = findObstacles(clusterTopology(settings), docker, { sweepComes });
-    const [program, obstacles] = await Promise.all([findTerraform($), checking]);
-    const { server } = hookCluster(settings, imageOf(settings));
-    obstacles.push(...(await findShortages(clusterTopology(settings), server, docker)));
+    const listing = listObjects(docker);
+    const [program, ...found] = await Promise.all([
+      findTerraform($),
+      findObstacles(topology, docker, { sweepComes, listing }),
+      findShortages(topology, server, docker, listing),
+    ]);
+    const obstacles = found.flat();
     if (obstacles.length > 0) throw new UserError(`nothing was created: ${obstacles.join('\n       ')}`);
     return program;
   });
@@ -99,16 +105,19 @@ async function preflight(settings: ClusterSettings, report: Report): Promise<str
 
 async function bringUpLocked(
   settings: ClusterSettings,
+  cluster: HookCluster,
   terraform: string,
   { report, beforeDeploy, confirm, output }: BringUpOptions,
 ): Promise<ClusterView> {
   const { prefix } = settings;
   const docker = openDocker();
   beforeDeploy?.();
-  await startStopped(prefix, docker, report);
-  await rebuildDeployedImage(settings, { docker, report });
+  const objects = await docker.objects(prefix);
+  await startStopped(objects, docker, report);
+  await rebuildDeployedImage(cluster, { docker, report });
+  const reading = containersOf(objects).every(({ status }) => status === 'running') ? { objects } : {};
   // a replaced server may need the replication role to rejoin
-  await withDeployedLive(settings, async (live) => repairRole(await readCluster(live), live, report));
+  await withDeployedLive(settings, async (live) => repairRole(await readCluster(live, reading), live, report));
   await confirm?.();
   changeRecord(prefix, { unfinished: true });
   const { status, interruptedBy, cause, log } = await runStacks('deploy', settings, terraform, output);
@@ -130,28 +139,35 @@ async function bringUpLocked(
       { prefix, nodes: clusterTopology(settings).nodes, backup: settings.backup },
       { docker: live.docker, report: nestedReport(() => undefined) },
     );
-    const view = await readCluster(live);
+    const tools = { live, report, watch: openWatch(live, live.clock) };
+    const view = await tools.watch();
     // failover is still paused if a deploy was killed during the primary's in-place restart and then reverted
     if (view !== undefined) await endPause(live, view, openPauseNote(prefix));
     await repairRole(view, live, report);
-    const healthy = await awaitHealth(settings, live, report);
+    const healthy = await awaitHealth(settings, cluster, tools);
     await storePasswords(prefix, live.docker, report);
     // the hook Join has done this only if the declaration has changed
-    const cluster = hookCluster(settings, imageOf(settings));
     const hasRestarted = await enforceSettings(cluster, { live, report, pause: openPauseNote(prefix) });
-    return hasRestarted ? awaitHealth(settings, live, report) : healthy;
+    return hasRestarted ? awaitHealth(settings, cluster, tools) : healthy;
   });
 }
 
-function imageOf({ packages, postgresRelease }: ClusterSettings): string {
-  return imageTag(programDirectory, packages, postgresRelease);
+interface HealthTools {
+  readonly live: Live;
+  readonly report: Report;
+  readonly watch: ReturnType<typeof openWatch>;
 }
 
-async function awaitHealth(settings: ClusterSettings, live: Live, report: Report): Promise<ClusterView> {
+async function awaitHealth(
+  settings: ClusterSettings,
+  cluster: HookCluster,
+  { live, report, watch }: HealthTools,
+): Promise<ClusterView> {
   return report.step('the cluster is healthy', async (progress) => {
     const { clock } = live;
-    await settle(openWatch(live, clock), clock, progress);
-    await repairProtection(settings, live, report);
+    await settle(watch, clock, progress);
+    // Terraform does not know the holders, so it cannot miss one
+    await applyProtection(cluster, { docker: live.docker, report });
     return reachVerdict({
       // in new sessions, as status does: ours have loaded PL/pgSQL on the primary, whose settings would seem to differ
       look: async () => withLive(settings, readStatus),
@@ -160,12 +176,6 @@ async function awaitHealth(settings: ClusterSettings, live: Live, report: Report
       progress,
     });
   });
-}
-
-/** Terraform does not know the holders, so it cannot miss one. */
-async function repairProtection(settings: ClusterSettings, { docker }: Live, report: Report): Promise<void> {
-  const image = imageTag(programDirectory, settings.packages, settings.postgresRelease);
-  await applyProtection(hookCluster(settings, image), { docker, report });
 }
 
 /** Terraform's hooks configure only new containers. */
@@ -208,8 +218,8 @@ async function resendSettings(settings: ClusterSettings, { docker }: Live, repor
 }
 
 /** Terraform would recreate a stopped container because it publishes no ports (provider/README.md). */
-async function startStopped(prefix: string, docker: Docker, report: Report): Promise<void> {
-  const containers = containersOf(await docker.objects(prefix));
+async function startStopped(objects: ClusterObjects, docker: Docker, report: Report): Promise<void> {
+  const containers = containersOf(objects);
   const paused = containers.filter(({ status }) => status === 'paused').map(({ container }) => container);
   if (paused.length > 0) {
     throw new UserError(

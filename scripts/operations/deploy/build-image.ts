@@ -1,15 +1,12 @@
 /** Builds the images with the docker command and reports progress. */
-import { hookCluster } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import {
   companionContext,
   companionTag,
   imageContext,
-  imageTag,
   latestImage,
   type Companion,
 } from '../../../cluster/image-tag.js';
-import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { statePath } from '../../../cluster/state-path.js';
 import { UserError } from '../../lib/errors.js';
 import { programDirectory, projectDirectory } from '../../lib/paths.js';
@@ -39,10 +36,9 @@ export async function buildImage({ image, buildArguments }: HookCluster['server'
 }
 
 /** No hook runs when only the tag of the deployed image was removed, and the provider would try to pull the image. */
-export async function rebuildDeployedImage(settings: ClusterSettings, tools: BuildTools): Promise<void> {
-  const image = imageTag(programDirectory, settings.packages, settings.postgresRelease);
-  const deployed = await deployedObjects(statePath(projectDirectory, settings.prefix));
-  if (deployed.some(({ name }) => name === image)) await buildImage(hookCluster(settings, image).server, tools);
+export async function rebuildDeployedImage({ prefix, server }: HookCluster, tools: BuildTools): Promise<void> {
+  const deployed = await deployedObjects(statePath(projectDirectory, prefix));
+  if (deployed.some(({ name }) => name === server.image)) await buildImage(server, tools);
 }
 
 /** Like buildImage, for the pooler or the exporter. */

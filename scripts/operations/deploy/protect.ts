@@ -25,13 +25,13 @@ const fix = 'fix that, then deploy again';
  */
 export async function applyProtection(cluster: HookCluster, tools: ProtectTools): Promise<void> {
   const { docker, report } = tools;
-  const { holders } = await readProtection(cluster.prefix, docker);
+  const reading = readProtection(cluster.prefix, docker);
   if (cluster.protectData) {
-    await hold(cluster, holders, tools);
+    await hold(cluster, (await reading).holders, tools);
     await inServers(cluster, ['touch', protectionMarker], docker);
     return;
   }
-  await inServers(cluster, ['rm', '--force', protectionMarker], docker);
+  const [{ holders }] = await Promise.all([reading, inServers(cluster, ['rm', '--force', protectionMarker], docker)]);
   if (holders.length > 0) await report.step('the data is no longer protected', async () => remove(holders, docker));
 }
 
