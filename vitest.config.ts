@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { configDefaults, defineConfig, type Plugin } from 'vitest/config';
@@ -22,6 +23,11 @@ const alone = matching([
   ...inside('faults', 'failover new-voter operations running-cluster slow-replay stalls'),
   ...inside('faults', 'backups damage disk interruption kills large'),
 ]).map((file) => `test/${file}`);
+
+/** Unit tests share a worker's modules, so a mocked one would reach the next file, or come too late for this one. */
+const mocking = matching(['unit'])
+  .map((file) => `test/${file}`)
+  .filter((file) => /\bvi\.(mock|doMock)\(/.test(readFileSync(join(import.meta.dirname, file), 'utf8')));
 
 /** Begun in this order before the other files of their group, so that none is left for the end: a fresh clone has no timings. */
 const longest = matching([
@@ -72,6 +78,7 @@ export default defineConfig({
     sequence: { sequencer: LongestFirst },
     projects: [
       { test: { ...level('unit'), ...functions } },
+      { test: { name: 'unit-isolated', include: mocking, ...functions, isolate: true } },
       { test: { ...level('stack'), ...functions } },
       {
         plugins: [testPrograms],
@@ -93,7 +100,7 @@ export default defineConfig({
 });
 
 function level(name: string) {
-  return { name, include: [`test/${name}/**/*.test.ts`], exclude: [...configDefaults.exclude, ...alone] };
+  return { name, include: [`test/${name}/**/*.test.ts`], exclude: [...configDefaults.exclude, ...alone, ...mocking] };
 }
 
 function isOf(name: string): (file: string) => boolean {
