@@ -13,4 +13,4 @@ if (!__dirname.split(sep).includes('node_modules')) {
 }
 
 // By name, because `import` looks for the names before this has run.
-exports.PgraftCluster = require('../dist/lib/index.js').PgraftCluster;
+exports.PgraftCluster = require(join(__dirname, '..', 'dist', 'lib', 'index.js')).PgraftCluster;
