@@ -1,6 +1,6 @@
 /**
  * How long each driver cannot write when the primary dies: `node --import tsx bench/clients/run.ts [driver…]`, on the running cluster of the
- * settings in force, whose primary is killed and started again each time. docs/guide/clients.md tells what has to be installed.
+ * settings in force, whose primary is killed and started again each time. bench/README.md tells what has to be installed.
  */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
