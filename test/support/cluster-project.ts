@@ -83,7 +83,10 @@ export class ClusterProject {
     return project;
   }
 
-  /** Have the sources of a revision of git here, as after a checkout of it: settings, Terraform's state and secrets stay. */
+  /**
+   * Have the sources of a revision of git here, as after a checkout of it: settings, Terraform's state and secrets stay.
+   * It runs with today's packages, so listr2, which only 19e392f imports, stays a development dependency.
+   */
   async checkOut(revision: string): Promise<void> {
     if ((await run('git', ['cat-file', '-e', revision], { cwd: repository })).status !== 0) {
       throw new Error(`this checkout lacks the released commit ${revision}; get the history: git fetch --unshallow`);
