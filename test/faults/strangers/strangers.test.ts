@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { byDepth } from '../../support/depth.js';
 import { eventually } from '../../support/eventually.js';
+import { buildStage } from '../../support/image.js';
 import { seed } from '../../support/seed.js';
 import { docker, mustRun } from '../../support/shell.js';
 import { WriteLoad } from '../../support/write-load.js';
@@ -13,7 +14,6 @@ const connections = byDepth({ small: 3_000, full: 100_000 });
 const deadline = 60_000;
 /** Before memory is looked at: buffers and pools have their size then. */
 const warm = 1_000;
-const source = fileURLToPath(new URL('../../../image', import.meta.url));
 const script = fileURLToPath(new URL('flood.pl', import.meta.url));
 /** Kilobytes that the worker may grow by, whatever the number of connections. */
 const mostGrowth = 1_024;
@@ -32,7 +32,7 @@ describe(`${connections} connections of strangers:`, () => {
   let compilers: string;
   beforeAll(async () => {
     // it has perl
-    compilers = await docker('build', '--quiet', '--target', 'compilers', source);
+    compilers = buildStage('compilers');
     cluster = await FaultCluster.form(3);
     await whole(cluster, deadline);
     const patience = { connect: 5_000, statement: 30_000 };
