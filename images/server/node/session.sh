@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 #
 # PGOPTIONS for our own sessions. They override anything set for the server, the role or the database; of two values for
-# one name, the later counts. scripts/status/sql.ts has the same settings. Never export them: PostgreSQL would pass them
+# one name, the later counts. scripts/access/sql.ts has the same settings. Never export them: PostgreSQL would pass them
 # on to the users' subscriptions and foreign servers.
 
 # Clusters of older versions have the extension in schema public; newer ones have it in pg_catalog.
