@@ -136,7 +136,7 @@ export class HookProject {
 
   private async buildImage(): Promise<void> {
     const context = join(this.directory, 'images', 'server');
-    mkdirSync(context);
+    mkdirSync(context, { recursive: true });
     appendFileSync(
       join(context, 'Dockerfile'),
       `FROM debian:trixie-slim\nCMD ["/bin/sh", "-c", "trap 'exit 0' TERM; sleep infinity & wait"]\n`,
