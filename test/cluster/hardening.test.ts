@@ -1,11 +1,18 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { asSuperuser, sessionOptions } from '../../scripts/access/sql.js';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { hookCluster } from '../../cluster/container-definition.js';
+import { checkSettings } from '../../cluster/settings/checks.js';
+import { openDocker } from '../../scripts/access/docker.js';
+import { asSuperuser, openSql, sessionOptions } from '../../scripts/access/sql.js';
+import { systemClock } from '../../scripts/lib/clock.js';
+import { readSecrets } from '../../scripts/lib/secrets.js';
+import { configureExporter, configurePoolers } from '../../scripts/operations/clients/companions.js';
 import { ClusterProject } from '../support/cluster-project.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { namesPrinted } from '../support/metric-names.js';
 import { wrongDatabaseLogins } from '../support/pooler-logins.js';
 import { docker, dockerLines } from '../support/shell.js';
+import { silentReport } from '../unit/scripts/fakes.js';
 import { ask, throughPoolers } from './pooler-clients.js';
 
 const servers = ['primary', 'replica1'];
@@ -63,6 +70,33 @@ describe('a cluster whose users have revoked the rights of PUBLIC', () => {
   it('serves clients and Prometheus after a switchover', async () => {
     const moved = await project.npm('switchover');
     expect(moved.status, moved.output).toBe(0);
+    await expectServing();
+  });
+
+  it('grants the poolers and the exporter their rights at the same moment, as a deploy does', async () => {
+    const { prefix, ports, context } = project;
+    const secrets = readSecrets(project.file('secrets.json'));
+    const open = () => {
+      const sql = openSql(secrets?.superuser_password ?? '');
+      const close = () => {
+        sql.close();
+      };
+      onTestFinished(close);
+      return { prefix, secrets, sql, close, docker: openDocker(), clock: systemClock };
+    };
+    const cluster = hookCluster(checkSettings({ ...context, prefix, postgresPort: ports.postgres }, 'test'), 'image');
+    const primary = await project.primary();
+    const endpoint = { host: '127.0.0.1', port: ports.postgres + servers.indexOf(primary) };
+    // both wait for this transaction, and go on together
+    const { sql } = open();
+    await sql.query(endpoint, 'begin; grant temporary on database postgres to app', { deadline: 10_000 });
+    const both = Promise.all(
+      [configurePoolers, configureExporter].map(async (one) => one(cluster, open(), silentReport())),
+    );
+    const waiting = async () => project.sql(primary, 'select count(*) from pg_locks where not granted');
+    await eventually('both to wait', waiting, (count) => count === '2', 10_000);
+    await sql.query(endpoint, 'rollback', { deadline: 10_000 });
+    await both;
     await expectServing();
   });
 

@@ -45,7 +45,9 @@ async function provisionCompanions(
   if (sql === undefined || primary?.endpoint === undefined)
     throw new UserError(`no server accepts writes; ${commandName('status')} tells why; deploy again when one does`);
   const role = `pgraft_${companion}`;
+  // the hooks of both companions run at once, and PostgreSQL fails the second of two concurrent grants on a database
   const statements = `
+    select pg_advisory_xact_lock(hashtextextended('pgraft-cluster companions', 0));
     do $$ begin
       if not exists (select from pg_roles where rolname = '${role}') then create role ${role}; end if;
     end $$;
