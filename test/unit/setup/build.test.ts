@@ -235,7 +235,8 @@ describe('the build of a checkout', () => {
     chmodSync(temporary, 0o777);
     chmodSync(parent, 0o755);
     chmodSync(project, 0o555);
-    const { stdout, stderr } = spawnSync('node', ['--require', './nobody.cjs', 'pgraft_cluster.mjs', 'status'], {
+    const asNobody = ['--require', './nobody.cjs', 'pgraft_cluster.mjs', 'status'];
+    const { stdout, stderr } = spawnSync('node', asNobody, {
       cwd: project,
       env: { ...process.env, TMPDIR: temporary },
       encoding: 'utf8',
