@@ -4,6 +4,7 @@ export type { PgraftClusterProps, PgraftDependency, PgraftProvider } from './con
 export type {
   PgraftBackup,
   PgraftExporter,
+  PgraftHost,
   PgraftPooler,
   PgraftRestore,
   PgraftS3Store,

@@ -7,6 +7,7 @@ import { dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
 import { commandName } from '../base/commands.mjs';
 import { readTextFile } from '../base/text-file.mjs';
+import { hostsSettings } from './settings/hosts.js';
 import { restoreRequest } from './settings/restore.js';
 import { SettingsError } from './settings/checks.js';
 import { stateDirectory } from './state-path.js';
@@ -40,6 +41,8 @@ const schema = z.strictObject({
   tried: tried.optional(),
   /** npm run restore has begun to bring this cluster back. Until it has formed, no deploy gives it empty data. */
   restore: restoreRequest.optional(),
+  /** The machines as last declared. Commands use them when no source of the settings names any. */
+  hosts: hostsSettings,
 });
 
 export type ClusterRecord = Readonly<z.infer<typeof schema>>;

@@ -18,6 +18,8 @@ export interface ExporterSpec {
   readonly container: string;
   /** On the host. */
   readonly port: number;
+  /** The id of its machine. @default - the cluster has no `hosts` */
+  readonly machine?: number | undefined;
 }
 
 /** The cluster's exporter; undefined unless `exporter` is set. */

@@ -29,6 +29,8 @@ function inputSchema(hook: HookName) {
   return z.strictObject({ hook: z.literal(hook), prefix: z.string(), ...hookTable[hook].input });
 }
 
+const exporter = z.strictObject({ container: z.string(), port: z.int(), machine: nodeId.optional() });
+
 const cluster = z.strictObject({
   prefix: z.string(),
   network: z.string(),
@@ -42,6 +44,7 @@ const cluster = z.strictObject({
         container: z.string(),
         volume: z.string(),
         hostname: z.string(),
+        address: z.string().optional(),
         postgresPort: z.int(),
         raftPort: z.int(),
         healthPort: z.int().optional(),
@@ -50,6 +53,18 @@ const cluster = z.strictObject({
     )
     .min(1)
     .readonly(),
+  /** In all states; `nodes` has the active ones. @default - all servers run on the local engine */
+  machines: z
+    .array(
+      z.strictObject({
+        id: nodeId,
+        ssh: z.string(),
+        address: z.string(),
+        state: z.enum(['active', 'leaving', 'lost']),
+      }),
+    )
+    .readonly()
+    .optional(),
   /** @default - there are none */
   poolers: z
     .array(
@@ -59,12 +74,15 @@ const cluster = z.strictObject({
         leads: z.enum(['primary', 'standby']),
         port: z.int(),
         sessionPort: z.int().optional(),
+        machine: nodeId.optional(),
       }),
     )
     .readonly()
     .optional(),
   /** @default - there is none */
-  exporter: z.strictObject({ container: z.string(), port: z.int() }).optional(),
+  exporter: exporter.optional(),
+  /** With `machines`, in place of `exporter`. @default - there are none */
+  exporters: z.array(exporter).readonly().optional(),
   /** The definition hash of each node, by id. Its container has the same hash in a label. */
   definitions: z.record(z.string(), z.string()),
   /** The configuration with which the trial starts PostgreSQL. */

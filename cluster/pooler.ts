@@ -33,6 +33,8 @@ export interface PoolerSpec {
   readonly port: number;
   /** The session address on the host. Only the pooler for writes has one. */
   readonly sessionPort?: number | undefined;
+  /** The id of its machine. @default - the cluster has no `hosts` */
+  readonly machine?: number | undefined;
 }
 
 /**

@@ -4,8 +4,19 @@
  * Names are a contract with users and with the state on disk: node i keeps its names whatever N is.
  */
 
-import { addressOf, endpointUrl, publishedEndpoint, serverPort, serversUrl, type TargetSession } from './endpoints.js';
+import {
+  addressOf,
+  endpointUrl,
+  insideEndpoint,
+  portsInside,
+  publishedEndpoint,
+  serverPort,
+  serversUrl,
+  type Endpoint,
+  type TargetSession,
+} from './endpoints.js';
 import { type ExporterSettings, type ExporterSpec, exporterOf } from './exporter.js';
+import { isActive, machinesOf, type Hosts, type Machine } from './hosts.js';
 import { type PoolerSettings, type PoolerSpec, poolersOf } from './pooler.js';
 
 /** The most servers a cluster can have; also the number of hook slots that are always declared. */
@@ -41,6 +52,8 @@ export const rewindLabel = 'pgraft.rewind';
 export interface TopologyProps {
   /** Number of servers, 1 to 9. */
   readonly nodes: number;
+  /** @default - all servers run on the local engine */
+  readonly hosts?: Hosts | undefined;
   /** Prefix of every Docker name. */
   readonly prefix: string;
   /** PostgreSQL's port of node 1 on the host. */
@@ -64,6 +77,8 @@ export interface NodeSpec {
   readonly container: string;
   readonly volume: string;
   readonly hostname: string;
+  /** The address of its machine, which it listens on. @default - it is on the cluster's network, without `hosts` */
+  readonly address?: string | undefined;
   /** PostgreSQL on the host. */
   readonly postgresPort: number;
   /** Raft inside the network and on the host. */
@@ -81,11 +96,16 @@ export interface ClusterTopology {
   /** Network alias that all nodes share, for clients only. */
   readonly alias: string;
   readonly bindAddress: string;
+  /** With `hosts`, those of the active machines. */
   readonly nodes: readonly NodeSpec[];
+  /** In all states. @default - all servers run on the local engine */
+  readonly machines?: readonly Machine[] | undefined;
   /** @default - there are none */
   readonly poolers?: readonly PoolerSpec[] | undefined;
   /** @default - there is none */
   readonly exporter?: ExporterSpec | undefined;
+  /** With `hosts`, in place of `exporter`: one on each active machine. @default - there are none */
+  readonly exporters?: readonly ExporterSpec[] | undefined;
 }
 
 /** The name of node `id` without prefix. */
@@ -123,6 +143,8 @@ export function networkName(prefix: string): string {
 
 /** The cluster that `props` describe; `props` are valid settings. */
 export function clusterTopology(props: TopologyProps): ClusterTopology {
+  const machines = machinesOf(props);
+  if (machines !== undefined) return topologyOn(machines, props);
   const exporter = exporterOf(props);
   // of all slots, so that the session address stays where it is when the cluster grows
   const slots = Array.from({ length: maximumNodes }, (_, index) => nodeSpec(props, index + 1));
@@ -141,6 +163,42 @@ export function clusterTopology(props: TopologyProps): ClusterTopology {
   };
 }
 
+/** Every machine has a server and its own companions, all at the same ports. */
+function topologyOn(machines: readonly Machine[], props: TopologyProps): ClusterTopology {
+  const { prefix, postgresPort, raftPort, healthPort = portsInside.health } = props;
+  const active = machines.filter(isActive);
+  const onEach = <T extends { container: string }>(specs: readonly T[]) =>
+    active.flatMap(({ id }) => specs.map((spec) => ({ ...spec, container: `${spec.container}-${id}`, machine: id })));
+  const exporter = exporterOf(props);
+  const poolers = onEach(poolersOf(props, [postgresPort, raftPort, healthPort, ...(exporter ? [exporter.port] : [])]));
+  return {
+    prefix,
+    network: networkName(prefix),
+    alias: prefix,
+    bindAddress: props.bindAddress,
+    nodes: active.map(({ id, address }) => {
+      const raftAddress = addressOf({ host: address, port: raftPort });
+      return { ...nodeSpec(props, id), address, postgresPort, raftPort, healthPort, raftAddress };
+    }),
+    machines,
+    ...(poolers.length > 0 && { poolers }),
+    ...(exporter !== undefined && { exporters: onEach([exporter]) }),
+  };
+}
+
+/** Where the other servers and the companions reach a server's PostgreSQL. */
+export function peerEndpoint({ address, hostname, postgresPort }: NodeSpec): Endpoint {
+  return address === undefined ? insideEndpoint('postgres', hostname) : { host: address, port: postgresPort };
+}
+
+/** The exporters of a cluster, with or without `hosts`. */
+export function exportersOf({
+  exporter,
+  exporters = [],
+}: Pick<ClusterTopology, 'exporter' | 'exporters'>): readonly ExporterSpec[] {
+  return exporter === undefined ? exporters : [exporter];
+}
+
 /** A port that a cluster has on the host. */
 export interface HostPort {
   readonly port: number;
@@ -151,12 +209,12 @@ export interface HostPort {
   readonly setting: 'postgresPort' | 'raftPort' | 'healthPort' | 'pooler' | 'exporter';
 }
 
-/** Every port that a cluster has on the host. */
+/** Every port that a cluster has on the host. With `hosts`, machineIdOf() of `container` tells the machine. */
 export function hostPorts({
   nodes,
   poolers = [],
-  exporter,
-}: Pick<ClusterTopology, 'nodes' | 'poolers' | 'exporter'>): HostPort[] {
+  ...rest
+}: Pick<ClusterTopology, 'nodes' | 'poolers' | 'exporter' | 'exporters'>): HostPort[] {
   return [
     ...nodes.flatMap(({ container, postgresPort, raftPort, healthPort }): HostPort[] => [
       { port: postgresPort, container, use: 'PostgreSQL', setting: 'postgresPort' },
@@ -169,13 +227,15 @@ export function hostPorts({
     ...poolers.flatMap(({ sessionPort: port, container }): HostPort[] =>
       port === undefined ? [] : [{ port, container, use: 'the session address', setting: 'pooler' }],
     ),
-    ...(exporter === undefined ? [] : [{ ...exporter, use: 'the exporter', setting: 'exporter' } as const]),
+    ...exportersOf(rest).map(
+      ({ port, container }) => ({ port, container, use: 'the exporter', setting: 'exporter' }) as const,
+    ),
   ];
 }
 
 /** The libpq URL of all declared nodes, for role and database `app`, without the password. */
 export function connectionUrl({ bindAddress, nodes }: ClusterTopology, targetSession: TargetSession): string {
-  const endpoints = nodes.map(({ postgresPort }) => publishedEndpoint(bindAddress, postgresPort));
+  const endpoints = nodes.map(({ address, postgresPort }) => publishedEndpoint(address ?? bindAddress, postgresPort));
   return serversUrl('app', endpoints, targetSession);
 }
 

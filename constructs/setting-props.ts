@@ -8,6 +8,12 @@ export interface PgraftSettings {
    */
   readonly nodes?: number | undefined;
   /**
+   * A machine for each server, by the server's id from 1 to 9, in place of `nodes`, such as `{ 1: 'root@10.0.0.1', 2:
+   * 'root@10.0.0.2', 3: 'root@10.0.0.3' }`.
+   * @default - all servers run on this machine's engine
+   */
+  readonly hosts?: Readonly<Record<number, string | PgraftHost>> | undefined;
+  /**
    * Prefix of every Docker name, so that two clusters fit on one machine. Another prefix is another cluster.
    * @default - the construct's id, in small letters: `ShopDb` gives `shop-db`
    */
@@ -170,6 +176,25 @@ export interface PgraftExporter {
    * @default - 9187, or 3755 above `postgresPort`
    */
   readonly port?: number | undefined;
+}
+
+/** A machine with Docker and sshd. */
+export interface PgraftHost {
+  /**
+   * `[user@]host[:port]`. Keys, host keys and jump hosts come from your own SSH configuration.
+   */
+  readonly ssh: string;
+  /**
+   * The IPv4 address that the server listens on. The other machines and the clients must reach it.
+   * @default - the host of `ssh`, if that is an IPv4 address
+   */
+  readonly address?: string | undefined;
+  /**
+   * `leaving` removes the server and its data from a machine that answers. `lost` gives up a dead machine without
+   * asking it. Delete the line after that deploy.
+   * @default - the machine has a server
+   */
+  readonly state?: 'leaving' | 'lost' | undefined;
 }
 
 /** A backup of the cluster itself. Its store and key are read from `.pgraft/<prefix>/backups.json`. */

@@ -1,6 +1,7 @@
 /** Validates settings. All mistakes are reported together, each with the value, its source, the cause and the fix. Pure. */
 import type { z } from 'zod';
 import { portsInside } from '../endpoints.js';
+import { isActive, machineIdOf, machinesOf } from '../hosts.js';
 import { clusterTopology, hostPorts, type HostPort } from '../topology.js';
 import { archivingSettings } from './backup.js';
 import { isSetting, schema, settingNames, type ClusterSettings, type Key } from './schema.js';
@@ -42,15 +43,17 @@ export function checkSettings(values: Readonly<Record<string, unknown>>, source:
 
 export function check(given: ReadonlyMap<string, Given>, mistakes: string[]): ClusterSettings {
   const result = schema.safeParse(Object.fromEntries([...given].map(([key, { value }]) => [key, value])));
-  if (!result.success) mistakes.push(...result.error.issues.map((issue) => describe(issue, given)));
-  else
-    mistakes.push(
-      ...portMistakes(result.data, given),
-      ...memoryMistakes(result.data, given),
-      ...archivingMistakes(result.data, given),
-    );
-  if (mistakes.length > 0 || !result.success) throw new SettingsError(mistakes);
-  return result.data;
+  if (!result.success) {
+    throw new SettingsError([...mistakes, ...result.error.issues.map((issue) => describe(issue, given))]);
+  }
+  const settings = { ...result.data, nodes: machinesOf(result.data)?.filter(isActive).length ?? result.data.nodes };
+  mistakes.push(
+    ...portMistakes(settings, given),
+    ...memoryMistakes(settings, given),
+    ...archivingMistakes(settings, given),
+  );
+  if (mistakes.length > 0) throw new SettingsError(mistakes);
+  return settings;
 }
 
 function describe(issue: z.core.$ZodIssue, given: ReadonlyMap<string, Given>): string {
@@ -96,6 +99,10 @@ function portMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Give
   const mistakes: string[] = [];
   const about = (key: Key, cause: string) =>
     mistake(key, given.get(key)?.written ?? settings[key], given.get(key)?.source, cause);
+  if (settings.hosts !== undefined) {
+    if (postgresPort !== raftPort) return sharedPortMistakes(settings, about);
+    return [about('raftPort', 'the same as postgresPort; choose another one')];
+  }
   for (const key of ['postgresPort', 'raftPort'] as const) {
     const last = settings[key] + nodes - 1;
     if (last > lastPort) {
@@ -116,7 +123,10 @@ function portMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Give
 
 /** Check the health, pooler and exporter ports. A clash with a server's port is reported against these settings. */
 function sharedPortMistakes(settings: ClusterSettings, about: (key: Key, cause: string) => string): string[] {
-  const all = hostPorts(clusterTopology(settings));
+  const topology = clusterTopology(settings);
+  // all machines have the same ports
+  const isOnFirst = ({ container }: HostPort) => machineIdOf(settings.prefix, container) === topology.nodes[0]?.id;
+  const all = hostPorts(topology).filter((one) => topology.machines === undefined || isOnFirst(one));
   return (['healthPort', 'pooler', 'exporter'] as const).flatMap((setting) => {
     const own = all.filter((one) => one.setting === setting);
     const taken = (one: HostPort) => all.find((other) => other.port === one.port && other !== one);

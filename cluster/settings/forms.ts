@@ -26,6 +26,16 @@ export const asNames: Form = {
   inText: ': a JSON array, or comma-separated names',
 };
 
+export const asHosts: Form = {
+  type: 'Readonly<Record<number, string | PgraftHost>>',
+  fromText: (text) => {
+    if (/^\s*[[{]/.test(text)) return json(text);
+    return Object.fromEntries((text.match(/[^\s,]+/g) ?? []).map((ssh, index) => [index + 1, ssh]));
+  },
+  inText: ': a JSON object, or SSH targets for ids 1, 2, …, such as `root@10.0.0.1 root@10.0.0.2 root@10.0.0.3`',
+  inCode: ", such as `{ 1: 'root@10.0.0.1', 2: 'root@10.0.0.2', 3: 'root@10.0.0.3' }`",
+};
+
 export const asPostgresSettings: Form = {
   type: 'Readonly<Record<string, string | number | boolean>>',
   fromText: json,

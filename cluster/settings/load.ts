@@ -8,6 +8,8 @@ import { readConfiguration } from '../configuration-file.js';
 import { chosenEngine, unreachable } from '../docker-engine.js';
 import { providerOfState } from '../../base/state-provider.mjs';
 import { readTextFile } from '../../base/text-file.mjs';
+import { readRecord, recordPath } from '../cluster-record.js';
+import type { Hosts } from '../hosts.js';
 import { SettingsError } from './checks.js';
 import { type ClusterSettings, settingNames } from './schema.js';
 import { parseSettings } from './sources.js';
@@ -29,9 +31,9 @@ export function loadSettings(
   root: string,
   environment: Readonly<Record<string, string | undefined>> = process.env,
 ): ClusterSettings {
-  const problem = unreachable(chosenEngine(environment));
-  if (problem !== undefined) throw new SettingsError([problem]);
   const settings = settingsOf(root, environment);
+  const problem = settings.hosts === undefined ? unreachable(chosenEngine(environment)) : undefined;
+  if (problem !== undefined) throw new SettingsError([problem]);
   // a cluster keeps the provider that has made it: the other one would replace its resources
   const deployed = providerOfState(statePath(root, settings.prefix));
   return deployed === undefined ? settings : { ...settings, dockerProvider: deployed };
@@ -47,8 +49,14 @@ function settingsOf(root: string, environment: Readonly<Record<string, string | 
     context: readContext(join(root, 'cdktf.json')),
     envFile: readEnvFile(root),
     remembered: (prefix) => readRemembered(rememberedSettingsPath(root, prefix)),
+    recordedHosts: (prefix) => recordedHosts(recordPath(root, prefix)),
     environment,
   });
+}
+
+/** A damaged record must not keep the commands from a cluster that needs nothing of it. */
+function recordedHosts(path: string): Hosts | undefined {
+  return read(path)?.includes('"hosts"') ? readRecord(path).hosts : undefined;
 }
 
 /**

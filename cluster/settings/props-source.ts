@@ -3,6 +3,7 @@
  * put zod into the package's public types. Pure.
  */
 import { z } from 'zod';
+import { hostSettings } from './hosts.js';
 import { restoreRequest } from './restore.js';
 import { settingNames, settingTable } from './schema.js';
 
@@ -26,7 +27,7 @@ export function propsSource(): string {
     'export interface PgraftSettings {',
     ...members,
     '}',
-    ...[...props.map((key) => settingTable[key].schema), restoreRequest].flatMap(interfacesIn),
+    ...[...props.map((key) => settingTable[key].schema), hostSettings, restoreRequest].flatMap(interfacesIn),
   ].join('\n');
 }
 
@@ -68,9 +69,13 @@ function written(schema: z.ZodType): z.ZodType {
 
 function typeOf(schema: z.ZodType): string {
   const inner = written(schema);
-  const type = ['string', 'number', 'boolean'].includes(inner.def.type) ? inner.def.type : metadataOf(inner).title;
+  const type = ['string', 'number', 'boolean'].includes(inner.def.type) ? inner.def.type : titleOf(inner, schema);
   if (type === undefined) throw new Error(`a setting has a ${inner.def.type} without a type; add meta({ title })`);
   return type;
+}
+
+function titleOf(...schemas: z.ZodType[]): string | undefined {
+  return schemas.map((schema) => metadataOf(schema).title).find((title) => title !== undefined);
 }
 
 function metadataOf(schema: z.ZodType): Metadata {

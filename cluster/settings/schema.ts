@@ -8,7 +8,8 @@ import { exporterSettings } from '../exporter.js';
 import { poolerSettings } from '../pooler.js';
 import { maximumNodes, packagesLabel, releaseLabel } from '../topology.js';
 import { backupSettings } from './backup.js';
-import { asFeature, asFlag, asNames, asNumber, asPostgresSettings, asText, type Form } from './forms.js';
+import { asFeature, asFlag, asHosts, asNames, asNumber, asPostgresSettings, asText, type Form } from './forms.js';
+import { hostsSettings } from './hosts.js';
 import { inLabel, inLimit, inPort, inVariable, type Trace } from './traces.js';
 import {
   flag,
@@ -50,6 +51,14 @@ const entries = {
     schema: wholeNumber(1, maximumNodes, 'the number of servers').default(3),
     form: asNumber,
     description: 'Number of servers, 1 to 9',
+  },
+  hosts: {
+    variable: 'PGRAFT_HOSTS',
+    schema: hostsSettings,
+    form: asHosts,
+    description: "A machine for each server, by the server's id from 1 to 9, in place of `nodes`",
+    see: 'hosts.md',
+    propDefault: "all servers run on this machine's engine",
   },
   prefix: {
     variable: 'PGRAFT_PREFIX',

@@ -2,6 +2,7 @@
  * Merges the sources of the settings. In rising precedence: the defaults, the context of cdktf.json, .env, the cluster's
  * remembered settings, the environment. Pure; load.ts reads the sources.
  */
+import type { Hosts } from '../hosts.js';
 import { check, type Given } from './checks.js';
 import { defaultOf, isSetting, settingNames, settingTable, variableOf, type ClusterSettings } from './schema.js';
 import { prefixMistake } from './types.js';
@@ -18,6 +19,8 @@ export interface SettingsSources {
   readonly envFile?: Readonly<Record<string, string>>;
   /** Reads the remembered settings of a cluster, by context key. */
   readonly remembered?: (prefix: string) => Readonly<Record<string, unknown>>;
+  /** Reads the machines that a cluster was last deployed on. They count only if no other source names any. */
+  readonly recordedHosts?: (prefix: string) => Hosts | undefined;
   /** The process environment. */
   readonly environment?: Readonly<Record<string, string | undefined>>;
 }
@@ -66,16 +69,19 @@ function gather(sources: SettingsSources): { given: Map<string, Given>; mistakes
       }
     }
   }
-  remember(given, sources.remembered);
+  remember(given, sources);
   return { given, mistakes };
 }
 
 /** Remembered settings override every source except the environment. */
-function remember(given: Map<string, Given>, remembered: SettingsSources['remembered']): void {
+function remember(given: Map<string, Given>, { remembered, recordedHosts }: SettingsSources): void {
   const prefix = given.get('prefix')?.value ?? defaultOf('prefix');
-  if (remembered === undefined || typeof prefix !== 'string' || prefixMistake(prefix) !== undefined) return;
-  for (const [key, value] of Object.entries(remembered(prefix))) {
+  if (typeof prefix !== 'string' || prefixMistake(prefix) !== undefined) return;
+  for (const [key, value] of Object.entries(remembered?.(prefix) ?? {})) {
     if (given.get(key)?.source.endsWith(', environment')) continue;
     given.set(key, { value, written: value, source: `settings.json of cluster ${prefix}` });
   }
+  const hosts = given.has('hosts') ? undefined : recordedHosts?.(prefix);
+  if (hosts !== undefined)
+    given.set('hosts', { value: hosts, written: hosts, source: `cluster.json of cluster ${prefix}` });
 }

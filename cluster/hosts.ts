@@ -1,0 +1,75 @@
+/** The machines of a cluster with `hosts`: one server on each, reached by SSH. Pure. */
+
+/** `leaving`: its server is removed by the next deploy. `lost`: the same, without asking the machine. */
+export type HostState = 'active' | 'leaving' | 'lost';
+
+/** The setting `hosts` once it is checked, by the servers' ids. */
+export type Hosts = Readonly<
+  Record<string, { readonly ssh: string; readonly address: string; readonly state?: 'leaving' | 'lost' | undefined }>
+>;
+
+export interface Machine {
+  /** The id of its server. */
+  readonly id: number;
+  /** `[user@]host[:port]` */
+  readonly ssh: string;
+  /** IPv4: where the other machines and clients reach its server. */
+  readonly address: string;
+  readonly state: HostState;
+}
+
+/** For every ssh, the provider's too: no question is asked, and a dead machine fails within seconds. */
+export const sshOptions = [
+  ...['-o', 'BatchMode=yes'],
+  ...['-o', 'ConnectTimeout=5'],
+  ...['-o', 'ServerAliveInterval=2'],
+  ...['-o', 'ServerAliveCountMax=3'],
+];
+
+/** Docker label of a server's container with `hosts`; its value is PostgreSQL's `address:port`. */
+export const endpointLabel = 'pgraft.endpoint';
+
+/** Docker label of a server's container with `hosts`; its value is the port of the health checks. */
+export const healthLabel = 'pgraft.health';
+
+/** The machines in all states, by rising id; undefined for a cluster on the local engine. */
+export function machinesOf({ hosts }: { readonly hosts?: Hosts | undefined }): readonly Machine[] | undefined {
+  if (hosts === undefined) return undefined;
+  // integer keys are enumerated in rising order
+  return Object.entries(hosts).map(([id, { ssh, address, state }]) => {
+    return { id: Number(id), ssh, address, state: state ?? 'active' };
+  });
+}
+
+/** The reverse of machinesOf(). */
+export function hostsOf(machines: readonly Machine[]): Hosts {
+  return Object.fromEntries(
+    machines.map(({ id, ssh, address, state }) => [id, { ssh, address, ...(state !== 'active' && { state }) }]),
+  );
+}
+
+export function isActive({ state }: Machine): boolean {
+  return state === 'active';
+}
+
+/** A machine in messages. */
+export function machineName({ id, ssh }: Pick<Machine, 'id' | 'ssh'>): string {
+  return `machine ${id} (${ssh})`;
+}
+
+/** The parts of `[user@]host[:port]`; undefined for other text. None begins with "-", which ssh would take for an option. */
+export function sshTarget(ssh: string): { user?: string; host: string; port?: number } | undefined {
+  const [, user, host, port] = /^(?:(\w[\w.-]*)@)?(\w[\w.-]*)(?::([1-9]\d{0,4}))?$/.exec(ssh) ?? [];
+  if (host === undefined || Number(port ?? 22) > 65_535) return undefined;
+  return { host, ...(user !== undefined && { user }), ...(port !== undefined && { port: Number(port) }) };
+}
+
+/** The machine of a server, of its volume or that volume's holder, or of a companion; undefined for names that every machine has. */
+export function machineIdOf(prefix: string, name: string): number | undefined {
+  if (!name.startsWith(`${prefix}-`)) return undefined;
+  const rest = name.slice(prefix.length + 1);
+  const [, companion] = /^(?:rw|ro|exporter)-([1-9])$/.exec(rest) ?? [];
+  if (companion !== undefined) return Number(companion);
+  const [server, replica = '0'] = /^(?:primary|replica([1-8]))(?=$|-)/.exec(rest) ?? [];
+  return server === undefined ? undefined : Number(replica) + 1;
+}
