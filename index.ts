@@ -8,4 +8,5 @@ export type {
   PgraftPooler,
   PgraftRestore,
   PgraftS3Store,
+  PgraftTls,
 } from './constructs/setting-props.js';

@@ -4,6 +4,7 @@ import { addressOf, portsInside } from './endpoints.js';
 import type { HookCluster } from './hook-input.js';
 import { declaredLimits, postgresConfLines, reloadableLines, splitPostgresSettings } from './settings/postgres.js';
 import { settingNames, settingTable, type ClusterSettings } from './settings/schema.js';
+import { declaredTls } from './tls.js';
 import {
   clusterLabel,
   clusterTopology,
@@ -115,6 +116,7 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
   if (first === undefined) throw new Error('a cluster has one server at least');
   const { packages, postgresRelease, memory = 0 } = settings;
   const attributes = declaredAttributes(settings);
+  const tls = declaredTls(settings, topology);
   return {
     ...topology,
     definitions: declaredDefinitions(topology, settings, image),
@@ -130,6 +132,7 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
     },
     reloadable: reloadableLines(settings),
     ...(settings.backup !== undefined && { backup: settings.backup }),
+    ...(tls !== undefined && { tls }),
     limits: declaredLimits(settings.postgresSettings),
     shrinkBelowMajority: settings.shrinkBelowMajority,
     protectData: settings.protectData,

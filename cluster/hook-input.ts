@@ -102,6 +102,17 @@ const cluster = z.strictObject({
   reloadable: z.string(),
   /** @default - there are none */
   backup: backupSettings,
+  /** A `DeclaredTls`. @default - there is no TLS */
+  tls: z
+    .strictObject({
+      names: z.array(z.string()).readonly(),
+      required: z.boolean(),
+      certificate: z.string().optional(),
+      key: z.string().optional(),
+      ca: z.string().optional(),
+      files: z.string().optional(),
+    })
+    .optional(),
   /** The declared settings that must be at least as high on a standby as on the primary (R20). */
   limits: z.record(z.string(), z.string()),
   /** The cluster is a construct in a user's stack. @default - it is standalone */

@@ -94,6 +94,16 @@ export interface PgraftSettings {
    */
   readonly exporter?: boolean | PgraftExporter | undefined;
   /**
+   * TLS for clients and between the servers. Always on with `hosts`; `true` for all defaults.
+   * @default - none
+   */
+  readonly tls?: boolean | PgraftTls | undefined;
+  /**
+   * Refuse clients that connect without TLS. It needs `tls`, and is always on with `hosts`.
+   * @default - false
+   */
+  readonly requireTls?: boolean | undefined;
+  /**
    * Keep the volumes from being deleted, by a destroy or by any edit but a shrink, until a deploy has turned this off.
    * Deleting the construct then stops the servers, fails at the volumes and keeps the data.
    * @default false
@@ -176,6 +186,29 @@ export interface PgraftExporter {
    * @default - 9187, or 3755 above `postgresPort`
    */
   readonly port?: number | undefined;
+}
+
+export interface PgraftTls {
+  /**
+   * Further host names and IP addresses by which clients reach the cluster.
+   * @default - none
+   */
+  readonly names?: readonly string[] | undefined;
+  /**
+   * PEM file with your own certificate for all servers and poolers, followed by any intermediate ones.
+   * @default - the cluster has a CA of its own, and issues one
+   */
+  readonly certificate?: string | undefined;
+  /**
+   * PEM file with the unencrypted key of `certificate`.
+   * @default - none
+   */
+  readonly key?: string | undefined;
+  /**
+   * PEM file with the root certificate by which clients verify `certificate`.
+   * @default - none
+   */
+  readonly ca?: string | undefined;
 }
 
 /** A machine with Docker and sshd. */

@@ -51,6 +51,7 @@ export function check(given: ReadonlyMap<string, Given>, mistakes: string[]): Cl
     ...portMistakes(settings, given),
     ...memoryMistakes(settings, given),
     ...archivingMistakes(settings, given),
+    ...tlsMistakes(settings, given),
   );
   if (mistakes.length > 0) throw new SettingsError(mistakes);
   return settings;
@@ -90,6 +91,20 @@ function archivingMistakes({ backup, postgresSettings }: ClusterSettings, given:
       source,
       `postgresSettings has ${own.join(', ')}, and backups archive by themselves; remove one of them`,
     ),
+  ];
+}
+
+function tlsMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {
+  const about = (key: Key, cause: string) => mistake(key, given.get(key)?.written, given.get(key)?.source, cause);
+  const { hosts, tls, requireTls, postgresSettings } = settings;
+  if (hosts === undefined && tls === undefined)
+    return requireTls === true ? [about('requireTls', 'without tls no client could connect; set tls, too')] : [];
+  const turnedOff = (['tls', 'requireTls'] as const).filter((key) => given.get(key)?.value === false);
+  const own = Object.keys(postgresSettings).filter((name) => /^ssl(_|$)/.test(name));
+  const clash = `postgresSettings has ${own.join(', ')}, and the cluster sets up TLS by itself; remove those, and name a certificate of your own in tls`;
+  return [
+    ...(hosts === undefined ? [] : turnedOff.map((key) => about(key, 'with hosts TLS is always required; remove it'))),
+    ...(own.length === 0 ? [] : [about(tls === undefined ? 'hosts' : 'tls', clash)]),
   ];
 }
 

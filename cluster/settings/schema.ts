@@ -10,6 +10,7 @@ import { maximumNodes, packagesLabel, releaseLabel } from '../topology.js';
 import { backupSettings } from './backup.js';
 import { asFeature, asFlag, asHosts, asNames, asNumber, asPostgresSettings, asText, type Form } from './forms.js';
 import { hostsSettings } from './hosts.js';
+import { tlsSettings } from './tls.js';
 import { inLabel, inLimit, inPort, inVariable, type Trace } from './traces.js';
 import {
   flag,
@@ -180,6 +181,21 @@ const entries = {
     form: asFeature('PgraftExporter', '{"port": 9187}'),
     description: 'Metrics of every PostgreSQL for Prometheus',
     see: '../guide/monitoring.md',
+  },
+  tls: {
+    variable: 'PGRAFT_TLS',
+    schema: tlsSettings,
+    form: asFeature('PgraftTls', '{"names": ["db.example.com"]}'),
+    description: 'TLS for clients and between the servers. Always on with `hosts`',
+    see: '../guide/tls.md',
+  },
+  requireTls: {
+    variable: 'PGRAFT_REQUIRE_TLS',
+    schema: flag.optional(),
+    form: asFlag,
+    description: 'Refuse clients that connect without TLS. It needs `tls`, and is always on with `hosts`',
+    propDefault: 'false',
+    see: '../guide/tls.md#refuse-plaintext',
   },
   protectData: {
     variable: 'PGRAFT_PROTECT_DATA',
