@@ -68,6 +68,8 @@ const accessLayer = {
   },
 };
 
+const transports = ['scripts/access/transport.ts', 'scripts/access/ssh-{reach,transport,tunnel}.ts'];
+
 export default tseslint.config(
   { ignores: ['node_modules/', 'dist/', 'cdktf.out/', '.pgraft/', '.gen/', 'test/cluster/clients/programs/'] },
   js.configs.recommended,
@@ -110,14 +112,14 @@ export default tseslint.config(
   {
     // setup/ runs before npm ci, and only installs
     files: ['{base,cluster,constructs,scripts}/**/*.{ts,mjs}', 'main.ts', 'index.ts'],
-    ignores: ['scripts/access/transport.ts'],
+    ignores: transports,
     plugins: { access: { rules: { layer: accessLayer } } },
     rules: { 'access/layer': 'error' },
   },
   // these speak the protocols, on an engine's connections
   {
     files: ['scripts/access/*.ts'],
-    ignores: ['scripts/access/transport.ts'],
+    ignores: transports,
     rules: { 'access/layer': ['error', 'pg', 'http'] },
   },
   // these start Terraform, ps, our own programs or the user's command
@@ -129,6 +131,7 @@ export default tseslint.config(
       'scripts/lib/processes.mjs',
       'scripts/commands/maintain.ts',
       'scripts/commands/stacks.ts',
+      'scripts/operations/machines/lock.ts',
     ],
     rules: { 'access/layer': ['error', 'child_process'] },
   },

@@ -150,7 +150,12 @@ export function readHookCall<H extends HookName>(
       `${hookInputVariable} is for the hook "${input.hook}", not "${hook}"; run hooks through cdktf deploy`,
     );
   }
-  return { input: input as InputOf<H>, cluster: parse(hookClusterVariable, cluster, env) };
+  return { input: input as InputOf<H>, cluster: readHookCluster(env) };
+}
+
+/** The cluster alone, for code that any hook may run. @throws as readHookCall */
+export function readHookCluster(env: Readonly<Record<string, string | undefined>>): HookCluster {
+  return parse(hookClusterVariable, cluster, env);
 }
 
 const stack = z.strictObject({

@@ -3,7 +3,7 @@ import { Duplex } from 'node:stream';
 import { portsInside } from '../../cluster/endpoints.js';
 import type { Engine } from './engine.js';
 
-const socketPath = `/var/run/postgresql/.s.PGSQL.${portsInside.postgres}`;
+const socketStem = '/var/run/postgresql/.s.PGSQL.';
 
 /**
  * Relays stdin and stdout to the socket, with one process per direction so that neither blocks the other. It is written
@@ -12,7 +12,8 @@ const socketPath = `/var/run/postgresql/.s.PGSQL.${portsInside.postgres}`;
 const relay = String.raw`
   use strict; use Socket;
   my $server;
-  socket($server, PF_UNIX, SOCK_STREAM, 0) && connect($server, sockaddr_un($ARGV[0])) or die "$ARGV[0]: $!\n";
+  my $path = $ARGV[0] . ($ENV{PGPORT} || $ARGV[1]);
+  socket($server, PF_UNIX, SOCK_STREAM, 0) && connect($server, sockaddr_un($path)) or die "$path: $!\n";
   my $sender = fork // die "fork: $!\n";
   my ($from, $to) = $sender ? ($server, \*STDOUT) : (\*STDIN, $server);
   while (sysread($from, my $bytes, 65536)) {
@@ -26,7 +27,8 @@ const relay = String.raw`
  * The stream closes when it is destroyed or either side exits. If docker fails, its stderr becomes the error.
  */
 export function streamInto(container: string, engine: Engine): Duplex {
-  const child = engine.spawn(['exec', '--interactive', container, 'perl', '-e', relay, socketPath]);
+  const perl = ['perl', '-e', relay, socketStem, String(portsInside.postgres)];
+  const child = engine.spawn(['exec', '--interactive', container, ...perl]);
   const stream = Duplex.from({ writable: child.stdin, readable: child.stdout });
   const stderr: string[] = [];
   child.stderr.setEncoding('utf8').on('data', (text: string) => stderr.push(text));

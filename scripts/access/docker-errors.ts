@@ -1,5 +1,6 @@
 /** Tells docker's failures apart, and turns them into messages with a cause and a fix. Pure. */
 import { permissionFix } from '../../base/docker.mjs';
+import type { Machine } from '../../cluster/hosts.js';
 import { UserError } from '../lib/errors.js';
 import type { Ended, Outcome } from '../lib/shell.js';
 
@@ -44,6 +45,11 @@ export function failureOf({ exitCode, stderr }: Ended): DockerOutcome['failure']
 /** An unreachable engine, in the wording of Docker 20.10 and of 29, or a connection lost during a request. */
 const unreachableEngine =
   /^unexpected EOF$|^(read|write) unix \S*->\S+: (read|write): |cannot connect to the docker daemon|failed to connect to the docker api|error during connect|is the docker daemon running/i;
+
+/** How a docker command begins in advice about an object on `machine`; undefined stands for the local engine. */
+export function dockerAt(machine: Pick<Machine, 'ssh'> | undefined): string {
+  return machine === undefined ? 'docker' : `docker -H ssh://${machine.ssh}`;
+}
 
 export const engineFix = 'start Docker, or see "docker info" for what is wrong with it';
 

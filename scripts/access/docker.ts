@@ -1,7 +1,8 @@
 /** A cluster's objects in Docker, over all its engines. */
 import * as z from 'zod';
 import { commandName } from '../../base/commands.mjs';
-import { portsInside, publishedEndpoint, type Endpoint } from '../../cluster/endpoints.js';
+import { portOf, portsInside, publishedEndpoint, type Endpoint } from '../../cluster/endpoints.js';
+import { endpointLabel, healthLabel, type Machine } from '../../cluster/hosts.js';
 import {
   clusterLabel,
   definitionLabel,
@@ -18,8 +19,8 @@ import { UserError } from '../lib/errors.js';
 import { required } from '../lib/shell.js';
 import { backupFolderFix } from './backup-folder.js';
 import { UnreachableError, type DockerOutcome } from './docker-errors.js';
-import type { Engine } from './engine.js';
-import { onTheirEngines, openEngines, type Engines } from './engines.js';
+import { dockerOn, type Engine } from './engine.js';
+import { lostText, onlyEngines, onTheirEngines, openEngines, type Engines } from './engines.js';
 import type { RunOptions } from './transport.js';
 
 /** A server's container. */
@@ -36,7 +37,9 @@ export interface Container {
   readonly health: string | undefined;
   /** When it came into this status (ISO 8601). */
   readonly since: string;
-  /** Where this machine reaches its PostgreSQL; undefined when not published. */
+  /** The id of the machine that it is on. @default - it is on the local engine */
+  readonly machine?: number;
+  /** Where its engine's machine reaches its PostgreSQL; undefined when not published. */
   readonly postgres: Endpoint | undefined;
   /** Host port of the health endpoint; undefined when not published. */
   readonly healthPort?: number | undefined;
@@ -60,7 +63,7 @@ export interface Container {
 }
 
 /** A container that routes clients to the servers. */
-export interface Pooler extends Pick<Container, 'container' | 'status' | 'postgres' | 'lostNetwork'> {
+export interface Pooler extends Pick<Container, 'container' | 'status' | 'postgres' | 'lostNetwork' | 'machine'> {
   readonly leads: Leads;
   /** Where this machine reaches the session address. @default - it is for reads, or an older version created it */
   readonly session?: Endpoint;
@@ -71,11 +74,17 @@ export interface Pooler extends Pick<Container, 'container' | 'status' | 'postgr
 }
 
 /** The container that exports the servers' metrics. */
-export interface Exporter extends Pick<Container, 'container' | 'status' | 'lostNetwork'> {
+export interface Exporter extends Pick<Container, 'container' | 'status' | 'lostNetwork' | 'machine'> {
   /** Where this machine reaches it; undefined when not published. */
   readonly host: string | undefined;
   /** Host port; undefined when not published. */
   readonly port: number | undefined;
+}
+
+/** A machine of `hosts`, as it was found. */
+export interface MachineView extends Machine {
+  /** Why it is unreachable, with the fix. A lost machine is never asked, and always has one. @default - it answers */
+  readonly problem?: string;
 }
 
 /** The Docker objects of a cluster. */
@@ -84,8 +93,12 @@ export interface ClusterObjects {
   readonly containers: readonly Container[];
   /** @default - there are none */
   readonly poolers?: readonly Pooler[];
-  /** @default - there is none */
+  /** The first of `exporters`. @default - there is none */
   readonly exporter?: Exporter | undefined;
+  /** With `hosts`, each machine has one. @default - there is only `exporter` */
+  readonly exporters?: readonly Exporter[];
+  /** Nothing is known of the objects on those with a problem. @default - the cluster runs on the local engine */
+  readonly machines?: readonly MachineView[];
   readonly volumes: readonly string[];
   readonly networks: readonly string[];
 }
@@ -95,8 +108,9 @@ export function containersOf({
   containers,
   poolers = [],
   exporter,
+  exporters = exporter === undefined ? [] : [exporter],
 }: Omit<ClusterObjects, 'volumes' | 'networks'>): Pick<Container, 'container' | 'status' | 'lostNetwork'>[] {
-  return [...containers, ...poolers, ...(exporter === undefined ? [] : [exporter])];
+  return [...containers, ...poolers, ...exporters];
 }
 
 export interface Docker extends Engines {
@@ -123,11 +137,11 @@ export function openDocker(engines: Engines = openEngines()): Docker {
     verb: string,
     containers: readonly string[],
     deadline: number,
-    fix: (why: string) => string,
+    fix: (why: string, docker: string) => string,
   ) => {
     await onTheirEngines(engines, containers, String, async (engine, own) => {
       const outcome = await engine.run([verb, ...own], { deadline, detached: true }, `docker ${verb}`);
-      required(outcome, `docker ${verb} ${own.join(' ')}`, fix(outcome.problem));
+      required(outcome, `docker ${verb} ${own.join(' ')}`, fix(outcome.problem, dockerOn(engine)));
     });
   };
   return {
@@ -142,13 +156,34 @@ export function openDocker(engines: Engines = openEngines()): Docker {
       return engines.engineOf(container).run(['exec', '--interactive', container, ...command], options, what);
     },
     async start(containers) {
-      const fix = `fix that; or remove the container ("docker rm <name>"): ${commandName('start')} recreates it and keeps the data`;
-      await change('start', containers, 60_000, (problem) => backupFolderFix(problem) ?? fix);
+      const fix = (docker: string) =>
+        `fix that; or remove the container ("${docker} rm <name>"): ${commandName('start')} recreates it and keeps the data`;
+      await change('start', containers, 60_000, (problem, docker) => backupFolderFix(problem) ?? fix(docker));
     },
     async stop(containers) {
-      await change('stop', containers, 120_000, () => 'see docker ps');
+      await change('stop', containers, 120_000, (_, docker) => `see ${docker} ps`);
     },
   };
+}
+
+/**
+ * Like `docker.objects()`, for what has to go on beside a dead machine. The result's `machines` tell what is unknown.
+ *
+ * @throws UnreachableError if no engine answers
+ */
+export async function answeringObjects(prefix: string, docker: Docker): Promise<ClusterObjects> {
+  if (docker.machines === undefined) return docker.objects(prefix);
+  const { found, unreachable } = await listCluster(prefix, docker);
+  if (unreachable.length < docker.engines.length) return found;
+  throw new UnreachableError(unreachable.map(({ problem }) => problem).join('; '));
+}
+
+/** `docker` without the engines that did not answer for `objects`. What it does not find may be on those. */
+export function answering(docker: Docker, { machines }: Pick<ClusterObjects, 'machines'>): Docker {
+  if (machines === undefined) return docker;
+  const silent = machines.filter(({ problem }) => problem !== undefined).map(({ id }) => id);
+  const rest = onlyEngines(docker, ({ machine }) => machine === undefined || !silent.includes(machine.id));
+  return openDocker(rest);
 }
 
 export interface Listing {
@@ -159,7 +194,7 @@ export interface Listing {
 }
 
 /** Asks all engines at once for what carries the label of cluster `prefix`. */
-export async function listCluster(prefix: string, { engines }: Engines): Promise<Listing> {
+export async function listCluster(prefix: string, { engines, machines }: Engines): Promise<Listing> {
   const answers = await Promise.all(
     engines.map(async (engine) =>
       objectsOn(engine, prefix).catch((error: unknown) => {
@@ -169,14 +204,22 @@ export async function listCluster(prefix: string, { engines }: Engines): Promise
     ),
   );
   const parts = answers.filter((answer) => 'containers' in answer);
+  const unreachable = answers.filter((answer) => 'problem' in answer);
+  const exporters = parts.flatMap(({ exporter }) => exporter ?? []);
+  const viewOf = (machine: Machine): MachineView => {
+    const own = unreachable.find(({ engine }) => engine.machine?.id === machine.id);
+    const problem = machine.state === 'lost' ? lostText(machine) : own?.problem;
+    return { ...machine, ...(problem !== undefined && { problem }) };
+  };
   const found = {
     containers: parts.flatMap(({ containers }) => containers).sort((a, b) => a.node - b.node),
     poolers: parts.flatMap(({ poolers = [] }) => poolers),
-    exporter: parts.flatMap(({ exporter }) => exporter ?? [])[0],
+    exporter: exporters[0],
+    ...(machines !== undefined && { exporters, machines: machines.map(viewOf) }),
     volumes: parts.flatMap(({ volumes }) => volumes),
     networks: parts.flatMap(({ networks }) => networks),
   };
-  return { found, unreachable: answers.filter((answer) => 'problem' in answer) };
+  return { found, unreachable };
 }
 
 async function objectsOn(engine: Engine, prefix: string): Promise<ClusterObjects> {
@@ -190,7 +233,7 @@ async function objectsOn(engine: Engine, prefix: string): Promise<ClusterObjects
   const ids = new Map(networks.map(([name = '', id = '']) => [name, id]));
   const own = networks.filter(([, , cluster]) => cluster === prefix).map(([name = '']) => name);
   const json = containers.length === 0 ? '[]' : await engine.inspect(containers.flat());
-  return { ...readContainers(json, ids), volumes: volumes.flat(), networks: own };
+  return { ...readContainers(json, ids, engine.machine?.id), volumes: volumes.flat(), networks: own };
 }
 
 const binding = z.object({ HostIp: z.string(), HostPort: z.string() });
@@ -223,7 +266,7 @@ type Containers = Pick<ClusterObjects, 'containers' | 'exporter'> & Required<Pic
 type NetworkIds = ReadonlyMap<string, string>;
 
 /** Containers from the JSON of `docker container inspect`, servers in the order of their nodes. */
-export function readContainers(json: string, networks: NetworkIds): Containers {
+export function readContainers(json: string, networks: NetworkIds, machine?: number): Containers {
   const result = z.array(inspected).safeParse(JSON.parse(json));
   if (!result.success) {
     throw new UserError(`docker inspect answered in a form we do not know: ${z.prettifyError(result.error)}`);
@@ -231,16 +274,21 @@ export function readContainers(json: string, networks: NetworkIds): Containers {
   const labelled = (label: string) => result.data.filter(({ Config }) => Config.Labels[label] !== undefined);
   const [poolers, exporters] = [labelled(poolerLabel), labelled(exporterLabel)];
   const servers = result.data.filter((one) => !poolers.includes(one) && !exporters.includes(one));
-  const lost = (one: z.infer<typeof inspected>) => hasLostNetwork(one, networks) && { lostNetwork: true };
+  const place = (one: z.infer<typeof inspected>) => ({
+    ...(machine !== undefined && { machine }),
+    ...(hasLostNetwork(one, networks) && { lostNetwork: true }),
+  });
   return {
-    containers: servers.map((one) => ({ ...container(one), ...lost(one) })).sort((a, b) => a.node - b.node),
-    poolers: poolers.map((one) => ({ ...pooler(one), ...lost(one) })),
-    exporter: exporters.map((one) => ({ ...exporter(one), ...lost(one) }))[0],
+    containers: servers.map((one) => ({ ...container(one), ...place(one) })).sort((a, b) => a.node - b.node),
+    poolers: poolers.map((one) => ({ ...pooler(one), ...place(one) })),
+    exporter: exporters.map((one) => ({ ...exporter(one), ...place(one) }))[0],
   };
 }
 
 /** Docker removes a network that no running container is on. A stopped one keeps its id, so a new network is no help. */
 function hasLostNetwork({ Config, State, NetworkSettings }: z.infer<typeof inspected>, networks: NetworkIds): boolean {
+  // it is on its machine's own network
+  if (Config.Labels[endpointLabel] !== undefined) return false;
   const name = networkName(Config.Labels[clusterLabel] ?? '');
   const own = NetworkSettings.Networks?.[name]?.NetworkID ?? '';
   if (own === '') return !networks.has(name);
@@ -269,11 +317,22 @@ function pooler(one: z.infer<typeof inspected>): Pooler {
   return { container: name, status, postgres, ...session, leads, address, connections: Number(size) };
 }
 
+/** A server of `hosts` publishes nothing: it listens on its machine's address, as its labels say. */
+function portsOf(one: z.infer<typeof inspected>): { postgres: Endpoint | undefined; healthPort: number | undefined } {
+  const { [endpointLabel]: endpoint = '', [healthLabel]: health } = one.Config.Labels;
+  const port = portOf(endpoint);
+  if (port === undefined) {
+    return { postgres: publishedAt(one, portsInside.postgres), healthPort: publishedAt(one, portsInside.health)?.port };
+  }
+  const host = endpoint.slice(0, endpoint.lastIndexOf(':'));
+  return { postgres: { host, port }, healthPort: health === undefined ? undefined : Number(health) };
+}
+
 function container(one: z.infer<typeof inspected>): Container {
   const { Id, Name, State, Config, NetworkSettings } = one;
   const full = Name.replace(/^\//, '');
   const prefix = Config.Labels[clusterLabel] ?? '';
-  const [postgres, health] = [publishedAt(one, portsInside.postgres), publishedAt(one, portsInside.health)];
+  const { postgres, healthPort } = portsOf(one);
   const up = State.Status === 'running' || State.Status === 'paused';
   return {
     id: Id,
@@ -285,7 +344,7 @@ function container(one: z.infer<typeof inspected>): Container {
     since: up || State.Status === 'created' ? State.StartedAt : State.FinishedAt,
     ...(!up && State.Error !== undefined && State.Error !== '' && { startError: State.Error }),
     postgres,
-    ...(health !== undefined && { healthPort: health.port }),
+    ...(healthPort !== undefined && { healthPort }),
     networks: Object.keys(NetworkSettings.Networks ?? {}),
     definition: Config.Labels[definitionLabel],
     image: Config.Image,

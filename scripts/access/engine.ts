@@ -6,10 +6,19 @@ import type { ChildProcess, ChildProcessWithoutNullStreams } from 'node:child_pr
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import type { Endpoint } from '../../cluster/endpoints.js';
+import type { Machine } from '../../cluster/hosts.js';
 import { waitForExit } from '../lib/command.js';
 import { UserError, type InterruptedError } from '../lib/errors.js';
 import { outcomeOf, required } from '../lib/shell.js';
-import { engineFix, engineProblem, failureOf, silence, UnreachableError, type DockerOutcome } from './docker-errors.js';
+import {
+  dockerAt,
+  engineFix,
+  engineProblem,
+  failureOf,
+  silence,
+  UnreachableError,
+  type DockerOutcome,
+} from './docker-errors.js';
 import { runArguments, type TemporaryContainer } from './temporary-container.js';
 import type { RunOptions, Transport } from './transport.js';
 
@@ -38,12 +47,31 @@ const unknownExitCode = 255;
 /** How many of the last lines of standard error go into the error message of a long command. */
 const errorLines = 4;
 
+/** How a docker command for `engine` begins in advice. */
+export function dockerOn({ machine }: Engine): string {
+  return dockerAt(machine);
+}
+
 export class Engine {
-  /** @param name what messages call it */
+  /** @param name what messages call it @param machine undefined for the local engine */
   constructor(
     readonly name: string,
     private readonly transport: Transport,
+    readonly machine?: Machine,
   ) {}
+
+  /** Connects to its machine, so that spawn() finds the way open and no short deadline has to cover a login. */
+  async open(): Promise<void> {
+    await this.transport.open?.();
+  }
+
+  /** The output of a script of the POSIX shell on its machine. Only for a machine of `hosts`. */
+  async shell(script: string): Promise<string> {
+    const outcome = await this.transport.shell?.(script, deadlines.query);
+    if (outcome === undefined) throw new Error(`${this.name} is not reached by SSH`);
+    if (!outcome.ok) throw new UnreachableError(`${this.name} cannot be examined: ${outcome.problem}`);
+    return outcome.stdout;
+  }
 
   /** Runs `docker <args>`. @param what names the command in a problem */
   async run(args: readonly string[], options: RunOptions, what = 'docker'): Promise<DockerOutcome> {
@@ -69,9 +97,14 @@ export class Engine {
 
   /** Cause and fix if it does not answer within `deadline` milliseconds; undefined if it does. */
   async whyUnreachable(deadline = deadlines.query): Promise<string | undefined> {
-    const ended = await this.transport.run(['version', '--format', '{{.Server.Version}}'], { deadline });
-    const { ok, problem } = outcomeOf(ended, 'docker version', deadline);
-    return ok ? undefined : (engineProblem(this.name, problem) ?? silence(this.name, problem));
+    try {
+      const ended = await this.transport.run(['version', '--format', '{{.Server.Version}}'], { deadline });
+      const { ok, problem } = outcomeOf(ended, 'docker version', deadline);
+      return ok ? undefined : (engineProblem(this.name, problem) ?? silence(this.name, problem));
+    } catch (error) {
+      if (error instanceof UnreachableError) return error.message;
+      throw error;
+    }
   }
 
   /** The output of a quick query as rows of tab-separated columns. Any failure counts as no answer. */
@@ -145,6 +178,7 @@ export class Engine {
 
   /** Like runContainer, without a deadline. @throws UserError with its last error lines; InterruptedError */
   async followContainer(container: TemporaryContainer, { input, onLine, end }: LongCommand): Promise<void> {
+    if (this.machine !== undefined) await this.open();
     end.throwIfAborted();
     const child = this.spawn(runArguments(container), { detached: true });
     const errors: string[] = [];

@@ -2,7 +2,7 @@
 import type { Endpoint } from '../../cluster/endpoints.js';
 import { systemClock, type Clock } from '../lib/clock.js';
 import { readSecrets, secretsPath, type Secrets } from '../lib/secrets.js';
-import { openDocker, type Docker } from './docker.js';
+import { answeringObjects, openDocker, type Docker } from './docker.js';
 import type { Sources } from './read.js';
 import { recoverFromServers, restoreSecrets, SecretsUnansweredError } from './recover-secrets.js';
 import { openSql, type SessionOptions, type Sql } from './sql.js';
@@ -20,6 +20,8 @@ export interface Live extends Sources {
 /** @throws UserError when Docker does not answer, or the secrets file is damaged */
 export async function openLive(prefix: string, provider?: ClusterView['provider']): Promise<Live> {
   const docker = openDocker();
+  // now, so that no query's deadline has to cover a login; whoever needs a machine that has failed gets its error
+  await Promise.allSettled(docker.engines.map(async (engine) => engine.open()));
   const secrets = readSecrets(secretsPath(prefix)) ?? (await borrowSecrets(docker, prefix));
   const sql = secrets === undefined ? undefined : openClusterSql(docker, prefix, secrets.superuser_password);
   return { prefix, provider, docker, sql, secrets, clock: systemClock, close: () => sql?.close() };
@@ -37,7 +39,7 @@ export async function withDeployedLive<T>(
 /** Opens SQL access to a cluster. A server that rejects the password is reached through its container. */
 export function openClusterSql(docker: Docker, prefix: string, password: string, options: SessionOptions = {}): Sql {
   const containerOf = async ({ host, port }: Endpoint) => {
-    const { containers } = await docker.objects(prefix);
+    const { containers } = await answeringObjects(prefix, docker);
     return containers.find(({ postgres }) => postgres?.host === host && postgres.port === port)?.container;
   };
   return openSql(password, { ...options, containerOf, engines: docker });

@@ -2,7 +2,8 @@
 import { commandName } from '../../base/commands.mjs';
 import { containerName, maximumNodes, networkName, nodeName, volumeName } from '../../cluster/topology.js';
 import { UserError } from '../lib/errors.js';
-import type { ClusterObjects, Container, Docker } from './docker.js';
+import { UnreachableError } from './docker-errors.js';
+import { answeringObjects, type ClusterObjects, type Container, type Docker } from './docker.js';
 import { askState, type NodeAnswer } from './node-state.js';
 import { noAnswer, readNode, type SqlAnswer } from './read-node.js';
 import type { Sql } from './sql.js';
@@ -27,27 +28,32 @@ export interface Reading {
 }
 
 /**
- * Read the cluster as it is now. Servers that do not answer are part of the view; only Docker itself not answering is an
- * error.
+ * Read the cluster as it is now. Servers and machines that do not answer are part of the view; it is an error only if no
+ * engine answers.
  *
  * @returns undefined when nothing in Docker carries the cluster's label
- * @throws UserError when the Docker engine does not answer
+ * @throws UserError when no Docker engine answers
  */
 export async function readCluster(sources: Sources, reading: Reading = {}): Promise<ClusterView | undefined> {
   const { prefix, provider, docker } = sources;
-  const objects = reading.objects ?? (await docker.objects(prefix));
-  const { containers } = objects;
+  const objects = reading.objects ?? (await answeringObjects(prefix, docker));
+  const { containers, machines } = objects;
   const withoutContainer = lostNodes(prefix, objects);
-  if (containers.length + withoutContainer.length === 0) return undefined;
+  const silent = machines?.filter(({ problem }) => problem !== undefined) ?? [];
+  const unknown = silent.filter(({ state }) => state === 'active').map(({ id }) => id);
+  if (containers.length + withoutContainer.length + unknown.length === 0) return undefined;
   const read = await Promise.all(
     containers.map(async (container) => readServer(sources, container, reading.askEntryPoint ?? true)),
   );
   const members = membersOf(read);
-  const known = new Set([...containers.map(({ node }) => node), ...withoutContainer]);
+  const known = new Set([...containers.map(({ node }) => node), ...withoutContainer, ...unknown]);
   const alsoMissing = members.map(({ id }) => id).filter((id) => !known.has(id));
-  const missing = [...withoutContainer, ...alsoMissing].map((id) => missingNode(prefix, id));
+  const missing = [...withoutContainer, ...unknown, ...alsoMissing].map((id) => {
+    const problem = machines && (machines.find((machine) => machine.id === id) ?? notInHosts(id)).problem;
+    return problem === undefined ? missingNode(prefix, id) : unreachableNode(prefix, id, problem);
+  });
   const nodes = [...read.map(({ node }) => node), ...missing].sort((a, b) => a.id - b.id);
-  return { prefix, provider, takenAt: new Date().toISOString(), nodes, members };
+  return { prefix, provider, takenAt: new Date().toISOString(), nodes, members, ...(machines && { machines }) };
 }
 
 /** Like readCluster. @throws UserError also when there is no cluster */
@@ -67,10 +73,16 @@ async function readServer(
   const running = container.status === 'running';
   const answer = await askSql();
   const silent = running && (!answer.postgres.accepting || !answer.raft.available) && askEntryPoint;
-  const entryPoint = silent ? await askState(docker, full, deadline) : undefined;
+  const entryPoint = silent ? await askState(docker, full, deadline).catch(unlessMachine) : undefined;
   const { postgres, raft, members } = answer;
   const docked = dockerView(prefix, container);
   return { node: { id, name, container: full, docker: docked, entryPoint, endpoint, postgres, raft }, members };
+
+  /** A machine may die after it was listed. The next listing shows that. */
+  function unlessMachine(error: unknown): NodeAnswer {
+    if (container.machine === undefined || !(error instanceof UnreachableError)) throw error;
+    return { asked: false, problem: error.message };
+  }
 
   async function askSql(): Promise<SqlAnswer> {
     if (!running) return noAnswer(`the container is ${container.status}`);
@@ -82,13 +94,13 @@ async function readServer(
 
 function dockerView(
   prefix: string,
-  { status, health, since, networks, lostNetwork, startError }: Container,
+  { status, health, since, networks, lostNetwork, startError, machine }: Container,
 ): DockerView {
   return {
     status,
     health,
     since,
-    onNetwork: networks.includes(networkName(prefix)),
+    onNetwork: networks.includes(machine === undefined ? networkName(prefix) : 'host'),
     ...(lostNetwork && { lostNetwork }),
     ...(startError !== undefined && { startError }),
   };
@@ -112,6 +124,17 @@ function missingNode(prefix: string, id: number): NodeView {
     postgres,
     raft,
   };
+}
+
+function unreachableNode(prefix: string, id: number, problem: string): NodeView {
+  const { postgres, raft } = noAnswer(problem);
+  const node = missingNode(prefix, id);
+  return { ...node, unreachable: true, docker: { ...node.docker, status: 'unreachable' }, postgres, raft };
+}
+
+/** Another operator may have added the machine of a member. */
+function notInHosts(id: number): { readonly problem: string } {
+  return { problem: `machine ${id} is not in hosts` };
 }
 
 /** The newest member list: the leader's, or else that of the server with the highest commit index. */
@@ -142,7 +165,7 @@ export function openWatch(
   let askedAt = objects?.at ?? -Infinity;
   return async () => {
     if (objects === undefined || clock.now() - objects.at >= dockerEvery) {
-      objects = { value: await sources.docker.objects(sources.prefix), at: clock.now() };
+      objects = { value: await answeringObjects(sources.prefix, sources.docker), at: clock.now() };
     }
     const askEntryPoint = clock.now() - askedAt >= entryPointEvery;
     if (askEntryPoint) askedAt = clock.now();

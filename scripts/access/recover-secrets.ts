@@ -5,7 +5,7 @@ import { systemClock, type Clock } from '../lib/clock.js';
 import { UserError } from '../lib/errors.js';
 import { clusterDirectory } from '../lib/paths.js';
 import { readSecrets, recoverSecrets, secretsPath, writeSecrets, type Secrets } from '../lib/secrets.js';
-import type { Docker } from './docker.js';
+import { answeringObjects, type Docker } from './docker.js';
 import { readState } from './node-state.js';
 import { isUnanswered } from './docker-errors.js';
 
@@ -48,7 +48,8 @@ export async function recoverFromServers(
 }
 
 async function askServers(docker: Docker, prefix: string, deadline: number): Promise<Secrets | undefined> {
-  const { containers } = await docker.objects(prefix);
+  const { containers, machines = [] } = await answeringObjects(prefix, docker);
+  const unreachable = machines.flatMap(({ state, problem }) => (state === 'lost' ? [] : (problem ?? [])));
   const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
   const silent = new Set<string>();
   let cause: string | undefined;
@@ -68,7 +69,10 @@ async function askServers(docker: Docker, prefix: string, deadline: number): Pro
   );
   const formed = answers.flat().some(({ formation }) => formation === 'consumed');
   // a server that did not answer may be the one that knows that the group has formed
-  const sources = formed || silent.size === 0 ? answers.flat().filter(({ configured }) => configured === 'yes') : [];
+  const sources =
+    formed || silent.size + unreachable.length === 0
+      ? answers.flat().filter(({ configured }) => configured === 'yes')
+      : [];
   let failure: UserError | undefined;
   for (const { container } of sources) {
     const ask = async (name: string) => {
@@ -91,6 +95,8 @@ async function askServers(docker: Docker, prefix: string, deadline: number): Pro
           : `: ${cause}; fix that, then run this again`),
     );
   if (failure !== undefined) throw failure;
+  if (unreachable.length > 0)
+    throw new SecretsUnansweredError(`the secrets are not in this directory, and ${unreachable.join('; ')}`);
   return undefined;
 }
 

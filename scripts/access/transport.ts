@@ -1,8 +1,8 @@
-/** The way to an engine and its machine. No other module starts `docker` or opens a connection. */
+/** The way to an engine and its machine. No other module starts `docker`, and only those for SSH open connections too. */
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { connect, type Socket } from 'node:net';
 import type { Endpoint } from '../../cluster/endpoints.js';
-import { $, type Ended, type Shell } from '../lib/shell.js';
+import { $, type Ended, type Outcome, type Shell } from '../lib/shell.js';
 
 export interface RunOptions {
   /** Milliseconds, after which docker is killed. */
@@ -24,14 +24,23 @@ export interface Transport {
   spawn(args: readonly string[], options: Pick<SpawnOptions, 'stdio' | 'detached'>): ChildProcess;
   /** Begins to connect to a port that the engine's machine publishes. */
   connect(endpoint: Endpoint): Socket;
+  /** Prepares the way, which spawn() cannot wait for. @default - there is nothing to prepare */
+  open?(): Promise<void>;
+  /** Runs a script of the POSIX shell on the engine's machine. @default - that is this machine */
+  shell?(script: string, deadline: number): Promise<Outcome>;
 }
 
-/** To the engine that the docker CLI chooses by the user's contexts and variables, which is on this machine. */
-export function localTransport(shell: Shell = $): Transport {
+/**
+ * To the engine that the docker CLI chooses by the user's contexts and variables, which is on this machine.
+ *
+ * @param env in place of this process's environment
+ */
+export function localTransport(shell: Shell = $, env?: NodeJS.ProcessEnv): Transport {
   return {
     async run(args, { deadline, input = '', onOutput, onErrors, detached }) {
       // zx treats an empty string as no input and would never close the pipe
-      const limited = shell({ timeout: deadline, input: Buffer.from(input), ...(detached === true && { detached }) });
+      const more = { ...(detached === true && { detached }), ...(env && { env }) };
+      const limited = shell({ timeout: deadline, input: Buffer.from(input), ...more });
       // an interrupted `docker exec` exits with 0, so the shell, which gets the signal too, sets the status
       const running = limited`trap 'exit 130' INT; trap 'exit 143' TERM; docker ${args}`;
       // on a broken pipe docker has failed early, and reports the cause itself
@@ -40,7 +49,7 @@ export function localTransport(shell: Shell = $): Transport {
       running.stderr.on('data', (part: Buffer) => onErrors?.(part.toString()));
       return running;
     },
-    spawn: (args, options) => spawn('docker', args, options),
+    spawn: (args, options) => spawn('docker', args, { ...options, env }),
     connect: ({ host, port }) => connect({ host, port }),
   };
 }

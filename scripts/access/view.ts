@@ -2,6 +2,7 @@
 import { commandName } from '../../base/commands.mjs';
 import type { Endpoint } from '../../cluster/endpoints.js';
 import type { BackupsView } from '../status/backups.js';
+import type { MachineView } from './docker.js';
 import type { NodeAnswer } from './node-state.js';
 import type { ExporterView, PoolerView } from '../status/sidecars.js';
 import type { PendingSettings } from '../status/pending-settings.js';
@@ -13,6 +14,8 @@ import type { Verification } from '../verify/result.js';
 import { cut } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
 
+export type { MachineView };
+
 export interface ClusterView {
   readonly prefix: string;
   /** When it was read (ISO 8601). */
@@ -21,6 +24,8 @@ export interface ClusterView {
   readonly provider?: 'registry' | 'embedded' | undefined;
   /** Every server that Docker or the Raft group knows, by id. */
   readonly nodes: readonly NodeView[];
+  /** Those of `hosts`, in all states. @default - the cluster runs on the local engine */
+  readonly machines?: readonly MachineView[] | undefined;
   /** The Raft members as reported by the leader, or else by another member; empty if none answers. */
   readonly members: readonly MemberView[];
   /** Settings that differ unexpectedly between servers; undefined if not read. */
@@ -60,6 +65,8 @@ export interface NodeView {
   /** primary, replica1, ... */
   readonly name: string;
   readonly container: string;
+  /** Its machine does not answer or is marked lost, so nothing is known of it: it may well run. @default false */
+  readonly unreachable?: true;
   readonly docker: DockerView;
   /** The output of `pgraft-node state`; read only when PostgreSQL or Raft did not answer. */
   readonly entryPoint: NodeAnswer | undefined;
@@ -69,12 +76,12 @@ export interface NodeView {
 }
 
 export interface DockerView {
-  /** Docker's container status, or `missing` when there is no such container. */
+  /** Docker's container status, `missing` when there is no such container, or `unreachable` when that is not known. */
   readonly status: string;
   readonly health: string | undefined;
   /** When it came into this status (ISO 8601). */
   readonly since: string | undefined;
-  /** Connected to the cluster's network. */
+  /** Connected to the cluster's network, or with `hosts` to that of its machine. */
   readonly onNetwork: boolean;
   /** See Container. @default false */
   readonly lostNetwork?: boolean;
