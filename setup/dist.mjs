@@ -87,7 +87,11 @@ function entriesOf(target) {
   if (target === 'app') return { main: 'main.ts' };
   const hooks = readdirSync(join(programDirectory, 'scripts', 'hooks')).filter((name) => name.endsWith('.ts'));
   const ofHooks = hooks.sort().map((name) => [`hook-${name.slice(0, -'.ts'.length)}`, `scripts/hooks/${name}`]);
-  return { cli: 'scripts/cli.ts', ...Object.fromEntries(ofHooks) };
+  return {
+    cli: 'scripts/cli.ts',
+    'keep-lock': 'scripts/operations/machines/keep-lock.ts',
+    ...Object.fromEntries(ofHooks),
+  };
 }
 
 /** @param {Target} target */

@@ -6,6 +6,7 @@ import { projectDirectory } from '../lib/paths.js';
 import { openReport, type Report } from '../lib/report.js';
 import { noCancellation, withCancellation, type Cancellation } from '../lib/cancellation.js';
 import { withLive, type Live } from '../access/open.js';
+import { withMachines } from './machines/lock.js';
 
 export interface ChangeTools {
   readonly settings: ClusterSettings;
@@ -32,6 +33,8 @@ export async function changeCluster<T>(
   return withOperation(settings.prefix, what, async () => {
     refuseDuringDeploy(settings.prefix);
     refuseDuringRollingUpdate(settings.prefix);
-    return stoppable ? withCancellation(opened) : opened(noCancellation);
+    return withMachines(settings.prefix, what, async () =>
+      stoppable ? withCancellation(opened) : opened(noCancellation),
+    );
   });
 }

@@ -1,0 +1,32 @@
+/** The keeper: holds the lock on the machines for as long as a Terraform runs, whose hooks come and go. */
+import { closeSync, writeSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isAlive } from '../../../base/lock.mjs';
+import { enginesFor } from '../../access/engines.js';
+import { keeperIsReady, type KeeperOrder } from './keeper-order.js';
+import { takeLock } from './take-lock.js';
+
+/** Milliseconds. */
+const pollInterval = 200;
+
+const { prefix, machines, holder } = JSON.parse(process.argv[2] ?? '') as KeeperOrder;
+
+function answer(text: string): void {
+  try {
+    writeSync(1, text);
+    closeSync(1);
+  } catch {
+    // the hook was interrupted, and its Terraform may still run
+  }
+}
+
+const lock = await takeLock(prefix, enginesFor(prefix, machines), holder).catch((error: unknown) => {
+  answer(error instanceof Error ? error.message : String(error));
+});
+if (lock !== undefined) {
+  answer(keeperIsReady);
+  // one SIGINT lets Terraform finish what it has begun and write its state
+  void lock.lost.then(() => isAlive(holder.owner) && process.kill(holder.owner.pid, 'SIGINT'));
+  while (isAlive(holder.owner)) await sleep(pollInterval);
+  await lock.release();
+}

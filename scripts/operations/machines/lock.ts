@@ -1,0 +1,68 @@
+/** Holds the lock on the machines (take-lock.ts) for a command or a run of Terraform. Without `hosts` there is none. */
+import { spawn } from 'node:child_process';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { ownerOf, withLock } from '../../../base/lock.mjs';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import type { Docker } from '../../access/docker.js';
+import { openEngines, type Engines } from '../../access/engines.js';
+import { UserError } from '../../lib/errors.js';
+import { clusterDirectory, programDirectory } from '../../lib/paths.js';
+import { isTearingDown, terraformOfRun } from '../../lib/processes.mjs';
+import { ownerOfRun } from '../../lib/rolling-update-lock.js';
+import { keeperIsReady, type KeeperOrder } from './keeper-order.js';
+import { holderHere } from './lock-container.js';
+import { hasFreeParts, takeLock } from './take-lock.js';
+
+/**
+ * Runs `work` while no other operator can change the cluster. If the lock is lost, this process gets SIGTERM, which
+ * every command takes for the request to stop.
+ *
+ * @param what the command's name, shown to operators who find the lock taken
+ * @throws UserError naming the other operator, or the machines that do not answer; nothing was changed
+ */
+export async function withMachines<T>(
+  prefix: string,
+  what: string,
+  work: () => Promise<T>,
+  docker: Engines = openEngines(),
+): Promise<T> {
+  if (docker.machines === undefined) return work();
+  const lock = await takeLock(prefix, docker, holderHere(what, ownerOf(process.pid)));
+  void lock.lost.then(() => {
+    console.error(`error: the lock on the machines of cluster ${prefix} is lost, so "${what}" stops`);
+    process.kill(process.pid, 'SIGTERM');
+  });
+  try {
+    return await work();
+  } finally {
+    await lock.release();
+  }
+}
+
+/**
+ * For a hook: holds the lock until its Terraform ends. A further call takes the machines that have got an image since.
+ *
+ * @throws as withMachines
+ */
+export async function holdMachinesForRun({ prefix, machines }: HookCluster, docker: Docker): Promise<void> {
+  if (machines === undefined) return;
+  const hold = async () => {
+    if (!(await hasFreeParts(prefix, docker))) return;
+    const what = isTearingDown(terraformOfRun()) ? 'a destroy' : 'a deploy';
+    await startKeeper({ prefix, machines, holder: holderHere(what, ownerOfRun()) });
+  };
+  await withLock(join(clusterDirectory(prefix), 'machines.lock'), hold, () => undefined);
+}
+
+/** The keeper outlives this hook. It has none of the hook's pipes, for whose end Terraform waits. */
+async function startKeeper(order: KeeperOrder): Promise<void> {
+  const program = join(programDirectory, 'scripts', 'operations', 'machines', 'keeper.mjs');
+  const keeper = spawn(process.execPath, [program, JSON.stringify(order)], {
+    detached: true,
+    stdio: ['ignore', 'pipe', 'ignore'],
+  });
+  keeper.on('error', (error) => keeper.stdout.destroy(error)).unref();
+  const answer = await text(keeper.stdout);
+  if (answer !== keeperIsReady) throw new UserError(answer || 'the keeper of the lock has ended early; deploy again');
+}
