@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { addressOf, portsInside } from './endpoints.js';
 import type { HookCluster } from './hook-input.js';
+import { endpointLabel, healthLabel } from './hosts.js';
 import { declaredLimits, postgresConfLines, reloadableLines, splitPostgresSettings } from './settings/postgres.js';
 import { settingNames, settingTable, type ClusterSettings } from './settings/schema.js';
 import { declaredTls } from './tls.js';
@@ -11,6 +12,7 @@ import {
   definitionLabel,
   nodeLabel,
   packagesLabel,
+  peerEndpoint,
   releaseLabel,
   type ClusterTopology,
   type NodeSpec,
@@ -42,12 +44,10 @@ export function containerDefinition(spec: NodeSpec, settings: ClusterSettings, i
       // the image tag contains these only as a hash
       ...(settings.postgresRelease === undefined ? [] : [{ label: releaseLabel, value: settings.postgresRelease }]),
       ...(settings.packages.length === 0 ? [] : [{ label: packagesLabel, value: settings.packages.join(',') }]),
+      ...(spec.address === undefined ? [] : addressLabels(spec)),
     ],
-    ports: [
-      published(portsInside.postgres, spec.postgresPort, settings.bindAddress),
-      published(spec.raftPort, spec.raftPort, settings.bindAddress),
-      ...(spec.healthPort === undefined ? [] : [published(portsInside.health, spec.healthPort, settings.bindAddress)]),
-    ],
+    // the machine's firewall applies to a server in its network, but not to a published port
+    ...(spec.address === undefined ? { ports: publishedPorts(spec, settings) } : { networkMode: 'host' }),
     ...declaredAttributes(settings),
   };
   const hash = definitionHash(definition);
@@ -84,10 +84,39 @@ function environment(spec: NodeSpec, settings: ClusterSettings): string[] {
   return [
     `PGRAFT_NODE_ID=${spec.id}`,
     `PGRAFT_NAME=${spec.name}`,
-    `PGRAFT_LISTEN_ADDRESS=${addressOf({ host: '0.0.0.0', port: spec.raftPort })}`,
+    `PGRAFT_LISTEN_ADDRESS=${addressOf({ host: spec.address ?? '0.0.0.0', port: spec.raftPort })}`,
     `PGRAFT_ADVERTISE_ADDRESS=${spec.raftAddress}`,
     `PGRAFT_PRELOAD_LIBRARIES=${settings.preloadLibraries.join(',')}`,
     `PGRAFT_POSTGRES_SETTINGS=${postgresConfLines(splitPostgresSettings(settings.postgresSettings).restart)}`,
+    ...machineEnvironment(spec),
+  ];
+}
+
+function machineEnvironment({ address: host, postgresPort, healthPort = portsInside.health }: NodeSpec): string[] {
+  if (host === undefined) return [];
+  return [
+    `PGRAFT_POSTGRES_ADDRESS=${host}`,
+    `PGRAFT_HEALTH_ADDRESS=${addressOf({ host, port: healthPort })}`,
+    `PGPORT=${postgresPort}`,
+    'PGRAFT_TLS=required',
+    // a lost machine may come back with a server that does not know of its removal
+    'PGRAFT_CONFIRM_MEMBERSHIP=yes',
+  ];
+}
+
+/** Commands find these in the published ports of a server that has some. */
+function addressLabels(spec: NodeSpec) {
+  return [
+    { label: endpointLabel, value: addressOf(peerEndpoint(spec)) },
+    { label: healthLabel, value: String(spec.healthPort ?? portsInside.health) },
+  ];
+}
+
+function publishedPorts({ postgresPort, raftPort, healthPort }: NodeSpec, { bindAddress }: ClusterSettings) {
+  return [
+    published(portsInside.postgres, postgresPort, bindAddress),
+    published(raftPort, raftPort, bindAddress),
+    ...(healthPort === undefined ? [] : [published(portsInside.health, healthPort, bindAddress)]),
   ];
 }
 

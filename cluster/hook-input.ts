@@ -93,7 +93,7 @@ const cluster = z.strictObject({
     buildArguments: z.record(z.string(), z.string()),
     /** Memory limit in MiB, 0 for none. */
     memory: z.int(),
-    /** The environment of node 1, as `NAME=value`. */
+    /** The environment of the first node, as `NAME=value`. */
     environment: z.array(z.string()),
     /** The container's attributes that come straight from a setting. @default - none */
     attributes: z.record(z.string(), z.string()).optional(),

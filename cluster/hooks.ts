@@ -72,7 +72,8 @@ const entries = {
   exporter: { when: 'create' },
   protect: { when: 'create', input: { protected: yesOrNo } },
   veto: { when: 'destroy' },
-  teardown: { when: 'destroy' },
+  // the input tells for good whether the cluster has hosts
+  teardown: { when: 'destroy', input: { hosts: z.literal('yes').optional() } },
 } satisfies Record<string, Hook>;
 
 export type HookName = keyof typeof entries;

@@ -52,6 +52,16 @@ export function isActive({ state }: Machine): boolean {
   return state === 'active';
 }
 
+/** The name of what each machine has one of. Without a machine it is `name` itself. */
+export function onMachine(name: string, id: number | undefined): string {
+  return id === undefined ? name : `${name}-${id}`;
+}
+
+/** Whether the machine of server `id` must not be asked: it is lost, or no longer declared. False without `hosts`. */
+export function isGivenUp(machines: readonly Machine[] | undefined, id: number): boolean {
+  return machines !== undefined && !machines.some((machine) => machine.id === id && machine.state !== 'lost');
+}
+
 /** A machine in messages. */
 export function machineName({ id, ssh }: Pick<Machine, 'id' | 'ssh'>): string {
   return `machine ${id} (${ssh})`;

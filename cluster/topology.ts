@@ -16,7 +16,7 @@ import {
   type TargetSession,
 } from './endpoints.js';
 import { type ExporterSettings, type ExporterSpec, exporterOf } from './exporter.js';
-import { isActive, machinesOf, type Hosts, type Machine } from './hosts.js';
+import { isActive, machineIdOf, machinesOf, onMachine, type Hosts, type Machine } from './hosts.js';
 import { type PoolerSettings, type PoolerSpec, poolersOf } from './pooler.js';
 
 /** The most servers a cluster can have; also the number of hook slots that are always declared. */
@@ -168,7 +168,7 @@ function topologyOn(machines: readonly Machine[], props: TopologyProps): Cluster
   const { prefix, postgresPort, raftPort, healthPort = portsInside.health } = props;
   const active = machines.filter(isActive);
   const onEach = <T extends { container: string }>(specs: readonly T[]) =>
-    active.flatMap(({ id }) => specs.map((spec) => ({ ...spec, container: `${spec.container}-${id}`, machine: id })));
+    active.flatMap(({ id }) => specs.map((spec) => ({ ...spec, container: onMachine(spec.container, id), machine: id })));
   const exporter = exporterOf(props);
   const poolers = onEach(poolersOf(props, [postgresPort, raftPort, healthPort, ...(exporter ? [exporter.port] : [])]));
   return {
@@ -189,6 +189,11 @@ function topologyOn(machines: readonly Machine[], props: TopologyProps): Cluster
 /** Where the other servers and the companions reach a server's PostgreSQL. */
 export function peerEndpoint({ address, hostname, postgresPort }: NodeSpec): Endpoint {
   return address === undefined ? insideEndpoint('postgres', hostname) : { host: address, port: postgresPort };
+}
+
+/** The ids of the active machines; without `hosts`, undefined for the one engine. */
+export function placesOf({ machines }: Pick<ClusterTopology, 'machines'>): (number | undefined)[] {
+  return machines?.filter(isActive).map(({ id }) => id) ?? [undefined];
 }
 
 /** The exporters of a cluster, with or without `hosts`. */
@@ -231,6 +236,18 @@ export function hostPorts({
       ({ port, container }) => ({ port, container, use: 'the exporter', setting: 'exporter' }) as const,
     ),
   ];
+}
+
+/** The ports that two clusters both want on one machine. */
+export function sharedPorts(one: ClusterTopology, other: ClusterTopology): number[] {
+  const placed = (topology: ClusterTopology) =>
+    hostPorts(topology).map(({ port, container }) => {
+      const machine = topology.machines?.find(({ id }) => id === machineIdOf(topology.prefix, container));
+      return { port, address: machine?.address };
+    });
+  const taken = placed(other);
+  const shared = placed(one).filter(({ port, address }) => taken.some((it) => it.port === port && it.address === address));
+  return [...new Set(shared.map(({ port }) => port))];
 }
 
 /** The libpq URL of all declared nodes, for role and database `app`, without the password. */

@@ -8,6 +8,8 @@ import type { PgraftClusterProps } from './props.js';
 import { providerMistake } from './provider.js';
 import { coreOf } from './resource.js';
 
+const besideHosts = 'with hosts, the cluster declares a provider for each machine; leave it out';
+
 /** @throws SettingsError with every mistake, or only with the tokens, whose placeholders would fail other checks */
 export function checkProps(
   cluster: Construct,
@@ -29,7 +31,7 @@ export function checkProps(
     ]);
   }
   const mistakes = Object.entries({
-    provider: provider === undefined ? undefined : providerMistake(cluster, provider),
+    provider: provider === undefined ? undefined : props.hosts === undefined ? providerMistake(cluster, provider) : besideHosts,
     dependsOn: dependsOn === undefined ? undefined : dependenciesMistake(dependsOn),
   }).flatMap(([name, cause]) => (cause === undefined ? [] : [`${name} (${source}): ${cause}`]));
   for (const { path, message } of restoreRequest.optional().safeParse(restoreFrom).error?.issues ?? []) {

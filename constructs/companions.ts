@@ -2,18 +2,21 @@
 import type { TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
 import { portsInside } from '../cluster/endpoints.js';
-import type { ExporterSpec } from '../cluster/exporter.js';
+import { onMachine } from '../cluster/hosts.js';
 import { type Companion, companionTag } from '../cluster/image-tag.js';
 import type { PoolerSettings } from '../cluster/pooler.js';
 import type { ClusterSettings } from '../cluster/settings/schema.js';
-import { clusterLabel, exporterLabel, poolerLabel } from '../cluster/topology.js';
+import { clusterLabel, exporterLabel, exportersOf, poolerLabel } from '../cluster/topology.js';
 import { declareHook, type HookContext } from './hook.js';
+import { providerOf } from './machines.js';
 import { declareResource } from './resource.js';
 
 export interface CompanionContainer {
-  /** The resource name in Terraform. */
+  /** The resource name in Terraform, without the machine. */
   readonly name: string;
   readonly container: string;
+  /** @default - the cluster has no `hosts` */
+  readonly machine?: number | undefined;
   readonly environment: readonly string[];
   /** The label by which commands find the container. */
   readonly label: { readonly label: string; readonly value: string };
@@ -25,7 +28,9 @@ export interface CompanionContainer {
 export interface CompanionSite {
   readonly context: HookContext;
   readonly settings: Pick<ClusterSettings, 'prefix' | 'bindAddress'>;
-  readonly network: TerraformResource;
+  readonly guard: TerraformResource;
+  /** By machine; see placesOf(). */
+  readonly networks: ReadonlyMap<number | undefined, TerraformResource>;
   /** The Join hook, which completes when the cluster has formed. */
   readonly join: TerraformResource;
 }
@@ -41,26 +46,29 @@ export class Companions extends Construct {
   constructor(
     scope: Construct,
     id: string,
-    { context, settings: { prefix, bindAddress }, network, join }: CompanionSite,
+    { context, settings: { prefix, bindAddress }, guard, networks, join }: CompanionSite,
     { companion, containers }: { readonly companion: Companion; readonly containers: readonly CompanionContainer[] },
   ) {
     super(scope, id);
     const tag = companionTag(companion, context.program);
+    const nodes = context.cluster.nodes.map((node) => node.id).join(',');
+    const hasHosts = context.cluster.machines !== undefined;
     const image = declareHook(this, {
       context,
       input: { hook: `${companion}-image`, prefix },
-      triggers: { image: tag },
-      dependsOn: [],
+      // it also copies the image to a new machine, and to none before the machines are checked
+      triggers: { image: tag, ...(hasHosts && { nodes }) },
+      dependsOn: hasHosts ? [guard] : [],
     });
-    const declared = containers.map(({ name, container, environment, label, ports }) =>
+    const declared = containers.map(({ name, container, machine, environment, label, ports }) =>
       declareResource(this, container, {
         type: 'docker_container',
-        name: context.named(name),
+        name: context.named(onMachine(name, machine)),
         attributes: {
           name: container,
           hostname: container,
           image: tag,
-          env: environment,
+          env: [...environment, ...(hasHosts ? ['PGRAFT_TLS=required'] : [])],
           restart: 'unless-stopped',
           must_run: false,
           stop_timeout: stopSeconds,
@@ -69,14 +77,16 @@ export class Companions extends Construct {
           log_opts: { 'max-size': '10m', 'max-file': '3' },
           labels: [{ label: clusterLabel, value: prefix }, label],
           ports: ports.map((port) => ({ ...port, ip: bindAddress, protocol: 'tcp' })),
-          networks_advanced: [{ name: network.getStringAttribute('name') }],
+          // an application finds the companions of its own machine under the same names everywhere
+          networks_advanced: [{ name: networks.get(machine)?.getStringAttribute('name'), ...(hasHosts && { aliases: [`${prefix}-${name}`] }) }],
         },
         dependsOn: [image],
+        provider: providerOf(context.named, machine),
         lifecycle: { ignoreChanges: ['log_opts', 'ulimit'] },
       }),
     );
     const ids = declared.map((container) => container.getStringAttribute('id')).join(',');
-    const triggers = { containers: ids, nodes: context.cluster.nodes.map((node) => node.id).join(',') };
+    const triggers = { containers: ids, nodes };
     const resume = { context, triggers, dependsOn: declared };
     const resumed =
       companion === 'pooler' ? [declareHook(this, { ...resume, input: { hook: 'pooler-resume', prefix } })] : [];
@@ -89,27 +99,29 @@ export class Companions extends Construct {
   }
 }
 
-/** One container that exports the metrics of all servers to Prometheus. */
+/** One container that exports the metrics of all servers to Prometheus; with `hosts`, one for each server. */
 export class Exporter extends Companions {
-  constructor(scope: Construct, id: string, site: CompanionSite, { container, port }: ExporterSpec) {
-    const only = {
+  constructor(scope: Construct, id: string, site: CompanionSite) {
+    const containers = exportersOf(site.context.cluster).map(({ container, machine, port }) => ({
       name: 'exporter',
       container,
+      machine,
       environment: [],
       label: { label: exporterLabel, value: 'prometheus' },
       ports: [{ internal: portsInside.exporter, external: port }],
-    };
-    super(scope, id, site, { companion: 'exporter', containers: [only] });
+    }));
+    super(scope, id, site, { companion: 'exporter', containers });
   }
 }
 
-/** Two PgBouncer containers, one for writes, with the session address, and one for reads. They follow role changes by themselves. */
+/** Two PgBouncer containers on each machine, one for writes, with the session address, and one for reads. They follow role changes by themselves. */
 export class Poolers extends Companions {
   constructor(scope: Construct, id: string, site: CompanionSite, { connections }: PoolerSettings) {
     const { poolers = [] } = site.context.cluster;
-    const containers = poolers.map(({ name, container, leads, port, sessionPort }) => ({
+    const containers = poolers.map(({ name, container, machine, leads, port, sessionPort }) => ({
       name,
       container,
+      machine,
       environment: [`PGRAFT_POOLER=${leads}`, `PGRAFT_POOL_SIZE=${connections}`],
       label: { label: poolerLabel, value: leads },
       ports: [

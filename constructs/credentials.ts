@@ -4,8 +4,10 @@
  */
 import type { TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
-import { credentialsVolume } from '../cluster/topology.js';
+import { onMachine } from '../cluster/hosts.js';
+import { credentialsVolume, placesOf } from '../cluster/topology.js';
 import { declareHook, type HookContext } from './hook.js';
+import { providerOf } from './machines.js';
 import { declareResource } from './resource.js';
 
 export interface CredentialsProps {
@@ -24,13 +26,16 @@ export class Credentials extends Construct {
     super(scope, id);
     const { prefix } = context.cluster;
     this.volume = credentialsVolume(prefix);
-    const volume = declareResource(this, 'volume', {
-      type: 'docker_volume',
-      name: context.named('credentials'),
-      attributes: { name: this.volume },
-      // Terraform would adopt the volume of a cluster that the guard has found to be another's, and a destroy delete it
-      dependsOn: [join],
-    });
+    const volumes = placesOf(context.cluster).map((machine) =>
+      declareResource(this, onMachine('volume', machine), {
+        type: 'docker_volume',
+        name: context.named(onMachine('credentials', machine)),
+        attributes: { name: this.volume },
+        // Terraform would adopt the volume of a cluster that the guard has found to be another's, and a destroy delete it
+        dependsOn: [join],
+        provider: providerOf(context.named, machine),
+      }),
+    );
     const hook = declareHook(this, {
       context,
       input: { hook: 'credentials', prefix },
@@ -38,7 +43,7 @@ export class Credentials extends Construct {
         join: join.getStringAttribute('id'),
         ...(poolers !== undefined && { poolers: poolers.getStringAttribute('id') }),
       },
-      dependsOn: [join, ...(poolers === undefined ? [] : [poolers]), volume],
+      dependsOn: [join, ...(poolers === undefined ? [] : [poolers]), ...volumes],
     });
     this.fqn = hook.fqn;
   }

@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import type { Construct } from 'constructs';
 import * as z from 'zod';
 import type { HookName } from '../cluster/hooks.js';
+import { maximumNodes } from '../cluster/topology.js';
 import { stackDirectory } from './hook.js';
 import { coreOf, stackOf } from './resource.js';
 
@@ -21,9 +22,15 @@ const hook = z.object({
   instances: z.tuple([
     z.object({
       status: z.string().optional(),
-      attributes: z.object({ input: z.object({ value: z.object({ hook: z.string(), prefix: z.string() }) }) }),
+      attributes: z.object({ input: z.object({ value: z.object({ hook: z.string(), prefix: z.string(), hosts: z.string().optional() }) }) }),
     }),
   ]),
+});
+
+const provided = z.object({
+  module: z.undefined().optional(),
+  provider: z.string(),
+  instances: z.array(z.unknown()).min(1),
 });
 
 export interface DeployedNames {
@@ -53,9 +60,32 @@ export function hasPassedGuard(scope: Construct, prefix: string): boolean {
   return files.length > 0 && files.every(hasPassed);
 }
 
+export interface Placement {
+  /** It was deployed without `hosts`. */
+  readonly isLocal: boolean;
+  /** The machines that have resources of it. */
+  readonly ids: readonly number[];
+}
+
+/** Where cluster `prefix` is, by the state of each workspace. @param aliasOf the alias of a machine's provider */
+export function deployedPlacements(scope: Construct, prefix: string, aliasOf: (id: number) => string): Placement[] {
+  const slots = Array.from({ length: maximumNodes }, (_, index) => index + 1);
+  return stateFiles(scope).map((file) => {
+    const providers = resourcesIn(file).flatMap((resource) => provided.safeParse(resource).data?.provider ?? []);
+    return {
+      isLocal: hooksIn(file, 'teardown').some((one) => one.prefix === prefix && one.hosts === undefined),
+      ids: slots.filter((id) => providers.some((provider) => provider.endsWith(`].${aliasOf(id)}`))),
+    };
+  });
+}
+
 /** A damaged state has none; Terraform reports it. */
-function hooksIn(file: string, kind: HookName): { name: string; prefix: string; status: string | undefined }[] {
-  return (state.safeParse(readJson(file)).data?.resources ?? [])
+function resourcesIn(file: string): unknown[] {
+  return state.safeParse(readJson(file)).data?.resources ?? [];
+}
+
+function hooksIn(file: string, kind: HookName) {
+  return resourcesIn(file)
     .flatMap((resource) => hook.safeParse(resource).data ?? [])
     .map(({ name, instances: [{ status, attributes }] }) => ({ name, status, ...attributes.input.value }))
     .filter((one) => one.hook === kind);

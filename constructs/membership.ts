@@ -1,8 +1,9 @@
 /** The cluster-wide hooks: `Join` makes the declared servers members, and `Teardown` announces a full destroy. */
-import type { TerraformResource, TerraformResourceLifecycle } from 'cdktf';
+import type { Postcondition, TerraformResource, TerraformResourceLifecycle } from 'cdktf';
 import { Construct } from 'constructs';
 import { postgresConfLines, restartSettingsIn } from '../cluster/settings/postgres.js';
 import { declareHook, type HookContext } from './hook.js';
+import { hostsAdded } from './machines.js';
 import type { NodeHooks } from './node-hooks.js';
 import { terraformLiteral } from './resource.js';
 
@@ -13,15 +14,17 @@ export interface MembershipProps {
   readonly slots: readonly NodeHooks[];
   /** The servers' volumes. */
   readonly volumes: readonly TerraformResource[];
+  /** The machines' networks, on which no server depends. */
+  readonly networks: readonly TerraformResource[];
 }
 
 export class Membership extends Construct {
   readonly join: TerraformResource;
   readonly teardown: TerraformResource;
 
-  constructor(scope: Construct, id: string, { context, guard, slots, volumes }: MembershipProps) {
+  constructor(scope: Construct, id: string, { context, guard, slots, volumes, networks }: MembershipProps) {
     super(scope, id);
-    const { prefix, nodes, reloadable, backup, restoreFrom } = context.cluster;
+    const { prefix, nodes, machines, reloadable, backup, restoreFrom } = context.cluster;
     const restart = postgresConfLines(restartSettingsIn(context.cluster.server.environment));
     const checks = slots.flatMap((slot) => slot.check ?? []);
     const leaves = slots.map((slot) => slot.leave);
@@ -45,14 +48,14 @@ export class Membership extends Construct {
           volumes: volumes.map((volume) => volume.getStringAttribute('id')).join(','),
         }),
       },
-      dependsOn: checks,
+      dependsOn: [...checks, ...networks],
     });
     // It is in the state even if the deploy is killed early, but not if the guard found the cluster to be another's.
     this.teardown = declareHook(this, {
       context,
-      input: { hook: 'teardown', prefix },
+      input: { hook: 'teardown', prefix, ...(machines !== undefined && { hosts: 'yes' }) },
       dependsOn: [guard],
-      lifecycle: keepingPrefix(prefix),
+      lifecycle: keepingPrefix(prefix, machines === undefined ? [] : [keepingHosts(prefix)]),
     });
   }
 }
@@ -61,7 +64,7 @@ export class Membership extends Construct {
  * Fails the plan if the state has another cluster under this one's names: after a `moved` block, or in a copied state.
  * Terraform would replace its volumes, and no hook would form the new cluster.
  */
-function keepingPrefix(prefix: string): TerraformResourceLifecycle {
+function keepingPrefix(prefix: string, further: readonly Postcondition[]): TerraformResourceLifecycle {
   const deployed = '${self.input.prefix}';
   const errorMessage =
     `The state has cluster ${deployed} where cluster ${prefix} is declared, and a deploy would delete its data. ` +
@@ -69,6 +72,11 @@ function keepingPrefix(prefix: string): TerraformResourceLifecycle {
     'If this is the state of another cluster, put the right one in its place.';
   return {
     ignoreChanges: ['input'],
-    postcondition: [{ condition: `\${self.input.prefix == "${prefix}"}`, errorMessage }],
+    postcondition: [{ condition: `\${self.input.prefix == "${prefix}"}`, errorMessage }, ...further],
   };
+}
+
+/** Terraform would look for the servers on the machines, find none, and begin an empty cluster there. */
+function keepingHosts(prefix: string): Postcondition {
+  return { condition: '${can(self.input.hosts)}', errorMessage: hostsAdded(prefix) };
 }

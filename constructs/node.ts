@@ -2,10 +2,13 @@
 import type { ITerraformDependable, TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
 import { containerDefinition, trialHash } from '../cluster/container-definition.js';
+import type { Machine } from '../cluster/hosts.js';
 import type { ClusterSettings } from '../cluster/settings/schema.js';
 import { declareResource, terraformLiteral } from './resource.js';
 import { backupsDirectory, backupsVolume, clusterLabel, type NodeSpec } from '../cluster/topology.js';
 import { declareHook, type HookContext } from './hook.js';
+import { providerOf } from './machines.js';
+import { declarePin } from './pin.js';
 
 /** Where the volume is mounted: data, Raft state and secrets live there. */
 const home = '/var/lib/postgresql';
@@ -20,7 +23,8 @@ export interface NodeProps {
   readonly spec: NodeSpec;
   readonly settings: ClusterSettings;
   readonly context: HookContext;
-  readonly network: TerraformResource;
+  /** Undefined with `hosts`: the server uses the network of its machine. */
+  readonly network: TerraformResource | undefined;
   /** Nothing is created before it. */
   readonly guard: ITerraformDependable;
 }
@@ -29,17 +33,24 @@ export class Node extends Construct {
   readonly spec: NodeSpec;
   readonly volume: TerraformResource;
   readonly container: TerraformResource;
+  /** Nothing is created on the server's machine before it. */
+  readonly cleared: TerraformResource;
 
   constructor(scope: Construct, id: string, props: NodeProps) {
     super(scope, id);
     const { spec, settings, context, network, guard } = props;
     const { memory, prefix, protectData } = settings;
     this.spec = spec;
+    const machine = context.cluster.machines?.find((one) => one.id === spec.id);
+    const provider = providerOf(context.named, machine?.id);
+    const trial = this.#trial(context, guard, machine);
+    this.cleared = machine === undefined ? trial : declarePin(this, spec, context, trial);
     this.volume = declareResource(this, 'data', {
       type: 'docker_volume',
       name: context.named(`${spec.name}_data`),
       attributes: { name: spec.volume, labels: [{ label: clusterLabel, value: prefix }] },
-      dependsOn: [this.#trial(context, guard)],
+      dependsOn: [this.cleared],
+      provider,
       // a volume recreated by hand, as from a backup, must not be replaced and emptied because its labels differ
       lifecycle: { ignoreChanges: ['labels'], ...(protectData && { preventDestroy: true }) },
     });
@@ -53,14 +64,15 @@ export class Node extends Construct {
         env: definition.env.map(terraformLiteral),
         memory,
         memory_swap: memory === undefined ? undefined : unlimitedSwap,
-        networks_advanced: [{ name: network.getStringAttribute('name'), aliases: [prefix] }],
+        networks_advanced: network && [{ name: network.getStringAttribute('name'), aliases: [prefix] }],
         volumes: [
           { volume_name: this.volume.getStringAttribute('name'), container_path: home },
-          // always mounted, so that enabling backups needs only a reload
-          { volume_name: backupsVolume(prefix), container_path: backupsDirectory },
+          // mounted also without backups, so that enabling them needs only a reload. Several machines need S3
+          ...(machine === undefined ? [{ volume_name: backupsVolume(prefix), container_path: backupsDirectory }] : []),
         ],
       },
       dependsOn: [],
+      provider,
       // The provider reads back the engine's defaults, and our values in a spelling of its own. Either would replace
       // every server at each deploy. Our own changes still take effect through the definition label.
       lifecycle: { ignoreChanges: ['log_opts', 'ulimit', ...Object.keys(context.cluster.server.attributes ?? {})] },
@@ -72,13 +84,14 @@ export class Node extends Construct {
    * a shared resource would make Terraform remove every server before rerunning it (see #declareGuard in
    * pgraft-cluster.ts). This one waits only for its own server, whose Roll hook has already run the same check.
    */
-  #trial(context: HookContext, guard: ITerraformDependable): TerraformResource {
+  #trial(context: HookContext, guard: ITerraformDependable, machine: Machine | undefined): TerraformResource {
     const { prefix } = context.cluster;
     const { id, container } = this.spec;
     return declareHook(this, {
       context,
       input: { hook: 'trial', prefix, node: id, container },
-      triggers: { settings: trialHash(context.cluster) },
+      // the checks find out whether another SSH target is the same machine
+      triggers: { settings: trialHash(context.cluster), ...(machine !== undefined && { ssh: machine.ssh }) },
       dependsOn: [guard],
     });
   }

@@ -7,12 +7,13 @@ import { imageTag } from '../cluster/image-tag.js';
 import { restoreRequest } from '../cluster/settings/restore.js';
 import { SettingsError } from '../cluster/settings/checks.js';
 import {
-  clusterLabel,
   clusterTopology,
   connectionUrl,
-  hostPorts,
+  credentialsVolume,
   maximumNodes,
+  placesOf,
   sessionUrl,
+  sharedPorts,
   type ClusterTopology,
 } from '../cluster/topology.js';
 import { coreOf, declareResource, stackOf } from './resource.js';
@@ -23,11 +24,13 @@ import { checkProps } from './check-props.js';
 import { Credentials } from './credentials.js';
 import { limitDependencies } from './dependencies.js';
 import { declareHook, realPath, stackDirectory, type HookContext } from './hook.js';
+import { declareImage, declareNetwork } from './engine-objects.js';
+import { declareMachines, refuseMovedCluster } from './machines.js';
 import { Membership } from './membership.js';
 import { Node } from './node.js';
 import { Exporter, Poolers } from './companions.js';
 import { NodeHooks } from './node-hooks.js';
-import type { PgraftClusterProps } from './props.js';
+import type { PgraftClusterProps, PgraftProvider } from './props.js';
 import { Protection } from './protection.js';
 import { useProvider } from './provider.js';
 
@@ -50,6 +53,10 @@ export interface PgraftServer {
   readonly container: string;
   /** PostgreSQL's port on the host. */
   readonly port: number;
+  /** With `hosts`: the address of its machine. */
+  readonly address?: string | undefined;
+  /** With `hosts`: the Docker provider of its machine, for containers of your own. It is a `TerraformProvider`. */
+  readonly provider?: PgraftProvider | undefined;
   /** For `dependsOn`. */
   readonly fqn: string;
 }
@@ -68,17 +75,20 @@ export interface PgraftCredentials {
 /**
  * A highly available PostgreSQL 17: image, network, servers, and the hooks that form and maintain the cluster.
  *
- * The stack needs the Docker provider. Resources that need the database list the cluster in `dependsOn`.
+ * Without `hosts`, the stack needs the Docker provider. Resources that need the database list the cluster in `dependsOn`.
  */
 export class PgraftCluster extends Construct {
   /** For `dependsOn`: dependents are created once the cluster accepts writes. */
   readonly fqn: string;
-  /** Docker's name of the cluster's network. Containers on it reach the servers by their names, at port 5432. */
+  /**
+   * Docker's name of the cluster's network. Containers on it reach the servers by their names, at port 5432. With `hosts`
+   * each machine has one, with that machine's poolers, and the servers are reached by their addresses.
+   */
   readonly network: string;
   readonly servers: readonly PgraftServer[];
   readonly #topology: ClusterTopology;
-  readonly #declareCredentials: () => Credentials;
-  #credentials: Credentials | undefined;
+  readonly #declareCredentials: () => PgraftCredentials;
+  #credentials: PgraftCredentials | undefined;
 
   constructor(scope: Construct, id: string, props: PgraftClusterProps = {}) {
     super(scope, id);
@@ -87,7 +97,21 @@ export class PgraftCluster extends Construct {
     const image = imageTag(program, settings.packages, settings.postgresRelease);
     this.#topology = clusterTopology(settings);
     this.#refuseOverlap(id);
+    this.network = this.#topology.network;
+    const { machines } = this.#topology;
+    const named = standalone ? (name: string) => name : namesOf(settings.prefix);
     const directories = { root: realPath(resolve(root)), stack: stackDirectory(this) };
+    const hasProvider = !standalone && machines === undefined;
+    const engine = hasProvider ? useProvider(this, props.provider as TerraformProvider | undefined, directories) : undefined;
+    const providers = machines && declareMachines(this, machines, named);
+    refuseMovedCluster(this, this.#topology, named);
+    if (this.#topology.nodes.length === 0) {
+      // deleting the construct would take away the providers that Terraform needs to remove the rest
+      this.fqn = declareResource(this, 'gone', { type: 'terraform_data', name: named('gone'), attributes: { input: settings.prefix }, dependsOn: [] }).fqn;
+      this.servers = [];
+      this.#declareCredentials = () => ({ volume: credentialsVolume(settings.prefix), fqn: this.fqn });
+      return;
+    }
     const context: HookContext = {
       cluster: {
         ...hookCluster(settings, image),
@@ -97,45 +121,45 @@ export class PgraftCluster extends Construct {
       ...directories,
       program: realPath(resolve(program)),
       home: props.home,
-      engine: standalone ? undefined : useProvider(this, props.provider as TerraformProvider | undefined, directories),
-      named: standalone ? (name) => name : namesOf(settings.prefix),
+      engine,
+      named,
     };
-    if (!standalone) declareMoves(this, settings.prefix, () => this.#neighbours());
+    // no version with other addresses had hosts
+    if (hasProvider) declareMoves(this, settings.prefix, () => this.#neighbours());
     const guard = this.#declareGuard(context, attempt, props.dependsOn ?? []);
-    const network = declareResource(this, 'network', {
-      type: 'docker_network',
-      name: context.named('network'),
-      attributes: {
-        name: this.#topology.network,
-        driver: 'bridge',
-        labels: [{ label: clusterLabel, value: settings.prefix }],
-      },
-      dependsOn: [guard],
-      // the engine may add options such as IPv6, and replacing the network would require removing all containers
-      lifecycle: { ignoreChanges: 'all' },
-    });
+    const network = machines === undefined ? declareNetwork(this, context, guard) : undefined;
     const nodes = this.#topology.nodes.map(
       (spec) => new Node(this, spec.name, { spec, settings, context, network, guard }),
     );
+    const ofMachines = (machines === undefined ? [] : nodes).map(({ spec, cleared }) => [spec.id, declareNetwork(this, context, cleared, spec.id)] as const);
     const slots = Array.from({ length: maximumNodes }, (_, index) => {
-      return new NodeHooks(this, `slot${index + 1}`, { context, slot: index + 1, node: nodes[index] });
+      const node = nodes.find(({ spec }) => spec.id === index + 1);
+      return new NodeHooks(this, `slot${index + 1}`, { context, slot: index + 1, node });
     });
-    const volumes = nodes.map(({ volume }) => volume);
-    const { join, teardown } = new Membership(this, 'membership', { context, guard, slots, volumes });
+    const { join, teardown } = new Membership(this, 'membership', {
+      context,
+      guard,
+      slots,
+      volumes: nodes.map(({ volume }) => volume),
+      networks: ofMachines.map(([, own]) => own),
+    });
     limitDependencies(settings.prefix, guard, join);
-    this.#declareImage(context, join);
-    const site = { context, settings, network, join };
+    for (const machine of placesOf(this.#topology)) declareImage(this, context, join, machine);
+    const networks = new Map<number | undefined, TerraformResource>(network === undefined ? ofMachines : [[undefined, network]]);
+    const site = { context, settings, guard, networks, join };
     const poolers = settings.pooler && new Poolers(this, 'poolers', site, settings.pooler);
-    const exporter = this.#topology.exporter && new Exporter(this, 'exporter', site, this.#topology.exporter);
+    const exporter = settings.exporter && new Exporter(this, 'exporter', site);
     const shielded = [teardown, ...[poolers, exporter].flatMap((companions) => companions?.ready ?? [])];
     const containers = nodes.map(({ container }) => container);
     new Protection(this, 'protection', { context, join, containers, shielded });
     this.#declareCredentials = () => new Credentials(this, 'credentials', { context, join, poolers: poolers?.ready });
     this.fqn = join.fqn;
-    this.network = this.#topology.network;
-    this.servers = nodes.map(({ spec, container }) => {
-      return { container: spec.container, port: spec.postgresPort, fqn: container.fqn };
-    });
+    this.servers = nodes.map(({ spec, container }) => ({
+      container: spec.container,
+      port: spec.postgresPort,
+      fqn: container.fqn,
+      ...(providers !== undefined && { address: spec.address, provider: providers.get(spec.id) }),
+    }));
   }
 
   /** Credentials for containers on the cluster's network. The volume is declared on first use. */
@@ -187,38 +211,21 @@ export class PgraftCluster extends Construct {
     return coreOf(this).Lazy.stringValue({ produce });
   }
 
-  /**
-   * The image is declared last: if the servers depended on it, Terraform would remove them all before a rebuild. The
-   * trials have built it. A `build` block would do so again, because the provider's builder has a cache of its own.
-   */
-  #declareImage({ cluster, named }: HookContext, join: TerraformResource): void {
-    declareResource(this, 'image', {
-      type: 'docker_image',
-      name: named('node'),
-      attributes: {
-        name: cluster.server.image,
-        // other clusters on this machine may use it, and a rollback needs no build
-        keep_locally: true,
-      },
-      dependsOn: [join],
-    });
-  }
-
   /** @throws SettingsError when another cluster of this app has the same name, or a port that this one wants */
   #refuseOverlap(id: string): void {
     const { prefix } = this.#topology;
-    const ports = (topology: ClusterTopology) => hostPorts(topology).map(({ port }) => port);
     const mistakes = this.#others().flatMap((one) => {
       const { node } = one;
       const other = one.#topology;
       if (other.prefix === prefix)
         return [`prefix = "${prefix}" (PgraftCluster ${id}): ${node.path} has the same; choose another one`];
-      const taken = ports(this.#topology).filter((port) => ports(other).includes(port));
+      const taken = sharedPorts(this.#topology, other);
       if (taken.length === 0) return [];
       const isSessionOnly = taken.every((port) =>
         [this.#topology, other].some(({ poolers = [] }) => poolers.some(({ sessionPort }) => sessionPort === port)),
       );
-      const settings = isSessionOnly ? 'pooler.sessionPort' : 'postgresPort and raftPort';
+      const ofServers = other.machines === undefined ? 'postgresPort and raftPort' : 'postgresPort, raftPort and healthPort';
+      const settings = isSessionOnly ? 'pooler.sessionPort' : ofServers;
       return [
         `ports ${taken.join(', ')} (PgraftCluster ${id}): ${node.path} has them, too; choose another ${settings}`,
       ];

@@ -29,7 +29,8 @@ export interface PgraftClusterProps extends PgraftSettings {
    */
   readonly restoreFrom?: PgraftRestore | undefined;
   /**
-   * The Docker provider of all the cluster's resources. Its engine has to be on the machine that deploys.
+   * The Docker provider of all the cluster's resources. Its engine has to be on the machine that deploys. Not with
+   * `hosts`.
    * @default - the stack's provider without an alias
    */
   readonly provider?: PgraftProvider | undefined;

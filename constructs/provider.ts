@@ -6,6 +6,7 @@ import { unreachable } from '../cluster/docker-engine.js';
 import { SettingsError } from '../cluster/settings/checks.js';
 import type { ProviderEngine } from '../base/provider-engine.mjs';
 import type { HookContext } from './hook.js';
+import { isMachineProvider } from './machines.js';
 import { coreOf, declareLate, providerKey, stackOf, terraformLiteral } from './resource.js';
 
 /** By Terraform's names. */
@@ -46,7 +47,7 @@ export function useProvider(
 
 /** Undefined if the stack has no Docker provider at all, which cdktf reports. */
 function defaultProvider(cluster: Construct): TerraformProvider | undefined {
-  const all = stackOf(cluster).allProviders().filter(isDocker);
+  const all = stackOf(cluster).allProviders().filter((one) => isDocker(one) && !isMachineProvider(one));
   const found = all.find((provider) => argumentsOf(provider)['alias'] === undefined);
   if (found !== undefined || all.length === 0) return found;
   throw new SettingsError([

@@ -27,6 +27,8 @@ export interface ResourceProps {
   /** Arguments and blocks, by Terraform's names. */
   readonly attributes: Readonly<Record<string, unknown>>;
   readonly dependsOn: readonly ITerraformDependable[];
+  /** Such as `docker.machine-1`. @default - the one that the cluster has chosen */
+  readonly provider?: string | undefined;
   readonly lifecycle?: TerraformResourceLifecycle;
   readonly provisioners?: readonly LocalExecProvisioner[];
 }
@@ -43,7 +45,7 @@ export function declareResource(scope: Construct, id: string, props: ResourcePro
     ...(provisioners && { provisioners: [...provisioners] }),
   });
   resource.overrideLogicalId(name);
-  const chosen: unknown = scope.node.tryGetContext(providerKey);
+  const chosen: unknown = props.provider ?? scope.node.tryGetContext(providerKey);
   if (provider === 'docker' && chosen !== undefined) resource.addOverride('provider', chosen);
   for (const [key, value] of Object.entries(attributes)) if (value !== undefined) resource.addOverride(key, value);
   return resource;

@@ -10,6 +10,9 @@ import { embeddedProvider, registryVersion } from '../base/docker-provider.mjs';
 import { oldestVersion } from '../base/requirements.mjs';
 import { PgraftCluster, placeKey, type Place } from './pgraft-cluster.js';
 
+/** Older versions refresh what they are to forget, and so fail at a lost machine. */
+const oldestForHosts = '1.9.3';
+
 /**
  * @param root the project's directory, absolute
  * @param program where this program is, absolute. @default - this one
@@ -28,9 +31,9 @@ export function declareStack(app: App, settings: ClusterSettings, root: string, 
   output(
     'nodes',
     Object.fromEntries(
-      clusterTopology(settings).nodes.map(({ id, name, container, postgresPort, raftPort }) => [
+      clusterTopology(settings).nodes.map(({ id, name, container, address, postgresPort, raftPort }) => [
         name,
-        { id, container, postgres_port: postgresPort, raft_port: raftPort },
+        { id, container, ...(address !== undefined && { address }), postgres_port: postgresPort, raft_port: raftPort },
       ]),
     ),
   );
@@ -43,8 +46,8 @@ export function declareStack(app: App, settings: ClusterSettings, root: string, 
  */
 function declareTerraform(stack: TerraformStack, settings: ClusterSettings, root: string): void {
   new LocalBackend(stack, { path: statePath(root, settings.prefix) });
-  new DockerProvider(stack, 'docker', engineOfContext());
-  stack.addOverride('terraform.required_version', `>=${oldestVersion('terraform')}`);
+  new DockerProvider(stack, 'docker', settings.hosts === undefined ? engineOfContext() : {});
+  stack.addOverride('terraform.required_version', `>=${settings.hosts === undefined ? oldestVersion('terraform') : oldestForHosts}`);
   for (const [key, value] of Object.entries(dockerProvider(settings.dockerProvider))) {
     stack.addOverride(`terraform.required_providers.docker.${key}`, value);
   }

@@ -1,5 +1,6 @@
 /** Validates settings. All mistakes are reported together, each with the value, its source, the cause and the fix. Pure. */
 import type { z } from 'zod';
+import { commandName } from '../../base/commands.mjs';
 import { portsInside } from '../endpoints.js';
 import { isActive, machineIdOf, machinesOf } from '../hosts.js';
 import { clusterTopology, hostPorts, type HostPort } from '../topology.js';
@@ -31,17 +32,20 @@ export class SettingsError extends Error {
 export function checkSettings(values: Readonly<Record<string, unknown>>, source: string): ClusterSettings {
   const defaults: Readonly<Record<string, unknown>> = schema.parse({});
   // `values` may come from parseSettings(), whose defaults must not count as the user's choices
-  const given = Object.entries(values).filter(([key, value]) => value !== undefined && value !== defaults[key]);
+  const isChosen = (key: string, value: unknown) => value !== defaults[key] || (key === 'nodes' && values['hosts'] !== undefined);
+  const given = Object.entries(values).filter(([key, value]) => value !== undefined && isChosen(key, value));
   const unknown = given.filter(([key]) => !isSetting(key));
   return check(
     new Map(given.filter(([key]) => isSetting(key)).map(([key, value]) => [key, { value, written: value, source }])),
     unknown.map(
       ([key]) => `${key} (${source}): no such setting; remove it, or choose one of ${settingNames.join(', ')}`,
     ),
+    { inCode: true },
   );
 }
 
-export function check(given: ReadonlyMap<string, Given>, mistakes: string[]): ClusterSettings {
+/** @param inCode the settings are the props of a construct */
+export function check(given: ReadonlyMap<string, Given>, mistakes: string[], { inCode = false } = {}): ClusterSettings {
   const result = schema.safeParse(Object.fromEntries([...given].map(([key, { value }]) => [key, value])));
   if (!result.success) {
     throw new SettingsError([...mistakes, ...result.error.issues.map((issue) => describe(issue, given))]);
@@ -51,6 +55,7 @@ export function check(given: ReadonlyMap<string, Given>, mistakes: string[]): Cl
     ...portMistakes(settings, given),
     ...memoryMistakes(settings, given),
     ...archivingMistakes(settings, given),
+    ...hostsMistakes(settings, given, inCode),
     ...tlsMistakes(settings, given),
   );
   if (mistakes.length > 0) throw new SettingsError(mistakes);
@@ -106,6 +111,34 @@ function tlsMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Given
     ...(hosts === undefined ? [] : turnedOff.map((key) => about(key, 'with hosts TLS is always required; remove it'))),
     ...(own.length === 0 ? [] : [about(tls === undefined ? 'hosts' : 'tls', clash)]),
   ];
+}
+
+/** What does not go with `hosts`. */
+function hostsMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Given>, inCode: boolean): string[] {
+  const { hosts, nodes, backup, bindAddress, dockerProvider, shrinkBelowMajority } = settings;
+  if (hosts === undefined) return [];
+  const counted = given.get('nodes');
+  // an unchanged checkout has nodes in its cdktf.json
+  const isCounted = counted !== undefined && !/(cdktf|settings)\.json/.test(counted.source);
+  const removal = inCode ? 'set shrinkBelowMajority to delete the cluster with its data' : `run ${commandName('destroy')}`;
+  const causes: Partial<Record<Key, string | false>> = {
+    hosts: nodes === 0 && !(inCode && shrinkBelowMajority) && `every machine is leaving or lost; add one, or ${removal}`,
+    nodes: isCounted && counted.value !== nodes && `hosts has ${nodes} active machines, and each has one server; leave nodes out`,
+    backup:
+      backup !== undefined &&
+      backup.s3 === undefined &&
+      'with hosts, a volume would scatter the archive over the machines; add "s3" with a bucket and an endpoint',
+    bindAddress:
+      !['127.0.0.1', '0.0.0.0'].includes(bindAddress) &&
+      'with hosts it is for the poolers and the exporter of every machine; choose 127.0.0.1 or 0.0.0.0',
+    dockerProvider:
+      dockerProvider === 'embedded' &&
+      'hosts needs the provider kreuzwerker/docker, and the embedded one has no SSH; choose registry, and run node setup.mjs ' +
+        "where Terraform's registry or conda-forge can be reached",
+  };
+  return Object.entries(causes).flatMap(([key, cause]) =>
+    typeof cause === 'string' ? [mistake(key, given.get(key)?.written, given.get(key)?.source, cause)] : [],
+  );
 }
 
 /** Check the port ranges of the servers. Each setting is already valid on its own. */

@@ -73,7 +73,7 @@ const entries = {
     variable: 'PGRAFT_POSTGRES_PORT',
     schema: port.default(defaultPorts.postgres),
     form: asNumber,
-    description: 'Host port of PostgreSQL on node 1; further nodes use the following ports',
+    description: 'Host port of PostgreSQL on node 1; further nodes use the following ports, or with `hosts` the same',
     review: inPort('postgres', 'external'),
   },
   raftPort: {
@@ -96,7 +96,7 @@ const entries = {
     variable: 'PGRAFT_BIND_ADDRESS',
     schema: ipAddress.default('127.0.0.1'),
     form: asText,
-    description: 'Address of this machine that the ports are published on',
+    description: 'Address of this machine that the ports are published on. With `hosts`, only those of the poolers and the exporter',
     review: inPort('postgres', 'ip'),
   },
   memory: {
