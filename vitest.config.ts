@@ -20,6 +20,7 @@ const forClusters = Math.min(cores, 3);
 /** These hold the product to a time, or need both cores: each has the machine to itself. */
 const alone = matching([
   'cluster/lifecycle',
+  'hosts/rig',
   ...inside('faults', 'failover new-voter operations running-cluster slow-replay stalls'),
   ...inside('faults', 'backups damage disk interruption kills large'),
 ]).map((file) => `test/${file}`);
@@ -91,7 +92,7 @@ export default defineConfig({
       },
       { test: { ...level('provider'), ...provider } },
       { test: { ...level('extension'), ...servers, setupFiles: 'test/support/find-none.ts' } },
-      ...['cluster', 'faults'].flatMap((name) => [
+      ...['cluster', 'faults', 'hosts'].flatMap((name) => [
         { test: { ...level(name), ...clusters } },
         { test: { name: `${name}-alone`, include: alone.filter(isOf(name)), ...oneCluster } },
       ]),

@@ -24,13 +24,19 @@ export interface Disk {
 /** By volume. */
 const made = new Map<string, Disk>();
 
-/** @throws Error where there are no loop devices, or not for this user */
-export function makeDisk(volume: string, megabytes: number): void {
+/** Without Docker's volume. @returns the device @throws Error where there are no loop devices, or not for this user */
+export function makeLoopDisk(volume: string, megabytes: number): string {
   const file = fileOf(volume);
   command('truncate', '--size', `${megabytes}M`, file);
   command('mkfs.ext4', '-q', '-m', '0', '-E', `root_owner=${owner}`, file);
   const device = command('losetup', '--find', '--show', file);
   made.set(volume, { device, file: realpathSync(file) });
+  return device;
+}
+
+/** @throws Error as makeLoopDisk() */
+export function makeDisk(volume: string, megabytes: number): void {
+  const device = makeLoopDisk(volume, megabytes);
   docker([
     'volume',
     'create',
