@@ -2,6 +2,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type pg from 'pg';
+import { addressOf, portsInside, type Endpoint } from '../../cluster/endpoints.js';
+import { endpointLabel, healthLabel } from '../../cluster/hosts.js';
+import type { Rig, TestHost } from '../hosts/rig.js';
 import { ensureImage } from '../support/image.js';
 import {
   configurationLines,
@@ -13,7 +16,7 @@ import {
 import { queryOnce } from '../support/query.js';
 import { releasePorts, takePorts } from '../support/ports.js';
 import { docker, mustRun } from '../support/shell.js';
-import { type Login } from '../support/primary-connection.js';
+import { encrypted, type Login } from '../support/primary-connection.js';
 import { backupsVolume, clusterLabel, nodeLabel, nodeName } from '../../cluster/topology.js';
 import { eventually } from '../support/eventually.js';
 import { removeAbandoned } from './abandoned.js';
@@ -58,28 +61,56 @@ function mountOf(raftVolume: string | undefined): string[] {
   return raftVolume === undefined ? [] : ['--volume', `${raftVolume}:${volumeDirectory}/pgraft`];
 }
 
+function commonOptions({ prefix }: Place, id: number): string[] {
+  // a health check that begins just as its container is paused blocks the engine for good (seen with Docker 20.10)
+  const unchecked = '--no-healthcheck';
+  // so that our scripts find it
+  return [unchecked, '--label', `${clusterLabel}=${prefix}`, '--label', `${nodeLabel}=${id}`];
+}
+
 export class FaultServer {
   private constructor(
     readonly node: NodeContainer,
-    readonly port: number,
+    /** Where this process reaches it. */
+    readonly endpoint: Endpoint,
     private readonly image: string,
     /** Mounted where Raft's directory is. */
     readonly raftVolume: string | undefined,
+    readonly host?: TestHost,
   ) {}
 
   static declare(place: Place, id: number, port: number, ownRaftDisk: boolean, settings?: string): FaultServer {
-    // a health check that begins just as its container is paused blocks the engine for good (seen with Docker 20.10)
-    const options = ['--no-healthcheck', '--publish', `127.0.0.1:${port}:5432`];
-    // so that our scripts find it
-    options.push('--label', `${clusterLabel}=${place.prefix}`, '--label', `${nodeLabel}=${id}`);
+    const options = [...commonOptions(place, id), '--publish', `127.0.0.1:${port}:5432`];
     const raftVolume = ownRaftDisk ? `${place.prefix}-${nodeName(id)}-raft` : undefined;
     options.push(...mountOf(raftVolume), '--volume', `${backupsVolume(place.prefix)}:/var/lib/pgbackrest`);
     return new FaultServer(
       new NodeContainer({ place, name: nodeName(id), id, options, settings }),
-      port,
+      { host: '127.0.0.1', port },
       place.image,
       raftVolume,
     );
+  }
+
+  /** As the stack declares it with `hosts`. Its id is the host's. */
+  static async onHost(place: Place, rig: Rig, host: TestHost, { settings, tls }: HostedOptions): Promise<FaultServer> {
+    const { id, address } = host;
+    const { postgres, health } = portsInside;
+    const labels = [`${endpointLabel}=${addressOf({ host: address, port: postgres })}`, `${healthLabel}=${health}`];
+    const variables = [
+      `PGRAFT_POSTGRES_ADDRESS=${address}`,
+      `PGRAFT_HEALTH_ADDRESS=${address}:${health}`,
+      `PGPORT=${postgres}`,
+      'PGRAFT_CONFIRM_MEMBERSHIP=yes',
+      ...(tls === undefined ? [] : ['PGRAFT_TLS=required']),
+    ];
+    const options = [
+      ...commonOptions(place, id),
+      ...labels.flatMap((label) => ['--label', label]),
+      ...variables.flatMap((variable) => ['--env', variable]),
+    ];
+    const node = new NodeContainer({ place, name: nodeName(id), id, options, settings, host });
+    const endpoint = await rig.forward(host, postgres);
+    return new FaultServer(node, tls === undefined ? endpoint : encrypted(endpoint), place.image, undefined, host);
   }
 
   get id(): number {
@@ -94,13 +125,13 @@ export class FaultServer {
     return this.node.hostname;
   }
 
-  get endpoint(): { host: string; port: number } {
-    return { host: '127.0.0.1', port: this.port };
+  get port(): number {
+    return this.endpoint.port;
   }
 
   /** As the cluster's membership names it. */
   get member(): string {
-    return `${this.id}=${this.container}:${this.node.raftPort}`;
+    return `${this.id}=${this.node.address}:${this.node.raftPort}`;
   }
 
   /** One statement in a connection of its own. @throws pg's error, with `code` */
@@ -121,7 +152,7 @@ export class FaultServer {
 
   /** Standard output of a command inside the container. */
   async exec(...args: string[]): Promise<string> {
-    const command = ['exec', this.container, ...args];
+    const command = [...this.node.engine, 'exec', this.container, ...args];
     const ended = await inTurn([this.container], async () => mustRun('docker', command, { deadline: commandDeadline }));
     return ended.stdout.trim();
   }
@@ -130,11 +161,12 @@ export class FaultServer {
   async onVolume(script: string): Promise<void> {
     const volumes = ['--volume', `${this.node.volume}:${volumeDirectory}`, ...mountOf(this.raftVolume)];
     const alone = ['--rm', '--network', 'none', '--user', 'root', '--workdir', volumeDirectory];
-    await docker('run', ...alone, ...volumes, '--entrypoint', 'sh', this.image, '-ec', script);
+    await docker(...this.node.engine, 'run', ...alone, ...volumes, '--entrypoint', 'sh', this.image, '-ec', script);
   }
 
   /** A shell script that may change what is mounted in its container: as root of this machine, which has to be the engine's. */
   async inMountNamespace(script: string): Promise<void> {
+    if (this.host !== undefined) throw new Error(`the process ids of ${this.name} are not this machine's`);
     const pid = await docker('inspect', '--format', '{{.State.Pid}}', this.container);
     const inside = ['--target', pid, '--mount', '--pid', '--', 'sh', '-ec', script];
     await mustRun('nsenter', inside, { deadline: commandDeadline });
@@ -142,14 +174,20 @@ export class FaultServer {
 
   /** created, running, paused, restarting, exited or dead. */
   async containerState(): Promise<string> {
-    const ended = await mustRun('docker', ['inspect', '--format', '{{.State.Status}}', this.container]);
+    const ended = await mustRun('docker', [
+      ...this.node.engine,
+      'inspect',
+      '--format',
+      '{{.State.Status}}',
+      this.container,
+    ]);
     return ended.stdout.trim();
   }
 
   /** @param since @default - all that the container has said */
   async log(since?: Date): Promise<string> {
     const from = since === undefined ? [] : ['--since', since.toISOString()];
-    const args = ['logs', '--timestamps', ...from, this.container];
+    const args = [...this.node.engine, 'logs', '--timestamps', ...from, this.container];
     return (await mustRun('docker', args, { deadline: commandDeadline })).output;
   }
 }
@@ -165,6 +203,11 @@ export interface FaultClusterOptions extends Disks {
   readonly settings?: string | undefined;
 }
 
+export interface HostedOptions extends Omit<FaultClusterOptions, keyof Disks> {
+  /** What `pgraft-node tls` reads. Undefined for plaintext, which no deploy makes: it is for comparisons. */
+  readonly tls: string | undefined;
+}
+
 export class FaultCluster {
   private static made = 0;
   /** What else is handed to a server whose volume is empty. */
@@ -175,6 +218,9 @@ export class FaultCluster {
     readonly servers: readonly FaultServer[],
     /** Of backups, for all servers. */
     readonly store: string,
+    /** It has the servers, one on each of its first hosts. They then have neither that network nor that store. */
+    readonly rig?: Rig,
+    private readonly tls?: string,
   ) {}
 
   /**
@@ -211,7 +257,20 @@ export class FaultCluster {
     return cluster;
   }
 
-  get endpoints(): { host: string; port: number }[] {
+  /** A server on each host that the rig has now. Whoever has opened the rig closes it. */
+  static async formOn(rig: Rig, options: HostedOptions): Promise<FaultCluster> {
+    const { image = ensureImage(), tls } = options;
+    FaultCluster.made += 1;
+    const prefix = `pgf-${process.pid}-${FaultCluster.made}`;
+    const place = { prefix, network: `${prefix}-network`, image };
+    await Promise.all(rig.hosts.map(async (host) => host.load(image)));
+    const servers = await Promise.all(rig.hosts.map(async (host) => FaultServer.onHost(place, rig, host, options)));
+    const cluster = new FaultCluster(place.network, servers, backupsVolume(prefix), rig, tls);
+    await cluster.#bootstrap();
+    return cluster;
+  }
+
+  get endpoints(): Endpoint[] {
     return this.servers.map(({ endpoint }) => endpoint);
   }
 
@@ -227,8 +286,10 @@ export class FaultCluster {
   /** Hand a server whose volume is empty what the others have, without the token that lets a group form. */
   async configure(server: FaultServer): Promise<void> {
     const input = configurationLines({ initial_cluster: this.#initialCluster });
-    const args = ['exec', '--interactive', server.container, 'pgraft-node', 'configure'];
-    await mustRun('docker', args, { input, deadline: commandDeadline });
+    const args = [...server.node.engine, 'exec', '--interactive', server.container, 'pgraft-node'];
+    if (this.tls !== undefined)
+      await mustRun('docker', [...args, 'tls'], { input: this.tls, deadline: commandDeadline });
+    await mustRun('docker', [...args, 'configure'], { input, deadline: commandDeadline });
     await this.alsoTell(server);
   }
 
@@ -264,6 +325,7 @@ export class FaultCluster {
       command(['volume', 'rm', '--force', raftVolume]);
       return [node.volume, raftVolume];
     });
+    if (this.rig !== undefined) return;
     command(['volume', 'rm', '--force', this.store]);
     removeDisks((volume) => volumes.includes(volume));
     command(['network', 'rm', this.network]);
@@ -280,11 +342,12 @@ export class FaultCluster {
     for (const node of nodes) node.create();
     for (const node of nodes) {
       await node.reaches({ phase: 'waiting' }, 30_000);
+      if (this.tls !== undefined) node.exec(['pgraft-node', 'tls'], this.tls);
       node.configure(configuration);
     }
     const [first, ...standbys] = nodes;
     first?.exec(['pgraft-node', 'initialize']);
     await first?.reaches({ phase: 'running' }, 60_000);
-    for (const standby of standbys) standby.exec(['pgraft-node', 'clone', first?.hostname ?? '', '5432']);
+    for (const standby of standbys) standby.exec(['pgraft-node', 'clone', first?.address ?? '', '5432']);
   }
 }

@@ -1,4 +1,6 @@
 /** A fault: something that breaks, and how it is made whole again. The verbs are in verbs/, by what they break. */
+import type { TestHost } from '../hosts/rig.js';
+
 export interface Fault {
   /** As a line of the report has it: "docker kill primary". */
   readonly what: string;
@@ -11,10 +13,17 @@ export interface Fault {
 export interface Victim {
   readonly name: string;
   readonly container: string;
+  /** @default - it is on the local engine */
+  readonly host?: TestHost | undefined;
   /** created, running, paused, restarting, exited or dead. */
   containerState(): Promise<string>;
   /** Standard output of a command inside the container. */
   exec(...args: string[]): Promise<string>;
+}
+
+/** Options of docker that choose the server's engine. */
+export function engineOf({ host }: Pick<Victim, 'host'>): readonly string[] {
+  return host?.engine ?? [];
 }
 
 /** Do `work` while `fault` is there; it is healed whatever happens. */

@@ -68,6 +68,9 @@ await main(async () => {
       '--mix, --servers, --backups and --mutant are of a campaign: give it a goal, such as --minutes',
     );
   }
+  if (options.mix === 'hosts' && options.backups === true) {
+    throw new UserError('--backups needs a volume that all servers share, which test hosts lack: leave it out');
+  }
   if (options.seeds !== undefined && options.mutant === undefined) {
     throw new UserError('--seeds is of --mutant: say which');
   }

@@ -14,7 +14,7 @@ import { planRecovery, type RecoverPlan } from '../../scripts/operations/recover
 import { recover } from '../../scripts/operations/recovery/recover.js';
 import { survey } from '../../scripts/operations/recovery/survey.js';
 import { secrets } from '../support/node-container.js';
-import { runScript, type Ended } from '../support/shell.js';
+import { run, runScript, type Ended } from '../support/shell.js';
 import type { FaultCluster, FaultServer } from './fault-cluster.js';
 
 export interface Scripts {
@@ -24,7 +24,7 @@ export interface Scripts {
   plan(server?: FaultServer): Promise<RecoverPlan>;
   /** npm run recover. */
   recover(server: FaultServer): Promise<ClusterView>;
-  /** `npm run <script> -- <args>`, as users type it. */
+  /** `npm run <script> -- <args>`, as users type it. Of a cluster on test hosts, nothing else here works. */
   npm(script: string, ...args: string[]): Promise<Ended>;
   close(): void;
 }
@@ -58,7 +58,13 @@ export function openScripts(cluster: FaultCluster): Scripts {
     live,
     view,
     plan,
-    npm: async (script, ...args) => runScript(script, args, { cwd: projectDirectory, env: environment }),
+    npm: async (script, ...args) => {
+      const options = { cwd: projectDirectory, env: environment };
+      if (cluster.rig === undefined) return runScript(script, args, options);
+      const hosts = `PGRAFT_HOSTS=${cluster.servers.map(({ host }) => host?.ssh).join(' ')}`;
+      const [program, ...rest] = cluster.rig.asOperator(['env', hosts, 'node', 'pgraft_cluster.mjs', script, ...args]);
+      return run(program, rest, options);
+    },
     recover: async (server) => {
       const decided = await plan(server);
       if (decided.kind === 'stop') throw new Error(decided.reason);

@@ -12,13 +12,21 @@ export async function asSuperuser(server: FaultServer, ...statements: string[]):
   const commands = statements.flatMap((statement) => ['-c', statement]);
   // otherwise the exit status is that of the last statement
   const psql = ['psql', '-XAtq', '-v', 'ON_ERROR_STOP=1', '-U', 'postgres', ...commands];
-  return docker('exec', '--env', `PGOPTIONS=${anySession}`, server.container, ...psql);
+  return docker(...server.node.engine, 'exec', '--env', `PGOPTIONS=${anySession}`, server.container, ...psql);
 }
 
 /** WAL that no other server has, more than waits in their sockets: whatever streams is stopped until the server ends. */
 export async function writeAlone(server: FaultServer): Promise<void> {
   const stop = "pkill -STOP -f 'postgres: .*walsender .* streaming'";
-  await docker('exec', '--detach', server.container, 'sh', '-c', `while true; do ${stop}; sleep 0.02; done`);
+  await docker(
+    ...server.node.engine,
+    'exec',
+    '--detach',
+    server.container,
+    'sh',
+    '-c',
+    `while true; do ${stop}; sleep 0.02; done`,
+  );
   const isStopped = async () => server.exec('sh', '-c', "ps -o stat= -C postgres | grep -c '^T' || true");
   await eventually('its streams to stop', isStopped, (stopped) => Number(stopped) > 0, 10_000);
   const fill = "CREATE TABLE public.alone AS SELECT repeat('x', 1000) FROM generate_series(1, 60000)";

@@ -1,5 +1,5 @@
 /** Test hosts on this machine, and an operator who reaches them by SSH. It needs Linux and root. */
-import { mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import type { Endpoint } from '../../cluster/endpoints.js';
@@ -14,17 +14,8 @@ import { Network } from './rig/network.js';
 
 export type { TestHost };
 
-/** By program, its package in Debian. */
-const packages = {
-  ssh: 'openssh-client',
-  sshd: 'openssh-server',
-  ip: 'iproute2',
-  nft: 'nftables',
-  psql: 'postgresql-client',
-  tcpdump: 'tcpdump',
-  vde_switch: 'vde-switch',
-  wirefilter: 'vde-wirefilter',
-};
+/** A line for each program that is needed, with its package in Debian. CI installs by the same list. */
+const programs = join(import.meta.dirname, 'rig', 'programs.txt');
 
 let opened = 0;
 
@@ -108,7 +99,8 @@ async function expectEquipped(): Promise<void> {
     throw new Error('test hosts need namespaces and loop devices; run this as root on Linux');
   }
   const missing: string[] = [];
-  for (const [program, name] of Object.entries(packages)) {
+  for (const line of readFileSync(programs, 'utf8').trim().split('\n')) {
+    const [program = '', name = ''] = line.split(' ');
     if ((await run('sh', ['-c', `command -v ${program}`])).status !== 0) missing.push(name);
   }
   if (missing.length > 0) throw new Error(`test hosts need more programs: apt-get install ${missing.join(' ')}`);

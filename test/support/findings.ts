@@ -19,10 +19,10 @@ export function searchForFinding(container: string, said: string): void {
   if (what !== undefined) found.push(`${container}:\n${what}`);
 }
 
-/** To be called before a container is removed, since its log goes with it. */
-export function searchLogForFinding(container: string): void {
+/** To be called before a container is removed, since its log goes with it. @param engine options of docker */
+export function searchLogForFinding(container: string, engine: readonly string[] = []): void {
   const options = { encoding: 'utf8', timeout: 60_000, maxBuffer: 512 * 1024 * 1024 } as const;
-  const { error, stdout, stderr } = spawnSync('docker', ['logs', container], options);
+  const { error, stdout, stderr } = spawnSync('docker', [...engine, 'logs', container], options);
   if (error === undefined) searchForFinding(container, stdout + stderr);
   else found.push(`${container}: its log could not be read: ${error.message}`);
 }

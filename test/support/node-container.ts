@@ -1,6 +1,7 @@
 /** One node in a container of its own, without Terraform. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { inspect } from 'node:util';
+import { defaultPorts } from '../../cluster/endpoints.js';
 import { eventually } from './eventually.js';
 import { searchLogForFinding } from './findings.js';
 
@@ -36,7 +37,7 @@ export interface Place {
 export interface NodeContainerProps {
   readonly place: Place;
   readonly name: string;
-  /** 1 to 9; Raft's port is 7000 more. */
+  /** 1 to 9; on the local engine, Raft's port is 7000 more. */
   readonly id: number;
   /** Lines of postgresql.conf. @default a small shared_buffers */
   readonly settings?: string | undefined;
@@ -44,12 +45,18 @@ export interface NodeContainerProps {
   readonly volume?: string | undefined;
   /** More arguments of `docker run`. @default none */
   readonly options?: readonly string[] | undefined;
+  /** A machine of its own, whose network it uses. @default - the local engine, and the network of `place` */
+  readonly host?: { readonly engine: readonly string[]; readonly address: string } | undefined;
 }
 
 export class NodeContainer {
   readonly name: string;
   readonly id: number;
   readonly hostname: string;
+  /** Where the other nodes reach it. */
+  readonly address: string;
+  /** Options of docker that choose its engine. */
+  readonly engine: readonly string[];
   readonly raftPort: number;
   readonly volume: string;
 
@@ -57,50 +64,58 @@ export class NodeContainer {
     this.name = props.name;
     this.id = props.id;
     this.hostname = `${props.place.prefix}-${props.name}`;
-    this.raftPort = 7000 + props.id;
+    this.address = props.host?.address ?? this.hostname;
+    this.engine = props.host?.engine ?? [];
+    this.raftPort = props.host === undefined ? 7000 + props.id : defaultPorts.raft;
     this.volume = props.volume ?? `${this.hostname}-data`;
   }
 
   /** `<name>=<host>:<port>`, as in pgraft.initial_cluster. */
   get member(): string {
-    return `${this.name}=${this.hostname}:${this.raftPort}`;
+    return `${this.name}=${this.address}:${this.raftPort}`;
   }
 
   /** A container on the node's volume, as the stack declares it. */
   create(): void {
-    const { place, settings = "shared_buffers = '32MB'", options = [] } = this.props;
+    const { place, settings = "shared_buffers = '32MB'", options = [], host } = this.props;
+    const network = host === undefined ? place.network : 'host';
     docker([
-      ...['run', '--detach', '--name', this.hostname, '--hostname', this.hostname, '--network', place.network],
+      ...this.engine,
+      ...['run', '--detach', '--name', this.hostname, '--hostname', this.hostname, '--network', network],
       ...['--volume', `${this.volume}:/var/lib/postgresql`, '--stop-timeout', '40', '--restart', 'unless-stopped'],
       // to load its filter is a quarter of each `docker exec`, of which there are thousands; the clusters of other tests have it
       ...['--security-opt', 'seccomp=unconfined'],
       ...['--env', `PGRAFT_NODE_ID=${this.id}`, '--env', `PGRAFT_NAME=${this.name}`],
-      ...['--env', `PGRAFT_LISTEN_ADDRESS=0.0.0.0:${this.raftPort}`],
-      ...['--env', `PGRAFT_ADVERTISE_ADDRESS=${this.hostname}:${this.raftPort}`],
+      ...['--env', `PGRAFT_LISTEN_ADDRESS=${host?.address ?? '0.0.0.0'}:${this.raftPort}`],
+      ...['--env', `PGRAFT_ADVERTISE_ADDRESS=${this.address}:${this.raftPort}`],
       ...['--env', `PGRAFT_POSTGRES_SETTINGS=${settings}`, ...options, place.image],
     ]);
   }
 
   /** Remove the container, not its volume. */
   removeContainer(): void {
-    searchLogForFinding(this.hostname);
-    docker(['rm', '--force', this.hostname]);
+    searchLogForFinding(this.hostname, this.engine);
+    docker([...this.engine, 'rm', '--force', this.hostname]);
   }
 
   dispose(): void {
-    searchLogForFinding(this.hostname);
-    spawnSync('docker', ['rm', '--force', '--volumes', this.hostname], { timeout: commandDeadline });
-    spawnSync('docker', ['volume', 'rm', '--force', this.volume], { timeout: commandDeadline });
+    searchLogForFinding(this.hostname, this.engine);
+    spawnSync('docker', [...this.engine, 'rm', '--force', '--volumes', this.hostname], { timeout: commandDeadline });
+    spawnSync('docker', [...this.engine, 'volume', 'rm', '--force', this.volume], { timeout: commandDeadline });
   }
 
   exec(command: readonly string[], input = ''): string {
-    return docker(['exec', '--interactive', this.hostname, ...command], input);
+    return docker([...this.engine, 'exec', '--interactive', this.hostname, ...command], input);
   }
 
   /** A command that may fail: its exit status and what it printed. @throws Error at the deadline, which is no refusal */
   attempt(command: readonly string[]): { status: number | null; stdout: string; stderr: string } {
     const options = { encoding: 'utf8', timeout: commandDeadline } as const;
-    const { error, status, stdout, stderr } = spawnSync('docker', ['exec', this.hostname, ...command], options);
+    const { error, status, stdout, stderr } = spawnSync(
+      'docker',
+      [...this.engine, 'exec', this.hostname, ...command],
+      options,
+    );
     if (error !== undefined) throw error;
     return { status, stdout, stderr };
   }
@@ -124,14 +139,14 @@ export class NodeContainer {
 
   log(): string {
     const options = { encoding: 'utf8', timeout: commandDeadline, maxBuffer: 64 * 1024 * 1024 } as const;
-    const { error, stdout, stderr } = spawnSync('docker', ['logs', this.hostname], options);
+    const { error, stdout, stderr } = spawnSync('docker', [...this.engine, 'logs', this.hostname], options);
     // a part of the log would pass for one in which nothing bad is said
     if (error !== undefined) throw error;
     return stdout + stderr;
   }
 
   inspect(format: string): string {
-    return docker(['inspect', '--format', format, this.hostname]).trim();
+    return docker([...this.engine, 'inspect', '--format', format, this.hostname]).trim();
   }
 
   /** Wait until `pgraft-node state` says all of `wanted`. */

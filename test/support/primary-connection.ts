@@ -36,6 +36,11 @@ interface ParameterStatus {
 /** A host that has not answered by then does not keep the client from the next one, as in RFC 8305. */
 const attemptDelay = 150;
 
+/** node-postgres uses TLS there, and accepts any certificate: what clients verify has tests of its own. */
+export function encrypted(endpoint: Endpoint): Endpoint & Pick<pg.ClientConfig, 'ssl'> {
+  return { ...endpoint, ssl: { rejectUnauthorized: false } };
+}
+
 /** Hosts and login of a connection URL with several hosts. */
 export function readUrl(url: string): { endpoints: Endpoint[]; login: Login } {
   const parts = /^postgresql:\/\/([^:]+):([^@]+)@([^/]+)\/([^?]+)/.exec(url.trim());

@@ -65,14 +65,14 @@ class Campaign {
 
   /** @returns undefined after a finding: the cluster got stuck without any fault */
   async #open(nodes: number, disks: boolean): Promise<Stage | undefined> {
-    const { seed, backups = false, mutant, tell } = this.options;
+    const { seed, mix, backups = false, mutant, tell } = this.options;
     const failed = async (cluster: FaultCluster) => {
       const directory = mkdtempSync(join(tmpdir(), `pgraft-faults-seed-${seed}-ageing-`));
       await cluster.saveLogs(directory);
       tell(`  seed ${seed}, before the first fault; logs of all servers: ${directory}`);
     };
     try {
-      return await openStage({ nodes, disks, backups, image: mutant?.image, failed });
+      return await openStage({ nodes, disks, hosts: mix === 'hosts', backups, image: mutant?.image, failed });
     } catch (error) {
       if (!(error instanceof UserError)) throw error;
       tell(`  stuck: ${error.message}`);
@@ -104,7 +104,7 @@ class Campaign {
 
   #lacks(what: string): void {
     const { goals, mix, tell } = this.options;
-    if (goals.powerCuts !== undefined || mix === 'power' || mix === 'old-age') {
+    if (goals.powerCuts !== undefined || mix === 'power' || mix === 'old-age' || mix === 'hosts') {
       throw new UserError(`no power can be cut: on this machine ${what}; run it as root where the Docker engine runs`);
     }
     tell(`on this machine ${what}, and kills stand in for power cuts`);

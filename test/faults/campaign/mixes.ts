@@ -5,7 +5,7 @@ import { losses } from '../verbs/losses.js';
 import { processNames } from '../verbs/processes.js';
 import type { Act, Burst, Cut, Mix, OccasionName, Round, SideLoadName, Step } from './schedule.js';
 
-export const mixes: readonly Mix[] = ['all', 'failovers', 'power', 'old-age'];
+export const mixes: readonly Mix[] = ['all', 'failovers', 'power', 'old-age', 'hosts'];
 
 export const sideLoads: readonly SideLoadName[] = [
   'bulk writes',
@@ -83,6 +83,15 @@ function faultsOf(mix: Exclude<Mix, 'old-age'>, nodes: number, number: number): 
       return weighted([10, deposal(nodes)], [withOthers, fc.record({ strikes: atOnce })], [withPairs, split(nodes)]);
     case 'power':
       return weighted([1, powerCut(nodes, number % 3 === 0 ? 'all' : 'some')]);
+    case 'hosts':
+      return weighted(
+        [8 * withOthers, badNetwork(nodes)],
+        [2 * withPairs, split(nodes)],
+        [4, powerCut(nodes, 'some')],
+        [1, powerCut(nodes, 'all')],
+        [3, someSteps(nodes)],
+        [withOthers, lossy(nodes)],
+      );
   }
 }
 
@@ -132,6 +141,30 @@ function someSteps(nodes: number): fc.Arbitrary<Partial<Faults>> {
   return fc.record({
     victims: order(nodes).map((all) => all.slice(0, minority)),
     steps: fc.array(stepArbitrary(minority, nodes), { minLength: 1, maxLength: 3 }),
+  });
+}
+
+/** Long enough for an election. Of a partition, half are between two servers only. */
+function badNetwork(nodes: number): fc.Arbitrary<Partial<Faults>> {
+  const minority = minorityOf(nodes);
+  const partition = fc.record({
+    verb: fc.constant('partition'),
+    direction: fc.constantFrom('to', 'from', 'to and from'),
+    peer: fc.option(fc.constantFrom(...positionsOf(nodes)), { nil: undefined, freq: 2 }),
+  });
+  const loss = fc.record({ verb: fc.constant('loseSomePackets'), percent: fc.constantFrom(2, 10, 30, 60) });
+  const act: fc.Arbitrary<Act> = fc.oneof(
+    { weight: 4, arbitrary: partition },
+    { weight: 2, arbitrary: loss },
+    { weight: 1, arbitrary: fc.record({ verb: fc.constant('disconnect') }) },
+  );
+  const lasts = fc.integer({ min: failover, max: longestBlock });
+  return fc.record({
+    victims: order(nodes).map((all) => all.slice(0, minority)),
+    steps: fc.array(fc.record({ victim: fc.nat(minority - 1), act, at: times.at, lasts }), {
+      minLength: 1,
+      maxLength: 3,
+    }),
   });
 }
 

@@ -1,5 +1,7 @@
 /** A PostgreSQL beside the cluster, from which the cluster has a subscription. */
+import type { Endpoint } from '../../../cluster/endpoints.js';
 import { UserError } from '../../../scripts/lib/errors.js';
+import type { Rig, TestHost } from '../../hosts/rig.js';
 import { eventually } from '../../support/eventually.js';
 import { openSession, type Login } from '../../support/primary-connection.js';
 import { SessionLoop } from '../../support/session-loop.js';
@@ -41,13 +43,19 @@ export class Publisher {
   #rows = 0;
   #writes: SessionLoop | undefined;
 
-  private constructor(private readonly container: string) {}
+  private constructor(
+    private readonly container: string,
+    /** Beside a cluster on test hosts it has one of its own, whose power stays on. */
+    private readonly host: TestHost | undefined,
+  ) {}
 
   /** Start it on the cluster's network, subscribe the cluster to its table `published`, and go on writing to that. */
   static async open(cluster: FaultCluster, image: string): Promise<Publisher> {
-    const publisher = new Publisher(cluster.network.replace(/network$/, 'publisher'));
+    const host = await cluster.rig?.addHost();
+    await host?.load(image);
+    const publisher = new Publisher(cluster.network.replace(/network$/, 'publisher'), host);
     try {
-      await publisher.#start(cluster.network, image);
+      await publisher.#start(cluster, image);
       await publisher.#subscribe(cluster);
       return publisher;
     } catch (error) {
@@ -84,17 +92,27 @@ export class Publisher {
 
   async remove(): Promise<void> {
     await this.#writes?.end();
-    await run('docker', ['rm', '--force', '--volumes', this.container]);
+    await run('docker', [...this.#engine, 'rm', '--force', '--volumes', this.container]);
   }
 
-  async #start(network: string, image: string): Promise<void> {
-    const name = ['--name', this.container, '--hostname', this.container, '--network', network];
-    const idle = ['--init', '--no-healthcheck', '--entrypoint', 'sleep', image, 'infinity'];
-    await docker('run', '--detach', ...name, '--publish', '127.0.0.1::5432', ...idle);
-    const shell = ['exec', '--interactive', this.container, 'bash', '-c', initialize];
-    await mustRun('docker', shell, { input: settings, deadline: startDeadline });
+  get #engine(): readonly string[] {
+    return this.host?.engine ?? [];
+  }
+
+  async #endpoint(rig: Rig | undefined): Promise<Endpoint> {
+    if (rig !== undefined && this.host !== undefined) return rig.forward(this.host, 5432);
     const [published = ''] = await dockerLines('port', this.container, '5432/tcp');
-    const endpoint = { host: '127.0.0.1', port: Number(published.split(':').at(-1)) };
+    return { host: '127.0.0.1', port: Number(published.split(':').at(-1)) };
+  }
+
+  async #start({ network, rig }: FaultCluster, image: string): Promise<void> {
+    const name = ['--name', this.container, '--hostname', this.container];
+    const reach = rig === undefined ? ['--network', network, '--publish', '127.0.0.1::5432'] : ['--network', 'host'];
+    const idle = ['--init', '--no-healthcheck', '--entrypoint', 'sleep', image, 'infinity'];
+    await docker(...this.#engine, 'run', '--detach', ...name, ...reach, ...idle);
+    const shell = [...this.#engine, 'exec', '--interactive', this.container, 'bash', '-c', initialize];
+    await mustRun('docker', shell, { input: settings, deadline: startDeadline });
+    const endpoint = await this.#endpoint(rig);
     const open = async () => openSession(endpoint, login, { patience });
     const session = await open();
     try {
@@ -117,7 +135,7 @@ export class Publisher {
     const primary = await cluster.primary();
     // no key: a row that comes twice must be seen, not refused
     await primary.query('CREATE TABLE published (id int)', [], inApplication);
-    const connection = `host=${this.container} user=${login.user} dbname=${login.database}`;
+    const connection = `host=${this.host?.address ?? this.container} user=${login.user} dbname=${login.database}`;
     const subscribe = `CREATE SUBSCRIPTION published CONNECTION '${connection}' PUBLICATION published`;
     await primary.query(subscribe, [], inApplication, startDeadline);
   }

@@ -9,7 +9,15 @@ import { fillDisk } from '../verbs/disk.js';
 import { lose } from '../verbs/losses.js';
 import { saturate } from '../verbs/machine.js';
 import { removeAndAdd, switchover } from '../verbs/membership.js';
-import { blockPostgres, blockRaft, disconnect, loseLargePackets, partition, split } from '../verbs/network.js';
+import {
+  blockPostgres,
+  blockRaft,
+  disconnect,
+  loseLargePackets,
+  loseSomePackets,
+  partition,
+  split,
+} from '../verbs/network.js';
 import { powerCut } from '../verbs/power.js';
 import { killProcess, NoSuchProcessError, stopProcess } from '../verbs/processes.js';
 import { pauseReplay } from '../verbs/replay.js';
@@ -211,6 +219,8 @@ function faultOf(cluster: FaultCluster, server: FaultServer, act: Act, ordered: 
       return blockRaft(cluster, server);
     case 'loseLargePackets':
       return loseLargePackets(cluster, server);
+    case 'loseSomePackets':
+      return loseSomePackets(server, act.percent);
     case 'removeAndAdd':
       return removeAndAdd(cluster, server, ordered[act.asked] ?? server);
     case 'killProcess':

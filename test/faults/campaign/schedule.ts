@@ -12,6 +12,7 @@ export type Step = Victimized & Timed;
 export type Act =
   | { readonly verb: 'kill' | 'stop' | 'restart' | 'pause' | 'disconnect' | 'fillDisk' | 'switchover' }
   | { readonly verb: 'blockPostgres' | 'blockRaft' | 'loseLargePackets' }
+  | { readonly verb: 'loseSomePackets'; readonly percent: number }
   | { readonly verb: 'killProcess' | 'stopProcess'; readonly process: ProcessName }
   | {
       readonly verb: 'partition';
@@ -37,8 +38,11 @@ export type SideLoadName =
 
 export type OccasionName = 'a clone' | 'a rewind' | 'a roll' | 'a removal' | 'an addition';
 
-/** Which faults are drawn: every kind, mostly those that depose the primary, power cuts alone, or the last two in turn. */
-export type Mix = 'all' | 'failovers' | 'power' | 'old-age';
+/**
+ * Which faults are drawn: every kind, mostly those that depose the primary, power cuts alone, or the last two in turn. With `hosts`
+ * the servers are on test hosts, and most faults are of their network and their power.
+ */
+export type Mix = 'all' | 'failovers' | 'power' | 'old-age' | 'hosts';
 
 /** What is written before the faults of a round. */
 export interface Burst {
@@ -131,6 +135,7 @@ function who(position: number): string {
 
 function moreOf(act: Act, victim: number | undefined): string {
   if ('process' in act) return ` ${act.process}`;
+  if ('percent' in act) return ` ${act.percent}%`;
   if (act.verb === 'removeAndAdd') return ` by ${who(act.asked)}`;
   if (act.verb !== 'partition') return '';
   return ` ${act.direction} ${act.peer === undefined || act.peer === victim ? 'all' : who(act.peer)}`;

@@ -123,12 +123,12 @@ class Backups implements SideLoad {
   }
 }
 
-async function backUp({ container }: FaultServer): Promise<void> {
-  const login = 'host=127.0.0.1 user=pgraft_replication';
+async function backUp({ container, host, node }: FaultServer): Promise<void> {
+  const login = `host=${host?.address ?? '127.0.0.1'} user=pgraft_replication`;
   const options = `--pgdata - --format tar --wal-method none --checkpoint fast --max-rate ${backup.rate}`;
   const command = `timeout ${backup.seconds} pg_basebackup ${options} --dbname '${login}' >/dev/null`;
   const environment = ['--env', 'PGPASSFILE=/var/lib/postgresql/cluster/replication.pgpass'];
   await inTurn([container], async () => {
-    await docker('exec', '--detach', ...environment, container, 'bash', '-c', command);
+    await docker(...node.engine, 'exec', '--detach', ...environment, container, 'bash', '-c', command);
   });
 }

@@ -1,4 +1,6 @@
 /** An aged cluster with its clients, on which rounds are played. */
+import { issueCertificates } from '../../hosts/certificates.js';
+import { openRig } from '../../hosts/rig.js';
 import { eventually } from '../../support/eventually.js';
 import { ensureImage } from '../../support/image.js';
 import { WriteLoad } from '../../support/write-load.js';
@@ -17,6 +19,8 @@ import type { Totals } from './totals.js';
 export interface StageOptions {
   readonly nodes: number;
   readonly disks: boolean;
+  /** Each server is on a test host of its own, with TLS. */
+  readonly hosts: boolean;
   readonly backups: boolean;
   readonly image: string | undefined;
   /** Gets a cluster that could not be aged, before it is removed. */
@@ -57,9 +61,10 @@ const ageQuery = `
          (lsn - '0/0')::float8 AS "walBytes", snapshot_index::float8 AS snapshot
   FROM pg_current_wal_lsn() AS lsn, pgraft_log_get_stats()`;
 
-export async function openStage({ nodes, disks, backups, image, failed }: StageOptions): Promise<Stage> {
+export async function openStage(options: StageOptions): Promise<Stage> {
+  const { disks, backups, failed } = options;
   const logsRead = new Date();
-  const cluster = await FaultCluster.form(nodes, { disk: disks ? disk : undefined, settings: smallLimits, image });
+  const cluster = await form(options);
   let ledger: Ledger | undefined;
   let publisher: Publisher | undefined;
   try {
@@ -75,9 +80,25 @@ export async function openStage({ nodes, disks, backups, image, failed }: StageO
     return { cluster, ledger, publisher, store, able, cuts: [], logsRead, age: young, load: await beginLoad(cluster) };
   } catch (error) {
     await Promise.allSettled([ledger?.end(), publisher?.remove(), failed(cluster)]);
-    cluster.remove();
+    await remove(cluster);
     throw error;
   }
+}
+
+async function form({ nodes, disks, hosts, image }: StageOptions): Promise<FaultCluster> {
+  if (!hosts) return FaultCluster.form(nodes, { disk: disks ? disk : undefined, settings: smallLimits, image });
+  const rig = await openRig(nodes, { disk: { megabytes: disk, holds: 'volumes' } });
+  try {
+    return await FaultCluster.formOn(rig, { settings: smallLimits, image, tls: (await issueCertificates(rig)).lines });
+  } catch (error) {
+    await rig.close();
+    throw error;
+  }
+}
+
+async function remove(cluster: FaultCluster): Promise<void> {
+  if (cluster.rig === undefined) cluster.remove();
+  else await cluster.rig.close();
 }
 
 /** The rows of the ended load become a table that is left alone. */
@@ -99,9 +120,9 @@ export async function countAge(stage: Stage, totals: Totals): Promise<void> {
 }
 
 export async function closeStage({ cluster, load, ledger, publisher }: Stage, totals: Totals): Promise<void> {
-  await Promise.all([load.end(), ledger.end(), publisher.remove()]).finally(() => {
+  await Promise.all([load.end(), ledger.end(), publisher.remove()]).finally(async () => {
     totals.acknowledged += load.acknowledged;
-    cluster.remove();
+    await remove(cluster);
   });
 }
 

@@ -1,7 +1,7 @@
 /** Faults of whole servers, as an operator or the machine makes them. */
 import { pauseContainer } from '../../support/pause-container.js';
 import { docker } from '../../support/shell.js';
-import type { Fault, Victim } from '../fault.js';
+import { engineOf, type Fault, type Victim } from '../fault.js';
 import { inTurn } from '../turns.js';
 
 export function kill(...servers: Victim[]): Fault {
@@ -16,7 +16,7 @@ export function restart(server: Victim): Fault {
   return {
     what: `docker restart ${server.name}`,
     inject: async () => {
-      await docker('restart', server.container);
+      await docker(...engineOf(server), 'restart', server.container);
     },
     heal: async () => start(server),
   };
@@ -28,12 +28,13 @@ export function pause(...servers: Victim[]): Fault {
     inject: async () => {
       const containers = servers.map(({ container }) => container);
       await inTurn(containers, async () => {
-        for (const container of containers) await pauseContainer(container);
+        for (const server of servers) await pauseContainer(server.container, engineOf(server));
       });
     },
     heal: async () => {
       for (const server of servers) {
-        if ((await server.containerState()) === 'paused') await docker('unpause', server.container);
+        if ((await server.containerState()) === 'paused')
+          await docker(...engineOf(server), 'unpause', server.container);
       }
     },
   };
@@ -41,7 +42,7 @@ export function pause(...servers: Victim[]): Fault {
 
 /** Start it unless it runs. */
 export async function start(server: Victim): Promise<void> {
-  await docker('start', server.container);
+  await docker(...engineOf(server), 'start', server.container);
 }
 
 /** They are started in the order of `servers`, each as soon as the one before has been. */
@@ -49,7 +50,9 @@ function down(how: 'kill' | 'stop', servers: readonly Victim[]): Fault {
   return {
     what: `docker ${how} ${namesOf(servers)}`,
     inject: async () => {
-      await docker(how, ...servers.map(({ container }) => container));
+      if (servers.every(({ host }) => host === undefined))
+        await docker(how, ...servers.map(({ container }) => container));
+      else await Promise.all(servers.map(async (server) => docker(...engineOf(server), how, server.container)));
     },
     heal: async () => {
       for (const server of servers) await start(server);

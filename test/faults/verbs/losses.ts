@@ -1,9 +1,8 @@
 /** Losses of what a server keeps on its disk, as when files are deleted, or the disk is replaced by an empty one. */
 import { eventually } from '../../support/eventually.js';
-import { docker } from '../../support/shell.js';
 import type { FaultCluster, FaultServer } from '../fault-cluster.js';
 import type { Fault } from '../fault.js';
-import { start } from './containers.js';
+import { kill, start } from './containers.js';
 
 /** What is lost, and how: in the volume's directory, while the server is down. */
 const removals = {
@@ -26,7 +25,7 @@ export function lose(cluster: FaultCluster, server: FaultServer, loss: Loss): Fa
   return {
     what: `docker kill ${server.name}, whose ${loss} is lost`,
     inject: async () => {
-      await docker('kill', server.container);
+      await kill(server).inject();
       await server.onVolume(removals[loss]);
     },
     heal: async () => {

@@ -42,9 +42,9 @@ export async function removeMember(cluster: FaultCluster, server: FaultServer, f
 
 /** @throws UserError when it is not a voter at the deadline */
 export async function addMember(cluster: FaultCluster, server: FaultServer, first?: FaultServer): Promise<void> {
-  const { container, id, node } = server;
+  const { id, node } = server;
   const add = async (asked: FaultServer) => {
-    return call(asked, 'SELECT pgraft_add_node($1, $2, $3)', [id, container, node.raftPort]);
+    return call(asked, 'SELECT pgraft_add_node($1, $2, $3)', [id, node.address, node.raftPort]);
   };
   await settle(`${server.name} to be a voter`, cluster, server, { wanted: 'voter', ask: add, first });
 }

@@ -1,6 +1,9 @@
 /** Faults of the network: servers cut off altogether, or packets lost in one direction. */
 import { isIPv4 } from 'node:net';
+import { setLoss } from '../../hosts/rig/loss.js';
+import { operatorAddress, subnet } from '../../hosts/rig/network.js';
 import { docker, dockerLines, mustRun, run } from '../../support/shell.js';
+import type { TestHost } from '../../hosts/rig.js';
 import type { FaultCluster, FaultServer } from '../fault-cluster.js';
 import type { Fault, Victim } from '../fault.js';
 import { inTurn } from '../turns.js';
@@ -10,6 +13,8 @@ export type Direction = 'to' | 'from' | 'to and from';
 
 /** As an operator does it: the server loses its address, its clients lose it too. In turns, as two of them may be healed at once. */
 export function disconnect(cluster: { readonly network: string }, ...servers: Victim[]): Fault {
+  const hosts = servers.flatMap(({ host }) => host ?? []);
+  if (hosts.length > 0) return cutOff(hosts);
   const isConnected = async ({ container }: Victim) => {
     const format = '{{range $name, $_ := .NetworkSettings.Networks}}{{println $name}}{{end}}';
     return (await dockerLines('inspect', '--format', format, container)).includes(cluster.network);
@@ -31,12 +36,34 @@ export function disconnect(cluster: { readonly network: string }, ...servers: Vi
   };
 }
 
+function cutOff(hosts: readonly TestHost[]): Fault {
+  return {
+    what: `take down the link of ${hosts.map(({ id }) => `host ${id}`).join(', ')}`,
+    inject: async () => {
+      await Promise.all(hosts.map(async (host) => host.cut()));
+    },
+    heal: async () => {
+      await Promise.all(hosts.map(async (host) => host.heal()));
+    },
+  };
+}
+
+/** That share of the packets for its machine is lost at random, those of clients too. Only for servers on test hosts. */
+export function loseSomePackets({ name, host }: FaultServer, percent: number): Fault {
+  if (host === undefined) throw new Error(`${name} is on no test host`);
+  return {
+    what: `lose ${percent}% of the packets for ${name}`,
+    inject: async () => setLoss(host, percent),
+    heal: async () => setLoss(host, 0),
+  };
+}
+
 /** Packets of `server` to, from, or to and from, the other servers are lost; its clients, on this machine, still reach it. */
 export function partition(cluster: FaultCluster, server: FaultServer, direction: Direction, peer?: FaultServer): Fault {
   return {
     what: `lose packets of ${server.name} ${direction} ${peer?.name ?? 'all servers'}`,
     inject: async () => {
-      const far = peer === undefined ? await othersOn(cluster.network) : { address: await addressOf(cluster, peer) };
+      const far = peer === undefined ? await othersOn(cluster, server) : { address: await addressOf(cluster, peer) };
       for (const rule of rules(direction, far)) await iptables(server, rule);
     },
     heal: async () => removeRules(server),
@@ -130,8 +157,8 @@ function toOthers(
 }
 
 async function removeRules(server: FaultServer): Promise<void> {
-  // with its container the rules went, too; a paused one has them still
-  const isUp = async () => ['running', 'paused'].includes(await server.containerState());
+  // with its container the rules went, too; a paused one has them still, and so has a test host
+  const isUp = async () => server.host !== undefined || ['running', 'paused'].includes(await server.containerState());
   if (!(await isUp())) return;
   for (const chain of ['INPUT', 'OUTPUT']) {
     await iptables(server, ['-F', chain]).catch(async (error: unknown) => {
@@ -158,14 +185,17 @@ function rules(direction: Direction, { address, gateway }: Far): string[][] {
   ]);
 }
 
-async function othersOn(network: string): Promise<Far> {
+async function othersOn({ network }: FaultCluster, { host }: FaultServer): Promise<Far> {
+  // a server on a host also reaches itself at that address
+  if (host !== undefined) return { address: subnet, gateway: `${operatorAddress},${host.address}` };
   const format = '{{range .IPAM.Config}}{{.Subnet}} {{.Gateway}}{{end}}';
   const [address = '', gateway = ''] = (await docker('network', 'inspect', '--format', format, network)).split(' ');
   return { address, gateway };
 }
 
 /** @throws NoSuchProcessError when it is down or disconnected */
-async function addressOf(cluster: FaultCluster, { name, container }: FaultServer): Promise<string> {
+async function addressOf(cluster: FaultCluster, { name, container, host }: FaultServer): Promise<string> {
+  if (host !== undefined) return host.address;
   const format = `{{with index .NetworkSettings.Networks "${cluster.network}"}}{{.IPAddress}}{{end}}`;
   const address = await docker('inspect', '--format', format, container);
   if (!isIPv4(address)) throw new NoSuchProcessError(`${name} has no address now`);
@@ -173,7 +203,11 @@ async function addressOf(cluster: FaultCluster, { name, container }: FaultServer
 }
 
 /** In the container's network; the image needs no iptables, this machine does. */
-async function iptables({ name, container }: FaultServer, rule: readonly string[]): Promise<void> {
+async function iptables({ name, container, host }: FaultServer, rule: readonly string[]): Promise<void> {
+  if (host !== undefined) {
+    await host.run(['iptables', '--wait', ...rule]);
+    return;
+  }
   const pid = await docker('inspect', '--format', '{{.State.Pid}}', container);
   if (pid === '0') throw new NoSuchProcessError(`${name} is down`);
   await mustRun('nsenter', ['--target', pid, '--net', 'iptables', '--wait', ...rule]);
@@ -181,6 +215,7 @@ async function iptables({ name, container }: FaultServer, rule: readonly string[
 
 /** Whether this machine can lose packets of a container: root of a Linux that runs the engine itself, with iptables. */
 export async function canPartition(server: FaultServer): Promise<boolean> {
+  if (server.host !== undefined) return true;
   const pid = await docker('inspect', '--format', '{{.State.Pid}}', server.container);
   const tried = run('nsenter', ['--target', pid, '--net', 'iptables', '--wait', '-L', 'INPUT', '-n']);
   return (await tried.catch(() => ({ status: 1 }))).status === 0;

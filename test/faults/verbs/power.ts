@@ -1,5 +1,9 @@
-/** Power cuts: servers stop at the same moment, and lose all that they have not synced. Only for servers with disks of their own. */
+/**
+ * Power cuts: servers stop at the same moment, and lose all that they have not synced. Only for servers with disks of their own.
+ * A test host goes down with its server.
+ */
 import { closeSync } from 'node:fs';
+import { TestHost } from '../../hosts/rig/host.js';
 import { eventually } from '../../support/eventually.js';
 import { run } from '../../support/shell.js';
 import type { FaultCluster, FaultServer } from '../fault-cluster.js';
@@ -18,24 +22,31 @@ export function powerCut(
   servers: readonly FaultServer[],
   moment?: (pathOn: PathOn) => Promise<void>,
 ): Fault {
+  const hosts = servers.flatMap(({ host }) => host ?? []);
   return {
     what: `cut the power of ${servers.map(({ name }) => name).join(' ')}`,
     inject: async () => {
       const disks = new Map<FaultServer, OpenDisk>();
       const diskOf = (server: FaultServer) => disks.get(server) as OpenDisk;
       try {
-        for (const server of cluster.servers) disks.set(server, openDisk(server.node.volume));
-        await moment?.((server, file) => pathOn(diskOf(server), file));
-        cutPower(servers.map(diskOf));
+        for (const server of cluster.servers) disks.set(server, openDisk(server.host?.name ?? server.node.volume));
+        await moment?.((server, file) => pathOn(diskOf(server), onDisk(server, file)));
+        if (hosts.length === 0) cutPower(servers.map(diskOf));
       } finally {
         for (const { descriptor } of disks.values()) closeSync(descriptor);
       }
-      await switchOff(servers);
+      await (hosts.length === 0 ? switchOff(servers) : TestHost.powerOff(hosts));
     },
     heal: async () => {
+      await Promise.all(hosts.map(async (host) => host.powerOn()));
       await Promise.all(servers.map(start));
     },
   };
+}
+
+/** The disk of a test host has all of its volumes. */
+function onDisk({ host, node }: FaultServer, file: string): string {
+  return host === undefined ? file : `${node.volume}/_data/${file}`;
 }
 
 /** Repeated, because a server whose disk has gone may end by itself, and Docker then restarts it. */

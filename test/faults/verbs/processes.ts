@@ -1,6 +1,6 @@
 /** Faults of single processes inside a server: killed, or stopped for a while. */
 import { run, type Ended } from '../../support/shell.js';
-import type { Fault, Victim } from '../fault.js';
+import { engineOf, type Fault, type Victim } from '../fault.js';
 import { inTurn } from '../turns.js';
 
 /** Titles of the processes, for pgrep; the first that is there is taken. A server has some only in recovery, or only when not. */
@@ -57,8 +57,9 @@ async function find(server: Victim, name: ProcessName): Promise<string> {
 }
 
 /** Whatever its status. */
-async function execIn({ container }: Victim, ...args: readonly string[]): Promise<Ended> {
-  return inTurn([container], async () => run('docker', ['exec', container, ...args]));
+async function execIn(server: Victim, ...args: readonly string[]): Promise<Ended> {
+  const { container } = server;
+  return inTurn([container], async () => run('docker', [...engineOf(server), 'exec', container, ...args]));
 }
 
 /** There is nothing to break: the server is starting, or is down. */

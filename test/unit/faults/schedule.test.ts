@@ -54,6 +54,17 @@ describe('the rounds of a fault campaign', () => {
     expect(new Set(asked.map(({ asked: position }) => position))).toEqual(new Set([0, 1, 2, 3, 4]));
   });
 
+  it('have on hosts one-way and partial partitions, packet loss, and power cuts of some and of all', () => {
+    const all = roundsOn(5, 'hosts', 60);
+    const acts = all.flatMap(({ steps }) => steps.map(({ act }) => act));
+    const partitions = acts.filter((act) => act.verb === 'partition');
+    expect(new Set(partitions.map(({ direction }) => direction))).toEqual(new Set(['to', 'from', 'to and from']));
+    expect(new Set(partitions.map(({ peer }) => peer === undefined))).toEqual(new Set([true, false]));
+    expect(acts.map(({ verb }) => verb)).toContain('loseSomePackets');
+    const cuts = all.filter(({ cut }) => cut !== undefined);
+    expect(new Set(cuts.map(({ victims }) => victims.length === 5))).toEqual(new Set([true, false]));
+  });
+
   it('use every verb, every loss and every load, and clusters of three, five and one', () => {
     const all = [1, 2, 3, 4].flatMap(rounds);
     const verbs = new Set(all.flatMap(({ steps }) => steps.map(({ act }) => act.verb)));
