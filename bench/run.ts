@@ -17,7 +17,11 @@ const command = new Command('bench')
   .option('--list', 'name the benchmarks and run none')
   .option('--runs <n>', 'how often to measure each', positive)
   .option('--only <cases>', 'of a benchmark with cases, such as outage: these only, with commas between', words)
-  .option('--minutes <m>', 'of false-failover: how long each case lasts; of idle: how long it looks', minutes)
+  .option(
+    '--minutes <m>',
+    'of false-failover and hosts-delay: how long each case lasts; of idle: how long it looks',
+    minutes,
+  )
   .option('--svg <file>', 'of timeline: where to write the picture')
   .option('--beside <revision>', 'of everyday, revisions and throughput: the revision to compare this checkout with')
   .option(

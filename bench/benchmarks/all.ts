@@ -6,6 +6,8 @@ import { deploy, destroy, imageSize, noOp, plan, start } from './commands.js';
 import { disaster } from './disaster.js';
 import { everyday } from './everyday.js';
 import { falseFailover } from './false-failover.js';
+import { hostsDelay } from './hosts-delay.js';
+import { hostsOutage } from './hosts-outage.js';
 import { idle } from './idle.js';
 import { loads } from './loads.js';
 import { outage } from './outage.js';
@@ -16,6 +18,7 @@ import { session } from './session.js';
 import { sqlFunctions } from './sql-functions.js';
 import { throughput } from './throughput.js';
 import { timeline } from './timeline.js';
+import { tls } from './tls.js';
 import { verify } from './verify.js';
 
 export const benchmarks: readonly Benchmark[] = [
@@ -44,4 +47,7 @@ export const benchmarks: readonly Benchmark[] = [
   pooler,
   session,
   verify,
+  hostsOutage,
+  hostsDelay,
+  tls,
 ];

@@ -63,33 +63,43 @@ export const falseFailover: Benchmark = {
 async function measureCase(one: Case, milliseconds: number, signal: AbortSignal): Promise<Series[]> {
   const cluster = await FaultCluster.form(nodes);
   try {
-    await whole(cluster, deadline);
-    const load = await WriteLoad.begin({ endpoints: cluster.endpoints, login: application, clients, patience, pace });
-    try {
-      const series = await measureDuring(one.fault(cluster, milliseconds), milliseconds, cluster, load, signal);
-      return series.map((each) => ({ ...each, what: `${one.what}, ${milliseconds / 60_000} min: ${each.what}` }));
-    } finally {
-      await load.end();
-    }
+    const fault = one.fault(cluster, milliseconds);
+    const series = await underWrites(cluster, async (load) =>
+      watchForFailovers(cluster, load, milliseconds, signal, fault),
+    );
+    return series.map((each) => ({ ...each, what: `${one.what}, ${milliseconds / 60_000} min: ${each.what}` }));
   } finally {
     cluster.remove();
   }
 }
 
-async function measureDuring(
-  fault: Fault,
-  milliseconds: number,
+/** Once the cluster is whole. */
+export async function underWrites<T>(cluster: FaultCluster, work: (load: WriteLoad) => Promise<T>): Promise<T> {
+  await whole(cluster, deadline);
+  const load = await WriteLoad.begin({ endpoints: cluster.endpoints, login: application, clients, patience, pace });
+  try {
+    return await work(load);
+  } finally {
+    await load.end();
+  }
+}
+
+/** @param fault is there all the time. @default - none */
+export async function watchForFailovers(
   cluster: FaultCluster,
   load: WriteLoad,
+  milliseconds: number,
   signal: AbortSignal,
+  fault?: Fault,
 ): Promise<Series[]> {
   const before = await cluster.primary();
   const status = await before.status();
   const since = performance.now();
-  const busy = await during(fault, async () => {
+  const wait = async () => {
     await sleep(milliseconds, undefined, { signal });
     return loadavg()[0] ?? 0;
-  });
+  };
+  const busy = await (fault === undefined ? wait() : during(fault, wait));
   const gap = longestGap(load.acknowledgedWrites(), since, performance.now());
   const { lost, stale, stuck } = await verify(cluster, load, deadline);
   if (stuck !== undefined) throw new Error(`not every server serves at the end: ${stuck}`);

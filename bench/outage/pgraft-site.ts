@@ -26,7 +26,11 @@ export class PgraftSite implements Site {
 
   /** @param label where it is one of several @param image @default - that of this checkout */
   static async form(label?: string, image?: string): Promise<PgraftSite> {
-    const cluster = await FaultCluster.form(nodes, { image });
+    return PgraftSite.on(await FaultCluster.form(nodes, { image }), label);
+  }
+
+  /** The cluster is removed with the site. */
+  static async on(cluster: FaultCluster, label?: string): Promise<PgraftSite> {
     try {
       await whole(cluster, deadline);
       const { endpoints } = cluster;
