@@ -20,7 +20,7 @@ const forClusters = Math.min(cores, 3);
 /** These hold the product to a time, or need both cores: each has the machine to itself. */
 const alone = matching([
   'cluster/lifecycle',
-  'hosts/rig',
+  ...inside('hosts', 'lifecycle rig'),
   ...inside('faults', 'failover new-voter operations running-cluster slow-replay stalls'),
   ...inside('faults', 'backups damage disk interruption kills large'),
 ]).map((file) => `test/${file}`);
@@ -39,6 +39,7 @@ const longest = matching([
   ...inside('cluster', 'changes shared-cluster examples pooler upgrade upgrade-damaged page'),
   ...inside('faults', 'verification losses'),
   'cluster/start',
+  ...inside('hosts', 'operate move'),
 ]);
 
 class LongestFirst extends BaseSequencer {

@@ -41,6 +41,24 @@ run_tests() {
     printf '== %s took %d s\n' "$name" $((SECONDS - start))
 }
 
+# need <program> [package]: from Debian's package, by default of that name, where it is missing and we may
+need() {
+    command -v "$1" >/dev/null && return
+    if [[ $EUID -ne 0 ]] || ! command -v apt-get >/dev/null; then
+        echo "$1 is not installed; install it (apt, brew) and run this again" >&2
+        return 1
+    fi
+    apt-get update -q >/dev/null
+    DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends "${2-$1}" >/dev/null
+}
+
+need_test_hosts() {
+    local program package
+    while read -r program package; do
+        need "$program" "$package" </dev/null || return
+    done <test/hosts/rig/programs.txt
+}
+
 # owner_of_engine: what setup.mjs noted about the engine that it started, if it ever did
 owner_of_engine() {
     cat "$pidfile" 2>/dev/null || true

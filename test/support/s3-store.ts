@@ -1,5 +1,6 @@
 /** An S3 store for whole clusters: `rclone serve s3` over TLS, in a container on a network of its own. */
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { homedir, tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { withLock } from '../../base/lock.mjs';
@@ -12,8 +13,19 @@ import { docker, mustRun, run } from './shell.js';
 const rcloneVersion = '1.73.3';
 const host = 'store';
 
+export const storeKeys = { PGRAFT_S3_KEY: 'test-key', PGRAFT_S3_SECRET: 'test/secret+1' };
+
+/** Of rclone, in a directory with `data` and the files of issueStoreCertificate(). */
+export const serveArguments = [
+  ...'serve s3 data --addr :9443 --cert store.pem --key store.key --auth-key'.split(' '),
+  Object.values(storeKeys).join(','),
+];
+
+/** In its log, once it listens. */
+export const serving = 'Starting s3 server';
+
 export class S3Store {
-  readonly keys = { PGRAFT_S3_KEY: 'test-key', PGRAFT_S3_SECRET: 'test/secret+1' };
+  readonly keys = storeKeys;
   /** The key `s3` of the setting `backup`. */
   readonly settings: Readonly<Record<string, string>>;
   /** Variables with which containers on Docker's default network reach the store, as they would reach the internet. */
@@ -35,8 +47,7 @@ export class S3Store {
     const directory = mkdtempSync(join(tmpdir(), `${name}-`));
     const store = new S3Store(name, directory);
     for (const path of [store.bucket, join(directory, 'bin')]) mkdirSync(path, { recursive: true });
-    const certificate = `req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=${host} -keyout store.key -out store.pem`;
-    await mustRun('openssl', [...certificate.split(' '), '-addext', `subjectAltName=DNS:${host}`], { cwd: directory });
+    await issueStoreCertificate(directory, host);
     const real = (await mustRun('sh', ['-c', 'command -v docker'])).stdout.trim();
     const wrapper = `case "$*" in run*--network*) ;; run*) shift; set -- run --network ${name} "$@" ;; esac`;
     writeFileSync(join(directory, 'bin', 'docker'), `#!/bin/sh\n${wrapper}\nexec '${real}' "$@"\n`, { mode: 0o755 });
@@ -45,11 +56,10 @@ export class S3Store {
       ...['run', '--detach', '--name', name, '--network', name, '--network-alias', host, '--no-healthcheck'],
       ...['--user', String(process.getuid?.()), '--volume', `${directory}:/store`, '--workdir', '/store'],
       ...['--volume', `${await ensureRclone()}:/rclone:ro`, '--entrypoint', '/rclone', ensureImage()],
-      ...'serve s3 data --addr :9443 --cert store.pem --key store.key --auth-key'.split(' '),
-      Object.values(store.keys).join(','),
+      ...serveArguments,
     );
     const log = async () => (await run('docker', ['logs', name])).output;
-    await eventually('the store to listen', log, (text) => text.includes('Starting s3 server'), 30_000);
+    await eventually('the store to listen', log, (text) => text.includes(serving), 30_000);
     return store;
   }
 
@@ -73,8 +83,15 @@ export class S3Store {
   }
 }
 
+/** Writes store.pem and store.key. @param name or address */
+export async function issueStoreCertificate(directory: string, name: string): Promise<void> {
+  const certificate = `req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=${name} -keyout store.key -out store.pem`;
+  const names = `subjectAltName=${isIP(name) === 0 ? 'DNS' : 'IP'}:${name}`;
+  await mustRun('openssl', [...certificate.split(' '), '-addext', names], { cwd: directory });
+}
+
 /** @returns the path of conda-forge's build */
-async function ensureRclone(): Promise<string> {
+export async function ensureRclone(): Promise<string> {
   const cache = join(homedir(), '.cache', 'pgraft-tests');
   const program = join(cache, `rclone-${rcloneVersion}`);
   mkdirSync(cache, { recursive: true });

@@ -53,7 +53,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'killed-deploys': { long: ['faults/kills'] },
   damage: { long: inside('faults', 'damage standby') },
   disk: { long: ['faults/disk'] },
-  hosts: { long: inside('hosts', 'rig') },
+  hosts: { long: inside('hosts', 'encryption move operate rig') },
   large: { long: ['faults/large'] },
   'crash-steps': { deeper: inside('unit/node', 'rejoin loss last-resort') },
   repeats: { deeper: ['extension/schedules', 'faults/membership', 'faults/strangers', 'extension/restore/damage'] },
@@ -63,6 +63,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'five-servers': campaign('--servers 5 --backups'),
   promotions: campaign('--mix failovers --servers 3 --backups'),
   'power-cuts': campaign('--mix power --backups'),
+  'five-hosts': campaign('--mix hosts --servers 5'),
   mutants: {
     script: {
       small: 'test:faults -- --mutant linked-wal --rounds 1',

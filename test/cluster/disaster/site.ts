@@ -5,16 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import pg from 'pg';
 import { removeObjectsWith } from '../../support/docker-objects.js';
+import { blockIn } from '../../support/page-blocks.js';
 import { docker, run, type Ended } from '../../support/shell.js';
 
-const page = readFileSync(join(import.meta.dirname, '../../../docs/guide/disaster-recovery.md'), 'utf8');
-
-/** The first code block in that language under a heading of the page, without prompts. */
-export function blockOf(heading: string, language = 'console'): string {
-  const section = page.split(/^#+ /m).find((text) => text.startsWith(`${heading}\n`)) ?? '';
-  const block = new RegExp(`^\`\`\`${language}\\n([^]*?)^\`\`\`$`, 'm').exec(section)?.[1];
-  if (block === undefined) throw new Error(`the page has no ${language} block under "${heading}"`);
-  return block.replaceAll(/^\$ /gm, '');
+export function blockOf(heading: string, language?: string): string {
+  return blockIn('guide/disaster-recovery.md', heading, language);
 }
 
 /** Runs a script in the directory of the code. */

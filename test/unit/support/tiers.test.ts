@@ -29,7 +29,13 @@ describe('the tiers', () => {
   });
 
   it('keep the tests of lost writes, logins and released versions in .ci/run', () => {
-    const kept = ['faults/linked-wal', 'faults/unreplayed-wal', 'faults/failover', 'cluster/pooler-logins'];
+    const kept = [
+      'faults/linked-wal',
+      'faults/unreplayed-wal',
+      'faults/failover',
+      'cluster/pooler-logins',
+      'hosts/lifecycle',
+    ];
     const released = ['cluster/upgrade', 'cluster/upgrade-damaged'];
     expect(acceptanceFiles()).toEqual(expect.arrayContaining(matching([...kept, ...released])));
   });
