@@ -199,7 +199,8 @@ describe('when the first machine dies with the primary', () => {
   it('the status names it, with the line to write', async () => {
     const { status, stdout, output } = await operator.npm('status');
     expect(status, output).toBe(1);
-    expect(stdout).toMatch(new RegExp(`${dead.ssh}.*state"?: ["']lost["']`));
+    expect(stdout).toContain(`${dead.ssh}, does not answer`);
+    expect(stdout).toContain("state: 'lost'");
   });
 
   it('backups and the review go on', async () => {
@@ -210,10 +211,13 @@ describe('when the first machine dies with the primary', () => {
     expect(stdout).toContain(dead.ssh);
   });
 
-  it('a switchover goes on', async () => {
+  it('a switchover is refused, since the other two servers need each other', async () => {
     const before = await application.primary();
-    await operator.must('switchover');
-    expect(await application.primary()).not.toBe(before);
+    const { status, output } = await operator.npm('switchover');
+    expect(output).toContain(dead.ssh);
+    expect(output).toContain('nothing was changed');
+    expect(status).toBe(1);
+    expect(await application.primary()).toBe(before);
   });
 
   it('one plain deploy replaces it by a fourth, and touches no other server', async () => {
@@ -227,6 +231,11 @@ describe('when the first machine dies with the primary', () => {
     expect(await servers()).toEqual(before);
     await expectPoolersAtPrimary([rig.host(4)]);
     expect(await operator.must('url')).not.toContain(`${dead.address}:`);
+  });
+
+  it('a switchover goes on then, to the new machine', async () => {
+    await operator.must('switchover', 'replica3');
+    expect(await application.primary()).toBe(rig.host(4));
   });
 
   it('it serves nobody when it comes back, whether or not it reaches the others', async () => {
@@ -264,7 +273,9 @@ describe('in the end', () => {
     change({ hosts: { ...others(), 4: { ssh: leaving.ssh, state: 'leaving' } } });
     await operator.deploy();
     members = members.filter((host) => host !== leaving);
-    expect(await objectsOn([leaving])).toEqual([]);
+    // the lock ends a moment after Terraform
+    const left = async () => objectsOn([leaving]);
+    await eventually('an empty machine', left, (names) => names.length === 0, 30_000);
     await expectHealthy();
   });
 

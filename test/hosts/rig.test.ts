@@ -53,7 +53,7 @@ it('forwards a port to this process, and captures what is sent', async () => {
 
 it('captures what two hosts send each other', async () => {
   const greeted = ['bash', '-c', `head -n 1 </dev/tcp/${two.address}/22`];
-  const packets = await capture(rig, async () => void (await one.run(greeted)));
+  const packets = await capture(rig, async () => one.run(greeted));
   expect(packets.includes('SSH-2.0')).toBe(true);
 });
 

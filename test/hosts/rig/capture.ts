@@ -11,7 +11,7 @@ const deadline = 30_000;
 const lastPacket = 'the capture ends here';
 
 /** @returns every packet while `work` is done @throws Error when one was missed */
-export async function capture(rig: Rig, work: () => Promise<void>): Promise<Buffer> {
+export async function capture(rig: Rig, work: () => Promise<unknown>): Promise<Buffer> {
   const file = join(rig.directory, 'capture.pcap');
   const options = ['-i', bridge, '-n', '--packet-buffered', '--buffer-size=262144', '-Z', 'root', '-w', file];
   // in the namespace of the operator's processes, so that it ends with the rig
