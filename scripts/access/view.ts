@@ -42,7 +42,10 @@ export interface ClusterView {
   readonly poolers?: readonly PoolerView[] | undefined;
   /** Libraries that end the sessions of all the poolers' clients at login; undefined if not read. */
   readonly preloadProblems?: readonly string[];
+  /** The first of `exporters`. */
   readonly exporter?: ExporterView | undefined;
+  /** With `hosts`, those of the machines that answer. @default - there is only `exporter` */
+  readonly exporters?: readonly ExporterView[] | undefined;
   /** Undefined if the cluster is not protected, or that was not read. */
   readonly protection?: ProtectionView | undefined;
   /** Those of the last day, oldest first; undefined if not read. */

@@ -7,6 +7,7 @@ import { majority, synchronousCount } from '../../cluster/quorum.js';
 import { positionOf } from '../lib/lsn.js';
 import { problemOf, quorumOf, votersOf } from './health.js';
 import { sizeText } from './format.js';
+import { unaskedLeader } from './machine-advice.js';
 import { synchronousSetOf } from './synchronous-set.js';
 import { disagreementReason } from './verification-lines.js';
 import {
@@ -59,6 +60,8 @@ function longestReplay(view: ClusterView, primary: NodeView): { readonly contain
 
 /** Explains why no server accepts writes, and what to do. */
 export function whyNoPrimary(view: ClusterView): string {
+  const unasked = unaskedLeader(view);
+  if (unasked !== undefined) return `the leader cannot be asked: ${describeProblems(view, [unasked])}`;
   const { up, voters, needed } = quorumOf(view);
   if (up < needed) {
     const silent = others(view).filter(({ raft }) => !raft.available);
@@ -85,7 +88,8 @@ function reasonsAgainst(view: ClusterView, primary: NodeView): string[] {
 }
 
 function sizeReason(view: ClusterView): string | undefined {
-  const remedy = 'a cluster of three (PGRAFT_NODES=3) survives the loss of one';
+  const three = view.machines === undefined ? 'PGRAFT_NODES=3' : 'three machines in hosts';
+  const remedy = `a cluster of three (${three}) survives the loss of one`;
   const voters = votersOf(view).length;
   if (voters === 1) return `there is one server, and no standby to take over; ${remedy}`;
   if (voters === 2) return `there are two servers, and both are needed: the loss of either stops writes; ${remedy}`;

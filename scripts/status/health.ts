@@ -8,6 +8,7 @@ import { backupProblems } from './backup-lines.js';
 import { poolerProblems } from './sidecars.js';
 import { archivingProblems } from './pressure-remarks.js';
 import { protectionProblems } from './protection.js';
+import { dockerFor, unaskedLeader, unreachableProblem } from './machine-advice.js';
 import { sizeText } from './format.js';
 import { uncheckedProblems } from './unchecked.js';
 import { verificationProblems } from './verification-lines.js';
@@ -76,6 +77,8 @@ function clusterProblems(view: ClusterView): string[] {
   const leader = leaderOf(view);
   const primary = primaryOf(view);
   const lostMajority = hopelessSentence(view, votersOf(view));
+  const unasked = unaskedLeader(view);
+  if (unasked !== undefined) return [`${unasked.container} leads, and whether it accepts writes is not known`];
   const problems: string[] = lostMajority === undefined ? [] : [lostMajority];
   const writers = view.nodes.filter(({ postgres }) => postgres.accepting && !postgres.inRecovery);
   if (writers.length > 1) problems.push(`${names(writers)} are all out of recovery: only the leader should be`);
@@ -106,11 +109,13 @@ function nodeProblems(view: ClusterView, node: NodeView): string[] {
 function processProblem(view: ClusterView, node: NodeView): string | undefined {
   const { container, docker, postgres, raft, entryPoint } = node;
   const since = sincePhrase(view, node);
-  if (docker.status === 'paused') return `the container is paused${since}; docker unpause ${container} brings it back`;
+  if (node.unreachable === true) return unreachableProblem(view, node, since);
+  const program = dockerFor(view, node.id);
+  if (docker.status === 'paused') return `the container is paused${since}; ${program} unpause ${container} brings it back`;
   if (docker.lostNetwork === true) {
     return `the container is ${docker.status}${since}, and its network was removed; ${commandName('start')} recreates both and keeps the data`;
   }
-  if (docker.status !== 'running') return `the container is ${docker.status}${since}${restartHint(node)}`;
+  if (docker.status !== 'running') return `the container is ${docker.status}${since}${restartHint(node, program)}`;
   if (!docker.onNetwork) {
     const command = `docker network connect ${networkName(view.prefix)} ${container}`;
     return `cut off from the cluster's network${since}; ${command} brings it back`;
@@ -149,12 +154,12 @@ function lostProblem(view: ClusterView, { id, entryPoint }: NodeView): string {
   return `lost its Raft state${why}; is being added again by ${leader.container}`;
 }
 
-function restartHint({ container, docker }: NodeView): string {
+function restartHint({ container, docker }: NodeView, program: string): string {
   if (docker.startError !== undefined) {
     const fix = backupFolderFix(docker.startError) ?? `Docker could not start it: ${docker.startError}; fix that`;
-    return `; ${fix}; then docker start ${container} brings it back`;
+    return `; ${fix}; then ${program} start ${container} brings it back`;
   }
-  if (docker.status === 'exited' || docker.status === 'created') return `; docker start ${container} brings it back`;
+  if (docker.status === 'exited' || docker.status === 'created') return `; ${program} start ${container} brings it back`;
   return docker.status === 'missing' ? `; ${commandName('start')} recreates it` : '';
 }
 
@@ -180,7 +185,7 @@ function pagesProblem(view: ClusterView, { id, container, postgres }: NodeView):
   const failures = postgres.accepting ? (postgres.checksumFailures ?? 0) : 0;
   if (failures === 0) return undefined;
   const before = primaryOf(view)?.id === id ? `${commandName('switchover')}, and then ` : '';
-  const command = `docker exec ${container} pgraft-node reinit`;
+  const command = `${dockerFor(view, id)} exec ${container} pgraft-node reinit`;
   const times = failures === 1 ? 'once' : `${failures} times`;
   return `pages of its data are damaged (a wrong checksum was read ${times}): ${before}${command} gets a new copy from the primary (older images call it copy-anew)`;
 }

@@ -1,6 +1,7 @@
 /** For wait loops: whether a server is making progress or is blocked until an operator acts. Pure. */
 import { notYet, type Hindrance, type ProbeResult, type Outlook } from '../lib/wait.js';
 import { hopelessSentence, problemOf, votersOf } from './health.js';
+import { dockerFor } from './machine-advice.js';
 import type { ClusterView, NodeView } from '../access/view.js';
 
 const seconds = 1_000;
@@ -31,7 +32,7 @@ function groupHindrances(view: ClusterView): Hindrance[] {
 
 /** The server's problem if it needs an operator; undefined if there is none or it may resolve itself. */
 export function hindranceOf(view: ClusterView, node: NodeView): Hindrance | undefined {
-  const kind = kindOf(node);
+  const kind = kindOf(node, dockerFor(view, node.id));
   if (kind === undefined) return undefined;
   const { container, id } = node;
   const remedy = kind.remedy === undefined ? '' : `; ${kind.remedy}`;
@@ -46,7 +47,7 @@ interface Kind {
   readonly remedy?: string;
 }
 
-function kindOf({ container, docker, postgres, entryPoint }: NodeView): Kind | undefined {
+function kindOf({ container, docker, postgres, entryPoint }: NodeView, program: string): Kind | undefined {
   // Docker restarts a crashed container automatically.
   if (docker.status !== 'running') {
     return docker.status === 'restarting' ? undefined : { name: `is ${docker.status}`, patience: 20 * seconds };
@@ -55,7 +56,7 @@ function kindOf({ container, docker, postgres, entryPoint }: NodeView): Kind | u
   if (postgres.accepting) return undefined;
   if (postgres.problem.includes('password authentication failed')) {
     const remedy =
-      `docker exec ${container} pgraft-node secret superuser prints the password that the cluster was made with, ` +
+      `${program} exec ${container} pgraft-node secret superuser prints the password that the cluster was made with, ` +
       `docker exec -it <the primary> psql -c '\\password postgres' sets it again`;
     return { name: 'refuses the password', patience: 10 * seconds, remedy };
   }

@@ -4,6 +4,7 @@ import { commandName } from '../../base/commands.mjs';
 import type { Pressure } from './pressure.js';
 import { sizeText } from './format.js';
 import { findNode, type ClusterView } from '../access/view.js';
+import { dockerFor } from './machine-advice.js';
 
 const minute = 60_000;
 /** Milliseconds before each condition is reported, since most resolve themselves. */
@@ -13,8 +14,9 @@ const notableSlot = 256 * 1024 ** 2;
 
 /** Archiving failures. They count as problems because WAL either fills the disk or is dropped. */
 export function archivingProblems(view: ClusterView): string[] {
-  return describeEach(view, ({ archiving }, { container, age }) => {
+  return describeEach(view, ({ id, archiving }, { container, age }) => {
     if (archiving === null) return [];
+    const logs = `${dockerFor(view, id)} logs ${container}`;
     const { failedAt, waitsSince } = archiving;
     // pgraft-archive enforces the limit on each attempt, so a command that hangs has none
     const isLimited = view.backups !== undefined && failedAt !== null;
@@ -24,15 +26,15 @@ export function archivingProblems(view: ClusterView): string[] {
     const waiting = `${sizeText(archiving.bytes)} of WAL wait in pg_wal, ${outlook}`;
     if (failedAt === null && waitsSince !== null) {
       const cause = 'archive_command hangs or is not found';
-      return [`nothing has been archived for ${age(waitsSince)}: ${waiting}; ${cause}: see docker logs ${container}`];
+      return [`nothing has been archived for ${age(waitsSince)}: ${waiting}; ${cause}: see ${logs}`];
     }
     if (failedAt === null) {
       return [`archive_mode is on without an archive_command: ${waiting}; set one in postgresSettings`];
     }
     const remedy =
       view.backups === undefined
-        ? `docker logs ${container} has the error of archive_command; correct it in postgresSettings`
-        : `the backup store rejects it: docker logs ${container} has its answer`;
+        ? `${logs} has the error of archive_command; correct it in postgresSettings`
+        : `the backup store rejects it: ${logs} has its answer`;
     return [`archiving fails, last ${age(failedAt)} ago: ${waiting}; ${remedy}`];
   });
 }

@@ -45,9 +45,10 @@ export async function readProtectionView(
 
 /** A server that is being added or removed is not counted: its deploy is about to protect or delete the volume. */
 function exposedVolumes(view: ClusterView, volumes: readonly string[], holders: readonly Holder[]): string[] {
-  const { prefix, members, nodes } = view;
+  const { prefix, members, nodes, machines } = view;
   const ofMembers = (members.length > 0 ? members : nodes).map(({ id }) => volumeName(prefix, id));
-  return [...ofMembers.filter((volume) => volumes.includes(volume)), backupsVolume(prefix)].filter(
+  const ofBackups = machines === undefined ? [backupsVolume(prefix)] : [];
+  return [...ofMembers.filter((volume) => volumes.includes(volume)), ...ofBackups].filter(
     (volume) => !holders.some((holder) => holder.volume === volume && holder.running),
   );
 }

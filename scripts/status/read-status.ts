@@ -4,7 +4,7 @@ import { readBackups } from './backups.js';
 import { readMissing } from './dependencies.js';
 import { problemsOf } from './health.js';
 import { readProtection, type Protection } from '../lib/protection.js';
-import type { ClusterObjects } from '../access/docker.js';
+import { answering, answeringObjects, type ClusterObjects, type Docker } from '../access/docker.js';
 import type { Live } from '../access/open.js';
 import { readPendingSettings } from './pending-settings.js';
 import { readPreloadProblems } from './preloads.js';
@@ -13,7 +13,7 @@ import { readProtectionView } from './protection.js';
 import { readCluster } from '../access/read.js';
 import { readFailovers } from './recent-failovers.js';
 import { readSettingDifferences } from './setting-differences.js';
-import { readExporter, readPoolers } from './sidecars.js';
+import { readExporters, readPoolers } from './sidecars.js';
 import { openDetailReader, type DetailReader } from './unchecked.js';
 import { answeringServers, primaryOf, type ClusterView } from '../access/view.js';
 
@@ -28,7 +28,7 @@ const poolersDeadline = 2_000;
  */
 export async function readStatus(live: Live): Promise<ClusterView | undefined> {
   const { prefix, docker, sql } = live;
-  const [objects, { holders }] = await Promise.all([docker.objects(prefix), readProtection(prefix, docker)]);
+  const [objects, { holders }] = await readEngines(prefix, docker);
   const [cluster, poolers] = await Promise.all([
     readCluster(live, { objects }),
     readPoolers(docker, objects, poolersDeadline),
@@ -37,17 +37,23 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
   const view = { ...cluster, poolers };
   const { read, unchecked } = openDetailReader(problemsOf(view).length === 0);
   const primary = primaryOf(view);
-  const [missing, exporter, details] = await Promise.all([
+  const [missing, exporters, details] = await Promise.all([
     primary &&
       read('missing', async (deadline, onUnknown) =>
         readMissing(docker, primary.container, deadline, (problem) => {
           onUnknown(primary.id, problem);
         }),
       ),
-    readExporter(docker, objects, view),
+    readExporters(docker, objects, view),
     readDetails({ docker, sql, read }, view, { ...objects, holders }),
   ]);
-  return { ...view, exporter, missing, ...details, unchecked };
+  return { ...view, ...exporters, missing, ...details, unchecked };
+}
+
+async function readEngines(prefix: string, docker: Docker): Promise<[ClusterObjects, Protection]> {
+  if (docker.machines === undefined) return Promise.all([docker.objects(prefix), readProtection(prefix, docker)]);
+  const objects = await answeringObjects(prefix, docker);
+  return [objects, await readProtection(prefix, answering(docker, objects))];
 }
 
 /** One at a time: a server has one session, and a query that times out in its queue ends the one that runs. */

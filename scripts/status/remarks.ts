@@ -6,6 +6,7 @@ import { pressureRemarks } from './pressure-remarks.js';
 import { failoverRemarks } from './recent-failovers.js';
 import { sizeText } from './format.js';
 import { problemsOf } from './health.js';
+import { dockerFor } from './machine-advice.js';
 import { uncheckedRemarks } from './unchecked.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type SettingDifference } from '../access/view.js';
 
@@ -42,10 +43,11 @@ function lagRemarks(view: ClusterView): string[] {
 }
 
 /** Roles are replicated, so one remark covers all servers. */
-function passwordRemarks({ prefix, nodes }: ClusterView): string[] {
+function passwordRemarks(view: ClusterView): string[] {
+  const { prefix, nodes } = view;
   const refusing = nodes.find(({ postgres }) => postgres.accepting && postgres.refusesPassword === true);
   if (refusing === undefined) return [];
-  const command = `alter role postgres password '$(docker exec ${refusing.container} pgraft-node secret superuser)'`;
+  const command = `alter role postgres password '$(${dockerFor(view, refusing.id)} exec ${refusing.container} pgraft-node secret superuser)'`;
   return [
     `the password of role postgres was changed, or a restore did not find it: our commands go through docker exec. ` +
       `To keep it, put it into superuser_password of .pgraft/${prefix}/secrets.json; ${commandName('psql', '-- -c')} "${command}" replaces it with the one on record`,

@@ -1,6 +1,7 @@
 /** Prints the status page, once or continuously. */
 import { setTimeout } from 'node:timers/promises';
 import { commandName } from '../../base/commands.mjs';
+import type { Hosts } from '../../cluster/hosts.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import { problemsOf } from './health.js';
 import { withLive } from '../access/open.js';
@@ -12,6 +13,7 @@ import type { ClusterView } from '../access/view.js';
 
 export interface Shown {
   readonly prefix: string;
+  readonly hosts?: Hosts | undefined;
   readonly dockerProvider: NonNullable<ClusterView['provider']>;
 }
 
@@ -81,6 +83,7 @@ function header(): string {
   return `${new Date().toISOString().slice(11, 19)} UTC`;
 }
 
-export function noClusterMessage({ prefix }: Pick<Shown, 'prefix'>): string {
-  return `there is no cluster ${prefix} on this Docker engine; ${commandName('start')} makes one`;
+export function noClusterMessage({ prefix, hosts }: Pick<Shown, 'prefix' | 'hosts'>): string {
+  const where = hosts === undefined ? 'this Docker engine' : 'the machines of hosts';
+  return `there is no cluster ${prefix} on ${where}; ${commandName('start')} makes one`;
 }

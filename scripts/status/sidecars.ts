@@ -1,12 +1,15 @@
 /** Status of the containers that run beside the servers: the poolers and the exporter. */
 import { commandName } from '../../base/commands.mjs';
 import type { Endpoint } from '../../cluster/endpoints.js';
+import { machineIdOf } from '../../cluster/hosts.js';
 import type { Companion } from '../../cluster/image-tag.js';
 import type { Leads } from '../../cluster/pooler.js';
 import type { ClusterObjects, Docker, Exporter, Pooler } from '../access/docker.js';
 import { whyNoLogin, whyNoMetrics } from '../access/sidecar-probes.js';
-import { primaryOf, type ClusterView } from '../access/view.js';
+import { dockerOn, type Engine } from '../access/engine.js';
+import { answeringServers, primaryOf, type ClusterView } from '../access/view.js';
 import type { Engines } from '../access/engines.js';
+import { dockerFor } from './machine-advice.js';
 
 export interface PoolerView {
   readonly container: string;
@@ -35,25 +38,28 @@ const fullProblem =
   'the server is full, so no new connection to it opens; end sessions there, or raise max_connections';
 
 /** The problem of a pooler or exporter that is not running. */
-function stoppedProblem({ container, status }: Pick<Exporter, 'container' | 'status'>): string {
+function stoppedProblem({ container, status }: Pick<Exporter, 'container' | 'status'>, engine: Engine): string {
   const remedy =
-    status === 'paused' ? `docker unpause ${container} brings it back` : `${commandName('start')} starts it`;
+    status === 'paused' ? `${dockerOn(engine)} unpause ${container} brings it back` : `${commandName('start')} starts it`;
   return `the container is ${status}; ${remedy}`;
 }
 
 /** The problem of a pooler or exporter that runs and does not serve. */
-function brokenProblem(container: string, why: string): string {
-  return `${why}; ${commandName('start')} configures it again, and docker logs ${container} tells more`;
+function brokenProblem(container: string, why: string, docker: string): string {
+  return `${why}; ${commandName('start')} configures it again, and ${docker} logs ${container} tells more`;
 }
 
 /** Asks each pooler for its targets, and logs in through each address; undefined if the cluster has no poolers. */
 export async function readPoolers(
   docker: Docker,
-  { poolers = [] }: Pick<ClusterObjects, 'poolers'>,
+  { poolers = [], containers = [] }: Partial<Pick<ClusterObjects, 'poolers' | 'containers'>>,
   deadline: number,
 ): Promise<PoolerView[] | undefined> {
   if (poolers.length === 0) return undefined;
-  return Promise.all(poolers.map(async (pooler) => readPooler(docker, pooler, deadline)));
+  const views = await Promise.all(poolers.map(async (pooler) => readPooler(docker, pooler, deadline)));
+  // with hosts, poolers know the servers by address
+  const nameOf = (host: string) => containers.find(({ machine, postgres }) => machine !== undefined && postgres?.host === host)?.container ?? host;
+  return views.map((view) => ({ ...view, to: view.to.map(nameOf) }));
 }
 
 async function readPooler(docker: Docker, pooler: Pooler, deadline: number): Promise<PoolerView> {
@@ -62,13 +68,14 @@ async function readPooler(docker: Docker, pooler: Pooler, deadline: number): Pro
     ...{ container, leads, port: postgres?.port, to, problem: ofPool },
     ...(session && { session: { port: session.port, problem: ofSession } }),
   });
-  if (status !== 'running') return viewOf([], stoppedProblem(pooler), stoppedProblem(pooler));
+  const engine = docker.engineOf(container);
+  if (status !== 'running') return viewOf([], stoppedProblem(pooler, engine), stoppedProblem(pooler, engine));
   const before = await readState(docker, container, deadline);
   const logIn = async (address: Endpoint | undefined, what: string) => {
     const why =
       address === undefined
         ? unpublished
-        : await whyNoLogin(docker.engineOf(container), address, before.password, deadline);
+        : await whyNoLogin(engine, address, before.password, deadline);
     return why && `${what}: ${why}`;
   };
   const [atPool, atSession] = await Promise.all([
@@ -80,7 +87,7 @@ async function readPooler(docker: Docker, pooler: Pooler, deadline: number): Pro
   const isUnchanged = now.serves && String(now.to) === String(before.to);
   const problemOf = (atLogin: string | undefined) => {
     const why = now.failure ?? (isUnchanged ? atLogin : undefined);
-    return why && (fullServer.test(why) ? fullProblem : brokenProblem(container, why));
+    return why && (fullServer.test(why) ? fullProblem : brokenProblem(container, why, dockerOn(engine)));
   };
   return viewOf(now.to, problemOf(atPool), problemOf(atSession));
 }
@@ -115,25 +122,44 @@ export function poolerLines(poolers: readonly PoolerView[]): string[] {
 export function poolerProblems(view: ClusterView): string[] {
   const hasPrimary = primaryOf(view) !== undefined;
   return (view.poolers ?? []).flatMap(({ container, to, problem, session }) => {
-    const why = problem ?? (to.length === 0 && hasPrimary ? brokenProblem(container, 'it finds no server') : undefined);
+    const docker = dockerFor(view, machineIdOf(view.prefix, container));
+    const why = problem ?? (to.length === 0 && hasPrimary ? brokenProblem(container, 'it finds no server', docker) : undefined);
     return [...new Set([why, session?.problem])].flatMap((one) => (one === undefined ? [] : [`${container}: ${one}`]));
   });
 }
 
-/** Asks the exporter for the primary's metrics; undefined if the cluster has no exporter. */
+/** The view's fields for the exporter, or with `hosts` for that of each machine. */
+export async function readExporters(
+  docker: Engines,
+  objects: Pick<ClusterObjects, 'exporter' | 'exporters'>,
+  view: ClusterView,
+): Promise<Pick<ClusterView, 'exporter' | 'exporters'>> {
+  if (objects.exporters === undefined) return { exporter: await readExporter(docker, objects, view) };
+  const read = await Promise.all(objects.exporters.map(async (exporter) => readExporter(docker, { exporter }, view)));
+  const exporters = read.filter((exporter) => exporter !== undefined);
+  return { exporter: exporters[0], exporters };
+}
+
+/** Asks the exporter for the primary's metrics, or for those of its machine's server; undefined if there is none. */
 export async function readExporter(
   { engineOf }: Engines,
   { exporter }: Pick<ClusterObjects, 'exporter'>,
   view: ClusterView,
 ): Promise<ExporterView | undefined> {
   if (exporter === undefined) return undefined;
-  const { container, status, host, port } = exporter;
-  if (status !== 'running') return { ...exporter, problem: stoppedProblem(exporter) };
+  const { container, status, host, port, machine } = exporter;
+  const engine = engineOf(container);
+  if (status !== 'running') return { ...exporter, problem: stoppedProblem(exporter, engine) };
+  const server =
+    machine === undefined ? primaryOf(view)?.container : answeringServers(view).find(({ id }) => id === machine)?.endpoint.host;
   const why =
-    host === undefined || port === undefined
-      ? unpublished
-      : await whyNoMetrics(engineOf(container), { host, port }, primaryOf(view)?.container, scrapeDeadline);
-  return { ...exporter, problem: why && brokenProblem(container, `Prometheus gets no metrics: ${why}`) };
+    host === undefined || port === undefined ? unpublished : await whyNoMetrics(engine, { host, port }, server, scrapeDeadline);
+  return { ...exporter, problem: why && brokenProblem(container, `Prometheus gets no metrics: ${why}`, dockerOn(engine)) };
+}
+
+/** The exporters that were read, with or without `hosts`. Pure. */
+export function exportersIn({ exporter, exporters }: Pick<ClusterView, 'exporter' | 'exporters'>): readonly ExporterView[] {
+  return exporters ?? (exporter === undefined ? [] : [exporter]);
 }
 
 /** The Monitoring block of the status page. Pure. */
@@ -142,8 +168,8 @@ export function exporterLine({ container, port, problem }: ExporterView): string
 }
 
 /** A broken exporter is only a remark: the cluster is healthy without it. Pure. */
-export function exporterRemarks({ exporter }: Pick<ClusterView, 'exporter'>): string[] {
-  return exporter?.problem === undefined ? [] : [`${exporter.container}: ${exporter.problem}`];
+export function exporterRemarks(view: Pick<ClusterView, 'exporter' | 'exporters'>): string[] {
+  return exportersIn(view).flatMap(({ container, problem }) => (problem === undefined ? [] : [`${container}: ${problem}`]));
 }
 
 /** The companions that the status page names as not working. A full server is not their fault. Pure. */

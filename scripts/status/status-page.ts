@@ -3,7 +3,8 @@ import { backupLines } from './backup-lines.js';
 import { failoverSafety, failoverSentence } from './failover.js';
 import { downSince, healthSentence, problemsOf, quorumOf } from './health.js';
 import { plain, sizeText, type Paint } from './format.js';
-import { exporterLine, poolerLines } from './sidecars.js';
+import { machineLines, machinesThatMayFail } from './machines.js';
+import { exporterLine, exportersIn, poolerLines } from './sidecars.js';
 import { protectionLines } from './protection.js';
 import { isNotableLag, remarksOf } from './remarks.js';
 import { synchronousSentence, synchronousSetOf } from './synchronous-set.js';
@@ -31,9 +32,10 @@ export function statusPage(view: ClusterView, paint: Paint = plain): string {
     [leaderLine(view, paint)],
     [paint.heading('=== Replication ==='), ...replicationLines(view, paint)],
     [paint.heading('=== Failover ==='), ...failoverLines(view, paint)],
+    ...(view.machines === undefined ? [] : [[paint.heading('=== Machines ==='), ...machineLines(view, paint)]]),
     ...(view.backups === undefined ? [] : [[paint.heading('=== Backups ==='), ...backupLines(view, view.backups)]]),
     ...(view.poolers === undefined ? [] : [[paint.heading('=== Poolers ==='), ...poolerLines(view.poolers)]]),
-    ...(view.exporter === undefined ? [] : [[paint.heading('=== Monitoring ==='), exporterLine(view.exporter)]]),
+    ...(view.exporter === undefined ? [] : [[paint.heading('=== Monitoring ==='), ...exportersIn(view).map(exporterLine)]]),
     [paint.heading('=== Health ==='), ...summaryLines(view, paint)],
   ];
   return blocks.map((lines) => lines.join('\n')).join('\n\n');
@@ -53,6 +55,7 @@ export function statusJson(view: ClusterView): string {
     promotion: promotionOf(view) ?? null,
     synchronous: synchronousSetOf(view) ?? null,
     failover: failoverSafety(view),
+    ...(view.machines !== undefined && { mayFail: machinesThatMayFail(view) }),
     quorum: { voters, up, needed, met: up >= needed },
     down: view.nodes
       .filter((node) => isDown(node))
@@ -92,7 +95,8 @@ function postgresLines({ nodes }: ClusterView, paint: Paint): string[] {
   );
 }
 
-function whyNotAccepting({ docker, entryPoint }: NodeView, problem: string): string {
+function whyNotAccepting({ docker, entryPoint, unreachable }: NodeView, problem: string): string {
+  if (unreachable === true) return 'not known (its machine cannot be asked)';
   if (docker.status === 'paused') return 'not accepting connections (paused)';
   if (docker.status !== 'running') return 'not running';
   if (!docker.onNetwork) return 'not reachable (cut off from the network)';

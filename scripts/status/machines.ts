@@ -1,0 +1,52 @@
+/** The machines of `hosts` on the status page: which may fail, and what then. Pure. */
+import { majority } from '../../cluster/quorum.js';
+import { markLostAdvice } from '../operations/machines/mark-lost.js';
+import { findNode, primaryOf, type ClusterView, type MachineView } from '../access/view.js';
+import { failoverSafety } from './failover.js';
+import type { Paint } from './format.js';
+import { problemOf, votersOf } from './health.js';
+import { isHeard } from './machine-advice.js';
+
+/** The machines with a server, any one of which could fail now while writes go on. */
+export function machinesThatMayFail(view: ClusterView): number[] {
+  const primary = primaryOf(view);
+  if (primary === undefined) return [];
+  const voters = votersOf(view);
+  const healthy = voters.filter((id) => problemOf(view, id) === undefined);
+  const mayFail = (id: number) =>
+    id === primary.id
+      ? failoverSafety(view).safe
+      : healthy.filter((other) => other !== id).length >= majority(voters.length);
+  return (view.machines ?? [])
+    .filter(({ id, problem }) => problem === undefined && findNode(view, id) !== undefined && mayFail(id))
+    .map(({ id }) => id);
+}
+
+/** The Machines block. */
+export function machineLines(view: ClusterView, paint: Paint): string[] {
+  const { machines = [] } = view;
+  const mayFail = machinesThatMayFail(view);
+  const dead = machines.filter(({ id, state, problem }) => {
+    return state !== 'lost' && problem !== undefined && findNode(view, id) !== undefined && !isHeard(view, id);
+  });
+  return [
+    ...machines.map((machine) => `Machine ${machine.id} : ${machine.ssh}, ${stateOf(machine)}`),
+    ...(dead.length === 0 ? [] : [paint.notable(`- ${markLostAdvice(machines, dead.map(({ id }) => id))}`)]),
+  ];
+
+  function stateOf({ id, address, state, problem }: MachineView): string {
+    const node = findNode(view, id);
+    if (state !== 'active' && node === undefined) {
+      // its server and volume are listed unless the machine does not answer
+      const isDone = problem === undefined || view.members.length > 0;
+      return isDone ? `${state}, and no member any more; after the deploy, delete its line` : state;
+    }
+    if (problem !== undefined) return paint.bad(state === 'lost' ? 'marked lost' : 'does not answer');
+    if (node === undefined) return paint.notable('has no server yet');
+    const server = `${state === 'leaving' ? 'leaving, ' : ''}${node.container} at ${address}`;
+    const primary = primaryOf(view);
+    if (primary === undefined) return server;
+    if (!mayFail.includes(id)) return `${server}, ${paint.notable('must not fail: writes would stop')}`;
+    return `${server}, ${paint.good(`may fail: ${id === primary.id ? 'another server takes over' : 'writes go on'}`)}`;
+  }
+}

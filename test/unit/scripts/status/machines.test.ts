@@ -1,0 +1,70 @@
+import { describe, expect, it } from 'vitest';
+import { problemOf, problemsOf } from '../../../../scripts/status/health.js';
+import { lostAdvice } from '../../../../scripts/status/machine-advice.js';
+import { machinesThatMayFail } from '../../../../scripts/status/machines.js';
+import { statusJson, statusPage } from '../../../../scripts/status/status-page.js';
+import { three, viewOn, withSilentMachine } from '../fake-machines.js';
+import { healthyView, withNode } from '../fakes.js';
+
+describe('the status of machines', () => {
+  it('says of each that it may fail, and what then', () => {
+    expect(statusPage(viewOn(three))).toContain(
+      [
+        '=== Machines ===',
+        'Machine 1 : root@192.0.2.1, pgraft-primary at 192.0.2.1, may fail: another server takes over',
+        'Machine 2 : root@192.0.2.2, pgraft-replica1 at 192.0.2.2, may fail: writes go on',
+        'Machine 3 : root@192.0.2.3, pgraft-replica2 at 192.0.2.3, may fail: writes go on',
+      ].join('\n'),
+    );
+    expect(JSON.parse(statusJson(viewOn(three)))).toMatchObject({ healthy: true, mayFail: [1, 2, 3] });
+  });
+
+  it('is absent without hosts', () => {
+    expect(statusPage(healthyView(3))).not.toContain('Machine');
+    expect(JSON.parse(statusJson(healthyView(3)))).not.toHaveProperty('mayFail');
+  });
+
+  it('lets no other fail beside a dead one of three, and any beside one of five', () => {
+    expect(machinesThatMayFail(withSilentMachine(viewOn(three), 3))).toEqual([]);
+    const five = viewOn({ ...three, 4: 'active', 5: 'active' }, 5);
+    expect(machinesThatMayFail(withSilentMachine(five, 3))).toEqual([1, 2, 4, 5]);
+  });
+
+  it('prints the line to write for a dead machine, and never calls its container missing', () => {
+    const page = statusPage(withSilentMachine(viewOn(three), 3));
+    expect(page).toContain("write 3: { ssh: 'root@192.0.2.3', state: 'lost' } in hosts, add a new machine as 4, and deploy");
+    expect(page).toContain('pgraft-replica1 at 192.0.2.2, must not fail: writes would stop');
+    expect(page).toContain('have not heard it since 03:03:06 UTC');
+    expect(page).not.toMatch(/missing|not running/);
+  });
+
+  it('keeps an address in that line which SSH does not imply', () => {
+    const machine = { id: 2, ssh: 'db2', address: '192.0.2.2', state: 'active' } as const;
+    expect(lostAdvice(machine, [machine])).toContain("2: { ssh: 'db2', address: '192.0.2.2', state: 'lost' }");
+  });
+
+  it('does not advise giving up a machine that only the operator cannot reach', () => {
+    const page = statusPage(withSilentMachine(viewOn(three), 3, { isHeard: true }));
+    expect(page).toContain('The other servers still hear it');
+    expect(page).not.toContain("state: 'lost'");
+  });
+
+  it('does not deny that there is a leader whose machine cannot be asked', () => {
+    const problems = problemsOf(withSilentMachine(viewOn(three), 1, { isHeard: true }));
+    expect(problems[0]).toBe('pgraft-primary leads, and whether it accepts writes is not known');
+    expect(problems.join()).not.toMatch(/no Raft leader|no server accepts/);
+  });
+
+  it('is healthy once a lost machine is no member any more', () => {
+    const view = viewOn({ ...three, 4: 'lost' });
+    expect(problemsOf(view)).toEqual([]);
+    expect(statusPage(view)).toContain('Machine 4 : root@192.0.2.4, lost, and no member any more');
+  });
+
+  it('names the machine in a docker command', () => {
+    const docker = { status: 'exited', health: undefined, since: undefined, onNetwork: true };
+    expect(problemOf(withNode(viewOn(three), 2, { docker }), 2)).toContain(
+      'docker -H ssh://root@192.0.2.2 start pgraft-replica1',
+    );
+  });
+});
