@@ -5,6 +5,7 @@
  * Each step prints one line with its result and duration. With nothing to do, setup takes well under a second.
  */
 import { join } from 'node:path';
+import { declaresHosts } from './base/declared-hosts.mjs';
 import { programDirectory, projectDirectory } from './base/directories.mjs';
 import { ensureBaseImage, ensureEngine } from './setup/docker.mjs';
 import { withLock } from './base/lock.mjs';
@@ -35,12 +36,19 @@ process.exitCode = report.failed ? 1 : 0;
 async function setUp() {
   const chains = await Promise.allSettled([
     report.step('npm packages', (note) => ensurePackages(programDirectory, note)),
-    report
-      .step('Docker', (note) => ensureEngine(root, note))
-      .then(() => report.step('base image', (note) => ensureBaseImage(note))),
+    setUpDocker(),
     report
       .step('Terraform', () => findTerraform(root))
       .then(() => report.step('Docker provider', (note) => ensureProvider(root, note))),
   ]);
   for (const chain of chains) if (chain.status === 'rejected') report.failure(chain.reason);
+}
+
+async function setUpDocker() {
+  if (declaresHosts(root)) {
+    await report.step('Docker', () => 'on the machines of hosts');
+    return;
+  }
+  await report.step('Docker', (note) => ensureEngine(root, note));
+  await report.step('base image', (note) => ensureBaseImage(note));
 }

@@ -4,8 +4,8 @@ import type { Construct } from 'constructs';
 import { registrySource, registryVersion } from '../base/docker-provider.mjs';
 import { isOlder } from '../base/requirements.mjs';
 import { onMachine, sshOptions, type Machine } from '../cluster/hosts.js';
+import { lostAddresses } from '../cluster/machine-addresses.js';
 import { SettingsError } from '../cluster/settings/checks.js';
-import { nodeName } from '../cluster/topology.js';
 import type { HookContext } from './hook.js';
 import { deployedPlacements } from './local-state.js';
 import { coreOf, declareLate, stackOf } from './resource.js';
@@ -38,23 +38,9 @@ export function declareMachines(
   machines: readonly Machine[],
   named: Named,
 ): ReadonlyMap<number, TerraformProvider> {
-  const removed = machines
-    .filter(({ state }) => state === 'lost')
-    .flatMap(({ id }) => possibleAddresses(id, named))
-    .map((from) => ({ from, lifecycle: { destroy: false } }));
+  const removed = lostAddresses(machines, named).map((from) => ({ from, lifecycle: { destroy: false } }));
   declareLate(cluster, 'machines', () => ({ ...providerRequirement(cluster), ...(removed.length > 0 && { removed }) }));
   return new Map(machines.map((machine) => [machine.id, declareProvider(cluster, machine, aliasOf(named, machine.id))]));
-}
-
-/** Whatever the settings are now: they may have been others when the machine was last deployed. */
-function possibleAddresses(id: number, named: Named): string[] {
-  const names = {
-    docker_container: [nodeName(id), ...['rw', 'ro', 'exporter'].map((name) => onMachine(name, id))],
-    docker_volume: [`${nodeName(id)}_data`, onMachine('credentials', id)],
-    docker_network: [onMachine('network', id)],
-    docker_image: [onMachine('node', id)],
-  };
-  return Object.entries(names).flatMap(([type, own]) => own.map((name) => `${type}.${named(name)}`));
 }
 
 function declareProvider(scope: Construct, { id, ssh }: Machine, alias: string): TerraformProvider {

@@ -8,14 +8,18 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { readRecord, recordPath } from '../../cluster/cluster-record.js';
 import { hookAddress } from '../../cluster/hooks.js';
+import { machinesOf } from '../../cluster/hosts.js';
+import { lostAddresses } from '../../cluster/machine-addresses.js';
 import { loadSettings } from '../../cluster/settings/load.js';
 import { stackId } from '../../cluster/state-path.js';
 import { statusOf, waitForExit } from '../lib/command.js';
 import { programDirectory, projectDirectory } from '../lib/paths.js';
 import { $ } from '../lib/shell.js';
+import { refreshesWhatItForgets } from '../lib/terraform.js';
 
 const terraform = process.env['TERRAFORM_BINARY_NAME'] ?? 'terraform';
 const initLimit = 600_000;
+const listLimit = 60_000;
 
 export const command = new Command('stacks').argument('<action>').argument('<directory>');
 
@@ -26,7 +30,23 @@ export async function run(): Promise<number> {
   if (status !== 0) return status;
   const directory = join(output, 'stacks', stackId);
   const initialized = await initialize(directory);
-  return initialized === 0 ? runChild(terraform, argumentsOf(action), directory) : initialized;
+  if (initialized !== 0) return initialized;
+  const lost = await deployedOnLostMachines(directory);
+  if (action === 'destroy' && lost.length > 0) {
+    // a destroy ignores `removed` blocks, and would ask the machine
+    const forgotten = await runChild(terraform, ['state', 'rm', ...lost], directory);
+    if (forgotten !== 0) return forgotten;
+  }
+  const isBlind = action !== 'destroy' && lost.length > 0 && refreshesWhatItForgets(terraform);
+  return runChild(terraform, [...argumentsOf(action), ...(isBlind ? ['-refresh=false'] : [])], directory);
+}
+
+/** The addresses in the state. If that cannot be listed, there are none, and the next command says why. */
+async function deployedOnLostMachines(directory: string): Promise<string[]> {
+  const possible = lostAddresses(machinesOf(loadSettings(projectDirectory)));
+  if (possible.length === 0) return [];
+  const { stdout } = await $({ cwd: directory, timeout: listLimit, input: '' })`${terraform} state list`;
+  return stdout.split('\n').filter((address) => possible.includes(address));
 }
 
 function argumentsOf(action: string): string[] {

@@ -41,7 +41,9 @@ export async function run(): Promise<number> {
     progress.end();
   });
   console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);
-  const url = settings.pooler === undefined ? commandOutput('url') : commandOutput('url', '--session');
+  // the poolers of hosts are for the applications on those machines
+  const isPooled = settings.pooler !== undefined && settings.hosts === undefined;
+  const url = isPooled ? commandOutput('url', '--session') : commandOutput('url');
   console.log(`Done in ${prettyMs(performance.now() - begin)}. Connect with: psql "${url}"`);
   return 0;
 }

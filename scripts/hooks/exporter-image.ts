@@ -1,10 +1,15 @@
 /** Exporter-image runs before the exporter is created, and builds its image. */
+import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { openReport } from '../lib/report.js';
+import { expectTried } from '../operations/checks/expect-tried.js';
 import { buildCompanionImage } from '../operations/deploy/build-image.js';
 import { openEngines } from '../access/engines.js';
 
 await main(async () => {
+  const { cluster } = readHookCall('exporter-image', process.env);
+  // a new machine gets nothing before it is checked
+  if (cluster.machines !== undefined) await expectTried(cluster);
   await buildCompanionImage('exporter', { docker: openEngines(), report: openReport() });
   return 0;
 });

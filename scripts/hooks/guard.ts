@@ -13,6 +13,7 @@ import { findObstacles, listObjects } from '../lib/guards.js';
 import { removeSecrets, secretsPath } from '../lib/secrets.js';
 import { backUpState } from '../lib/terraform-state.js';
 import { awaitPorts, findDeletedClusters } from '../operations/deploy/deleted-clusters.js';
+import { expectFitMachines } from '../operations/deploy/expect-machines.js';
 import { expectTried } from '../operations/checks/expect-tried.js';
 import { requestedRestore } from '../operations/backups/pending-restore.js';
 import { sweepFirstDeploy } from '../operations/deploy/sweep.js';
@@ -20,9 +21,10 @@ import { openDocker } from '../access/docker.js';
 
 await main(async () => {
   const { cluster } = readHookCall('guard', process.env);
-  const remote = unreachable(chosenEngine());
+  const remote = cluster.machines === undefined ? unreachable(chosenEngine()) : undefined;
   if (remote !== undefined) throw new UserError(`nothing was created: ${remote}`);
   const docker = openDocker();
+  await expectFitMachines(cluster, docker);
   await backUpState(cluster.prefix);
   await sweepFirstDeploy(cluster.prefix, ['container', 'network'], docker);
   const deleted = await findDeletedClusters(cluster, docker);

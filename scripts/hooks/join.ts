@@ -3,7 +3,7 @@ import { readHookCall } from '../../cluster/hook-input.js';
 import { recordSource } from '../lib/archive-source.js';
 import { systemClock } from '../lib/clock.js';
 import { main } from '../lib/command.js';
-import { finishFirstDeploy, openPauseNote } from '../lib/deploy-record.js';
+import { finishFirstDeploy, openPauseNote, recordMachines } from '../lib/deploy-record.js';
 import { openReport } from '../lib/report.js';
 import { readSecrets, secretsPath, writeSecrets } from '../lib/secrets.js';
 import { backUpState, forgetFormerState } from '../lib/terraform-state.js';
@@ -62,5 +62,6 @@ await main(async () => {
   await storePasswords(prefix, docker, report);
   await withLive(cluster, async (live) => enforceSettings(cluster, { live, report, pause: openPauseNote(prefix) }));
   recordSource(cluster);
+  recordMachines(cluster, { settled: true });
   return 0;
 });

@@ -8,10 +8,13 @@ import { main } from '../lib/command.js';
 import { UserError } from '../lib/errors.js';
 import { findPoolerObstacles } from '../lib/guards.js';
 import { openReport } from '../lib/report.js';
+import { expectTried } from '../operations/checks/expect-tried.js';
 import { buildCompanionImage } from '../operations/deploy/build-image.js';
 
 await main(async () => {
   const { cluster } = readHookCall('pooler-resume', process.env);
+  // a new machine gets nothing before it is checked
+  if (cluster.machines !== undefined) await expectTried(cluster);
   const docker = openEngines();
   const obstacles = await findPoolerObstacles(cluster, docker);
   if (obstacles.length > 0) throw new UserError(`the poolers were not changed: ${obstacles.join('\n       ')}`);

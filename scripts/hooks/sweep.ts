@@ -1,13 +1,20 @@
-/** Sweep runs at the end of a destroy. It removes the backup volume only if that is empty. */
+/** Sweep runs at the end of a destroy. It removes the backup volume only if that is empty, and forgets the machines. */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { backupsVolume } from '../../cluster/topology.js';
 import { main } from '../lib/command.js';
+import { changeRecord } from '../lib/deploy-record.js';
+import { ancestorTerraform, isTearingDown } from '../lib/processes.mjs';
 import { openEngines } from '../access/engines.js';
 
 const deadline = 30_000;
 
 await main(async () => {
   const { input, cluster } = readHookCall('guard', process.env);
+  if (cluster.machines !== undefined) {
+    // a repeated first deploy replaces Guard, too. Machines have no backup volume
+    if (isTearingDown(ancestorTerraform())) changeRecord(input.prefix, { hosts: undefined });
+    return 0;
+  }
   const volume = backupsVolume(input.prefix);
   const engine = openEngines().engineOf(volume);
   const ls = { image: cluster.server.image, entrypoint: 'ls', command: ['-A', '/backups'] };

@@ -10,15 +10,18 @@ import { removeSecrets, secretsPath } from '../lib/secrets.js';
 import { stopAbandonedRestore } from '../operations/backups/pending-restore.js';
 import { sweepFirstDeploy } from '../operations/deploy/sweep.js';
 import { sweepBeforeTeardown } from '../operations/deploy/sweep-killed.js';
+import { holdMachinesForRun } from '../operations/machines/lock.js';
 import { openDocker } from '../access/docker.js';
 
 await main(async () => {
-  const { prefix } = readHookCall('teardown', process.env).input;
+  const { input, cluster } = readHookCall('teardown', process.env);
+  const { prefix } = input;
   if (!isTearingDown(ancestorTerraform())) {
     console.log('not a destroy of the whole cluster: the servers leave one by one');
     return 0;
   }
   const docker = openDocker();
+  await holdMachinesForRun(cluster, docker);
   // Veto is missing until a deploy has run to its end
   await refuseWhileProtected({ prefix, protectData: false }, docker);
   // an unmanaged container would keep Terraform from removing its volume

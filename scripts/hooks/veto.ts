@@ -1,10 +1,17 @@
-/** Veto runs first in a destroy. It fails while the cluster is protected, and Terraform then touches none of it. */
+/**
+ * Veto runs first in a destroy. It fails while the cluster is protected or another operator changes it, and Terraform
+ * then touches none of it.
+ */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { refuseWhileProtected } from '../lib/protection.js';
-import { openEngines } from '../access/engines.js';
+import { holdMachinesForRun } from '../operations/machines/lock.js';
+import { openDocker } from '../access/docker.js';
 
 await main(async () => {
-  await refuseWhileProtected(readHookCall('veto', process.env).cluster, openEngines());
+  const { cluster } = readHookCall('veto', process.env);
+  const docker = openDocker();
+  await holdMachinesForRun(cluster, docker);
+  await refuseWhileProtected(cluster, docker);
   return 0;
 });

@@ -8,6 +8,8 @@ import {
   recordPath,
   type ClusterRecord,
 } from '../../cluster/cluster-record.js';
+import type { HookCluster } from '../../cluster/hook-input.js';
+import { hostsOf, isActive } from '../../cluster/hosts.js';
 import { rememberedSettingsPath } from '../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { readTextFile } from '../../base/text-file.mjs';
@@ -87,6 +89,19 @@ export function beginFirstDeploy(prefix: string, root = projectDirectory): void 
 export function finishFirstDeploy(prefix: string, root = projectDirectory): void {
   const { firstDeploy } = readRecord(recordPath(root, prefix));
   changeRecord(prefix, { firstDeploy: firstDeploy && { ...firstDeploy, finished: true }, restore: undefined }, root);
+}
+
+/**
+ * Record the machines, so that commands find them. Call it once they have passed the checks. One that leaves or is lost
+ * stays on record until `settled`, and never comes back: no hook runs when its line is deleted.
+ */
+export function recordMachines(
+  { prefix, machines }: Pick<HookCluster, 'prefix' | 'machines'>,
+  { settled = false, root = projectDirectory } = {},
+): void {
+  const { hosts: before = {} } = readRecord(recordPath(root, prefix));
+  const kept = machines?.filter((machine) => isActive(machine) || (!settled && machine.id in before));
+  changeRecord(prefix, { hosts: kept && hostsOf(kept) }, root);
 }
 
 /** Whether this checkout has begun a first deploy whose cluster has not formed yet. */

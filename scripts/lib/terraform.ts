@@ -47,6 +47,11 @@ export async function findTerraform(
   );
 }
 
+/** OpenTofu does, and so fails at a lost machine unless it refreshes nothing. */
+export function refreshesWhatItForgets(program: string): boolean {
+  return /tofu[^/]*$/.test(program);
+}
+
 /** The output directory of synthesis. The default cluster shares cdktf.out with plain `npx cdktf deploy`. */
 export function stacksDirectory(prefix: string, defaultPrefix: string | undefined): string {
   return prefix === defaultPrefix ? 'cdktf.out' : join(stateDirectory(prefix), 'cdktf.out');

@@ -6,13 +6,15 @@ import type { Report } from '../lib/report.js';
 import { configureLines, type Secrets } from '../lib/secrets.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../lib/wait.js';
 import type { Docker } from '../access/docker.js';
+import { dockerOn } from '../access/engine.js';
+import type { Engines } from '../access/engines.js';
 import { askState, type NodeAnswer, type NodeState } from '../access/node-state.js';
 
 export interface SecretsToSend {
   readonly docker: Docker;
   readonly secrets: Secrets;
   /** Every declared server. */
-  readonly nodes: readonly Pick<NodeSpec, 'name' | 'raftAddress'>[];
+  readonly nodes: readonly Pick<NodeSpec, 'id' | 'name' | 'raftAddress'>[];
   /** Also sends the token that allows the group to form once. @default false */
   readonly form?: boolean;
 }
@@ -30,10 +32,15 @@ interface NodeCommandOptions {
 export async function runNodeCommand(
   container: string,
   command: readonly string[],
-  { docker, fix = `see docker logs ${container}`, ...options }: NodeCommandOptions,
+  { docker, fix, ...options }: NodeCommandOptions,
 ): Promise<void> {
   const { ok, problem } = await docker.exec(container, ['pgraft-node', ...command], { ...options, deadline });
-  if (!ok) throw new UserError(`${container}, pgraft-node ${command.join(' ')}: ${problem}; ${fix}`);
+  if (!ok) throw new UserError(`${container}, pgraft-node ${command.join(' ')}: ${problem}; ${fix ?? seeLogs(container, docker)}`);
+}
+
+/** Advice that points to a container's log, on whichever machine it is. */
+export function seeLogs(container: string, { engineOf }: Engines): string {
+  return `see ${dockerOn(engineOf(container))} logs ${container}`;
 }
 
 /** Waits until the entry point of a new container answers. */
@@ -51,9 +58,16 @@ export async function waitForState(container: string, docker: Docker, options: W
  * @throws UserError naming the container and its error
  */
 export async function sendSecrets(container: string, { docker, secrets, nodes, form = false }: SecretsToSend) {
-  const initialCluster = nodes.map(({ name, raftAddress }) => `${name}=${raftAddress}`).join(',');
-  const input = configureLines(secrets, { initialCluster, form });
+  const input = configureLines(secrets, { initialCluster: initialClusterOf(nodes), form });
   await runNodeCommand(container, ['configure'], { docker, input });
+}
+
+/** A server's position in the list is its id, so the place of an absent id is empty. */
+function initialClusterOf(nodes: SecretsToSend['nodes']): string {
+  const places = Array.from({ length: Math.max(0, ...nodes.map(({ id }) => id)) }, (_, index) =>
+    nodes.find(({ id }) => id === index + 1),
+  );
+  return places.map((node) => (node === undefined ? '' : `${node.name}=${node.raftAddress}`)).join(',');
 }
 
 /**

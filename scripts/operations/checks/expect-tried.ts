@@ -9,7 +9,7 @@ import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { trialHash } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { withLock } from '../../../base/lock.mjs';
-import { changeRecord } from '../../lib/deploy-record.js';
+import { changeRecord, recordMachines } from '../../lib/deploy-record.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import { clusterDirectory, projectDirectory } from '../../lib/paths.js';
 import { openReport } from '../../lib/report.js';
@@ -47,6 +47,7 @@ export async function expectTried(
       }
       try {
         await applyRules(cluster, tools);
+        recordMachines(cluster);
         changeRecord(prefix, { tried: { settings, run } });
       } catch (error) {
         changeRecord(prefix, { tried: { settings, problem: messageOf(error), run } });

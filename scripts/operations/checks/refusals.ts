@@ -11,6 +11,7 @@ import { findShortages } from '../../lib/capacity.js';
 import { findObstacles, findPortObstacles, portObstacles } from '../../lib/guards.js';
 import { projectDirectory } from '../../lib/paths.js';
 import type { ClusterObjects, Docker } from '../../access/docker.js';
+import { checkMachines } from '../machines/preflight.js';
 import { merged, type Findings } from './findings.js';
 import { findLostDependencies } from './lost-dependencies.js';
 import { findServerObstacles, type Restart } from './obstacles.js';
@@ -34,6 +35,9 @@ export async function findRefusals(
   cluster: HookCluster,
   tools: RuleTools,
 ): Promise<{ refusals: string[]; unchecked: string[]; restarts: readonly Restart[] }> {
+  const machines = await checkMachines(cluster, tools.docker);
+  // the other rules need the machines' engines
+  if (machines.refusals.length > 0) return { refusals: [...machines.refusals], unchecked: [], restarts: [] };
   const [objects, isBuilt] = await Promise.all([
     tools.docker.objects(cluster.prefix),
     hasImage(cluster.server.image, tools.docker),
@@ -43,7 +47,7 @@ export async function findRefusals(
     checkData(cluster, objects, isBuilt, tools),
     previewTrial(cluster, isBuilt, tools),
   ]);
-  const { refusals, unchecked, unanswered } = merged(host, data, trial);
+  const { refusals, unchecked, unanswered } = merged(machines, host, data, trial);
   return {
     refusals: [...refusals],
     unchecked: [...unchecked, ...unanswered.map((problem) => `${problem}.`)],
@@ -111,6 +115,8 @@ async function findBusyPorts(cluster: HookCluster, docker: Docker): Promise<stri
 
 /** Servers are replaced in no fixed order, so one cannot count on another having left its port. */
 function portsOfOtherServers(cluster: HookCluster, { containers }: ClusterObjects): string[] {
+  // each has a machine of its own
+  if (cluster.machines !== undefined) return [];
   const staying = containers.filter(({ node, status }) => status === 'running' && node in cluster.definitions);
   const busy = hostPorts(cluster).flatMap(({ port, container }) => {
     const holder = staying.find(

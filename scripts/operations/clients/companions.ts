@@ -4,8 +4,8 @@
  */
 import { randomBytes } from 'node:crypto';
 import { commandName } from '../../../base/commands.mjs';
-import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { Companion } from '../../../cluster/image-tag.js';
+import { exportersOf, peerEndpoint, type ClusterTopology } from '../../../cluster/topology.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../../lib/wait.js';
@@ -15,20 +15,17 @@ import { readExistingCluster } from '../../access/read.js';
 import { sessionSettings } from '../../access/sql.js';
 import { primaryOf } from '../../access/view.js';
 import { verifierOf } from '../members/replication-role.js';
+import { seeLogs } from '../node-commands.js';
 
 const deadlines = { query: 10_000, exec: 10_000, ready: 60_000 };
 /** PostgreSQL's default. */
 const scramRounds = 4096;
-const fix = 'see docker logs of that container, then deploy again';
-
-interface Servers {
-  readonly nodes: readonly { readonly hostname: string }[];
-}
 
 interface CompanionSetup {
   /** Its program is `pgraft-<companion>`. Its role and the schema of its functions are `pgraft_<companion>`. */
   readonly companion: Companion;
-  readonly containers: readonly string[];
+  /** Each with the lines that tell it of its servers. */
+  readonly containers: readonly { readonly container: string; readonly lines: readonly string[] }[];
   /** SQL that grants the role its privileges. */
   readonly grants: string;
 }
@@ -36,7 +33,6 @@ interface CompanionSetup {
 /** @throws UserError when no server accepts writes, or a container rejects the configuration */
 async function provisionCompanions(
   { companion, containers, grants }: CompanionSetup,
-  { nodes }: Servers,
   live: Live,
 ): Promise<void> {
   const password = randomBytes(24).toString('hex');
@@ -57,15 +53,29 @@ async function provisionCompanions(
     create schema if not exists ${role};
     ${grants}`;
   await sql.query(primary.endpoint, statements, { deadline: deadlines.query });
-  const lines = [`password=${password}`, ...nodes.map(({ hostname }) => `server=${hostname}`)];
-  const input = lines.map((line) => `${line}\n`).join('');
-  for (const container of containers) {
+  for (const { container, lines } of containers) {
+    const input = [`password=${password}`, ...lines].map((line) => `${line}\n`).join('');
     const { ok, problem } = await docker.exec(container, [`pgraft-${companion}`, 'configure'], {
       input,
       deadline: deadlines.exec,
     });
-    if (!ok) throw new UserError(`${container}: ${problem}; ${fix}`);
+    if (!ok) throw new UserError(`${container}: ${problem}; ${fixFor(container, docker)}`);
   }
+}
+
+function fixFor(container: string, docker: Live['docker']): string {
+  return `${seeLogs(container, docker)}, then deploy again`;
+}
+
+/** On the cluster's network the ports are fixed. With `hosts`, all servers have the same. */
+function portLines(companion: Companion, [node]: ClusterTopology['nodes']): string[] {
+  if (node?.address === undefined) return [];
+  const health = companion === 'pooler' && node.healthPort !== undefined ? [`health_port=${node.healthPort}`] : [];
+  return [`postgres_port=${node.postgresPort}`, ...health];
+}
+
+function serverLines(hosts: readonly string[]): string[] {
+  return [...new Set(hosts)].map((host) => `server=${host}`);
 }
 
 /**
@@ -92,6 +102,7 @@ async function waitForCompanion(
     });
     return ok && isReady(stdout) ? found(stdout) : notYet(ok ? unready : problem);
   };
+  const fix = fixFor(container, docker);
   await waitUntil(`${container} to be ready`, probe, { deadline: deadlines.ready, fix, clock, progress });
 }
 
@@ -121,16 +132,23 @@ const poolerGrants = `
   revoke all on function pgraft_pooler.login(text) from public;
   grant execute on function pgraft_pooler.login(text) to pgraft_pooler;`;
 
-/** Lets the poolers find the servers and check passwords. @throws UserError when clients cannot connect through them */
+/**
+ * Lets the poolers find the servers and check passwords.
+ *
+ * @param further the hosts of servers besides the declared ones
+ * @throws UserError when clients cannot connect through them
+ */
 export async function configurePoolers(
-  cluster: Pick<HookCluster, 'poolers'> & Servers,
+  { poolers = [], nodes }: Pick<ClusterTopology, 'poolers' | 'nodes'>,
   live: Live,
   report: Report,
+  further: readonly string[] = [],
 ): Promise<void> {
-  const { poolers = [] } = cluster;
-  const containers = poolers.map(({ container }) => container);
+  const hosts = [...nodes.map((node) => peerEndpoint(node).host), ...further];
+  const lines = [...portLines('pooler', nodes), ...serverLines(hosts)];
+  const containers = poolers.map(({ container }) => ({ container, lines }));
   await report.step('the poolers know the servers', async () =>
-    provisionCompanions({ companion: 'pooler', containers, grants: poolerGrants }, cluster, live),
+    provisionCompanions({ companion: 'pooler', containers, grants: poolerGrants }, live),
   );
   const leads = { isReady: (state: string) => state.includes('held=no'), unready: 'clients wait' };
   for (const { container, port } of poolers) {
@@ -188,22 +206,27 @@ export const exporterGrants = `
   revoke all on function pgraft_exporter.backup(), pgraft_exporter.archive() from public;
   grant execute on function pgraft_exporter.backup(), pgraft_exporter.archive() to pg_monitor;`;
 
-/** Lets the exporter read the servers' metrics. @throws UserError when it reaches no server */
+/** Lets the exporter read the servers' metrics; with `hosts`, each those of its machine. @throws UserError when one reaches no server */
 export async function configureExporter(
-  cluster: Pick<HookCluster, 'exporter' | 'nodes'>,
+  cluster: Pick<ClusterTopology, 'exporter' | 'exporters' | 'nodes'>,
   live: Live,
   report: Report,
 ): Promise<void> {
-  if (cluster.exporter === undefined) return;
-  const { container, port } = cluster.exporter;
-  await report.step(`${container} has the servers' metrics for Prometheus at port ${port}`, async (progress) => {
-    await provisionCompanions(
-      { companion: 'exporter', containers: [container], grants: exporterGrants },
-      cluster,
-      live,
-    );
+  const exporters = exportersOf(cluster);
+  const [first] = exporters;
+  if (first === undefined) return;
+  const containers = exporters.map(({ container, machine }) => {
+    const nodes = cluster.nodes.filter(({ id }) => machine === undefined || id === machine);
+    const hosts = nodes.map((node) => peerEndpoint(node).host);
+    return { container, lines: [...portLines('exporter', nodes), ...serverLines(hosts)] };
+  });
+  const who = exporters.length === 1 ? `${first.container} has` : 'the exporters have';
+  await report.step(`${who} the servers' metrics for Prometheus at port ${first.port}`, async (progress) => {
+    await provisionCompanions({ companion: 'exporter', containers, grants: exporterGrants }, live);
     // one server is enough: the exporter queries the others when they are back
     const answers = { isReady: (state: string) => state.includes('=1'), unready: 'no server answers it' };
-    await waitForCompanion({ companion: 'exporter', container }, answers, { ...live, progress });
+    for (const { container } of exporters) {
+      await waitForCompanion({ companion: 'exporter', container }, answers, { ...live, progress });
+    }
   });
 }

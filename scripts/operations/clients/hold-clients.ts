@@ -3,10 +3,10 @@ import { commandName } from '../../../base/commands.mjs';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
-import type { ClusterObjects, Pooler } from '../../access/docker.js';
+import { answeringObjects, type ClusterObjects, type Pooler } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
 import type { NodeView } from '../../access/view.js';
-import { endPoolTransactions, readPoolSessions, type PoolOnServer, type PoolSession } from './pool-sessions.js';
+import { endPoolTransactions, readPoolSessions, serverNameFor, type PoolOnServer, type PoolSession } from './pool-sessions.js';
 
 /** Milliseconds. */
 const deadlines = { command: 15_000, openTransactions: 30_000 };
@@ -36,9 +36,8 @@ export interface HoldOptions {
  */
 export async function withClientsHeld<T>(live: Live, options: HoldOptions, change: () => Promise<T>): Promise<T> {
   const { primary, objects, report, force = false, forcedCommand = commandName('switchover', '--force') } = options;
-  const pooler = poolerOf(objects, 'primary');
-  if (pooler === undefined) return change();
-  const pool = { pooler, node: primary };
+  const pool = { poolers: poolersOf(objects, 'primary'), node: primary };
+  if (pool.poolers.length === 0) return change();
   const fix = `end it and run this again, or have it ended by ${forcedCommand}; nothing was changed`;
   const notes: string[] = [];
   try {
@@ -51,7 +50,7 @@ export async function withClientsHeld<T>(live: Live, options: HoldOptions, chang
       });
     return await change();
   } finally {
-    await command(live, pooler, ['release']);
+    await commandAll(live, pool, ['release']);
   }
 }
 
@@ -79,11 +78,12 @@ async function holdPatiently(live: Live, pool: PoolOnServer, waiting: Waiting): 
     };
     await waitUntil('them to end', trial, { ...waiting, clock, deadline: until - clock.now() });
     if (await hold(live, pool)) return;
-    await command(live, pool.pooler, ['release']);
+    await commandAll(live, pool, ['release']);
     if (holds === mostHolds || clock.now() >= until) {
       // a transaction that has outlasted the hold is a long one by now
       const left = (await openTransactions(live, pool).catch(() => [])).filter(isLong);
-      const who = names(left) || `a client keeps its connection of ${pool.pooler.container} in use`;
+      const poolers = pool.poolers.map(({ container }) => container).join(' or ');
+      const who = names(left) || `a client keeps its connection of ${poolers} in use`;
       throw new UserError(`clients were held in vain: ${who}; ${waiting.fix}`);
     }
   }
@@ -107,12 +107,12 @@ async function holdByForce(live: Live, pool: PoolOnServer, waiting: Waiting, not
 }
 
 /** @returns true as soon as clients are held; false if `holding` is settled before that is seen */
-async function comesIntoForce(live: Live, { pooler }: PoolOnServer, holding: Promise<unknown>): Promise<boolean> {
+async function comesIntoForce(live: Live, pool: PoolOnServer, holding: Promise<unknown>): Promise<boolean> {
   const settled = holding.then(() => false as const);
   for (;;) {
-    const state = await Promise.race([settled, command(live, pooler, ['state'])]);
-    if (state === false) return false;
-    if (state?.includes('held=yes') === true) return true;
+    const states = await Promise.race([settled, commandAll(live, pool, ['state'])]);
+    if (states === false) return false;
+    if (states.length > 0 && states.every((state) => state.includes('held=yes'))) return true;
     await live.clock.sleep(20);
   }
 }
@@ -131,9 +131,9 @@ async function end(live: Live, pool: PoolOnServer, seconds: number, expected: st
 }
 
 /** Clients are held until their release. @returns false if a transaction is still open */
-async function hold(live: Live, { pooler }: PoolOnServer): Promise<boolean> {
+async function hold(live: Live, pool: PoolOnServer): Promise<boolean> {
   // a pooler that does not answer serves no clients, and must not block the change
-  return (await command(live, pooler, ['hold', String(holdSeconds)])) !== 'busy';
+  return !(await commandAll(live, pool, ['hold', String(holdSeconds)])).includes('busy');
 }
 
 /** @returns a filter for the transactions that were open at its first call */
@@ -162,19 +162,25 @@ function names(sessions: readonly PoolSession[]): string {
  * so call it again for a former primary after its switchover.
  */
 export async function spareStandby(live: Live, node: Pick<NodeView, 'container' | 'endpoint'>): Promise<void> {
-  const pooler = poolerOf(await live.docker.objects(live.prefix), 'standby');
-  if (pooler === undefined) return;
-  if ((await command(live, pooler, ['spare', node.container, String(spareSeconds)])) === undefined) return;
+  const pool = { poolers: poolersOf(await answeringObjects(live.prefix, live.docker), 'standby'), node };
+  const name = pool.poolers[0] && serverNameFor(pool.poolers[0], node);
+  if (name === undefined || (await commandAll(live, pool, ['spare', name, String(spareSeconds)])).length === 0) return;
   const until = live.clock.now() + deadlines.openTransactions;
   while (live.clock.now() < until) {
-    const open = await readPoolSessions(live, { node, pooler }).catch(() => []);
+    const open = await readPoolSessions(live, pool).catch(() => []);
     if (open.length === 0) return;
     await live.clock.sleep(100);
   }
 }
 
-function poolerOf({ poolers = [] }: ClusterObjects, leads: Pooler['leads']): Pooler | undefined {
-  return poolers.find((pooler) => pooler.leads === leads && pooler.status === 'running');
+function poolersOf({ poolers = [] }: ClusterObjects, leads: Pooler['leads']): Pooler[] {
+  return poolers.filter((pooler) => pooler.leads === leads && pooler.status === 'running');
+}
+
+/** @returns the outputs of those that succeeded */
+async function commandAll(live: Live, { poolers }: PoolOnServer, args: readonly string[]): Promise<string[]> {
+  const outputs = await Promise.all(poolers.map(async (pooler) => command(live, pooler, args)));
+  return outputs.filter((output) => output !== undefined);
 }
 
 /**

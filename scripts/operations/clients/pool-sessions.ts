@@ -1,5 +1,6 @@
 /** The sessions that a transaction pool has on a server. Those of the session address and of replication are not among them. */
-import type { Pooler } from '../../access/docker.js';
+import { UnreachableError } from '../../access/docker-errors.js';
+import type { Docker, Pooler } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
 import type { NodeView } from '../../access/view.js';
 
@@ -7,7 +8,8 @@ import type { NodeView } from '../../access/view.js';
 const deadlines = { command: 5_000, poll: 900, termination: 3_000 };
 
 export interface PoolOnServer {
-  readonly pooler: Pooler;
+  /** With `hosts`, the pool has one on each machine. */
+  readonly poolers: readonly Pooler[];
   readonly node: Pick<NodeView, 'container' | 'endpoint'>;
 }
 
@@ -37,22 +39,35 @@ export async function endPoolTransactions(live: Live, pool: PoolOnServer, second
   return rows.filter(({ ended }) => ended === true).map(({ who }) => String(who));
 }
 
-async function ask(
-  { docker, sql }: Live,
-  { pooler, node }: PoolOnServer,
-  text: string,
-  deadline: number,
-  values: number[] = [],
-) {
+/** The name by which `pooler` knows the server. Undefined if that cannot be told, because its machine does not answer. */
+export function serverNameFor({ machine }: Pooler, node: PoolOnServer['node']): string | undefined {
+  return machine === undefined ? node.container : node.endpoint?.host;
+}
+
+async function ask({ docker, sql }: Live, { poolers, node }: PoolOnServer, text: string, deadline: number, values: number[] = []) {
   if (sql === undefined || node.endpoint === undefined) return [];
-  const { ok, stdout, problem } = await docker.exec(pooler.container, ['pgraft-pooler', 'backends', node.container], {
-    deadline: deadlines.command,
-  });
-  const processes = ok ? (stdout.match(/\d+/g) ?? []) : [];
-  // An older pooler lacks the command. It has no session address either, so all sessions from its address are the pool's.
-  const address = problem.includes('unknown command') ? pooler.address : undefined;
+  const answers = await Promise.all(poolers.map(async (pooler) => backendsOf(pooler, node, docker)));
+  const processes = answers.flatMap((answer) => answer.processes);
+  const address = answers[0]?.address;
   if (processes.length === 0 && address === undefined) return [];
   return sql.query(node.endpoint, text, { values: [processes, address ?? null, ...values], deadline });
+}
+
+async function backendsOf(
+  pooler: Pooler,
+  node: PoolOnServer['node'],
+  docker: Docker,
+): Promise<{ processes: readonly string[]; address?: string | undefined }> {
+  const command = ['pgraft-pooler', 'backends', serverNameFor(pooler, node) ?? ''];
+  try {
+    const { ok, stdout, problem } = await docker.exec(pooler.container, command, { deadline: deadlines.command });
+    // An older pooler lacks the command. It has no session address either, so all sessions from its address are the pool's.
+    const address = problem.includes('unknown command') ? pooler.address : undefined;
+    return { processes: ok ? (stdout.match(/\d+/g) ?? []) : [], address };
+  } catch (error) {
+    if (pooler.machine === undefined || !(error instanceof UnreachableError)) throw error;
+    return { processes: [] };
+  }
 }
 
 /** A transaction that has failed has no xact_start, and keeps its connection until the client rolls it back. */

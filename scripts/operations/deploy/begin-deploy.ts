@@ -18,6 +18,8 @@ export async function beginDeploy(settings: ClusterSettings, outdir: string, roo
   // imported lazily: most synth runs are read-only and do not need these modules
   const { openDocker } = await import('../../access/docker.js');
   const docker = openDocker();
+  const { expectAnswering } = await import('./expect-machines.js');
+  await expectAnswering(prefix, docker);
   if (begun === 'deploy') {
     const { sweepKilledDeploy } = await import('./sweep-killed.js');
     await sweepKilledDeploy(settings, docker);

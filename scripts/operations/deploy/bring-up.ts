@@ -22,6 +22,7 @@ import { nestedReport, type Report } from '../../lib/report.js';
 import { $, required } from '../../lib/shell.js';
 import { findTerraform, runStacks } from '../../lib/terraform.js';
 import { containersOf, openDocker, type ClusterObjects, type Docker } from '../../access/docker.js';
+import { dockerOn } from '../../access/engine.js';
 import { askState } from '../../access/node-state.js';
 import { withDeployedLive, withLive, type Live } from '../../access/open.js';
 import { openWatch, readCluster } from '../../access/read.js';
@@ -33,6 +34,8 @@ import { configureExporter, configurePoolers } from '../clients/companions.js';
 import { enforceSettings } from '../settings/enforce-settings.js';
 import { offerSettings, sendSecrets } from '../node-commands.js';
 import { endPause } from '../leader/pause.js';
+import { withMachines } from '../machines/lock.js';
+import { expectAnswering, expectFitMachines } from './expect-machines.js';
 import { applyProtection } from './protect.js';
 import { reachVerdict } from './reach-verdict.js';
 import { repairReplicationRole } from '../members/replication-role.js';
@@ -62,15 +65,23 @@ export async function bringUp(settings: ClusterSettings, options: BringUpOptions
   const { prefix } = settings;
   refuseDuringOperation(prefix);
   refuseDuringDeploy(prefix);
-  // Leftovers of a killed deploy would fail the preflight checks. Before the first deploy there are none, and the
-  // directory for the record does not exist yet.
-  const hasDeployed = openDeployRecord(prefix).read() !== undefined;
-  if (hasDeployed) await sweep(settings, options.report);
   const cluster = hookCluster(settings, imageTag(programDirectory, settings.packages, settings.postgresRelease));
-  const terraform = await preflight(settings, cluster, options.report);
-  return withOperation(prefix, commandName('start'), async () => {
-    if (!hasDeployed) await sweep(settings, options.report);
-    return bringUpLocked(settings, cluster, terraform, options);
+  if (cluster.machines !== undefined) {
+    await options.report.step('the machines answer, and reach each other', async () => {
+      await expectAnswering(prefix, openDocker());
+      await expectFitMachines(cluster, openDocker());
+    });
+  }
+  return withMachines(prefix, commandName('start'), async () => {
+    // Leftovers of a killed deploy would fail the preflight checks. Before the first deploy there are none, and the
+    // directory for the record does not exist yet.
+    const hasDeployed = openDeployRecord(prefix).read() !== undefined;
+    if (hasDeployed) await sweep(settings, options.report);
+    const terraform = await preflight(settings, cluster, options.report);
+    return withOperation(prefix, commandName('start'), async () => {
+      if (!hasDeployed) await sweep(settings, options.report);
+      return bringUpLocked(settings, cluster, terraform, options);
+    });
   });
 }
 
@@ -222,8 +233,11 @@ async function startStopped(objects: ClusterObjects, docker: Docker, report: Rep
   const containers = containersOf(objects);
   const paused = containers.filter(({ status }) => status === 'paused').map(({ container }) => container);
   if (paused.length > 0) {
+    const commands = await onTheirEngines(docker, paused, String, async (engine, own) =>
+      Promise.resolve(`${dockerOn(engine)} unpause ${own.join(' ')}`),
+    );
     throw new UserError(
-      `${paused.join(', ')}: paused, and stays so until you say otherwise; run docker unpause ${paused.join(' ')}, then ${commandName('start')}`,
+      `${paused.join(', ')}: paused, and stays so until you say otherwise; run ${commands.join(' && ')}, then ${commandName('start')}`,
     );
   }
   // a container that never started is left for Terraform to recreate, possibly with other settings

@@ -36,7 +36,8 @@ const labelled = z.object({
 export async function findDeletedClusters(topology: ClusterTopology, docker: Engines): Promise<string[]> {
   const terraform = terraformOfRun()?.command[0];
   const stack = readHookStack(process.env);
-  if (stack === undefined || terraform === undefined) return [];
+  // a cluster with hosts cannot be deleted from the code in the deploy that removes it
+  if (stack === undefined || terraform === undefined || topology.machines !== undefined) return [];
   const { directory, prefixes } = stack;
   const wanted = hostPorts(topology).map(({ port }) => port);
   const undeclared = (await listPublishers(docker))

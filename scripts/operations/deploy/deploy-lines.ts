@@ -9,7 +9,7 @@ const preliminary =
 export function terraformLine(printed: string): string {
   return stripVTControlCharacters(printed)
     .trimEnd()
-    .replace(/(\b(?:docker|terraform)_\w+\.\w+) \((?!local-exec\))[^)]*\)/, '$1');
+    .replace(/(\b(?:docker|terraform)_\w+\.[\w-]+) \((?!local-exec\))[^)]*\)/, '$1');
 }
 
 /** The line to show for a finished step or a note; undefined for all other output. */
@@ -39,8 +39,8 @@ export function progressIn(printed: string): string | undefined {
     )?.[1];
   if (waiting !== undefined) return waiting;
   const [, resource, elapsed] =
-    /(docker_\w+\.\w+): Still (?:creating|destroying)\.\.\. \[(?:.*, )?(.+?) elapsed\]/.exec(line) ?? [];
-  return resource === undefined ? undefined : `${resource.replace(/^docker_(\w+)\.(\w+)$/, '$1 $2')}: ${elapsed ?? ''}`;
+    /(docker_\w+\.[\w-]+): Still (?:creating|destroying)\.\.\. \[(?:.*, )?(.+?) elapsed\]/.exec(line) ?? [];
+  return resource === undefined ? undefined : `${resource.replace(/^docker_(\w+)\.([\w-]+)$/, '$1 $2')}: ${elapsed ?? ''}`;
 }
 
 /** `pgraft_cluster --init` follows a first deploy by this step title and by `bootstrapTitles`. */

@@ -28,8 +28,9 @@ export async function initialize(settings: ClusterSettings, { progress, beforeDe
   const present = await inspectCluster(settings);
   if (present?.formed === true) {
     const { prefix, nodes } = settings;
-    if (present.size !== nodes) throw new UserError(otherSize(prefix, present.size, nodes));
-    if (problemsOf(present.view).length === 0 && brokenCompanions(present.view).length === 0) {
+    // with hosts the size is declared, and no flag
+    if (settings.hosts === undefined && present.size !== nodes) throw new UserError(otherSize(prefix, present.size, nodes));
+    if (present.size === nodes && problemsOf(present.view).length === 0 && brokenCompanions(present.view).length === 0) {
       progress.print(`cluster ${prefix} runs already (${healthSentence(present.view)}): nothing was changed`);
       return;
     }

@@ -15,6 +15,7 @@ import { notYetIn } from '../../status/outlook.js';
 import { readCluster } from '../../access/read.js';
 import { isMember } from '../members/departure.js';
 import { otherMembers, whyNotStoppable } from '../members/roll-plan.js';
+import { dockerOn } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
 
 const deadlines = { spared: 60_000 };
@@ -102,8 +103,9 @@ async function remove(
   options: { readonly force: boolean },
   docker: Engines,
 ): Promise<void> {
-  const outcome = await docker.engineOf(name).remove('container', [id], options);
-  required(outcome, `docker container rm ${name}`, 'see docker ps --all, then deploy again');
+  const engine = docker.engineOf(name);
+  const outcome = await engine.remove('container', [id], options);
+  required(outcome, `docker container rm ${name}`, `see ${dockerOn(engine)} ps --all, then deploy again`);
 }
 
 /** Stops a container once the others are healthy, as the Roll hook would. A leader switches over as it stops. */
@@ -118,7 +120,7 @@ export async function stopWhenSafe(container: string, live: Live): Promise<void>
     return reason === undefined ? found(true) : notYetIn(view, reason, otherMembers(view, server.node));
   };
   if (server.status === 'paused')
-    throw new UserError(`${container} is paused; run docker unpause ${container}, then deploy again`);
+    throw new UserError(`${container} is paused; run ${dockerOn(live.docker.engineOf(container))} unpause ${container}, then deploy again`);
   const fix = `${container} was made by a deploy that was killed, and has to be recreated; fix that, then deploy again`;
   await waitUntil('the others to be healthy', spared, { deadline: deadlines.spared, fix, clock: live.clock });
   await live.docker.stop([container]);

@@ -3,7 +3,7 @@ import { isFirstDeployUnfinished } from '../../lib/deploy-record.js';
 import { findUnmanaged, type NamedObject } from '../../lib/guards.js';
 import type { Docker } from '../../access/docker.js';
 import { askState } from '../../access/node-state.js';
-import { onTheirEngines, rowsOfAll } from '../../access/engines.js';
+import { rowsOfAll } from '../../access/engines.js';
 
 const answerLimit = 5_000;
 
@@ -64,15 +64,10 @@ async function remove(
   docker: Docker,
   { force = false } = {},
 ): Promise<void> {
-  await onTheirEngines(
-    docker,
-    objects,
-    ({ name }) => name,
-    async (engine, own) =>
-      engine.remove(
-        kind,
-        own.map(({ id }) => id),
-        { force },
-      ),
-  );
+  // a network's name does not tell its machine, and the others take its id for gone
+  const removals = docker.engines.map(async (engine) => {
+    const ids = objects.filter(({ name }) => kind === 'network' || docker.engineOf(name) === engine).map(({ id }) => id);
+    if (ids.length > 0) await engine.remove(kind, ids, { force });
+  });
+  await Promise.all(removals);
 }

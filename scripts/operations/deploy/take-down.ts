@@ -1,10 +1,11 @@
 /** Removes a cluster and all its resources. Shared by npm run destroy and npx pgraft_cluster --destroy. */
 import { commandName } from '../../../base/commands.mjs';
+import { machineName } from '../../../cluster/hosts.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { refuseWhileAttached } from '../../lib/attached.js';
 import { forgetRecord, forgetSettings, isDeployUnfinished } from '../../lib/deploy-record.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
-import { findUnmanaged, listed, removalCommands, type NamedObject } from '../../lib/guards.js';
+import { findUnmanaged, listed, listObjects, removalCommands, type NamedObject } from '../../lib/guards.js';
 import { withOperation } from '../../lib/operation.js';
 import type { Progress } from '../../lib/progress.js';
 import { refuseWhileProtected } from '../../lib/protection.js';
@@ -12,12 +13,14 @@ import { removeSecrets, secretsPath } from '../../lib/secrets.js';
 import { $ } from '../../lib/shell.js';
 import { expectOwnStates } from '../../lib/terraform-state.js';
 import { findTerraform, runStacks } from '../../lib/terraform.js';
-import { containersOf, openDocker } from '../../access/docker.js';
+import { containersOf, openDocker, type Docker } from '../../access/docker.js';
+import { withMachines } from '../machines/lock.js';
 import { noteIn, progressIn } from './deploy-lines.js';
+import { expectAnswering } from './expect-machines.js';
 import { removeLeftovers } from './sweep.js';
 import { whyUnreachable } from '../../access/engines.js';
 
-export type RemovedObject = Pick<NamedObject, 'kind' | 'name'>;
+export type RemovedObject = Omit<NamedObject, 'id' | 'cluster'>;
 
 export interface TakeDownOptions {
   /** Confirms the removal of the objects found. @default - no confirmation is needed */
@@ -35,22 +38,28 @@ export async function takeDown(
 ): Promise<readonly RemovedObject[] | undefined> {
   const program = await findTerraform($);
   const docker = openDocker();
-  const before = await objectsOf(settings.prefix);
+  await expectAnswering(settings.prefix, docker);
+  const before = await objectsOf(settings.prefix, docker);
   await refuseWhileProtected(settings, docker);
   await refuseWhileAttached(settings.prefix, docker);
   if (confirmed !== undefined && !(await confirmed(before))) return undefined;
-  return withOperation(settings.prefix, commandName('destroy'), async () =>
-    remove(settings, program, before, progress),
-  );
+  const what = commandName('destroy');
+  const removal = async () => remove(settings, before, { program, progress, docker });
+  return withMachines(settings.prefix, what, async () => withOperation(settings.prefix, what, removal), docker);
+}
+
+interface RemovalTools {
+  readonly program: string;
+  readonly progress: Progress;
+  /** Opened before the destroy, which forgets the machines. */
+  readonly docker: Docker;
 }
 
 async function remove(
   settings: ClusterSettings,
-  program: string,
   before: readonly RemovedObject[],
-  progress: Progress,
+  { program, progress, docker }: RemovalTools,
 ): Promise<readonly RemovedObject[]> {
-  const docker = openDocker();
   await expectOwnStates(settings.prefix);
   // read it now: the Teardown hook changes the record
   const unfinished = isDeployUnfinished(settings.prefix);
@@ -61,7 +70,7 @@ async function remove(
     if (detail !== undefined) progress.detail(detail);
   };
   const { status, interruptedBy, cause, log } = await runStacks('destroy', settings, program, output);
-  let left = await objectsOf(settings.prefix);
+  let left = await objectsOf(settings.prefix, docker);
   const rest = left.length === 0 ? 'nothing is left in Docker' : `still there: ${listed(left)}`;
   if (status !== 0 && interruptedBy !== undefined) {
     throw new InterruptedError(
@@ -75,13 +84,16 @@ async function remove(
   }
   if (left.length > 0 && unfinished) {
     await removeLeftovers(await findUnmanaged(settings.prefix, docker), ['container', 'volume', 'network'], docker);
-    left = await objectsOf(settings.prefix);
+    left = await objectsOf(settings.prefix, docker);
   }
   if (left.length > 0) {
     throw new UserError(
       `Terraform did not know of these, and they are still there: ${listed(left)}; if they may go with all their data, run: ` +
         removalCommands(left).join(' && '),
     );
+  }
+  for (const machine of docker.machines?.filter(({ state }) => state === 'lost') ?? []) {
+    progress.print(`warning: ${machineName(machine)} is marked lost and was not asked; its disk may still have the data`);
   }
   removeSecrets(secretsPath(settings.prefix));
   forgetSettings(settings.prefix);
@@ -90,8 +102,10 @@ async function remove(
 }
 
 /** Everything that carries the cluster's label. */
-export async function objectsOf(prefix: string): Promise<RemovedObject[]> {
-  const objects = await openDocker().objects(prefix);
+export async function objectsOf(prefix: string, docker: Docker = openDocker()): Promise<RemovedObject[]> {
+  // these tell their machines
+  if (docker.machines !== undefined) return (await listObjects(docker)).filter(({ cluster }) => cluster === prefix);
+  const objects = await docker.objects(prefix);
   return [
     ...containersOf(objects).map(({ container }) => ({ kind: 'container', name: container }) as const),
     ...objects.volumes.map((name) => ({ kind: 'volume', name }) as const),

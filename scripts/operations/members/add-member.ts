@@ -1,22 +1,23 @@
 /** Adds a member: the server clones the data, joins as a learner, catches up, and votes (safety.md S6, R13). */
-import type { NodeSpec } from '../../../cluster/topology.js';
+import { peerEndpoint, type NodeSpec } from '../../../cluster/topology.js';
 import type { Clock } from '../../lib/clock.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import { problemOf } from '../../status/health.js';
 import { notYetIn } from '../../status/outlook.js';
+import type { Engines } from '../../access/engines.js';
 import type { Sql } from '../../access/sql.js';
 import { findNode, leaderOf, primaryOf, streamOf, type ClusterView, type NodeView } from '../../access/view.js';
+import { seeLogs } from '../node-commands.js';
 
 export interface AddMemberTools {
+  readonly docker: Engines;
   readonly sql: Sql;
   readonly clock: Clock;
   readonly report: Report;
   readonly look: () => Promise<ClusterView>;
 }
-
-type Newcomer = Pick<NodeSpec, 'id' | 'container' | 'hostname' | 'raftPort'>;
 
 // clone and catch-up times grow with the data
 const deadlines = { member: 3_600_000, call: 60_000, refused: 60_000, failing: 60_000 };
@@ -31,9 +32,10 @@ export function membersFromLeader(view: ClusterView): number[] | undefined {
  *
  * @throws UserError naming the server and the cause; the cluster keeps running, and the next deploy resumes here
  */
-export async function addMember(node: Newcomer, { sql, clock, report, look }: AddMemberTools): Promise<void> {
-  const { id, container, hostname, raftPort } = node;
-  const fix = `the cluster keeps running without it; see docker logs ${container}, then deploy again: it resumes from here`;
+export async function addMember(node: NodeSpec, { docker, sql, clock, report, look }: AddMemberTools): Promise<void> {
+  const { id, container, raftPort } = node;
+  const { host } = peerEndpoint(node);
+  const fix = `the cluster keeps running without it; ${seeLogs(container, docker)}, then deploy again: it resumes from here`;
   let refusedSince: number | undefined;
   let waitingSince: number | undefined;
   const options = { deadline: deadlines.member, every: 150, fix, clock };
@@ -57,14 +59,14 @@ export async function addMember(node: Newcomer, { sql, clock, report, look }: Ad
   }
 
   async function ask(endpoint: NonNullable<NodeView['endpoint']>): Promise<ProbeResult<never>> {
-    const values = [id, hostname, raftPort];
+    const values = [id, host, raftPort];
     try {
       await sql.query(endpoint, 'select pgraft_add_node($1, $2, $3)', { values, deadline: deadlines.call });
       refusedSince = undefined;
       return notYet('it was added, and is not seen yet');
     } catch (error) {
       refusedSince ??= clock.now();
-      const problem = `pgraft_add_node(${id}, '${hostname}', ${raftPort}): ${messageOf(error)}`;
+      const problem = `pgraft_add_node(${id}, '${host}', ${raftPort}): ${messageOf(error)}`;
       if (clock.now() - refusedSince < deadlines.refused) return notYet(problem);
       throw new UserError(`${container} could not be added for ${deadlines.refused / 1000} s: ${problem}; ${fix}`);
     }

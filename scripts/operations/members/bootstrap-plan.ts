@@ -1,6 +1,8 @@
 /** Decides the bootstrap's work from the state of every server. When in doubt, it stops. Pure. */
 import { commandName } from '../../../base/commands.mjs';
+import type { Machine } from '../../../cluster/hosts.js';
 import type { NodeState } from '../../access/node-state.js';
+import { dockerFor } from '../../status/machine-advice.js';
 
 export interface AnsweredNode {
   readonly id: number;
@@ -12,6 +14,8 @@ export interface AnsweredNode {
 export interface Knowledge {
   /** This machine remembers that the group has formed. */
   readonly formed: boolean;
+  /** For advice. @default - the cluster runs on the local engine */
+  readonly machines?: readonly Machine[] | undefined;
 }
 
 export type BootstrapPlan =
@@ -29,16 +33,16 @@ export type BootstrapPlan =
       readonly kind: 'form';
       /** Servers that get the secrets and the formation token. */
       readonly configure: readonly number[];
-      /** Whether node 1 must create the initial data. */
+      /** Whether the first node must create the initial data. */
       readonly initialize: boolean;
-      /** Servers that must clone node 1. */
+      /** Servers that must clone the first node. */
       readonly clone: readonly number[];
     };
 
 /** `nodes` must contain every declared server. An interrupted bootstrap is resumed. */
 export function planBootstrap(nodes: readonly AnsweredNode[], knowledge: Knowledge): BootstrapPlan {
   const refusing = nodes.filter(({ state }) => state.phase === 'refused');
-  if (refusing.length > 0) return stop(refusing.map(refusal).join('; '));
+  if (refusing.length > 0) return stop(refusing.map((node) => refusal(node, knowledge)).join('; '));
   const mismatch = differentSystems(nodes);
   if (mismatch !== undefined) return stop(mismatch);
   const formed = knowledge.formed || nodes.some(({ state }) => state.formation === 'consumed');
@@ -92,8 +96,8 @@ function planUnformed(nodes: readonly AnsweredNode[]): BootstrapPlan {
   };
 }
 
-function refusal({ container, state }: AnsweredNode): string {
-  return `${container} refuses to start: ${state.message}; see docker logs ${container}`;
+function refusal({ id, container, state }: AnsweredNode, knowledge: Knowledge): string {
+  return `${container} refuses to start: ${state.message}; see ${dockerFor(knowledge, id)} logs ${container}`;
 }
 
 function differentSystems(nodes: readonly AnsweredNode[]): string | undefined {

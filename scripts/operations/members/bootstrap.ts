@@ -3,8 +3,7 @@
  *
  * It can be interrupted at any point and run again, because its work is derived from the servers' states.
  */
-import { insideEndpoint } from '../../../cluster/endpoints.js';
-import type { ClusterTopology } from '../../../cluster/topology.js';
+import { peerEndpoint, type ClusterTopology } from '../../../cluster/topology.js';
 import type { Clock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
@@ -20,7 +19,7 @@ import { findNode, leaderOf, type ClusterView } from '../../access/view.js';
 import { addMember, membersFromLeader } from './add-member.js';
 import { planBootstrap, type AnsweredNode, type BootstrapPlan } from './bootstrap-plan.js';
 import { bootstrapTitles } from '../deploy/deploy-lines.js';
-import { openRefusalDetector, runNodeCommand, sendSecrets, sendSettings, waitForState } from '../node-commands.js';
+import { openRefusalDetector, runNodeCommand, seeLogs, sendSecrets, sendSettings, waitForState } from '../node-commands.js';
 
 export interface DeclaredCluster extends ClusterTopology {
   /** Settings that need no restart, as lines of postgresql.conf. */
@@ -64,7 +63,7 @@ export async function bootstrap(cluster: DeclaredCluster, tools: BootstrapTools)
     Promise.all(cluster.nodes.map(async (node) => answerOf(node, tools, progress))),
   );
   const known = store.load() ?? (await store.recover());
-  const plan = planBootstrap(nodes, { formed: known?.formed ?? false });
+  const plan = planBootstrap(nodes, { formed: known?.formed ?? false, machines: cluster.machines });
   if (plan.kind === 'stop') throw new UserError(plan.reason);
   let secrets = known ?? generateSecrets();
   if (plan.kind === 'form' && plan.initialize) secrets = (await tools.beforeFirstData?.(secrets)) ?? secrets;
@@ -93,7 +92,7 @@ async function answerOf(
   { docker, clock }: BootstrapTools,
   progress: (line: string) => void,
 ): Promise<AnsweredNode> {
-  const fix = `a server that cannot be asked counts as having data, so nothing was initialised; see docker logs ${container}`;
+  const fix = `a server that cannot be asked counts as having data, so nothing was initialised; ${seeLogs(container, docker)}`;
   const state = await waitForState(container, docker, { deadline: deadlines.answer, fix, clock, progress });
   return { id, container, state };
 }
@@ -119,20 +118,20 @@ class Bootstrap {
 
   async form({ configure, initialize, clone }: Extract<BootstrapPlan, { kind: 'form' }>): Promise<void> {
     const { docker, report } = this.#tools;
-    const first = this.#node(1);
+    const first = this.#first();
     if (configure.length > 0) {
       await report.step('secrets sent', async () => this.#configure(configure, { form: true }));
     }
     await report.step(bootstrapTitles.first(first.container), async (progress) => {
       if (initialize) await runNodeCommand(first.container, ['initialize'], { docker });
-      await this.#accepting(1, deadlines.firstData, progress);
+      await this.#accepting(first.id, deadlines.firstData, progress);
     });
     if (this.#cluster.nodes.length === 1) return;
     await report.step(bootstrapTitles.others, async (progress) => {
-      const { host, port } = insideEndpoint('postgres', first.hostname);
+      const { host, port } = peerEndpoint(first);
       const command = ['clone', host, String(port)];
       await Promise.all(clone.map(async (id) => runNodeCommand(this.#node(id).container, command, { docker })));
-      const others = this.#cluster.nodes.filter(({ id }) => id !== 1);
+      const others = this.#cluster.nodes.filter(({ id }) => id !== first.id);
       await Promise.all(others.map(async ({ id }) => this.#accepting(id, deadlines.copies, progress)));
     });
   }
@@ -217,7 +216,7 @@ class Bootstrap {
       const { phase, message } = entryPoint.state;
       const refused = refusal(entryPoint);
       if (refused !== undefined) {
-        throw new UserError(`${container} refuses to start: ${refused}; see docker logs ${container}`);
+        throw new UserError(`${container} refuses to start: ${refused}; ${seeLogs(container, this.#tools.docker)}`);
       }
       return notYetIn(view, message === '' ? phase : `${phase}: ${message}`, [id]);
     };
@@ -229,9 +228,9 @@ class Bootstrap {
     probe: () => Promise<ProbeResult<T>>,
     deadline: number,
     progress: (line: string) => void,
-    container = this.#node(1).container,
+    container = this.#first().container,
   ): Promise<T> {
-    const fix = `see docker logs ${container}, then deploy again: it resumes from here`;
+    const fix = `${seeLogs(container, this.#tools.docker)}, then deploy again: it resumes from here`;
     return waitUntil(what, probe, { deadline, every: 60, fix, clock: this.#tools.clock, progress });
   }
 
@@ -266,6 +265,11 @@ class Bootstrap {
     // load again: npm run rotate-key may have changed the key in the meantime
     this.#secrets = { ...(store.load() ?? this.#secrets), formed: true, members };
     store.save(this.#secrets);
+  }
+
+  /** The one that creates the first data. */
+  #first(): DeclaredCluster['nodes'][number] {
+    return this.#node(Math.min(...this.#cluster.nodes.map(({ id }) => id)));
   }
 
   #node(id: number): DeclaredCluster['nodes'][number] {

@@ -13,7 +13,7 @@ import { notYetIn } from '../../status/outlook.js';
 import type { Sql } from '../../access/sql.js';
 import { findNode, primaryOf, type ClusterView } from '../../access/view.js';
 import { sendBackupLines } from '../backups/backup-settings.js';
-import { openRefusalDetector, sendSecrets, sendSettings, waitForState, type SecretsToSend } from '../node-commands.js';
+import { openRefusalDetector, seeLogs, sendSecrets, sendSettings, waitForState, type SecretsToSend } from '../node-commands.js';
 import { endPause } from '../leader/pause.js';
 import { repairReplicationRole } from './replication-role.js';
 
@@ -90,7 +90,7 @@ async function endOwnPause({ look, pause, sql }: CheckTools): Promise<void> {
 
 async function checkHealth({ id, container }: Checked, tools: CheckTools): Promise<void> {
   const { docker, clock, report, look, known, backup = [] } = tools;
-  const seeLog = `see docker logs ${container}`;
+  const seeLog = seeLogs(container, docker);
   const fix = `${seeLog}; no other server was replaced after it: fix that, or set back what was changed, then deploy again`;
   const refusal = openRefusalDetector(clock);
   const state = await report.step(`${container} answers`, async (progress) =>

@@ -59,7 +59,8 @@ export function isMember(view: ClusterView | undefined, id: number, formed: bool
 }
 
 /** The server has not consumed its formation token: it says so, or it is down and no group was ever formed. */
-function neverFormed({ entryPoint, docker }: NodeView, formed: boolean | undefined): boolean {
+function neverFormed({ entryPoint, docker, unreachable }: NodeView, formed: boolean | undefined): boolean {
+  if (unreachable === true) return false;
   if (entryPoint?.asked === true) return entryPoint.state.formation !== 'consumed';
   const running = ['running', 'paused', 'restarting'].includes(docker.status);
   return !running && (formed === false || (formed === undefined && docker.status === 'created'));

@@ -20,11 +20,23 @@ export function majorityGuard(
   const fewest = fewestLeft(voters.length, leaving.length);
   if (shrinkBelowMajority || fewest === undefined) return undefined;
   const names = leaving.map((id) => findNode(view, id)?.container ?? `node ${id}`).join(', ');
+  const step = view.machines === undefined ? `nodes = ${fewest}` : `keep ${fewest} of these machines`;
   return (
     `this deploy would remove ${names} with their volumes, which are ${leaving.length} of ${voters.length} voters: a majority of the ` +
-    `data at once; nothing was removed. Go in steps (nodes = ${fewest} first), or allow it for this deploy with ` +
+    `data at once; nothing was removed. Go in steps (${step} first), or allow it for this deploy with ` +
     `PGRAFT_SHRINK_BELOW_MAJORITY=true; ${commandName('destroy')} removes the whole cluster`
   );
+}
+
+/** Why the servers of `lost` machines cannot be removed: that takes a majority. Undefined if the others are one. */
+export function whyLostForGood(voters: readonly number[], lost: readonly number[]): string | undefined {
+  const gone = voters.filter((id) => lost.includes(id));
+  if (gone.length === 0 || voters.length - gone.length >= majority(voters.length)) return undefined;
+  const fix =
+    gone.length === voters.length
+      ? 'restore a backup with restoreFrom'
+      : `run ${commandName('recover')} first, with the same hosts, and then deploy`;
+  return `${gone.length} of ${voters.length} voters are on machines that are marked lost (${gone.join(', ')}), so no majority is left to remove them; ${fix}`;
 }
 
 /** Why server `id` cannot be removed yet; undefined when a majority of the remaining voters is healthy. */

@@ -1,10 +1,12 @@
 /** Removes a member from a running cluster, after a switchover if it leads. Terraform then deletes its container. */
 import { commandName } from '../../../base/commands.mjs';
 import type { InputOf } from '../../../cluster/hooks.js';
+import { isGivenUp } from '../../../cluster/hosts.js';
 import { debounce } from '../../lib/clock.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import { nestedReport } from '../../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
+import { votersOf } from '../../status/health.js';
 import { notYetIn } from '../../status/outlook.js';
 import { openWatch, readCluster } from '../../access/read.js';
 import { findNode, primaryOf, type ClusterView } from '../../access/view.js';
@@ -12,7 +14,7 @@ import { describeHolder, existing, type DepartureTools } from './departure-tools
 import { isMember, whyLeavingIsDone } from './departure.js';
 import { spareStandby } from '../clients/hold-clients.js';
 import { endPause } from '../leader/pause.js';
-import { candidateFor, majorityGuard, stoppedFor, whyNotRemovable } from './remove-member-plan.js';
+import { candidateFor, majorityGuard, stoppedFor, whyLostForGood, whyNotRemovable } from './remove-member-plan.js';
 import { otherMembers } from './roll-plan.js';
 import { switchover } from '../leader/switchover.js';
 
@@ -38,7 +40,9 @@ export async function removeMember(input: InputOf<'leave'>, tools: DepartureTool
   }
   const first = existing(view, cluster.prefix);
   const declared = cluster.nodes.map((node) => node.id);
-  const guard = majorityGuard(first, declared, cluster);
+  const voters = first.members.length > 0 ? votersOf(first) : (live.secrets?.members ?? []);
+  const lost = voters.filter((voter) => isGivenUp(cluster.machines, voter));
+  const guard = whyLostForGood(voters, lost) ?? majorityGuard(first, declared, cluster);
   if (guard !== undefined) throw new UserError(guard);
   await tools.expectAgreement();
   await endPause(live, first, pause);

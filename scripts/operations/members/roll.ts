@@ -1,6 +1,7 @@
 /** Prepares the replacement of a container in a running cluster: one at a time, and never one that is needed. */
 import { commandName } from '../../../base/commands.mjs';
 import type { InputOf } from '../../../cluster/hooks.js';
+import { isGivenUp } from '../../../cluster/hosts.js';
 import { limitChanges, standbyLimits } from '../../../cluster/settings/postgres.js';
 import { debounce } from '../../lib/clock.js';
 import { messageOf, UserError } from '../../lib/errors.js';
@@ -75,6 +76,7 @@ export async function prepareReplacement(input: InputOf<'roll'>, tools: Departur
 }
 
 async function whyDone(input: InputOf<'roll'>, { live, cluster }: DepartureTools): Promise<string | undefined> {
+  if (isGivenUp(cluster.machines, input.node)) return `the machine of ${input.container} is given up`;
   const objects = await live.docker.objects(cluster.prefix);
   const containerExists = objects.containers.some((one) => one.id === input.containerId);
   const view = await readCluster(live, { objects });
@@ -166,13 +168,15 @@ class Replacement {
     return !containers.some(({ id }) => id === containerId) || !isMember(view, node, true);
   }
 
-  /** The containers that must be replaced before this one. */
+  /** The containers that must be removed or replaced before this one. */
   async #first(view: ClusterView, containers: readonly Container[]): Promise<string[]> {
     const { cluster } = this.tools;
     const { node: id } = this.input;
     const outdated = outdatedMembers(view, containers, cluster.definitions);
     const primaryFirst = await this.#isPrimaryFirst(view);
-    return predecessors(view, id, { outdated, primaryFirst }).map(({ container }) => container);
+    // it never becomes healthy, and its Leave needs the lock
+    const lost = view.nodes.filter((node) => isGivenUp(cluster.machines, node.id));
+    return [...lost, ...predecessors(view, id, { outdated, primaryFirst })].map(({ container }) => container);
   }
 
   #busy(seen: string): ProbeResult<never> {

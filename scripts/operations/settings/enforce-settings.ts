@@ -17,6 +17,7 @@ import {
   preparedProblem,
   type Declared,
 } from './declared-settings.js';
+import { seeLogs } from '../node-commands.js';
 import { endPause } from '../leader/pause.js';
 import { restartServer, type RestartTools } from '../members/restart-server.js';
 
@@ -42,7 +43,7 @@ export async function enforceSettings(cluster: Cluster, tools: RestartTools): Pr
     const { settings } = await inspect(server, cluster, tools);
     if (settings.length > 0)
       throw notInForce(
-        `${server.container} was restarted, and still has the old ${settings.join(', ')}; see docker logs ${server.container}`,
+        `${server.container} was restarted, and still has the old ${settings.join(', ')}; ${seeLogs(server.container, live.docker)}`,
       );
   }
   return waiting.length > 0;

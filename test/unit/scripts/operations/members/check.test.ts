@@ -36,7 +36,7 @@ describe('checkNode', () => {
   const node = { id: 2, container: 'pgraft-replica1' };
 
   const secrets = generateSecrets();
-  const nodes = [{ name: 'primary', raftAddress: 'pgraft-primary:7001' }];
+  const nodes = [{ id: 1, name: 'primary', raftAddress: 'pgraft-primary:7001' }];
   let told: string[] = [];
   let lock = fakeLock();
   let pause = fakePause();

@@ -1,0 +1,99 @@
+/** Poolers and exporters on every machine. */
+import { describe, expect, it } from 'vitest';
+import { UnreachableError } from '../../../../../scripts/access/docker-errors.js';
+import type { Pooler } from '../../../../../scripts/access/docker.js';
+import type { Live } from '../../../../../scripts/access/open.js';
+import { configureExporter, configurePoolers } from '../../../../../scripts/operations/clients/companions.js';
+import { spareStandby, withClientsHeld } from '../../../../../scripts/operations/clients/hold-clients.js';
+import { fakeLive } from '../../fake-cluster.js';
+import { declaredOn, three } from '../../fake-machines.js';
+import { healthyView, ok, silentReport } from '../../fakes.js';
+
+const poolers = [1, 2, 3].flatMap((machine) =>
+  (['primary', 'standby'] as const).map((leads): Pooler => {
+    const container = `pgraft-${leads === 'primary' ? 'rw' : 'ro'}-${machine}`;
+    return { container, machine, leads, status: 'running', postgres: undefined, address: '', connections: 20 };
+  }),
+);
+
+/** @param answer what a companion prints; it may throw */
+function clusterWith(answer: (container: string, command: string) => string) {
+  const { opened } = fakeLive(3, (text) => (/pg_stat_activity|create schema/.test(text) ? [] : undefined));
+  const done: string[] = [];
+  const configured = new Map<string, string[]>();
+  const live: Live = {
+    ...opened,
+    docker: {
+      ...opened.docker,
+      objects: async (prefix) => ({ ...(await opened.docker.objects(prefix)), poolers }),
+      exec: async (container, words, options) => {
+        const [program, command = '', ...args] = words;
+        if (program === 'pgraft-node') return opened.docker.exec(container, words, options);
+        const output = answer(container, command);
+        done.push([container, command, ...args].join(' '));
+        if (command === 'configure') configured.set(container, (options.input ?? '').trimEnd().split('\n'));
+        return ok(output);
+      },
+    },
+  };
+  return { live, done, configured };
+}
+
+describe('the companions of hosts', () => {
+  const cluster = declaredOn({ ...three, 3: 'leaving' }, { postgresPort: 6000, pooler: { connections: 20 }, exporter: {} });
+
+  it('are poolers that know every server by address, and share one password', async () => {
+    const { live, configured } = clusterWith(() => 'held=no\n');
+    await configurePoolers(cluster, live, silentReport(), ['192.0.2.1', '192.0.2.3']);
+    expect([...configured.keys()]).toEqual(['pgraft-rw-1', 'pgraft-ro-1', 'pgraft-rw-2', 'pgraft-ro-2']);
+    expect(new Set([...configured.values()].map(String)).size).toBe(1);
+    expect(configured.get('pgraft-ro-2')?.slice(1)).toEqual([
+      ...['postgres_port=6000', 'health_port=8008'],
+      ...['server=192.0.2.1', 'server=192.0.2.2', 'server=192.0.2.3'],
+    ]);
+  });
+
+  it("are exporters that each know their machine's server", async () => {
+    const { live, configured } = clusterWith(() => 'server=1\n');
+    await configureExporter(cluster, live, silentReport());
+    expect([...configured].map(([container, lines]) => [container, ...lines.slice(1)])).toEqual([
+      ['pgraft-exporter-1', 'postgres_port=6000', 'server=192.0.2.1'],
+      ['pgraft-exporter-2', 'postgres_port=6000', 'server=192.0.2.2'],
+    ]);
+  });
+});
+
+describe('a planned change', () => {
+  const [first] = healthyView(3).nodes;
+  if (first === undefined) throw new Error('no node');
+  const primary = { ...first, endpoint: { host: '192.0.2.1', port: 5432 } };
+  const options = { primary, objects: { containers: [], volumes: [], networks: [], poolers }, report: silentReport() };
+  const without = (done: readonly string[], word: string) => done.filter((line) => !line.includes(word));
+
+  it('holds the clients on every machine that answers', async () => {
+    const { live, done } = clusterWith((container) => {
+      if (container.endsWith('-3')) throw new UnreachableError('machine 3 does not answer');
+      return 'drained\n';
+    });
+    await withClientsHeld(live, options, async () => Promise.resolve(done.push('change')));
+    expect(done).toContain('pgraft-rw-2 backends 192.0.2.1');
+    expect(without(done, 'backends')).toEqual([
+      ...['pgraft-rw-1 hold 15', 'pgraft-rw-2 hold 15', 'change'],
+      ...['pgraft-rw-1 release', 'pgraft-rw-2 release'],
+    ]);
+  });
+
+  it('is not made while the pooler of one machine is busy, and releases all', async () => {
+    const { live, done } = clusterWith((container, command) => (container === 'pgraft-rw-2' && command === 'hold' ? 'busy\n' : 'drained\n'));
+    const change = withClientsHeld(live, options, async () => Promise.resolve(done.push('change')));
+    await expect(change).rejects.toThrow('clients were held in vain');
+    expect(done).not.toContain('change');
+    expect(done.slice(-3)).toEqual(['pgraft-rw-1 release', 'pgraft-rw-2 release', 'pgraft-rw-3 release']);
+  });
+
+  it('spares a standby on every machine, by its address', async () => {
+    const { live, done } = clusterWith(() => '\n');
+    await spareStandby(live, primary);
+    expect(without(done, 'backends')).toEqual([1, 2, 3].map((id) => `pgraft-ro-${id} spare 192.0.2.1 120`));
+  });
+});
