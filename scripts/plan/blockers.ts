@@ -3,15 +3,17 @@ import { commandName } from '../../base/commands.mjs';
 import { fewestLeft, toleratedFailures } from '../../cluster/quorum.js';
 import { isOutOfReach } from '../../cluster/roll-order.js';
 import type { NodeChange } from './changes.js';
+import { machineBlockers } from './machines.js';
 import { refused, finding, type Facts, type Finding, type ReviewInput } from './situation.js';
 import { containers, count, list } from './format.js';
 
 export function blockersOf(input: ReviewInput, facts: Facts): Finding[] {
+  const ofMachines = machineBlockers(input, facts);
   return [
     ...inheritedHooks(input),
     ...stalledRoll(input),
     ...replacedVolumes(input.changes.nodes),
-    ...removedMajority(input, facts),
+    ...(ofMachines.length > 0 ? ofMachines : removedMajority(input, facts)),
     ...lostMajority(input.changes.nodes, facts),
     ...networkBlocker(input),
     ...raftPortBlocker(input.changes.nodes),
@@ -57,11 +59,12 @@ function replacedVolumes(nodes: readonly NodeChange[]): Finding[] {
   ];
 }
 
-function removedMajority({ changes, shrinkBelowMajority }: ReviewInput, { voters }: Facts): Finding[] {
+function removedMajority({ changes, shrinkBelowMajority, machines }: ReviewInput, { voters }: Facts): Finding[] {
   const removed = changes.nodes.filter(({ id, data }) => data === 'removed' && voters.includes(id));
   const fewest = fewestLeft(voters.length, removed.length);
   if (fewest === undefined) return [];
   const what = `The volumes of ${removed.length} of ${count(voters.length, 'voter')} are removed, which is a majority`;
+  const step = machines === undefined ? `nodes = ${fewest}` : `keep ${fewest} of these machines`;
   return shrinkBelowMajority
     ? [
         finding(
@@ -70,7 +73,7 @@ function removedMajority({ changes, shrinkBelowMajority }: ReviewInput, { voters
       ]
     : [
         refused(
-          `${what}: the deploy refuses it. Shrink in steps (nodes = ${fewest} first), or set shrinkBelowMajority ` +
+          `${what}: the deploy refuses it. Shrink in steps (${step} first), or set shrinkBelowMajority ` +
             '(PGRAFT_SHRINK_BELOW_MAJORITY=true) for this one deploy.',
         ),
       ];

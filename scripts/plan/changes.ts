@@ -1,11 +1,12 @@
 /** Translates Terraform's plan into changes to the cluster's servers, volumes, network and addresses. Pure. */
 import { hookAddress, hookAt, hookTable, type Hook } from '../../cluster/hooks.js';
+import { onMachine } from '../../cluster/hosts.js';
 import type { BackupSettings } from '../../cluster/settings/backup.js';
 import { containerName, maximumNodes, nodeName, volumeName } from '../../cluster/topology.js';
 import { backupChange, parseBackupSettings, type BackupChange } from './backups.js';
 import { causesOf, postgresCauses, type Cause } from './causes.js';
 import { hooksOf, type PlannedHooks } from './hooks.js';
-import { cutOffBy, displacedBy, exporterSentence, poolersSentence } from './sidecars.js';
+import { companionsOf, cutOffBy, displacedBy, exporterSentence, poolersSentence } from './sidecars.js';
 import { field, type Attributes, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
 
 /**
@@ -28,6 +29,8 @@ export interface NodeChange {
   readonly action: NodeAction;
   readonly data: DataAction;
   readonly causes: readonly Cause[];
+  /** It is removed with its lost machine, on whose disk the data stays. @default false */
+  readonly abandoned?: true;
 }
 
 export interface ClusterChanges {
@@ -71,7 +74,8 @@ export interface SentSettings {
   readonly backup: BackupSettings | undefined;
 }
 
-const imageAddress = 'docker_image.node';
+/** With `hosts`, each machine has the image. */
+const imageAddress = /^docker_image\.node(-\d)?$/;
 
 /** @param running what the servers have; needed only if the state does not tell, see sentInState() */
 export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSettings): ClusterChanges {
@@ -85,8 +89,9 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
   const reloads = from === undefined || to === undefined ? [] : postgresCauses(from.reloadable, to.reloadable);
   const backups = sentUnknown ? undefined : backupChange(from?.backup, to?.backup);
   const protect = plan.resources.get(hookAddress('protect'));
-  const poolers = poolersSentence(plan);
-  const exporter = exporterSentence(plan);
+  const companions = companionsOf(plan);
+  const poolers = poolersSentence(companions);
+  const exporter = exporterSentence(companions);
   // If hooks run without one of these changes, they belong to an interrupted deploy.
   const explained =
     deployed.length === 0 ||
@@ -110,8 +115,8 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
       before: field(protect?.before, 'protected') === 'yes',
       after: field(protect?.after, 'protected') === 'yes',
     },
-    cutOff: cutOffBy(plan),
-    displaced: displacedBy(plan),
+    cutOff: cutOffBy(companions),
+    displaced: displacedBy(companions),
     poolers,
     exporter,
     unfinished: explained ? [] : createHooks(plan),
@@ -127,7 +132,7 @@ function meaningAlone(address: string): Hook['alone'] {
 
 function isChange(change: ResourceChange): boolean {
   if (meaningAlone(change.address) === 'nothing') return false;
-  return change.address === imageAddress ? isBuilt(change) : change.action !== 'none';
+  return imageAddress.test(change.address) ? isBuilt(change) : change.action !== 'none';
 }
 
 /** Whether the server is out of service during the deploy, temporarily or permanently. */
@@ -180,6 +185,7 @@ function slot(prefix: string, id: number, plan: TerraformPlan, byVolume: boolean
     ((byVolume || !after) && volume?.before !== undefined);
   if (!before && !after) return [];
   const action = nodeAction(before, after, container);
+  const isOnMachine = plan.resources.has(`docker_network.${onMachine('network', id)}`);
   const node = {
     id,
     name,
@@ -187,7 +193,8 @@ function slot(prefix: string, id: number, plan: TerraformPlan, byVolume: boolean
     volume: volumeName(prefix, id),
     action,
     data: dataAction(before, volume),
-    causes: nodeCauses(action, container, volume),
+    causes: isOnMachine && (action === 'added' || action === 'removed') ? [{ setting: 'hosts' }] : nodeCauses(action, container, volume),
+    ...((container?.forgotten ?? volume?.forgotten) && { abandoned: true as const }),
   };
   return [{ node, before, after }];
 }
@@ -240,9 +247,11 @@ function nodeCauses(action: NodeAction, container?: ResourceChange, volume?: Res
 }
 
 function builtImage({ resources }: TerraformPlan): string | undefined {
-  const image = resources.get(imageAddress);
-  if (image === undefined || !isBuilt(image)) return undefined;
-  const name = image.after?.['name'];
+  const images = [...resources.values()].filter(({ address }) => imageAddress.test(address));
+  const declared = images.filter(({ after }) => after !== undefined);
+  // a new machine gets a copy from one that has it
+  if (!declared.every(isBuilt)) return undefined;
+  const name = declared[0]?.after?.['name'];
   return typeof name === 'string' ? name : undefined;
 }
 
@@ -252,6 +261,7 @@ function isBuilt({ action, before, after, reason }: ResourceChange): boolean {
   return action !== 'none';
 }
 
+/** The servers of `hosts` are on none: the network of one machine is not the cluster's. */
 function networkOf({ resources, gone }: TerraformPlan): ClusterChanges['network'] {
   const network = resources.get('docker_network.network');
   if (network?.action === 'create') {

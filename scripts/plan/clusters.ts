@@ -3,6 +3,7 @@
  * Its address says little: after an upgrade, one cluster has resources under old and new ones. Pure.
  */
 import { hookAddress } from '../../cluster/hooks.js';
+import { onMachine } from '../../cluster/hosts.js';
 import {
   clusterLabel,
   credentialsVolume,
@@ -107,7 +108,7 @@ function deletionsUpstream(parts: readonly Part[], { resources, recorded }: Terr
 
 /** A resource that changes its prefix is deleted from one cluster, and created in the other. */
 function partOf(prefix: string, change: ResourceChange): Part | undefined {
-  const [from, to] = [change.before, change.after].map((side) => addressOf(prefix, typeOf(change), side));
+  const [from, to] = [change.before, change.after].map((side) => addressOf(prefix, change, side));
   if (to === undefined) {
     return from === undefined
       ? undefined
@@ -128,10 +129,15 @@ function typeOf({ address }: ResourceChange): string | undefined {
 }
 
 /** Undefined if the resource is not one of cluster `prefix`. */
-function addressOf(prefix: string, type: string | undefined, side: Attributes | undefined): string | undefined {
+function addressOf(prefix: string, change: ResourceChange, side: Attributes | undefined): string | undefined {
   if (side === undefined) return undefined;
+  const type = typeOf(change);
   const name = shortName(prefix, type, side);
-  return name === undefined ? undefined : `${type ?? ''}.${name}`;
+  if (name === undefined) return undefined;
+  // with hosts, Docker's name of a network or of the credentials is the same on all machines
+  const own = `${type ?? ''}.${prefix}-${name}`;
+  const machine = change.address.startsWith(own) ? /^-\d$/.exec(change.address.slice(own.length))?.[0] : undefined;
+  return `${type ?? ''}.${name}${machine ?? ''}`;
 }
 
 function shortName(prefix: string, type: string | undefined, side: Attributes): string | undefined {
@@ -167,7 +173,11 @@ function imagesOf(parts: readonly Part[], { resources }: TerraformPlan): Part[] 
   return parts
     .filter(({ address }) => address === hookAddress('guard'))
     .flatMap(({ change: guard }) => {
-      const image = resources.get(guard.address.replace(/terraform_data\.([^.]*)guard$/, 'docker_image.$1node'));
-      return image === undefined ? [] : [{ address: 'docker_image.node', change: image }];
+      const stem = guard.address.replace(/terraform_data\.([^.]*)guard$/, 'docker_image.$1node');
+      const machines = Array.from({ length: maximumNodes }, (_, index) => index + 1);
+      return [undefined, ...machines].flatMap((id) => {
+        const image = resources.get(onMachine(stem, id));
+        return image === undefined ? [] : [{ address: onMachine('docker_image.node', id), change: image }];
+      });
     });
 }

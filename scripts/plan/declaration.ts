@@ -9,7 +9,7 @@ export interface Declaration {
   /** Undefined if the hooks of the plan are those of another version, whose rules are not ours. */
   readonly cluster: HookCluster | undefined;
   readonly shrinkBelowMajority: boolean;
-  /** The environment that leads the hooks to the prop `home` and to the provider's engine. */
+  /** The environment that leads the hooks to the prop `home`, and to the provider's engine or the machines. */
   readonly variables: Readonly<Record<string, string>>;
 }
 
@@ -24,11 +24,13 @@ export function declarationOf(prefix: string, { declared }: TerraformPlan): Decl
   const call = { [hookInputVariable]: JSON.stringify({ hook: 'teardown', prefix }), [hookClusterVariable]: text };
   const home = environment['PGRAFT_HOME'];
   const isCurrent = declared.has(hookAddress('protect'));
+  const cluster = isCurrent ? orUndefined(() => readHookCall('teardown', call).cluster) : undefined;
   return {
-    cluster: isCurrent ? orUndefined(() => readHookCall('teardown', call).cluster) : undefined,
+    cluster,
     shrinkBelowMajority: orUndefined(() => common.parse(JSON.parse(text)).shrinkBelowMajority) ?? false,
     variables: {
       ...providerVariables(environment[hookEngineVariable]),
+      ...(cluster !== undefined && { [hookClusterVariable]: text }),
       ...(home !== undefined && { PGRAFT_HOME: home }),
     },
   };

@@ -33,7 +33,7 @@ export function reviewText(review: Review): string {
     `## Plan for cluster \`${review.cluster}\``,
     `**${titles[review.level]}**: ${review.verdict}`,
     bullets([...review.dangers, ...review.cares, ...review.remarks]),
-    ...(review.level === 'none' ? [quorumTable(review)] : details(review)),
+    ...(review.level === 'none' ? [quorumTable(review), bullets(machinesLine(review))] : details(review)),
     review.unknown.length === 0 ? '' : blocks(['### Not known', bullets(review.unknown)]),
   ]);
 }
@@ -62,6 +62,7 @@ function details(review: Review): string[] {
       `**Leader**: ${procedure.leadership}`,
       `**Writes**: ${procedure.writes}`,
       `**Servers**: ${touched}`,
+      ...machinesLine(review),
       ...(backups === null ? [] : [`**Backups**: ${backups}`]),
       ...(poolers === null ? [] : [`**Poolers**: ${poolers}`]),
       ...(exporter === null ? [] : [`**Exporter**: ${exporter}`]),
@@ -76,7 +77,7 @@ function details(review: Review): string[] {
       nodes.map((node) => [
         code(node.container),
         quorum.after === null ? 'is removed' : actions[node.action],
-        quorum.before === null && node.action !== 'removed' ? 'new' : dataWords[node.data],
+        quorum.before === null && node.action !== 'removed' ? 'new' : dataWord(node),
         causesText(node),
       ]),
     ),
@@ -101,6 +102,14 @@ const dataWords: Readonly<Record<NodeChange['data'], string>> = {
   replaced: '**deleted**, copied again',
   lost: 'lost before, copied again',
 };
+
+function dataWord({ data, abandoned }: NodeChange): string {
+  return abandoned === true ? 'left on the lost machine' : dataWords[data];
+}
+
+function machinesLine({ machines }: Review): string[] {
+  return machines === undefined ? [] : [`**Machines**: ${machines}`];
+}
 
 function causesText({ causes }: NodeChange): string {
   return causes.map(causeText).join('<br>');

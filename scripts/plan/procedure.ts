@@ -71,13 +71,16 @@ function firstSteps({ nodes }: ClusterChanges): string[] {
 }
 
 function stepsOf(parts: Parts, { image, reloads }: ClusterChanges, { primary, unhealthy }: Facts): string[] {
-  const { added, removed, replaced, updated, restored, restarted, primaryFirst } = parts;
+  const { added, replaced, updated, restored, restarted, primaryFirst } = parts;
+  const lost = parts.removed.filter(({ abandoned }) => abandoned === true);
+  const removed = parts.removed.filter((node) => !lost.includes(node));
   const steps: string[] = [];
   if (image !== undefined) steps.push(`the image ${image} is built; if that fails, nothing else is changed`);
   if (restored.length > 0)
     steps.push(
       `${containers(restored)}: recreated${restored.length > 1 ? ', all at once' : ''}, and waited for until healthy`,
     );
+  if (lost.length > 0) steps.push(`${containers(lost)}: removed from the Raft group, and forgotten by Terraform`);
   if (removed.length > 0) {
     const leads = removed.some(({ id }) => id === primary?.id);
     const transfer = leads ? '; the leader transfers leadership first' : '';

@@ -8,6 +8,7 @@ import type { NodeChange } from './changes.js';
 import { blockersOf } from './blockers.js';
 import { dataOf, headline, type DataReview } from './summary.js';
 import { list } from './format.js';
+import { machinesSentence, silenceSentences, silentMachines } from './machines.js';
 import { procedureOf, type Procedure } from './procedure.js';
 import { withoutCredentials } from './redact.js';
 import { removalOf } from './removal.js';
@@ -46,6 +47,8 @@ export interface Review {
   readonly poolers: string | null;
   /** What the deploy means for Prometheus, if anything. */
   readonly exporter: string | null;
+  /** Which machines may fail afterwards, and what then. @default - the cluster has no `hosts` */
+  readonly machines?: string;
   /** What could not be found out. */
   readonly unknown: readonly string[];
 }
@@ -58,6 +61,7 @@ export function review(input: ReviewInput): Review {
   const servers =
     removal === undefined ? changes.declared.length : nodes.filter(({ action }) => action === 'none').length;
   const stays = removal === undefined ? changes : undefined;
+  const machines = stays && machinesSentence(input);
   return {
     cluster: prefix,
     level,
@@ -67,7 +71,7 @@ export function review(input: ReviewInput): Review {
     cares,
     remarks: [
       ...remarks,
-      ...(changes.any ? [] : idleRemarks(facts)),
+      ...(changes.any ? [] : [...silenceSentences(input), ...idleRemarks(facts)]),
       ...(input.restore?.acts === false ? ['restoreFrom does nothing, because the cluster has data.'] : []),
     ],
     quorum: { before: groupOf(facts.voters.length), up: facts.up ?? null, after: groupOf(servers) },
@@ -79,6 +83,7 @@ export function review(input: ReviewInput): Review {
     backups: backups ?? null,
     poolers: stays?.poolers ?? null,
     exporter: stays?.exporter ?? null,
+    ...(machines !== undefined && { machines }),
     unknown: unknownOf(input),
   };
 }
@@ -120,14 +125,15 @@ function changeOf(input: ReviewInput, facts: Facts): Judgement {
 /** A hook that fails stops only what depends on it. Terraform goes on with the rest of the plan. */
 function endingOf(
   decisive: Finding | undefined,
-  { changes, removed = [], keepsPoolers = false }: ReviewInput,
+  { changes, removed = [], keepsPoolers = false, situation }: ReviewInput,
   { first }: Facts,
 ): string | undefined {
   if (decisive?.ending === undefined) return undefined;
   if (first && removed.length > 0 && decisive.outcome === 'refused')
     return `As things stand, the deploy refuses to create it, and still removes ${list(removed)}.`;
   const displaced = changes.displaced.filter((who) => !keepsPoolers || who !== 'the poolers');
-  if (displaced.length === 0) return decisive.ending;
+  // without a machine, Terraform stops before it applies anything
+  if (displaced.length === 0 || silentMachines(situation).length > 0) return decisive.ending;
   return `${decisive.ending} It still takes ${list(displaced)} out of service.`;
 }
 
@@ -160,8 +166,9 @@ function idleRemarks({ stopped, problems }: Facts): string[] {
     : [`The cluster is not healthy, and a deploy changes nothing about that: ${problems.join('; ')}.`];
 }
 
-function unknownOf({ situation, changes, unchecked = [] }: ReviewInput): string[] {
-  const rest = unchecked.map(withoutCredentials);
+function unknownOf({ situation, changes, unchecked = [], unrefreshed }: ReviewInput): string[] {
+  const blind = `Whether all that was deployed is still there: Terraform planned with -refresh=false, because ${unrefreshed ?? ''}.`;
+  const rest = [...(unrefreshed === undefined ? [] : [blind]), ...unchecked.map(withoutCredentials)];
   if (situation.kind !== 'unknown') return rest;
   const what =
     changes.deployed.length === 0

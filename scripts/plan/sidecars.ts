@@ -1,6 +1,27 @@
 /** What a deploy means for clients of the poolers, and for Prometheus. Pure. */
 import { portsInside } from '../../cluster/endpoints.js';
+import { onMachine } from '../../cluster/hosts.js';
+import { maximumNodes } from '../../cluster/topology.js';
 import type { ResourceChange, TerraformPlan } from './terraform-plan.js';
+
+/**
+ * With `hosts`, the companions of one machine stand for all, under the addresses that they have without. A machine that
+ * comes or goes beside others that stay does not count: that changes nothing for the clients of those.
+ */
+export function companionsOf({ resources }: Pick<TerraformPlan, 'resources'>): Pick<TerraformPlan, 'resources'> {
+  const stays = (id: number) => {
+    const network = resources.get(`docker_network.${onMachine('network', id)}`);
+    return network?.before !== undefined && network.after !== undefined;
+  };
+  const all = Array.from({ length: maximumNodes }, (_, index) => index + 1);
+  const ids = all.some(stays) ? all.filter(stays) : all;
+  const standing = ['rw', 'ro', 'exporter'].flatMap((name) => {
+    const changes = ids.flatMap((id) => resources.get(`docker_container.${onMachine(name, id)}`) ?? []);
+    const change = changes.find(({ action }) => action !== 'none') ?? changes[0];
+    return change === undefined ? [] : [[`docker_container.${name}`, change] as const];
+  });
+  return { resources: new Map([...resources, ...standing]) };
+}
 
 /** Undefined if the poolers do not change. */
 export function poolersSentence(plan: Pick<TerraformPlan, 'resources'>): string | undefined {

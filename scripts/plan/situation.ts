@@ -1,4 +1,5 @@
 /** The inputs and findings of a review, and the facts it derives from the running cluster. Pure. */
+import type { Machine } from '../../cluster/hosts.js';
 import { problemOf, problemsOf, quorumOf, votersOf } from '../status/health.js';
 import { findNode, primaryOf, type ClusterView } from '../access/view.js';
 import type { ClusterChanges, NodeChange } from './changes.js';
@@ -31,6 +32,10 @@ export interface ReviewInput {
   readonly shrinkBelowMajority: boolean;
   readonly changes: ClusterChanges;
   readonly situation: Situation;
+  /** As declared, in all states. @default - the cluster has no `hosts` */
+  readonly machines?: readonly Machine[] | undefined;
+  /** Why Terraform has trusted its state. @default - it has refreshed it, or the situation tells why not */
+  readonly unrefreshed?: string | undefined;
   readonly others: readonly OtherCluster[];
   /** Ports and names already in use, which make a deploy refuse to create anything; one sentence each. */
   readonly obstacles: readonly string[];
@@ -127,7 +132,7 @@ export function factsOf({ changes, situation, firstUnfinished, restore }: Review
     primary: primary === undefined ? undefined : { id: primary.id, container: primary.container },
     problems: problemsOf(view),
     unhealthy: view.nodes.map(({ id }) => id).filter((id) => problemOf(view, id) !== undefined),
-    stopped: !view.nodes.some(({ docker }) => ['running', 'paused', 'restarting'].includes(docker.status)),
+    stopped: !view.nodes.some(({ docker }) => ['running', 'paused', 'restarting', 'unreachable'].includes(docker.status)),
   };
 }
 

@@ -4,7 +4,8 @@ import * as z from 'zod';
 import { trialHash } from '../../cluster/container-definition.js';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { hookResource, type HookName } from '../../cluster/hooks.js';
-import { definitionLabel } from '../../cluster/topology.js';
+import { onMachine } from '../../cluster/hosts.js';
+import { definitionLabel, exportersOf } from '../../cluster/topology.js';
 
 /** A state has the type of a hook's values beside them. */
 const dynamic = z.object({ value: z.record(z.string(), z.unknown()) }).nullish();
@@ -37,23 +38,26 @@ export function isDeclaredDifferently(state: string, cluster: HookCluster, conne
   const hookNamed = (hook: HookName, slot?: number) => find('terraform_data', hookResource(hook, slot));
   const triggers = (hook: HookName, slot?: number) => hookNamed(hook, slot)?.triggers_replace?.value ?? {};
   const container = (name: string) => find('docker_container', name);
+  const first = cluster.nodes[0]?.id;
+  // all machines have the same companions
+  const [rw = '', metrics = ''] = ['rw', 'exporter'].map((name) => onMachine(name, cluster.machines && first));
   const port = (name: string) => container(name)?.ports?.[0]?.external;
-  const { nodes, definitions, reloadable, backup, protectData, poolers, exporter } = cluster;
+  const { nodes, definitions, reloadable, backup, protectData, poolers } = cluster;
   const pairs = [
     [triggers('join')['nodes'], nodes.map(({ id }) => id).join(',')],
     [triggers('join')['settings'], reloadable],
     [triggers('join')['backup'], JSON.stringify(backup)],
     // has the memory limit, which is no part of a container's definition
-    [triggers('trial', 1)['settings'], trialHash(cluster)],
+    [triggers('trial', first)['settings'], trialHash(cluster)],
     [hookNamed('protect')?.input?.value['protected'] === 'yes', protectData],
     ...nodes.map(({ id, name }) => [
       container(name)?.labels?.find(({ label }) => label === definitionLabel)?.value,
       definitions[String(id)],
     ]),
-    [port('rw'), poolers?.[0]?.port],
-    [container('rw')?.ports?.[1]?.external, poolers?.[0]?.sessionPort],
-    [container('rw')?.env?.includes(`PGRAFT_POOL_SIZE=${connections ?? ''}`), poolers && true],
-    [port('exporter'), exporter?.port],
+    [port(rw), poolers?.[0]?.port],
+    [container(rw)?.ports?.[1]?.external, poolers?.[0]?.sessionPort],
+    [container(rw)?.env?.includes(`PGRAFT_POOL_SIZE=${connections ?? ''}`), poolers && true],
+    [port(metrics), exportersOf(cluster)[0]?.port],
   ];
   return pairs.some(([deployed, declared]) => !isDeepStrictEqual(deployed, declared));
 }

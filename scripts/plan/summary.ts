@@ -22,8 +22,8 @@ export function headline({ input, facts, data, procedure, level, ending }: Headl
   const end = ending === undefined ? '' : ` ${ending}`;
   if (facts.first) return `${first(prefix, input)}${end}`;
   // A deploy that fails does not have the predicted effect on writes.
-  if (ending !== undefined) return `${changeClause(changes, facts, data)}; ${dataClause(data, facts)}.${end}`;
-  return `${changeClause(changes, facts, data)}; ${dataClause(data, facts)}, and ${writesClause(procedure, facts)}.`;
+  if (ending !== undefined) return `${changeClause(changes, facts, data)}; ${dataClause(data, facts, changes)}.${end}`;
+  return `${changeClause(changes, facts, data)}; ${dataClause(data, facts, changes)}, and ${writesClause(procedure, facts)}.`;
 }
 
 function first(
@@ -53,8 +53,9 @@ function changeClause(changes: ClusterChanges, { voters }: Facts, { replaced: em
   const { added, removed, replaced, updated, restored, restarted } = byAction(nodes);
   const parts: string[] = [];
   if (restored.length > 0) parts.push(`recreates ${containers(restored)}`);
-  if (added.length > 0) parts.push(`grows from ${voters.length} to ${count(declared.length, 'server')}`);
-  if (removed.length > 0) parts.push(`shrinks from ${voters.length} to ${count(declared.length, 'server')}`);
+  if (added.length > 0 && removed.length > 0) parts.push(`removes ${containers(removed)} and adds ${containers(added)}`);
+  else if (added.length > 0) parts.push(`grows from ${voters.length} to ${count(declared.length, 'server')}`);
+  else if (removed.length > 0) parts.push(`shrinks from ${voters.length} to ${count(declared.length, 'server')}`);
   if (replaced.length > 0) {
     const all = replaced.length === deployed.length;
     const who = all && replaced.length > 1 ? `all ${replaced.length} servers` : containers(replaced);
@@ -78,10 +79,11 @@ function changeClause(changes: ClusterChanges, { voters }: Facts, { replaced: em
   return parts.length === 0 ? 'changes nothing that the servers notice' : parts.join(', and ');
 }
 
-function dataClause({ removed, replaced, lost }: DataReview, { voters }: Facts): string {
+function dataClause({ removed, replaced, lost }: DataReview, { voters }: Facts, { nodes }: ClusterChanges): string {
   if (lost.length > toleratedFailures(voters.length)) return 'the data of a majority is lost';
   if (replaced.length > 0)
     return `the data of ${replaced.length === 1 ? 'a server that stays' : 'servers that stay'} is deleted`;
+  if (removed.length > 0 && removed.length === abandonedIn(nodes).length) return 'the servers that stay keep the data';
   if (removed.length > 0) return `the data is kept by the servers that stay and deleted with the others`;
   if (lost.length > 0) return 'data that was lost before is copied from the primary';
   return 'all data is kept';
@@ -108,12 +110,18 @@ export function dataOf({ nodes }: Pick<ClusterChanges, 'nodes'>): DataReview {
     replaced: of('replaced'),
     lost: of('lost'),
   };
-  return { ...volumes, sentence: dataSentence(volumes) };
+  return { ...volumes, sentence: dataSentence(volumes, abandonedIn(nodes)) };
 }
 
-function dataSentence(volumes: Readonly<Record<DataAction, readonly string[]>>): string {
-  const { kept, removed, replaced, lost } = volumes;
+function abandonedIn(nodes: ClusterChanges['nodes']): string[] {
+  return nodes.filter(({ abandoned }) => abandoned === true).map(({ volume }) => volume);
+}
+
+function dataSentence(volumes: Readonly<Record<DataAction, readonly string[]>>, abandoned: readonly string[]): string {
+  const { kept, replaced, lost } = volumes;
+  const removed = volumes.removed.filter((volume) => !abandoned.includes(volume));
   const parts: string[] = [];
+  if (abandoned.length > 0) parts.push(`${list(abandoned)} given up with the machine`);
   if (removed.length > 0) parts.push(`${list(removed)} deleted, with the data`);
   if (replaced.length > 0) parts.push(`${list(replaced)} deleted and recreated, empty`);
   if (lost.length > 0) parts.push(`${list(lost)} gone already, recreated empty`);

@@ -55,6 +55,8 @@ export interface ResourceChange {
   readonly unknown: Attributes;
   /** Terraform's action_reason, such as `replace_because_tainted`. */
   readonly reason: string | undefined;
+  /** The deletion only takes it out of the state, as for a lost machine. @default false */
+  readonly forgotten?: true;
 }
 
 export interface TerraformPlan {
@@ -136,10 +138,12 @@ function resourceChange({ address, change: planned, action_reason: reason }: z.i
     after: attributes.safeParse(planned.after).data,
     unknown: attributes.safeParse(planned.after_unknown).data ?? {},
     reason,
+    ...(planned.actions.includes('forget') && { forgotten: true }),
   };
 }
 
 function action(actions: readonly string[]): Action {
   if (actions.includes('delete') && actions.includes('create')) return 'replace';
+  if (actions.includes('forget')) return 'delete';
   return (['create', 'update', 'delete'] as const).find((name) => actions.includes(name)) ?? 'none';
 }

@@ -6,6 +6,7 @@ import { disagreementReason, verificationProblems } from '../status/verification
 import { findNode, type ClusterView } from '../access/view.js';
 import { settingChanges } from './causes.js';
 import { isTouched, type ClusterChanges, type NodeChange } from './changes.js';
+import { machineWarnings, silentMachines } from './machines.js';
 import type { Procedure } from './procedure.js';
 import { withoutCredentials } from './redact.js';
 import {
@@ -24,6 +25,7 @@ import { weakenings } from './weakening.js';
 export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedure): Finding[] {
   const { changes, obstacles, refusals = [] } = input;
   return [
+    ...machineWarnings(input),
     ...refusals.map((refusal) => refusalWarning(withoutCredentials(refusal), changes)),
     ...obstacles.map((obstacle) => obstacleWarning(obstacle, facts.first)),
     ...(facts.first ? [] : weakenings(changes).map((text) => finding(text))),
@@ -70,7 +72,7 @@ function comebackWarnings({ nodes }: ClusterChanges, { first }: Facts): Finding[
 
 /** Protect needs no healthy server, only a container in which it can run a command. */
 function protectWarnings({ changes, situation }: ReviewInput, { first }: Facts): Finding[] {
-  if (first || !changes.hooks.protects || situation.kind !== 'live') return [];
+  if (first || !changes.hooks.protects || situation.kind !== 'live' || silentMachines(situation).length > 0) return [];
   const idle = changes.nodes.filter(
     (node) =>
       node.action !== 'added' && !isTouched(node) && findNode(situation.view, node.id)?.docker.status !== 'running',
@@ -126,7 +128,7 @@ function obstacleWarning(obstacle: string, first: boolean): Finding {
 /** The hooks check health themselves, and take no server down until the cluster is healthy. */
 function healthWarnings({ changes, situation }: ReviewInput, facts: Facts): Finding[] {
   const { first, voters, up, problems, stopped } = facts;
-  if (first || situation.kind === 'absent' || !asksServers(changes)) return [];
+  if (first || situation.kind === 'absent' || !asksServers(changes) || silentMachines(situation).length > 0) return [];
   if (situation.kind === 'unknown') {
     return [
       doubt(
@@ -227,13 +229,15 @@ function shrinkWarnings(nodes: readonly NodeChange[], { voters }: Facts): string
   if (removed.length === 0) return [];
   const rest = voters.filter((id) => !removed.some((node) => node.id === id)).length;
   const may = toleratedFailures(rest);
-  const volumes = removed.filter(({ data }) => data === 'removed').map(({ volume }) => volume);
+  const volumes = removed.filter(({ data, abandoned }) => data === 'removed' && abandoned !== true).map(({ volume }) => volume);
   const gone =
     volumes.length === 0
       ? []
       : [
           `${list(volumes)} ${volumes.length === 1 ? 'is' : 'are'} deleted with ${volumes.length === 1 ? 'its' : 'their'} data; ${rest === 1 ? 'one server' : `${rest} servers`} keep${rest === 1 ? 's' : ''} all of it.`,
         ];
+  const added = nodes.filter(({ action }) => action === 'added');
+  if (added.length > 0) return [...gone, ...exchangeWarnings(removed, added, { may, before: toleratedFailures(voters.length) })];
   const less =
     may < toleratedFailures(voters.length) || rest === 1
       ? [
@@ -241,6 +245,20 @@ function shrinkWarnings(nodes: readonly NodeChange[], { voters }: Facts): string
         ]
       : [];
   return [...gone, ...less];
+}
+
+/** Servers leave before others join. The removal of a lost one costs nothing more. */
+function exchangeWarnings(
+  removed: readonly NodeChange[],
+  added: readonly NodeChange[],
+  { may, before }: { readonly may: number; readonly before: number },
+): string[] {
+  if (may >= before) return [];
+  const isAvoidable = removed.every(({ abandoned }) => abandoned !== true);
+  return [
+    `Until ${containers(added)} ${added.length === 1 ? 'has' : 'have'} joined, ${may === 0 ? 'no server' : count(may, 'server')} may fail without stopping writes.` +
+      (isAvoidable ? ' To avoid that, add the new machine in one deploy, and let the old one leave in the next.' : ''),
+  ];
 }
 
 function lossWarnings(nodes: readonly NodeChange[], { voters }: Facts): string[] {

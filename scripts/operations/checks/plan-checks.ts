@@ -3,6 +3,7 @@ import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { hookAddress } from '../../../cluster/hooks.js';
 import { companionTag } from '../../../cluster/image-tag.js';
+import { exportersOf } from '../../../cluster/topology.js';
 import { isFirstDeployUnfinished } from '../../lib/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
 import { findObstacles, findPoolerObstacles } from '../../lib/guards.js';
@@ -54,7 +55,7 @@ export async function checkPlan(checked: Checked): Promise<Checks> {
       ...(cluster?.restoreFrom === undefined ? [] : ['Whether restoreFrom acts: it does if no volume has data.']),
     ],
   });
-  if (!withDocker) return unchecked('that takes Docker');
+  if (!withDocker) return unchecked(`that takes Docker${cluster?.machines === undefined ? '' : ' on every machine'}`);
   if (cluster === undefined) return unchecked('the plan was made with another version of pgraft-cluster, or from HCL');
   try {
     return await applyRules(cluster, checked);
@@ -93,7 +94,7 @@ async function applyRules(cluster: HookCluster, { plan, changes, standalone, del
   const refusals = [...new Set([...ruled.refusals, ...ofPoolers])];
   const unbuilt: string[] = [];
   for (const companion of ['pooler', 'exporter'] as const) {
-    const isNeeded = cluster[companion === 'pooler' ? 'poolers' : 'exporter'] !== undefined;
+    const isNeeded = (companion === 'pooler' ? (cluster.poolers ?? []) : exportersOf(cluster)).length > 0;
     if (isNeeded && !(await hasImage(companionTag(companion, programDirectory), docker))) {
       unbuilt.push(`Whether the image of the ${companion} builds: it is not built yet.`);
     }

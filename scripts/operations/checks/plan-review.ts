@@ -2,7 +2,9 @@
 import { join } from 'node:path';
 import { commandName } from '../../../base/commands.mjs';
 import { hookCluster } from '../../../cluster/container-definition.js';
+import { machinesOf } from '../../../cluster/hosts.js';
 import { imageTag } from '../../../cluster/image-tag.js';
+import { lostAddresses } from '../../../cluster/machine-addresses.js';
 import { claimOutputDirectory } from '../../../cluster/state-path.js';
 import { usualPrefix } from '../../../cluster/settings/load.js';
 import { SettingsError } from '../../../cluster/settings/checks.js';
@@ -22,7 +24,7 @@ import {
 import { readProtection } from '../../lib/protection.js';
 import { knownSecrets } from '../../lib/secrets.js';
 import { $ } from '../../lib/shell.js';
-import { findTerraform } from '../../lib/terraform.js';
+import { findTerraform, refreshesWhatItForgets } from '../../lib/terraform.js';
 import { planDirectory, planStack } from '../../lib/terraform-plan.js';
 import { openDocker } from '../../access/docker.js';
 import { waitForLeader } from '../../status/wait-for-leader.js';
@@ -32,6 +34,7 @@ import { primaryOf } from '../../access/view.js';
 import { changesOf, sentInState, type SentSettings } from '../../plan/changes.js';
 import { clustersIn, type PlannedCluster } from '../../plan/clusters.js';
 import { declarationOf } from '../../plan/declaration.js';
+import { silentMachines } from '../../plan/machines.js';
 import { withoutCredentials } from '../../plan/redact.js';
 import { withHolders, withReleases, withRestarts, type ReviewInput, type Situation } from '../../plan/situation.js';
 import { review, type Review } from '../../plan/review.js';
@@ -49,7 +52,8 @@ export async function planReview(settings: ClusterSettings): Promise<{ review: R
   const [program] = await Promise.all([findTerraform($), expectOwnStates(prefix)]);
   // the servers are asked while the stack is synthesized
   const situating = readSituation(settings);
-  const refresh = situating.then(hasDocker);
+  const isBlind = refreshesWhatItForgets(program) && lostAddresses(machinesOf(settings)).length > 0;
+  const refresh = situating.then((situation) => hasDocker(situation) && !isBlind);
   // avoids an unhandled rejection; the same error surfaces through the situation
   refresh.catch(() => undefined);
   const [situation, others, { json, text }] = await Promise.all([
@@ -59,8 +63,9 @@ export async function planReview(settings: ClusterSettings): Promise<{ review: R
   ]);
   const cluster = hookCluster(settings, imageTag(programDirectory, packages, postgresRelease));
   const found = await gather(prefix, situation, { plan: readPlan(json), cluster, standalone: true, deleted: [] });
-  if (!found.changes.any) remarks.push(...(await findDrift(cluster, situation)));
-  return { review: review({ ...found, shrinkBelowMajority, others, remarks }), raw: withoutCredentials(text) };
+  if (!found.changes.any && hasDocker(situation)) remarks.push(...(await findDrift(cluster, situation)));
+  const unrefreshed = whyUnrefreshed(situation, isBlind);
+  return { review: review({ ...found, shrinkBelowMajority, others, remarks, unrefreshed }), raw: withoutCredentials(text) };
 }
 
 /**
@@ -84,7 +89,9 @@ export async function reviewsOf(json: string): Promise<{ reviews: Review[]; secr
   const all = { reviews: [] as Review[], secrets: [] as string[] };
   // one at a time, because the home and the engine are variables of this process
   for (const planned of clusters) {
-    await withVariables(declarationOf(planned.prefix, planned.plan)?.variables ?? {}, async () => {
+    // the record has the machines of a cluster that the plan no longer declares
+    const variables = { PGRAFT_PREFIX: planned.prefix, ...declarationOf(planned.prefix, planned.plan)?.variables };
+    await withVariables(variables, async () => {
       all.reviews.push(await reviewOf(planned, beside));
       all.secrets.push(...knownSecrets(planned.prefix));
     });
@@ -124,7 +131,7 @@ async function gather(prefix: string, situation: Situation, checked: Omit<Checke
   const planned = withHolders(withReleases(changesOf(prefix, plan, await sentTo(situation, plan)), situation), held);
   const { restarts, ...findings } = await checkPlan({ ...checked, changes: planned, withDocker });
   const changes = withRestarts(planned, restarts);
-  return { prefix, firstUnfinished: isFirstDeployUnfinished(prefix), changes, situation, held, ...findings };
+  return { prefix, firstUnfinished: isFirstDeployUnfinished(prefix), changes, situation, held, machines: checked.cluster?.machines, ...findings };
 }
 
 async function sentTo(situation: Situation, plan: TerraformPlan): Promise<SentSettings | undefined> {
@@ -133,8 +140,15 @@ async function sentTo(situation: Situation, plan: TerraformPlan): Promise<SentSe
   return server && readSentSettings(server.container, openDocker());
 }
 
+/** Whether every engine answers that a deploy needs. */
 function hasDocker(situation: Situation): boolean {
-  return situation.kind !== 'unknown' || !situation.withoutDocker;
+  return situation.kind === 'unknown' ? !situation.withoutDocker : silentMachines(situation).length === 0;
+}
+
+function whyUnrefreshed(situation: Situation, isBlind: boolean): string | undefined {
+  const silent = silentMachines(situation).map(({ id }) => id);
+  if (silent.length > 0) return `machine ${silent.join(', ')} does not answer`;
+  return isBlind ? 'OpenTofu would ask the lost machine' : undefined;
 }
 
 /** The running cluster, as far as it can be read. */

@@ -237,7 +237,7 @@ describe('the declaration in a plan', () => {
     expect(declared(['teardown', 'protect'], cluster)).toEqual({
       cluster,
       shrinkBelowMajority: true,
-      variables: { PGRAFT_HOME: '/srv/db' },
+      variables: { PGRAFT_HOME: '/srv/db', PGRAFT_HOOK_CLUSTER: JSON.stringify(cluster) },
     });
   });
 

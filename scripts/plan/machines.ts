@@ -1,0 +1,63 @@
+/** What a deploy means for the machines of `hosts`, and what they mean for it. Pure. */
+import { isActive, machineName, type Machine } from '../../cluster/hosts.js';
+import { toleratedFailures } from '../../cluster/quorum.js';
+import { whyLostForGood } from '../operations/members/remove-member-plan.js';
+import { isHeard, lostAdvice } from '../status/machine-advice.js';
+import { count, list } from './format.js';
+import { finding, refused, stopsAt, type Facts, type Finding, type ReviewInput, type Situation } from './situation.js';
+
+/** The machines that a deploy needs, and that do not answer. */
+export function silentMachines(situation: Situation): (Machine & { readonly problem: string })[] {
+  const machines = situation.kind === 'live' ? situation.view.machines : undefined;
+  return (machines ?? []).flatMap(({ problem, ...machine }) =>
+    problem === undefined || machine.state === 'lost' ? [] : [{ ...machine, problem }],
+  );
+}
+
+/** One sentence for each. They hold whether or not the plan changes anything. */
+export function silenceSentences({ situation, changes, machines = [] }: ReviewInput): string[] {
+  return silentMachines(situation).map((machine) => {
+    const isAlive = situation.kind === 'live' && isHeard(situation.view, machine.id);
+    const isDeployed = changes.deployed.includes(machine.id);
+    const advice = isDeployed && !isAlive ? `; ${lostAdvice(machine, machines)}` : '';
+    return `Every deploy of this stack fails until machine ${machine.id} answers: ${machine.problem}${advice}.`;
+  });
+}
+
+export function machineBlockers({ changes }: ReviewInput, { voters }: Facts): Finding[] {
+  const lost = changes.nodes.filter(({ abandoned }) => abandoned === true).map(({ id }) => id);
+  const problem = whyLostForGood(voters, lost);
+  return problem === undefined ? [] : [refused(`The deploy refuses: ${problem}.`)];
+}
+
+export function machineWarnings(input: ReviewInput): Finding[] {
+  const { changes, machines = [], situation } = input;
+  const going = machines.filter(({ id }) => changes.nodes.some((node) => node.id === id && node.action === 'removed'));
+  const ofGoing = going.map((machine) => {
+    const name = machineName(machine);
+    if (machine.state !== 'lost') return finding(`Applications on ${name} lose the cluster's network and all that is on it.`);
+    if (situation.kind === 'live' && isHeard(situation.view, machine.id)) {
+      const text = `The server on ${name} still runs, although that is marked lost: shut the machine down, or mark it leaving instead.`;
+      const leads = situation.view.nodes.some(({ raft }) => raft.available && raft.leaderId === machine.id);
+      return leads ? stopsAt(text) : finding(text);
+    }
+    return finding(
+      `The deploy gives up ${name} without asking it. Its disk keeps a copy of the data and the cluster's secrets: wipe it ` +
+        'before it is used again. If it comes back, its server serves nobody.',
+    );
+  });
+  return [...silenceSentences(input).map(refused), ...ofGoing];
+}
+
+/** Which machines may fail after the deploy, and what then; undefined without `hosts`. */
+export function machinesSentence({ machines }: Pick<ReviewInput, 'machines'>): string | undefined {
+  const active = machines?.filter(isActive) ?? [];
+  if (active.length === 0) return undefined;
+  const may = toleratedFailures(active.length);
+  const all = list(active.map(({ id, address }) => `${id} (${address})`));
+  if (may === 0) return `${all}. None may fail: writes stop until it is back.`;
+  return (
+    `${all}. Any ${count(may, 'machine')} may fail: another server takes over if the primary was there, and no acknowledged ` +
+    `write is lost. With ${may + 1} down, writes stop.`
+  );
+}
