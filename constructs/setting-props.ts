@@ -19,7 +19,7 @@ export interface PgraftSettings {
    */
   readonly prefix?: string | undefined;
   /**
-   * Host port of PostgreSQL on node 1; further nodes use the following ports.
+   * Host port of PostgreSQL on node 1; further nodes use the following ports, or with `hosts` the same.
    * @default 5432
    */
   readonly postgresPort?: number | undefined;
@@ -36,7 +36,7 @@ export interface PgraftSettings {
    */
   readonly healthPort?: number | undefined;
   /**
-   * Address of this machine that the ports are published on.
+   * Address of this machine that the ports are published on. With `hosts`, only those of the poolers and the exporter.
    * @default 127.0.0.1
    */
   readonly bindAddress?: string | undefined;
