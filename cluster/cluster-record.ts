@@ -43,6 +43,8 @@ const schema = z.strictObject({
   restore: restoreRequest.optional(),
   /** The machines as last declared. Commands use them when no source of the settings names any. */
   hosts: hostsSettings,
+  /** The ids of machines that were marked lost, and have not been seen empty since. */
+  givenUp: z.array(z.int()).readonly().optional(),
 });
 
 export type ClusterRecord = Readonly<z.infer<typeof schema>>;

@@ -63,6 +63,11 @@ export function enginesFor(
   };
 }
 
+/** The id of the server that forms the cluster, and gets the data of a restore. */
+export function firstServerId({ engines: [first] }: Engines): number {
+  return first.machine?.id ?? 1;
+}
+
 /** Why a lost machine is not asked. */
 export function lostText(machine: Machine): string {
   return `${machineName(machine)} is marked lost`;

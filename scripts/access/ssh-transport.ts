@@ -44,7 +44,9 @@ export function sshTransport(machine: Machine, tunnel: Tunnel = tunnelTo(machine
       );
       return socket;
     },
-    open: async () => void (await tunnel.open()),
+    async open() {
+      await tunnel.open();
+    },
     shell: async (script, deadline) => tunnel.shell(script, deadline),
   };
 }

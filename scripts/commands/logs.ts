@@ -2,10 +2,11 @@
 import { InvalidArgumentError } from 'commander';
 import { commandName } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
+import { containerName, nodeName } from '../../cluster/topology.js';
 import { openCommand, serverArgument } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
-import { openDocker } from '../access/docker.js';
+import { answeringObjects, openDocker } from '../access/docker.js';
 import { mergeLines, readLogs, type LogLine } from '../access/follow-logs.js';
 import { paintFor } from '../status/format.js';
 import { pickNode } from '../access/view.js';
@@ -23,8 +24,12 @@ export async function run(): Promise<number> {
   const { follow = false, tail } = command.opts<{ follow?: boolean; tail?: number }>();
   const { prefix } = loadSettings(projectDirectory);
   const docker = openDocker();
-  const { containers } = await docker.objects(prefix);
-  if (containers.length === 0) throw new UserError(`there is no cluster ${prefix}; ${commandName('start')} makes one`);
+  const { containers, machines = [] } = await answeringObjects(prefix, docker);
+  const silent = machines.flatMap(({ id, problem }) =>
+    problem === undefined ? [] : [{ id, name: nodeName(id), container: containerName(prefix, id), problem }],
+  );
+  if (containers.length + silent.length === 0)
+    throw new UserError(`there is no cluster ${prefix}; ${commandName('start')} makes one`);
   const servers = containers.map(({ node, name, container }) => ({
     id: node,
     name,
@@ -32,7 +37,11 @@ export async function run(): Promise<number> {
     engine: docker.engineOf(container),
   }));
   const given = command.args[0];
-  const chosen = given === undefined ? servers : [pickNode(servers, given)];
+  const named = given === undefined ? undefined : pickNode([...servers, ...silent], given);
+  if (named !== undefined && 'problem' in named) throw new UserError(named.problem);
+  if (named === undefined)
+    for (const { name, problem } of silent) console.error(`warning: the log of ${name} is missing: ${problem}`);
+  const chosen = named === undefined ? servers : [named];
   const paint = paintFor(process.stdout);
   const width = Math.max(...chosen.map(({ name }) => name.length));
   let waiting: LogLine[] = [];

@@ -36,6 +36,7 @@ It refuses if writes would stop. A leader switches over first. The command gets
   MAINTAIN_CONTAINER  its container (pgraft-replica1), which is stopped and may be started
   MAINTAIN_VOLUME     the volume with its data
   MAINTAIN_CLUSTER    the prefix of the cluster (pgraft)
+  MAINTAIN_MACHINE    with hosts, its machine for ssh and docker -H (ssh://root@10.0.0.2)
 
 and no shell; give one where it is needed. Whatever the command does, and also after Ctrl-C, the server is started again; the exit
 status is the command's. Take the server out of your connection poolers before: this ends no session until the server stops.

@@ -1,6 +1,7 @@
 /** npm run recover: the last resort when no majority can come back. Restarts from the server with the newest data. */
 import { commandName } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
+import { machineName } from '../../cluster/hosts.js';
 import { clusterTopology } from '../../cluster/topology.js';
 import { openCommand, serverArgument } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
@@ -54,6 +55,11 @@ export async function run(): Promise<number> {
       return 0;
     }
     const cluster = { ...clusterTopology(settings), backup: settings.backup };
+    const lost = view.machines?.filter(({ state }) => state === 'lost').map(machineName) ?? [];
+    if (lost.length > 0)
+      report.note(
+        `warning: keep ${lost.join(', ')} off the network until wiped: a majority of the old group would accept writes again`,
+      );
     await prepareBackupsForRecovery(plan, cluster, { docker: live.docker, report });
     const recovered = await recover(plan, cluster, live, report);
     console.log(`\n${statusPage(recovered, paintFor(process.stdout))}\n`);

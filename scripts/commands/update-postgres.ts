@@ -6,7 +6,7 @@ import { withOperation } from '../lib/operation.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
 import { findReleases, requestRelease } from '../operations/deploy/update-postgres.js';
-import { openEngines } from '../access/engines.js';
+import { answeringEngines, openEngines } from '../access/engines.js';
 
 export const command = openCommand('update-postgres').description(
   "Look for a newer minor release of PostgreSQL 17 in Debian's packages; where there is one, the next deploy builds an image with it. No server is touched.",
@@ -15,7 +15,7 @@ export const command = openCommand('update-postgres').description(
 export async function run(): Promise<number> {
   const settings = loadSettings(projectDirectory);
   return withOperation(settings.prefix, commandName('update-postgres'), async () => {
-    const look = async () => findReleases(settings, openEngines());
+    const look = async () => findReleases(settings, await answeringEngines(openEngines()));
     const { installed, newest } = await openReport().step("Debian's packages were checked", look);
     if (installed === newest) {
       console.log(

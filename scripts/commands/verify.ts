@@ -6,6 +6,8 @@ import { openCommand } from '../lib/command-line.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openProgress } from '../lib/progress.js';
 import { progressReport } from '../lib/report.js';
+import { answeringObjects } from '../access/docker.js';
+import type { Engines } from '../access/engines.js';
 import { withLive } from '../access/open.js';
 import { noClusterMessage } from '../status/show-status.js';
 import { AbandonedError } from '../verify/replay.js';
@@ -32,7 +34,8 @@ export async function run(): Promise<number> {
   const { json = false } = command.opts<Options>();
   const settings = loadSettings(projectDirectory);
   return withLive(settings, async (live) => {
-    if ((await live.docker.objects(settings.prefix)).containers.length === 0) {
+    const { containers, machines = [] } = await answeringObjects(settings.prefix, live.docker);
+    if (containers.length === 0 && machines.every(({ state, problem }) => state === 'lost' || problem === undefined)) {
       console.error(noClusterMessage(settings));
       return statuses.noCluster;
     }
@@ -41,7 +44,7 @@ export async function run(): Promise<number> {
       const verifying = withCancellation(async ({ end }) =>
         verifyCluster(live, { report: progressReport(progress), end }),
       );
-      return print(await verifying.finally(progress.end));
+      return print(await verifying.finally(progress.end), live.docker);
     } catch (error) {
       if (!(error instanceof AbandonedError)) throw error;
       console.error(`error: ${error.message}`);
@@ -50,14 +53,14 @@ export async function run(): Promise<number> {
   });
 }
 
-function print(result: Verification): number {
+function print(result: Verification, docker: Engines): number {
   const { json = false } = command.opts<Options>();
   const outcome = outcomeOf(result);
   const again =
     outcome === 'failed'
       ? [`Then run ${commandName('verify')} again: the cluster counts as not healthy until it passes.`]
       : [];
-  const text = ['', ...detailLines(result), ...again, `Verification ${verdictOf(result)}`].join('\n');
+  const text = ['', ...detailLines(result, docker), ...again, `Verification ${verdictOf(result)}`].join('\n');
   console.log(json ? JSON.stringify({ outcome, ...result }, undefined, 2) : text);
   return statuses[outcome];
 }

@@ -10,9 +10,11 @@ import { freemem, hostname, totalmem } from 'node:os';
 import * as z from 'zod';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import type { ClusterTopology } from '../../cluster/topology.js';
-import { listObjects, type NamedObject } from './guards.js';
+import { onEachMachine } from './each-machine.js';
+import { listObjects, shareOf, type NamedObject } from './guards.js';
 import type { Engine } from '../access/engine.js';
-import { onTheirEngines, type Engines } from '../access/engines.js';
+import type { Engines } from '../access/engines.js';
+import { roomOn } from '../access/machine-facts.js';
 
 /** In MiB, like the next two. An idle primary uses 97 MiB. */
 export const memoryOfServer = 100;
@@ -24,9 +26,11 @@ export const diskOfImage = 2048;
 /** The resources of the Docker host, in MiB. */
 export interface Capacity {
   readonly memory: number;
+  /** It is a machine of `hosts`, which has one server and may get the image as a copy. @default false */
+  readonly isOfHosts?: boolean;
   /** Whether its kernel can limit the memory of a container. @default true */
   readonly limitsMemory?: boolean;
-  /** Undefined when the engine is on another machine. */
+  /** Undefined when the engine is on a machine that cannot be looked at. */
   readonly freeMemory: number | undefined;
   /** @default - the engine does not tell */
   readonly cores?: number | undefined;
@@ -34,7 +38,7 @@ export interface Capacity {
   readonly limitsCpus?: boolean;
   /** Where Docker keeps images and volumes. */
   readonly directory: string;
-  /** Free space there; undefined when the engine is on another machine. */
+  /** Free space there; undefined likewise. */
   readonly freeDisk: number | undefined;
 }
 
@@ -69,25 +73,18 @@ export async function findShortages(
   topology: ClusterTopology,
   { image, memory, attributes }: Pick<HookCluster['server'], 'image' | 'memory' | 'attributes'>,
   docker: Engines,
-  listing = listObjects(docker),
+  listing?: Promise<NamedObject[]>,
 ): Promise<string[]> {
-  const found = await onTheirEngines(
-    docker,
-    topology.nodes,
-    ({ container }) => container,
-    async (engine, nodes) => shortagesOn(engine, { ...topology, nodes }, { image, memory, attributes }, listing),
-  );
-  return found.flat();
-}
-
-/** @param topology with the servers of this engine only */
-async function shortagesOn(
-  engine: Engine,
-  topology: ClusterTopology,
-  { image, memory, attributes }: Pick<HookCluster['server'], 'image' | 'memory' | 'attributes'>,
-  listing: Promise<NamedObject[]>,
-): Promise<string[]> {
-  const [objects, isBuilt, capacity] = await Promise.all([listing, engine.hasImage(image), readCapacity(engine)]);
+  if (docker.machines !== undefined)
+    return onEachMachine(topology, docker, async (part, one) =>
+      findShortages(part, { image, memory, attributes }, one, shareOf(listing, one)),
+    );
+  const [engine] = docker.engines;
+  const [objects, isBuilt, capacity] = await Promise.all([
+    listing ?? listObjects(docker),
+    engine.hasImage(image),
+    readCapacity(engine),
+  ]);
   const isTooHigh = memory > capacity.memory || (memory > 0 && capacity.limitsMemory === false);
   return shortages(capacity, {
     ...missingOf(objects, topology),
@@ -128,7 +125,7 @@ export function missingOf(
 async function readCapacity(engine: Engine): Promise<Capacity> {
   const [json = ''] = (await engine.rows(['info', '--format', '{{json .}}'])).flat();
   const machine = info.parse(JSON.parse(json));
-  const local = machine.Name === hostname() && machine.MemTotal === totalmem();
+  const local = engine.machine === undefined && machine.Name === hostname() && machine.MemTotal === totalmem();
   return {
     memory: mebibytes(machine.MemTotal),
     limitsMemory: machine.MemoryLimit,
@@ -137,6 +134,7 @@ async function readCapacity(engine: Engine): Promise<Capacity> {
     limitsCpus: machine.CpuCfsQuota,
     directory: machine.DockerRootDir,
     freeDisk: local ? await freeSpace(machine.DockerRootDir) : undefined,
+    ...(engine.machine && { isOfHosts: true, ...(await roomOn(engine, machine.DockerRootDir)) }),
   };
 }
 
@@ -156,7 +154,7 @@ export function shortages(capacity: Capacity, need: Need): string[] {
 }
 
 function shortagesOfMemory(
-  { memory, limitsMemory = true, freeMemory }: Capacity,
+  { memory, limitsMemory = true, freeMemory, isOfHosts }: Capacity,
   { containers, memoryLimit, changesLimit = false }: Need,
 ): string[] {
   if (containers === 0 && !changesLimit) return [];
@@ -179,7 +177,7 @@ function shortagesOfMemory(
     const has = freeMemory === undefined ? `has ${memory} MiB of memory` : `has ${freeMemory} MiB of memory free`;
     found.push(
       `Docker's machine ${has}, and ${countOf(containers)} need${containers === 1 ? 's' : ''} ${needed} MiB when idle (${memoryOfServer} MiB ` +
-        'each); end what else uses memory, give Docker more, or choose fewer servers with PGRAFT_NODES',
+        `each); end what else uses memory, ${isOfHosts ? 'or give it more' : 'give Docker more, or choose fewer servers with PGRAFT_NODES'}`,
     );
   }
   return found;
@@ -198,11 +196,11 @@ function shortagesOfCpus({ cores, limitsCpus = true }: Capacity, { cpuLimit }: N
   ];
 }
 
-function shortagesOfDisk({ directory, freeDisk }: Capacity, { volumes, image }: Need): string[] {
+function shortagesOfDisk({ directory, freeDisk, isOfHosts }: Capacity, { volumes, image }: Need): string[] {
   const needed = volumes * diskOfServer + (image ? diskOfImage : 0);
   if (freeDisk === undefined || freeDisk >= needed) return [];
   const parts = [
-    ...(image ? [`${diskOfImage} MiB to build the image`] : []),
+    ...(image ? [`${diskOfImage} MiB ${isOfHosts ? 'for' : 'to build'} the image`] : []),
     ...(volumes > 0 ? [`${diskOfServer} MiB for the data of each of ${countOf(volumes)}`] : []),
   ];
   return [

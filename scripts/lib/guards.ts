@@ -2,17 +2,23 @@
 import { createServer } from 'node:net';
 import { commandName, projectNoun } from '../../base/commands.mjs';
 import type { HookCluster } from '../../cluster/hook-input.js';
+import { portOf, type Endpoint } from '../../cluster/endpoints.js';
+import { endpointLabel, healthLabel, type Machine } from '../../cluster/hosts.js';
 import { statePath } from '../../cluster/state-path.js';
 import { variableOf, type ClusterSettings } from '../../cluster/settings/schema.js';
-import { clusterLabel, hostPorts, type ClusterTopology } from '../../cluster/topology.js';
+import { clusterLabel, exportersOf, hostPorts, type ClusterTopology } from '../../cluster/topology.js';
 import { isDeployUnfinished } from './deploy-record.js';
+import { onEachMachine } from './each-machine.js';
 import { projectDirectory } from './paths.js';
 import { protectedPorts } from './protection.js';
 import { $ } from './shell.js';
 import { deployedIds } from './terraform-state.js';
 import { onTheirEngines, rowsOfAll, type Engines } from '../access/engines.js';
+import { dockerAt } from '../access/docker-errors.js';
+import type { Engine } from '../access/engine.js';
+import { isListenedOn, listenersOn } from '../access/machine-facts.js';
 
-/** A running container that publishes ports on the host. */
+/** A running container that has ports on the host. */
 export interface Publisher {
   readonly container: string;
   /** The label pgraft.cluster; empty if missing. */
@@ -28,6 +34,8 @@ export interface NamedObject {
   readonly id: string;
   /** The label pgraft.cluster; empty if missing. */
   readonly cluster: string;
+  /** @default - it is on the local engine */
+  readonly machine?: Machine | undefined;
 }
 
 /** A port that is in use. */
@@ -46,7 +54,7 @@ export interface ObstacleOptions {
   /** The prefixes of the clusters that the same deploy deletes. Their ports count as free, unless they are protected. */
   readonly deleted?: readonly string[];
   /** A call of listObjects() that is shared with another check. @default - its own */
-  readonly listing?: Promise<NamedObject[]>;
+  readonly listing?: Promise<NamedObject[]> | undefined;
 }
 
 /**
@@ -58,12 +66,16 @@ export interface ObstacleOptions {
 export async function findObstacles(
   topology: Declared,
   docker: Engines,
-  { sweepComes = false, deleted = [], listing = listObjects(docker) }: ObstacleOptions = {},
+  { sweepComes = false, deleted = [], listing }: ObstacleOptions = {},
 ): Promise<string[]> {
+  if (docker.machines !== undefined)
+    return onEachMachine(topology, docker, async (part, one) =>
+      findObstacles(part, one, { sweepComes, deleted, listing: shareOf(listing, one) }),
+    );
   const { prefix } = topology;
   const [busy, objects, reserved] = await Promise.all([
     findPortObstacles(topology, docker, deleted),
-    listing,
+    listing ?? listObjects(docker),
     protectedPorts(docker),
   ]);
   // Terraform silently adopts an existing volume, which is safe only if our own unfinished deploy created it
@@ -85,17 +97,23 @@ export async function findPortObstacles(
   docker: Engines,
   deleted: readonly string[] = [],
 ): Promise<string[]> {
-  const { prefix, bindAddress } = topology;
+  if (docker.machines !== undefined)
+    return onEachMachine(topology, docker, async (part, one) => findPortObstacles(part, one, deleted));
+  const { prefix, bindAddress, nodes } = topology;
   const publishers = await listPublishers(docker);
   const yielding = publishers.filter(({ cluster }) => cluster === prefix || deleted.includes(cluster));
   const available = new Set(yielding.flatMap(({ ports }) => ports));
-  const toTry = hostPorts(topology).flatMap(({ port }) => (available.has(port) ? [] : [port]));
-  return portObstacles(await busyPorts(toTry, bindAddress, publishers), topology);
+  const toTry = hostPorts(topology).flatMap(({ port, container }) => {
+    const host = nodes.find((node) => node.container === container)?.address ?? bindAddress;
+    return available.has(port) ? [] : [{ host, port }];
+  });
+  return portObstacles(await busyPorts(toTry, docker.engines[0], publishers), topology);
 }
 
 /** The same for the ports of the poolers alone, and for protected clusters that keep a port which is new to them. */
 export async function findPoolerObstacles(topology: Declared, docker: Engines): Promise<string[]> {
-  const poolers = { ...topology, nodes: [], exporter: undefined };
+  if (docker.machines !== undefined) return onEachMachine(topology, docker, findPoolerObstacles);
+  const poolers = { ...topology, nodes: [], exporter: undefined, exporters: undefined };
   const [busy, reserved] = await Promise.all([findPortObstacles(poolers, docker), protectedPorts(docker)]);
   if (reservedObstacles(reserved, poolers).length === 0) return busy;
   const own = [...(reserved.get(topology.prefix) ?? []), ...(await boundPorts(topology.prefix, docker))];
@@ -166,18 +184,18 @@ export function portObstacles(busy: readonly BusyPort[], topology: Declared): st
 
 /** One message for each foreign object that has one of the cluster's names. */
 export function nameObstacles(objects: readonly NamedObject[], topology: Declared): string[] {
-  const { prefix, network, nodes, poolers = [], exporter } = topology;
+  const { prefix, network, nodes, poolers = [] } = topology;
   const names = {
     network: [network],
-    container: [...nodes, ...poolers, ...(exporter === undefined ? [] : [exporter])].map(({ container }) => container),
+    container: [...nodes, ...poolers, ...exportersOf(topology)].map(({ container }) => container),
     volume: nodes.map(({ volume }) => volume),
   };
   return objects
     .filter(({ kind, name, cluster }) => names[kind].includes(name) && cluster !== prefix)
     .map(
-      ({ kind, name }) =>
+      ({ kind, name, machine }) =>
         `there is a ${kind} ${name} that does not belong to this cluster (it lacks the label ${clusterLabel}=${prefix}); ` +
-        `remove it with "docker ${kind} rm ${name}" if it may go, or choose another prefix with ${settingName('prefix', topology)}`,
+        `remove it with "${dockerAt(machine)} ${kind} rm ${name}" if it may go, or choose another prefix with ${settingName('prefix', topology)}`,
     );
 }
 
@@ -208,16 +226,21 @@ export function listed(objects: readonly Pick<NamedObject, 'kind' | 'name'>[]): 
 }
 
 /** The docker commands that remove `objects`, in the order that Docker requires. */
-export function removalCommands(objects: readonly Pick<NamedObject, 'kind' | 'name'>[]): string[] {
-  const commands = {
-    container: 'docker container rm --force',
-    volume: 'docker volume rm',
-    network: 'docker network rm',
-  };
-  return (Object.keys(commands) as NamedObject['kind'][]).flatMap((kind) => {
-    const names = objects.filter((object) => object.kind === kind).map(({ name }) => name);
-    return names.length === 0 ? [] : [`${commands[kind]} ${names.join(' ')}`];
-  });
+export function removalCommands(objects: readonly Pick<NamedObject, 'kind' | 'name' | 'machine'>[]): string[] {
+  const commands = { container: 'container rm --force', volume: 'volume rm', network: 'network rm' };
+  return [...new Set(objects.map(({ machine }) => dockerAt(machine)))].flatMap((docker) =>
+    (Object.keys(commands) as NamedObject['kind'][]).flatMap((kind) => {
+      const own = objects.filter((object) => object.kind === kind && dockerAt(object.machine) === docker);
+      return own.length === 0 ? [] : [`${docker} ${commands[kind]} ${own.map(({ name }) => name).join(' ')}`];
+    }),
+  );
+}
+
+/** The engine that has `object`. Its name does not tell: every machine has a network of the same name. */
+export function engineOfObject(docker: Engines, { name, machine }: Pick<NamedObject, 'name' | 'machine'>): Engine {
+  return (
+    docker.engines.find((engine) => machine !== undefined && engine.machine?.id === machine.id) ?? docker.engineOf(name)
+  );
 }
 
 /** Parse the host ports of docker's Ports column: `127.0.0.1:5432->5432/tcp, 0.0.0.0:7001-7002->7001-7002/tcp`. */
@@ -233,36 +256,61 @@ const limit = 10_000;
 
 const labelColumn = `{{.Label "${clusterLabel}"}}`;
 
-export async function listPublishers(docker: Engines): Promise<Publisher[]> {
-  const rows = await rowsOfAll(docker, ['ps', '--format', `{{.Names}}\t${labelColumn}\t{{.Ports}}`]);
-  return rows.map(([container = '', cluster = '', ports = '']) => ({
-    container,
-    cluster,
-    ports: publishedPorts(ports),
-  }));
+export async function listPublishers({ engines }: Engines): Promise<Publisher[]> {
+  return (await Promise.all(engines.map(publishersOn))).flat();
 }
 
-/** Every container, network and volume of the Docker engine. */
-export async function listObjects(docker: Engines): Promise<NamedObject[]> {
+async function publishersOn(engine: Engine): Promise<Publisher[]> {
+  const labels = [endpointLabel, healthLabel].map((name) => `{{.Label "${name}"}}`);
+  const rows = await engine.rows(['ps', '--format', ['{{.Names}}', labelColumn, '{{.Ports}}', ...labels].join('\t')]);
+  return Promise.all(
+    rows.map(async ([container = '', cluster = '', ports = '', endpoint = '', health = '']) => {
+      if (endpoint === '') return { container, cluster, ports: publishedPorts(ports) };
+      // a server of hosts listens on the machine's own network, and publishes nothing
+      const [, raft] = /"PGRAFT_LISTEN_ADDRESS=[^"]*:(\d+)"/.exec(await engine.inspect([container])) ?? [];
+      return { container, cluster, ports: [portOf(endpoint), raft, health].map(Number).filter((port) => port > 0) };
+    }),
+  );
+}
+
+/** Every container, network and volume of the Docker engines. */
+export async function listObjects({ engines }: Engines): Promise<NamedObject[]> {
+  return (await Promise.all(engines.map(objectsOn))).flat();
+}
+
+/** The part of a listing of all machines that is on the only engine of `one`. */
+export function shareOf(listing: Promise<NamedObject[]> | undefined, { engines: [engine] }: Engines) {
+  return listing?.then((objects) => objects.filter(({ machine }) => machine?.id === engine.machine?.id));
+}
+
+async function objectsOn(engine: Engine): Promise<NamedObject[]> {
+  const { machine } = engine;
   const columns = (name: string, id: string) => ['--format', `{{${name}}}\t{{${id}}}\t${labelColumn}`];
   const [containers, networks, volumes] = await Promise.all([
-    rowsOfAll(docker, ['ps', '--all', '--no-trunc', ...columns('.Names', '.ID')]),
-    rowsOfAll(docker, ['network', 'ls', '--no-trunc', ...columns('.Name', '.ID')]),
-    rowsOfAll(docker, ['volume', 'ls', ...columns('.Name', '.Name')]),
+    engine.rows(['ps', '--all', '--no-trunc', ...columns('.Names', '.ID')]),
+    engine.rows(['network', 'ls', '--no-trunc', ...columns('.Name', '.ID')]),
+    engine.rows(['volume', 'ls', ...columns('.Name', '.Name')]),
   ]);
   const named = (kind: NamedObject['kind'], rows: string[][]) =>
-    rows.map(([name = '', id = '', cluster = '']) => ({ kind, name, id, cluster }));
+    rows.map(([name = '', id = '', cluster = '']) => ({ kind, name, id, cluster, ...(machine && { machine }) }));
   return [...named('container', containers), ...named('network', networks), ...named('volume', volumes)];
 }
 
 async function busyPorts(
-  ports: readonly number[],
-  address: string,
+  wanted: readonly Endpoint[],
+  engine: Engine,
   publishers: readonly Publisher[],
 ): Promise<BusyPort[]> {
-  const tried = await Promise.all(ports.map(async (port) => ({ port, free: await isFree(port, address) })));
+  if (engine.machine !== undefined) {
+    const listeners = await listenersOn(engine);
+    const busy = wanted.filter((endpoint) => isListenedOn(listeners, endpoint));
+    return busy.map(({ port }) => ({ port, holder: publisherOf(port, publishers) }));
+  }
+  const tried = await Promise.all(wanted.map(async ({ host, port }) => ({ port, free: await isFree(port, host) })));
   const busy = tried.filter(({ free }) => !free).map(({ port }) => port);
-  return Promise.all(busy.map(async (port) => ({ port, holder: await holderOf(port, publishers) })));
+  return Promise.all(
+    busy.map(async (port) => ({ port, holder: publisherOf(port, publishers) ?? (await processOf(port)) })),
+  );
 }
 
 /** Whether the port is unused. Other errors, such as a non-local address, are left for Docker to report. */
@@ -280,9 +328,12 @@ export async function isFree(port: number, address: string): Promise<boolean> {
   });
 }
 
-async function holderOf(port: number, publishers: readonly Publisher[]): Promise<string | undefined> {
+function publisherOf(port: number, publishers: readonly Publisher[]): string | undefined {
   const publisher = publishers.find(({ ports }) => ports.includes(port));
-  if (publisher !== undefined) return `container ${publisher.container}`;
+  return publisher && `container ${publisher.container}`;
+}
+
+async function processOf(port: number): Promise<string | undefined> {
   const ss = await $({ timeout: limit, input: '' })`ss -Hltnp ${`sport = :${port}`}`;
   const [, name, pid] = /users:\(\("([^"]+)",pid=(\d+)/.exec(ss.stdout) ?? [];
   if (name !== undefined) return `process ${pid ?? '?'} (${name})`;

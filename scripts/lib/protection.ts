@@ -4,6 +4,7 @@
  */
 import { clusterLabel } from '../../cluster/topology.js';
 import { UserError } from './errors.js';
+import { dockerOn } from '../access/engine.js';
 import { rowsOfAll, type Engines } from '../access/engines.js';
 
 /** A holder lacks the cluster's own label, so that nothing takes it for a server or a leftover. */
@@ -68,9 +69,12 @@ export async function refuseWhileProtected(
     );
   }
   if (held.length === 0) return;
+  const removals = [...new Set(held.map((volume) => dockerOn(docker.engineOf(volume))))].map(
+    (command) => `${command} rm --force $(${command} ps --all --quiet --filter label=${holderLabels.prefix}=${prefix})`,
+  );
   throw new UserError(
     `${refusal}: it stays protected until a deploy has turned protectData off. To delete its data, deploy, then destroy again. ` +
-      `If it can no longer be deployed: docker rm --force $(docker ps --all --quiet --filter label=${holderLabels.prefix}=${prefix})`,
+      `If it can no longer be deployed: ${removals.join('; ')}`,
   );
 }
 

@@ -2,6 +2,7 @@
  * Keeps the last result on the servers' volumes, so that every checkout sees it and it ends with the cluster. The file
  * is outside the data directory, so no clone or backup copies it.
  */
+import { UnreachableError } from '../access/docker-errors.js';
 import type { Docker } from '../access/docker.js';
 import type { Live } from '../access/open.js';
 import { readEach, type OnUnknown } from '../access/sql.js';
@@ -43,6 +44,11 @@ export async function withVerification(live: Pick<Live, 'sql'>, view: ClusterVie
 export async function saveVerification(docker: Docker, result: Verification): Promise<string | undefined> {
   const command = ['sh', '-ec', 'cat >"$1.new"; sync "$1.new"; mv "$1.new" "$1"; sync "${1%/*}"', 'sh', path];
   const options = { input: JSON.stringify(result), deadline: deadlines.write };
-  const outcomes = await Promise.all(result.servers.map(async (server) => docker.exec(server, command, options)));
+  const save = async (server: string) =>
+    docker.exec(server, command, options).catch((error: unknown) => {
+      if (error instanceof UnreachableError) return { ok: false, problem: error.message };
+      throw error;
+    });
+  const outcomes = await Promise.all(result.servers.map(save));
   return outcomes.some(({ ok }) => ok) ? undefined : outcomes[0]?.problem;
 }

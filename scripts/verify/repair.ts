@@ -1,9 +1,16 @@
 /** Says how to repair what a verification found. Nothing is done by itself: the majority can be the wrong side. Pure. */
 import { commandName } from '../../base/commands.mjs';
+import { dockerAt } from '../access/docker-errors.js';
+import type { Engines } from '../access/engines.js';
 import type { Finding, Verification } from './result.js';
 
+/** The line with the command that replaces a server's data. */
+type Reinit = (server: string) => string;
+
 /** The lines that follow the findings. The last step, running the check again, is the caller's. */
-export function repairLines({ findings, gaps, primary, servers }: Verification): string[] {
+export function repairLines({ findings, gaps, primary, servers }: Verification, docker?: Engines): string[] {
+  const reinit = (server: string) =>
+    `  ${dockerAt(docker?.engineOf(server).machine)} exec ${server} pgraft-node reinit`;
   const of = (...checks: readonly Finding['check'][]) => findings.filter(({ check }) => checks.includes(check));
   const damage = of('table', 'wal', 'pages').filter((one) => !of('index').some((index) => isSameRelation(index, one)));
   const unsound = serversOf([...damage, ...gaps.filter(({ relation }) => relation === undefined)]);
@@ -11,9 +18,9 @@ export function repairLines({ findings, gaps, primary, servers }: Verification):
   const lines = [
     ...inspectionLines(of('contents'), primary),
     // a copy of a damaged primary would replace the only readable data
-    ...(serversOf(damage).includes(primary) ? [] : differenceLines(serversOf(of('contents')), primary)),
+    ...(serversOf(damage).includes(primary) ? [] : differenceLines(serversOf(of('contents')), primary, reinit)),
     ...indexLines(of('index')),
-    ...damageLines(serversOf(damage), primary, sound),
+    ...damageLines(serversOf(damage), primary, sound, reinit),
     ...(of('links').length > 0
       ? [`${commandName('start')} replaces the servers with a version that separates those WAL segments.`]
       : []),
@@ -35,7 +42,7 @@ function inspectionLines([first]: readonly Finding[], primary: string): string[]
   ];
 }
 
-function differenceLines(differing: readonly string[], primary: string): string[] {
+function differenceLines(differing: readonly string[], primary: string, reinit: Reinit): string[] {
   const [first] = differing;
   if (first === undefined) return [];
   return [
@@ -55,7 +62,7 @@ function indexLines(indexes: readonly Finding[]): string[] {
     : ['Rebuild each index, which blocks writes to its table and reaches all servers:', ...new Set(commands)];
 }
 
-function damageLines(damaged: readonly string[], primary: string, sound: readonly string[]): string[] {
+function damageLines(damaged: readonly string[], primary: string, sound: readonly string[], reinit: Reinit): string[] {
   if (damaged.length === 0) return [];
   if (!damaged.includes(primary))
     return ["Replace the damaged data with a copy of the primary's:", ...damaged.map(reinit)];
@@ -70,10 +77,6 @@ function damageLines(damaged: readonly string[], primary: string, sound: readonl
     `  ${commandName('switchover', candidate)}`,
     ...damaged.map(reinit),
   ];
-}
-
-function reinit(server: string): string {
-  return `  docker exec ${server} pgraft-node reinit`;
 }
 
 /** @param server empty for the primary */

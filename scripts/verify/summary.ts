@@ -1,5 +1,6 @@
 /** The text of a verification's result. Pure. */
 import { commandName } from '../../base/commands.mjs';
+import type { Engines } from '../access/engines.js';
 import { sizeText } from '../status/format.js';
 import { repairLines } from './repair.js';
 import { outcomeOf, sentenceOf, type Verification } from './result.js';
@@ -7,14 +8,16 @@ import { outcomeOf, sentenceOf, type Verification } from './result.js';
 /** Of each list; --json has all. */
 const mostLines = 20;
 
-/** What was found, what was not checked, and how to repair it. */
-export function detailLines(result: Verification): string[] {
+/** What was found, what was not checked, and how to repair it. @param docker names the machines in the advice */
+export function detailLines(result: Verification, docker?: Engines): string[] {
   const { findings, gaps, limits } = result;
   return [
     ...listed('Found:', findings.map(sentenceOf)),
     ...listed('Could not be checked:', gaps.map(sentenceOf)),
     ...listed('Not covered:', limits),
-    ...(findings.length === 0 ? [] : ['To repair it (nothing was changed or discarded):', ...repairLines(result)]),
+    ...(findings.length === 0
+      ? []
+      : ['To repair it (nothing was changed or discarded):', ...repairLines(result, docker)]),
   ];
 }
 

@@ -3,7 +3,7 @@ import { relative } from 'node:path';
 import { commandName } from '../../../base/commands.mjs';
 import { defaultBackupSettings, type BackupSettings } from '../../../cluster/settings/backup.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { backupsDirectory, backupsVolume, volumeName } from '../../../cluster/topology.js';
+import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
 import {
   archiveOf,
   archivesPath,
@@ -20,7 +20,7 @@ import { projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import type { Docker } from '../../access/docker.js';
 import type { RecoverPlan } from '../recovery/recover-plan.js';
-import type { Engine } from '../../access/engine.js';
+import { dockerOn, type Engine } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
 import { isUnanswered } from '../../access/docker-errors.js';
 
@@ -159,22 +159,23 @@ export async function wayToStore(
   { prefix, docker, access }: { readonly prefix: string; readonly docker: Docker; readonly access: 'ro' | 'rw' },
 ): Promise<{ engine: Engine; network: string; volumes: string[] }> {
   // a restore writes to the first server's volume
-  const engine = docker.engineOf(volumeName(prefix, 1));
+  const [engine] = docker.engines;
   if (s3 === undefined) {
     await expectBackupsVolume(prefix, docker);
     return { engine, network: 'none', volumes: [`${backupsVolume(prefix)}:${backupsDirectory}:${access}`] };
   }
+  if (engine.machine !== undefined) return { engine, network: 'host', volumes: [] };
   // the S3 endpoint may be a container on the cluster's network
   const [network = 'default'] = (await docker.objects(prefix)).networks;
   return { engine, network, volumes: [] };
 }
 
 /** Docker would create a missing volume empty, and then ignore the command that binds it to a folder. */
-export async function expectBackupsVolume(prefix: string, { engineOf }: Engines): Promise<void> {
+export async function expectBackupsVolume(prefix: string, { engines: [engine] }: Engines): Promise<void> {
   const volume = backupsVolume(prefix);
-  if (await engineOf(volume).hasVolume(volume)) return;
+  if (await engine.hasVolume(volume)) return;
   throw new UserError(
-    `the backups are in volume ${volume}, which this Docker engine does not have; if they are in a folder, run: docker volume create --opt type=none --opt o=bind --opt device=<folder> ${volume}`,
+    `the backups are in volume ${volume}, which ${engine.machine ? engine.name : 'this Docker engine'} does not have; if they are in a folder, run: ${dockerOn(engine)} volume create --opt type=none --opt o=bind --opt device=<folder> ${volume}`,
   );
 }
 

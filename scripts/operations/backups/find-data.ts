@@ -1,7 +1,9 @@
 /** Finds out whether a cluster has data, also while it has no servers. Read-only. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
+import { machineIdOf } from '../../../cluster/hosts.js';
 import { UserError } from '../../lib/errors.js';
 import type { Docker } from '../../access/docker.js';
+import { dockerOn } from '../../access/engine.js';
 import { askState, readState, type NodeAnswer, type NodeState } from '../../access/node-state.js';
 import { volumeDirectory } from '../../access/server-facts.js';
 
@@ -20,7 +22,9 @@ export async function findData(
   { prefix, nodes, server }: Pick<HookCluster, 'prefix' | 'nodes' | 'server'>,
   docker: Docker,
 ): Promise<string | undefined> {
-  const { containers, volumes } = await docker.objects(prefix);
+  const { containers, volumes: all } = await docker.objects(prefix);
+  // a name that every machine has is no server's, and reading it on a machine without it would create it
+  const volumes = all.filter((volume) => docker.machines === undefined || machineIdOf(prefix, volume) !== undefined);
   const running = containers.filter(({ status }) => status === 'running');
   const stateOf = async (volume: string): Promise<NodeAnswer> => {
     const id = nodes.find((node) => node.volume === volume)?.id;
@@ -41,10 +45,15 @@ export async function findData(
   }
   if (doubt !== undefined) throw new UserError(`${doubt}; fix that, then run this again`);
   if (waiting.length === 0) return undefined;
-  const users = `docker ps --all --quiet ${waiting.map((volume) => `--filter volume=${volume}`).join(' ')}`;
+  const commandFor = (volume: string) => dockerOn(docker.engineOf(volume));
+  const removals = [...new Set(waiting.map(commandFor))].map((command) => {
+    const own = waiting.filter((volume) => commandFor(volume) === command);
+    const users = `${command} ps --all --quiet ${own.map((volume) => `--filter volume=${volume}`).join(' ')}`;
+    return `${command} rm --force $(${users}); ${command} volume rm ${own.join(' ')}`;
+  });
   throw new EmptyMembersError(
     `no volume has data, but a deploy after the loss has left the lost cluster's secrets in ${waiting.join(', ')}, where ` +
-      `no restore can begin; run docker rm --force $(${users}); docker volume rm ${waiting.join(' ')}, then run this again`,
+      `no restore can begin; run ${removals.join('; ')}, then run this again`,
   );
 }
 

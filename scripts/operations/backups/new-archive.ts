@@ -17,7 +17,7 @@ export async function beginNewArchive(live: Live, report: Report): Promise<void>
   const down = nodes.filter((node) => node.docker.status !== 'running').map(({ container }) => container);
   if (down.length > 0)
     throw new UserError(
-      `${down.join(', ')} is not running, and would keep the old archive; ${commandName('status')} tells how to start it`,
+      `${down.join(', ')} ${nodes.some(({ unreachable }) => unreachable) ? 'cannot be reached' : 'is not running'}, and would keep the old archive; ${commandName('status')} tells how to start it`,
     );
   const primary = await backupServer(live);
   // the command cannot read the props of a construct

@@ -8,6 +8,8 @@ import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { generateSecrets, readSecrets, secretsPath, writeSecrets } from '../../lib/secrets.js';
 import type { Docker } from '../../access/docker.js';
+import { dockerOn } from '../../access/engine.js';
+import { firstServerId } from '../../access/engines.js';
 import { findData } from './find-data.js';
 import type { RestoreSource } from './restore-source.js';
 
@@ -40,7 +42,7 @@ export function expectNoRestore(cluster: HookCluster): void {
   if (requestedRestore(cluster) === undefined) return;
   throw new UserError(
     'a restore is requested, so no empty cluster is created, and a volume has traces of a cluster, so nothing is restored; ' +
-      `look at docker volume ls --filter label=${clusterLabel}=${cluster.prefix}, remove those whose data may go, then deploy again`,
+      `look at docker volume ls --filter label=${clusterLabel}=${cluster.prefix}${cluster.machines ? ' on each machine' : ''}, remove those whose data may go, then deploy again`,
   );
 }
 
@@ -74,7 +76,7 @@ export function forgetLostCluster(prefix: string): void {
 
 /** The container of a restore outlives a command that is killed, and goes on writing to the first volume. */
 export async function stopAbandonedRestore(prefix: string, docker: Docker): Promise<void> {
-  const volume = volumeName(prefix, 1);
+  const volume = volumeName(prefix, firstServerId(docker));
   const engine = docker.engineOf(volume);
   const filter = `label=${restoringLabel}=${volume}`;
   const list = async () => (await engine.rows(['ps', '--quiet', '--filter', filter])).flat();
@@ -83,5 +85,5 @@ export async function stopAbandonedRestore(prefix: string, docker: Docker): Prom
   // this fails if it has just ended by itself
   await engine.remove('container', ids, { force: true });
   if ((await list()).length > 0)
-    throw new UserError(`an earlier restore still runs; stop it with docker rm --force ${ids.join(' ')}`);
+    throw new UserError(`an earlier restore still runs; stop it with ${dockerOn(engine)} rm --force ${ids.join(' ')}`);
 }

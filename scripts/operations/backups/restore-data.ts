@@ -9,6 +9,7 @@ import { recoveryTargetLine, type RecoveryTarget } from '../../lib/recovery-targ
 import type { Report } from '../../lib/report.js';
 import { readInfo, type Backups } from '../../status/backups.js';
 import { openDocker } from '../../access/docker.js';
+import { answeringEngines } from '../../access/engines.js';
 import { sizeText } from '../../status/format.js';
 import { archiveLines, wayToStore } from './backup-settings.js';
 
@@ -52,7 +53,9 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
     ...(archived === undefined ? [] : [`archived=${archived}`]),
     ...(allowPartial ? ['partial=yes'] : []),
   ];
-  const { engine, network, volumes } = await wayToStore(archive, { prefix, docker: openDocker(), access: 'ro' });
+  // without a volume to write to, any machine will do
+  const docker = volume === undefined ? await answeringEngines(openDocker()) : openDocker();
+  const { engine, network, volumes } = await wayToStore(archive, { prefix, docker, access: 'ro' });
   const container = {
     image: server.image,
     command: ['restore'],
@@ -114,7 +117,8 @@ export async function listArchive({
   end,
 }: Pick<RestoreDataOptions, 'archive' | 'prefix' | 'server' | 'end'>): Promise<Backups> {
   const output: string[] = [];
-  const { engine, ...store } = await wayToStore(archive, { prefix, docker: openDocker(), access: 'ro' });
+  const docker = await answeringEngines(openDocker());
+  const { engine, ...store } = await wayToStore(archive, { prefix, docker, access: 'ro' });
   await engine.followContainer(
     { ...store, image: server.image, command: ['list-archive'] },
     {

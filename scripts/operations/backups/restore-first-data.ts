@@ -10,6 +10,7 @@ import { InterruptedError, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import type { Secrets } from '../../lib/secrets.js';
 import type { Docker } from '../../access/docker.js';
+import { firstServerId } from '../../access/engines.js';
 import { restoreData, restoredText } from './restore-data.js';
 import { askStore, sourceText, staleWarning, type RestoreSource } from './restore-source.js';
 import { keepPasswords } from './stored-passwords.js';
@@ -25,7 +26,7 @@ export async function restoreFirstData(
   const warning = staleWarning(cluster, source);
   if (warning !== undefined) report.note(`warning: ${warning}`);
   const stored = await askStore('list-passwords', source.archive, cluster, docker);
-  const volume = volumeName(prefix, 1);
+  const volume = volumeName(prefix, firstServerId(docker));
   const restored = await withCancellation(async ({ end }) =>
     restoreData({ ...source, prefix, server, volume, report, end }),
   ).catch((error: unknown) => {
@@ -39,5 +40,5 @@ export async function restoreFirstData(
     );
   });
   report.note(restoredText(restored));
-  return keepPasswords(containerName(prefix, 1), { secrets, stored }, { docker, report });
+  return keepPasswords(containerName(prefix, firstServerId(docker)), { secrets, stored }, { docker, report });
 }

@@ -1,10 +1,17 @@
 /** Creates a new cluster from a backup. The source cluster is left unchanged. */
+import { portsInside } from '../../../cluster/endpoints.js';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { imageTag } from '../../../cluster/image-tag.js';
 import { loadSettings } from '../../../cluster/settings/load.js';
 import { variableOf, type ClusterSettings } from '../../../cluster/settings/schema.js';
-import { clusterLabel, clusterTopology, hostPorts, volumeName } from '../../../cluster/topology.js';
+import {
+  clusterLabel,
+  clusterTopology,
+  hostPorts,
+  volumeName,
+  type ClusterTopology,
+} from '../../../cluster/topology.js';
 import { inheritedSettings, withOwnCertificate } from '../../lib/archive-source.js';
 import {
   archiveAt,
@@ -17,7 +24,7 @@ import {
 } from '../../lib/archives.js';
 import { changeRecord, forgetRecord, forgetSettings, rememberSettings } from '../../lib/deploy-record.js';
 import { InterruptedError, messageOf, UserError } from '../../lib/errors.js';
-import { isFree, listed } from '../../lib/guards.js';
+import { findPortObstacles, isFree, listed } from '../../lib/guards.js';
 import { programDirectory, projectDirectory } from '../../lib/paths.js';
 import type { RecoveryTarget } from '../../lib/recovery-target.js';
 import type { Report } from '../../lib/report.js';
@@ -33,8 +40,9 @@ import { locateArchive } from './locate-archive.js';
 import { archiveNow, readBackupsOf, warnOfOpenGap } from './make-backup.js';
 import { restoreData, type RestoredData } from './restore-data.js';
 import { objectsOf } from '../deploy/take-down.js';
-import type { Engine } from '../../access/engine.js';
-import { openEngines } from '../../access/engines.js';
+import { answeringObjects } from '../../access/docker.js';
+import { dockerOn, type Engine } from '../../access/engine.js';
+import { answeringEngines, firstServerId, openEngines, type Engines } from '../../access/engines.js';
 
 export interface RestoreOptions {
   readonly moment: RecoveryTarget;
@@ -85,19 +93,19 @@ export async function prepareRestore(
       ? await archiveLatestWal(live, moment, report, allowPartial)
       : undefined;
   if (archived !== undefined) await expectInRange(live, moment, report);
-  const ports = await freePorts(settings);
+  const ports = await freePorts({ ...settings, prefix: as }, live.docker);
   // environment variables override remembered settings, also in child processes, so those that are set must change
   const given = Object.entries(ports.variables).filter(([name]) => Boolean(process.env[name]));
   const variables = { PGRAFT_PREFIX: as, ...Object.fromEntries(given) };
   Object.assign(process.env, variables);
   const load = () => loadSettings(projectDirectory, { ...process.env, ...ports.variables });
   const inherited = withOwnCertificate(inheritedSettings(archive, load()), archive, as);
-  const volume = volumeName(as, 1);
-  const engine = live.docker.engineOf(volume);
+  const volume = volumeName(as, firstServerId(live.docker));
+  const [engine] = live.docker.engines;
   // a lost cluster of that name may still be on record, and the new one must not write to its archive
   closeArchives(as);
   rememberSettings(as, { ...inherited, ...ports.settings });
-  changeRecord(as, { unfinished: true, restore: undefined });
+  changeRecord(as, { unfinished: true, restore: undefined, hosts: settings.hosts });
   try {
     const wanted = load();
     reuseS3Keys(archive, wanted);
@@ -132,14 +140,14 @@ async function discardVolume(volume: string, engine: Engine, report: Report): Pr
     .then((outcome) => outcome.problem, messageOf);
   if (problem !== '')
     report.note(
-      `warning: volume ${volume} may be left with a part of the data (${problem}); run docker volume rm ${volume}`,
+      `warning: volume ${volume} may be left with a part of the data (${problem}); run ${dockerOn(engine)} volume rm ${volume}`,
     );
 }
 
 /** The image and environment for a temporary server with these settings. Builds the image if it is missing. */
 export async function buildServer(settings: ClusterSettings, report: Report): Promise<HookCluster['server']> {
   const { server } = hookCluster(settings, imageTag(programDirectory, settings.packages, settings.postgresRelease));
-  await buildImage(server, { docker: openEngines(), report });
+  await buildImage(server, { docker: await answeringEngines(openEngines()), report });
   return server;
 }
 
@@ -156,7 +164,7 @@ export async function chooseArchive(
   { prefix, backup }: Pick<ClusterSettings, 'prefix' | 'backup'>,
   { from, moment }: Partial<Pick<RestoreOptions, 'from' | 'moment'>> = {},
 ): Promise<Archive> {
-  const { containers } = await live.docker.objects(prefix);
+  const { containers } = await answeringObjects(prefix, live.docker);
   const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
   await findArchive(prefix, running, live.docker);
   const archives = readArchives(prefix);
@@ -233,9 +241,17 @@ export async function archiveLatestWal(
   }
 }
 
+async function arePortsFree(topology: ClusterTopology, docker: Engines): Promise<boolean> {
+  if (topology.machines !== undefined) return (await findPortObstacles(topology, docker)).length === 0;
+  const free = await Promise.all(hostPorts(topology).map(async ({ port }) => isFree(port, topology.bindAddress)));
+  return free.every(Boolean);
+}
+
 /** Finds ports for the new cluster, because the source cluster keeps the declared ones. */
-async function freePorts(settings: ClusterSettings) {
-  const { postgresPort, raftPort, healthPort, pooler, exporter, bindAddress } = settings;
+async function freePorts(settings: ClusterSettings, docker: Engines) {
+  const { postgresPort, raftPort, pooler, exporter, hosts } = settings;
+  // on the machine's own network a server has that port also without the setting
+  const healthPort = settings.healthPort ?? (hosts && portsInside.health);
   for (let offset = 100; offset <= 2000; offset += 100) {
     const moved = {
       postgresPort: postgresPort + offset,
@@ -251,9 +267,7 @@ async function freePorts(settings: ClusterSettings) {
         }),
       ...(exporter?.port !== undefined && { exporter: { port: exporter.port + offset } }),
     };
-    const wanted = hostPorts(clusterTopology({ ...settings, ...moved }));
-    const free = await Promise.all(wanted.map(async ({ port }) => isFree(port, bindAddress)));
-    if (free.every(Boolean)) {
+    if (await arePortsFree(clusterTopology({ ...settings, ...moved }), docker)) {
       const variables = Object.entries(moved).map(([key, value]) => [
         variableOf(key as keyof typeof moved),
         JSON.stringify(value),

@@ -4,7 +4,7 @@ import type { Report } from '../../lib/report.js';
 import { isPlaceholder, placeholder, readSecrets, secretsPath, type Secrets } from '../../lib/secrets.js';
 import { required } from '../../lib/shell.js';
 import { fitsVerifier } from '../../lib/verifier.js';
-import type { Docker } from '../../access/docker.js';
+import { answeringObjects, type Docker } from '../../access/docker.js';
 
 const deadlines = { store: 30_000, verifiers: 120_000 };
 
@@ -14,7 +14,7 @@ const deadlines = { store: 30_000, verifiers: 120_000 };
  */
 export async function storePasswords(prefix: string, docker: Docker, report: Report): Promise<void> {
   if (currentArchive(prefix) === undefined) return;
-  const server = (await docker.objects(prefix)).containers.find(({ status }) => status === 'running');
+  const server = (await answeringObjects(prefix, docker)).containers.find(({ status }) => status === 'running');
   if (server === undefined) return;
   const secrets = readSecrets(secretsPath(prefix));
   const input = secrets === undefined ? '' : `${secrets.application_password}\n${secrets.superuser_password}\n`;

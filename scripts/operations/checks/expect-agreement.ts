@@ -14,6 +14,7 @@ import { ownerOfRun } from '../../lib/rolling-update-lock.js';
 import type { Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
 import { newestTerm } from '../../access/view.js';
+import type { Engines } from '../../access/engines.js';
 import { readVerification } from '../../verify/record.js';
 import { disagreementsOf, type Verification } from '../../verify/result.js';
 import { detailLines } from '../../verify/summary.js';
@@ -46,12 +47,12 @@ export async function expectAgreement(live: Live, report: Report, { declared, re
     const deploy = `${pid} ${started}`;
     // only an election leads to a rewind
     if (last?.deploy === deploy && last.term === newestTerm(view)) {
-      refuseUnlessAgreed(last, declared);
+      refuseUnlessAgreed(last, declared, live.docker);
       return;
     }
     await report.step('the servers hold the same data', async (progress) => {
       const options = { report: throttledReport(progress), end: noCancellation.end, deploy, isUpgrade };
-      refuseUnlessAgreed(await verifyCluster(live, options), declared);
+      refuseUnlessAgreed(await verifyCluster(live, options), declared, live.docker);
     });
   };
   await withLock(join(clusterDirectory(live.prefix), 'verify.lock'), check, () => undefined, comparisonLimit / 1000);
@@ -61,14 +62,14 @@ export async function expectAgreement(live: Live, report: Report, { declared, re
  * Damage that all servers share is no reason to stop: no choice of the primary makes it worse. Nor is a server that is
  * down and being removed, unless it was seen to differ.
  */
-export function refuseUnlessAgreed(result: Verification, declared: readonly string[]): void {
+export function refuseUnlessAgreed(result: Verification, declared: readonly string[], docker?: Engines): void {
   const differ = disagreementsOf(result).length > 0;
   if (!differ && !result.gaps.some(({ server, check }) => check !== undefined || declared.includes(server))) return;
   const what = differ ? 'do not hold the same data' : 'could not be compared completely';
   const next = differ
     ? 'Then deploy again.'
     : `Fix that and deploy again. ${skipVariable}=true deploys without comparing.`;
-  const details = [...detailLines(result), next].map((line) => `    ${line}`);
+  const details = [...detailLines(result, docker), next].map((line) => `    ${line}`);
   throw new UserError([`the servers ${what}, so the deploy stops before leadership moves`, ...details].join('\n'));
 }
 

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { trialHash } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
+import { exportersOf } from '../../../cluster/topology.js';
 import { withLock } from '../../../base/lock.mjs';
 import { changeRecord, recordMachines } from '../../lib/deploy-record.js';
 import { messageOf, UserError } from '../../lib/errors.js';
@@ -24,6 +25,10 @@ import { closeArchivesToRestore, forgetLostCluster, pendingRestore } from '../ba
 import { checkData, checkHost, hasPassedTrial } from './refusals.js';
 import { repairLogins, trySettings, tryStore, type TrialTools } from './trial.js';
 import { hasImage } from '../../access/engines.js';
+import { recordGivenUp } from '../machines/leftovers.js';
+import { holdMachinesForRun } from '../machines/lock.js';
+import { checkMachines } from '../machines/preflight.js';
+import { endsOf, tryPorts } from '../machines/try-ports.js';
 
 const quiet = () => undefined;
 /** Seconds to wait for the first caller to build and try the image. */
@@ -66,19 +71,32 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
     if (reasons.length > 0) throw new UserError(`no server was changed: ${reasons.join('\n       ')}`);
     for (const sentence of unchecked) report.note(`not checked: ${sentence}`);
   };
+  expectNone(await checkMachines(cluster, docker));
+  await holdMachinesForRun(cluster, docker);
   // an unfinished first deploy has no data, and stays free to be destroyed
   const { firstDeploy } = readRecord(recordPath(projectDirectory, cluster.prefix));
   if (firstDeploy?.finished !== false) await holdUnprotected(cluster, tools);
-  expectNone(await checkHost(cluster, await docker.objects(cluster.prefix), tools));
+  const objects = await docker.objects(cluster.prefix);
+  expectNone(await checkHost(cluster, objects, tools));
+  const ends = endsOf(cluster, objects, docker);
+  recordGivenUp(cluster, ends);
+  const hasNewMachines = ends.some(({ isNew }) => isNew);
   let isRestoreDue: boolean | undefined;
-  if (!hasPassedTrial(cluster) || !(await hasImage(cluster.server.image, docker))) {
+  if (hasNewMachines || !hasPassedTrial(cluster) || !(await hasImage(cluster.server.image, docker))) {
     await buildImage(cluster.server, tools);
+    // a new machine can take part in the lock, and listen, only with the image
+    await holdMachinesForRun(cluster, docker);
+    if (hasNewMachines) {
+      await report.step("the machines reach each other's ports", async () => {
+        expectNone(await tryPorts(cluster, ends));
+      });
+    }
     isRestoreDue = await closeArchivesToRestore(cluster, docker);
     // the quickest trial comes first
     expectNone(await tryStore(cluster, tools));
     // build now: clients are disconnected while a pooler is replaced, and must not wait for a build too
     if (cluster.poolers !== undefined) await buildCompanionImage('pooler', tools);
-    if (cluster.exporter !== undefined) await buildCompanionImage('exporter', tools);
+    if (exportersOf(cluster).length > 0) await buildCompanionImage('exporter', tools);
     await report.step(trialTitle, async () => {
       expectNone(await trySettings(cluster, tools));
     });

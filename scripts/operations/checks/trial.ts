@@ -12,7 +12,8 @@ import { asSuperuser } from '../../access/sql.js';
 import { backupLines, wayToStore } from '../backups/backup-settings.js';
 import { merged, type Findings } from './findings.js';
 import { offerSettings } from '../node-commands.js';
-import type { Engine } from '../../access/engine.js';
+import { dockerOn, type Engine } from '../../access/engine.js';
+import { activeEngines } from '../../access/engines.js';
 import type { TemporaryContainer } from '../../access/temporary-container.js';
 
 export interface TrialTools {
@@ -49,10 +50,17 @@ export async function tryStore({ prefix, backup, server }: HookCluster, { docker
   const { archive } = archiveFor(prefix, backup);
   // in a volume, the archive's own path would leave an empty directory
   const lines = backup.s3 === undefined ? [`repo1-path=${backupsDirectory}`] : backupLines(archive, backup);
-  const { engine, ...store } = await wayToStore(archive, { prefix, docker, access: 'rw' });
-  return (
-    (await tryOnce({ ...store, image: server.image, command: ['try-backups'] }, lines.join('\n'), engine)) ?? merged()
-  );
+  const { network, volumes } = await wayToStore(archive, { prefix, docker, access: 'rw' });
+  // any machine may get the primary; one after the other, because they write the same file
+  for (const engine of activeEngines(docker).engines) {
+    const failure = await tryOnce(
+      { network, volumes, image: server.image, command: ['try-backups'] },
+      lines.join('\n'),
+      engine,
+    );
+    if (failure !== undefined) return failure;
+  }
+  return merged();
 }
 
 /** @returns undefined if it passes */
@@ -60,8 +68,11 @@ async function tryOnce(container: TemporaryContainer, input: string, engine: Eng
   const { ok, problem } = await engine.runContainer(container, { input, deadline: deadlines.try });
   if (ok) return undefined;
   const [, complaint] = /(?:^|; )pgraft-node: (.*)$/.exec(problem) ?? [];
-  if (complaint !== undefined) return merged({ refusals: [complaint] });
-  return merged({ unanswered: [`the settings could not be tried: ${problem}; see "docker info"`] });
+  const where = engine.machine === undefined ? '' : `on ${engine.name}, `;
+  if (complaint !== undefined) return merged({ refusals: [`${where}${complaint}`] });
+  return merged({
+    unanswered: [`${where}the settings could not be tried: ${problem}; see "${dockerOn(engine)} info"`],
+  });
 }
 
 /**

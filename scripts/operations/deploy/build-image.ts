@@ -1,4 +1,4 @@
-/** Builds the images with the docker command and reports progress. */
+/** Builds the images with the docker command, copies them to the other machines, and reports progress. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import {
   companionContext,
@@ -12,8 +12,10 @@ import { UserError } from '../../lib/errors.js';
 import { programDirectory, projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import { deployedObjects } from '../../lib/terraform-state.js';
-import type { Engines } from '../../access/engines.js';
+import { required } from '../../lib/shell.js';
+import { activeEngines, type Engines } from '../../access/engines.js';
 import type { Build, Engine } from '../../access/engine.js';
+import { copyImage, localSource } from '../machines/copy-image.js';
 
 /** How many lines of a failed build are shown. */
 const shownLines = 40;
@@ -23,16 +25,21 @@ const step = /^(?:Step \d+\/\d+ : |#\d+ \[[^\]]*\d+\/\d+\] )(.+)$/;
 interface BuildTools {
   readonly docker: Engines;
   readonly report: Report;
+  /** With `hosts`, an image is copied from here if no machine has it. @default - this machine's engine */
+  readonly local?: Engine;
 }
 
 /** Builds the server image unless it exists. @throws UserError with the end of the build output */
 export async function buildImage({ image, buildArguments }: HookCluster['server'], tools: BuildTools): Promise<void> {
   const values = Object.entries(buildArguments).flatMap(([name, value]) => ['--build-arg', `${name}=${value}`]);
-  await build(
-    'the image is built',
-    { image, context: imageContext(programDirectory), options: ['--tag', latestImage, ...values] },
-    tools,
-  );
+  const wanted = { image, context: imageContext(programDirectory), options: ['--tag', latestImage, ...values] };
+  const tag = async (engine: Engine) =>
+    required(
+      await engine.run(['tag', image, latestImage], { deadline: 60_000 }),
+      `docker tag on ${engine.name}`,
+      'deploy again',
+    );
+  await Promise.all((await provide('the image', wanted, tools)).map(tag));
 }
 
 /** No hook runs when only the tag of the deployed image was removed, and the provider would try to pull the image. */
@@ -45,18 +52,34 @@ export async function rebuildDeployedImage({ prefix, server }: HookCluster, tool
 export async function buildCompanionImage(companion: Companion, tools: BuildTools): Promise<void> {
   const image = companionTag(companion, programDirectory);
   const context = companionContext(companion, programDirectory);
-  await build(`the ${companion}'s image is built`, { image, context, options: [] }, tools);
+  await provide(`the ${companion}'s image`, { image, context, options: [] }, tools);
 }
 
-async function build(title: string, wanted: Build, { docker, report }: BuildTools): Promise<void> {
-  for (const engine of docker.engines) {
-    if (await engine.hasImage(wanted.image)) continue;
-    await report.step(title, async (progress) =>
-      buildOn(engine, wanted, progress).catch((error: unknown) => {
-        throw error instanceof UserError ? new UserError(`no server was changed: ${error.message}`) : error;
-      }),
-    );
-  }
+/**
+ * An image is built only if no engine has it, and only once: a later build may get other packages.
+ *
+ * @returns the engines that got a copy
+ */
+async function provide(subject: string, wanted: Build, { docker, report, local }: BuildTools): Promise<Engine[]> {
+  const { image } = wanted;
+  const has = await Promise.all(docker.engines.map(async (engine) => engine.hasImage(image)));
+  const having = docker.engines.filter((_, index) => has[index]);
+  const lacking = activeEngines(docker).engines.filter((engine) => !having.includes(engine));
+  const [first] = lacking;
+  if (first === undefined) return [];
+  const perform = async (title: string, work: (progress: (line: string) => void) => Promise<void>) =>
+    report.step(title, work).catch((error: unknown) => {
+      throw error instanceof UserError ? new UserError(`no server was changed: ${error.message}`) : error;
+    });
+  const source = having[0] ?? (first.machine && (await localSource(image, first, local))) ?? first;
+  if (source === first) await perform(`${subject} is built`, async (progress) => buildOn(first, wanted, progress));
+  const targets = lacking.filter((engine) => engine !== source);
+  if (targets.length === 0) return [];
+  const names = targets.map(({ machine }) => machine?.id).join(', ');
+  await perform(`${subject} is copied to machine ${names}`, async (progress) =>
+    copyImage(image, { source, targets }, progress),
+  );
+  return targets;
 }
 
 async function buildOn(engine: Engine, wanted: Build, progress: (line: string) => void): Promise<void> {
@@ -66,7 +89,7 @@ async function buildOn(engine: Engine, wanted: Build, progress: (line: string) =
       if (what !== undefined) progress(`waiting for the image: ${what}`);
     }
   });
-  if (!ok) throw new UserError(`the image cannot be built:${endOf(log)}`);
+  if (!ok) throw new UserError(`the image cannot be built${engine.machine ? ` on ${engine.name}` : ''}:${endOf(log)}`);
   if (!(await engine.hasImage(wanted.image)))
     throw new UserError(
       `docker build has left no image ${wanted.image}; run docker buildx use default, then deploy again`,

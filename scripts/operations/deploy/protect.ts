@@ -65,7 +65,8 @@ export async function releaseVolume(
 }
 
 async function hold(cluster: HookCluster, holders: readonly Holder[], { docker, report }: ProtectTools): Promise<void> {
-  const volumes = [...cluster.nodes.map(({ volume }) => volume), backupsVolume(cluster.prefix)];
+  const ofBackups = cluster.machines === undefined ? [backupsVolume(cluster.prefix)] : [];
+  const volumes = [...cluster.nodes.map(({ volume }) => volume), ...ofBackups];
   const wanted = volumes.map((volume) => ({ volume, ...holderOf(volume, cluster) }));
   const starts = wanted.flatMap(({ volume, container, run }) => {
     const present = holders.find((holder) => holder.container === container);
@@ -83,7 +84,8 @@ async function hold(cluster: HookCluster, holders: readonly Holder[], { docker, 
 
 /** Labels and image cannot be changed. With their hash in its name, a new holder can start before the old one goes. */
 function holderOf(volume: string, cluster: HookCluster): { container: string; run: string[] } {
-  const ports = hostPorts(cluster).map(({ port }) => port);
+  // the machines of hosts all have the same ones
+  const ports = [...new Set(hostPorts(cluster).map(({ port }) => port))];
   const labels = { prefix: cluster.prefix, volume, ports: ports.join(',') };
   const definition = [
     ...(['prefix', 'volume', 'ports'] as const).flatMap((key) => ['--label', `${holderLabels[key]}=${labels[key]}`]),
@@ -108,7 +110,8 @@ async function remove(holders: readonly Holder[], docker: Engines): Promise<void
 
 async function change(args: readonly string[], engine: Engine): Promise<void> {
   const what = `docker ${args[0] ?? ''}`;
-  required(await engine.run(args, { deadline }, what), `protectData cannot be applied: ${what}`, fix);
+  const where = engine.machine === undefined ? '' : ` on ${engine.name}`;
+  required(await engine.run(args, { deadline }, what), `protectData cannot be applied: ${what}${where}`, fix);
 }
 
 async function inServers({ nodes }: HookCluster, command: readonly string[], docker: Docker): Promise<void> {

@@ -10,6 +10,7 @@ import { notYetIn } from '../../status/outlook.js';
 import { openWatch } from '../../access/read.js';
 import type { SqlRow } from '../../access/sql.js';
 import { leaderOf, primaryOf, streamOf, type ClusterView, type NodeView } from '../../access/view.js';
+import { wayToThree } from './three-servers.js';
 import { withVerification } from '../../verify/record.js';
 
 const deadlines = { call: 30_000, leads: 10_000, healthy: 60_000 };
@@ -81,7 +82,7 @@ function expectHealthy(view: ClusterView, { sql }: Live): ClusterView {
     throw new UserError(`the superuser password is not known: the secrets are missing; run ${commandName('start')}`);
   if (votersOf(view).length === 1) {
     throw new UserError(
-      `there is one server, and no candidate to take over: a drill needs two or more (PGRAFT_NODES=3 ${commandName('start')}); nothing was changed`,
+      `there is one server, and no candidate to take over: a drill needs two or more (${wayToThree(view)}); nothing was changed`,
     );
   }
   const problems = problemsOf(view);

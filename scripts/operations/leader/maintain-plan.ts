@@ -5,6 +5,7 @@ import { UserError } from '../../lib/errors.js';
 import { whyNoPrimary } from '../../status/failover.js';
 import { problemOf, problemsOf, votersOf } from '../../status/health.js';
 import { primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
+import { wayToThree } from './three-servers.js';
 
 /** @throws UserError when writes would stop without `node`, or the cluster is unhealthy */
 export function expectCanStop(view: ClusterView, node: NodeView): void {
@@ -17,7 +18,7 @@ export function whyNeeded(view: ClusterView, node: NodeView): string | undefined
   const voters = votersOf(view);
   const unchanged = 'it was not touched';
   if (voters.length === 1 && voters[0] === node.id) {
-    return `it is the only server that votes; have three (PGRAFT_NODES=3 ${commandName('start')}) to maintain one while writes go on; ${unchanged}`;
+    return `it is the only server that votes; have three (${wayToThree(view)}) to maintain one while writes go on; ${unchanged}`;
   }
   if (primaryOf(view) === undefined) {
     return `no server accepts writes: ${whyNoPrimary(view)}; ${unchanged}`;
@@ -28,14 +29,13 @@ export function whyNeeded(view: ClusterView, node: NodeView): string | undefined
   const needed = majority(voters.length);
   if (healthy.length === 0)
     return `it is the last healthy server: ${troubles}; bring the others back first; ${unchanged}`;
-  if (healthy.length < needed) return `${tooFew(healthy.length, voters.length, needed, troubles)}; ${unchanged}`;
+  if (healthy.length < needed) return `${tooFew(view, healthy.length, voters.length, needed, troubles)}; ${unchanged}`;
   if (troubles === '') return undefined;
   return `the cluster is not healthy: ${troubles}; fix that first (${commandName('status')}, ${commandName('logs')} tell more); ${unchanged}`;
 }
 
-function tooFew(left: number, voters: number, needed: number, troubles: string): string {
+function tooFew(view: ClusterView, left: number, voters: number, needed: number, troubles: string): string {
   const quorum = `without it ${left} of ${voters} voters would be left, and ${needed} must be, so writes would stop`;
-  if (troubles === '')
-    return `${quorum}; have three servers (PGRAFT_NODES=3 ${commandName('start')}) to maintain one while writes go on`;
+  if (troubles === '') return `${quorum}; have three servers (${wayToThree(view)}) to maintain one while writes go on`;
   return `${quorum}: ${troubles}; bring the others back first`;
 }

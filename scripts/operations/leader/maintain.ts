@@ -25,7 +25,7 @@ import { expectCanStop } from './maintain-plan.js';
 import { settle } from '../deploy/settle.js';
 import { switchover } from './switchover.js';
 
-const deadlines = { query: 900, clients: 10_000, caughtUp: 60_000 };
+const deadlines = { query: 900, clients: 10_000, caughtUp: 60_000, machine: 900_000 };
 const fix = `see ${commandName('status')} and ${commandName('logs')}`;
 
 /** Runs a command on this machine. @returns its exit status */
@@ -190,12 +190,14 @@ class Maintenance {
     const { command, report, run } = this.options;
     report.note(`  $ ${command.join(' ')}`);
     const begun = this.live.clock.now();
+    const { machine } = this.live.docker.engineOf(node.container);
     const status = await run(command, {
       MAINTAIN_NODE: node.name,
       MAINTAIN_ID: String(node.id),
       MAINTAIN_CONTAINER: node.container,
       MAINTAIN_VOLUME: volumeName(this.live.prefix, node.id),
       MAINTAIN_CLUSTER: this.live.prefix,
+      ...(machine && { MAINTAIN_MACHINE: `ssh://${machine.ssh}` }),
     });
     const took = this.live.clock.now() - begun;
     this.#steps.push({ title: 'the command', took });
@@ -207,6 +209,7 @@ class Maintenance {
     const { docker, clock } = this.live;
     try {
       await this.#step(`5. ${container} streams and counts again`, async (progress) => {
+        await this.#awaitMachine(container, progress);
         await docker.start([container]).catch((problem: unknown) => {
           throw new UserError(
             `${container} could not be started again: ${messageOf(problem)}; ${commandName('start')} then brings it back`,
@@ -230,6 +233,25 @@ class Maintenance {
         `interrupted: ${command}${problem}; ${commandName('status')} shows its progress`,
       );
     }
+  }
+
+  /** The command may have rebooted it. */
+  async #awaitMachine(container: string, progress: (line: string) => void): Promise<void> {
+    const engine = this.live.docker.engineOf(container);
+    if (engine.machine === undefined) return;
+    const answers = async () => {
+      const problem = await engine.whyUnreachable();
+      return problem === undefined ? found(true) : notYet(problem);
+    };
+    const clock = stoppableClock(this.live.clock, this.#cancellation.insist);
+    const afterwards = `once it does, ${commandName('start')} brings ${container} back`;
+    await waitUntil(`${engine.name} to answer`, answers, {
+      deadline: deadlines.machine,
+      every: 1_000,
+      fix: afterwards,
+      clock,
+      progress,
+    });
   }
 
   async #step<T>(title: string, work: (progress: (line: string) => void) => Promise<T>): Promise<T> {

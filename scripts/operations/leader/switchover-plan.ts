@@ -6,6 +6,7 @@ import { whyNoPrimary } from '../../status/failover.js';
 import { sizeText } from '../../status/format.js';
 import { problemOf, quorumOf, votersOf } from '../../status/health.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type NodeView } from '../../access/view.js';
+import { wayToThree } from './three-servers.js';
 
 /** The maximum lag of a candidate in bytes; equals PGRAFT_MOST_TRANSFER_LAG of the extension. */
 const maximumLag = 16 * 1024 * 1024;
@@ -26,7 +27,7 @@ export function planSwitchover(view: ClusterView, to?: NodeView): SwitchoverPlan
   const unchanged = 'nothing was changed';
   if (votersOf(view).length === 1) {
     throw new UserError(
-      `there is one server, and no candidate to take over: a switchover needs two or more (PGRAFT_NODES=3 ${commandName('start')}); ${unchanged}`,
+      `there is one server, and no candidate to take over: a switchover needs two or more (${wayToThree(view)}); ${unchanged}`,
     );
   }
   const from = primaryOf(view);
@@ -104,6 +105,9 @@ function majorityObstacle(view: ClusterView, from: NodeView): string | undefined
   const problems = down.map((id) => problemOf(view, id) ?? `node ${id} does not answer`);
   return (
     `without ${from.container} ${others.length - down.length} of ${voters.length} voters would answer, and ${needed} must: ` +
-    problems.join('; ')
+    problems.join('; ') +
+    (down.some((id) => findNode(view, id)?.unreachable)
+      ? "; a machine that is gone stops counting once it is deployed with state: 'lost'"
+      : '')
   );
 }

@@ -5,7 +5,7 @@ import { codeOf, InterruptedError, messageOf, UserError } from '../../lib/errors
 import type { Report } from '../../lib/report.js';
 import { isAborted, noCancellation, orInterrupted, stoppableClock, unlessAborted } from '../../lib/cancellation.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
-import type { ClusterObjects } from '../../access/docker.js';
+import { answeringObjects, type ClusterObjects } from '../../access/docker.js';
 import { problemOf } from '../../status/health.js';
 import type { Live } from '../../access/open.js';
 import { notYetIn } from '../../status/outlook.js';
@@ -99,7 +99,7 @@ class Run {
     const { report, live } = this;
     this.end.throwIfAborted();
     // Read beforehand: a docker command after the promotion would take the CPU from the clients that reconnect.
-    const objects = await live.docker.objects(live.prefix);
+    const objects = await answeringObjects(live.prefix, live.docker);
     let begun: number | undefined;
     for (let attempt = 1; attempt <= attempts; attempt += 1) {
       // read before the clients wait

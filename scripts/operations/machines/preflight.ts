@@ -1,10 +1,72 @@
-/** Checks the machines of `hosts` before anything is made on them. */
+/**
+ * Checks the machines of `hosts`, all at once, and makes nothing. Busy ports, names, memory and disk are checked as
+ * without `hosts`, by checkHost().
+ */
+import * as z from 'zod';
 import type { HookCluster } from '../../../cluster/hook-input.js';
+import { isActive, type Machine } from '../../../cluster/hosts.js';
+import { UnreachableError } from '../../access/docker-errors.js';
 import type { Docker } from '../../access/docker.js';
-import { whyUnreachable } from '../../access/engines.js';
+import type { Engine } from '../../access/engine.js';
+import { openEngines } from '../../access/engines.js';
+import { addressesOf, readLogin } from '../../access/machine-facts.js';
+import { reachFrom } from '../../access/ssh-reach.js';
+import { listObjects } from '../../lib/guards.js';
 import { merged, type Findings } from '../checks/findings.js';
+import { findLeftovers } from './leftovers.js';
+import { faultsAmong, faultsOf, isNew, type Examined } from './machine-faults.js';
+import { markLostAdvice } from './mark-lost.js';
+import { findBlockedPorts } from './reachability.js';
 
-export async function checkMachines(cluster: HookCluster, docker: Docker): Promise<Findings> {
-  const problem = cluster.machines && (await whyUnreachable(docker));
-  return merged({ refusals: problem === undefined ? [] : [problem] });
+const info = z.object({
+  ID: z.string(),
+  OSType: z.string(),
+  OperatingSystem: z.string(),
+  Architecture: z.string(),
+  SecurityOptions: z.array(z.string()).nullish(),
+});
+
+/** Without `hosts` it finds nothing. A machine that does not answer is a refusal, not an error. */
+export async function checkMachines(cluster: HookCluster, docker: Docker, reach = reachFrom): Promise<Findings> {
+  const { prefix, machines } = cluster;
+  if (machines === undefined) return merged();
+  const answers = await Promise.all(
+    docker.engines.flatMap((engine) => (engine.machine === undefined ? [] : [examine(engine, engine.machine)])),
+  );
+  const silent = answers.filter((answer) => 'problem' in answer);
+  const examined = answers.filter((answer) => 'objects' in answer);
+  const active = examined.filter(({ machine }) => isActive(machine));
+  // a wrong address would only be named again, as a blocked port
+  const sound = active.filter((one) => faultsOf(one).length === 0);
+  const ends = sound.map((one) => ({ ...one, isNew: isNew(prefix, one) }));
+  const [leftovers, ports] = await Promise.all([findLeftovers(prefix, active), findBlockedPorts(cluster, ends, reach)]);
+  const exists = examined.some((one) => !isNew(prefix, one));
+  const ids = silent.map(({ machine }) => machine.id);
+  const refusals = [
+    ...silent.map(({ problem }) => problem),
+    ...(exists && ids.length > 0 ? [markLostAdvice(machines, ids)] : []),
+    ...active.flatMap(faultsOf),
+    ...faultsAmong(active),
+    ...leftovers,
+  ];
+  return merged({ refusals }, ports);
+}
+
+async function examine(engine: Engine, machine: Machine): Promise<Examined | { machine: Machine; problem: string }> {
+  try {
+    const [json = ''] = (await engine.rows(['info', '--format', '{{json .}}'])).flat();
+    const { ID, OSType, OperatingSystem, Architecture, SecurityOptions } = info.parse(JSON.parse(json));
+    const [login, addresses, objects] = await Promise.all([
+      readLogin(engine),
+      addressesOf(engine),
+      listObjects(openEngines(engine)),
+    ]);
+    const isRootless = SecurityOptions?.includes('name=rootless') === true;
+    const isNative = OSType === 'linux' && !OperatingSystem.includes('Docker Desktop') && !isRootless;
+    const system = isRootless ? 'rootless Docker' : OperatingSystem;
+    return { engine, machine, id: ID, system, isNative, architecture: Architecture, login, addresses, objects };
+  } catch (error) {
+    if (error instanceof UnreachableError) return { machine, problem: error.message };
+    throw error;
+  }
 }

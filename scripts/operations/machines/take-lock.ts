@@ -49,7 +49,7 @@ export async function takeLock(
     const rival = results.find((result) => result.kind === 'held');
     if (rival === undefined && hasMajority(inherited + parts.length, failures.length)) return lock;
     await lock.release();
-    if (rival === undefined) throw withoutMajority(prefix, docker, failures);
+    if (rival === undefined) throw withoutMajority(prefix, docker, failures, inherited + parts.length);
     // the next round names the one who was faster
     if (clock.now() >= until) throw heldByOther(prefix, rival);
     await clock.sleep(pause);
@@ -61,8 +61,9 @@ export async function hasFreeParts(prefix: string, docker: Engines, clock: Clock
   const places = await examineAll(prefix, docker, clock.now() + patience, clock);
   if (places.some(({ kind }) => kind === 'free')) return true;
   const failures = places.filter((place) => place.kind === 'failed');
-  if (hasMajority(places.filter(({ kind }) => kind === 'held').length, failures.length)) return false;
-  throw withoutMajority(prefix, docker, failures);
+  const held = places.filter(({ kind }) => kind === 'held').length;
+  if (hasMajority(held, failures.length)) return false;
+  throw withoutMajority(prefix, docker, failures, held);
 }
 
 /** @returns places of which those that are `held` are held for this process */
@@ -143,12 +144,14 @@ function withoutMajority(
   prefix: string,
   { machines = [] }: Engines,
   failures: readonly Extract<Place, { kind: 'failed' }>[],
+  held: number,
 ): UserError {
   const ids = failures.flatMap(({ engine }) => engine.machine?.id ?? []);
   const lines = [
     `nothing was changed: the lock of cluster ${prefix} needs a majority of its machines`,
     ...failures.map(({ problem }) => problem),
-    ...(ids.length < machines.length ? [markLostAdvice(machines, ids)] : []),
+    // otherwise no machine is known to have a server that could go on
+    ...(held > 0 ? [markLostAdvice(machines, ids)] : []),
   ];
   return new UserError(lines.join('\n       '));
 }

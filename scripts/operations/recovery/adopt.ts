@@ -1,13 +1,15 @@
 /** Adopts a running cluster into this checkout when its Terraform state is lost or belongs to another checkout. */
 import { rmSync } from 'node:fs';
 import { commandName, projectNoun } from '../../../base/commands.mjs';
-import { firstPort, portOf } from '../../../cluster/endpoints.js';
+import { firstPort, portOf, portsInside } from '../../../cluster/endpoints.js';
+import { isActive, type Machine } from '../../../cluster/hosts.js';
 import { loadSettings } from '../../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { statePath } from '../../../cluster/state-path.js';
 import { clusterTopology } from '../../../cluster/topology.js';
 import {
   beginFirstDeploy,
+  changeRecord,
   finishFirstDeploy,
   isFirstDeployUnfinished,
   openDeployRecord,
@@ -30,7 +32,8 @@ import { readExistingCluster } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
 import { planReview } from '../checks/plan-review.js';
 import { rebuildState, type Present } from './rebuilt-state.js';
-import { rowsOfAll, type Engines } from '../../access/engines.js';
+import { dockerOn, type Engine } from '../../access/engine.js';
+import type { Engines } from '../../access/engines.js';
 
 /**
  * Changes nothing in Docker. A failed attempt leaves no Terraform state behind.
@@ -67,6 +70,7 @@ export async function adopt(
     beginFirstDeploy(prefix);
     finishFirstDeploy(prefix);
     openDeployRecord(prefix).write([]);
+    changeRecord(prefix, { hosts: settings.hosts });
     return review;
   } catch (error) {
     undo();
@@ -97,11 +101,35 @@ async function inspectCluster(live: Live): Promise<Found> {
   const members = view.members.map(({ id }) => id);
   if (secrets?.formed !== true || members.length === 0 || isFirstDeployUnfinished(prefix)) {
     const down = view.nodes.filter(({ docker: { status } }) => status === 'exited').map(({ container }) => container);
-    const start = down.length === 0 ? '' : `; start its servers first: docker start ${down.join(' ')}`;
+    const commandFor = (container: string) => dockerOn(docker.engineOf(container));
+    const starts = [...new Set(down.map(commandFor))].map(
+      (command) => `${command} start ${down.filter((container) => commandFor(container) === command).join(' ')}`,
+    );
+    const start = down.length === 0 ? '' : `; start its servers first: ${starts.join('; ')}`;
     throw new UserError(`no server of cluster ${prefix} reports its members${start}; nothing was changed`);
   }
   const { containers, poolers, exporter } = await docker.objects(prefix);
+  const mismatch = docker.machines && mismatchWithHosts(docker.machines, containers, members);
+  if (mismatch !== undefined)
+    throw new UserError(`${mismatch}; give hosts as cluster ${prefix} has them now; nothing was changed`);
   return { containers, poolers, exporter, secrets, members };
+}
+
+/** The state is made from the declared machines, so it would lack or misplace a server that they do not describe. */
+export function mismatchWithHosts(
+  machines: readonly Machine[],
+  containers: readonly Container[],
+  members: readonly number[],
+): string | undefined {
+  const declared = (id: number) => machines.find((machine) => machine.id === id && isActive(machine));
+  const missing = [...members, ...containers.map(({ node }) => node)].find((id) => declared(id) === undefined);
+  if (missing !== undefined) return `there is a server ${missing}, and hosts has no machine ${missing} without a state`;
+  const moved = containers.find(
+    ({ node, machine, postgres }) => machine !== node || postgres?.host !== declared(node)?.address,
+  );
+  return (
+    moved && `server ${moved.node} is on machine ${String(moved.machine)}, at ${moved.postgres?.host ?? 'no address'}`
+  );
 }
 
 /**
@@ -113,28 +141,34 @@ function rememberActualSettings(
   { containers, poolers = [], exporter, members }: Found,
 ): ClusterSettings {
   const declared = loadSettings(projectDirectory);
+  const hasHosts = declared.hosts !== undefined;
+  // the machines of hosts all have the same ports
+  const ofFirst = (port: number, node: number) => (hasHosts ? port : firstPort(port, node));
   const raft = containers.flatMap(({ node, environment = [] }) => {
     const port = environment.flatMap((text) =>
       text.startsWith('PGRAFT_LISTEN_ADDRESS=') ? (portOf(text) ?? []) : [],
     )[0];
-    return port === undefined ? [] : [firstPort(port, node)];
+    return port === undefined ? [] : [ofFirst(port, node)];
   });
   const postgres = containers.flatMap(({ node, postgres: endpoint }) =>
-    endpoint ? [firstPort(endpoint.port, node)] : [],
+    endpoint ? [ofFirst(endpoint.port, node)] : [],
   );
   const health = containers.flatMap(({ node, healthPort }) =>
-    healthPort === undefined ? [] : firstPort(healthPort, node),
+    healthPort === undefined ? [] : ofFirst(healthPort, node),
   );
   // an interrupted rolling update leaves two releases; the newer one wins
   const releases = containers
     .flatMap(({ release }) => release ?? [])
     .sort((one, other) => one.localeCompare(other, 'en', { numeric: true }));
   const found = {
-    nodes: Math.max(...members, ...containers.map(({ node }) => node)),
+    nodes: hasHosts ? undefined : Math.max(...members, ...containers.map(({ node }) => node)),
     postgresPort: postgres[0] ?? declared.postgresPort,
     raftPort: raft[0] ?? declared.raftPort,
     postgresRelease: releases.at(-1) ?? declared.postgresRelease,
-    healthPort: health[0] ?? declared.healthPort,
+    healthPort:
+      hasHosts && health[0] === (declared.healthPort ?? portsInside.health)
+        ? undefined
+        : (health[0] ?? declared.healthPort),
     pooler: actualPooler(poolers, declared),
     exporter: exporter?.port === undefined ? undefined : { port: exporter.port },
   };
@@ -165,9 +199,11 @@ function actualPooler(poolers: readonly Pooler[], declared: ClusterSettings): Cl
 async function findPresent(prefix: string, containers: readonly Container[], docker: Engines): Promise<Present> {
   const objects = await findUnmanaged(prefix, docker);
   const format = '{{.Repository}}:{{.Tag}}\t{{.ID}}';
-  const images = (await rowsOfAll(docker, ['image', 'ls', '--no-trunc', '--format', format]))
-    // Terraform identifies an image by its id followed by its tag
-    .map(([name = '', id = '']) => ({ kind: 'image' as const, name, id: `${id}${name}` }));
+  const imagesOn = async (engine: Engine) =>
+    (await engine.rows(['image', 'ls', '--no-trunc', '--format', format]))
+      // Terraform identifies an image by its id followed by its tag
+      .map(([name = '', id = '']) => ({ kind: 'image' as const, name, id: `${id}${name}`, machine: engine.machine }));
+  const images = (await Promise.all(docker.engines.map(imagesOn))).flat();
   if (!objects.some(({ kind }) => kind === 'network')) {
     throw new UserError(
       `the network of cluster ${prefix} is gone; there is only ${listed(objects)}; nothing was changed`,

@@ -8,6 +8,7 @@
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
 import { hookAddress, hookAt, type HookName } from '../../../cluster/hooks.js';
+import { onMachine } from '../../../cluster/hosts.js';
 import { definitionLabel, maximumNodes } from '../../../cluster/topology.js';
 import type { NamedObject } from '../../lib/guards.js';
 import type { Container } from '../../access/docker.js';
@@ -35,7 +36,13 @@ const planSchema = z.object({
   configuration: z.object({
     root_module: z.object({
       resources: z
-        .array(addressed.extend({ expressions: z.unknown(), depends_on: z.array(z.string()).default([]) }))
+        .array(
+          addressed.extend({
+            provider_config_key: z.string().optional(),
+            expressions: z.unknown(),
+            depends_on: z.array(z.string()).default([]),
+          }),
+        )
         .default([]),
     }),
   }),
@@ -64,9 +71,17 @@ export function rebuildState(planJson: string, present: Present): string {
   const versions = new Map(
     plan.planned_values.root_module.resources.map((resource) => [resource.address, resource.schema_version]),
   );
+  // such as docker.machine-2
+  const aliases = new Map(
+    plan.configuration.root_module.resources.map(({ address, provider_config_key: key }) => [
+      address,
+      key?.split('.')[1],
+    ]),
+  );
   const resources = plan.resource_changes.flatMap((planned) => {
     const { address, type, name, provider_name: provider } = planned;
-    const attributes = type === 'terraform_data' ? hook(planned, ids, present) : dockerObject(planned, present);
+    const alias = aliases.get(address);
+    const attributes = type === 'terraform_data' ? hook(planned, ids, present) : dockerObject(planned, present, alias);
     if (attributes === undefined) return [];
     const instance = {
       schema_version: versions.get(address) ?? 0,
@@ -74,7 +89,15 @@ export function rebuildState(planJson: string, present: Present): string {
       sensitive_attributes: [],
       dependencies: dependencies(address),
     };
-    return [{ mode: 'managed', type, name, provider: `provider["${provider}"]`, instances: [instance] }];
+    return [
+      {
+        mode: 'managed',
+        type,
+        name,
+        provider: `provider["${provider}"]${alias === undefined ? '' : `.${alias}`}`,
+        instances: [instance],
+      },
+    ];
   });
   const outputs = Object.entries(plan.planned_values.outputs).map(([key, { type, value }]) => [key, { value, type }]);
   const state = {
@@ -90,9 +113,18 @@ export function rebuildState(planJson: string, present: Present): string {
 }
 
 /** The attributes of a Docker resource; undefined when the object does not exist. */
-function dockerObject({ type, change }: Planned, { objects, containers }: Present): Values | undefined {
+function dockerObject(
+  { type, change }: Planned,
+  { objects, containers }: Present,
+  alias: string | undefined,
+): Values | undefined {
   const after = change.after ?? {};
-  const found = objects.find(({ kind, name }) => type === `docker_${kind}` && name === after['name']);
+  const found = objects.find(
+    ({ kind, name, machine }) =>
+      type === `docker_${kind}` &&
+      name === after['name'] &&
+      (machine === undefined || alias === onMachine('machine', machine.id)),
+  );
   if (found === undefined) return undefined;
   const container = type === 'docker_container' ? containers.find(({ id }) => id === found.id) : undefined;
   return { ...after, ...(container && actualAttributes(after, container)), id: found.id };
@@ -171,11 +203,12 @@ function ofContainer(id: string): Actual {
   return { input: { containerId: id }, triggers: { container: id } };
 }
 
-/** @param names the containers that the hook configures, in declaration order */
+/** @param names the containers that the hook configures on each machine, in declaration order */
 function ofCompanions(...names: string[]): Rebuild {
   return (declared, { objects }) => {
-    const ids = names
-      .map((name) => `${String(declared['prefix'])}-${name}`)
+    const machines = [...new Set(objects.map(({ machine }) => machine?.id))].sort();
+    const ids = machines
+      .flatMap((id) => names.map((name) => onMachine(`${String(declared['prefix'])}-${name}`, id)))
       .flatMap((name) => objects.find((one) => one.kind === 'container' && one.name === name)?.id ?? []);
     return { triggers: { containers: ids.join(',') } };
   };

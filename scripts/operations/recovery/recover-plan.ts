@@ -1,6 +1,9 @@
 /** Chooses the server from which a cluster without a majority is recovered. When in doubt, it stops. Pure. */
 import { commandName } from '../../../base/commands.mjs';
 import { majority } from '../../../cluster/quorum.js';
+import { dockerAt } from '../../access/docker-errors.js';
+import type { MachineView } from '../../access/view.js';
+import { markLostAdvice } from '../machines/mark-lost.js';
 import { hasLostState } from '../../status/health.js';
 import type { NodeState } from '../../access/node-state.js';
 
@@ -21,7 +24,7 @@ export interface Surveyed {
   readonly id: number;
   readonly name: string;
   readonly container: string;
-  /** Docker's container status, or `missing`. */
+  /** Docker's container status, `missing` or `unreachable`. */
   readonly status: string;
   /** Its volume, if there is one. */
   readonly volume?: string | undefined;
@@ -43,6 +46,8 @@ export interface Survey {
   /** The survey waited for an intact majority to elect a leader, or for the only voter to become the primary. */
   readonly waited: boolean;
   readonly servers: readonly Surveyed[];
+  /** @default - the cluster runs on the local engine */
+  readonly machines?: readonly MachineView[];
 }
 
 export type RecoverPlan =
@@ -125,26 +130,53 @@ function planAdding(survey: Survey, { id, writable }: Leader, given: Surveyed | 
 const isWaiting = ({ found }: Surveyed) => found !== undefined && hasLostState(found.state);
 
 /** The error, with its fix, when a server that we could not inspect may have the newest data. */
-function obstacleOf({ servers }: Survey): string | undefined {
-  const down = servers.filter(({ status }) => status !== 'running' && status !== 'missing');
+function obstacleOf({ servers, machines = [] }: Survey): string | undefined {
+  const unseen = unseenObstacle(servers, machines);
+  if (unseen !== undefined) return unseen;
+  const dockerFor = ({ id }: Surveyed) => dockerAt(machines.find((machine) => machine.id === id));
+  const down = servers.filter(({ status }) => !['running', 'missing', 'unreachable'].includes(status));
   if (down.length > 0) {
     return (
       `${list(down)} ${down.length === 1 ? 'is' : 'are'} down, and may be all that is missing, or have the newest data: start ` +
       `${down.length === 1 ? 'it' : 'them'} first (${commandName('start')}); a container that cannot be started any more can be recreated around its ` +
-      `data: ${down.map(({ container }) => `docker rm ${container}`).join(' && ')} && ${commandName('start')}`
+      `data: ${down.map((server) => `${dockerFor(server)} rm ${server.container}`).join(' && ')} && ${commandName('start')}`
     );
   }
   const bare = servers.filter(({ status, volume }) => status === 'missing' && volume !== undefined);
   if (bare.length > 0) {
-    const volumes = bare.map(({ volume }) => volume ?? '').join(' ');
+    const removals = [...new Set(bare.map(dockerFor))].map((docker) => {
+      const volumes = bare.filter((server) => dockerFor(server) === docker).map(({ volume }) => volume ?? '');
+      return `${docker} volume rm ${volumes.join(' ')}`;
+    });
     return (
       `the container of ${list(bare)} is gone, its volume is not, and may have the newest data: ${commandName('start')} recreates the container; ` +
-      `if that data may go: docker volume rm ${volumes} (with protectData, remove the container that holds it first)`
+      `if that data may go: ${removals.join(' && ')} (with protectData, remove the container that holds it first)`
     );
   }
   const silent = servers.filter(({ status, found }) => status === 'running' && found === undefined);
   if (silent.length === 0) return undefined;
   return `${list(silent)} cannot be asked how far its data goes; see ${commandName('logs')}, then run this again`;
+}
+
+/** Machines that do not answer us may be a majority that serves clients. Only the operator can say that they are lost. */
+function unseenObstacle(servers: readonly Surveyed[], machines: readonly MachineView[]): string | undefined {
+  const silent = machines.filter(({ state, problem }) => state !== 'lost' && problem !== undefined);
+  if (silent.length > 0) {
+    const lines = [
+      'nothing was changed: a machine that does not answer may still serve clients, or have the newest data',
+      ...silent.flatMap(({ problem }) => problem ?? []),
+      markLostAdvice(
+        machines,
+        silent.map(({ id }) => id),
+      ),
+    ];
+    return lines.join('\n       ');
+  }
+  const unknown = servers.filter(
+    ({ id, status }) => status === 'unreachable' && !machines.some((one) => one.id === id),
+  );
+  if (unknown.length === 0) return undefined;
+  return `hosts has no machine for the member ${list(unknown)}; add its line again, with state: 'lost' if it is gone for good`;
 }
 
 /** The running voters that have both their data and their Raft state. */

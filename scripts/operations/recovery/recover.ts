@@ -5,7 +5,7 @@
  * others.
  */
 import { commandName } from '../../../base/commands.mjs';
-import type { ClusterTopology, NodeSpec } from '../../../cluster/topology.js';
+import { peerEndpoint, type ClusterTopology, type NodeSpec } from '../../../cluster/topology.js';
 import { codeOf, messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
@@ -110,13 +110,13 @@ class Run {
     const member = view.members.find((candidate) => candidate.id === id);
     if (member?.voter === true) return found(true);
     if (member !== undefined) return notYet(`it is a member, and does not vote yet`);
-    const { hostname, raftPort } = this.#node(id);
+    const node = this.#node(id);
     const { sql } = this.live;
     const endpoint = findNode(view, chosen.id)?.endpoint;
     if (sql === undefined || endpoint === undefined) {
       throw new UserError(`${chosen.container} cannot be asked; ${fix}`);
     }
-    const values = [id, hostname, raftPort];
+    const values = [id, peerEndpoint(node).host, node.raftPort];
     try {
       await sql.query(endpoint, 'select pgraft_add_node($1, $2, $3)', { values, deadline: deadlines.added });
     } catch (error) {
@@ -177,7 +177,8 @@ class Run {
   #node(id: number): NodeSpec {
     const node = this.cluster.nodes.find((candidate) => candidate.id === id);
     if (node === undefined) {
-      throw new UserError(`node ${id} is not declared: set nodes to ${id} or more, then run this command again`);
+      const fix = this.cluster.machines ? 'give it a machine without a state in hosts' : `set nodes to ${id} or more`;
+      throw new UserError(`node ${id} is not declared: ${fix}, then run this command again`);
     }
     return node;
   }

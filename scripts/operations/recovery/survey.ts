@@ -3,7 +3,8 @@ import * as z from 'zod';
 import { majority } from '../../../cluster/quorum.js';
 import { volumeName } from '../../../cluster/topology.js';
 import { UserError } from '../../lib/errors.js';
-import type { Docker } from '../../access/docker.js';
+import { answeringObjects, type Docker } from '../../access/docker.js';
+import { dockerOn } from '../../access/engine.js';
 import { votersOf } from '../../status/health.js';
 import { askState } from '../../access/node-state.js';
 import type { Live } from '../../access/open.js';
@@ -30,7 +31,7 @@ const isFull = /too many clients|connection slots are reserved/;
 
 /** Read-only. */
 export async function survey(live: Live, first: ClusterView): Promise<Survey> {
-  const { volumes } = await live.docker.objects(live.prefix);
+  const { volumes } = await answeringObjects(live.prefix, live.docker);
   const servers = await Promise.all(first.nodes.map(async (node) => surveyOne(live, node, volumes)));
   const serving = await findServing(live, servers);
   const remembered = live.secrets?.members ?? [];
@@ -40,7 +41,14 @@ export async function survey(live: Live, first: ClusterView): Promise<Survey> {
   // after a wait, the first view is stale
   const view = limit === 0 ? first : await awaitPrimary(live, first, limit);
   const members = view.members.map(({ id }) => id);
-  return { voters: votersIn(view), members, leader: serving ?? leaderIn(view), waited: limit > 0, servers };
+  return {
+    voters: votersIn(view),
+    members,
+    leader: serving ?? leaderIn(view),
+    waited: limit > 0,
+    servers,
+    ...(first.machines && { machines: first.machines }),
+  };
 }
 
 /** A server that accepts writes is the leader, even if we cannot reach its port. */
@@ -113,7 +121,7 @@ async function writableContainers(docker: Docker, containers: readonly string[])
     const why = answer.timedOut === true ? `it did not answer in ${deadlines.psql / 1000} s` : answer.problem;
     if (isUnanswered(answer) || isFull.test(answer.problem))
       throw new UserError(
-        `whether ${container} accepts writes is not known: ${why}; run this again, after "docker restart ${container}" if it hangs`,
+        `whether ${container} accepts writes is not known: ${why}; run this again, after "${dockerOn(docker.engineOf(container))} restart ${container}" if it hangs`,
       );
     return answer.ok && answer.stdout.trim() === 't' ? [container] : [];
   });
