@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { rebuildState, type Present } from '../../../../../scripts/operations/recovery/rebuilt-state.js';
+import { mismatchWithHosts } from '../../../../../scripts/operations/recovery/adopt.js';
+import { threeMachines } from '../../fake-hosts.js';
 import { container } from '../../fakes.js';
 
 const docker = 'registry.terraform.io/kreuzwerker/docker';
@@ -79,6 +81,51 @@ function rebuilt(present: Partial<Present> = {}) {
     state.resources.find(({ type, name }) => `${type}.${name}` === address)?.instances[0].attributes;
   return { state, attributes };
 }
+
+describe('adopting a cluster with hosts', () => {
+  it("gives each machine's objects to its own provider", () => {
+    const ids = [1, 2, 3];
+    const networks = ids.map((id) => created('docker_network', `network-${id}`, { name: 'pgraft-network' }));
+    const resources = networks.map(({ address }, index) => ({
+      address,
+      expressions: {},
+      provider_config_key: `docker.machine-${index + 1}`,
+    }));
+    const changes = [...networks, hook('pooler', { hook: 'pooler', prefix: 'pgraft' }, {})];
+    const planned = {
+      ...(JSON.parse(plan) as object),
+      resource_changes: changes,
+      configuration: { root_module: { resources } },
+    };
+    const objects = threeMachines.slice(1).flatMap((machine) => [
+      { kind: 'network' as const, name: 'pgraft-network', id: `net${machine.id}`, machine },
+      ...['ro', 'rw'].map((name) => ({
+        kind: 'container' as const,
+        name: `pgraft-${name}-${machine.id}`,
+        id: `${name}${machine.id}`,
+        machine,
+      })),
+    ]);
+    const state = JSON.parse(rebuildState(JSON.stringify(planned), { objects, containers: [] })) as {
+      resources: Resource[];
+    };
+    expect(state.resources).toMatchObject([
+      { name: 'network-2', provider: `provider["${docker}"].machine-2`, instances: [{ attributes: { id: 'net2' } }] },
+      { name: 'network-3', provider: `provider["${docker}"].machine-3`, instances: [{ attributes: { id: 'net3' } }] },
+      { instances: [{ attributes: { triggers_replace: { value: { containers: 'rw2,ro2,rw3,ro3' } } } }] },
+    ]);
+  });
+
+  it('needs the machines as the cluster has them', () => {
+    const on = (node: number, machine: number) =>
+      container(node, { machine, postgres: { host: `192.0.2.${machine}`, port: 5432 } });
+    expect(mismatchWithHosts(threeMachines, [on(1, 1), on(2, 2)], [1, 2, 3])).toBeUndefined();
+    expect(mismatchWithHosts(threeMachines, [on(1, 1)], [1, 4])).toContain('hosts has no machine 4');
+    expect(mismatchWithHosts(threeMachines, [on(1, 2), on(2, 1)], [1, 2])).toBe(
+      'server 1 is on machine 2, at 192.0.2.2',
+    );
+  });
+});
 
 describe('a rebuilt Terraform state', () => {
   it('has what is in Docker, with its ids, and nothing else', () => {

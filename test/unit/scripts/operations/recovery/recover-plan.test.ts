@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { HostState } from '../../../../../cluster/hosts.js';
 import {
   describeSurvey,
   planRecovery,
@@ -8,6 +9,7 @@ import {
 } from '../../../../../scripts/operations/recovery/recover-plan.js';
 import { readPosition } from '../../../../../scripts/operations/recovery/survey.js';
 import type { NodeState } from '../../../../../scripts/access/node-state.js';
+import { machinesIn } from '../../fake-hosts.js';
 import { container, state } from '../../fakes.js';
 
 const member: Partial<NodeState> = { data: 'present', raft: 'present', formation: 'consumed', configured: 'yes' };
@@ -58,6 +60,20 @@ describe('planRecovery', () => {
       others: [{ id: 2 }, { id: 3 }],
       term: 7,
     });
+  });
+
+  it('takes machines that do not answer for lost only once they are marked so', () => {
+    const servers = [server(1, member), server(2, 'unreachable'), server(3, 'unreachable')];
+    const seen = (...states: HostState[]) => ({
+      machines: machinesIn(...states).map((one) => (one.id === 1 ? one : { ...one, problem: `${one.ssh} is silent` })),
+    });
+    expect(reason(plan(servers, 1, seen('active', 'lost', 'active')))).toMatch(
+      /may still serve clients[^]*root@192.0.2.3 is silent[^]*if machine 3 is gone for good, write state: 'lost'/,
+    );
+    expect(reason(plan(servers, 1, seen('active', 'lost')))).toContain(
+      'hosts has no machine for the member pgraft-replica2',
+    );
+    expect(plan(servers, 1, seen('active', 'lost', 'lost'))).toMatchObject({ kind: 'recover', others: [] });
   });
 
   it('R1: compares by the term of the promotion first, then by LSN as a number', () => {

@@ -1,0 +1,73 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { Machine } from '../../../../../cluster/hosts.js';
+import { Engine } from '../../../../../scripts/access/engine.js';
+import { isFree } from '../../../../../scripts/lib/guards.js';
+import { buildImage } from '../../../../../scripts/operations/deploy/build-image.js';
+import { tryPorts } from '../../../../../scripts/operations/machines/try-ports.js';
+import { releasePorts, takePorts } from '../../../../support/ports.js';
+import { clusterOn, machinesIn, threeMachines } from '../../fake-hosts.js';
+import { silentReport } from '../../fakes.js';
+import { ScriptedMachines } from './scripted-machines.js';
+
+const { server } = clusterOn(threeMachines);
+
+async function provide(machines: ScriptedMachines): Promise<string[]> {
+  const report = silentReport();
+  await buildImage(server, { docker: machines.docker, report, local: new Engine('Docker', machines.transport(0)) });
+  return report.titles;
+}
+
+describe('the image on the machines', () => {
+  it('is built once, on the first, and copied to the others; a second time nothing is done', async () => {
+    const machines = new ScriptedMachines(threeMachines).put('down', [0]);
+    expect(await provide(machines)).toEqual(['the image is built', 'the image is copied to machine 2, 3']);
+    expect([machines.ran('build'), machines.ran('tag')]).toEqual([[1], [2, 3]]);
+    expect(new Set([1, 2, 3].map((id) => machines.read(id, 'image'))).size).toBe(1);
+    expect(await provide(machines)).toEqual([]);
+  });
+
+  it('comes from a machine that has it, even a leaving one, before the local engine', async () => {
+    const machines = new ScriptedMachines(machinesIn('leaving', 'leaving', 'active')).put('image', [0, 2]);
+    await provide(machines);
+    expect([machines.ran('build'), machines.ran('save'), machines.ran('load')]).toEqual([[], [2], [3]]);
+  });
+
+  it.each([
+    ['amd64', [], [0]],
+    ['arm64', [1], [1]],
+  ])('comes from a local engine with %s only if the machines have that', async (architecture, built, saved) => {
+    const machines = new ScriptedMachines(threeMachines).put('image', [0]).put('architecture', [0], architecture);
+    await provide(machines);
+    expect([machines.ran('build'), machines.ran('save')]).toEqual([built, saved]);
+  });
+
+  it.each([[[2]], [[2, 3]]])('names the machines %j that cannot take it, and reaches the others', async (full) => {
+    const machines = new ScriptedMachines(threeMachines).put('full', full);
+    await expect(provide(machines)).rejects.toThrow(
+      'no server was changed: image image:1 cannot be copied to machine 2 (root@192.0.2.2): no space left on device',
+    );
+    expect(machines.read(3, 'image') === machines.read(1, 'image')).toBe(!full.includes(3));
+  });
+});
+
+describe('the trial of the ports', () => {
+  it("listens on a new machine's ports while they are tried, and frees them", async () => {
+    const ports = await takePorts(22_300, 22_399, 3);
+    onTestFinished(() => {
+      releasePorts(ports);
+    });
+    const [postgresPort = 0, raftPort, healthPort] = ports;
+    const machine: Machine = { id: 1, ssh: 'root@db1', address: '127.0.0.1', state: 'active' };
+    const { nodes } = clusterOn(threeMachines, { postgresPort, raftPort, healthPort });
+    const transport = new ScriptedMachines([machine]).transport(1);
+    const shell = () => Promise.resolve({ ok: true, stdout: '', problem: '' });
+    const engine = new Engine('machine 1', { ...transport, shell }, machine);
+    const free = async () => Promise.all(ports.map(async (port) => isFree(port, machine.address)));
+    let during: boolean[] = [];
+    const findings = await tryPorts({ nodes, server }, [{ engine, machine, isNew: true }], async () => {
+      during = await free();
+      return { kind: 'open' };
+    });
+    expect([findings.refusals, during, await free()]).toEqual([[], [false, false, false], [true, true, true]]);
+  });
+});
