@@ -104,17 +104,17 @@ describe('on three machines, from a computer without Docker', () => {
     const ask = async (values: Record<string, string>) =>
       psql(on(rig.host(2)), withParameters(url, values), 'select 1');
     expect((await ask({ sslrootcert: authority })).stderr).toContain('certificate verify failed');
-    expect((await ask({ sslmode: 'disable' })).stderr).toMatch(/SSL required|no encryption/);
+    expect((await ask({ sslmode: 'disable' })).stderr).toMatch(/FATAL:.*(SSL|TLS|encryption)/);
   });
 
   it('each machine has the metrics of its own server', async () => {
-    const read = `fetch('http://127.0.0.1:${exporterPort}/metrics').then((r) => r.text()).then(console.log)`;
-    for (const host of members) {
+    const probe = async (host: TestHost, { address }: TestHost) => {
+      const read = `fetch('http://127.0.0.1:${exporterPort}/probe?target=${address}').then((r) => r.text()).then(console.log)`;
       const [program, ...args] = host.inNetwork([process.execPath, '--eval', read]);
-      const { stdout } = await mustRun(program, args);
-      expect(stdout).toMatch(/^pg_up\S* 1$/m);
-      expect(new Set(stdout.match(/10\.77\.0\.\d+(?=:)/g))).toEqual(new Set([host.address]));
-    }
+      return (await mustRun(program, args)).stdout;
+    };
+    for (const host of members) expect(await probe(host, host)).toMatch(/^pg_up\S* 1$/m);
+    expect(await probe(rig.host(1), rig.host(2))).toContain('the target is none of');
   });
 
   it('psql, logs, drill, backups and verify work', async () => {
@@ -127,6 +127,17 @@ describe('on three machines, from a computer without Docker', () => {
     await operator.must('backup', '--rehearse');
     await operator.must('verify');
     await expectHealthy();
+  });
+
+  it('a restore makes a second cluster on the same machines, whose destroy leaves the first', async () => {
+    const [copy, before] = [`${operator.prefix}-copy`, await containersOn(members)];
+    const onCopy = async (...args: string[]) =>
+      operator.run(['node', 'scripts/run.mjs', ...args], { env: { PGRAFT_PREFIX: copy } });
+    await operator.must('restore', '--to', 'latest', '--as', copy);
+    const restored = await onCopy('psql', '--', '-At', '-d', 'app', '-c', 'select count(*) > 0 from writes');
+    expect(restored).toMatchObject({ status: 0, stdout: 't\n' });
+    expect(await onCopy('destroy', '--yes')).toMatchObject({ status: 0 });
+    expect(await containersOn(members)).toEqual(before);
   });
 
   it('rotate-tls keeps the CA and ends no session, and rotate-key keeps the cluster', async () => {
