@@ -13,7 +13,7 @@ typedef enum State
 {
 	STARTING,	/* the client's first packet is incomplete, and no server is troubled with it */
 	WAITING,	/* for a server */
-	CONNECTING, /* to a server */
+	CONNECTING, /* to a server, which includes the TLS handshake */
 	OPEN,		/* bytes are copied */
 	LEAVING,	/* disconnects from a server, to wait for another */
 	LINGERING,	/* the server has ended, and the client gets time to read its last words */
@@ -50,6 +50,7 @@ struct Connection
 	bool settled;	   /* it can no longer move to another server */
 	bool outdated;	   /* a drain waits for it even on a target */
 	uv_connect_t connect;
+	Tls *tls; /* with the server; owned, and freed when that end has closed; NULL: plain text */
 
 	Startup request; /* what the client has sent and no server has answered; PgBouncer's is kept */
 	Startup reply;	 /* what the server first sent to PgBouncer */
@@ -59,6 +60,12 @@ struct Connection
 
 /* Finds a server for a connection whose first packet is complete. */
 extern void route_connection(Connection *connection);
+
+/* The server is ready for the request. */
+extern void open_connection(Connection *connection);
+
+/* Moves the connection to another server, or else closes it. */
+extern void server_failed(Connection *connection);
 
 /* Moves the connection to another server if its client cannot notice that.  Returns whether it did. */
 extern bool retry_connection(Connection *connection);
@@ -72,6 +79,9 @@ extern void close_connection(Connection *connection);
 /* --- copying.c --- */
 
 extern void start_reading(End *end);
+
+/* Begins TLS with the server that has just been connected, and opens the connection when that is done. */
+extern void start_handshake(Connection *connection);
 
 /* Sends the request to the server that has just been connected, and copies from then on. */
 extern void start_copying(Connection *connection);

@@ -134,6 +134,11 @@ end_closed(uv_handle_t *handle)
 {
 	Connection *connection = ((End *) handle->data)->connection;
 
+	if (handle == &connection->postgres.u.handle)
+	{
+		tls_end(connection->tls);
+		connection->tls = NULL;
+	}
 	if (--connection->handles == 0)
 	{
 		TAILQ_REMOVE(&queues[CLOSING], connection, link);
@@ -185,7 +190,7 @@ retry_connection(Connection *connection)
 	return true;
 }
 
-static void
+void
 server_failed(Connection *connection)
 {
 	if (!retry_connection(connection))
@@ -222,6 +227,17 @@ leave_other_servers(void)
 	}
 }
 
+void
+close_plain_lookups(void)
+{
+	for (Connection *connection = TAILQ_FIRST(&queues[OPEN]), *next; connection != NULL; connection = next)
+	{
+		next = TAILQ_NEXT(connection, link);
+		if (connection->tls == NULL && startup_is_lookup(&connection->request))
+			server_failed(connection);
+	}
+}
+
 static void
 fail_unreachable(void)
 {
@@ -234,6 +250,14 @@ fail_unreachable(void)
 }
 
 /* --- connecting --- */
+
+void
+open_connection(Connection *connection)
+{
+	latest_server = connection->server;
+	enter(connection, OPEN);
+	start_copying(connection);
+}
 
 static void
 connected(uv_connect_t *connect, int status)
@@ -248,9 +272,10 @@ connected(uv_connect_t *connect, int status)
 		server_failed(connection);
 		return;
 	}
-	latest_server = connection->server;
-	enter(connection, OPEN);
-	start_copying(connection);
+	if (tls_is_on())
+		start_handshake(connection);
+	else
+		open_connection(connection);
 }
 
 static void

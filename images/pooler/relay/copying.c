@@ -37,7 +37,7 @@ written(uv_write_t *write, int status)
 }
 
 static void
-forward(End *to, char *bytes, size_t size)
+send_bytes(End *to, char *bytes, size_t size)
 {
 	uv_buf_t text = uv_buf_init(bytes, (unsigned int) size);
 	int done = uv_try_write(&to->u.stream, &text, 1);
@@ -65,6 +65,21 @@ forward(End *to, char *bytes, size_t size)
 	}
 	free(backlog);
 	close_connection(to->connection);
+}
+
+static void
+forward(End *to, char *bytes, size_t size)
+{
+	Connection *connection = to->connection;
+	uv_buf_t plain = uv_buf_init(bytes, (unsigned int) size);
+	uv_buf_t encrypted;
+
+	if (to == &connection->client || connection->tls == NULL)
+		send_bytes(to, bytes, size);
+	else if (tls_encrypt(connection->tls, &plain, &encrypted))
+		send_bytes(to, encrypted.base, encrypted.len);
+	else
+		server_failed(connection);
 }
 
 /* A client may still read after it has stopped writing.  PgBouncer does not, and a hold must not wait for its query. */
@@ -132,11 +147,62 @@ take_first_answer(Connection *connection, const char *bytes, size_t size)
 static void
 read_from_server(Connection *connection, char *bytes, size_t size)
 {
+	/* A client without TLS refuses the offer to bind its login to a TLS that it cannot see. */
+	if (!connection->settled && connection->tls != NULL)
+		size = startup_drop_channel_binding(bytes, size);
 	if (!connection->settled && !take_first_answer(connection, bytes, size))
 		return;
 	if (serves_pool)
 		startup_append(&connection->reply, bytes, size);
 	forward(&connection->client, bytes, size);
+}
+
+static void
+end_of_server(Connection *connection)
+{
+	if (connection->state == CONNECTING)
+		server_failed(connection);
+	else if (!retry_connection(connection))
+		finish_connection(connection);
+}
+
+static void
+shake_hands(Connection *connection, const uv_buf_t *received)
+{
+	uv_buf_t answer = {0};
+	Handshake result = tls_shake_hands(connection->tls, server_name(connection->server), received, &answer);
+
+	if (result == HANDSHAKE_FAILED)
+	{
+		/* After a restart, another container may have that address. */
+		forget_address(connection->server);
+		server_failed(connection);
+		return;
+	}
+	if (answer.len > 0)
+		send_bytes(&connection->postgres, answer.base, answer.len);
+	if (result == HANDSHAKE_DONE && connection->state == CONNECTING)
+		open_connection(connection);
+}
+
+/* One read is forwarded in one piece, so that at most one write waits for a slow client. */
+static void
+read_encrypted(Connection *connection, char *bytes, size_t size)
+{
+	uv_buf_t received = uv_buf_init(bytes, (unsigned int) size);
+	uv_buf_t plain;
+	bool goes_on;
+
+	if (connection->state == CONNECTING)
+	{
+		shake_hands(connection, &received);
+		return;
+	}
+	goes_on = tls_decrypt(connection->tls, &received, &plain);
+	if (plain.len > 0)
+		read_from_server(connection, plain.base, plain.len);
+	if (!goes_on && connection->state == OPEN)
+		end_of_server(connection);
 }
 
 static void
@@ -151,17 +217,19 @@ on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *text)
 		read_from_client(connection, text->base, (size_t) size);
 	else if (end == &connection->client)
 		end_of_client(connection, size);
-	else if (size > 0)
+	else if (size < 0)
+		end_of_server(connection);
+	else if (connection->tls != NULL)
+		read_encrypted(connection, text->base, (size_t) size);
+	else
 		read_from_server(connection, text->base, (size_t) size);
-	else if (!retry_connection(connection))
-		finish_connection(connection);
 }
 
 /* One buffer serves all, so an idle connection holds none. */
 static void
 provide_buffer(uv_handle_t *unused, size_t wanted, uv_buf_t *buffer)
 {
-	static char bytes[64 * 1024];
+	static char bytes[READ_SIZE];
 
 	(void) unused;
 	(void) wanted;
@@ -173,6 +241,19 @@ start_reading(End *end)
 {
 	if (end != &end->connection->client || !end->connection->client_ended)
 		uv_read_start(&end->u.stream, provide_buffer, on_read);
+}
+
+void
+start_handshake(Connection *connection)
+{
+	connection->tls = tls_begin(server_name(connection->server));
+	if (connection->tls == NULL)
+	{
+		server_failed(connection);
+		return;
+	}
+	start_reading(&connection->postgres);
+	shake_hands(connection, &(uv_buf_t){0});
 }
 
 void

@@ -12,6 +12,8 @@
  *	 cut <server>...		close the connections to these
  *	 backends <server> <pipe>	write the process ids of the pooled sessions on that server to a named pipe
  *	 outdate				like the last "lead", but the open connections count as ones to another server
+ *	 port <number>			the servers' port, from the next "lead" on
+ *	 tls [<authority>]		new connections use TLS and trust that PEM file; without one they are plain (first form only)
  *
  * After the n-th "lead" or "outdate" the first form prints "drained <n>" as soon as no connection to another server is
  * left.
@@ -56,6 +58,18 @@ execute(char *line)
 	if (word != NULL && strcmp(word, "backends") == 0)
 	{
 		list_backends(rest);
+		return;
+	}
+	if (word != NULL && strcmp(word, "port") == 0)
+	{
+		servers_begin(atoi(rest));
+		return;
+	}
+	if (word != NULL && strcmp(word, "tls") == 0 && serves_pool)
+	{
+		tls_trust(strtok_r(NULL, "", &rest));
+		if (tls_is_on())
+			close_plain_lookups();
 		return;
 	}
 	if (word != NULL && strcmp(word, "outdate") == 0)

@@ -15,6 +15,9 @@
 
 #include <uv.h>
 
+/* The most bytes that are read from a socket at once. */
+#define READ_SIZE (64 * 1024)
+
 typedef struct Server Server;
 
 /* --- servers.c: which servers there are, and where --- */
@@ -35,6 +38,7 @@ extern bool is_target(const Server *server);
 
 /* The next target, round robin; NULL while none has a known address. */
 extern Server *next_server(void);
+extern const char *server_name(const Server *server);
 extern const struct sockaddr *server_address(const Server *server);
 
 /* Resolves the name again before the next connection: a restarted container may have another address. */
@@ -78,6 +82,36 @@ extern bool startup_cancels(const Startup *request, const Startup *reply);
 
 /* Has the server refused the login only because it is starting or stopping? */
 extern bool startup_is_unavailable(const char *reply, size_t size);
+
+/* Takes SCRAM-SHA-256-PLUS out of a server's first reply, in place.  Returns the size that is left. */
+extern size_t startup_drop_channel_binding(char *reply, size_t size);
+
+/* --- tls.c: encryption between the pool and the servers --- */
+
+typedef struct ssl_st Tls;
+
+typedef enum Handshake
+{
+	HANDSHAKE_GOES_ON,
+	HANDSHAKE_DONE,
+	HANDSHAKE_FAILED
+} Handshake;
+
+/* New connections accept only servers that a certificate in this PEM file vouches for.  NULL: they are plain. */
+extern void tls_trust(const char *authority);
+extern bool tls_is_on(void);
+
+/* The server's certificate must have this name.  Returns NULL on a failure. */
+extern Tls *tls_begin(const char *server);
+extern void tls_end(Tls *tls);
+
+/*
+ * Each takes at most READ_SIZE bytes, and fills its last argument from a buffer of tls.c, valid until the next call of
+ * that kind.  After a failure the connection has to be closed; what tls_decrypt() returns with it is still valid.
+ */
+extern Handshake tls_shake_hands(Tls *tls, const char *server, const uv_buf_t *received, uv_buf_t *to_send);
+extern bool tls_encrypt(Tls *tls, const uv_buf_t *plain, uv_buf_t *to_send);
+extern bool tls_decrypt(Tls *tls, const uv_buf_t *received, uv_buf_t *plain);
 
 /* --- lookup.c: PgBouncer's password lookups --- */
 
@@ -127,6 +161,9 @@ extern void cut_connections(const Server *server);
 
 /* The connections that are open now no longer count as being on a target. */
 extern void outdate_connections(void);
+
+/* Closes the password lookups that have no TLS.  No drain waits for them, and they connect again by themselves. */
+extern void close_plain_lookups(void);
 
 /* Moves what can be repeated, logins without a reply and password lookups, off the servers that are no targets. */
 extern void leave_other_servers(void);

@@ -128,6 +128,12 @@ next_server(void)
 	return NULL;
 }
 
+const char *
+server_name(const Server *server)
+{
+	return server->name;
+}
+
 const struct sockaddr *
 server_address(const Server *server)
 {

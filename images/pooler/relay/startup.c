@@ -137,6 +137,19 @@ startup_is_unavailable(const char *reply, size_t size)
 	return false;
 }
 
+size_t
+startup_drop_channel_binding(char *reply, size_t size)
+{
+	/* AuthenticationSASL, which a server sends alone and in one TLS record */
+	static const char offered[] = "R\0\0\0\x2a\0\0\0\x0aSCRAM-SHA-256-PLUS\0SCRAM-SHA-256\0";
+	static const char reduced[] = "R\0\0\0\x17\0\0\0\x0aSCRAM-SHA-256\0";
+
+	if (size != sizeof offered || memcmp(reply, offered, size) != 0)
+		return size;
+	memcpy(reply, reduced, sizeof reduced);
+	return sizeof reduced;
+}
+
 /* Where the content of BackendKeyData begins; 0 before it has arrived. */
 static size_t
 key_offset(const Startup *reply)

@@ -83,7 +83,7 @@ export async function buildRelay(): Promise<string> {
   const image = await docker('build', '--quiet', '--target', 'build', context);
   const container = await docker('run', '--detach', '--rm', '--network', 'host', image, 'sleep', '600');
   const flags = '-std=gnu11 -g -fsanitize=address,undefined -fno-sanitize-recover=all';
-  await docker('exec', container, 'sh', '-c', `gcc ${flags} -o /relay /src/*.c -luv`);
+  await docker('exec', container, 'sh', '-c', `gcc ${flags} -o /relay /src/*.c -luv -lssl -lcrypto`);
   return container;
 }
 
