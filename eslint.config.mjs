@@ -120,7 +120,7 @@ export default tseslint.config(
   {
     files: ['scripts/access/*.ts'],
     ignores: transports,
-    rules: { 'access/layer': ['error', 'pg', 'http'] },
+    rules: { 'access/layer': ['error', 'pg', 'http', 'tls'] },
   },
   // these start Terraform, ps, our own programs or the user's command
   {

@@ -72,11 +72,18 @@ export type TargetSession = 'read-write' | 'prefer-standby';
 /** Until a driver tries the next host. A paused or partitioned server accepts connections but never replies. */
 export const connectTimeoutSeconds = 2;
 
-/** For our own clients. It overrides PGSSLMODE and similar variables, because the servers have no TLS. */
-export const withoutTls = { ssl: false, sslnegotiation: 'postgres' } as const;
-
-/** The same for the URL of a driver that demands TLS by default. */
+/** For the URL of a driver that demands TLS by default, to a cluster that has none. */
 export const sslMode = 'sslmode=disable';
+
+/** libpq's options for a client that verifies the server by the CA in the file `authority`. */
+export function verifyFull(authority: string): string {
+  return `sslmode=verify-full&sslrootcert=${encodeURIComponent(authority).replaceAll('%2F', '/')}`;
+}
+
+/** Adds to the query of `url`. */
+export function withOptions(url: string, options: string): string {
+  return `${url}${url.includes('?') ? '&' : '?'}${options}`;
+}
 
 /**
  * The libpq URL of several servers. libpq tries them in order, and picks one that matches `session`.

@@ -7,8 +7,8 @@ import { SettingsError } from './settings/checks.js';
 export const stackId = 'cluster';
 
 /** The cluster's directory in PGRAFT_HOME, which checkouts may share. Absolute, or relative to the project. */
-export function stateDirectory(prefix: string): string {
-  return join(process.env['PGRAFT_HOME'] || '.pgraft', prefix);
+export function stateDirectory(prefix: string, home = process.env['PGRAFT_HOME']): string {
+  return join(home || '.pgraft', prefix);
 }
 
 /** Terraform's lock file for the state `path`. A killed Terraform leaves it behind. */

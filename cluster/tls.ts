@@ -10,12 +10,18 @@ import type { ClusterSettings } from './settings/schema.js';
 import type { TlsSettings } from './settings/tls.js';
 import { containerName, maximumNodes, peerEndpoint, type ClusterTopology } from './topology.js';
 
+/** The CA's certificate, in the cluster's directory and in the credentials volume. */
+export const authorityFile = 'ca.crt';
+
+/** Where the URLs for containers expect the credentials volume: they have to name the CA by its path. */
+export const credentialsDirectory = '/run/db';
+
 export interface DeclaredTls extends Omit<TlsSettings, 'names'> {
   /** Every name and address that the certificate must have, sorted. */
   readonly names: readonly string[];
   /** Clients without TLS are refused. */
   readonly required: boolean;
-  /** A hash of the user's certificates, so that a renewed file changes the plan. @default - the cluster issues them */
+  /** The hashes of `ca` and `certificate`, so that a renewed file changes the plan. @default - the cluster issues them */
   readonly files?: string | undefined;
 }
 
@@ -33,14 +39,14 @@ export function declaredTls(settings: ClusterSettings, topology: ClusterTopology
   if (certificate === undefined || key === undefined || ca === undefined)
     return { names: named([...printedNames(topology), ...possibleNames(topology)]).sort(), required: requireTls };
   // without the key, which a plan must not need; a new one has a new certificate
-  const files = createHash('sha256').update(readTlsFile('certificate', certificate)).update(readTlsFile('ca', ca));
+  const files = [readTlsFile('ca', ca), readTlsFile('certificate', certificate)].map(shortHash).join(' ');
   return {
     names: named(printedNames(topology)).sort(),
     required: requireTls,
     certificate,
     key,
     ca,
-    files: files.digest('hex').slice(0, 12),
+    files,
   };
 }
 
@@ -84,7 +90,26 @@ export function readTlsFile(field: 'certificate' | 'key' | 'ca', path: string): 
   }
 }
 
-/** The trigger of the hooks that bring TLS to the containers. Without TLS there is none, so that no plan changes. */
-export function tlsTrigger({ tls }: { readonly tls?: DeclaredTls | undefined }): { readonly tls?: string } {
-  return tls === undefined ? {} : { tls: createHash('sha256').update(JSON.stringify(tls)).digest('hex').slice(0, 12) };
+/** What the state remembers of TLS, as a trigger of the hook Join. */
+export interface TlsTrigger {
+  readonly required: boolean;
+  /** A hash of the user's CA, or `cluster`. */
+  readonly authority: string;
+  /** A hash of the user's certificate, or of the names that the cluster issues one for. */
+  readonly certificate: string;
+}
+
+export function tlsTrigger({ required, names, files }: DeclaredTls): string {
+  return `${required ? 'required' : 'offered'} ${files ?? `cluster ${shortHash(names.join())}`}`;
+}
+
+/** The reverse of tlsTrigger(); undefined without TLS. */
+export function readTlsTrigger(trigger: unknown): TlsTrigger | undefined {
+  if (typeof trigger !== 'string') return undefined;
+  const [clients, authority = '', certificate = ''] = trigger.split(' ');
+  return { required: clients === 'required', authority, certificate };
+}
+
+function shortHash(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 12);
 }

@@ -2,6 +2,7 @@
 import type { Postcondition, TerraformResource, TerraformResourceLifecycle } from 'cdktf';
 import { Construct } from 'constructs';
 import { postgresConfLines, restartSettingsIn } from '../cluster/settings/postgres.js';
+import { tlsTrigger } from '../cluster/tls.js';
 import { declareHook, type HookContext } from './hook.js';
 import { hostsAdded } from './machines.js';
 import type { NodeHooks } from './node-hooks.js';
@@ -43,6 +44,7 @@ export class Membership extends Construct {
         // and checks that these have come into force, which a lowered limit may fail to
         ...(restart !== '' && { restart: terraformLiteral(restart) }),
         ...(backup !== undefined && { backup: terraformLiteral(JSON.stringify(backup)) }),
+        ...(context.cluster.tls !== undefined && { tls: tlsTrigger(context.cluster.tls) }),
         // a remote state outlives the machine, and says that Join has run. The id is unknown until a lost volume is recreated
         ...(restoreFrom !== undefined && {
           volumes: volumes.map((volume) => volume.getStringAttribute('id')).join(','),

@@ -2,10 +2,13 @@
 import { resolve } from 'node:path';
 import type { ITerraformDependable, TerraformProvider, TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
+import { verifyFull, withOptions } from '../cluster/endpoints.js';
 import { hookStackVariable } from '../cluster/hook-input.js';
 import { imageTag } from '../cluster/image-tag.js';
 import { restoreRequest } from '../cluster/settings/restore.js';
 import { SettingsError } from '../cluster/settings/checks.js';
+import { stateDirectory } from '../cluster/state-path.js';
+import { authorityFile } from '../cluster/tls.js';
 import {
   clusterTopology,
   connectionUrl,
@@ -66,6 +69,7 @@ export interface PgraftCredentials {
    * The name of a Docker volume for containers on the cluster's network; mount it read-only. The file `url` holds a
    * libpq URL with all servers and the password. The file `password` holds the password of role `app`. With
    * `pooler`, `session_url` holds the session address, which suits any driver, and `pooler_url` the transaction pool.
+   * With TLS the URLs name the file `ca.crt` in it, so mount it at /run/db.
    */
   readonly volume: string;
   /** For `dependsOn`: dependents are created once the files exist and the cluster accepts writes. */
@@ -87,6 +91,8 @@ export class PgraftCluster extends Construct {
   readonly network: string;
   readonly servers: readonly PgraftServer[];
   readonly #topology: ClusterTopology;
+  /** The path of the CA's certificate; undefined without TLS. */
+  readonly #authority: string | undefined;
   readonly #declareCredentials: () => PgraftCredentials;
   #credentials: PgraftCredentials | undefined;
 
@@ -98,16 +104,25 @@ export class PgraftCluster extends Construct {
     this.#topology = clusterTopology(settings);
     this.#refuseOverlap(id);
     this.network = this.#topology.network;
+    const own = stateDirectory(settings.prefix, props.home);
+    this.#authority = (settings.tls ?? settings.hosts) && resolve(root, own, authorityFile);
     const { machines } = this.#topology;
     const named = standalone ? (name: string) => name : namesOf(settings.prefix);
     const directories = { root: realPath(resolve(root)), stack: stackDirectory(this) };
     const hasProvider = !standalone && machines === undefined;
-    const engine = hasProvider ? useProvider(this, props.provider as TerraformProvider | undefined, directories) : undefined;
+    const engine = hasProvider
+      ? useProvider(this, props.provider as TerraformProvider | undefined, directories)
+      : undefined;
     const providers = machines && declareMachines(this, machines, named);
     refuseMovedCluster(this, this.#topology, named);
     if (this.#topology.nodes.length === 0) {
       // deleting the construct would take away the providers that Terraform needs to remove the rest
-      this.fqn = declareResource(this, 'gone', { type: 'terraform_data', name: named('gone'), attributes: { input: settings.prefix }, dependsOn: [] }).fqn;
+      this.fqn = declareResource(this, 'gone', {
+        type: 'terraform_data',
+        name: named('gone'),
+        attributes: { input: settings.prefix },
+        dependsOn: [],
+      }).fqn;
       this.servers = [];
       this.#declareCredentials = () => ({ volume: credentialsVolume(settings.prefix), fqn: this.fqn });
       return;
@@ -131,7 +146,9 @@ export class PgraftCluster extends Construct {
     const nodes = this.#topology.nodes.map(
       (spec) => new Node(this, spec.name, { spec, settings, context, network, guard }),
     );
-    const ofMachines = (machines === undefined ? [] : nodes).map(({ spec, cleared }) => [spec.id, declareNetwork(this, context, cleared, spec.id)] as const);
+    const ofMachines = (machines === undefined ? [] : nodes).map(
+      ({ spec, cleared }) => [spec.id, declareNetwork(this, context, cleared, spec.id)] as const,
+    );
     const slots = Array.from({ length: maximumNodes }, (_, index) => {
       const node = nodes.find(({ spec }) => spec.id === index + 1);
       return new NodeHooks(this, `slot${index + 1}`, { context, slot: index + 1, node });
@@ -145,7 +162,9 @@ export class PgraftCluster extends Construct {
     });
     limitDependencies(settings.prefix, guard, join);
     for (const machine of placesOf(this.#topology)) declareImage(this, context, join, machine);
-    const networks = new Map<number | undefined, TerraformResource>(network === undefined ? ofMachines : [[undefined, network]]);
+    const networks = new Map<number | undefined, TerraformResource>(
+      network === undefined ? ofMachines : [[undefined, network]],
+    );
     const site = { context, settings, guard, networks, join };
     const poolers = settings.pooler && new Poolers(this, 'poolers', site, settings.pooler);
     const exporter = settings.exporter && new Exporter(this, 'exporter', site);
@@ -169,7 +188,7 @@ export class PgraftCluster extends Construct {
 
   /** A libpq URL for clients on the host: all servers, role and database `app`, without the password. */
   url(target: 'read-write' | 'prefer-standby' = 'read-write'): string {
-    return connectionUrl(this.#topology, target);
+    return this.#verified(connectionUrl(this.#topology, target));
   }
 
   /**
@@ -180,8 +199,12 @@ export class PgraftCluster extends Construct {
    */
   sessionUrl(): string {
     const url = sessionUrl(this.#topology);
-    if (url !== undefined) return url;
+    if (url !== undefined) return this.#verified(url);
     throw new SettingsError([`PgraftCluster ${this.node.path} has no session address; set the prop pooler to true`]);
+  }
+
+  #verified(url: string): string {
+    return this.#authority === undefined ? url : withOptions(url, verifyFull(this.#authority));
   }
 
   /**
@@ -224,7 +247,8 @@ export class PgraftCluster extends Construct {
       const isSessionOnly = taken.every((port) =>
         [this.#topology, other].some(({ poolers = [] }) => poolers.some(({ sessionPort }) => sessionPort === port)),
       );
-      const ofServers = other.machines === undefined ? 'postgresPort and raftPort' : 'postgresPort, raftPort and healthPort';
+      const ofServers =
+        other.machines === undefined ? 'postgresPort and raftPort' : 'postgresPort, raftPort and healthPort';
       const settings = isSessionOnly ? 'pooler.sessionPort' : ofServers;
       return [
         `ports ${taken.join(', ')} (PgraftCluster ${id}): ${node.path} has them, too; choose another ${settings}`,

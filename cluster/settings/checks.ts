@@ -32,7 +32,8 @@ export class SettingsError extends Error {
 export function checkSettings(values: Readonly<Record<string, unknown>>, source: string): ClusterSettings {
   const defaults: Readonly<Record<string, unknown>> = schema.parse({});
   // `values` may come from parseSettings(), whose defaults must not count as the user's choices
-  const isChosen = (key: string, value: unknown) => value !== defaults[key] || (key === 'nodes' && values['hosts'] !== undefined);
+  const isChosen = (key: string, value: unknown) =>
+    value !== defaults[key] || (key === 'nodes' && values['hosts'] !== undefined);
   const given = Object.entries(values).filter(([key, value]) => value !== undefined && isChosen(key, value));
   const unknown = given.filter(([key]) => !isSetting(key));
   return check(
@@ -73,7 +74,9 @@ function describe(issue: z.core.$ZodIssue, given: ReadonlyMap<string, Given>): s
 }
 
 function mistake(name: string, value: unknown, source: string | undefined, cause: string): string {
-  return `${name} = ${JSON.stringify(value)} (${source ?? 'default'}): ${cause}`;
+  // a key may have been given in place of its path
+  const given = `${name} = ${JSON.stringify(value)}`.replaceAll(/-----BEGIN[^"]*/g, '-----BEGIN…');
+  return `${given} (${source ?? 'default'}): ${cause}`;
 }
 
 /** A sharedMemory above the memory limit has no effect. That is a mistake only if the user chose the value. */
@@ -120,10 +123,16 @@ function hostsMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Giv
   const counted = given.get('nodes');
   // an unchanged checkout has nodes in its cdktf.json
   const isCounted = counted !== undefined && !/(cdktf|settings)\.json/.test(counted.source);
-  const removal = inCode ? 'set shrinkBelowMajority to delete the cluster with its data' : `run ${commandName('destroy')}`;
+  const removal = inCode
+    ? 'set shrinkBelowMajority to delete the cluster with its data'
+    : `run ${commandName('destroy')}`;
   const causes: Partial<Record<Key, string | false>> = {
-    hosts: nodes === 0 && !(inCode && shrinkBelowMajority) && `every machine is leaving or lost; add one, or ${removal}`,
-    nodes: isCounted && counted.value !== nodes && `hosts has ${nodes} active machines, and each has one server; leave nodes out`,
+    hosts:
+      nodes === 0 && !(inCode && shrinkBelowMajority) && `every machine is leaving or lost; add one, or ${removal}`,
+    nodes:
+      isCounted &&
+      counted.value !== nodes &&
+      `hosts has ${nodes} active machines, and each has one server; leave nodes out`,
     backup:
       backup !== undefined &&
       backup.s3 === undefined &&

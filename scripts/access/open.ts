@@ -2,6 +2,7 @@
 import type { Endpoint } from '../../cluster/endpoints.js';
 import { systemClock, type Clock } from '../lib/clock.js';
 import { readSecrets, secretsPath, type Secrets } from '../lib/secrets.js';
+import { isInForce, readTls } from '../lib/tls-state.js';
 import { answeringObjects, openDocker, type Docker } from './docker.js';
 import type { Sources } from './read.js';
 import { recoverFromServers, restoreSecrets, SecretsUnansweredError } from './recover-secrets.js';
@@ -42,7 +43,7 @@ export function openClusterSql(docker: Docker, prefix: string, password: string,
     const { containers } = await answeringObjects(prefix, docker);
     return containers.find(({ postgres }) => postgres?.host === host && postgres.port === port)?.container;
   };
-  return openSql(password, { ...options, containerOf, engines: docker });
+  return openSql(password, { ...options, containerOf, engines: docker, prefersTls: isInForce(readTls(prefix)) });
 }
 
 /** Run `work` with the cluster opened, and close it whatever happens. */

@@ -1,12 +1,13 @@
 /** Tries the published ports of the poolers and the exporter as their clients do. A running container proves nothing. */
 import { get, type IncomingMessage } from 'node:http';
+import { addAbortSignal } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Endpoint } from '../../cluster/endpoints.js';
 import { within } from '../lib/clock.js';
 import { messageOf } from '../lib/errors.js';
 import type { Engine } from './engine.js';
-import { clientOn, streamTo } from './sql.js';
+import { logInAt } from './sql.js';
 
 /** After a login at a server has failed, PgBouncer repeats that error to the next client, and only then tries again. */
 const formerFailure = { message: /^server login has been failing/, attempts: 5, pause: 100 };
@@ -38,13 +39,14 @@ export async function whyNoLogin(
 }
 
 async function logIn(engine: Engine, endpoint: Endpoint, password: string, deadline: number): Promise<void> {
-  const stream = streamTo(endpoint, engine);
-  const login = { user: 'pgraft_pooler', database: 'postgres', password };
+  // pg's limit only closes the connection: ours comes first, and has the better message
+  const login = { user: 'pgraft_pooler', database: 'postgres', password, connectionTimeoutMillis: deadline + 100 };
   // overrides PGOPTIONS, most of which PgBouncer would refuse
   const options = '-c application_name=pgraft-cluster';
-  const client = clientOn(stream, endpoint, { ...login, options });
+  const ended = new AbortController();
   const work = async () => {
-    await client.connect();
+    const { client, stream } = await logInAt(engine, endpoint, { ...login, options });
+    addAbortSignal(ended.signal, stream);
     // PgBouncer closes a server connection that is left in a transaction, so the next check logs in there again
     await client.query('begin; select 1');
     await client.end();
@@ -52,7 +54,7 @@ async function logIn(engine: Engine, endpoint: Endpoint, password: string, deadl
   try {
     await within(deadline, 'the pooler', work());
   } finally {
-    stream.destroy();
+    ended.abort();
   }
 }
 

@@ -2,7 +2,7 @@
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
-import { addressOf, withoutTls, type Endpoint } from '../../cluster/endpoints.js';
+import { addressOf, type Endpoint } from '../../cluster/endpoints.js';
 import { within } from '../lib/clock.js';
 import { codeOf, messageOf } from '../lib/errors.js';
 import { streamInto } from './container-socket.js';
@@ -94,13 +94,16 @@ export interface SqlOptions extends SessionOptions {
   readonly containerOf?: (endpoint: Endpoint) => Promise<string | undefined>;
   /** @default - those of openEngines() */
   readonly engines?: Engines;
+  /** Try TLS first, so that the servers log no refusal. @default - only on the machines of `hosts` */
+  readonly prefersTls?: boolean;
 }
 
 interface Login extends SessionOptions {
   readonly password: string;
+  readonly prefersTls?: boolean;
 }
 
-interface Session {
+export interface Session {
   readonly client: pg.Client;
   readonly stream: Duplex;
 }
@@ -120,7 +123,8 @@ const containerDeadline = 5_000;
 const retryPause = 50;
 /** SQLSTATEs: invalid_password, invalid_authorization_specification, too_many_connections. */
 const wrongPassword = '28P01';
-const refusals = [wrongPassword, '28000'];
+const notAuthorized = '28000';
+const refusals = [wrongPassword, notAuthorized];
 const tooManyConnections = '53300';
 
 /**
@@ -135,7 +139,11 @@ export function openSql(password: string, { containerOf, engines = openEngines()
   const drop = (key: string, session: Promise<Session>) => {
     if (sessions.get(key) === session) sessions.delete(key);
     session.then(
-      ({ stream }) => stream.destroy(),
+      ({ client, stream }) => {
+        // says goodbye without waiting for an answer; with TLS, the server would log a reset otherwise
+        client.end().catch(() => undefined);
+        stream.destroy();
+      },
       () => undefined,
     );
   };
@@ -223,17 +231,72 @@ async function open(route: Route, login: Login): Promise<Session> {
 
 async function connect(
   { engine, endpoint, container, deadline }: Route,
-  { password, database = 'postgres', settings = {} }: Login,
+  { password, database = 'postgres', settings = {}, prefersTls = false }: Login,
 ): Promise<Session> {
-  const stream = container === undefined ? streamTo(endpoint, engine) : streamInto(container, engine);
-  const client = clientOn(stream, endpoint, {
+  const login = {
     user: 'postgres',
     database,
     password,
     application_name: 'pgraft-cluster scripts',
     options: optionsWith(settings),
     connectionTimeoutMillis: deadline,
-  });
+  };
+  if (container === undefined) return logInAt(engine, endpoint, login, prefersTls);
+  return logInOn(streamInto(container, engine), endpoint, login, false);
+}
+
+type ClientLogin = pg.ClientConfig & { readonly connectionTimeoutMillis: number };
+
+/**
+ * Logs in with or without TLS, whichever the other end takes. The certificate is not verified: the connection does not
+ * leave the server's machine except inside SSH, and the commands must work when the certificate has expired.
+ */
+export async function logInAt(
+  engine: Engine,
+  endpoint: Endpoint,
+  login: ClientLogin,
+  prefersTls = false,
+): Promise<Session> {
+  const attempt = async (withTls: boolean) => logInOn(streamTo(endpoint, engine), endpoint, login, withTls);
+  const withTls = prefersTls || engine.machine !== undefined;
+  try {
+    return await attempt(withTls);
+  } catch (error) {
+    if (!(withTls ? hasNoTls(error) : needsTls(error))) throw error;
+    return attempt(!withTls).catch((second: unknown) => {
+      throw hasNoTls(second) ? error : second;
+    });
+  }
+}
+
+/** pg's error has no code. */
+function hasNoTls(error: unknown): boolean {
+  return messageOf(error) === 'The server does not support SSL connections';
+}
+
+/** PostgreSQL's messages may be translated, and PgBouncer's codes tell nothing. */
+function needsTls(error: unknown): boolean {
+  return codeOf(error) === notAuthorized || messageOf(error) === 'SSL required';
+}
+
+/** A socket for logInOn(). It is connecting already, so pg's own call of connect() does nothing. */
+function streamTo(endpoint: Endpoint, engine: Engine): Duplex {
+  const socket = engine.connect(endpoint);
+  return Object.assign(socket, { connect: () => socket });
+}
+
+/** Every client is made here. Owning the stream lets the caller drop an unresponsive server without a termination handshake. */
+async function logInOn(
+  stream: Duplex,
+  { host, port }: Endpoint,
+  login: ClientLogin,
+  withTls: boolean,
+): Promise<Session> {
+  // both override PGSSLMODE and similar variables
+  const tls = { ssl: withTls && { rejectUnauthorized: false }, sslnegotiation: 'postgres' } as const;
+  const client = new pg.Client({ host, port, ...login, ...tls, stream: () => stream });
+  // a connection that breaks between two queries is noticed by the next query, which then drops it
+  client.on('error', () => stream.destroy());
   try {
     await client.connect();
   } catch (error) {
@@ -241,23 +304,6 @@ async function connect(
     throw error;
   }
   return { client, stream };
-}
-
-/** A socket for clientOn(). It is connecting already, so pg's own call of connect() does nothing. */
-export function streamTo(endpoint: Endpoint, engine: Engine): Duplex {
-  const socket = engine.connect(endpoint);
-  return Object.assign(socket, { connect: () => socket });
-}
-
-/**
- * Every client is made here. Call its connect() at once. Owning the stream lets the caller drop an unresponsive server
- * without a termination handshake.
- */
-export function clientOn(stream: Duplex, { host, port }: Endpoint, login: pg.ClientConfig): pg.Client {
-  const client = new pg.Client({ host, port, ...login, ...withoutTls, stream: () => stream });
-  // a connection that breaks between two queries is noticed by the next query, which then drops it
-  client.on('error', () => stream.destroy());
-  return client;
 }
 
 /** Milliseconds. A timeout does not count as a rejected password. */
@@ -268,22 +314,19 @@ export async function refusesApplication(
   endpoints: readonly Endpoint[],
   password: string,
   { engineAt }: Engines,
+  prefersTls = false,
 ): Promise<boolean> {
-  const asked = endpoints.map(async (endpoint) => isRefused(endpoint, password, engineAt(endpoint)));
+  const asked = endpoints.map(async (endpoint) => isRefused(endpoint, password, engineAt(endpoint), prefersTls));
   return (await Promise.all(asked)).includes(true);
 }
 
-async function isRefused(endpoint: Endpoint, password: string, engine: Engine): Promise<boolean> {
-  const stream = streamTo(endpoint, engine);
+async function isRefused(endpoint: Endpoint, password: string, engine: Engine, prefersTls: boolean): Promise<boolean> {
   const login = { user: 'app', database: 'app', password, connectionTimeoutMillis: loginDeadline };
-  const client = clientOn(stream, endpoint, login);
   try {
-    await client.connect();
-    await client.end();
+    const { client, stream } = await logInAt(engine, endpoint, login, prefersTls);
+    await client.end().finally(() => stream.destroy());
     return false;
   } catch (error) {
     return error instanceof pg.DatabaseError && error.code === wrongPassword;
-  } finally {
-    stream.destroy();
   }
 }

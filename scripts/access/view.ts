@@ -3,6 +3,7 @@ import { commandName } from '../../base/commands.mjs';
 import type { Endpoint } from '../../cluster/endpoints.js';
 import type { BackupsView } from '../status/backups.js';
 import type { MachineView } from './docker.js';
+import type { TlsView } from '../status/certificates.js';
 import type { NodeAnswer } from './node-state.js';
 import type { ExporterView, PoolerView } from '../status/sidecars.js';
 import type { PendingSettings } from '../status/pending-settings.js';
@@ -46,6 +47,8 @@ export interface ClusterView {
   readonly exporter?: ExporterView | undefined;
   /** With `hosts`, those of the machines that answer. @default - there is only `exporter` */
   readonly exporters?: readonly ExporterView[] | undefined;
+  /** Undefined without TLS, or if that was not read. */
+  readonly tls?: TlsView | undefined;
   /** Undefined if the cluster is not protected, or that was not read. */
   readonly protection?: ProtectionView | undefined;
   /** Those of the last day, oldest first; undefined if not read. */

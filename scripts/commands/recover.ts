@@ -16,6 +16,7 @@ import { paintFor } from '../status/format.js';
 import { withLive, type Live } from '../access/open.js';
 import { readExistingCluster } from '../access/read.js';
 import { statusPage } from '../status/status-page.js';
+import { copyTls } from '../access/server-tls.js';
 import { pickNode } from '../access/view.js';
 
 export const command = openCommand('recover')
@@ -60,6 +61,8 @@ export async function run(): Promise<number> {
       report.note(
         `warning: keep ${lost.join(', ')} off the network until wiped: a majority of the old group would accept writes again`,
       );
+    // an emptied server needs it to reach the others
+    await copyTls(live.prefix, live.docker);
     await prepareBackupsForRecovery(plan, cluster, { docker: live.docker, report });
     const recovered = await recover(plan, cluster, live, report);
     console.log(`\n${statusPage(recovered, paintFor(process.stdout))}\n`);

@@ -3,15 +3,26 @@ import { relative } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { commandName } from '../../base/commands.mjs';
 import { insideEndpoint, type Endpoint } from '../../cluster/endpoints.js';
+import { isActive } from '../../cluster/hosts.js';
 import { loadSettings } from '../../cluster/settings/load.js';
+import { authorityFile, credentialsDirectory } from '../../cluster/tls.js';
 import { cut, openCommand } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
 import { isPlaceholder, secretsPath, unknownPassword } from '../lib/secrets.js';
-import { drivers, driverUrl, takesSeveralHosts, type Address, type Driver } from '../status/driver-urls.js';
-import type { Container, Pooler } from '../access/docker.js';
+import { authorityPath, isInForce, writeAuthority } from '../lib/tls-state.js';
+import {
+  authorityVariableOf,
+  drivers,
+  driverUrl,
+  takesSeveralHosts,
+  type Address,
+  type Driver,
+} from '../status/driver-urls.js';
+import { answeringObjects, type ClusterObjects, type Container, type Pooler } from '../access/docker.js';
 import { withLive, type Live } from '../access/open.js';
 import { readExistingCluster } from '../access/read.js';
+import { findTls, mayHaveTls } from '../access/server-tls.js';
 import { refusesApplication } from '../access/sql.js';
 import { primaryOf } from '../access/view.js';
 
@@ -21,7 +32,11 @@ interface Options {
   readonly container?: boolean;
   readonly pooler?: boolean;
   readonly session?: boolean;
+  readonly ca?: string;
 }
+
+/** Milliseconds. */
+const tlsDeadline = 5_000;
 
 export const command = openCommand('url')
   .description('Print the read-write URL, password included, for libpq and drivers that take several hosts.')
@@ -30,6 +45,7 @@ export const command = openCommand('url')
   .option('--container', "for clients in containers on the cluster's network")
   .option('--session', 'the one address that always leads to the primary, for every driver and tool')
   .option('--pooler', 'the transaction pool, for many short connections that keep no session state')
+  .option('--ca <path>', "with TLS: where the client has its copy of the CA's certificate")
   .addHelpText('after', '\nWhat each driver does at a failover: docs/guide/clients.md');
 
 export async function run(): Promise<number> {
@@ -42,24 +58,45 @@ export async function run(): Promise<number> {
   const settings = loadSettings(projectDirectory);
   return withLive(settings, async (live) => {
     const { docker, secrets, prefix } = live;
-    const { containers, poolers = [] } = await docker.objects(prefix);
+    const objects = await answeringObjects(prefix, docker);
+    const { containers, poolers = [] } = objects;
     if (containers.length === 0)
       throw new UserError(`there is no cluster ${prefix}; ${commandName('start')} makes one`);
     if (secrets === undefined)
       throw new UserError(`cluster ${prefix} has no secrets yet; ${commandName('start')} finishes it`);
     const address = chooseAddress(poolers);
     const endpoints =
-      address === 'session'
-        ? [sessionAddress(poolerAmong(poolers))]
-        : endpointsOf(pooled ? [poolerAmong(poolers)] : await serversAmong(containers, live));
+      address === 'servers'
+        ? await serverEndpoints(objects, live)
+        : [poolerEndpoint(address, poolerAmong(poolers), prefix)];
     const session = readOnly ? 'prefer-standby' : 'read-write';
     const published = containers.flatMap(({ postgres }) => postgres ?? []);
+    const authority = await authorityForClient(containers, live);
     const password = isPlaceholder(secrets.application_password) ? undefined : secrets.application_password;
     if (password === undefined) console.error(`this URL has no password: ${unknownPassword(prefix)}`);
-    else if (await refusesApplication(published, password, docker)) console.error(changedPassword(live));
-    console.log(driverUrl(driver, { address, endpoints, session, password }));
+    else if (await refusesApplication(published, password, docker, authority !== undefined))
+      console.error(changedPassword(live));
+    console.log(driverUrl(driver, { address, endpoints, session, password, authority }));
     return 0;
   });
+}
+
+/** The path by which the client finds the CA; undefined without TLS. Writes this machine's copy if it is missing. */
+async function authorityForClient(containers: readonly Container[], { prefix, docker }: Live) {
+  const { inside, driver, ca } = options();
+  const servers = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
+  const endpoints = containers.flatMap(({ postgres }) => postgres ?? []);
+  const asks = await mayHaveTls(prefix, docker, endpoints);
+  const { state } = asks ? await findTls(prefix, docker, { servers, deadline: tlsDeadline }) : {};
+  if (!isInForce(state)) {
+    if (ca === undefined) return undefined;
+    throw new UserError(`--ca ${cut(ca)}: cluster ${prefix} has no TLS; leave it out, or set tls to true and deploy`);
+  }
+  writeAuthority(prefix, state);
+  const path = ca ?? (inside ? `${credentialsDirectory}/${authorityFile}` : authorityPath(prefix));
+  const variable = authorityVariableOf(driver);
+  if (variable !== undefined) console.error(`${driver} takes no CA in its URL: give the client ${variable}=${path}`);
+  return path;
 }
 
 function options() {
@@ -69,8 +106,9 @@ function options() {
     container = false,
     pooler = false,
     session = false,
+    ca,
   } = command.opts<Options>();
-  return { readOnly, driver, inside: container, pooled: pooler, wantsSession: session };
+  return { readOnly, driver, inside: container, pooled: pooler, wantsSession: session, ca };
 }
 
 function chooseAddress(poolers: readonly Pooler[]): Address {
@@ -82,14 +120,15 @@ function chooseAddress(poolers: readonly Pooler[]): Address {
   return needsOne && poolers.some(({ session }) => session !== undefined) ? 'session' : 'servers';
 }
 
-async function serversAmong(containers: readonly Container[], live: Live): Promise<readonly Container[]> {
-  return takesSeveralHosts(options().driver) ? containers : [await serverNow(containers, live)];
-}
-
-function endpointsOf(servers: readonly (Container | Pooler)[]): Endpoint[] {
-  const { inside, pooled } = options();
+/** With `hosts`, a machine that is down now is listed too, and one that is leaving is not. */
+async function serverEndpoints({ containers, machines }: ClusterObjects, live: Live): Promise<Endpoint[]> {
+  const { driver, inside } = options();
+  const port = containers[0]?.postgres?.port;
+  if (machines !== undefined && port !== undefined && takesSeveralHosts(driver))
+    return machines.filter(isActive).map(({ address: host }) => ({ host, port }));
+  const servers = takesSeveralHosts(driver) ? containers : [await serverNow(containers, live)];
   return servers.flatMap(({ container, postgres }) =>
-    inside ? insideEndpoint(pooled ? 'pool' : 'postgres', container) : (postgres ?? []),
+    inside && machines === undefined ? insideEndpoint('postgres', container) : (postgres ?? []),
   );
 }
 
@@ -103,13 +142,18 @@ function poolerAmong(poolers: readonly Pooler[]): Pooler {
   return pooler;
 }
 
-function sessionAddress({ container, session }: Pooler): Endpoint {
-  const { inside } = options();
-  if (session === undefined)
-    throw new UserError(
-      `${container} is of a version without the session address; ${commandName('start')} replaces it`,
-    );
-  return inside ? insideEndpoint('session', container) : session;
+/** With `hosts`, the same address leads to the pooler of whichever machine the client runs on. */
+function poolerEndpoint(service: 'session' | 'pool', pooler: Pooler, prefix: string): Endpoint {
+  const { container, leads, machine } = pooler;
+  const published = service === 'session' ? pooler.session : pooler.postgres;
+  if (published === undefined) {
+    const lack = service === 'session' ? 'is of a version without the session address' : 'publishes no port';
+    throw new UserError(`${container} ${lack}; ${commandName('start')} replaces it`);
+  }
+  if (options().inside) return insideEndpoint(service, `${prefix}-${leads === 'primary' ? 'rw' : 'ro'}`);
+  if (machine !== undefined)
+    console.error("this URL is for clients on the cluster's machines: each reaches its own machine's pooler by it");
+  return published;
 }
 
 /** The warning for a changed password, as after restoring a dump that includes roles. */

@@ -18,8 +18,10 @@ import {
   stopAbandonedRestore,
 } from '../operations/backups/pending-restore.js';
 import { storePasswords } from '../operations/backups/stored-passwords.js';
+import { applyTls, prepareTls } from '../operations/tls/apply.js';
 import { openDocker } from '../access/docker.js';
 import { openClusterSql, withLive } from '../access/open.js';
+import { openWatch } from '../access/read.js';
 import { recoverFromServers } from '../access/recover-secrets.js';
 
 await main(async () => {
@@ -34,6 +36,7 @@ await main(async () => {
   const report = openReport();
   const source = await pendingRestore(cluster, docker);
   if (source !== undefined) forgetLostCluster(prefix);
+  await prepareTls(cluster, source?.archive, { docker, report });
   await bootstrap(cluster, {
     docker,
     openSql: (password) => openClusterSql(docker, prefix, password),
@@ -59,6 +62,7 @@ await main(async () => {
     },
   });
   await sendBackupSettings(cluster, { docker, report });
+  await withLive(cluster, async (live) => applyTls(cluster, { ...live, report, look: openWatch(live, live.clock) }));
   await storePasswords(prefix, docker, report);
   await withLive(cluster, async (live) => enforceSettings(cluster, { live, report, pause: openPauseNote(prefix) }));
   recordSource(cluster);

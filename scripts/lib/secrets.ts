@@ -1,10 +1,11 @@
 import { randomBytes } from 'node:crypto';
-import { join, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import * as z from 'zod';
 import { readTextFile } from '../../base/text-file.mjs';
 import { readArchives } from './archives.js';
 import { messageOf, UserError } from './errors.js';
 import { clusterDirectory, removePrivateFile, writePrivateFile } from './paths.js';
+import { removeTls, tlsSecrets } from './tls-state.js';
 
 const raftKey = z.string().regex(/^[0-9a-f]{64}$/);
 
@@ -110,7 +111,9 @@ export function knownSecrets(prefix: string): string[] {
   try {
     const secrets = readSecrets(secretsPath(prefix));
     const ofBackups = readArchives(prefix).flatMap(({ encryption, s3 }) => [encryption, s3?.key, s3?.secret]);
-    return [...Object.values(secrets ?? {}), ...ofBackups].filter((value) => typeof value === 'string');
+    return [...Object.values(secrets ?? {}), ...ofBackups, ...tlsSecrets(prefix)].filter(
+      (value) => typeof value === 'string',
+    );
   } catch (error) {
     // the file could not be read, so none of its values can leak
     if (error instanceof UserError) return [];
@@ -122,8 +125,10 @@ export function writeSecrets(path: string, secrets: Secrets): void {
   writePrivateFile(path, `${JSON.stringify(schema.parse(secrets), undefined, 2)}\n`);
 }
 
+/** With the certificate and the CA, which the next cluster of that name must not inherit. */
 export function removeSecrets(path: string): void {
   removePrivateFile(path);
+  removeTls(dirname(path));
 }
 
 /**

@@ -9,6 +9,7 @@ import type { Docker } from '../access/docker.js';
 import { dockerOn } from '../access/engine.js';
 import type { Engines } from '../access/engines.js';
 import { askState, type NodeAnswer, type NodeState } from '../access/node-state.js';
+import { sendTls } from './tls/send.js';
 
 export interface SecretsToSend {
   readonly docker: Docker;
@@ -59,6 +60,7 @@ export async function waitForState(container: string, docker: Docker, options: W
  */
 export async function sendSecrets(container: string, { docker, secrets, nodes, form = false }: SecretsToSend) {
   const input = configureLines(secrets, { initialCluster: initialClusterOf(nodes), form });
+  await sendTls(container, docker);
   await runNodeCommand(container, ['configure'], { docker, input });
 }
 

@@ -8,6 +8,7 @@ import { causesOf, postgresCauses, type Cause } from './causes.js';
 import { hooksOf, type PlannedHooks } from './hooks.js';
 import { companionsOf, cutOffBy, displacedBy, exporterSentence, poolersSentence } from './sidecars.js';
 import { field, type Attributes, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
+import { tlsChanges, type TlsChanges } from './tls.js';
 
 /**
  * - `restored`: the server was deployed, but its container is gone and will be recreated
@@ -60,6 +61,7 @@ export interface ClusterChanges {
   readonly poolers: string | undefined;
   /** Undefined where nothing changes for Prometheus. */
   readonly exporter: string | undefined;
+  readonly tls: TlsChanges;
   /** Create hooks that run although no server changes, because an earlier deploy was interrupted. */
   readonly unfinished: readonly string[];
   readonly hooks: PlannedHooks;
@@ -92,6 +94,7 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
   const companions = companionsOf(plan);
   const poolers = poolersSentence(companions);
   const exporter = exporterSentence(companions);
+  const tls = tlsChanges(plan, sentInState(plan) !== undefined);
   // If hooks run without one of these changes, they belong to an interrupted deploy.
   const explained =
     deployed.length === 0 ||
@@ -99,6 +102,7 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
     backups !== undefined ||
     poolers !== undefined ||
     exporter !== undefined ||
+    tls.clause !== undefined ||
     togglesRestore(plan) ||
     nodes.some(({ action }) => action !== 'none');
   return {
@@ -119,6 +123,7 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
     displaced: displacedBy(companions),
     poolers,
     exporter,
+    tls,
     unfinished: explained ? [] : createHooks(plan),
     hooks: hooksOf(plan),
     addresses: addressesOf(plan),

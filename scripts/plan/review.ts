@@ -71,6 +71,7 @@ export function review(input: ReviewInput): Review {
     cares,
     remarks: [
       ...remarks,
+      ...changes.tls.remarks,
       ...(changes.any ? [] : [...silenceSentences(input), ...idleRemarks(facts)]),
       ...(input.restore?.acts === false ? ['restoreFrom does nothing, because the cluster has data.'] : []),
     ],

@@ -70,6 +70,7 @@ function changeClause(changes: ClusterChanges, { voters }: Facts, { replaced: em
     );
   if (turnsBackups) parts.push(`turns backups ${backups.after === undefined ? 'off' : 'on'}`);
   else if (backups !== undefined) parts.push('changes the backup settings');
+  if (changes.tls.clause !== undefined) parts.push(changes.tls.clause);
   if (protection.before !== protection.after) parts.push(`turns protectData ${protection.after ? 'on' : 'off'}`);
   if (parts.length === 0 && changes.poolers !== undefined) parts.push('changes the poolers');
   if (parts.length === 0 && changes.exporter !== undefined) parts.push('changes the exporter');

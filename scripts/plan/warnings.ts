@@ -39,6 +39,7 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
       ...shrinkWarnings(changes.nodes, facts),
       ...lossWarnings(changes.nodes, facts),
       ...addressWarnings(input),
+      ...changes.tls.warnings,
     ].map((text) => finding(text)),
     ...settingWarnings(changes.nodes, refusals),
     ...(changes.network === 'lost'

@@ -5,6 +5,8 @@ import {
   endpointUrl,
   serversUrl,
   sslMode,
+  verifyFull,
+  withOptions,
   type Endpoint,
   type TargetSession,
 } from '../../cluster/endpoints.js';
@@ -19,6 +21,8 @@ export interface Target {
   readonly session: TargetSession;
   /** Password of role `app`, whose database is `app`. Undefined leaves it to the client. */
   readonly password: string | undefined;
+  /** The path of the CA's certificate, where the client runs. @default - the cluster has no TLS */
+  readonly authority?: string | undefined;
 }
 
 const userInfo = (password: Target['password']) =>
@@ -70,6 +74,12 @@ interface Forms {
   readonly servers?: (target: Target) => string;
   /** For one host that needs no choosing. @default oneHostUrl */
   readonly oneHost?: (target: Target) => string;
+  /** Makes a connection string verify the server's certificate and name. @default - libpq's options */
+  readonly verifying?: (text: string, authority: string) => string;
+  /** The environment variable by which the driver has to be given the CA. @default - the string names it */
+  readonly authorityVariable?: string;
+  /** The option without which the driver demands TLS. @default - it does not */
+  readonly withoutTls?: string;
 }
 
 /** By the driver's common name. */
@@ -79,23 +89,37 @@ const forms = {
   pgx: { servers: libpqUrl },
   // asyncpg mistakes connect_timeout for a server setting.
   asyncpg: { servers: (target) => libpqUrl(target).replace(/&connect_timeout=\d+/, '') },
-  // lib/pq demands TLS by default.
-  'lib/pq': {
-    servers: (target) => `${hostsInQuery(target)}&${connectTimeout}&${sslMode}`,
-    oneHost: (target) => `${oneHostUrl(target)}?${sslMode}`,
+  'lib/pq': { servers: (target) => `${hostsInQuery(target)}&${connectTimeout}`, withoutTls: sslMode },
+  postgres: {
+    // For read-write, this driver checks a setting that standbys do not have.
+    servers: (target) => libpqUrl(target).replace('=read-write', '=primary'),
+    // It would send sslrootcert to the server as a setting.
+    verifying: (url) => withOptions(url, 'sslmode=verify-full'),
+    authorityVariable: 'NODE_EXTRA_CA_CERTS',
   },
-  // For read-write, this driver checks a setting that standbys do not have.
-  postgres: { servers: (target) => libpqUrl(target).replace('=read-write', '=primary') },
   'node-postgres': {},
-  prisma: {},
+  // The client connects by node-postgres. The engine for migrations knows no verify-full, and reads its own two options.
+  prisma: {
+    verifying: (url, authority) => {
+      const options = verifyFull(authority);
+      return withOptions(url, `${options}&sslaccept=strict&sslcert=${options.replace(/.*=/, '')}`);
+    },
+  },
   django: { servers: (target) => `${hostsInQuery(target)}&${connectTimeout}` },
   sqlalchemy: { servers: (target) => `${hostsInQuery(target)}&${connectTimeout}` },
   'sqlalchemy-asyncpg': {
     servers: (target) => forAsyncpg(hostsInQuery(target)),
     oneHost: (target) => forAsyncpg(oneHostUrl(target)),
+    // SQLAlchemy passes the options as arguments of asyncpg's connect(), which has none for a file.
+    verifying: (url) => withOptions(url, 'ssl=verify-full'),
+    authorityVariable: 'PGSSLROOTCERT',
   },
   jdbc: { servers: jdbcUrl, oneHost: jdbcUrl },
-  npgsql: { servers: npgsqlString, oneHost: npgsqlString },
+  npgsql: {
+    servers: npgsqlString,
+    oneHost: npgsqlString,
+    verifying: (text, authority) => `${text};SSL Mode=VerifyFull;Root Certificate=${dotNetValue(authority)}`,
+  },
 } satisfies Record<string, Forms>;
 
 export type Driver = keyof typeof forms;
@@ -106,6 +130,12 @@ export function takesSeveralHosts(driver: Driver): boolean {
   return 'servers' in forms[driver];
 }
 
+/** The environment variable that has to name the CA's file; undefined if the driver's URL does. */
+export function authorityVariableOf(driver: Driver): string | undefined {
+  const { authorityVariable }: Forms = forms[driver];
+  return authorityVariable;
+}
+
 /**
  * A driver that takes only one host gets the first endpoint.
  *
@@ -113,6 +143,9 @@ export function takesSeveralHosts(driver: Driver): boolean {
  */
 export function driverUrl(driver: Driver, target: Target): string {
   if (target.endpoints.length === 0) throw new Error('no server publishes its port');
-  const { oneHost = oneHostUrl, servers = oneHost }: Forms = forms[driver];
-  return (target.address ?? 'servers') === 'servers' ? servers(target) : oneHost(target);
+  const { oneHost = oneHostUrl, servers = oneHost, verifying, withoutTls }: Forms = forms[driver];
+  const { address = 'servers', authority } = target;
+  const text = address === 'servers' ? servers(target) : oneHost(target);
+  if (authority !== undefined) return verifying?.(text, authority) ?? withOptions(text, verifyFull(authority));
+  return withoutTls === undefined ? text : withOptions(text, withoutTls);
 }

@@ -5,6 +5,7 @@ import { networkName } from '../../cluster/topology.js';
 import { missingProblems } from './dependencies.js';
 import { backupFolderFix } from '../access/backup-folder.js';
 import { backupProblems } from './backup-lines.js';
+import { tlsProblems } from './certificates.js';
 import { poolerProblems } from './sidecars.js';
 import { archivingProblems } from './pressure-remarks.js';
 import { protectionProblems } from './protection.js';
@@ -35,6 +36,7 @@ export function problemsOf(view: ClusterView): string[] {
     ...backupProblems(view),
     ...(view.preloadProblems ?? []),
     ...poolerProblems(view),
+    ...tlsProblems(view),
     ...protectionProblems(view),
   ];
   // beside a known problem, which is often its cause, an unread detail is a remark

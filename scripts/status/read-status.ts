@@ -1,6 +1,7 @@
 /** Reads everything that the verdict on a cluster depends on. Each command that gives one calls this, so they agree. */
 import { readVerification } from '../verify/record.js';
 import { readBackups } from './backups.js';
+import { readTlsView } from './certificates.js';
 import { readMissing } from './dependencies.js';
 import { problemsOf } from './health.js';
 import { readProtection, type Protection } from '../lib/protection.js';
@@ -47,7 +48,9 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
     readExporters(docker, objects, view),
     readDetails({ docker, sql, read }, view, { ...objects, holders }),
   ]);
-  return { ...view, ...exporters, missing, ...details, unchecked };
+  // last, because its connections would count among those of the clients
+  const tls = await readTlsView(docker, objects, view);
+  return { ...view, ...exporters, missing, ...details, tls, unchecked };
 }
 
 async function readEngines(prefix: string, docker: Docker): Promise<[ClusterObjects, Protection]> {

@@ -1,5 +1,6 @@
 /** Conditions that an operator should know about but that do not make the cluster unhealthy. Pure. */
 import { commandName } from '../../base/commands.mjs';
+import { tlsRemarks } from './certificates.js';
 import { exporterRemarks } from './sidecars.js';
 import { pendingRemarks } from './pending-settings.js';
 import { pressureRemarks } from './pressure-remarks.js';
@@ -22,6 +23,7 @@ export function remarksOf(view: ClusterView): string[] {
     ...pressureRemarks(view),
     ...passwordRemarks(view),
     ...exporterRemarks(view),
+    ...tlsRemarks(view),
     ...pendingRemarks(view),
     ...(view.differences ?? []).map((difference) => settingRemark(view, difference)),
   ];

@@ -1,5 +1,6 @@
 /** The status page: the three blocks of the reference documentation, followed by our own. Pure. */
 import { backupLines } from './backup-lines.js';
+import { tlsLines } from './certificates.js';
 import { failoverSafety, failoverSentence } from './failover.js';
 import { downSince, healthSentence, problemsOf, quorumOf } from './health.js';
 import { plain, sizeText, type Paint } from './format.js';
@@ -34,6 +35,7 @@ export function statusPage(view: ClusterView, paint: Paint = plain): string {
     [paint.heading('=== Failover ==='), ...failoverLines(view, paint)],
     ...(view.machines === undefined ? [] : [[paint.heading('=== Machines ==='), ...machineLines(view, paint)]]),
     ...(view.backups === undefined ? [] : [[paint.heading('=== Backups ==='), ...backupLines(view, view.backups)]]),
+    ...(view.tls === undefined ? [] : [[paint.heading('=== TLS ==='), ...tlsLines(view.tls)]]),
     ...(view.poolers === undefined ? [] : [[paint.heading('=== Poolers ==='), ...poolerLines(view.poolers)]]),
     ...(view.exporter === undefined ? [] : [[paint.heading('=== Monitoring ==='), ...exportersIn(view).map(exporterLine)]]),
     [paint.heading('=== Health ==='), ...summaryLines(view, paint)],

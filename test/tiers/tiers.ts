@@ -39,7 +39,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
       'bad-input examples first-steps foreign-files hardening package page pooler pooler-page pooler-switchover shared-defaults terminals',
     ),
   },
-  clients: { long: ['cluster/clients'] },
+  clients: { long: ['cluster/clients', 'cluster/tls'] },
   operations: {
     long: inside('faults', 'hardship new-voter operations running-cluster slow-replay spoilt-files verification'),
   },

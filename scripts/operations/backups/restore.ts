@@ -104,7 +104,9 @@ export async function prepareRestore(
   const [engine] = live.docker.engines;
   // a lost cluster of that name may still be on record, and the new one must not write to its archive
   closeArchives(as);
-  rememberSettings(as, { ...inherited, ...ports.settings });
+  // a certificate of the user's does not name the new cluster's containers
+  const tls = as !== prefix && settings.tls?.certificate !== undefined && { tls: true };
+  rememberSettings(as, { ...inherited, ...ports.settings, ...tls });
   changeRecord(as, { unfinished: true, restore: undefined, hosts: settings.hosts });
   try {
     const wanted = load();

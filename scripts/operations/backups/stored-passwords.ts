@@ -3,21 +3,25 @@ import { currentArchive } from '../../lib/archives.js';
 import type { Report } from '../../lib/report.js';
 import { isPlaceholder, placeholder, readSecrets, secretsPath, type Secrets } from '../../lib/secrets.js';
 import { required } from '../../lib/shell.js';
+import { readTls } from '../../lib/tls-state.js';
 import { fitsVerifier } from '../../lib/verifier.js';
 import { answeringObjects, type Docker } from '../../access/docker.js';
+import { authorityLines, isAuthorityLine } from '../tls/stored-authority.js';
 
 const deadlines = { store: 30_000, verifiers: 120_000 };
 
 /**
- * Adds the passwords of secrets.json and of a server to the archive in use. The primary stores its own within a minute,
- * but does not know a password that was put into secrets.json only. A failure is a warning: the data is not affected.
+ * Adds the passwords of secrets.json and of a server to the archive in use, and the cluster's CA. The primary stores its
+ * own passwords within a minute, but does not know one that was put into secrets.json only. A failure is a warning: the
+ * data is not affected.
  */
 export async function storePasswords(prefix: string, docker: Docker, report: Report): Promise<void> {
   if (currentArchive(prefix) === undefined) return;
   const server = (await answeringObjects(prefix, docker)).containers.find(({ status }) => status === 'running');
   if (server === undefined) return;
   const secrets = readSecrets(secretsPath(prefix));
-  const input = secrets === undefined ? '' : `${secrets.application_password}\n${secrets.superuser_password}\n`;
+  const passwords = secrets === undefined ? [] : [secrets.application_password, secrets.superuser_password];
+  const input = [...passwords, ...authorityLines(readTls(prefix))].map((line) => `${line}\n`).join('');
   const command = ['pgraft-node', 'store-passwords'];
   const { ok, problem } = await docker.exec(server.container, command, { input, deadline: deadlines.store });
   if (!ok) report.note(`warning: the archive may lack the passwords: ${problem.replace(/^.*pgraft-node: /, '')}`);
@@ -36,7 +40,11 @@ export async function keepPasswords(
 ): Promise<Secrets> {
   const outcome = await docker.exec(container, ['pgraft-node', 'keep-passwords'], { deadline: deadlines.verifiers });
   const lines = required(outcome, `${container}, pgraft-node keep-passwords`, 'run this again').split('\n');
-  const candidates = [...stored, secrets.application_password, secrets.superuser_password];
+  const candidates = [
+    ...stored.filter((line) => !isAuthorityLine(line)),
+    secrets.application_password,
+    secrets.superuser_password,
+  ];
   const passwordOf = (role: string) => {
     const verifier = lines.find((line) => line.startsWith(`${role}\t`))?.slice(role.length + 1) ?? '';
     const password = candidates.find((candidate) => fitsVerifier(candidate, verifier));

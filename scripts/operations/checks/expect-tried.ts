@@ -17,6 +17,8 @@ import { openReport } from '../../lib/report.js';
 import { ownerOfRun } from '../../lib/rolling-update-lock.js';
 import { openDocker } from '../../access/docker.js';
 import { restoreSecrets } from '../../access/recover-secrets.js';
+import { copyTls } from '../../access/server-tls.js';
+import { tryTls } from '../tls/users-certificate.js';
 import { buildCompanionImage, buildImage } from '../deploy/build-image.js';
 import { trialTitle } from '../deploy/deploy-lines.js';
 import type { Findings } from './findings.js';
@@ -104,6 +106,8 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
   }
   // the hooks that follow need them, and would fail half-way
   await restoreSecrets(docker, cluster.prefix);
+  await copyTls(cluster.prefix, docker);
+  expectNone(await tryTls(cluster, tools));
   // last, and never taken from an earlier deploy: the data changes, also during a build
   expectNone(await checkData(cluster, await docker.objects(cluster.prefix), true, tools));
   // the hooks that follow would wait for the lost cluster's leader

@@ -15,6 +15,7 @@ import { checkMachines } from '../machines/preflight.js';
 import { merged, type Findings } from './findings.js';
 import { findLostDependencies } from './lost-dependencies.js';
 import { findServerObstacles, type Restart } from './obstacles.js';
+import { tryTls } from '../tls/users-certificate.js';
 import { trySettings } from './trial.js';
 import { hasImage } from '../../access/engines.js';
 
@@ -42,12 +43,13 @@ export async function findRefusals(
     tools.docker.objects(cluster.prefix),
     hasImage(cluster.server.image, tools.docker),
   ]);
-  const [host, data, trial] = await Promise.all([
+  const [host, data, trial, tls] = await Promise.all([
     checkHost(cluster, objects, tools),
     checkData(cluster, objects, isBuilt, tools),
     previewTrial(cluster, isBuilt, tools),
+    tryTls(cluster, tools, isBuilt),
   ]);
-  const { refusals, unchecked, unanswered } = merged(machines, host, data, trial);
+  const { refusals, unchecked, unanswered } = merged(machines, host, data, trial, tls);
   return {
     refusals: [...refusals],
     unchecked: [...unchecked, ...unanswered.map((problem) => `${problem}.`)],

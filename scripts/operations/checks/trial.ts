@@ -64,7 +64,11 @@ export async function tryStore({ prefix, backup, server }: HookCluster, { docker
 }
 
 /** @returns undefined if it passes */
-async function tryOnce(container: TemporaryContainer, input: string, engine: Engine): Promise<Findings | undefined> {
+export async function tryOnce(
+  container: TemporaryContainer,
+  input: string,
+  engine: Engine,
+): Promise<Findings | undefined> {
   const { ok, problem } = await engine.runContainer(container, { input, deadline: deadlines.try });
   if (ok) return undefined;
   const [, complaint] = /(?:^|; )pgraft-node: (.*)$/.exec(problem) ?? [];

@@ -16,6 +16,7 @@ import { sessionSettings } from '../../access/sql.js';
 import { primaryOf } from '../../access/view.js';
 import { verifierOf } from '../members/replication-role.js';
 import { seeLogs } from '../node-commands.js';
+import { sendCompanionTls } from '../tls/send.js';
 
 const deadlines = { query: 10_000, exec: 10_000, ready: 60_000 };
 /** PostgreSQL's default. */
@@ -52,6 +53,8 @@ async function provisionCompanions(
     ${ownSettings(role)}
     create schema if not exists ${role};
     ${grants}`;
+  const names = containers.map(({ container }) => container);
+  await sendCompanionTls(companion, names, live);
   await sql.query(primary.endpoint, statements, { deadline: deadlines.query });
   for (const { container, lines } of containers) {
     const input = [`password=${password}`, ...lines].map((line) => `${line}\n`).join('');

@@ -40,6 +40,8 @@ import { applyProtection } from './protect.js';
 import { reachVerdict } from './reach-verdict.js';
 import { repairReplicationRole } from '../members/replication-role.js';
 import { settle } from './settle.js';
+import { applyTls } from '../tls/apply.js';
+import { copyTls } from '../../access/server-tls.js';
 import { storePasswords } from '../backups/stored-passwords.js';
 import { sweepKilledDeploy } from './sweep-killed.js';
 import { removeLeftovers } from './sweep.js';
@@ -155,6 +157,8 @@ async function bringUpLocked(
     // failover is still paused if a deploy was killed during the primary's in-place restart and then reverted
     if (view !== undefined) await endPause(live, view, openPauseNote(prefix));
     await repairRole(view, live, report);
+    // repairs and renews a certificate, for which no hook runs
+    if (cluster.tls !== undefined) await applyTls(cluster, { ...live, report, look: tools.watch });
     const healthy = await awaitHealth(settings, cluster, tools);
     await storePasswords(prefix, live.docker, report);
     // the hook Join has done this only if the declaration has changed
@@ -214,6 +218,7 @@ async function resendSecrets(settings: ClusterSettings, { docker, secrets }: Liv
     nodes.map(async ({ container }) => ({ container, answer: await askState(docker, container, 5_000) })),
   );
   const unconfigured = answers.filter(({ answer }) => answer.asked && answer.state.configured === 'no');
+  if (unconfigured.length > 0) await copyTls(settings.prefix, docker);
   for (const { container } of unconfigured) {
     await report.step(`${container} gets the secrets again`, async () =>
       sendSecrets(container, { docker, secrets, nodes }),

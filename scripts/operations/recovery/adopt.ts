@@ -31,6 +31,8 @@ import { withLive, type Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
 import { planReview } from '../checks/plan-review.js';
+import { adoptTls } from '../tls/apply.js';
+import { openDocker } from '../../access/docker.js';
 import { rebuildState, type Present } from './rebuilt-state.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
@@ -49,6 +51,7 @@ export async function adopt(
   await refuseKnown(prefix);
   const found = await withLive({ prefix, dockerProvider }, inspectCluster);
   const { containers, secrets, members } = found;
+  await adoptTls(loadSettings(projectDirectory), openDocker(docker));
   const settings = rememberActualSettings(prefix, found);
   const program = await findTerraform($);
   const state = statePath(projectDirectory, prefix);

@@ -1,5 +1,5 @@
 /** Where the clients run: a cluster with poolers, and a container on its network that has PostgreSQL 17's tools. */
-import { ClusterProject } from '../../support/cluster-project.js';
+import { ClusterProject, type Context } from '../../support/cluster-project.js';
 import { ensureImage } from '../../support/image.js';
 import { docker, run, type Ended } from '../../support/shell.js';
 import { installClients, installed } from './installed.js';
@@ -7,8 +7,8 @@ import { installClients, installed } from './installed.js';
 export class ClientSite {
   private constructor(readonly project: ClusterProject) {}
 
-  static async open(): Promise<ClientSite> {
-    return new ClientSite(await ClusterProject.open({ nodes: 3, pooler: true }));
+  static async open(context: Context = {}): Promise<ClientSite> {
+    return new ClientSite(await ClusterProject.open({ nodes: 3, pooler: true, ...context }));
   }
 
   get #tools(): string {

@@ -9,7 +9,7 @@ import type { ClientSite } from './site.js';
 const python = (library: string) => ['python', 'roles.py', library];
 
 /** Each prints `primary` or `standby` for every URL that it gets. */
-const programs: [Driver, string[][]][] = [
+export const programs: [Driver, string[][]][] = [
   ['sqlalchemy', [python('sqlalchemy'), python('sqlalchemy-psycopg2')]],
   ['sqlalchemy-asyncpg', [python('sqlalchemy-asyncpg')]],
   ['django', [python('dj-database-url'), python('django-environ')]],
@@ -17,8 +17,8 @@ const programs: [Driver, string[][]][] = [
   ['lib/pq', [['./libpq-roles']]],
 ];
 
-const addresses = [[], ['--read-only'], ['--session'], ['--pooler'], ['--pooler', '--read-only']];
-const roles = 'primary\nstandby\nprimary\nprimary\nstandby\n';
+export const addresses = [[], ['--read-only'], ['--session'], ['--pooler'], ['--pooler', '--read-only']];
+export const roles = 'primary\nstandby\nprimary\nprimary\nstandby\n';
 
 export function describePrintedUrls(site: () => ClientSite): void {
   const urls = async (...options: string[]) =>

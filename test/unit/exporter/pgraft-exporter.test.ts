@@ -30,7 +30,7 @@ beforeEach(async () => {
   for (const directory of ['bin', 'var/lib/pgraft-exporter']) mkdirSync(join(root, directory), { recursive: true });
   writeFileSync(join(root, 'started'), '');
   for (const name of programs) {
-    const body = `#!/bin/bash\necho ${name} >>"${root}/started"\necho $$ >"${root}/${name}.pid"\nexec sleep 60\n`;
+    const body = `#!/bin/bash\necho "$PGSSLMODE $PGSSLROOTCERT" >"${root}/${name}.tls"\necho ${name} >>"${root}/started"\necho $$ >"${root}/${name}.pid"\nexec sleep 60\n`;
     writeFileSync(join(root, 'bin', name), body, { mode: 0o755 });
   }
   running = spawn('bash', [script, 'run'], { env: environment(), stdio: 'ignore' });
@@ -57,6 +57,22 @@ describe('the exporter', () => {
     expect(call('configure', 'password=def', 'server=three').status).toBe(0);
     await eventually('its programs', started, (all) => all.length === 2 * programs.length, deadline);
     expect(readFileSync(home('haproxy.cfg'), 'utf8')).toContain('-m str three }');
+  });
+
+  it('verifies the servers from when it has their CA until that is taken away', async () => {
+    const mode = () => readFileSync(join(root, 'prometheus-postgres-exporter.tls'), 'utf8').trim();
+    expect(mode()).toBe('disable');
+    expect(call('tls', 'authority=Y2E=').status).toBe(0);
+    await eventually('TLS', mode, (now) => now === `verify-full ${home('authority.pem')}`, deadline);
+    expect(readFileSync(home('authority.pem'), 'utf8')).toBe('ca');
+    await eventually('its programs', started, (all) => all.length === 2 * programs.length, deadline);
+    expect(call('tls').status).toBe(0);
+    await eventually('no TLS', mode, (now) => now === 'disable', deadline);
+  });
+
+  it("asks the servers at the cluster's port", () => {
+    expect(call('configure', 'password=def', 'server=10.0.0.1', 'postgres_port=6000').status).toBe(0);
+    expect(readFileSync(home('haproxy.cfg'), 'utf8')).toContain('(target)]:6000/postgres');
   });
 
   it('ends when one of them has ended, so that Docker starts it again', async () => {

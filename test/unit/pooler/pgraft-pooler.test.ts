@@ -251,6 +251,8 @@ describe('the pooler and a power cut', () => {
     says('one', 'primary');
     await seesState('target=one\nheld=no\n');
     expect(linesOf('syncs.log').map((line) => line.replace(home(), '.'))).toEqual([
+      './ports.new',
+      '.',
       './pgpass.new pgpass.new',
       '. pgpass',
       './cluster.new cluster.new pgpass',
@@ -380,4 +382,64 @@ describe('the command line', () => {
     expect(status).toBe(1);
     expect(stderr).toContain(cause);
   });
+});
+
+describe('TLS', () => {
+  const stored = (name: string) => readFileSync(join(root, 'var/lib/pgraft-pooler', name), 'utf8');
+  const pems = ['certificate', 'key', 'authority'].map((name) => `${name}=${Buffer.from(name).toString('base64')}`);
+  const required = { PGRAFT_TLS: 'required' };
+
+  function send(command: string, lines: readonly string[], variables = {}) {
+    const input = lines.map((line) => `${line}\n`).join('');
+    const env = { ...environment(), ...variables };
+    return spawnSync('bash', [script, command], { env, input, encoding: 'utf8', timeout: deadline });
+  }
+
+  async function seesMode(mode: string): Promise<void> {
+    const look = () => stored('pgbouncer.ini').includes(`client_tls_sslmode = ${mode}\n`);
+    await eventually(`client_tls_sslmode = ${mode}`, look, Boolean, deadline);
+  }
+
+  it('is turned on and off by reloads, and replaces the plain connections to the servers once', async () => {
+    await start('primary');
+    expect(send('tls', [...pems, 'clients=allow']).stdout).toBe('reloads\n');
+    await seesMode('allow');
+    expect([stored('certificate.pem'), stored('authority.pem')]).toEqual(['key\ncertificate\n', 'authority\n']);
+    send('tls', [...pems, 'clients=require']);
+    await seesMode('require');
+    send('tls', []);
+    await seesMode('disable');
+    await sees('relay tls');
+    const trusts = `relay tls ${root}/var/lib/pgraft-pooler/authority.pem`;
+    expect(orders()).toEqual([trusts, 'relay outdate', trusts, 'relay tls']);
+  });
+
+  it('that is required comes before any route, and cannot be turned off', async () => {
+    const env = { ...environment(), ...required, PGRAFT_POOLER: 'primary' };
+    running = spawn('bash', [script, 'run'], { env, stdio: 'ignore' });
+    says('one', 'primary');
+    const configure = () => send('configure', ['password=a', 'server=one', 'postgres_port=6000'], required).status;
+    await eventually('it to run', configure, (status) => status === 0, deadline);
+    expect(send('state', [], required).stderr).toContain('it is not configured');
+    send('tls', [...pems, 'clients=allow'], required);
+    await sees('relay lead one');
+    expect(orders()[0]).toMatch(/^relay tls /);
+    await seesMode('require');
+    await eventually(
+      'the session address',
+      () => linesOf('sessions.log').join(),
+      (all) => all === 'port 6000,lead one',
+      deadline,
+    );
+    expect(send('tls', [], required).stderr).toContain('cannot be turned off');
+  });
+
+  it.each([[pems], [[...pems, 'clients=maybe']], [[...pems, 'authority_key=c2VjcmV0', 'clients=allow']]])(
+    'is refused as %j, without quoting a key',
+    (lines) => {
+      const { status, stderr } = send('tls', lines);
+      expect([status, existsSync(join(root, 'var/lib/pgraft-pooler/tls'))]).toEqual([1, false]);
+      expect(stderr).toMatch(/^pgraft-pooler: (?!.*c2VjcmV0).*give certificate, key/);
+    },
+  );
 });

@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { drivers, driverUrl, takesSeveralHosts, type Driver } from '../../../../scripts/status/driver-urls.js';
+import {
+  authorityVariableOf,
+  driverUrl,
+  drivers,
+  takesSeveralHosts,
+  type Driver,
+} from '../../../../scripts/status/driver-urls.js';
 
 const endpoints = [
   { host: '127.0.0.1', port: 5432 },
@@ -82,5 +88,27 @@ describe('the connection string of Npgsql', () => {
     ['a b=', 'a b='],
   ])('has the password %j as %s', (password, written) => {
     expect(driverUrl('npgsql', { ...oneServer, password })).toContain(`;Password=${written};Database=app`);
+  });
+});
+
+describe('with TLS', () => {
+  const endpoints = [{ host: '10.0.0.1', port: 5432 }];
+  const target = { endpoints, session: 'read-write', password: 'x', authority: '/my files/a&b;c.crt' } as const;
+  const path = '/my%20files/a%26b%3Bc.crt';
+  const others: Record<string, string> = {
+    postgres: 'sslmode=verify-full',
+    prisma: `sslmode=verify-full&sslrootcert=${path}&sslaccept=strict&sslcert=${path}`,
+    'sqlalchemy-asyncpg': 'ssl=verify-full',
+    npgsql: 'SSL Mode=VerifyFull;Root Certificate="/my files/a&b;c.crt"',
+  };
+
+  it.each(drivers)('%s verifies the server at every address, and is told of the CA', (driver) => {
+    for (const address of ['servers', 'session', 'pool'] as const) {
+      const plain = driverUrl(driver, { ...target, address, authority: undefined }).replace(/.sslmode=disable/, '');
+      const added = driverUrl(driver, { ...target, address }).slice(plain.length);
+      const separator = driver === 'npgsql' ? ';' : plain.includes('?') ? '&' : '?';
+      expect(added).toBe(separator + (others[driver] ?? `sslmode=verify-full&sslrootcert=${path}`));
+      expect(authorityVariableOf(driver) === undefined).toBe(added.includes('files'));
+    }
   });
 });

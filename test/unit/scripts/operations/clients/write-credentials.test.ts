@@ -1,29 +1,61 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished, vi } from 'vitest';
-import type { HookCluster } from '../../../../../cluster/hook-input.js';
-import { openEngines } from '../../../../../scripts/access/engines.js';
+import { beforeEach, expect, it, vi } from 'vitest';
+import type { Docker } from '../../../../../scripts/access/docker.js';
+import type { Engine } from '../../../../../scripts/access/engine.js';
+import { serverLines } from '../../../../../scripts/lib/tls-state.js';
 import { writeCredentials } from '../../../../../scripts/operations/clients/write-credentials.js';
-import { ok } from '../../fakes.js';
+import { issued } from '../../../../support/certificates.js';
+import { container, fakeDocker, fakeEngine, ok } from '../../fakes.js';
+import { declared, newHome } from '../tls/world.js';
 
-it('has the URLs of the poolers in the volume only while there are poolers', async () => {
-  const volume = mkdtempSync(join(tmpdir(), 'pgraft-credentials-'));
-  onTestFinished(() => {
-    rmSync(volume, { recursive: true });
-  });
-  const docker = openEngines();
-  vi.spyOn(docker.engines[0], 'runContainer').mockImplementation(async ({ command }, { input }) => {
-    const args = command.map((word) => word.replace('/credentials', volume));
+let home: string;
+
+beforeEach(() => {
+  home = newHome();
+});
+
+/** An engine whose credentials volume is the directory `name`. */
+function engineWith(name: string): Engine {
+  const engine = fakeEngine(() => '');
+  mkdirSync(join(home, name));
+  vi.spyOn(engine, 'runContainer').mockImplementation(async ({ command }, { input }) => {
+    const args = command.map((word) => word.replace('/credentials', join(home, name)));
     return Promise.resolve(ok(execFileSync('sh', args, { input, encoding: 'utf8' })));
   });
-  const filesWith = async (poolers?: object[]) => {
-    const cluster = { prefix: 'pgraft', nodes: [{ hostname: 'pgraft-primary' }], server: { image: 'server' }, poolers };
-    await writeCredentials(cluster as unknown as HookCluster, { application_password: 'secret' }, docker);
-    return readdirSync(volume).sort();
-  };
-  const poolers = [{ container: 'pgraft-rw', leads: 'primary' }];
-  expect(await filesWith(poolers)).toEqual(['password', 'pooler_url', 'session_url', 'url']);
-  expect(await filesWith()).toEqual(['password', 'url']);
+  return engine;
+}
+
+function filesIn(volume: string): Record<string, string> {
+  const names = readdirSync(join(home, volume)).sort();
+  return Object.fromEntries(names.map((name) => [name, readFileSync(join(home, volume, name), 'utf8')]));
+}
+
+it('has the URLs of the poolers in the volume only while there are poolers', async () => {
+  const docker: Docker = { ...fakeDocker([], () => ok()), engines: [engineWith('volume')] };
+  const secrets = { application_password: String.raw`a\n%s` };
+  await writeCredentials(declared({}), secrets, docker);
+  expect(Object.keys(filesIn('volume'))).toEqual(['password', 'pooler_url', 'session_url', 'url']);
+  await writeCredentials(declared({ pooler: false }), secrets, docker);
+  expect(filesIn('volume')).toEqual({ password: secrets.application_password, url: expect.any(String) as unknown });
+});
+
+it("gives each machine the CA, the servers' addresses and its own poolers", async () => {
+  const identity = await issued();
+  const servers = fakeDocker([container(1)], () =>
+    ok(serverLines({ ...identity, links: 'require', clients: 'require' })),
+  );
+  const docker: Docker = { ...servers, engines: [engineWith('one'), engineWith('two')] };
+  const cluster = declared({ hosts: { 1: 'root@10.0.0.1', 2: 'root@10.0.0.2' }, postgresPort: 5500 });
+  await writeCredentials(cluster, { application_password: 'x' }, docker);
+  const options = 'sslmode=verify-full&sslrootcert=/run/db/ca.crt';
+  expect(filesIn('one')).toEqual({
+    'ca.crt': identity.authority,
+    password: 'x',
+    url: `postgresql://app:x@10.0.0.1:5500,10.0.0.2:5500/app?target_session_attrs=read-write&connect_timeout=2&${options}`,
+    session_url: `postgresql://app:x@pgraft-rw:5433/app?${options}`,
+    pooler_url: `postgresql://app:x@pgraft-rw:5432/app?${options}`,
+  });
+  expect(filesIn('two')).toEqual(filesIn('one'));
 });

@@ -1,0 +1,93 @@
+/** Reads a cluster's TLS from its servers. Another operator may have changed it, and this machine may never have had it. */
+import type { Endpoint } from '../../cluster/endpoints.js';
+import { certificatesIn, newestOf, pemOf } from '../lib/certificates.js';
+import { readServerLines, readTls, stageOf, stages, writeTls, type TlsState } from '../lib/tls-state.js';
+import { answeringObjects, type Docker } from './docker.js';
+import { isUnanswered, UnreachableError } from './docker-errors.js';
+import { servedCertificate } from './served-certificate.js';
+
+export interface FoundTls {
+  /** Undefined if neither a server that answered nor this machine has any. */
+  readonly state: TlsState | undefined;
+  /** For each server that gave no answer, its name and the cause. */
+  readonly silent: readonly string[];
+}
+
+export interface Asking {
+  /** @default - all that run on the machines that answer */
+  readonly servers?: readonly string[];
+  /** Milliseconds. @default 20000 */
+  readonly deadline?: number;
+}
+
+type Answer = { readonly state: TlsState } | { readonly silent: string } | 'none' | 'damaged';
+
+/** What the servers have; this machine's copy if they cannot tell. Writes nothing. */
+export async function findTls(prefix: string, docker: Docker, asking: Asking = {}): Promise<FoundTls> {
+  const { servers = await runningServers(prefix, docker), deadline = 20_000 } = asking;
+  const answers = await Promise.all(servers.map(async (server) => ask(server, docker, deadline)));
+  const given = answers.filter((answer) => typeof answer === 'object');
+  const silent = given.flatMap((answer) => ('silent' in answer ? answer.silent : []));
+  const stored = readTls(prefix);
+  const common = commonState(
+    given.flatMap((answer) => ('state' in answer ? answer.state : [])),
+    stored,
+  );
+  if (common !== undefined) return { state: common, silent };
+  // an emptied server has none either, and one with hosts cannot turn it off
+  const isOff = docker.machines === undefined && answers.length > 0 && answers.every((answer) => answer === 'none');
+  return { state: stored && isOff ? { ...stored, ...stages[0] } : stored, silent };
+}
+
+/** findTls(), and brings this machine's copy up to date. */
+export async function copyTls(prefix: string, docker: Docker, asking: Asking = {}): Promise<FoundTls> {
+  const found = await findTls(prefix, docker, asking);
+  if (found.state !== undefined) writeTls(prefix, found.state);
+  return found;
+}
+
+/**
+ * Whether findTls() is worth its commands in the containers. Most clusters have no TLS, and a handshake tells that sooner.
+ *
+ * @param endpoints of the servers
+ */
+export async function mayHaveTls(prefix: string, docker: Docker, endpoints: readonly Endpoint[]): Promise<boolean> {
+  if (docker.machines !== undefined || readTls(prefix) !== undefined) return true;
+  const asked = endpoints.map(async (endpoint) => servedCertificate(docker.engineAt(endpoint), endpoint, 1_000));
+  return (await Promise.allSettled(asked)).some((one) => one.status === 'fulfilled' && one.value !== undefined);
+}
+
+async function runningServers(prefix: string, docker: Docker): Promise<string[]> {
+  const { containers } = await answeringObjects(prefix, docker);
+  return containers.filter(({ status }) => status === 'running').map(({ container }) => container);
+}
+
+async function ask(server: string, docker: Docker, deadline: number): Promise<Answer> {
+  try {
+    const outcome = await docker.exec(server, ['pgraft-node', 'secret', 'tls'], { deadline });
+    const { ok, stdout, problem, failure } = outcome;
+    if (failure !== undefined || isUnanswered(outcome)) return { silent: `${server}: ${problem}` };
+    // a server of a version without TLS does not know the name
+    if (!ok) return problem.includes('damaged') ? 'damaged' : 'none';
+    if (stdout.trim() === '') return 'none';
+    const state = readServerLines(stdout);
+    return state === undefined ? 'damaged' : { state };
+  } catch (error) {
+    if (error instanceof UnreachableError) return { silent: `${server}: ${error.message}` };
+    throw error;
+  }
+}
+
+/** Servers differ after an interrupted change. The newest certificate counts, and the stage that all have reached. */
+function commonState(states: readonly TlsState[], stored: TlsState | undefined): TlsState | undefined {
+  // dates have whole seconds, so two certificates can tie
+  const isStored = ({ certificate }: TlsState) => certificate === stored?.certificate;
+  const newest = newestOf([...states.filter(isStored), ...states], ({ certificate }) => certificate);
+  if (newest === undefined) return undefined;
+  const others = states.map(({ authority }) => authority).filter((authority) => authority !== newest.authority);
+  return {
+    ...newest,
+    ...(others.length > 0 && { formerAuthorities: pemOf(others.flatMap(certificatesIn)) }),
+    ...stages[Math.min(...states.map(stageOf))],
+  };
+}

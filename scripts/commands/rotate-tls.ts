@@ -1,0 +1,43 @@
+/** npm run rotate-tls: replaces the cluster's certificate and its key while the servers run. */
+import { relative } from 'node:path';
+import { commandName } from '../../base/commands.mjs';
+import { dayOf, firstIn, validityOf } from '../lib/certificates.js';
+import { openCommand } from '../lib/command-line.js';
+import { UserError } from '../lib/errors.js';
+import { authorityPath } from '../lib/tls-state.js';
+import { storePasswords } from '../operations/backups/stored-passwords.js';
+import { changeCluster } from '../operations/change-cluster.js';
+import { updateCredentialsAuthority } from '../operations/clients/write-credentials.js';
+import { rotateTls } from '../operations/tls/rotate.js';
+
+export const command = openCommand('rotate-tls')
+  .description("Give the servers and poolers a new key and a certificate for two years, from the cluster's CA.")
+  .option('--new-ca', 'also replace the CA: clients cannot connect until they have the new ca.crt')
+  .addHelpText(
+    'after',
+    '\nNo session ends. It also works after the certificate has expired. After an interruption, run it again.\n' +
+      `\nExample: ${commandName('rotate-tls')}`,
+  );
+
+export async function run(): Promise<number> {
+  const { newCa: newAuthority = false } = command.opts<{ newCa?: boolean }>();
+  const rotate: Parameters<typeof changeCluster<number>>[1] = async ({ prefix, docker, clock }, { report }) => {
+    const { state, image, missed } = await rotateTls(prefix, { newAuthority }, { docker, clock, report });
+    if (missed.length > 0) {
+      throw new UserError(
+        `${missed.join(', ')}: not reached, and keeping the former certificate; the others have the new one. ` +
+          `${commandName('start')} sends it when they are back`,
+      );
+    }
+    // also without --new-ca, which may have been interrupted
+    await updateCredentialsAuthority({ prefix, image }, state, docker);
+    await storePasswords(prefix, docker, report);
+    const until = dayOf(validityOf(firstIn(state.certificate)).to);
+    const clients = newAuthority
+      ? `Give every client the new ${relative(process.cwd(), authorityPath(prefix))}`
+      : 'The CA is the same, so clients need no change';
+    console.log(`The certificate of cluster ${prefix} is valid until ${until}. ${clients}. Open sessions stay open.`);
+    return 0;
+  };
+  return changeCluster(commandName('rotate-tls'), rotate, { stoppable: false });
+}

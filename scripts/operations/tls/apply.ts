@@ -1,0 +1,213 @@
+/**
+ * Brings a cluster's TLS to what is declared, by reloads alone. It can be interrupted at any point and run again,
+ * because it begins at the stage that all servers have reached.
+ */
+import { commandName } from '../../../base/commands.mjs';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import type { ClusterSettings } from '../../../cluster/settings/schema.js';
+import { declaredTls, type DeclaredTls } from '../../../cluster/tls.js';
+import { clusterTopology } from '../../../cluster/topology.js';
+import { currentArchive, type Archive } from '../../lib/archives.js';
+import { dayMs, firstIn, namesMissing, namesOf, newestOf, validityOf, warningDays } from '../../lib/certificates.js';
+import { UserError } from '../../lib/errors.js';
+import type { Report } from '../../lib/report.js';
+import { readSecrets, secretsPath } from '../../lib/secrets.js';
+import { readTls, stageOf, stages, trustedBy, writeTls, type Identity, type TlsState } from '../../lib/tls-state.js';
+import { found, notYet, waitUntil } from '../../lib/wait.js';
+import { problemsOfMembers } from '../../status/health.js';
+import { answeringObjects, type Docker } from '../../access/docker.js';
+import { copyTls } from '../../access/server-tls.js';
+import type { ClusterView } from '../../access/view.js';
+import { issueCertificate, signerOf, type Authority } from './issue.js';
+import { sendToCompanions, sendToServers, type SendTools } from './send.js';
+import { authoritiesIn } from './stored-authority.js';
+import { usersIdentity } from './users-certificate.js';
+
+export interface TlsTools extends SendTools {
+  readonly report: Report;
+  /** Reads the current state of the cluster. */
+  readonly look: () => Promise<ClusterView | undefined>;
+}
+
+const healthyDeadline = 120_000;
+
+/** By stage. */
+const titles = [
+  'TLS is off',
+  'the servers have the certificate, and reach each other without TLS',
+  'the servers reach each other with TLS',
+  'the servers refuse each other without TLS, and clients may use it',
+  'clients without TLS are refused',
+];
+
+/**
+ * Call before the bootstrap. A cluster that has not formed has no clients, and gets its TLS at once. In a formed one,
+ * the certificate gets the names of new servers before they serve anybody.
+ *
+ * @param restored the archive that the cluster begins with, whose CA it keeps
+ */
+export async function prepareTls(
+  cluster: HookCluster,
+  restored: Archive | undefined,
+  { docker, report }: Pick<TlsTools, 'docker' | 'report'>,
+): Promise<void> {
+  const { prefix, tls } = cluster;
+  const present = readTls(prefix);
+  if (readSecrets(secretsPath(prefix))?.formed === true) {
+    // another CA has to reach the companions first, which applyTls() sees to
+    const keepsAuthority = (tls?.certificate === undefined) === (present?.authorityKey !== undefined);
+    if (tls === undefined || present === undefined || present.links === 'off' || !keepsAuthority) return;
+    const identity = await wantedIdentity(cluster, { present }, docker);
+    if (identity?.authority === present.authority) writeTls(prefix, withIdentity(present, identity));
+    return;
+  }
+  const identity = await wantedIdentity(cluster, { present, archive: restored }, docker);
+  if (identity === undefined) return;
+  const state = { ...withIdentity(undefined, identity), ...stages[declaredStage(tls)] };
+  writeTls(prefix, state);
+  await report.step(tls === undefined ? 'TLS is off' : 'the servers have their certificate', async () =>
+    sendToServers(serversOf(cluster), state, docker),
+  );
+}
+
+/**
+ * Call when the cluster is healthy. It also repairs a container that has lost its certificate, and renews one of the
+ * cluster's CA that expires soon.
+ *
+ * @throws UserError naming the container; the cluster goes on working at the stage that it has reached
+ */
+export async function applyTls(cluster: HookCluster, tools: TlsTools): Promise<void> {
+  const { prefix, tls, machines } = cluster;
+  const { docker, report } = tools;
+  // expectTried() has asked the servers
+  if (tls === undefined && (readTls(prefix)?.links ?? 'off') === 'off') return;
+  const servers = serversOf(cluster);
+  const { state: present, silent } = await copyTls(prefix, docker, { servers });
+  if (silent.length > 0)
+    throw new UserError(`TLS was not changed: ${silent.join('; ')}; see ${commandName('status')}, then deploy again`);
+  const archive = signerOf(present) === undefined ? currentArchive(prefix) : undefined;
+  const identity = await wantedIdentity(cluster, { present, archive }, docker);
+  if (identity === undefined) return;
+  const to = declaredStage(tls);
+  // servers with hosts never had another stage
+  const from = machines === undefined ? Math.max(1, present === undefined ? 0 : stageOf(present)) : to;
+  let state = withIdentity(present, identity);
+  for (let stage = from; ; stage += Math.sign(to - from)) {
+    const next = { ...state, ...stages[stage] };
+    state = await report.step(titles[stage] ?? '', async (progress) => {
+      const sent = await spread(next, { prefix, servers }, tools);
+      if (from !== to) await awaitHealth(tools, progress);
+      return sent;
+    });
+    if (stage === to) return;
+  }
+}
+
+/**
+ * For taking over a running cluster, whose new state says that the declared TLS has been applied.
+ *
+ * @throws UserError if the servers have TLS and none is declared: the next deploy would turn it off without a warning
+ */
+export async function adoptTls(declared: ClusterSettings, docker: Docker): Promise<void> {
+  const { prefix } = declared;
+  const tls = declaredTls(declared, clusterTopology(declared));
+  const { state } = await copyTls(prefix, docker);
+  if (state === undefined || stageOf(state) <= declaredStage(tls)) return;
+  const settings = state.clients === 'require' ? 'tls and requireTls' : 'tls';
+  throw new UserError(
+    `nothing was taken over: cluster ${prefix} runs with ${settings}; declare that, then run this again`,
+  );
+}
+
+/** `present` with another certificate. Until all containers have that, its CA and the former ones are trusted. */
+export function withIdentity(present: TlsState | undefined, identity: Identity): TlsState {
+  const { certificate, key, authority, authorityKey } = identity;
+  const { links, clients } = present ?? stages[0];
+  const isMixed = present !== undefined && links !== 'off' && trustedBy(present) !== authority;
+  return {
+    certificate,
+    key,
+    authority,
+    authorityKey,
+    links,
+    clients,
+    ...(isMixed && { formerAuthorities: trustedBy(present) }),
+  };
+}
+
+/**
+ * Sends `state` to the running companions and to `servers`. The companions come first, because they must trust a CA
+ * before a server uses it.
+ *
+ * @param isPartial some servers are left out, so former CAs stay trusted
+ * @returns what they all have now
+ */
+export async function spread(
+  state: TlsState,
+  { prefix, servers, isPartial = false }: { prefix: string; servers: readonly string[]; isPartial?: boolean },
+  tools: SendTools,
+): Promise<TlsState> {
+  // first: the only copy of a CA's key must never be on a server that can be lost. `off` is true only afterwards
+  if (state.links !== 'off') writeTls(prefix, state);
+  const objects = await answeringObjects(prefix, tools.docker);
+  await sendToCompanions(objects, state, tools);
+  await sendToServers(servers, state, tools.docker);
+  const settled = isPartial ? state : { ...state, formerAuthorities: undefined };
+  if (settled.formerAuthorities !== state.formerAuthorities) await sendToCompanions(objects, settled, tools);
+  writeTls(prefix, settled);
+  return settled;
+}
+
+function declaredStage(tls: DeclaredTls | undefined): number {
+  return tls === undefined ? 0 : stageOf({ links: 'require', clients: tls.required ? 'require' : 'allow' });
+}
+
+function serversOf({ nodes }: HookCluster): string[] {
+  return nodes.map(({ container }) => container);
+}
+
+/**
+ * The user's certificate, or one of the cluster's CA. A CA is made only if neither `present` nor `archive` has one.
+ *
+ * @returns undefined if TLS is off and stays so
+ */
+async function wantedIdentity(
+  cluster: HookCluster,
+  { present, archive }: { readonly present: TlsState | undefined; readonly archive?: Archive | undefined },
+  docker: Docker,
+): Promise<Identity | undefined> {
+  const { tls } = cluster;
+  if (tls === undefined) return present?.links === 'off' ? undefined : present;
+  const users = usersIdentity(tls, present);
+  if (users !== undefined) return users;
+  const known = [signerOf(present) ?? [], archive === undefined ? [] : await archived(archive, cluster, docker)].flat();
+  const signer = newestOf(known, ({ authority }) => authority);
+  if (present !== undefined && present.authority === signer?.authority && isCurrent(present, tls)) return present;
+  return issueCertificate(
+    { prefix: cluster.prefix, names: tls.names, signer },
+    cluster.server.image,
+    docker.engines[0],
+  );
+}
+
+function isCurrent({ certificate }: Identity, { names }: DeclaredTls): boolean {
+  const leaf = firstIn(certificate);
+  const hasTheNames = namesMissing(leaf, names).length === 0 && namesOf(leaf).length === names.length;
+  return hasTheNames && validityOf(leaf).to > Date.now() + warningDays * dayMs;
+}
+
+async function archived(archive: Archive, cluster: HookCluster, docker: Docker): Promise<Authority[]> {
+  // imported lazily: it brings the libraries that read times
+  const { askStore } = await import('../backups/restore-source.js');
+  return authoritiesIn(await askStore('list-passwords', archive, cluster, docker));
+}
+
+async function awaitHealth({ look, clock }: TlsTools, progress: (line: string) => void): Promise<void> {
+  const probe = async () => {
+    const view = await look();
+    const problems = view === undefined ? ['no container of the cluster is left'] : problemsOfMembers(view);
+    return problems.length === 0 ? found(true) : notYet(problems.join('; '));
+  };
+  const fix = `see ${commandName('logs')}, then deploy again: it resumes from here`;
+  await waitUntil('the servers to work together', probe, { deadline: healthyDeadline, fix, clock, progress });
+}

@@ -1,0 +1,61 @@
+/** Gives a running cluster a new key and certificate for the same names. */
+import { commandName } from '../../../base/commands.mjs';
+import { machineName } from '../../../cluster/hosts.js';
+import { firstIn, namesOf } from '../../lib/certificates.js';
+import { UserError } from '../../lib/errors.js';
+import type { Report } from '../../lib/report.js';
+import { isInForce, type TlsState } from '../../lib/tls-state.js';
+import { answeringObjects, containersOf } from '../../access/docker.js';
+import { copyTls } from '../../access/server-tls.js';
+import { spread, withIdentity } from './apply.js';
+import { issueCertificate, signerOf } from './issue.js';
+import type { SendTools } from './send.js';
+
+export interface Rotated {
+  readonly state: TlsState;
+  /** The servers' image. */
+  readonly image: string;
+  /** The containers that do not run and the machines that do not answer. They keep the former certificate. */
+  readonly missed: readonly string[];
+}
+
+/**
+ * @param newAuthority also makes a new CA, which needs every container running
+ * @throws UserError; the certificates that are in use then all work
+ */
+export async function rotateTls(
+  prefix: string,
+  { newAuthority }: { readonly newAuthority: boolean },
+  tools: SendTools & { readonly report: Report },
+): Promise<Rotated> {
+  const { docker, report } = tools;
+  const objects = await answeringObjects(prefix, docker);
+  const running = objects.containers.filter(({ status }) => status === 'running');
+  const [first] = running;
+  if (first?.image === undefined)
+    throw new UserError(`no server of cluster ${prefix} runs; run ${commandName('start')}`);
+  const { container, image } = first;
+  const servers = running.map((server) => server.container);
+  const { state: present, silent } = await copyTls(prefix, docker, { servers });
+  if (silent.length > 0) throw new UserError(`nothing was changed: ${silent.join('; ')}; see ${commandName('status')}`);
+  if (!isInForce(present)) throw new UserError(`cluster ${prefix} has no TLS; set tls to true, then deploy`);
+  const signer = signerOf(present);
+  if (signer === undefined)
+    throw new UserError(`cluster ${prefix} has a certificate of yours; replace the files that tls names, then deploy`);
+  const missed = [
+    ...containersOf(objects).flatMap((one) => (one.status === 'running' ? [] : one.container)),
+    ...(objects.machines ?? []).filter((one) => one.state !== 'lost' && one.problem !== undefined).map(machineName),
+  ];
+  if (newAuthority && missed.length > 0) {
+    const fix = `see ${commandName('status')}`;
+    throw new UserError(`nothing was changed: a new CA has to reach ${missed.join(', ')}, too; ${fix}`);
+  }
+  const order = { prefix, names: namesOf(firstIn(present.certificate)), signer: newAuthority ? undefined : signer };
+  const identity = await report.step('a certificate is issued', async () =>
+    issueCertificate(order, image, docker.engineOf(container)),
+  );
+  const state = await report.step('the servers and poolers show it to new connections', async () =>
+    spread(withIdentity(present, identity), { prefix, servers, isPartial: missed.length > 0 }, tools),
+  );
+  return { state, image, missed };
+}

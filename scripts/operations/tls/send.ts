@@ -1,0 +1,92 @@
+/** Sends TLS to a cluster's containers. No session of a client ends for it. */
+import type { Companion } from '../../../cluster/image-tag.js';
+import { firstIn } from '../../lib/certificates.js';
+import type { Clock } from '../../lib/clock.js';
+import { UserError } from '../../lib/errors.js';
+import { exporterLines, isInForce, poolerLines, readTls, serverLines, type TlsState } from '../../lib/tls-state.js';
+import { found, notYet, waitUntil } from '../../lib/wait.js';
+import type { ClusterObjects, Docker, Pooler } from '../../access/docker.js';
+import type { DockerOutcome } from '../../access/docker-errors.js';
+import { dockerOn } from '../../access/engine.js';
+import { servedCertificate } from '../../access/served-certificate.js';
+import { findTls } from '../../access/server-tls.js';
+
+export interface SendTools {
+  readonly docker: Docker;
+  readonly clock: Clock;
+}
+
+const deadlines = { server: 60_000, companion: 20_000, handshake: 5_000, served: 30_000 };
+
+/** Gives a new or emptied server what the others have. Call it before `configure`, which starts the clone. */
+export async function sendTls(container: string, docker: Docker): Promise<void> {
+  const state = readTls(container.replace(/-(primary|replica\d)$/, ''));
+  if (state !== undefined && state.links !== 'off') await sendToServers([container], state, docker);
+}
+
+/** One after the other: a standby connects again when its WAL gets TLS, and commits need the others meanwhile. */
+export async function sendToServers(servers: readonly string[], state: TlsState, docker: Docker): Promise<void> {
+  for (const server of servers) {
+    const options = { input: serverLines(state), deadline: deadlines.server };
+    expectSent(server, await docker.exec(server, ['pgraft-node', 'tls'], options), docker);
+  }
+}
+
+/** Gives companions what the servers have now. Call it before `configure`, so that they serve nobody without. */
+export async function sendCompanionTls(
+  companion: Companion,
+  containers: readonly string[],
+  { prefix, docker }: { readonly prefix: string; readonly docker: Docker },
+): Promise<void> {
+  const { state } = await findTls(prefix, docker);
+  if (state === undefined) return;
+  for (const container of containers) expectSent(container, await send(companion, container, state, docker), docker);
+}
+
+/** Returns when each running pooler shows its clients the new state. @throws UserError */
+export async function sendToCompanions(objects: ClusterObjects, state: TlsState, tools: SendTools): Promise<void> {
+  const { poolers = [], exporter, exporters = exporter === undefined ? [] : [exporter] } = objects;
+  const runs = ({ status }: { readonly status: string }) => status === 'running';
+  await Promise.all([
+    ...poolers.filter(runs).map(async (pooler) => sendToPooler(pooler, state, tools)),
+    ...exporters.filter(runs).map(async ({ container }) => {
+      const outcome = await send('exporter', container, state, tools.docker);
+      if (!isReplaced(outcome)) expectSent(container, outcome, tools.docker);
+    }),
+  ]);
+}
+
+async function sendToPooler({ container, postgres }: Pooler, state: TlsState, { docker, clock }: SendTools) {
+  const wanted = isInForce(state) ? firstIn(state.certificate).fingerprint256 : undefined;
+  // sent at each attempt, because the hook that configures a new pooler may send an earlier state meanwhile
+  const probe = async () => {
+    const outcome = await send('pooler', container, state, docker);
+    if (isReplaced(outcome)) return found(true);
+    expectSent(container, outcome, docker);
+    if (!outcome.stdout.includes('reloads') || postgres === undefined) return found(true);
+    const served = await servedCertificate(docker.engineOf(container), postgres, deadlines.handshake);
+    return served?.fingerprint256 === wanted ? found(true) : notYet('PgBouncer has not reloaded');
+  };
+  const fix = fixAt(container, docker);
+  await waitUntil(`${container} to take its TLS settings`, probe, { deadline: deadlines.served, fix, clock });
+}
+
+async function send(companion: Companion, container: string, state: TlsState, docker: Docker): Promise<DockerOutcome> {
+  const input = companion === 'pooler' ? poolerLines(state) : exporterLines(state);
+  return docker.exec(container, [`pgraft-${companion}`, 'tls'], { input, deadline: deadlines.companion });
+}
+
+/** Terraform replaces companions beside our hooks, those of versions without TLS always. Its successor is sent all. */
+function isReplaced({ failure, problem }: DockerOutcome): boolean {
+  return failure === 'absent' || failure === 'stopped' || problem.includes("unknown command 'tls'");
+}
+
+function expectSent(container: string, { ok, problem }: DockerOutcome, docker: Docker): void {
+  if (ok) return;
+  const cause = problem.replace(/^pgraft-\w+: /, '');
+  throw new UserError(`${container} did not take its TLS settings: ${cause}; ${fixAt(container, docker)}`);
+}
+
+function fixAt(container: string, docker: Docker): string {
+  return `see ${dockerOn(docker.engineOf(container))} logs ${container}, then run this again: it resumes from here`;
+}

@@ -1,0 +1,130 @@
+/** Status of TLS: when the certificates expire, and whether each server and pooler shows one that clients accept. */
+import type { X509Certificate } from 'node:crypto';
+import { commandName } from '../../base/commands.mjs';
+import { certificatesIn, dayMs, dayOf, firstIn, pathToRoot, validityOf, warningDays } from '../lib/certificates.js';
+import { messageOf } from '../lib/errors.js';
+import { isInForce, trustedBy, type TlsState } from '../lib/tls-state.js';
+import type { ClusterObjects, Docker } from '../access/docker.js';
+import { servedCertificate } from '../access/served-certificate.js';
+import { findTls, mayHaveTls } from '../access/server-tls.js';
+import type { ClusterView } from '../access/view.js';
+
+export interface TlsView {
+  /** Clients without TLS are refused. */
+  readonly required: boolean;
+  /** Whose CA has issued the certificate. */
+  readonly issuer: 'cluster' | 'user';
+  /** ISO 8601. Of several above the certificate, the CA that expires first. */
+  readonly expires: { readonly certificate: string; readonly authority?: string };
+  /** The servers and poolers that answer, and are not known to show that certificate. */
+  readonly deviations: readonly Deviation[];
+}
+
+interface Deviation {
+  readonly container: string;
+  /** `former`: another one that clients accept. `rejected`: none, an expired one, or one of another CA. */
+  readonly shows: 'former' | 'rejected' | 'unknown';
+  /** Why it is unknown. */
+  readonly problem?: string;
+}
+
+/** Milliseconds for each step. */
+const deadline = 5_000;
+
+/** Undefined without TLS. */
+export async function readTlsView(
+  docker: Docker,
+  { poolers = [] }: Pick<ClusterObjects, 'poolers'>,
+  view: ClusterView,
+): Promise<TlsView | undefined> {
+  const servers = view.nodes.filter(({ postgres }) => postgres.accepting);
+  const endpoints = servers.flatMap(({ endpoint }) => endpoint ?? []);
+  if (!(await mayHaveTls(view.prefix, docker, endpoints))) return undefined;
+  const { state } = await findTls(view.prefix, docker, { servers: servers.map((one) => one.container), deadline });
+  if (!isInForce(state)) return undefined;
+  // one that does not work is reported as that
+  const works = (name: string) => view.poolers?.some((one) => one.container === name && one.to.length > 0) === true;
+  const asked = [
+    ...servers,
+    ...poolers.filter(({ container }) => works(container)).map((one) => ({ ...one, endpoint: one.postgres })),
+  ].map(async ({ container, endpoint }): Promise<Deviation[]> => {
+    if (endpoint === undefined) return [];
+    try {
+      const shows = judge(await servedCertificate(docker.engineOf(container), endpoint, deadline), state, view);
+      return shows === undefined ? [] : [{ container, shows }];
+    } catch (error) {
+      return [{ container, shows: 'unknown', problem: messageOf(error) }];
+    }
+  });
+  const leaf = firstIn(state.certificate);
+  const above = (pathOf(leaf, state) ?? []).slice(1).map((one) => validityOf(one).to);
+  return {
+    required: state.clients === 'require',
+    issuer: state.authorityKey === undefined ? 'user' : 'cluster',
+    expires: {
+      certificate: new Date(validityOf(leaf).to).toISOString(),
+      ...(above.length > 0 && { authority: new Date(Math.min(...above)).toISOString() }),
+    },
+    deviations: (await Promise.all(asked)).flat(),
+  };
+}
+
+function pathOf(leaf: X509Certificate, state: TlsState): X509Certificate[] | undefined {
+  return pathToRoot(leaf, certificatesIn(state.certificate), certificatesIn(trustedBy(state)));
+}
+
+function judge(served: X509Certificate | undefined, state: TlsState, { takenAt }: ClusterView) {
+  if (served === undefined) return 'rejected';
+  if (served.raw.equals(firstIn(state.certificate).raw)) return undefined;
+  return pathOf(served, state) !== undefined && validityOf(served).to > Date.parse(takenAt) ? 'former' : 'rejected';
+}
+
+/** The TLS block of the status page. Pure. */
+export function tlsLines({ required, issuer, expires }: TlsView): string[] {
+  const day = (time: string) => dayOf(Date.parse(time));
+  const authority = expires.authority === undefined ? '' : `, its CA until ${day(expires.authority)}`;
+  return [
+    `Clients     : ${required ? 'TLS is required' : 'TLS is offered; requireTls would refuse those without'}`,
+    `Certificate : ${issuer === 'user' ? 'yours' : "the cluster's"}, valid until ${day(expires.certificate)}${authority}`,
+  ];
+}
+
+/** What makes clients that verify the certificate fail now. Pure. */
+export function tlsProblems(view: ClusterView): string[] {
+  const rejected = (view.tls?.deviations ?? []).filter(({ shows }) => shows === 'rejected');
+  return [
+    ...expiries(view)
+      .filter(({ left }) => left <= 0)
+      .map(({ what, day, fix }) => `${what} expired on ${day}, and clients that verify it cannot connect; ${fix}`),
+    ...rejected.map(({ container }) => `${container} shows no certificate that clients accept; ${resend}`),
+  ];
+}
+
+/** Pure. */
+export function tlsRemarks(view: ClusterView): string[] {
+  return [
+    ...expiries(view)
+      .filter(({ left }) => left > 0 && left <= warningDays * dayMs)
+      .map(({ what, day, fix }) => `${what} expires on ${day}, and clients that verify it fail from then on; ${fix}`),
+    ...(view.tls?.deviations ?? []).flatMap(({ container, shows, problem = '' }) => {
+      if (shows === 'unknown') return `${container}: could not check its certificate: ${problem}`;
+      return shows === 'former' ? `${container} shows a former certificate; ${resend}` : [];
+    }),
+  ];
+}
+
+const resend = `${commandName('start')} sends it the cluster's`;
+
+function expiries({ tls, takenAt }: ClusterView) {
+  if (tls === undefined) return [];
+  const kinds = [
+    { time: tls.expires.certificate, what: 'the TLS certificate', options: [] },
+    { time: tls.expires.authority, what: 'the CA of the TLS certificate', options: ['--new-ca'] },
+  ];
+  return kinds.flatMap(({ time, what, options }) => {
+    if (time === undefined) return [];
+    const own = `${commandName('rotate-tls', ...options)} replaces it`;
+    const fix = tls.issuer === 'user' ? 'replace the files that tls names, then deploy' : own;
+    return [{ what, fix, day: dayOf(Date.parse(time)), left: Date.parse(time) - Date.parse(takenAt) }];
+  });
+}

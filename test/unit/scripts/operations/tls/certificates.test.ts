@@ -1,0 +1,129 @@
+import { execFileSync } from 'node:child_process';
+import { createPrivateKey } from 'node:crypto';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { openDocker } from '../../../../../scripts/access/docker.js';
+import { openEngines } from '../../../../../scripts/access/engines.js';
+import type { Archive } from '../../../../../scripts/lib/archives.js';
+import { dayMs, firstIn, namesMissing, validityOf } from '../../../../../scripts/lib/certificates.js';
+import { readServerLines, writeTls } from '../../../../../scripts/lib/tls-state.js';
+import { prepareTls } from '../../../../../scripts/operations/tls/apply.js';
+import { authoritiesIn, authorityLines } from '../../../../../scripts/operations/tls/stored-authority.js';
+import { tryTls } from '../../../../../scripts/operations/tls/users-certificate.js';
+import { companyCertificate, issued, shellEngine, writeIdentity } from '../../../../support/certificates.js';
+import { declared, newHome, World } from './world.js';
+
+const { askStore } = vi.hoisted(() => ({ askStore: vi.fn() }));
+vi.mock('../../../../../scripts/operations/backups/restore-source.js', () => ({ askStore }));
+
+const printed = ['127.0.0.1', 'pgraft-primary', 'pgraft-replica1', 'pgraft-replica2', 'pgraft-ro', 'pgraft-rw'];
+let home: string;
+
+beforeEach(() => {
+  home = newHome();
+});
+
+describe('an issued certificate', () => {
+  it("passes OpenSSL's strict check under each name, also with the longest prefix", async () => {
+    const names = ['db_1.example.com', '*.pool.example.com', '10.0.0.1', '::1'];
+    const identity = await issued({ names, prefix: 'p'.repeat(54) });
+    const { certificate, ca } = writeIdentity(home, identity);
+    const strict = ['verify', '-x509_strict', '-purpose', 'sslserver', '-verify_ip', '::1', '-CAfile', ca, certificate];
+    expect(execFileSync('openssl', strict, { encoding: 'utf8' })).toContain('OK');
+    expect(namesMissing(firstIn(identity.certificate), [...names, 'other', '10.0.0.2'])).toEqual(['other', '10.0.0.2']);
+  });
+
+  it('begins before now and lasts two years, its CA twenty', async () => {
+    const now = Date.UTC(2040, 0, 1);
+    const { certificate, authority } = await issued({ now });
+    expect(validityOf(firstIn(certificate))).toEqual({ from: now - 3_600_000, to: now + 730 * dayMs });
+    expect(validityOf(firstIn(authority)).to).toBe(Date.UTC(2060, 0, 1));
+  });
+
+  it("is refused with OpenSSL's reason if the CA's key is another's", async () => {
+    const signer = { authority: (await issued()).authority, authorityKey: (await issued()).authorityKey };
+    await expect(issued({ signer })).rejects.toThrow(/no certificate was issued: .*match/);
+  });
+});
+
+describe('the CA in an archive', () => {
+  it('is skipped if it is damaged', async () => {
+    const [one, other] = [await issued(), await issued()];
+    const [line = ''] = authorityLines(one);
+    const damaged = [line.slice(0, 500), ...authorityLines({ ...one, authorityKey: other.authorityKey }), 'password'];
+    expect(authoritiesIn([...damaged, line])).toEqual([{ authority: one.authority, authorityKey: one.authorityKey }]);
+  });
+
+  it('signs the certificate of a restored cluster: the newest, if there are several', async () => {
+    const aged = async (days: number) => issued({ now: Date.now() - days * dayMs });
+    const [older, newer] = [await aged(20), await aged(10)];
+    askStore.mockResolvedValue(['password', ...[older, newer, older].flatMap(authorityLines)]);
+    const world = new World(false);
+    await prepareTls(declared({ tls: true }), {} as Archive, world.tools);
+    expect(world.state()?.authority).toBe(newer.authority);
+    expect(firstIn(world.state()?.certificate ?? '').verify(firstIn(newer.authority).publicKey)).toBe(true);
+  });
+});
+
+describe("a user's certificate", () => {
+  /** @param complaint of PostgreSQL's trial */
+  async function tried(tls: object, complaint?: string, settings: object = {}) {
+    const inputs: string[] = [];
+    const engine = shellEngine({
+      run: (_, { input = '' }) => {
+        inputs.push(input);
+        const stderr = complaint === undefined ? '' : `pgraft-node: ${complaint}`;
+        return Promise.resolve({ exitCode: stderr === '' ? 0 : 1, signal: null, stdout: '', stderr, duration: 1 });
+      },
+    });
+    const findings = await tryTls(declared({ tls, ...settings }), { docker: openDocker(openEngines(engine)) });
+    return { ...findings, sent: inputs.map(readServerLines) };
+  }
+  const company = () =>
+    companyCertificate(
+      home,
+      printed.map((name) => `${name.startsWith('127') ? 'IP' : 'DNS'}:${name}`),
+    );
+
+  it('is tried in PostgreSQL with its chain, whose complaint refuses the deploy', async () => {
+    const files = company();
+    const chain = readFileSync(files.certificate, 'utf8');
+    // as in a file for a web server
+    appendFileSync(files.certificate, readFileSync(files.key));
+    expect(await tried(files)).toMatchObject({ refusals: [], sent: [{ certificate: chain }] });
+    expect((await tried(files, 'it is signed with ED25519')).refusals).toEqual([
+      `tls "certificate" = "${files.certificate}": it is signed with ED25519`,
+    ]);
+  });
+
+  it('is refused, before any trial, with the file and the cause', async () => {
+    const files = company();
+    const file = (name: string) => join(home, name);
+    const locked = { type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase: 'secret' } as const;
+    writeFileSync(file('locked.key'), createPrivateKey(readFileSync(files.key)).export(locked));
+    const mistakes: [object, RegExp][] = [
+      [{ names: ['db.example.com'] }, /"certificate" = .*names lack db.example.com, by which/],
+      [{ certificate: file('leaf.crt') }, /"ca" = .*no root certificate that vouches/],
+      [{ ca: file('intermediate.crt') }, /"ca" = .*no root certificate that vouches/],
+      [{ certificate: files.key }, /"certificate" = .*no readable certificate/],
+      [{ key: file('root.key') }, /"key" = .*not the key of the first certificate/],
+      [{ key: file('locked.key') }, /"key" = .*without a passphrase/],
+      [{ key: file('absent.key') }, /"key" = .*cannot be read \(ENOENT\)/],
+    ];
+    for (const [change, cause] of mistakes)
+      expect(await tried({ ...files, ...change })).toMatchObject({
+        refusals: [expect.stringMatching(cause)],
+        sent: [],
+      });
+    expect((await tried(files, undefined, { nodes: 4 })).refusals[0]).toContain('names lack pgraft-replica3,');
+  });
+
+  it('is refused if it has expired, unless the servers have it already', async () => {
+    const expired = await issued({ names: printed, now: Date.now() - 731 * dayMs });
+    const files = writeIdentity(home, expired);
+    expect((await tried(files)).refusals[0]).toMatch(/is valid only from .* so clients would reject it/);
+    writeTls('pgraft', { ...expired, authorityKey: undefined, links: 'require', clients: 'allow' });
+    expect(await tried(files)).toMatchObject({ refusals: [], sent: [] });
+  });
+});
