@@ -236,13 +236,6 @@ export function removalCommands(objects: readonly Pick<NamedObject, 'kind' | 'na
   );
 }
 
-/** The engine that has `object`. Its name does not tell: every machine has a network of the same name. */
-export function engineOfObject(docker: Engines, { name, machine }: Pick<NamedObject, 'name' | 'machine'>): Engine {
-  return (
-    docker.engines.find((engine) => machine !== undefined && engine.machine?.id === machine.id) ?? docker.engineOf(name)
-  );
-}
-
 /** Parse the host ports of docker's Ports column: `127.0.0.1:5432->5432/tcp, 0.0.0.0:7001-7002->7001-7002/tcp`. */
 export function publishedPorts(text: string): number[] {
   return [...text.matchAll(/:(\d+)(?:-(\d+))?->/g)].flatMap(([, first, last]) => {
