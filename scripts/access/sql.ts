@@ -280,7 +280,7 @@ function needsTls(error: unknown): boolean {
 }
 
 /** A socket for logInOn(). It is connecting already, so pg's own call of connect() does nothing. */
-function streamTo(endpoint: Endpoint, engine: Engine): Duplex {
+export function streamTo(endpoint: Endpoint, engine: Engine): Duplex {
   const socket = engine.connect(endpoint);
   return Object.assign(socket, { connect: () => socket });
 }

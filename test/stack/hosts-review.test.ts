@@ -62,7 +62,7 @@ describe('the review of a cluster with hosts', () => {
     const states: States = { ...three, 3: 'lost', 4: 'active' };
     const result = reviewed(states, withSilentMachine(viewOn(states), 3));
     expect(result).toMatchObject({ level: 'careful', outcome: 'succeeds', dangers: [], poolers: null });
-    expect(result.verdict).toBe('removes pgraft-replica2 and adds pgraft-replica3; the servers that stay keep the data, and no write has to wait.');
+    expect(result.verdict).toBe('removes pgraft-replica2 and adds pgraft-replica3, and replaces the TLS certificate; the servers that stay keep the data, and no write has to wait.');
     expect(result.cares.join('\n')).toMatch(/gives up machine 3 .*wipe it[^]*Until pgraft-replica3 has joined, no server may fail/);
     expect(reviewText(result)).not.toMatch(/deleted|network is/);
   });

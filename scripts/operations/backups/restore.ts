@@ -105,7 +105,7 @@ export async function prepareRestore(
   // a lost cluster of that name may still be on record, and the new one must not write to its archive
   closeArchives(as);
   // a certificate of the user's does not name the new cluster's containers
-  const tls = as !== prefix && settings.tls?.certificate !== undefined && { tls: true };
+  const tls = as !== prefix && settings.tls?.certificate !== undefined && { tls: {} };
   rememberSettings(as, { ...inherited, ...ports.settings, ...tls });
   changeRecord(as, { unfinished: true, restore: undefined, hosts: settings.hosts });
   try {
