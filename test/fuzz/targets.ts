@@ -20,6 +20,7 @@ const longest: Readonly<Record<string, number>> = {
   raft_stream: 1_024,
   settings: 1_024,
   rejoin_file: 1_024,
+  tls: 600,
   state_files: 300,
   promised_file: 300,
 };

@@ -12,9 +12,9 @@ DATA_OBJS = $(filter-out tools/layout.o,$(TOOLS_OBJS)) $(filter core/%,$(MEMBER_
 PGRAFT_VERSION := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" pgraft.control)
 
 # Declarations after statements are C99; PostgreSQL's own style warns of them.
-PG_CPPFLAGS = -I. -DPGRAFT_VERSION='"$(PGRAFT_VERSION)"' $(shell pkg-config --cflags raft libuv)
+PG_CPPFLAGS = -I. -DPGRAFT_VERSION='"$(PGRAFT_VERSION)"' $(shell pkg-config --cflags raft libuv openssl)
 PG_CFLAGS = -std=gnu11 -Wall -Wextra -Werror -Wno-declaration-after-statement -Wno-unused-parameter
-SHLIB_LINK = $(shell pkg-config --libs raft libuv)
+SHLIB_LINK = $(shell pkg-config --libs raft libuv openssl)
 PROGRAMS = pgraft-voter pgraft-data
 OWNED_SETTINGS = server/owned_settings_list.h
 PAGE = net/health/page_text.h

@@ -71,10 +71,19 @@ TEST(nine_nodes_are_taken_and_the_tenth_is_refused)
 TEST(a_piece_that_is_no_name_and_address_is_refused)
 {
 	check_refused("a=h:1,b", "\"b\" has no \"=\": expected name=host:port");
-	check_refused("a=h:1,,b=h:2", "node 2 is empty: expected name=host:port between the commas");
-	check_refused("a=h:1,", "node 2 is empty: expected name=host:port between the commas");
-	check_refused(",a=h:1", "node 1 is empty: expected name=host:port between the commas");
-	check_refused("a=h:1, ", "node 2 is empty: expected name=host:port between the commas");
+	check_refused(", ,", "there are only commas: expected name=host:port between them");
+}
+
+TEST(an_empty_place_skips_an_id)
+{
+	CHECK(pgraft_spec_parse(",b=h:2, ,d=h:4,,", &spec, err, sizeof(err)));
+	CHECK_INT(spec.n, 4);
+	CHECK_TEXT(spec.nodes[0].name, "");
+	CHECK_TEXT(spec.nodes[1].name, "b");
+	CHECK_TEXT(spec.nodes[2].name, "");
+	CHECK_TEXT(spec.nodes[3].address, "h:4");
+	CHECK(pgraft_spec_parse(",,,,,,,,i=h:9", &spec, err, sizeof(err)));
+	check_refused(",,,,,,,,,j=h:10", "\"j=h:10\" is one too many: at most 9 nodes");
 }
 
 TEST(a_bad_name_is_refused)

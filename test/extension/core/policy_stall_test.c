@@ -150,7 +150,7 @@ TEST(any_voter_is_promoted_after_more_failed_promotions_than_the_state_keeps)
 	after_first_promotion();
 	for (uint64_t failed = 2; failed < term; failed++)
 		CHECK(apply_intent(&state, failed, 2));
-	CHECK(pgraft_may_campaign(&state, 2));
+	CHECK(pgraft_may_campaign(&state, 2, 1));
 	CHECK_DECISION(leader(2, term), PGRAFT_COMMIT_INTENT, 2, term);
 }
 

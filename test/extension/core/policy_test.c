@@ -7,13 +7,14 @@
 
 #include "policy_view.h"
 
-TEST(before_the_first_record_only_node_1_may_stand)
+TEST(before_the_first_record_only_the_lowest_voter_may_stand)
 {
 	pgraft_state_init(&state);
-	CHECK(pgraft_may_campaign(&state, 1));
-	CHECK(!pgraft_may_campaign(&state, 2));
+	CHECK(pgraft_may_campaign(&state, 1, 1));
+	CHECK(pgraft_may_campaign(&state, 2, 2));
+	CHECK(!pgraft_may_campaign(&state, 2, 1));
 	CHECK(apply_promotion(&state, 1, 1, 2));
-	CHECK(pgraft_may_campaign(&state, 2));
+	CHECK(pgraft_may_campaign(&state, 2, 1));
 }
 
 TEST(before_the_first_record_a_leader_that_is_not_node_1_transfers_to_it)
@@ -21,6 +22,17 @@ TEST(before_the_first_record_a_leader_that_is_not_node_1_transfers_to_it)
 	pgraft_state_init(&state);
 	CHECK_DECISION(leader(2, 1), PGRAFT_TRANSFER, 1, 1);
 	CHECK_DECISION(leader(1, 1), PGRAFT_COMMIT_INTENT, 1, 1);
+}
+
+TEST(without_a_node_1_the_lowest_voter_promotes_first)
+{
+	PgraftView view = leader(3, 1);
+
+	pgraft_state_init(&state);
+	voters[0].node_id = 5;
+	CHECK_DECISION(view, PGRAFT_TRANSFER, 2, 1);
+	view.self = 2;
+	CHECK_DECISION(view, PGRAFT_COMMIT_INTENT, 2, 1);
 }
 
 TEST(S2_a_newer_term_freezes_a_follower_and_a_leader_alike)

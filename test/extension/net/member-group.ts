@@ -41,6 +41,10 @@ export interface MemberStatus {
   readonly refused: number;
   readonly silent: number;
   readonly keys: readonly string[];
+  /** Its step of TLS, and how many of its streams are in plain text and with TLS. */
+  readonly links: string;
+  readonly plain: number;
+  readonly tunnels: number;
   readonly last: number;
   readonly commit: number;
   readonly applied: number;

@@ -7,11 +7,13 @@ import { docker } from '../../support/node-container.js';
 import { ensureObjects } from './objects/image.js';
 
 const tests = fileURLToPath(new URL('..', import.meta.url));
+/** The image's context lacks it, and a test shares its support. */
+const fuzz = fileURLToPath(new URL('../../../images/server/pgraft/fuzz', import.meta.url));
 const compileDeadline = 2 * 60_000;
 
 /** Starts a container and builds /tmp/<program> from core/, net/ and <program>.c, with the sanitizers. */
 export function openContainer(container: string, program: string): void {
-  const mount = ['--volume', `${tests}:/tests:ro`];
+  const mount = ['--volume', `${tests}:/tests:ro`, '--volume', `${fuzz}:/images/server/pgraft/fuzz:ro`];
   docker(['run', '--detach', '--init', '--name', container, ...mount, ensureObjects(), 'sleep', 'infinity']);
   try {
     docker(['exec', container, 'sh', '-c', compile(program)], '', compileDeadline);
@@ -23,7 +25,7 @@ export function openContainer(container: string, program: string): void {
 
 function compile(program: string): string {
   const sources = [program, 'hanging_resolver', 'slow_disk'].map((name) => `/tests/net/${name}.c`);
-  return `gcc $CFLAGS -I/tests/core ${sources.join(' ')} /objects/*.o $(pkg-config --cflags --libs raft libuv) -o /tmp/${program}`;
+  return `gcc $CFLAGS -I/tests/core ${sources.join(' ')} /objects/*.o $(pkg-config --cflags --libs raft libuv openssl) -o /tmp/${program}`;
 }
 
 export class MemberProcess<Status> {

@@ -18,9 +18,11 @@
  *	  cut <id>					end the peer connections with it, at this end, while both live
  *	  misjudge <id>				take it, the leader, for dead
  *	  keys <letter> [letter]	prove and accept the key, or two, of these letters from now on
+ *	  links <word>				write the links file, and reload it
  *
  * Node i listens on port 7000 + i of the loopback address.  Without an initial cluster (0 members) it waits to be added.  It begins with the keys
- * of the letters in the variable MEMBER_KEYS, or with that of "k".
+ * of the letters in the variable MEMBER_KEYS, or with that of "k", and with the links in MEMBER_LINKS.  With WITHOUT_NODE_1, the
+ * initial cluster's first place is empty, and node 1 waits to be added.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -181,9 +183,26 @@ print_detection(void)
 		   (unsigned long long) counters->longest_leader_silence_ms);
 }
 
+/* Counts established streams by their handles: TCP with a peer is plain, and a pipe is a tunnel's. */
+static void
+count_stream(uv_handle_t *handle, void *arg)
+{
+	int *counts = arg;
+	struct sockaddr_in remote;
+
+	if ((handle->type == UV_TCP || handle->type == UV_NAMED_PIPE) && !uv_is_closing(handle) &&
+		pgraft_stream_remote((uv_stream_t *) handle, &remote))
+		counts[handle->type == UV_NAMED_PIPE]++;
+}
+
 static void
 print_connections(void)
 {
+	int counts[2] = {0, 0};
+
+	if (pgraft_peers.config.loop != NULL)
+		uv_walk(pgraft_peers.config.loop, count_stream, counts);
+	printf("\"links\":\"%s\",\"plain\":%d,\"tunnels\":%d,", pgraft_links_name(status.links), counts[0], counts[1]);
 	printf("\"refused\":%llu,\"silent\":%llu,\"keys\":[", (unsigned long long) status.counters.greetings_refused,
 		   (unsigned long long) status.counters.connections_silent);
 	for (int i = 0; i < status.n_keys; i++)
@@ -332,6 +351,22 @@ use_keys(const char *letters)
 }
 
 static void
+write_links(const char *path, const char *word)
+{
+	char text[64];
+
+	if (pgraft_write_unsynced(path, text, (size_t) snprintf(text, sizeof text, "%s\n", word)) != 0)
+		fatal("could not write the links file");
+}
+
+static void
+use_links(const char *word)
+{
+	write_links(pgraft_config->links_file, word);
+	pgraft_consensus_reload_links();
+}
+
+static void
 obey(const char *command)
 {
 	unsigned long long term;
@@ -351,6 +386,8 @@ obey(const char *command)
 		serving_term = 0;
 	else if (strncmp(command, "keys ", 5) == 0)
 		use_keys(command + 5);
+	else if (strncmp(command, "links ", 6) == 0)
+		use_links(command + 6);
 	else if (sscanf(command, "report %llu %llu %d", &term, &end_lsn, &n_entries) >= 2)
 		report(term, end_lsn, n_entries);
 	else if (sscanf(command, "invite %d %llu %32s", &node_id, &index, word) == 3)
@@ -373,6 +410,10 @@ configure(PgraftConsensusConfig *config, char **args)
 	snprintf(config->self.incarnation, sizeof config->self.incarnation, "%032d", config->self.node_id);
 	snprintf(config->data_dir, sizeof config->data_dir, "%s", args[2]);
 	configure_loopback(config, atoi(args[3]));
+	if (getenv("WITHOUT_NODE_1") != NULL)
+		memset(&config->initial_cluster.nodes[0], 0, sizeof config->initial_cluster.nodes[0]);
+	if (getenv("WITHOUT_NODE_1") != NULL && config->self.node_id == 1)
+		config->initial_cluster.n = 0;
 	if (getenv("MEMBER_KEYS") != NULL)
 		set_keys(&config->keys, getenv("MEMBER_KEYS"));
 	config->election_timeout_ms = (unsigned) atoi(args[4]);
@@ -412,6 +453,11 @@ main(int n_args, char **args)
 		give_token(config.data_dir);
 	else if (pgraft_make_directory(config.data_dir) != 0)
 		fatal("could not make the data directory");
+	if (getenv("MEMBER_LINKS") != NULL)
+	{
+		snprintf(config.links_file, sizeof config.links_file, "%s/links", args[2]);
+		write_links(config.links_file, getenv("MEMBER_LINKS"));
+	}
 	uv_loop_init(&loop);
 	uv_poll_init(&loop, &commands, STDIN_FILENO);
 	uv_poll_start(&commands, UV_READABLE, read_commands);

@@ -8,7 +8,7 @@ const key = (letter: string): string => `${letter.charCodeAt(0).toString(16).rep
 const id = 3;
 
 const compile = `gcc $CFLAGS -Wno-unused-parameter -D_GNU_SOURCE -DFRONTEND -I$(pg_config --includedir-server) \
-  /images/server/pgraft/voter/*.c /images/server/pgraft/server/crypto.c /objects/*.o $(pkg-config --cflags --libs raft libuv) \
+  /images/server/pgraft/voter/*.c /images/server/pgraft/server/crypto.c /objects/*.o $(pkg-config --cflags --libs raft libuv openssl) \
   -L$(pg_config --pkglibdir) -lpgcommon -lpgport -lcrypto -o /tmp/pgraft-voter`;
 
 const environment = `PGRAFT_NODE_ID=${id} PGRAFT_NAME=node${id} PGRAFT_LISTEN_ADDRESS=127.0.0.1:700${id} \

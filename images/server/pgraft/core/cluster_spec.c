@@ -137,9 +137,9 @@ copy_trimmed(char *field, size_t size, const char *begin, const char *end)
 	return true;
 }
 
-/* Parses the name=address in [begin, end) and appends it to spec. */
+/* Parses the name=address in [begin, end) and puts it at this index of spec. */
 static bool
-add_node(PgraftClusterSpec *spec, const char *begin, const char *end, char *err, size_t err_size)
+add_node(PgraftClusterSpec *spec, int index, const char *begin, const char *end, char *err, size_t err_size)
 {
 	PgraftSpecNode *node;
 	const char *equals = memchr(begin, '=', (size_t) (end - begin));
@@ -149,10 +149,10 @@ add_node(PgraftClusterSpec *spec, const char *begin, const char *end, char *err,
 
 	if (equals == NULL)
 		return pgraft_parse_error(err, err_size, "\"%.*s\" has no \"=\": expected name=host:port", quoted, begin);
-	if (spec->n >= PGRAFT_MAX_NODES)
+	if (index >= PGRAFT_MAX_NODES)
 		return pgraft_parse_error(err, err_size, "\"%.*s\" is one too many: at most %d nodes", quoted, begin,
 								  PGRAFT_MAX_NODES);
-	node = &spec->nodes[spec->n];
+	node = &spec->nodes[index];
 	if (!copy_trimmed(node->name, sizeof(node->name), begin, equals) || !pgraft_name_valid(node->name))
 		return pgraft_parse_error(err, err_size,
 								  "\"%.*s\" has a bad name: expected 1 to %d of A-Z a-z 0-9 _ -, "
@@ -171,7 +171,7 @@ add_node(PgraftClusterSpec *spec, const char *begin, const char *end, char *err,
 			return pgraft_parse_error(err, err_size, "address \"%.*s\" is there twice: each node has its own",
 									  QUOTE_MAX, node->address);
 	}
-	spec->n++;
+	spec->n = index + 1;
 	return true;
 }
 
@@ -183,19 +183,17 @@ pgraft_spec_parse(const char *text, PgraftClusterSpec *spec, char *err, size_t e
 		text++;
 	if (*text == '\0')
 		return true;
-	for (;;)
+	for (int index = 0;; index++)
 	{
 		const char *end = text + strcspn(text, ",");
 
 		while (text < end && is_space(*text))
 			text++;
-		if (text == end)
-			return pgraft_parse_error(err, err_size, "node %d is empty: expected name=host:port between the commas",
-									  spec->n + 1);
-		if (!add_node(spec, text, end, err, err_size))
+		if (text != end && !add_node(spec, index, text, end, err, err_size))
 			return false;
 		if (*end == '\0')
-			return true;
+			return spec->n > 0 ||
+				   pgraft_parse_error(err, err_size, "there are only commas: expected name=host:port between them");
 		text = end + 1;
 	}
 }

@@ -9,20 +9,20 @@
 
 typedef struct PgraftSpecNode
 {
-	char name[PGRAFT_NAME_SIZE];
+	char name[PGRAFT_NAME_SIZE];	   /* "": no node has this id */
 	char address[PGRAFT_ADDRESS_SIZE]; /* host:port */
 } PgraftSpecNode;
 
 typedef struct PgraftClusterSpec
 {
-	int n; /* node i of the cluster is nodes[i - 1] */
+	int n; /* the highest id; node i of the cluster is nodes[i - 1] */
 	PgraftSpecNode nodes[PGRAFT_MAX_NODES];
 } PgraftClusterSpec;
 
 /*
  * Parses 'primary=pgraft-primary:7001,replica1=pgraft-replica1:7002'.  Spaces around names and addresses are allowed,
- * and an empty text gives n = 0.  Returns false, quoting the offending piece in err, for more than PGRAFT_MAX_NODES
- * nodes and for a duplicate or invalid name or address.
+ * and an empty text gives n = 0.  An empty place between the commas skips an id.  Returns false, quoting the offending
+ * piece in err, for an id above PGRAFT_MAX_NODES, for a duplicate or invalid name or address, and for commas alone.
  */
 extern bool pgraft_spec_parse(const char *text, PgraftClusterSpec *spec, char *err, size_t err_size);
 

@@ -7,8 +7,6 @@
  */
 #include "core/policy.h"
 
-#define FIRST_NODE 1 /* promotes first, so that the documented example holds */
-
 /* The time after which a stalled leader gives up, and how often failures of any kind may double it. */
 #define STALL_TIMEOUT_MS 3000
 #define MAX_DOUBLINGS	 4
@@ -123,6 +121,16 @@ decide_promoted(const PgraftView *view)
 	return decision(mine->timeline == 0 ? PGRAFT_COMMIT_RECORD : PGRAFT_SERVE, view->self, mine->term);
 }
 
+/* It promotes first, because it has the data that the others copied. */
+static int32_t
+lowest_voter(const PgraftView *view)
+{
+	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
+		if (find_voter(view, id) != NULL)
+			return id;
+	return view->self;
+}
+
 /*
  * R18: while failover is paused, only the last primary or the candidate of a transfer may promote.  Both are allowed
  * because the transfer may have failed.  A leader that is one of the two prefers itself.
@@ -134,7 +142,7 @@ only_candidate(const PgraftView *view)
 	const PgraftVoter *asked = find_voter(view, view->state->candidate);
 
 	if (last == NULL)
-		return find_voter(view, FIRST_NODE) != NULL ? FIRST_NODE : view->self;
+		return lowest_voter(view);
 	if (view->state->failover_enabled || last->node_id == view->self)
 		return view->self;
 	if (asked != NULL && (asked->reachable || asked->node_id == view->self))
@@ -295,8 +303,8 @@ depends_on_self(PgraftAction due)
 
 /*
  * R25: a stalled leader gives up, whatever the cause.  Its lease prevents other elections, so writes would otherwise
- * stop for as long as the cause lasts.  This does not apply to the first promotion, which is node 1's, or while
- * failover is paused.
+ * stop for as long as the cause lasts.  This does not apply to the first promotion, which is the lowest voter's, or
+ * while failover is paused.
  */
 static PgraftDecision
 give_up_if_stalled(const PgraftView *view, PgraftDecision due)
@@ -464,9 +472,9 @@ pgraft_grant_rejoin(const PgraftVoter *voters, int n_voters, const PgraftVoter *
 }
 
 bool
-pgraft_may_campaign(const PgraftState *state, int32_t self)
+pgraft_may_campaign(const PgraftState *state, int32_t self, int32_t lowest_voter_id)
 {
-	return pgraft_state_last_record(state) != NULL || self == FIRST_NODE;
+	return pgraft_state_last_record(state) != NULL || self == lowest_voter_id;
 }
 
 int64_t

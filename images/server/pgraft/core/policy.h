@@ -94,8 +94,8 @@ extern bool pgraft_standbys_could_take_over(const PgraftView *view);
 extern int32_t pgraft_grant_rejoin(const PgraftVoter *voters, int n_voters, const PgraftVoter *learners, int n_learners,
 								   int32_t self, int32_t current, bool overdue);
 
-/* May this server start an election?  Only node 1 may before the first record, and every voter afterwards. */
-extern bool pgraft_may_campaign(const PgraftState *state, int32_t self);
+/* May this server start an election?  Only the lowest voter may before the first record, and every voter afterwards. */
+extern bool pgraft_may_campaign(const PgraftState *state, int32_t self, int32_t lowest_voter_id);
 
 /*
  * Tracks an elected server's progress towards accepting commits.  A promotion can take long for a good reason, such as

@@ -19,15 +19,16 @@ $(OUT)/objects/%.o: $(SOURCE)/%.c
 # What a target needs beside the core.
 net = $(patsubst %,$(OUT)/objects/net/%.o,$(1))
 READER = $(addprefix transport/,raft_reader raft_message raft_payload)
-TRANSPORT = $(addprefix transport/,transport listener addresses connection accept dial raft_streams)
+TRANSPORT = $(addprefix transport/,transport listener addresses connection accept dial raft_streams plain tunnel tls)
 $(OUT)/raft_message: $(call net,$(READER))
 $(OUT)/raft_stream: $(call net,$(READER) raft/io raft/io_messages raft/io_storage raft/promises files)
 $(OUT)/state_files: $(call net,files raft/formation)
 $(OUT)/promised_file: $(call net,files raft/promises)
 $(OUT)/connection: $(call net,$(READER) $(TRANSPORT) peers/incoming) $(OUT)/objects/fuzz/support/wire.o
+$(OUT)/tls: $(call net,$(READER) $(TRANSPORT))
 
 $(OUT)/%: $(OUT)/objects/fuzz/%.o $(CORE)
-	$(CC) -g $(SANITIZERS) -fsanitize=fuzzer $^ -lraft -luv -o $@
+	$(CC) -g $(SANITIZERS) -fsanitize=fuzzer $^ -lraft -luv -lssl -lcrypto -o $@
 
 # Valid inputs, written into SEEDS: make seeds SEEDS=<corpus directory>
 $(OUT)/write-seeds: $(patsubst $(SOURCE)/%.c,$(OUT)/objects/%.o,$(wildcard $(SOURCE)/fuzz/seeds/*.c)) $(CORE)

@@ -55,13 +55,18 @@ check_cluster(const char *text)
 	again[0] = '\0';
 	for (int i = 0; i < spec.n; i++)
 	{
+		if (i > 0)
+			strcpy(again + used++, ",");
+		if (i < spec.n - 1 && spec.nodes[i].name[0] == '\0' && spec.nodes[i].address[0] == '\0')
+			continue;
 		HOLDS(pgraft_name_valid(spec.nodes[i].name));
 		check_address(spec.nodes[i].address);
 		check_application_name(spec.nodes[i].name);
-		used += (size_t) snprintf(again + used, sizeof again - used, "%s%s=%s", i == 0 ? "" : ",", spec.nodes[i].name,
-								  spec.nodes[i].address);
+		used +=
+			(size_t) snprintf(again + used, sizeof again - used, "%s=%s", spec.nodes[i].name, spec.nodes[i].address);
 	}
 	HOLDS(pgraft_spec_parse(again, &spec_again, err, sizeof err));
+	HOLDS(spec.n == spec_again.n);
 	HOLDS(memcmp(spec.nodes, spec_again.nodes, (size_t) spec.n * sizeof spec.nodes[0]) == 0);
 }
 

@@ -51,9 +51,10 @@ typedef struct PgraftConsensusConfig
 	PgraftClusterSpec initial_cluster;
 	char listen_host[64];
 	uint16_t listen_port;
-	char health_host[64]; /* the HTTP listen address (health/health.h) */
-	uint16_t health_port; /* 0: no HTTP */
-	PgraftKeys keys;	  /* at startup; consensus/network.c has the current keys */
+	char health_host[64];					  /* the HTTP listen address (health/health.h) */
+	uint16_t health_port;					  /* 0: no HTTP */
+	PgraftKeys keys;						  /* at startup; consensus/network.c has the current keys */
+	char links_file[PGRAFT_ADDRESS_SIZE * 3]; /* consensus/links_file.h; "": none */
 	const PgraftCrypto *crypto;
 	unsigned election_timeout_ms;
 	unsigned heartbeat_interval_ms;

@@ -8,6 +8,7 @@
 #define PGRAFT_STATUS_H
 
 #include "core/keys.h"
+#include "core/links.h"
 #include "core/types.h"
 
 typedef enum PgraftRaftRole
@@ -73,6 +74,7 @@ typedef struct PgraftRaftStatus
 	PgraftCounters counters;
 	int n_keys; /* accepted cluster keys; this server authenticates with the first */
 	uint32_t key_fingerprints[PGRAFT_MAX_KEYS];
+	PgraftLinks links; /* also decides whether WAL is streamed with TLS */
 } PgraftRaftStatus;
 
 /*

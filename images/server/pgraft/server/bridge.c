@@ -73,7 +73,7 @@ matters_to_role_worker(const PgraftRaftStatus *a, const PgraftRaftStatus *b)
 {
 	return a->role != b->role || a->term != b->term || a->leader_id != b->leader_id || a->quorum != b->quorum ||
 		   a->barrier_term != b->barrier_term || a->heartbeat.promotion_term != b->heartbeat.promotion_term ||
-		   a->configuration_index != b->configuration_index ||
+		   a->configuration_index != b->configuration_index || a->links != b->links ||
 		   a->configuration_committed != b->configuration_committed || peers_matter(a, b);
 }
 
@@ -86,6 +86,7 @@ publish_status(const PgraftRaftStatus *status)
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
 	before = pgraft_shared->raft;
 	pgraft_shared->raft = *status;
+	pgraft_shared->membership_confirmed |= status->quorum;
 	LWLockRelease(pgraft_shared->lock);
 	wake = matters_to_role_worker(&before, status);
 	if (wake)

@@ -42,7 +42,7 @@ request_stop(SIGNAL_ARGS)
 	pgraft_wake_consensus();
 }
 
-/* A reload rereads only the key file.  All other configuration is fixed until the worker restarts. */
+/* A reload rereads only the key file and the links file.  All else is fixed until the worker restarts. */
 static void
 request_reload(SIGNAL_ARGS)
 {
@@ -88,6 +88,7 @@ woken(uv_poll_t *poll, int status, int events)
 	{
 		reload_requested = 0;
 		reload_keys();
+		pgraft_consensus_reload_links();
 	}
 	pgraft_bridge_serve();
 }
@@ -152,6 +153,7 @@ configure(PgraftConsensusConfig *config)
 	strlcpy(config->health_host, host, sizeof config->health_host);
 	if (!pgraft_read_keys(&config->keys, why, sizeof why))
 		fatal(why);
+	strlcpy(config->links_file, pgraft_links_file, sizeof config->links_file);
 	config->crypto = &pgraft_server_crypto;
 	config->election_timeout_ms = (unsigned) pgraft_election_timeout;
 	config->heartbeat_interval_ms = (unsigned) pgraft_heartbeat_interval;
@@ -221,6 +223,7 @@ pgraft_consensus_main(Datum arg)
 	pgraft_consensus_start(&loop, &config);
 	pgraft_wake_consensus();
 	uv_run(&loop, UV_RUN_DEFAULT);
+	pgraft_consensus_flush();
 
 	/* Status 1 makes the postmaster restart a terminated worker, except during shutdown. */
 	proc_exit(1);

@@ -27,7 +27,7 @@ describe_recovery(PgraftServerFacts *server)
 	TimestampTz newest = GetLatestXTime();
 
 	server->removed = pgraft_is_removed();
-	server->running = HotStandbyActive() && !server->removed;
+	server->running = HotStandbyActive() && !server->removed && !pgraft_is_unconfirmed();
 	server->replayed_lsn = GetXLogReplayRecPtr(NULL);
 	server->written_lsn = Max(GetWalRcvFlushRecPtr(NULL, NULL), server->replayed_lsn);
 	server->replayed_at_ms = newest == 0 ? 0 : unix_ms(newest);

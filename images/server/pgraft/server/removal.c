@@ -39,6 +39,19 @@ pgraft_is_removed(void)
 	return !raft_runs() && pgraft_formation_init(&files, pgraft_data_dir) && pgraft_formation_is_former_member(&files);
 }
 
+bool
+pgraft_is_unconfirmed(void)
+{
+	bool confirmed;
+
+	if (!pgraft_confirm_membership)
+		return false;
+	LWLockAcquire(pgraft_shared->lock, LW_SHARED);
+	confirmed = pgraft_shared->membership_confirmed;
+	LWLockRelease(pgraft_shared->lock);
+	return !confirmed;
+}
+
 static bool
 is_application(const Port *port)
 {
@@ -66,6 +79,10 @@ pgraft_removal_admit(const Port *port)
 		ereport(FATAL, errcode(ERRCODE_CANNOT_CONNECT_NOW), errmsg(PGRAFT_REMOVED_MESSAGE),
 				errdetail("It was removed or has lost its Raft state, so its data is not kept up to date."),
 				errhint("Connect to another server. SELECT pgraft_add_node() on a member adds this one again."));
+	if (pgraft_is_unconfirmed())
+		ereport(FATAL, errcode(ERRCODE_CANNOT_CONNECT_NOW), errmsg(PGRAFT_UNCONFIRMED_MESSAGE),
+				errdetail("It may have been replaced while it was down, and then its data is not kept up to date."),
+				errhint("Connect to another server. This one accepts sessions once it reaches a majority."));
 }
 
 void

@@ -2,6 +2,10 @@
  * removal.h
  *	  Keeps applications away from a server that is no longer a member.  It streams no WAL, so its data only gets older.
  *
+ * A server that was removed while it was down does not know that when it starts, and a firewall may keep it from ever
+ * learning it.  With pgraft.confirm_membership it therefore refuses applications until it hears from a leader, which
+ * sends only to members, or leads a majority itself.
+ *
  * Administrators keep their access: any role over the local socket, and superusers in database postgres, which is how
  * the commands log in.  The other members' logins are accepted too.
  */
@@ -10,12 +14,16 @@
 
 #include "libpq/libpq-be.h"
 
-#define PGRAFT_REMOVED_MESSAGE "this server is no longer a member of its cluster"
+#define PGRAFT_REMOVED_MESSAGE	   "this server is no longer a member of its cluster"
+#define PGRAFT_UNCONFIRMED_MESSAGE "no leader has confirmed since the start that this server is still a member"
 
 /* Was this server removed, or has it lost its Raft state, and not been added again?  Any process; takes the lock. */
 extern bool pgraft_is_removed(void);
 
-/* Call after the authentication of a remote session.  FATAL for an application if this server is removed. */
+/* Does this server still wait for that confirmation?  Any process; takes the lock. */
+extern bool pgraft_is_unconfirmed(void);
+
+/* Call after the authentication of a remote session.  FATAL for an application if this server is removed or unconfirmed. */
 extern void pgraft_removal_admit(const Port *port);
 
 /* Role worker, on each tick.  Ends the applications' sessions if this server is removed. */

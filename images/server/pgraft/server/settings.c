@@ -32,6 +32,8 @@ char *pgraft_health_address;
 char *pgraft_initial_cluster;
 char *pgraft_data_dir;
 char *pgraft_key_file;
+char *pgraft_links_file;
+bool pgraft_confirm_membership;
 int pgraft_election_timeout;
 int pgraft_heartbeat_interval;
 int pgraft_snapshot_threshold;
@@ -113,6 +115,12 @@ check_path(char **value, void **extra, GucSource source)
 	return false;
 }
 
+static bool
+check_optional_path(char **value, void **extra, GucSource source)
+{
+	return **value == '\0' || check_path(value, extra, source);
+}
+
 /* FATAL if a value was configured but PostgreSQL fell back to the default. */
 static void
 require_accepted(const char *name, const char *given)
@@ -152,6 +160,17 @@ define_int(const char *name, const char *description, int *variable, int boot, i
 	DefineCustomIntVariable(name, description, NULL, variable, boot, min, max, PGC_POSTMASTER, flags | SETTING_FLAGS,
 							NULL, NULL, NULL);
 	require_accepted(name, given);
+}
+
+static void
+define_confirm_membership(void)
+{
+	char *given = text_before("pgraft.confirm_membership");
+
+	DefineCustomBoolVariable("pgraft.confirm_membership",
+							 "After a start, refuses applications until this server has heard from a leader.", NULL,
+							 &pgraft_confirm_membership, false, PGC_POSTMASTER, SETTING_FLAGS, NULL, NULL, NULL);
+	require_accepted("pgraft.confirm_membership", given);
 }
 
 /* The only user setting that a reload can change, for example during a long import. */
@@ -275,6 +294,10 @@ pgraft_define_settings(void)
 				  check_path);
 	define_string("pgraft.key_file", "File with the key, or two, that members prove to each other, in hex.",
 				  &pgraft_key_file, "/var/lib/postgresql/cluster/raft.key", check_path);
+	define_string("pgraft.links_file",
+				  "File that says how far members use TLS: accept, dial or require; empty: accept.", &pgraft_links_file,
+				  "", check_optional_path);
+	define_confirm_membership();
 	define_int("pgraft.election_timeout", "Silence of the leader after which a follower stands for election.",
 			   &pgraft_election_timeout, PGRAFT_ELECTION_TIMEOUT_MS, 100, 60000, GUC_UNIT_MS);
 	define_int("pgraft.heartbeat_interval", "Time between a leader's heartbeats.", &pgraft_heartbeat_interval,

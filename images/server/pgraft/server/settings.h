@@ -15,6 +15,8 @@ extern char *pgraft_health_address; /* "": none */
 extern char *pgraft_initial_cluster;
 extern char *pgraft_data_dir;
 extern char *pgraft_key_file;
+extern char *pgraft_links_file; /* "": none */
+extern bool pgraft_confirm_membership;
 extern int pgraft_election_timeout;	  /* ms */
 extern int pgraft_heartbeat_interval; /* ms */
 extern int pgraft_snapshot_threshold; /* entries */

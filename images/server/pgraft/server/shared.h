@@ -113,6 +113,7 @@ typedef struct PgraftShared
 	/* written by the consensus worker */
 	pid_t consensus_pid;
 	PgraftRaftStatus raft;
+	bool membership_confirmed; /* it has had a quorum since the server started (removal.h) */
 	PgraftState state;
 	uint64 state_generation;
 	uint64 proposal_settled; /* ticket of the newest settled proposal */

@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "access/xlog.h"
+#include "postmaster/postmaster.h"
 #include "storage/proc.h"
 #include "utils/wait_event.h"
 
@@ -77,7 +78,8 @@ describe_cause(const PgraftTick *tick, char *buf, size_t size)
 	else if (!RecoveryInProgress() && pgraft_wal_disk_hangs_ms(pgraft_now_ms()) > REPORT_AFTER_MS)
 		strlcpy(buf, "the disk of pg_wal hangs: no write to it completes", size);
 	else if (due == PGRAFT_SERVE && tick->unconfirmed_ms > Max(tick->stalled_ms + POLL_MS, REPORT_AFTER_MS))
-		strlcpy(buf, "its WAL reaches no majority: check port 5432 and the MTU between the servers", size);
+		snprintf(buf, size, "its WAL reaches no majority: check port %d and the MTU between the servers",
+				 PostPortNumber);
 	else if (due == PGRAFT_SERVE)
 		describe_setting(buf, size);
 	else

@@ -34,6 +34,12 @@
 #define SMALL_BACKLOG_BYTES (4 * 1024 * 1024)
 #define CATCH_UP_MS			10000
 
+/*
+ * R33: the password proves the primary, and channel binding ties that proof to the TLS connection.  So the certificate is
+ * not checked, and may have expired.  libpq would check it if it found a file of authorities.
+ */
+#define TLS_OPTIONS "sslmode=require channel_binding=require sslrootcert=/nonexistent "
+
 void
 pgraft_refuse_commits(PgraftTick *tick, const char *message)
 {
@@ -75,10 +81,18 @@ damage_message(const PgraftTick *tick)
 		LSN_FORMAT_ARGS(tick->wal_damage), LSN_FORMAT_ARGS(tick->wal_end));
 }
 
+static const char *
+waiting_message(const PgraftTick *tick)
+{
+	if (pgraft_is_removed())
+		return PGRAFT_REMOVED_MESSAGE;
+	return !pgraft_wal_is_damaged(tick) && pgraft_is_unconfirmed() ? PGRAFT_UNCONFIRMED_MESSAGE : damage_message(tick);
+}
+
 void
 pgraft_step_wait(PgraftTick *tick)
 {
-	pgraft_refuse_commits(tick, pgraft_is_removed() ? PGRAFT_REMOVED_MESSAGE : damage_message(tick));
+	pgraft_refuse_commits(tick, waiting_message(tick));
 	pgraft_stand_alone(tick);
 
 	/* This server was removed.  Its slots would pin WAL for former peers (R10). */
@@ -213,15 +227,20 @@ primary_conninfo(const PgraftTick *tick, int32_t node_id, uint64_t term, char *b
 	const PgraftMember *self = pgraft_state_member(&tick->state, pgraft_node_id);
 	char name[NAMEDATALEN];
 	char host[PGRAFT_ADDRESS_SIZE];
+	int length;
 
 	if (primary == NULL || self == NULL || !pgraft_member_host(tick, node_id, host, sizeof host))
 		return false;
 	application_name(tick, self, name, sizeof name);
-	snprintf(buf, size,
-			 "host=%s port=%u user=%s passfile=%s application_name=%s connect_timeout=2 gssencmode=disable "
-			 "keepalives_idle=1 keepalives_interval=1 keepalives_count=3 tcp_user_timeout=3000 "
-			 "options='-c pgraft.follow_term=" UINT64_FORMAT "'",
-			 host, primary->postgres_port, pgraft_replication_user, pgraft_replication_passfile, name, term);
+	length = snprintf(buf, size,
+					  "host=%s port=%u user=%s passfile=%s application_name=%s connect_timeout=2 gssencmode=disable %s"
+					  "keepalives_idle=1 keepalives_interval=1 keepalives_count=3 tcp_user_timeout=3000 "
+					  "options='-c pgraft.follow_term=" UINT64_FORMAT "'",
+					  host, primary->postgres_port, pgraft_replication_user, pgraft_replication_passfile, name,
+					  pgraft_links_allow_plain(tick->raft.links, false) ? "" : TLS_OPTIONS, term);
+	if ((size_t) length >= size)
+		ereport(ERROR, errmsg("the connection string for the primary has %d bytes, and only %zu fit", length, size - 1),
+				errhint("Shorten pgraft.replication_passfile or the servers' host names."));
 	return true;
 }
 

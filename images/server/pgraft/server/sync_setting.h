@@ -21,7 +21,7 @@
 /* Contents of the include file. */
 typedef struct PgraftRoleConf
 {
-	char primary_conninfo[1024];
+	char primary_conninfo[1024]; /* MAXCONNINFO: the WAL receiver takes no more */
 	char primary_slot_name[64];
 	char synchronous_standby_names[1024];
 	bool slow_retry; /* pause before restarting a stream that ended */

@@ -8,8 +8,8 @@
  *
  * The entry point (images/server/node/voter.sh) starts it, and stops it before starting PostgreSQL, whose consensus worker
  * continues with the same files.  The process that holds the lock on the Raft directory is the member.  SIGTERM stops
- * the voter, and SIGHUP reloads the key file.  The voter exits if it has no usable Raft state, and leaves that case to
- * the entry point and the consensus worker (safety.md R4).
+ * the voter, and SIGHUP reloads the key file and the links file.  The voter exits if it has no usable Raft state, and
+ * leaves that case to the entry point and the consensus worker (safety.md R4).
  */
 #include <errno.h>
 #include <signal.h>
@@ -149,6 +149,7 @@ on_sighup(uv_signal_t *handle, int number)
 	if (read_keys(&keys))
 		pgraft_consensus_use_keys(&keys);
 	explicit_bzero(&keys, sizeof keys);
+	pgraft_consensus_reload_links();
 }
 
 static void
@@ -239,6 +240,7 @@ main(int argc, char **argv)
 		pgraft_voter_ask_for_clone(rejoin_file);
 	voter_log_line("votes while PostgreSQL is away");
 	uv_run(&loop, UV_RUN_DEFAULT);
+	pgraft_consensus_flush();
 
 	/* exit() would wait for libuv's threads, and one may be stuck in a DNS lookup. */
 	_exit(0);

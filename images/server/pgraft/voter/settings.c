@@ -8,18 +8,22 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* PostgreSQL listens on the same port everywhere. */
-#define POSTGRES_PORT 5432
-
-/* As the entry point sets it (images/server/node/configuration.sh). */
+/* The defaults of the entry point (images/server/node/addresses.sh). */
+#define POSTGRES_PORT  "5432"
 #define HEALTH_ADDRESS "0.0.0.0:8008"
+
+static const char *
+environment_or(const char *name, const char *otherwise)
+{
+	const char *value = getenv(name);
+
+	return value == NULL || value[0] == '\0' ? otherwise : value;
+}
 
 static const char *
 environment(const char *name)
 {
-	const char *value = getenv(name);
-
-	return value == NULL ? "" : value;
+	return environment_or(name, "");
 }
 
 /* Returns the milliseconds in a PostgreSQL time unit, or 0 for an unknown unit. */
@@ -74,12 +78,14 @@ static void
 read_health_address(PgraftConsensusConfig *config, const char *lines)
 {
 	const char *value = value_in(lines, "pgraft.health_address");
-	char address[PGRAFT_ADDRESS_SIZE] = HEALTH_ADDRESS;
+	char address[PGRAFT_ADDRESS_SIZE];
 	char host[PGRAFT_ADDRESS_SIZE];
 	char why[256];
 
 	if (value != NULL)
 		snprintf(address, sizeof address, "%.*s", (int) strcspn(value, "'\n"), value);
+	else
+		snprintf(address, sizeof address, "%s", environment_or("PGRAFT_HEALTH_ADDRESS", HEALTH_ADDRESS));
 	if (pgraft_address_parse(address, host, sizeof host, &config->health_port, why, sizeof why))
 		snprintf(config->health_host, sizeof config->health_host, "%.63s", host);
 	else
@@ -95,7 +101,7 @@ read_identity(PgraftIdentity *self, char *why, size_t why_size)
 	uint16_t port;
 
 	self->node_id = atoi(environment("PGRAFT_NODE_ID"));
-	self->postgres_port = POSTGRES_PORT;
+	self->postgres_port = (uint16_t) atoi(environment_or("PGPORT", POSTGRES_PORT));
 	if (self->node_id < 1 || self->node_id > PGRAFT_MAX_NODES || !pgraft_name_valid(name))
 	{
 		snprintf(why, why_size, "PGRAFT_NODE_ID or PGRAFT_NAME is not that of a server");
@@ -120,6 +126,7 @@ pgraft_voter_settings(PgraftConsensusConfig *config, char *why, size_t why_size)
 		return false;
 	snprintf(config->listen_host, sizeof config->listen_host, "%.63s", host);
 	read_health_address(config, lines);
+	snprintf(config->links_file, sizeof config->links_file, "%s", environment("PGRAFT_LINKS_FILE"));
 	config->election_timeout_ms = numeric_setting(lines, "pgraft.election_timeout", PGRAFT_ELECTION_TIMEOUT_MS);
 	config->heartbeat_interval_ms = numeric_setting(lines, "pgraft.heartbeat_interval", PGRAFT_HEARTBEAT_INTERVAL_MS);
 	config->snapshot_threshold = numeric_setting(lines, "pgraft.snapshot_threshold", PGRAFT_SNAPSHOT_THRESHOLD);

@@ -8,8 +8,8 @@
 #include "net/consensus/consensus.h"
 
 /*
- * Reads PGRAFT_NODE_ID, PGRAFT_NAME, PGRAFT_LISTEN_ADDRESS, PGRAFT_ADVERTISE_ADDRESS and PGRAFT_POSTGRES_SETTINGS.  On
- * failure returns false with the reason in why.
+ * Reads PGRAFT_NODE_ID, PGRAFT_NAME, PGRAFT_LISTEN_ADDRESS, PGRAFT_ADVERTISE_ADDRESS, PGRAFT_HEALTH_ADDRESS, PGPORT,
+ * PGRAFT_LINKS_FILE and PGRAFT_POSTGRES_SETTINGS.  On failure returns false with the reason in why.
  */
 extern bool pgraft_voter_settings(PgraftConsensusConfig *config, char *why, size_t why_size);
 

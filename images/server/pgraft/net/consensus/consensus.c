@@ -123,6 +123,7 @@ pgraft_consensus_start(uv_loop_t *loop, const PgraftConsensusConfig *config)
 
 	pgraft_config_set(config);
 	pgraft_network_set_keys(&config->keys);
+	pgraft_network_read_links();
 	pgraft_raft_listen(&listener);
 	pgraft_leader_requests_init(loop, pgraft_requests_outcome);
 	if (!pgraft_group_read())

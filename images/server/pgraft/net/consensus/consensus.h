@@ -75,6 +75,12 @@ extern void pgraft_consensus_stream_ended(void);
 /* Sets the keys for future connections. */
 extern void pgraft_consensus_use_keys(const PgraftKeys *keys);
 
+/* Reads the links file again, and ends the connections in plain text that it no longer allows. */
+extern void pgraft_consensus_reload_links(void);
+
+/* Call after the loop has stopped. With TLS, the last messages would otherwise end with the process. */
+extern void pgraft_consensus_flush(void);
+
 /* Stops the loop. A leader first spends up to 0.5 s transferring leadership to the best reachable voter. */
 extern void pgraft_consensus_stop(void);
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "net/consensus/consensus.h"
+#include "net/consensus/links_file.h"
 #include "net/membership/leader_requests.h"
 #include "net/membership/members.h"
 #include "net/membership/requests.h"
@@ -19,6 +20,7 @@
 
 static PgraftKeys keys;
 static uint32_t fingerprints[PGRAFT_MAX_KEYS];
+static PgraftLinks links;
 static PgraftTransport *transport; /* NULL until the network has started */
 
 /* ---- cluster keys ---- */
@@ -35,6 +37,7 @@ pgraft_network_set_keys(const PgraftKeys *wanted)
 void
 pgraft_network_describe(PgraftRaftStatus *status)
 {
+	status->links = links;
 	status->n_keys = keys.n;
 	memcpy(status->key_fingerprints, fingerprints, sizeof status->key_fingerprints);
 }
@@ -58,6 +61,36 @@ pgraft_consensus_use_keys(const PgraftKeys *wanted)
 	if (transport != NULL)
 		pgraft_transport_use_keys(transport, &keys);
 	log_keys();
+}
+
+/* ---- TLS ---- */
+
+void
+pgraft_network_read_links(void)
+{
+	links = pgraft_links_file_begin();
+	pgraft_links_file_confirm(links);
+}
+
+void
+pgraft_consensus_reload_links(void)
+{
+	const PgraftLinks wanted = pgraft_links_file_reread(links);
+
+	if (wanted != links)
+		pgraft_logf("TLS between the servers goes from \"%s\" to \"%s\"", pgraft_links_name(links),
+					pgraft_links_name(wanted));
+	links = wanted;
+	if (transport != NULL)
+		pgraft_transport_use_links(transport, links);
+	pgraft_links_file_confirm(links);
+}
+
+void
+pgraft_consensus_flush(void)
+{
+	if (transport != NULL)
+		pgraft_transport_flush(transport);
 }
 
 /* ---- connections ---- */
@@ -142,6 +175,7 @@ listen_for_servers(uv_loop_t *loop)
 		.self = pgraft_config->self,
 		.listen_port = pgraft_config->listen_port,
 		.keys = keys,
+		.links = links,
 		.silence_ms = pgraft_config->election_timeout_ms,
 		.crypto = pgraft_config->crypto,
 		.log = pgraft_config->hooks.log,

@@ -2,8 +2,8 @@
  * detection.c
  *	  See detection.h.
  *
- * Until the first promotion record only node 1 may campaign, so that it becomes the first primary. It has no rival then
- * and uses a short timeout.
+ * Until the first promotion record only the voter with the lowest id may campaign, so that it becomes the first primary.
+ * It has no rival then and uses a short timeout.
  */
 #include "net/peers/detection.h"
 
@@ -74,6 +74,16 @@ established_timeout(void)
 	return suspicious < standing ? suspicious : standing;
 }
 
+/* 0 if there is no voter. */
+static int32_t
+lowest_voter(void)
+{
+	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
+		if (pgraft_raft_server(id) != NULL && pgraft_raft_server(id)->role == RAFT_VOTER)
+			return id;
+	return 0;
+}
+
 static unsigned
 wanted_timeout(void)
 {
@@ -81,7 +91,7 @@ wanted_timeout(void)
 		return NEVER_MS;
 	if (pgraft_log_is_established())
 		return established_timeout();
-	if (!pgraft_may_campaign(pgraft_log_state(), pgraft_config->self.node_id))
+	if (!pgraft_may_campaign(pgraft_log_state(), pgraft_config->self.node_id, lowest_voter()))
 		return NEVER_MS;
 
 	/* Short only until the first election starts: votes need fsyncs, and a slow disk must not time it out. */

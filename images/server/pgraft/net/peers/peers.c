@@ -60,9 +60,7 @@ on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 static void
 record_address(PgraftOutgoing *conn)
 {
-	int size = sizeof conn->reached;
-
-	if (uv_tcp_getpeername((uv_tcp_t *) conn->stream, (struct sockaddr *) &conn->reached, &size) != 0)
+	if (!pgraft_stream_remote(conn->stream, &conn->reached))
 		conn->reached.sin_family = 0;
 }
 

@@ -178,6 +178,7 @@ discard_state(const char *why)
 {
 	pgraft_group_discard();
 	presences.removed();
+	pgraft_transport_flush(pgraft_peers.config.transport);
 	pgraft_config->hooks.fatal(why);
 }
 

@@ -73,7 +73,8 @@ bootstrap(const PgraftClusterSpec *spec)
 		rc = raft_configuration_add(&configuration, (raft_id) pgraft_config->self.node_id, pgraft_config->self.address,
 									RAFT_VOTER);
 	for (int i = 0; i < spec->n && rc == 0; i++)
-		rc = raft_configuration_add(&configuration, (raft_id) i + 1, spec->nodes[i].address, RAFT_VOTER);
+		if (spec->nodes[i].name[0] != '\0')
+			rc = raft_configuration_add(&configuration, (raft_id) i + 1, spec->nodes[i].address, RAFT_VOTER);
 	if (rc == 0)
 		rc = raft_bootstrap(pgraft_raft(), &configuration);
 	raft_configuration_close(&configuration);

@@ -1,11 +1,14 @@
 /*
  * accept.c
  *	  Incoming connections: read HELLO, write CHALLENGE, read PROOF, and only then pass the stream to its owner.
+ *
+ * The first byte tells whether a TLS handshake comes before that.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "net/transport/tls.h"
 #include "net/transport/transport_private.h"
 
 static void
@@ -29,7 +32,7 @@ caller_gone(PgraftConnection *c)
 {
 	if (c->aborted)
 		return;
-	if (c->reading == c->greeting.hello)
+	if (c->reading == c->greeting.hello && c->stream->type != UV_NAMED_PIPE)
 	{
 		(*c->t->config.silent)++;
 		pgraft_connection_abort(c);
@@ -120,13 +123,36 @@ hello_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *unused)
 }
 
 static void
+read_hello(PgraftConnection *c)
+{
+	pgraft_connection_read(c, c->greeting.hello, sizeof c->greeting.hello, hello_read);
+}
+
+static void
+first_byte_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *unused)
+{
+	PgraftConnection *c = stream->data;
+
+	if (nread < 0)
+		caller_gone(c);
+	if (!pgraft_connection_advance(c, nread))
+		return;
+	c->plain = c->greeting.hello[0] != PGRAFT_TLS_FIRST_BYTE;
+	if (!c->plain)
+		pgraft_tunnel_begin(c, c->greeting.hello, 1, read_hello);
+	else if (pgraft_links_allow_plain(c->t->config.links, true))
+		pgraft_connection_read(c, c->greeting.hello + 1, sizeof c->greeting.hello - 1, hello_read);
+	else
+		refuse_because(c, "it does not use TLS, which this server requires");
+}
+
+static void
 name_remote(PgraftConnection *c)
 {
 	struct sockaddr_in address;
-	int size = sizeof address;
 	char host[64] = "an unknown address";
 
-	if (uv_tcp_getpeername(c->tcp, (struct sockaddr *) &address, &size) == 0)
+	if (pgraft_stream_remote(c->stream, &address))
 		uv_ip4_name(&address, host, sizeof host);
 	snprintf(c->remote, sizeof c->remote, "%s", host);
 }
@@ -155,7 +181,7 @@ pgraft_accept(uv_stream_t *listener, int status)
 		return;
 	c->incoming = true;
 	t->n_incoming++;
-	if (pgraft_connection_open(c) != 0 || uv_accept(listener, (uv_stream_t *) c->tcp) != 0)
+	if (pgraft_connection_open(c) != 0 || uv_accept(listener, c->stream) != 0)
 	{
 		pgraft_connection_abort(c);
 		return;
@@ -166,6 +192,6 @@ pgraft_accept(uv_stream_t *listener, int status)
 		refuse_because(c, "too many greetings at a time");
 		return;
 	}
-	pgraft_connection_tune(c->t, c->tcp);
-	pgraft_connection_read(c, c->greeting.hello, sizeof c->greeting.hello, hello_read);
+	pgraft_connection_tune(c->t, (uv_tcp_t *) c->stream);
+	pgraft_connection_read(c, c->greeting.hello, 1, first_byte_read);
 }

@@ -46,20 +46,12 @@ pgraft_doubt_address(PgraftTransport *t, const char *address)
 		known->doubtful = true;
 }
 
-static bool
-get_remote_address(const PgraftConnection *c, struct sockaddr_in *sockaddr)
-{
-	int size = sizeof *sockaddr;
-
-	return uv_tcp_getpeername(c->tcp, (struct sockaddr *) sockaddr, &size) == 0 && sockaddr->sin_family == AF_INET;
-}
-
 void
 pgraft_cache_peer_address(PgraftConnection *c)
 {
 	struct sockaddr_in sockaddr;
 
-	if (get_remote_address(c, &sockaddr))
+	if (pgraft_stream_remote(c->stream, &sockaddr))
 		pgraft_cache_address(c->t, c->address, &sockaddr);
 }
 
@@ -78,7 +70,7 @@ pgraft_learn_caller_address(PgraftConnection *c)
 	char why[256];
 	uint16_t port;
 
-	if ((known != NULL && !known->doubtful) || !get_remote_address(c, &sockaddr) ||
+	if ((known != NULL && !known->doubtful) || !pgraft_stream_remote(c->stream, &sockaddr) ||
 		!pgraft_address_parse(address, host, sizeof host, &port, why, sizeof why))
 		return false;
 	sockaddr.sin_port = htons(port);

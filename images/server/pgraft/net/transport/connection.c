@@ -46,19 +46,19 @@ pgraft_connection_new(PgraftTransport *t)
 int
 pgraft_connection_open(PgraftConnection *c)
 {
+	uv_tcp_t *tcp = raft_malloc(sizeof *tcp);
 	int rc;
 
-	c->tcp = raft_malloc(sizeof *c->tcp);
-	if (c->tcp == NULL)
+	if (tcp == NULL)
 		return UV_ENOMEM;
-	rc = uv_tcp_init(c->t->loop, c->tcp);
+	rc = uv_tcp_init(c->t->loop, tcp);
 	if (rc != 0)
 	{
-		raft_free(c->tcp);
-		c->tcp = NULL;
+		raft_free(tcp);
 		return rc;
 	}
-	c->tcp->data = c;
+	c->stream = (uv_stream_t *) tcp;
+	c->stream->data = c;
 	return 0;
 }
 
@@ -112,7 +112,7 @@ pgraft_connection_maybe_free(PgraftConnection *c)
 {
 	PgraftTransport *t = c->t;
 
-	if (!c->aborted || c->tcp != NULL)
+	if (!c->aborted || c->stream != NULL)
 		return;
 	report_failed_dial(c);
 	if (c->resolving)
@@ -127,8 +127,8 @@ aborted_closed(uv_handle_t *handle)
 {
 	PgraftConnection *c = handle->data;
 
-	raft_free(c->tcp);
-	c->tcp = NULL;
+	raft_free(c->stream);
+	c->stream = NULL;
 	pgraft_connection_maybe_free(c);
 }
 
@@ -140,22 +140,25 @@ pgraft_connection_abort(PgraftConnection *c)
 	c->aborted = true;
 	if (!c->incoming && !c->resolved)
 		pgraft_doubt_address(c->t, c->address);
+	if (c->tunnel != NULL)
+		pgraft_tunnel_close(c->tunnel);
 	if (c->resolving)
 		uv_cancel((uv_req_t *) &c->resolver);
-	if (c->tcp == NULL)
+	if (c->stream == NULL)
 		pgraft_connection_maybe_free(c);
-	else if (!uv_is_closing((uv_handle_t *) c->tcp))
-		uv_close((uv_handle_t *) c->tcp, aborted_closed);
+	else if (!uv_is_closing((uv_handle_t *) c->stream))
+		uv_close((uv_handle_t *) c->stream, aborted_closed);
 }
 
 uv_stream_t *
 pgraft_connection_release(PgraftConnection *c)
 {
-	uv_stream_t *stream = (uv_stream_t *) c->tcp;
+	uv_stream_t *stream = c->stream;
 
+	pgraft_plain_remember(c);
 	uv_read_stop(stream);
 	stream->data = NULL;
-	c->tcp = NULL;
+	c->stream = NULL;
 	unlink_connection(c);
 	return stream;
 }
@@ -173,7 +176,7 @@ pgraft_connection_read(PgraftConnection *c, uint8_t *into, size_t size, uv_read_
 {
 	c->reading = into;
 	c->missing = size;
-	if (uv_read_start((uv_stream_t *) c->tcp, alloc_buffer, cb) != 0)
+	if (uv_read_start(c->stream, alloc_buffer, cb) != 0)
 		pgraft_connection_abort(c);
 }
 
@@ -186,7 +189,8 @@ pgraft_connection_advance(PgraftConnection *c, ssize_t nread)
 	if (nread < 0)
 	{
 		c->failure =
-			"it ended the connection during the greeting, as a server with another node id or another key does";
+			"it ended the connection during the greeting, as a server with another node id or another key does, "
+			"or one that requires TLS";
 		pgraft_connection_abort(c);
 		return false;
 	}
@@ -194,6 +198,6 @@ pgraft_connection_advance(PgraftConnection *c, ssize_t nread)
 	c->missing -= (size_t) nread;
 	if (c->missing > 0)
 		return false;
-	uv_read_stop((uv_stream_t *) c->tcp);
+	uv_read_stop(c->stream);
 	return true;
 }

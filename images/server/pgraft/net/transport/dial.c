@@ -74,11 +74,21 @@ send_hello(PgraftConnection *c)
 {
 	uv_buf_t buf = uv_buf_init((char *) c->greeting.hello, sizeof c->greeting.hello);
 
-	c->deadline_ms = pgraft_now_ms() + PGRAFT_GREETING_TIMEOUT_MS;
-	pgraft_connection_tune(c->t, c->tcp);
 	if (pgraft_greeting_hello(&c->greeting, c->greeting.kind, c->greeting.expected_peer) != PGRAFT_GREETING_OK ||
-		uv_write(&c->write, (uv_stream_t *) c->tcp, &buf, 1, hello_written) != 0)
+		uv_write(&c->write, c->stream, &buf, 1, hello_written) != 0)
 		pgraft_connection_abort(c);
+}
+
+static void
+begin_greeting(PgraftConnection *c)
+{
+	c->deadline_ms = pgraft_now_ms() + PGRAFT_GREETING_TIMEOUT_MS;
+	pgraft_connection_tune(c->t, (uv_tcp_t *) c->stream);
+	c->plain = pgraft_links_allow_plain(c->t->config.links, false);
+	if (c->plain)
+		send_hello(c);
+	else
+		pgraft_tunnel_begin(c, NULL, 0, send_hello);
 }
 
 static void
@@ -86,8 +96,8 @@ cached_address_closed(uv_handle_t *handle)
 {
 	PgraftConnection *c = handle->data;
 
-	raft_free(c->tcp);
-	c->tcp = NULL;
+	raft_free(c->stream);
+	c->stream = NULL;
 	if (c->aborted)
 		pgraft_connection_maybe_free(c);
 	else
@@ -99,16 +109,16 @@ dial_connected(uv_connect_t *connect, int status)
 {
 	PgraftConnection *c = connect->data;
 
-	if (c->aborted || uv_is_closing((uv_handle_t *) c->tcp))
+	if (c->aborted || uv_is_closing((uv_handle_t *) c->stream))
 		return;
 	if (status != 0)
 		c->failure = uv_strerror(status);
 	if (status == 0)
-		send_hello(c);
+		begin_greeting(c);
 	else if (c->resolved)
 		pgraft_connection_abort(c);
 	else
-		uv_close((uv_handle_t *) c->tcp, cached_address_closed);
+		uv_close((uv_handle_t *) c->stream, cached_address_closed);
 }
 
 /* A longer election timeout is how users declare a slow network, so the time for one round trip grows with it. */
@@ -124,7 +134,8 @@ static void
 connect_to(PgraftConnection *c, const struct sockaddr *address)
 {
 	c->deadline_ms = pgraft_now_ms() + connect_timeout_ms(c->t);
-	if (pgraft_connection_open(c) != 0 || uv_tcp_connect(&c->connect, c->tcp, address, dial_connected) != 0)
+	if (pgraft_connection_open(c) != 0 ||
+		uv_tcp_connect(&c->connect, (uv_tcp_t *) c->stream, address, dial_connected) != 0)
 		pgraft_connection_abort(c);
 }
 

@@ -107,6 +107,7 @@ close_transport(struct raft_uv_transport *rt, raft_uv_transport_close_cb cb)
 		pgraft_connection_abort(c);
 	}
 	pgraft_raft_streams_close(t);
+	pgraft_tunnels_close(t);
 	pgraft_transport_maybe_closed(t);
 }
 

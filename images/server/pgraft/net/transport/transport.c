@@ -11,7 +11,8 @@
 void
 pgraft_transport_maybe_closed(PgraftTransport *t)
 {
-	if (t->closing && t->open_handles == 0 && t->connections == NULL && t->n_raft_streams == 0 && t->close_cb != NULL)
+	if (t->closing && t->open_handles == 0 && t->connections == NULL && t->n_raft_streams == 0 && t->tunnels == NULL &&
+		t->close_cb != NULL)
 	{
 		raft_uv_transport_close_cb cb = t->close_cb;
 

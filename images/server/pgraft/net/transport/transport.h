@@ -2,11 +2,13 @@
  * transport.h
  *	  Authenticated connections between servers. No data is passed on before the greeting (core/greeting.h) succeeds.
  *
- * Owns: the Raft port, connections during their greeting, incoming libraft streams, and the peer address cache.
+ * Owns: the Raft port, connections during their greeting, TLS, incoming libraft streams, and the peer address cache.
  * Called by: net/peers, libraft (as its transport), and consensus/ at startup.
  *
  * Dialled streams and incoming net/peers streams pass to their receiver, which closes them and frees them with
  * raft_free. Incoming libraft messages are read here, because libraft does not validate them (raft_message.h).
+ *
+ * A stream with TLS is not a TCP handle (tunnel.c), so ask pgraft_stream_remote() for its address.
  *
  * Unlike libraft's own transport, this one dials the cached address before it tries DNS, sets TCP_USER_TIMEOUT and
  * keepalive on every stream, and limits the number and duration of unfinished greetings.
@@ -15,9 +17,11 @@
 #define PGRAFT_TRANSPORT_H
 
 #include "net/libraft.h"
+#include <netinet/in.h>
 #include <raft/uv.h>
 
 #include "core/greeting.h"
+#include "core/links.h"
 #include "core/types.h"
 
 typedef struct PgraftTransport PgraftTransport;
@@ -28,6 +32,7 @@ typedef struct PgraftTransportConfig
 	char listen_host[64]; /* dotted quad */
 	uint16_t listen_port;
 	PgraftKeys keys;
+	PgraftLinks links;
 	unsigned silence_ms; /* drop a peer that acknowledges nothing for this long */
 	const PgraftCrypto *crypto;
 	void (*log)(const char *message);
@@ -59,6 +64,15 @@ extern bool pgraft_transport_listen(PgraftTransport *t);
 
 /* Sets the keys for future greetings. Established streams are not affected. */
 extern void pgraft_transport_use_keys(PgraftTransport *t, const PgraftKeys *keys);
+
+/* Sets the links for future connections, and ends those in plain text that they do not allow. */
+extern void pgraft_transport_use_links(PgraftTransport *t, PgraftLinks links);
+
+/* Gives the kernel what was written to streams with TLS, as far as it has room. Call before the process exits. */
+extern void pgraft_transport_flush(PgraftTransport *t);
+
+/* The address at the other end of a stream that the transport passed on. False if it is not known. */
+extern bool pgraft_stream_remote(const uv_stream_t *stream, struct sockaddr_in *remote);
 
 /* Closes and frees a stream that the transport passed on, and sets *stream to NULL. */
 extern void pgraft_stream_close(uv_stream_t **stream);

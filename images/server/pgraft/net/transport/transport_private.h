@@ -2,12 +2,14 @@
  * transport_private.h
  *	  The state of the transport, for its own files only.
  *
- * Calls go one way: listener.c -> accept.c, dial.c, raft_streams.c -> connection.c -> transport.c, addresses.c.
+ * Calls go one way: listener.c -> accept.c, dial.c, raft_streams.c -> connection.c, tunnel.c, plain.c -> transport.c,
+ * addresses.c, tls.c. The three in the middle call each other, because each may end a connection.
  */
 #ifndef PGRAFT_TRANSPORT_PRIVATE_H
 #define PGRAFT_TRANSPORT_PRIVATE_H
 
 #include <netinet/in.h>
+#include <sys/types.h>
 
 #include "core/refusals.h"
 #include "net/transport/raft_reader.h"
@@ -27,12 +29,16 @@
 /* The limit per host, so that one host cannot lock out the others. A member needs two or three. */
 #define PGRAFT_MAX_PENDING_PER_HOST 16
 
+typedef struct PgraftTunnel PgraftTunnel;
+
 /* One connection whose greeting is under way, in either direction. */
 typedef struct PgraftConnection
 {
 	PgraftTransport *t;
 	struct PgraftConnection *next;
-	uv_tcp_t *tcp; /* NULL once released or closed */
+	uv_stream_t *stream;  /* TCP, or a tunnel's after the TLS handshake; NULL once released or closed */
+	PgraftTunnel *tunnel; /* during that handshake */
+	bool plain;			  /* its greeting has begun without TLS */
 	PgraftGreeting greeting;
 	uint8_t *reading; /* where the next bytes go, and how many are missing */
 	size_t missing;
@@ -67,6 +73,12 @@ typedef struct PgraftCachedAddress
 	bool doubtful; /* the last dial got no reply, or reached another server */
 } PgraftCachedAddress;
 
+typedef struct PgraftPlainSocket
+{
+	int fd;
+	ino_t inode; /* 0: unused */
+} PgraftPlainSocket;
+
 struct PgraftTransport
 {
 	struct raft_uv_transport raft;
@@ -85,6 +97,8 @@ struct PgraftTransport
 	PgraftRaftStream *raft_streams[PGRAFT_MAX_NODES + 1]; /* by node id */
 	int n_raft_streams;									  /* includes closing streams */
 	PgraftCachedAddress known[PGRAFT_MAX_NODES * 2];
+	PgraftTunnel *tunnels;								 /* includes closing ones */
+	PgraftPlainSocket plain[2][2][PGRAFT_MAX_NODES + 1]; /* by direction, kind and node id */
 };
 
 /* transport.c */
@@ -100,6 +114,18 @@ extern bool pgraft_connection_advance(PgraftConnection *c, ssize_t nread);
 extern void pgraft_connection_abort(PgraftConnection *c);
 extern uv_stream_t *pgraft_connection_release(PgraftConnection *c);
 extern void pgraft_connection_maybe_free(PgraftConnection *c);
+
+/*
+ * tunnel.c. Begins TLS on a connection that is not reading; a listener passes the bytes that it has read. Either
+ * `secured` is called with c->stream replaced, or the connection is aborted.
+ */
+typedef void (*PgraftSecured)(PgraftConnection *c);
+extern void pgraft_tunnel_begin(PgraftConnection *c, const uint8_t *received, size_t n_received, PgraftSecured secured);
+extern void pgraft_tunnel_close(PgraftTunnel *tunnel);
+extern void pgraft_tunnels_close(PgraftTransport *t);
+
+/* plain.c; call before the connection is released */
+extern void pgraft_plain_remember(const PgraftConnection *c);
 
 /* addresses.c */
 extern const PgraftCachedAddress *pgraft_cached_address(PgraftTransport *t, const char *address);

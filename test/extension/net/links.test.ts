@@ -1,0 +1,96 @@
+/** TLS is turned on in a running group, step by step (core/links.h). The members run without PostgreSQL. */
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { eventually, happensWithin } from '../../support/eventually.js';
+import { leading, MemberGroup, type Member } from './member-group.js';
+
+/** Long enough that an earlier election can only have the cause under test. */
+const electionTimeout = 3_000;
+const atOnce = 800;
+/** For each of two peers: libraft's stream and the peer connection, in both directions. */
+const allStreams = 8;
+
+let group: MemberGroup;
+afterEach(({ task }) => {
+  if (task.result?.state === 'fail') for (const { id, said } of group.members) console.error(`node ${id}:`, said);
+});
+
+async function promote(leader: Member, members: readonly Member[]): Promise<void> {
+  await leader.shows('a lease', ({ lease }) => lease > 0, 3 * electionTimeout);
+  leader.tell('promote');
+  for (const member of members) await member.shows('a promotion', ({ history }) => history.length > 0);
+}
+
+describe('three members that turn on TLS', () => {
+  beforeAll(async () => {
+    group = await MemberGroup.create(3, electionTimeout, ['MEMBER_LINKS=accept']);
+    await promote(group.member(1), group.members);
+  });
+  afterAll(() => {
+    group.remove();
+  });
+
+  const step = async (member: Member, links: string) => {
+    member.tell(`links ${links}`);
+    await member.shows(`links ${links}`, (status) => status.links === links);
+    expect(group.file(member.id, 'links.used')).toBe(`${member.pid} ${links}\n`);
+  };
+
+  it('begin in plain text', async () => {
+    for (const member of group.members)
+      await member.shows('plain streams only', ({ plain, tunnels }) => plain === allStreams && tunnels === 0);
+  });
+
+  it.each(['dial', 'require'])('have only streams with TLS after the step %s, and no election', async (links) => {
+    for (const member of group.members) await step(member, links);
+    for (const member of group.members) {
+      const status = await member.shows(
+        'TLS only',
+        ({ plain, tunnels, connected }) => plain === 0 && tunnels === allStreams && connected === 2,
+      );
+      expect(status).toMatchObject({ term: 1, leader: 1, refused: 0 });
+    }
+  });
+
+  it('keep their step if the file cannot be used', async () => {
+    group.member(2).tell('links none');
+    expect((await group.member(2).status()).links).toBe('require');
+    await eventually(
+      'the reason',
+      () => group.member(2).said.join('\n'),
+      (said) => said.includes('stay as they are'),
+      5_000,
+    );
+    await step(group.member(2), 'require');
+  });
+
+  it('replace a killed leader at once', async () => {
+    const followers = [group.member(2), group.member(3)];
+    group.signal('KILL', [group.member(1)]);
+    const look = async () => (await Promise.all(followers.map((one) => one.status()))).find((s) => s.role === leading);
+    const { value } = await happensWithin('another leader', atOnce, look);
+    expect(value.term).toBe(2);
+  });
+
+  it('refuse a member that comes back in plain text, until it dials with TLS', async () => {
+    await group.start(1);
+    await group.member(2).shows('a refusal', ({ refused }) => refused > 0);
+    expect((await group.member(1).status()).connected).toBe(0);
+    await step(group.member(1), 'dial');
+    await group.member(1).shows('both peers', ({ connected, term }) => connected === 2 && term === 2);
+  });
+});
+
+describe('members with TLS whose ids begin at 2', () => {
+  beforeAll(async () => {
+    group = await MemberGroup.create(3, electionTimeout, ['MEMBER_LINKS=require', 'WITHOUT_NODE_1=yes']);
+  });
+  afterAll(() => {
+    group.remove();
+  });
+
+  it('form a group of themselves, which the lowest id leads', async () => {
+    await promote(group.member(2), [group.member(2), group.member(3)]);
+    const { peers, leader, term } = await group.member(3).status();
+    expect({ ids: peers.map(({ id }) => id), leader, term }).toEqual({ ids: [2, 3], leader: 2, term: 1 });
+  });
+});
