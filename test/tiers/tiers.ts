@@ -21,8 +21,8 @@ export type NightlyPart =
 export const nightly: Readonly<Record<string, NightlyPart>> = {
   servers: {
     long: [
-      ...inside('extension/node', 'image lifecycle packages refusal rejoin try-settings'),
-      ...inside('extension/server', 'bad-input disk-space health held-up subscription'),
+      ...inside('extension/node', 'image lifecycle packages refusal rejoin try-settings try-tls'),
+      ...inside('extension/server', 'bad-input disk-space health held-up subscription tls'),
       ...inside('extension/net', 'dial membership presence snapshots truncation'),
       ...inside('faults', 'held-wal partial-majority removed-server short-history worker-slots'),
     ],

@@ -36,6 +36,17 @@ replace_checksums() {
   write_checksums "${kept[@]}" "$@"
 }
 
+# forget_checksum <path>: call before the file is removed.
+forget_checksum() {
+  local -a sums=() kept=()
+  local sum
+  read_checksums
+  for sum in "${sums[@]}"; do
+    [[ "${sum##* }" == "${1##*/}" ]] || kept+=("$sum")
+  done
+  ((${#kept[@]} == ${#sums[@]})) || write_checksums "${kept[@]}"
+}
+
 # write_checksums <lines...>: drops duplicates.
 write_checksums() {
   local line text=''
@@ -60,7 +71,7 @@ read_checksums() {
 
 # name_checked_files: fills the caller's `files` with the names of all files that get a checksum.
 name_checked_files() {
-  files=("${secret_files[@]}" "$initial_cluster_file" "$settings_file")
+  files=("${secret_files[@]}" "$initial_cluster_file" "$settings_file" "$tls_file")
   files=("${files[@]##*/}")
 }
 

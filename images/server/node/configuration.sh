@@ -11,6 +11,10 @@ require_environment() {
       fail "$name is not set, or holds a control character; set it in the container's environment"
   done
   [[ "$PGRAFT_NODE_ID" =~ ^[1-9][0-9]*$ ]] || fail "PGRAFT_NODE_ID is '$PGRAFT_NODE_ID'; set it to the node's number, 1 or more"
+  [[ "${PGRAFT_TLS:-required}" == required ]] || fail "PGRAFT_TLS is '$PGRAFT_TLS'; set it to required, or remove it"
+  [[ "${PGRAFT_CONFIRM_MEMBERSHIP:-yes}" == yes ]] ||
+    fail "PGRAFT_CONFIRM_MEMBERSHIP is '$PGRAFT_CONFIRM_MEMBERSHIP'; set it to yes, or remove it"
+  check_addresses
 }
 
 readonly wal_senders=20 # one per member, plus some for clones
@@ -18,8 +22,8 @@ readonly wal_senders=20 # one per member, plus some for clones
 write_configuration() {
   make_private_directory "$configuration_dir"
   write_sized_settings
+  write_tls_configuration
   atomic_write "$configuration_dir/postgresql.conf" "$(postgresql_conf)"
-  atomic_write "$configuration_dir/pg_hba.conf" "$(pg_hba_conf)"
   if [[ -e "$data_dir/PG_VERSION" ]]; then
     atomic_write "$data_dir/postgresql.conf" "$(copy_conf)"
   fi
@@ -49,6 +53,7 @@ postgresql_conf() {
   setting include "$sized_wal_file"
   printf '\n# from the cluster settings\n%s\n' "${PGRAFT_POSTGRES_SETTINGS:-}"
   setting include_if_exists "$settings_file"
+  setting include "$tls_conf_file"
   limit_settings
   printf '\n# written by the role worker: where to stream from, who confirms commits\n'
   setting include_if_exists "$role_conf_file"
@@ -71,8 +76,8 @@ place_settings() {
   setting data_directory "$data_dir"
   setting hba_file "$configuration_dir/pg_hba.conf"
   setting unix_socket_directories "$socket_dir"
-  setting listen_addresses '*'
-  setting port 5432
+  setting listen_addresses "${PGRAFT_POSTGRES_ADDRESS:-*}"
+  setting port "$postgres_port"
   setting cluster_name "$PGRAFT_NAME"
   setting password_encryption scram-sha-256
   setting timezone Etc/UTC
@@ -130,14 +135,20 @@ pgraft_settings() {
   setting pgraft.node_id "$PGRAFT_NODE_ID"
   setting pgraft.listen_address "$PGRAFT_LISTEN_ADDRESS"
   setting pgraft.advertise_address "$PGRAFT_ADVERTISE_ADDRESS"
-  setting pgraft.health_address 0.0.0.0:8008
+  setting pgraft.health_address "${PGRAFT_HEALTH_ADDRESS:-0.0.0.0:8008}"
   setting pgraft.data_dir "$raft_dir"
   setting pgraft.key_file "${secret_files[raft_key]}"
+  setting pgraft.links_file "$links_file"
+  if [[ -n "${PGRAFT_CONFIRM_MEMBERSHIP:-}" ]]; then
+    setting pgraft.confirm_membership on
+  fi
   if [[ -n "$initial_cluster" ]]; then
     setting pgraft.initial_cluster "$initial_cluster"
   fi
 }
 
+# pg_hba_conf <allow|require>: the argument says whether logins over TCP may be in plain text.
+#
 # postgres logs in over the socket by peer authentication; every other login needs a password. A role with REPLICATION
 # may take a backup from any server. That is safe because only the members' own streams confirm commits.
 pg_hba_conf() {
@@ -147,7 +158,16 @@ pg_hba_conf() {
     'local   all          postgres                     peer' \
     'local   replication  postgres                     peer' \
     'local   all          all                          scram-sha-256' \
-    'local   replication  all                          scram-sha-256' \
-    'host    all          all                 all      scram-sha-256' \
-    'host    replication  all                 all      scram-sha-256'
+    'local   replication  all                          scram-sha-256'
+  if [[ "$1" == require ]]; then
+    printf '%s\n' \
+      'hostssl all          all                 all      scram-sha-256' \
+      'hostssl replication  all                 all      scram-sha-256' \
+      'hostnossl all        all                 all      reject' \
+      'hostnossl replication all                all      reject'
+  else
+    printf '%s\n' \
+      'host    all          all                 all      scram-sha-256' \
+      'host    replication  all                 all      scram-sha-256'
+  fi
 }

@@ -19,7 +19,8 @@ is_owned() {
 }
 
 # discard_overrides: removes owned settings from postgresql.auto.conf, where they would override the cluster's. ALTER
-# SYSTEM refuses them, but an older version, pg_basebackup -R or a manual edit may have left some.
+# SYSTEM refuses them, but an older version, pg_basebackup -R or a manual edit may have left some. A cluster with TLS
+# also owns the settings of its certificate.
 discard_overrides() {
   local file="$data_dir/postgresql.auto.conf" line name kept='' removed=()
   [[ -f "$file" ]] || return 0
@@ -29,7 +30,7 @@ discard_overrides() {
     if [[ "$line" =~ ^[[:space:]]*([A-Za-z0-9_.]+) ]]; then
       name="${BASH_REMATCH[1],,}"
     fi
-    if is_owned "$name"; then
+    if is_owned "$name" || { [[ -n "$name" && " ${tls_settings[*]} " == *" $name "* ]] && has_tls; }; then
       removed+=("$name")
     else
       kept+="$line"$'\n'

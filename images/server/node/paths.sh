@@ -23,6 +23,7 @@ reinit_file="$cluster_dir/copy_anew"
 system_identifier_file="$cluster_dir/system_identifier"
 initial_cluster_file="$cluster_dir/initial_cluster"
 settings_file="$cluster_dir/settings.conf"
+tls_file="$cluster_dir/tls"
 checksums_file="$cluster_dir/checks"
 keep_passwords_file="$cluster_dir/keep_passwords" # of the restored data
 lower_file="$cluster_dir/lower"
@@ -47,6 +48,9 @@ recover_file="$raft_dir/recover"
 renewed_file="$raft_dir/renewed"
 
 configuration_dir="$node_root/etc/postgresql/17/main"
+tls_conf_file="$configuration_dir/tls.conf"
+certificate_file="$configuration_dir/server.pem"
+links_file="$configuration_dir/links" # the Raft member confirms it in links.used
 socket_dir="$node_root/var/run/postgresql"
 phase_file="$socket_dir/pgraft-node.phase"
 failure_file="$socket_dir/pgraft-node.failure"

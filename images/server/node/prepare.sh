@@ -77,7 +77,7 @@ remove_stale_locks() {
     note "removing postmaster.pid of a postmaster that ended without cleaning up"
     durable_remove "$data_dir/postmaster.pid"
   fi
-  rm -f "$socket_dir/.s.PGSQL.5432" "$socket_dir/.s.PGSQL.5432.lock"
+  rm -f "$socket_dir/.s.PGSQL.$postgres_port" "$socket_dir/.s.PGSQL.$postgres_port.lock"
 }
 
 start_in_recovery() {

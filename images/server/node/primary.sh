@@ -140,7 +140,7 @@ initial_members() {
   local member
   while IFS= read -r -d, member; do
     if [[ "$member" =~ ^([^=]+)=([A-Za-z0-9._-]+):[0-9]+$ && "${BASH_REMATCH[1]}" != "$PGRAFT_NAME" ]]; then
-      printf '%s 5432\n' "${BASH_REMATCH[2]}"
+      printf '%s %s\n' "${BASH_REMATCH[2]}" "$postgres_port"
     fi
   done <<<"$(read_line "$initial_cluster_file"),"
 }
@@ -164,4 +164,5 @@ query_member() {
 member_connection() {
   printf "host='%s' port=%s user=pgraft_replication application_name='%s_clone' connect_timeout=5 " "$1" "$2" "$PGRAFT_NAME"
   printf 'gssencmode=disable keepalives_idle=3 keepalives_interval=2 keepalives_count=3 tcp_user_timeout=10000'
+  member_tls_options
 }

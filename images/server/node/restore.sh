@@ -100,7 +100,7 @@ print_progress() {
 
 # start_restored [options]: waits until PostgreSQL accepts writes. False if it exits first.
 start_restored() {
-  local segment shown='' options=(-c hba_file="$restore_dir/pg_hba.conf" -c unix_socket_directories="$restore_dir" -c listen_addresses= -c hot_standby=off
+  local segment shown='' options=(-c hba_file="$restore_dir/pg_hba.conf" -c unix_socket_directories="$restore_dir" -c listen_addresses= -c port="$postgres_port" -c hot_standby=off
     -c archive_mode=off -c fsync=off -c autovacuum=off -c jit=off -c max_logical_replication_workers=0 -c synchronous_standby_names= -c ssl=off
     -c shared_preload_libraries="${PGRAFT_PRELOAD_LIBRARIES:-}" -c logging_collector=off -c log_destination=stderr -c log_min_messages=log
     -c timezone=UTC -c lc_messages=C -c restore_command='pgraft-node fetch-wal %f %p')

@@ -14,6 +14,9 @@ command_run() {
   set_phase starting
   note "node $PGRAFT_NAME ($PGRAFT_NODE_ID) starts"
   lock_volume
+  make_private_directory "$configuration_dir"
+  rm -f "$links_file.used" # names a process of this container's last run
+  write_tls_configuration  # a clone and pgraft-voter come before the first start of PostgreSQL
   schedule_backups {volume_lock}<&- &
   backups_pid=$!
   follow_disk {volume_lock}<&- &
@@ -53,6 +56,7 @@ run_iteration() {
   local reason=''
   if [[ -z "$volume_checked" ]] || reinit_requested; then
     await_writable || return 0
+    await_address || return 0
     set_damaged_aside
     reason="$(refusal)"
     find_loss

@@ -168,9 +168,13 @@ command_secret() {
       [[ ! -f "$store_certificate_file" ]] || printf 'certificate=%s\n' "$(base64 -w 0 "$store_certificate_file")"
       return
       ;;
+    tls)
+      print_tls
+      return
+      ;;
     raft) path="${secret_files[raft_key]}" ;;
     superuser | replication | application) path="${secret_files[${1}_password]}" ;;
-    *) fail "unknown secret '$1'; use superuser, replication, application, raft or backup" ;;
+    *) fail "unknown secret '$1'; use superuser, replication, application, raft, backup or tls" ;;
   esac
   [[ -s "$path" ]] || fail "this node has no $1 secret yet; run pgraft-node configure"
   if [[ "$1" == raft ]]; then

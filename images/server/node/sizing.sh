@@ -61,7 +61,7 @@ memory_of_machine() {
 count_servers() {
   local servers=()
   [[ ! -r "$members_file" ]] || mapfile -t servers <"$members_file"
-  ((${#servers[@]} > 0)) || IFS=, read -ra servers <<<"$(read_line "$initial_cluster_file")"
+  ((${#servers[@]} > 0)) || read -ra servers <<<"$(read_line "$initial_cluster_file" | tr -d ' ' | tr , ' ')" # has empty places
   printf '%s' $((${#servers[@]} > 0 ? ${#servers[@]} : 1))
 }
 

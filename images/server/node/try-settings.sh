@@ -12,19 +12,10 @@ readonly try_start_ms=60000
 # command_try_settings: takes the settings that need a restart from the environment, and the reloadable ones from
 # standard input.
 command_try_settings() {
-  if [[ -z "$node_root" ]]; then
-    PGRAFT_SERVER_DATA="$data_dir" PGRAFT_ROOT="$(mktemp -d)" exec "$node_library/pgraft-node" try-settings
-  fi
-  owned_settings_file="${owned_settings_file#"$node_root"}" # use the image's list
-  cgroup_dir="${cgroup_dir#"$node_root"}"
+  enter_trial try-settings
   local reloadable libraries="${PGRAFT_PRELOAD_LIBRARIES:-}" at_start="${PGRAFT_POSTGRES_SETTINGS:-}" complaint='' verdict=''
   reloadable="$(settings_text)"
-  require_environment
-  mkdir -p "$socket_dir" "${log_file%/*}"
-  make_private_directory "$cluster_dir" "$raft_dir" "$version_dir"
-  printf '%064d\n' 0 >"${secret_files[raft_key]}"
-  make_trial_data
-  trap 'stop_trial' EXIT
+  begin_trial
   try_with "$libraries" "$at_start" "$reloadable"
   [[ -n "$complaint" ]] || return 0
   local first="$complaint" first_verdict="$verdict" culprit=''
@@ -32,8 +23,29 @@ command_try_settings() {
   fail "$first_verdict ${culprit:-these settings}: $first; $(trial_remedy "$first")"
 }
 
-# make_trial_data: runs initdb with the configured limits, because a standby cannot lower them. Links in the files that
-# a user has added to the server's data directory.
+# enter_trial <command>: runs the command again under a temporary root, unless it has one.
+enter_trial() {
+  if [[ -z "$node_root" ]]; then
+    PGRAFT_SERVER_DATA="$data_dir" PGRAFT_ROOT="$(mktemp -d)" exec "$node_library/pgraft-node" "$1"
+  fi
+  owned_settings_file="${owned_settings_file#"$node_root"}" # use the image's list
+  cgroup_dir="${cgroup_dir#"$node_root"}"
+}
+
+# begin_trial [options of initdb]
+begin_trial() {
+  require_environment
+  listen_on_loopback
+  mkdir -p "$socket_dir" "${log_file%/*}"
+  make_private_directory "$cluster_dir" "$raft_dir" "$version_dir" "$configuration_dir"
+  printf '%064d\n' 0 >"${secret_files[raft_key]}"
+  write_tls_configuration 2>>"$log_file" # here its note about a self-signed certificate would mislead
+  make_trial_data "$@"
+  trap 'stop_trial' EXIT
+}
+
+# make_trial_data [options of initdb]: uses the configured limits, because a standby cannot lower them. Links in the files
+# that a user has added to the server's data directory.
 make_trial_data() {
   local name value path
   local -a limits=()
@@ -42,7 +54,7 @@ make_trial_data() {
     ((value == unparsed_limit)) || limits+=(--set "$name=$value")
   done
   initdb --pgdata "$data_dir" --no-sync --no-instructions --wal-segsize 1 --encoding UTF8 --locale-provider builtin --locale C.UTF-8 \
-    --username postgres --auth trust "${limits[@]}" >"$log_file" 2>&1 ||
+    --username postgres --auth trust "${limits[@]}" "$@" >"$log_file" 2>&1 ||
     fail "no data could be made to try the settings with: $(one_line "$(tail -n 3 "$log_file")"); see whether Docker's disk is full"
   for path in "${PGRAFT_SERVER_DATA:-/nowhere}"/*; do
     case "${path##*/}" in

@@ -27,7 +27,7 @@ run_voter() {
     position="$voter_position_file"
     write_voter_position || rm -f "$position"
   fi
-  exec pgraft-voter "$raft_dir" "${secret_files[raft_key]}" "$(own_system_identifier)" "$position" "$@"
+  PGRAFT_LINKS_FILE="$links_file" exec pgraft-voter "$raft_dir" "${secret_files[raft_key]}" "$(own_system_identifier)" "$position" "$@"
 }
 
 # stop_voter: takes milliseconds, or up to half a second if the voter has to transfer leadership.
@@ -46,7 +46,7 @@ stop_voter() {
   : >"$voter_pid_file" # not rm: a fork would delay PostgreSQL's start
 }
 
-# reload_voter: makes the voter reread the keys.
+# reload_voter: makes the voter reread the keys and the links.
 reload_voter() {
   local pid
   pid="$(read_line "$voter_pid_file")"
