@@ -39,7 +39,7 @@ read_tls_input() {
   ((${#tls[@]} > 0)) || return 0
   for key in certificate key authority ${tls[authority_key]+authority_key}; do
     [[ -n "${tls[$key]:-}" ]] || fail "'$key' is missing or empty; give certificate, key, authority, links and clients"
-    [[ "${tls[$key]}" =~ ^[A-Za-z0-9+/]+=?=?$ ]] && pem_of "$key" &>/dev/null || fail "'$key' is not base64; give its PEM text as base64 on one line"
+    pem_of "$key" &>/dev/null || fail "'$key' is not base64; give its PEM text as base64 on one line"
   done
   [[ "${tls[links]:-}" == @(accept|dial|require) ]] || fail "links is '${tls[links]:-}'; give accept, dial or require"
   [[ "${tls[clients]:-}" == @(allow|require) ]] || fail "clients is '${tls[clients]:-}'; give allow or require"

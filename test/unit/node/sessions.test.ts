@@ -18,7 +18,7 @@ describe("the entry point's sessions", () => {
     expect(given.filter((argument) => argument.includes('=')).sort()).toEqual(wanted.sort());
   });
 
-  it("all get them, except the one that tries a client's login", () => {
+  it("all get them, except those that try a client's login", () => {
     const logsIn =
       /\b(psql|pg_basebackup|pg_rewind|pg_amcheck) -|\bpostgres --single|\bpgbackrest (--\S+ |"\$\w+" )*(backup|check|stanza-\w+|"\$@") /;
     // without a stanza, pgBackRest knows no database
@@ -32,6 +32,6 @@ describe("the entry point's sessions", () => {
         .filter((line) => !readsOnlyTheStore.test(line))
         .map(() => file),
     );
-    expect(without).toEqual(['session.sh', 'try-settings.sh']);
+    expect(without).toEqual(['session.sh', 'try-settings.sh', 'try-tls.sh']);
   });
 });

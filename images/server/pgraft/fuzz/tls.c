@@ -10,7 +10,7 @@
 #include "fuzz/support/link.h"
 
 #define FLAG_OTHER_KEY	1
-#define FLAG_SECOND_KEY 2 /* the listener has the caller's key as its second */
+#define FLAG_SECOND_KEY 2 /* the listener is a step further in a rotation */
 #define FLAG_PLAIN		4 /* the caller does not use TLS */
 
 #define MAX_WRITTEN (256 * 1024)
@@ -103,7 +103,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	const bool may_pass = !plain && (flags & FLAG_OTHER_KEY) == 0;
 	bool disturbed = false;
 
-	link_open((flags & FLAG_OTHER_KEY) != 0 ? "x" : "k", plain ? PGRAFT_LINKS_ACCEPT : PGRAFT_LINKS_DIAL,
+	link_open((flags & FLAG_OTHER_KEY) != 0 ? "x" : "kn", plain ? PGRAFT_LINKS_ACCEPT : PGRAFT_LINKS_DIAL,
 			  (flags & FLAG_SECOND_KEY) != 0 ? "nk" : "k", PGRAFT_LINKS_REQUIRE);
 	link_dial();
 	while (in.size > 0)
