@@ -54,6 +54,8 @@ function changeClause(changes: ClusterChanges, { voters }: Facts, { replaced: em
   const parts: string[] = [];
   if (restored.length > 0) parts.push(`recreates ${containers(restored)}`);
   if (added.length > 0 && removed.length > 0) parts.push(`removes ${containers(removed)} and adds ${containers(added)}`);
+  // after a recover they are no voters any more
+  else if (removed.some(({ abandoned }) => abandoned === true)) parts.push(`removes ${containers(removed)}`);
   else if (added.length > 0) parts.push(`grows from ${voters.length} to ${count(declared.length, 'server')}`);
   else if (removed.length > 0) parts.push(`shrinks from ${voters.length} to ${count(declared.length, 'server')}`);
   if (replaced.length > 0) {

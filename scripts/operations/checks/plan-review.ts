@@ -160,8 +160,10 @@ async function readSituation(settings: Pick<ClusterSettings, 'prefix'>): Promise
       const view = isFirstDeployUnfinished(settings.prefix) ? await look() : await waitForLeader(look, live.clock);
       if (view === undefined) return { kind: 'absent' };
       if (live.sql !== undefined) return { kind: 'live', view: await withVerification(live, view) };
+      // as before a first deploy: there is no server to have the secrets
+      if (view.nodes.every(({ unreachable }) => unreachable === true)) return { kind: 'live', view };
       const problem = 'its secrets are neither in this directory nor given by a server';
-      return { kind: 'unknown', problem, withoutDocker: false };
+      return { kind: 'unknown', problem, withoutDocker: !hasDocker({ kind: 'live', view }) };
     });
   } catch (error) {
     if (!(error instanceof UserError)) throw error;

@@ -16,7 +16,7 @@ import { readCluster } from '../../access/read.js';
 import { isMember } from '../members/departure.js';
 import { otherMembers, whyNotStoppable } from '../members/roll-plan.js';
 import { dockerOn } from '../../access/engine.js';
-import type { Engines } from '../../access/engines.js';
+import { onTheirEngines, openEngines, type Engines } from '../../access/engines.js';
 
 const deadlines = { spared: 60_000 };
 
@@ -84,7 +84,14 @@ async function leftoversOf(
   const before = record.read();
   if (before === undefined || isFirstDeployUnfinished(prefix)) return [];
   const added = unmanaged.filter(({ id }) => !before.includes(id));
-  return added.length > 0 && (await hasOwnNetwork(prefix, docker)) ? added : [];
+  // by engine: a lost machine that is declared again has containers that no killed deploy made
+  const own = await onTheirEngines(
+    docker,
+    added,
+    ({ name }) => name,
+    async (engine, there) => ((await hasOwnNetwork(prefix, openEngines(engine))) ? there : []),
+  );
+  return own.flat();
 }
 
 function clusterState(prefix: string): string {

@@ -10,8 +10,9 @@ import {
   sweepKilledDeploy,
 } from '../../../../../scripts/operations/deploy/sweep-killed.js';
 import { FakeGroup } from '../../fake-group.js';
-import { dockerAnswering } from '../../fakes.js';
+import { dockerAnswering, fakeEngine } from '../../fakes.js';
 import type { Docker } from '../../../../../scripts/access/docker.js';
+import type { Engine } from '../../../../../scripts/access/engine.js';
 
 /** No real cluster has this name, so its directory holds only the state that these tests write. */
 const prefix = 'unit-test-sweep-killed';
@@ -86,6 +87,17 @@ describe('what a killed deploy of a running cluster left', () => {
     expect(await sweepKilledDeploy(settings, docker, { record, stopContainer })).toEqual([]);
     expect(removed).toEqual([]);
     expect(record.written).toEqual(['made-id']);
+  });
+
+  it('is not what a machine has kept whose network the state lacks, as one that was lost', async () => {
+    const engines = [1, 2].map((id) =>
+      fakeEngine(([command]) => {
+        const rows = { ps: `made${id}\tmade${id}-id`, network: `network\t${id === 1 ? 'network-id' : 'forgotten-id'}` };
+        return command === 'ps' || command === 'network' ? `${rows[command]}\t${prefix}\n` : '';
+      }),
+    ) as [Engine, Engine];
+    const docker = { engines, engineOf: (name: string) => engines[name === 'made1' ? 0 : 1], engineAt: () => engines[0] };
+    expect(await sweepKilledDeploy(settings, docker, { record: fakeRecord([]), stopContainer })).toEqual(['made1']);
   });
 
   it('is not looked for before there is a cluster, and nothing is noted: the hook Guard begins the record', async () => {
