@@ -168,7 +168,9 @@ function topologyOn(machines: readonly Machine[], props: TopologyProps): Cluster
   const { prefix, postgresPort, raftPort, healthPort = portsInside.health } = props;
   const active = machines.filter(isActive);
   const onEach = <T extends { container: string }>(specs: readonly T[]) =>
-    active.flatMap(({ id }) => specs.map((spec) => ({ ...spec, container: onMachine(spec.container, id), machine: id })));
+    active.flatMap(({ id }) =>
+      specs.map((spec) => ({ ...spec, container: onMachine(spec.container, id), machine: id })),
+    );
   const exporter = exporterOf(props);
   const poolers = onEach(poolersOf(props, [postgresPort, raftPort, healthPort, ...(exporter ? [exporter.port] : [])]));
   return {
@@ -246,7 +248,9 @@ export function sharedPorts(one: ClusterTopology, other: ClusterTopology): numbe
       return { port, address: machine?.address };
     });
   const taken = placed(other);
-  const shared = placed(one).filter(({ port, address }) => taken.some((it) => it.port === port && it.address === address));
+  const shared = placed(one).filter(({ port, address }) =>
+    taken.some((it) => it.port === port && it.address === address),
+  );
   return [...new Set(shared.map(({ port }) => port))];
 }
 

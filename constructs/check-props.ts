@@ -31,7 +31,8 @@ export function checkProps(
     ]);
   }
   const mistakes = Object.entries({
-    provider: provider === undefined ? undefined : props.hosts === undefined ? providerMistake(cluster, provider) : besideHosts,
+    provider:
+      provider === undefined ? undefined : props.hosts === undefined ? providerMistake(cluster, provider) : besideHosts,
     dependsOn: dependsOn === undefined ? undefined : dependenciesMistake(dependsOn),
   }).flatMap(([name, cause]) => (cause === undefined ? [] : [`${name} (${source}): ${cause}`]));
   for (const { path, message } of restoreRequest.optional().safeParse(restoreFrom).error?.issues ?? []) {

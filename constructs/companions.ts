@@ -78,7 +78,12 @@ export class Companions extends Construct {
           labels: [{ label: clusterLabel, value: prefix }, label],
           ports: ports.map((port) => ({ ...port, ip: bindAddress, protocol: 'tcp' })),
           // an application finds the companions of its own machine under the same names everywhere
-          networks_advanced: [{ name: networks.get(machine)?.getStringAttribute('name'), ...(hasHosts && { aliases: [`${prefix}-${name}`] }) }],
+          networks_advanced: [
+            {
+              name: networks.get(machine)?.getStringAttribute('name'),
+              ...(hasHosts && { aliases: [`${prefix}-${name}`] }),
+            },
+          ],
         },
         dependsOn: [image],
         provider: providerOf(context.named, machine),

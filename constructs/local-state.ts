@@ -22,7 +22,9 @@ const hook = z.object({
   instances: z.tuple([
     z.object({
       status: z.string().optional(),
-      attributes: z.object({ input: z.object({ value: z.object({ hook: z.string(), prefix: z.string(), hosts: z.string().optional() }) }) }),
+      attributes: z.object({
+        input: z.object({ value: z.object({ hook: z.string(), prefix: z.string(), hosts: z.string().optional() }) }),
+      }),
     }),
   ]),
 });

@@ -40,7 +40,9 @@ export function declareMachines(
 ): ReadonlyMap<number, TerraformProvider> {
   const removed = lostAddresses(machines, named).map((from) => ({ from, lifecycle: { destroy: false } }));
   declareLate(cluster, 'machines', () => ({ ...providerRequirement(cluster), ...(removed.length > 0 && { removed }) }));
-  return new Map(machines.map((machine) => [machine.id, declareProvider(cluster, machine, aliasOf(named, machine.id))]));
+  return new Map(
+    machines.map((machine) => [machine.id, declareProvider(cluster, machine, aliasOf(named, machine.id))]),
+  );
 }
 
 function declareProvider(scope: Construct, { id, ssh }: Machine, alias: string): TerraformProvider {
@@ -110,14 +112,12 @@ export function refuseMovedCluster(
   named: Named,
 ): void {
   declareLate(cluster, 'placement', () => {
-    const mistakes = deployedPlacements(cluster, prefix, (id) => aliasOf(named, id)).map(
-      ({ isLocal, ids }) => {
-        if (machines !== undefined && isLocal) return hostsAdded(prefix);
-        const deleted = ids.filter((id) => !machines?.some((machine) => machine.id === id));
-        if (deleted.length === 0) return undefined;
-        return machines === undefined ? hostsDropped(prefix, ids) : lineDeleted(prefix, deleted);
-      },
-    );
+    const mistakes = deployedPlacements(cluster, prefix, (id) => aliasOf(named, id)).map(({ isLocal, ids }) => {
+      if (machines !== undefined && isLocal) return hostsAdded(prefix);
+      const deleted = ids.filter((id) => !machines?.some((machine) => machine.id === id));
+      if (deleted.length === 0) return undefined;
+      return machines === undefined ? hostsDropped(prefix, ids) : lineDeleted(prefix, deleted);
+    });
     // another workspace may be selected after synthesis
     const [first] = mistakes;
     if (first !== undefined && !mistakes.includes(undefined)) throw new SettingsError([first]);

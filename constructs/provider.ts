@@ -47,7 +47,9 @@ export function useProvider(
 
 /** Undefined if the stack has no Docker provider at all, which cdktf reports. */
 function defaultProvider(cluster: Construct): TerraformProvider | undefined {
-  const all = stackOf(cluster).allProviders().filter((one) => isDocker(one) && !isMachineProvider(one));
+  const all = stackOf(cluster)
+    .allProviders()
+    .filter((one) => isDocker(one) && !isMachineProvider(one));
   const found = all.find((provider) => argumentsOf(provider)['alias'] === undefined);
   if (found !== undefined || all.length === 0) return found;
   throw new SettingsError([

@@ -47,7 +47,10 @@ export function declareStack(app: App, settings: ClusterSettings, root: string, 
 function declareTerraform(stack: TerraformStack, settings: ClusterSettings, root: string): void {
   new LocalBackend(stack, { path: statePath(root, settings.prefix) });
   new DockerProvider(stack, 'docker', settings.hosts === undefined ? engineOfContext() : {});
-  stack.addOverride('terraform.required_version', `>=${settings.hosts === undefined ? oldestVersion('terraform') : oldestForHosts}`);
+  stack.addOverride(
+    'terraform.required_version',
+    `>=${settings.hosts === undefined ? oldestVersion('terraform') : oldestForHosts}`,
+  );
   for (const [key, value] of Object.entries(dockerProvider(settings.dockerProvider))) {
     stack.addOverride(`terraform.required_providers.docker.${key}`, value);
   }

@@ -1,9 +1,11 @@
 /** The setting `hosts`. Pure. */
-import { isIPv4 } from 'node:net';
+import { isIP } from 'node:net';
 import * as z from 'zod';
 import { sshTarget, type Hosts } from '../hosts.js';
 import { maximumNodes } from '../topology.js';
 import { objectLike } from './types.js';
+
+const isIPv4 = (text: string) => isIP(text) === 4;
 
 const sshMistake = 'not [user@]host[:port]; write it as for ssh, such as root@10.0.0.1';
 const addressMistake =
@@ -40,7 +42,9 @@ export const hostsSettings = z
     const mistakes: { message: string; path: PropertyKey[] }[] = [];
     const report: Report = (message, path = []) => mistakes.push({ message, path: [...path] });
     const entries = Object.entries(given).flatMap(([id, value]) => {
-      const host = checkedHost(id, value, (message, path = []) => report(message, [id, ...path]));
+      const host = checkedHost(id, value, (message, path = []) => {
+        report(message, [id, ...path]);
+      });
       return host === undefined ? [] : [[id, host] as const];
     });
     if (Object.keys(given).length === 0) report('no machine; name one at least, or leave hosts out');

@@ -96,7 +96,8 @@ const entries = {
     variable: 'PGRAFT_BIND_ADDRESS',
     schema: ipAddress.default('127.0.0.1'),
     form: asText,
-    description: 'Address of this machine that the ports are published on. With `hosts`, only those of the poolers and the exporter',
+    description:
+      'Address of this machine that the ports are published on. With `hosts`, only those of the poolers and the exporter',
     review: inPort('postgres', 'ip'),
   },
   memory: {

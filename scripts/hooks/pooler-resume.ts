@@ -18,7 +18,9 @@ await main(async () => {
   await withLive(cluster, async (live) => {
     // a server that this deploy removes may still be the primary
     const { containers } = await live.docker.objects(cluster.prefix);
-    const deployed = containers.map(({ container, machine, postgres }) => (machine === undefined ? undefined : postgres?.host) ?? container);
+    const deployed = containers.map(
+      ({ container, machine, postgres }) => (machine === undefined ? undefined : postgres?.host) ?? container,
+    );
     await configurePoolers(cluster, live, report, deployed);
   }).catch((error: unknown) => {
     report.note(`the poolers are configured at the end of this deploy instead: ${messageOf(error)}`);

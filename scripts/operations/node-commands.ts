@@ -36,7 +36,10 @@ export async function runNodeCommand(
   { docker, fix, ...options }: NodeCommandOptions,
 ): Promise<void> {
   const { ok, problem } = await docker.exec(container, ['pgraft-node', ...command], { ...options, deadline });
-  if (!ok) throw new UserError(`${container}, pgraft-node ${command.join(' ')}: ${problem}; ${fix ?? seeLogs(container, docker)}`);
+  if (!ok)
+    throw new UserError(
+      `${container}, pgraft-node ${command.join(' ')}: ${problem}; ${fix ?? seeLogs(container, docker)}`,
+    );
 }
 
 /** Advice that points to a container's log, on whichever machine it is. */

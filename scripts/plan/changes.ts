@@ -198,7 +198,10 @@ function slot(prefix: string, id: number, plan: TerraformPlan, byVolume: boolean
     volume: volumeName(prefix, id),
     action,
     data: dataAction(before, volume),
-    causes: isOnMachine && (action === 'added' || action === 'removed') ? [{ setting: 'hosts' }] : nodeCauses(action, container, volume),
+    causes:
+      isOnMachine && (action === 'added' || action === 'removed')
+        ? [{ setting: 'hosts' }]
+        : nodeCauses(action, container, volume),
     ...((container?.forgotten ?? volume?.forgotten) && { abandoned: true as const }),
   };
   return [{ node, before, after }];

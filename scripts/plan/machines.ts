@@ -35,7 +35,8 @@ export function machineWarnings(input: ReviewInput): Finding[] {
   const going = machines.filter(({ id }) => changes.nodes.some((node) => node.id === id && node.action === 'removed'));
   const ofGoing = going.map((machine) => {
     const name = machineName(machine);
-    if (machine.state !== 'lost') return finding(`Applications on ${name} lose the cluster's network and all that is on it.`);
+    if (machine.state !== 'lost')
+      return finding(`Applications on ${name} lose the cluster's network and all that is on it.`);
     if (situation.kind === 'live' && isHeard(situation.view, machine.id)) {
       const text = `The server on ${name} still runs, although that is marked lost: shut the machine down, or mark it leaving instead.`;
       const leads = situation.view.nodes.some(({ raft }) => raft.available && raft.leaderId === machine.id);

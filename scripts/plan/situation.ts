@@ -132,7 +132,9 @@ export function factsOf({ changes, situation, firstUnfinished, restore }: Review
     primary: primary === undefined ? undefined : { id: primary.id, container: primary.container },
     problems: problemsOf(view),
     unhealthy: view.nodes.map(({ id }) => id).filter((id) => problemOf(view, id) !== undefined),
-    stopped: !view.nodes.some(({ docker }) => ['running', 'paused', 'restarting', 'unreachable'].includes(docker.status)),
+    stopped: !view.nodes.some(({ docker }) =>
+      ['running', 'paused', 'restarting', 'unreachable'].includes(docker.status),
+    ),
   };
 }
 

@@ -53,7 +53,8 @@ function changeClause(changes: ClusterChanges, { voters }: Facts, { replaced: em
   const { added, removed, replaced, updated, restored, restarted } = byAction(nodes);
   const parts: string[] = [];
   if (restored.length > 0) parts.push(`recreates ${containers(restored)}`);
-  if (added.length > 0 && removed.length > 0) parts.push(`removes ${containers(removed)} and adds ${containers(added)}`);
+  if (added.length > 0 && removed.length > 0)
+    parts.push(`removes ${containers(removed)} and adds ${containers(added)}`);
   // after a recover they are no voters any more
   else if (removed.some(({ abandoned }) => abandoned === true)) parts.push(`removes ${containers(removed)}`);
   else if (added.length > 0) parts.push(`grows from ${voters.length} to ${count(declared.length, 'server')}`);

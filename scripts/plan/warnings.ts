@@ -230,7 +230,9 @@ function shrinkWarnings(nodes: readonly NodeChange[], { voters }: Facts): string
   if (removed.length === 0) return [];
   const rest = voters.filter((id) => !removed.some((node) => node.id === id)).length;
   const may = toleratedFailures(rest);
-  const volumes = removed.filter(({ data, abandoned }) => data === 'removed' && abandoned !== true).map(({ volume }) => volume);
+  const volumes = removed
+    .filter(({ data, abandoned }) => data === 'removed' && abandoned !== true)
+    .map(({ volume }) => volume);
   const gone =
     volumes.length === 0
       ? []
@@ -238,7 +240,8 @@ function shrinkWarnings(nodes: readonly NodeChange[], { voters }: Facts): string
           `${list(volumes)} ${volumes.length === 1 ? 'is' : 'are'} deleted with ${volumes.length === 1 ? 'its' : 'their'} data; ${rest === 1 ? 'one server' : `${rest} servers`} keep${rest === 1 ? 's' : ''} all of it.`,
         ];
   const added = nodes.filter(({ action }) => action === 'added');
-  if (added.length > 0) return [...gone, ...exchangeWarnings(removed, added, { may, before: toleratedFailures(voters.length) })];
+  if (added.length > 0)
+    return [...gone, ...exchangeWarnings(removed, added, { may, before: toleratedFailures(voters.length) })];
   const less =
     may < toleratedFailures(voters.length) || rest === 1
       ? [

@@ -113,7 +113,8 @@ function processProblem(view: ClusterView, node: NodeView): string | undefined {
   const since = sincePhrase(view, node);
   if (node.unreachable === true) return unreachableProblem(view, node, since);
   const program = dockerFor(view, node.id);
-  if (docker.status === 'paused') return `the container is paused${since}; ${program} unpause ${container} brings it back`;
+  if (docker.status === 'paused')
+    return `the container is paused${since}; ${program} unpause ${container} brings it back`;
   if (docker.lostNetwork === true) {
     return `the container is ${docker.status}${since}, and its network was removed; ${commandName('start')} recreates both and keeps the data`;
   }
@@ -161,7 +162,8 @@ function restartHint({ container, docker }: NodeView, program: string): string {
     const fix = backupFolderFix(docker.startError) ?? `Docker could not start it: ${docker.startError}; fix that`;
     return `; ${fix}; then ${program} start ${container} brings it back`;
   }
-  if (docker.status === 'exited' || docker.status === 'created') return `; ${program} start ${container} brings it back`;
+  if (docker.status === 'exited' || docker.status === 'created')
+    return `; ${program} start ${container} brings it back`;
   return docker.status === 'missing' ? `; ${commandName('start')} recreates it` : '';
 }
 

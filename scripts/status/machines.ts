@@ -31,7 +31,16 @@ export function machineLines(view: ClusterView, paint: Paint): string[] {
   });
   return [
     ...machines.map((machine) => `Machine ${machine.id} : ${machine.ssh}, ${stateOf(machine)}`),
-    ...(dead.length === 0 ? [] : [paint.notable(`- ${markLostAdvice(machines, dead.map(({ id }) => id))}`)]),
+    ...(dead.length === 0
+      ? []
+      : [
+          paint.notable(
+            `- ${markLostAdvice(
+              machines,
+              dead.map(({ id }) => id),
+            )}`,
+          ),
+        ]),
   ];
 
   function stateOf({ id, address, state, problem }: MachineView): string {

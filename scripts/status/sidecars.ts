@@ -40,7 +40,9 @@ const fullProblem =
 /** The problem of a pooler or exporter that is not running. */
 function stoppedProblem({ container, status }: Pick<Exporter, 'container' | 'status'>, engine: Engine): string {
   const remedy =
-    status === 'paused' ? `${dockerOn(engine)} unpause ${container} brings it back` : `${commandName('start')} starts it`;
+    status === 'paused'
+      ? `${dockerOn(engine)} unpause ${container} brings it back`
+      : `${commandName('start')} starts it`;
   return `the container is ${status}; ${remedy}`;
 }
 
@@ -58,7 +60,8 @@ export async function readPoolers(
   if (poolers.length === 0) return undefined;
   const views = await Promise.all(poolers.map(async (pooler) => readPooler(docker, pooler, deadline)));
   // with hosts, poolers know the servers by address
-  const nameOf = (host: string) => containers.find(({ machine, postgres }) => machine !== undefined && postgres?.host === host)?.container ?? host;
+  const nameOf = (host: string) =>
+    containers.find(({ machine, postgres }) => machine !== undefined && postgres?.host === host)?.container ?? host;
   return views.map((view) => ({ ...view, to: view.to.map(nameOf) }));
 }
 
@@ -72,10 +75,7 @@ async function readPooler(docker: Docker, pooler: Pooler, deadline: number): Pro
   if (status !== 'running') return viewOf([], stoppedProblem(pooler, engine), stoppedProblem(pooler, engine));
   const before = await readState(docker, container, deadline);
   const logIn = async (address: Endpoint | undefined, what: string) => {
-    const why =
-      address === undefined
-        ? unpublished
-        : await whyNoLogin(engine, address, before.password, deadline);
+    const why = address === undefined ? unpublished : await whyNoLogin(engine, address, before.password, deadline);
     return why && `${what}: ${why}`;
   };
   const [atPool, atSession] = await Promise.all([
@@ -123,7 +123,8 @@ export function poolerProblems(view: ClusterView): string[] {
   const hasPrimary = primaryOf(view) !== undefined;
   return (view.poolers ?? []).flatMap(({ container, to, problem, session }) => {
     const docker = dockerFor(view, machineIdOf(view.prefix, container));
-    const why = problem ?? (to.length === 0 && hasPrimary ? brokenProblem(container, 'it finds no server', docker) : undefined);
+    const why =
+      problem ?? (to.length === 0 && hasPrimary ? brokenProblem(container, 'it finds no server', docker) : undefined);
     return [...new Set([why, session?.problem])].flatMap((one) => (one === undefined ? [] : [`${container}: ${one}`]));
   });
 }
@@ -151,14 +152,24 @@ export async function readExporter(
   const engine = engineOf(container);
   if (status !== 'running') return { ...exporter, problem: stoppedProblem(exporter, engine) };
   const server =
-    machine === undefined ? primaryOf(view)?.container : answeringServers(view).find(({ id }) => id === machine)?.endpoint.host;
+    machine === undefined
+      ? primaryOf(view)?.container
+      : answeringServers(view).find(({ id }) => id === machine)?.endpoint.host;
   const why =
-    host === undefined || port === undefined ? unpublished : await whyNoMetrics(engine, { host, port }, server, scrapeDeadline);
-  return { ...exporter, problem: why && brokenProblem(container, `Prometheus gets no metrics: ${why}`, dockerOn(engine)) };
+    host === undefined || port === undefined
+      ? unpublished
+      : await whyNoMetrics(engine, { host, port }, server, scrapeDeadline);
+  return {
+    ...exporter,
+    problem: why && brokenProblem(container, `Prometheus gets no metrics: ${why}`, dockerOn(engine)),
+  };
 }
 
 /** The exporters that were read, with or without `hosts`. Pure. */
-export function exportersIn({ exporter, exporters }: Pick<ClusterView, 'exporter' | 'exporters'>): readonly ExporterView[] {
+export function exportersIn({
+  exporter,
+  exporters,
+}: Pick<ClusterView, 'exporter' | 'exporters'>): readonly ExporterView[] {
   return exporters ?? (exporter === undefined ? [] : [exporter]);
 }
 
@@ -169,7 +180,9 @@ export function exporterLine({ container, port, problem }: ExporterView): string
 
 /** A broken exporter is only a remark: the cluster is healthy without it. Pure. */
 export function exporterRemarks(view: Pick<ClusterView, 'exporter' | 'exporters'>): string[] {
-  return exportersIn(view).flatMap(({ container, problem }) => (problem === undefined ? [] : [`${container}: ${problem}`]));
+  return exportersIn(view).flatMap(({ container, problem }) =>
+    problem === undefined ? [] : [`${container}: ${problem}`],
+  );
 }
 
 /** The companions that the status page names as not working. A full server is not their fault. Pure. */

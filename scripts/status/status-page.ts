@@ -37,7 +37,9 @@ export function statusPage(view: ClusterView, paint: Paint = plain): string {
     ...(view.backups === undefined ? [] : [[paint.heading('=== Backups ==='), ...backupLines(view, view.backups)]]),
     ...(view.tls === undefined ? [] : [[paint.heading('=== TLS ==='), ...tlsLines(view.tls)]]),
     ...(view.poolers === undefined ? [] : [[paint.heading('=== Poolers ==='), ...poolerLines(view.poolers)]]),
-    ...(view.exporter === undefined ? [] : [[paint.heading('=== Monitoring ==='), ...exportersIn(view).map(exporterLine)]]),
+    ...(view.exporter === undefined
+      ? []
+      : [[paint.heading('=== Monitoring ==='), ...exportersIn(view).map(exporterLine)]]),
     [paint.heading('=== Health ==='), ...summaryLines(view, paint)],
   ];
   return blocks.map((lines) => lines.join('\n')).join('\n\n');

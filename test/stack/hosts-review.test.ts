@@ -16,7 +16,9 @@ function declare(states: States, props: PgraftClusterProps) {
   );
   const isAttribute = ([key]: [string, unknown]) => !['//', 'provisioner', 'depends_on', 'lifecycle'].includes(key);
   const blocks = Object.entries(resource).flatMap(([type, named]) =>
-    Object.entries(named).map(([name, block]) => [`${type}.${name}`, Object.fromEntries(Object.entries(block).filter(isAttribute))] as const),
+    Object.entries(named).map(
+      ([name, block]) => [`${type}.${name}`, Object.fromEntries(Object.entries(block).filter(isAttribute))] as const,
+    ),
   );
   const { removed = [] } = JSON.parse(text) as { removed?: { from: string }[] };
   return { blocks: new Map(blocks), forgotten: removed.map(({ from }) => from) };
@@ -47,7 +49,9 @@ describe('the review of a cluster with hosts', () => {
   it('says which machines may fail, also when nothing changes', () => {
     const result = reviewed(three, viewOn(three));
     expect(result.level).toBe('none');
-    expect(reviewText(result)).toContain('**Machines**: 1 (192.0.2.1), 2 (192.0.2.2) and 3 (192.0.2.3). Any 1 machine may fail');
+    expect(reviewText(result)).toContain(
+      '**Machines**: 1 (192.0.2.1), 2 (192.0.2.2) and 3 (192.0.2.3). Any 1 machine may fail',
+    );
   });
 
   it('finds a new machine Safe, and builds no image for it', () => {
@@ -62,8 +66,12 @@ describe('the review of a cluster with hosts', () => {
     const states: States = { ...three, 3: 'lost', 4: 'active' };
     const result = reviewed(states, withSilentMachine(viewOn(states), 3));
     expect(result).toMatchObject({ level: 'careful', outcome: 'succeeds', dangers: [], poolers: null });
-    expect(result.verdict).toBe('removes pgraft-replica2 and adds pgraft-replica3, and replaces the TLS certificate; the servers that stay keep the data, and no write has to wait.');
-    expect(result.cares.join('\n')).toMatch(/gives up machine 3 .*wipe it[^]*Until pgraft-replica3 has joined, no server may fail/);
+    expect(result.verdict).toBe(
+      'removes pgraft-replica2 and adds pgraft-replica3, and replaces the TLS certificate; the servers that stay keep the data, and no write has to wait.',
+    );
+    expect(result.cares.join('\n')).toMatch(
+      /gives up machine 3 .*wipe it[^]*Until pgraft-replica3 has joined, no server may fail/,
+    );
     expect(reviewText(result)).not.toMatch(/deleted|network is/);
   });
 
@@ -77,7 +85,11 @@ describe('the review of a cluster with hosts', () => {
   it('refuses the loss of a majority, and names recover', () => {
     const states: States = { 1: 'active', 2: 'lost', 3: 'lost' };
     const view = withSilentMachine(withSilentMachine(viewOn(states), 2), 3);
-    expect(reviewed(states, view)).toMatchObject({ level: 'dangerous', outcome: 'refused', dangers: [expect.stringContaining('recover first')] });
+    expect(reviewed(states, view)).toMatchObject({
+      level: 'dangerous',
+      outcome: 'refused',
+      dangers: [expect.stringContaining('recover first')],
+    });
   });
 
   it('goes on beside a dead machine, and says that a deploy fails until it is marked', () => {

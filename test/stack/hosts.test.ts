@@ -19,7 +19,11 @@ function topLevel({ text }: Template) {
   return JSON.parse(text) as { provider: { docker: Block[] }; removed?: { from: string; lifecycle: Block }[] };
 }
 
-function own(states: States, props: PgraftClusterProps = {}, more?: (db: PgraftCluster, stack: TerraformStack) => unknown) {
+function own(
+  states: States,
+  props: PgraftClusterProps = {},
+  more?: (db: PgraftCluster, stack: TerraformStack) => unknown,
+) {
   return synthesizeOwn((stack) => {
     const db = new PgraftCluster(stack, 'db', { hosts: hostsIn(states), ...props });
     more?.(db, stack);
@@ -36,7 +40,8 @@ const blockAt = (template: Template, address: string) => {
 function upstreamOf(template: Template, address: string): Set<string> {
   const reached = new Set([address]);
   for (const one of reached) {
-    for (const [next] of JSON.stringify(blockAt(template, one)).matchAll(/\b(?:docker_\w+|terraform_data)\.[\w-]+/g)) reached.add(next);
+    for (const [next] of JSON.stringify(blockAt(template, one)).matchAll(/\b(?:docker_\w+|terraform_data)\.[\w-]+/g))
+      reached.add(next);
   }
   return reached;
 }
@@ -52,11 +57,15 @@ describe('the stack of a cluster with hosts', () => {
       context: '',
       cert_path: '',
     });
-    expect(template.terraform).toMatchObject({ required_version: '>=1.9.3', required_providers: { docker: { version: '3.9.0' } } });
+    expect(template.terraform).toMatchObject({
+      required_version: '>=1.9.3',
+      required_providers: { docker: { version: '3.9.0' } },
+    });
   });
 
   it('puts every Docker resource on a machine', () => {
-    const on = (provider: string) => onEngines(template).filter((one) => blockAt(template, one)['provider'] === provider);
+    const on = (provider: string) =>
+      onEngines(template).filter((one) => blockAt(template, one)['provider'] === provider);
     expect(on('docker.machine-2')).toEqual([
       ...['exporter-2', 'replica1', 'ro-2', 'rw-2'].map((name) => `docker_container.${name}`),
       ...['docker_image.node-2', 'docker_network.network-2', 'docker_volume.replica1_data'],
@@ -98,7 +107,9 @@ describe('the stack of a cluster with hosts', () => {
 
   it('pins the address and the ports, and that the cluster has hosts', () => {
     const conditions = (name: string) => JSON.stringify(blockAt(template, `terraform_data.${name}`)['lifecycle']);
-    expect(conditions('machine-2')).toMatch(/self\.input\.address == \\"192\.0\.2\.2.*self\.input\.ports == \\"postgresPort 5432/);
+    expect(conditions('machine-2')).toMatch(
+      /self\.input\.address == \\"192\.0\.2\.2.*self\.input\.ports == \\"postgresPort 5432/,
+    );
     expect(conditions('teardown')).toContain('can(self.input.hosts)');
     expect(synthesize().text).not.toContain('self.input.hosts');
   });
@@ -140,13 +151,16 @@ describe('a machine that goes', () => {
 
 describe('hosts in a stack of your own', () => {
   it('needs no provider of the stack', () => {
-    expect(own(three).terraform['required_providers']).toEqual({ docker: { source: 'kreuzwerker/docker', version: '3.9.0' } });
+    expect(own(three).terraform['required_providers']).toEqual({
+      docker: { source: 'kreuzwerker/docker', version: '3.9.0' },
+    });
   });
 
   const beside = (requirement: Block) => () =>
     own(three, {}, (_, stack) => {
       new DockerProvider(stack, 'docker');
-      for (const [key, value] of Object.entries(requirement)) stack.addOverride(`terraform.required_providers.docker.${key}`, value);
+      for (const [key, value] of Object.entries(requirement))
+        stack.addOverride(`terraform.required_providers.docker.${key}`, value);
     });
 
   it("leaves the stack's own provider and version alone", () => {
@@ -158,7 +172,11 @@ describe('hosts in a stack of your own', () => {
   it('refuses a provider that is too old, the embedded one, and the prop provider', () => {
     expect(beside({})).toThrow(/3\.9\.0 or newer, and the stack asks for 3\.6\.2.*addOverride/);
     expect(beside({ source: 'example.test/embedded/docker', version: '9.0.0' })).toThrow('the embedded one');
-    const given = () => synthesizeOwn((stack) => new PgraftCluster(stack, 'db', { hosts: hostsIn(three), provider: new DockerProvider(stack, 'docker') }));
+    const given = () =>
+      synthesizeOwn(
+        (stack) =>
+          new PgraftCluster(stack, 'db', { hosts: hostsIn(three), provider: new DockerProvider(stack, 'docker') }),
+      );
     expect(given).toThrow(/^provider .*leave it out/);
   });
 
@@ -168,11 +186,15 @@ describe('hosts in a stack of your own', () => {
       const provider = server?.provider as TerraformProvider;
       new Container(stack, 'web', { name: 'web', image: 'web', provider, env: [`DB=${server?.address ?? ''}`] });
     });
-    expect(blockAt(template, 'docker_container.web')).toMatchObject({ provider: 'docker.db-machine-2', env: ['DB=192.0.2.2'] });
+    expect(blockAt(template, 'docker_container.web')).toMatchObject({
+      provider: 'docker.db-machine-2',
+      env: ['DB=192.0.2.2'],
+    });
   });
 
   it('lets clusters have the same ports unless they share a machine', () => {
-    const second = (props: PgraftClusterProps) => () => own(three, {}, (_, stack) => new PgraftCluster(stack, 'other', props));
+    const second = (props: PgraftClusterProps) => () =>
+      own(three, {}, (_, stack) => new PgraftCluster(stack, 'other', props));
     expect(second({ hosts: hostsIn({ 4: 'active' }) })).not.toThrow();
     expect(second({})).not.toThrow();
     expect(second({ hosts: { 1: 'root@192.0.2.3' } })).toThrow(/^ports 5432, 7001, 8008 /);
@@ -194,7 +216,9 @@ describe('a deployed cluster', () => {
     });
 
   it('refuses a line that is deleted before its machine has left', () => {
-    expect(deployedOnThree({ hosts: hostsIn({ 1: 'active', 2: 'active' }) })).toThrow(/machine 3, which hosts lacks.*state: 'leaving'/);
+    expect(deployedOnThree({ hosts: hostsIn({ 1: 'active', 2: 'active' }) })).toThrow(
+      /machine 3, which hosts lacks.*state: 'leaving'/,
+    );
     expect(deployedOnThree({ hosts: hostsIn({ ...three, 3: 'lost' }) })).not.toThrow();
   });
 

@@ -65,7 +65,10 @@ export async function planReview(settings: ClusterSettings): Promise<{ review: R
   const found = await gather(prefix, situation, { plan: readPlan(json), cluster, standalone: true, deleted: [] });
   if (!found.changes.any && hasDocker(situation)) remarks.push(...(await findDrift(cluster, situation)));
   const unrefreshed = whyUnrefreshed(situation, isBlind);
-  return { review: review({ ...found, shrinkBelowMajority, others, remarks, unrefreshed }), raw: withoutCredentials(text) };
+  return {
+    review: review({ ...found, shrinkBelowMajority, others, remarks, unrefreshed }),
+    raw: withoutCredentials(text),
+  };
 }
 
 /**
@@ -131,7 +134,15 @@ async function gather(prefix: string, situation: Situation, checked: Omit<Checke
   const planned = withHolders(withReleases(changesOf(prefix, plan, await sentTo(situation, plan)), situation), held);
   const { restarts, ...findings } = await checkPlan({ ...checked, changes: planned, withDocker });
   const changes = withRestarts(planned, restarts);
-  return { prefix, firstUnfinished: isFirstDeployUnfinished(prefix), changes, situation, held, machines: checked.cluster?.machines, ...findings };
+  return {
+    prefix,
+    firstUnfinished: isFirstDeployUnfinished(prefix),
+    changes,
+    situation,
+    held,
+    machines: checked.cluster?.machines,
+    ...findings,
+  };
 }
 
 async function sentTo(situation: Situation, plan: TerraformPlan): Promise<SentSettings | undefined> {

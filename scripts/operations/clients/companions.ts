@@ -32,10 +32,7 @@ interface CompanionSetup {
 }
 
 /** @throws UserError when no server accepts writes, or a container rejects the configuration */
-async function provisionCompanions(
-  { companion, containers, grants }: CompanionSetup,
-  live: Live,
-): Promise<void> {
+async function provisionCompanions({ companion, containers, grants }: CompanionSetup, live: Live): Promise<void> {
   const password = randomBytes(24).toString('hex');
   const { sql, docker } = live;
   const primary = primaryOf(await readExistingCluster(live));

@@ -6,7 +6,13 @@ import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import { answeringObjects, type ClusterObjects, type Pooler } from '../../access/docker.js';
 import type { Live } from '../../access/open.js';
 import type { NodeView } from '../../access/view.js';
-import { endPoolTransactions, readPoolSessions, serverNameFor, type PoolOnServer, type PoolSession } from './pool-sessions.js';
+import {
+  endPoolTransactions,
+  readPoolSessions,
+  serverNameFor,
+  type PoolOnServer,
+  type PoolSession,
+} from './pool-sessions.js';
 
 /** Milliseconds. */
 const deadlines = { command: 15_000, openTransactions: 30_000 };

@@ -44,7 +44,13 @@ export function serverNameFor({ machine }: Pooler, node: PoolOnServer['node']): 
   return machine === undefined ? node.container : node.endpoint?.host;
 }
 
-async function ask({ docker, sql }: Live, { poolers, node }: PoolOnServer, text: string, deadline: number, values: number[] = []) {
+async function ask(
+  { docker, sql }: Live,
+  { poolers, node }: PoolOnServer,
+  text: string,
+  deadline: number,
+  values: number[] = [],
+) {
   if (sql === undefined || node.endpoint === undefined) return [];
   const answers = await Promise.all(poolers.map(async (pooler) => backendsOf(pooler, node, docker)));
   const processes = answers.flatMap((answer) => answer.processes);

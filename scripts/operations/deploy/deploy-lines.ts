@@ -40,7 +40,9 @@ export function progressIn(printed: string): string | undefined {
   if (waiting !== undefined) return waiting;
   const [, resource, elapsed] =
     /(docker_\w+\.[\w-]+): Still (?:creating|destroying)\.\.\. \[(?:.*, )?(.+?) elapsed\]/.exec(line) ?? [];
-  return resource === undefined ? undefined : `${resource.replace(/^docker_(\w+)\.([\w-]+)$/, '$1 $2')}: ${elapsed ?? ''}`;
+  return resource === undefined
+    ? undefined
+    : `${resource.replace(/^docker_(\w+)\.([\w-]+)$/, '$1 $2')}: ${elapsed ?? ''}`;
 }
 
 /** `pgraft_cluster --init` follows a first deploy by this step title and by `bootstrapTitles`. */

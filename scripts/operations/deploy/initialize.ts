@@ -29,8 +29,13 @@ export async function initialize(settings: ClusterSettings, { progress, beforeDe
   if (present?.formed === true) {
     const { prefix, nodes } = settings;
     // with hosts the size is declared, and no flag
-    if (settings.hosts === undefined && present.size !== nodes) throw new UserError(otherSize(prefix, present.size, nodes));
-    if (present.size === nodes && problemsOf(present.view).length === 0 && brokenCompanions(present.view).length === 0) {
+    if (settings.hosts === undefined && present.size !== nodes)
+      throw new UserError(otherSize(prefix, present.size, nodes));
+    if (
+      present.size === nodes &&
+      problemsOf(present.view).length === 0 &&
+      brokenCompanions(present.view).length === 0
+    ) {
       progress.print(`cluster ${prefix} runs already (${healthSentence(present.view)}): nothing was changed`);
       return;
     }

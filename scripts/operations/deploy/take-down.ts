@@ -93,7 +93,9 @@ async function remove(
     );
   }
   for (const machine of docker.machines?.filter(({ state }) => state === 'lost') ?? []) {
-    progress.print(`warning: ${machineName(machine)} is marked lost and was not asked; its disk may still have the data`);
+    progress.print(
+      `warning: ${machineName(machine)} is marked lost and was not asked; its disk may still have the data`,
+    );
   }
   removeSecrets(secretsPath(settings.prefix));
   forgetSettings(settings.prefix);

@@ -19,7 +19,14 @@ import { findNode, leaderOf, type ClusterView } from '../../access/view.js';
 import { addMember, membersFromLeader } from './add-member.js';
 import { planBootstrap, type AnsweredNode, type BootstrapPlan } from './bootstrap-plan.js';
 import { bootstrapTitles } from '../deploy/deploy-lines.js';
-import { openRefusalDetector, runNodeCommand, seeLogs, sendSecrets, sendSettings, waitForState } from '../node-commands.js';
+import {
+  openRefusalDetector,
+  runNodeCommand,
+  seeLogs,
+  sendSecrets,
+  sendSettings,
+  waitForState,
+} from '../node-commands.js';
 
 export interface DeclaredCluster extends ClusterTopology {
   /** Settings that need no restart, as lines of postgresql.conf. */

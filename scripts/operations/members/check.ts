@@ -13,7 +13,14 @@ import { notYetIn } from '../../status/outlook.js';
 import type { Sql } from '../../access/sql.js';
 import { findNode, primaryOf, type ClusterView } from '../../access/view.js';
 import { sendBackupLines } from '../backups/backup-settings.js';
-import { openRefusalDetector, seeLogs, sendSecrets, sendSettings, waitForState, type SecretsToSend } from '../node-commands.js';
+import {
+  openRefusalDetector,
+  seeLogs,
+  sendSecrets,
+  sendSettings,
+  waitForState,
+  type SecretsToSend,
+} from '../node-commands.js';
 import { endPause } from '../leader/pause.js';
 import { repairReplicationRole } from './replication-role.js';
 

@@ -70,7 +70,9 @@ describe('the topology of hosts', () => {
   const topology = clusterTopology(checkSettings({ hosts: given, pooler: true, exporter: true }, 'code'));
 
   it('has a server on each active machine, all at the same ports', () => {
-    expect(topology.nodes.map((node) => [node.container, node.raftAddress, peerEndpoint(node), node.healthPort])).toEqual([
+    expect(
+      topology.nodes.map((node) => [node.container, node.raftAddress, peerEndpoint(node), node.healthPort]),
+    ).toEqual([
       ['pgraft-replica1', '192.0.2.2:7001', { host: '192.0.2.2', port: 5432 }, 8008],
       ['pgraft-replica4', '192.0.2.5:7001', { host: '192.0.2.5', port: 5432 }, 8008],
     ]);

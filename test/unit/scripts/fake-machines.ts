@@ -41,7 +41,9 @@ export function viewOn(states: States, count = 3): ClusterView {
 /** @param isHeard the leader still has its heartbeats */
 export function withSilentMachine(view: ClusterView, id: number, { isHeard = false } = {}): ClusterView {
   const problem = view.machines?.find((machine) => machine.id === id)?.problem ?? `machine ${id} does not answer`;
-  const heartbeat = isHeard ? { state: 'follower', lastHeartbeatMs: 20 } : { state: 'unreachable', lastHeartbeatMs: 6e4 };
+  const heartbeat = isHeard
+    ? { state: 'follower', lastHeartbeatMs: 20 }
+    : { state: 'unreachable', lastHeartbeatMs: 6e4 };
   return {
     ...withNode(view, id, {
       unreachable: true,

@@ -32,7 +32,9 @@ describe('the status of machines', () => {
 
   it('prints the line to write for a dead machine, and never calls its container missing', () => {
     const page = statusPage(withSilentMachine(viewOn(three), 3));
-    expect(page).toContain("write 3: { ssh: 'root@192.0.2.3', state: 'lost' } in hosts, add a new machine as 4, and deploy");
+    expect(page).toContain(
+      "write 3: { ssh: 'root@192.0.2.3', state: 'lost' } in hosts, add a new machine as 4, and deploy",
+    );
     expect(page).toContain('pgraft-replica1 at 192.0.2.2, must not fail: writes would stop');
     expect(page).toContain('have not heard it since 03:03:06 UTC');
     expect(page).not.toMatch(/missing|not running/);

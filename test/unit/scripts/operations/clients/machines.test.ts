@@ -40,7 +40,10 @@ function clusterWith(answer: (container: string, command: string) => string) {
 }
 
 describe('the companions of hosts', () => {
-  const cluster = declaredOn({ ...three, 3: 'leaving' }, { postgresPort: 6000, pooler: { connections: 20 }, exporter: {} });
+  const cluster = declaredOn(
+    { ...three, 3: 'leaving' },
+    { postgresPort: 6000, pooler: { connections: 20 }, exporter: {} },
+  );
 
   it('are poolers that know every server by address, and share one password', async () => {
     const { live, configured } = clusterWith(() => 'held=no\n');
@@ -84,7 +87,9 @@ describe('a planned change', () => {
   });
 
   it('is not made while the pooler of one machine is busy, and releases all', async () => {
-    const { live, done } = clusterWith((container, command) => (container === 'pgraft-rw-2' && command === 'hold' ? 'busy\n' : 'drained\n'));
+    const { live, done } = clusterWith((container, command) =>
+      container === 'pgraft-rw-2' && command === 'hold' ? 'busy\n' : 'drained\n',
+    );
     const change = withClientsHeld(live, options, async () => Promise.resolve(done.push('change')));
     await expect(change).rejects.toThrow('clients were held in vain');
     expect(done).not.toContain('change');

@@ -96,7 +96,11 @@ describe('what a killed deploy of a running cluster left', () => {
         return command === 'ps' || command === 'network' ? `${rows[command]}\t${prefix}\n` : '';
       }),
     ) as [Engine, Engine];
-    const docker = { engines, engineOf: (name: string) => engines[name === 'made1' ? 0 : 1], engineAt: () => engines[0] };
+    const docker = {
+      engines,
+      engineOf: (name: string) => engines[name === 'made1' ? 0 : 1],
+      engineAt: () => engines[0],
+    };
     expect(await sweepKilledDeploy(settings, docker, { record: fakeRecord([]), stopContainer })).toEqual(['made1']);
   });
 

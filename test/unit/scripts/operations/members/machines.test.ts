@@ -17,7 +17,11 @@ import { declaredOn, machinesIn, three, viewOn, withSilentMachine, type States }
 import { fakeClock, silentReport } from '../../fakes.js';
 
 /** The servers of lost machines are down, and their engines are not asked. */
-function toolsOn(group: FakeGroup, states: States, definition?: string): DepartureTools & { lock: ReturnType<typeof fakeLock> } {
+function toolsOn(
+  group: FakeGroup,
+  states: States,
+  definition?: string,
+): DepartureTools & { lock: ReturnType<typeof fakeLock> } {
   const isLost = (id: number) => states[id] === 'lost';
   for (const server of group.servers) if (isLost(server.id)) server.up = false;
   const { docker, ...rest } = group.live;
@@ -37,8 +41,10 @@ function toolsOn(group: FakeGroup, states: States, definition?: string): Departu
   };
 }
 
-const slot = (node: number) => ({ prefix: 'pgraft', node, container: containerName('pgraft', node), present: 'yes' }) as const;
-const roll = (node: number) => ({ hook: 'roll', ...slot(node), containerId: `id-${node}`, raftAddress: `192.0.2.${node}:7001` }) as const;
+const slot = (node: number) =>
+  ({ prefix: 'pgraft', node, container: containerName('pgraft', node), present: 'yes' }) as const;
+const roll = (node: number) =>
+  ({ hook: 'roll', ...slot(node), containerId: `id-${node}`, raftAddress: `192.0.2.${node}:7001` }) as const;
 
 describe('a cluster with gaps in its ids', () => {
   const gaps: States = { 2: 'active', 3: 'active' };
@@ -47,7 +53,9 @@ describe('a cluster with gaps in its ids', () => {
     const { docker, inputs } = fakeCluster([{}, {}]);
     const { nodes } = declaredOn({ 2: 'active', 3: 'lost', 4: 'active' });
     await sendSecrets('pgraft-replica1', { docker, secrets: generateSecrets(), nodes });
-    expect(inputs.get('pgraft-replica1')).toContain('initial_cluster=,replica1=192.0.2.2:7001,,replica3=192.0.2.4:7001\n');
+    expect(inputs.get('pgraft-replica1')).toContain(
+      'initial_cluster=,replica1=192.0.2.2:7001,,replica3=192.0.2.4:7001\n',
+    );
   });
 
   it('has the lowest id create the data, and the others copy it from that address', async () => {
@@ -67,12 +75,12 @@ describe('a cluster with gaps in its ids', () => {
     const { live } = group;
     const [node] = declaredOn({ 4: 'active' }).nodes;
     if (live.sql === undefined || node === undefined) throw new Error('the fake has both');
-    const { query } = live.sql;
+    const real = live.sql;
     const added: unknown[] = [];
     const sql: Live['sql'] = {
       query: async (endpoint, text, options) => {
         if (text.includes('pgraft_add_node')) added.push(options.values);
-        return query(endpoint, text, options);
+        return real.query(endpoint, text, options);
       },
       close: () => undefined,
     };
@@ -94,7 +102,9 @@ describe('a lost machine', () => {
     const group = new FakeGroup(3);
     const tools = toolsOn(group, { 1: 'active', 2: 'lost', 3: 'lost' });
     const allowed = { ...tools, cluster: { ...tools.cluster, shrinkBelowMajority: true } };
-    await expect(removeMember({ hook: 'leave', ...slot(3) }, allowed)).rejects.toThrow(/marked lost \(2, 3\).*recover first/);
+    await expect(removeMember({ hook: 'leave', ...slot(3) }, allowed)).rejects.toThrow(
+      /marked lost \(2, 3\).*recover first/,
+    );
     expect(group.done).toEqual([]);
   });
 
