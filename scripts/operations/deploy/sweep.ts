@@ -66,7 +66,9 @@ async function remove(
 ): Promise<void> {
   // a network's name does not tell its machine, and the others take its id for gone
   const removals = docker.engines.map(async (engine) => {
-    const ids = objects.filter(({ name }) => kind === 'network' || docker.engineOf(name) === engine).map(({ id }) => id);
+    const ids = objects
+      .filter(({ name }) => kind === 'network' || docker.engineOf(name) === engine)
+      .map(({ id }) => id);
     if (ids.length > 0) await engine.remove(kind, ids, { force });
   });
   await Promise.all(removals);
