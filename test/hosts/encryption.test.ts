@@ -63,6 +63,8 @@ const steps: Readonly<Record<string, (marker: string) => Promise<Buffer>>> = {
   },
   'a row during a rewind': async (marker) => {
     const [old, since] = [await cluster.primary(), new Date()];
+    // the stream of a fresh clone has sent nothing yet, and would not be stopped
+    await mark('unmarked', cluster.servers);
     await writeAlone(old);
     await kill(old).inject();
     await mark(marker, cluster.others(old));
