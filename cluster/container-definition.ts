@@ -88,6 +88,7 @@ function environment(spec: NodeSpec, settings: ClusterSettings): string[] {
     `PGRAFT_ADVERTISE_ADDRESS=${spec.raftAddress}`,
     `PGRAFT_PRELOAD_LIBRARIES=${settings.preloadLibraries.join(',')}`,
     `PGRAFT_POSTGRES_SETTINGS=${postgresConfLines(splitPostgresSettings(settings.postgresSettings).restart)}`,
+    ...(settings.logicalReplication === true ? ['PGRAFT_LOGICAL_REPLICATION=on'] : []),
     ...machineEnvironment(spec),
   ];
 }

@@ -79,6 +79,11 @@ export interface PgraftSettings {
    */
   readonly postgresSettings?: Readonly<Record<string, string | number | boolean>> | undefined;
   /**
+   * Logical decoding, with failover slots that follow the primary. A change replaces the servers one by one.
+   * @default - false
+   */
+  readonly logicalReplication?: boolean | undefined;
+  /**
    * Backups with point-in-time recovery; `true` for all defaults.
    * @default - none
    */

@@ -56,6 +56,7 @@ export function check(given: ReadonlyMap<string, Given>, mistakes: string[], { i
     ...portMistakes(settings, given),
     ...memoryMistakes(settings, given),
     ...archivingMistakes(settings, given),
+    ...logicalMistakes(settings, given),
     ...hostsMistakes(settings, given, inCode),
     ...tlsMistakes(settings, given),
   );
@@ -100,6 +101,24 @@ function archivingMistakes({ backup, postgresSettings }: ClusterSettings, given:
       `postgresSettings has ${own.join(', ')}, and backups archive by themselves; remove one of them`,
     ),
   ];
+}
+
+/** What `logicalReplication` sets on each server. Slots follow the primary only with these values. */
+const logicalSettings: Readonly<Record<string, RegExp | undefined>> = {
+  wal_level: /^logical$/i,
+  hot_standby_feedback: /^(on|true|yes|1)$/i,
+  sync_replication_slots: undefined,
+  synchronized_standby_slots: undefined,
+};
+
+function logicalMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {
+  const own = Object.entries(settings.postgresSettings)
+    .filter(([name, value]) => Object.hasOwn(logicalSettings, name) && logicalSettings[name]?.test(value) !== true)
+    .map(([name, value]) => `${name} = ${value}`);
+  if (settings.logicalReplication !== true || own.length === 0) return [];
+  const { written, source } = given.get('logicalReplication') ?? {};
+  const cause = `postgresSettings has ${own.join(', ')}, which logicalReplication sets by itself; remove that from postgresSettings`;
+  return [mistake('logicalReplication', written, source, cause)];
 }
 
 function tlsMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {

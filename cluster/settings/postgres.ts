@@ -226,6 +226,11 @@ export function librariesIn(environment: readonly string[]): string[] {
     .filter((library) => library !== '');
 }
 
+/** Whether a server with these variables has `logicalReplication`. */
+export function hasLogicalReplication(environment: readonly string[]): boolean {
+  return variableIn(environment, 'PGRAFT_LOGICAL_REPLICATION') === 'on';
+}
+
 function variableIn(environment: readonly string[], name: string): string {
   return environment.find((variable) => variable.startsWith(`${name}=`))?.slice(name.length + 1) ?? '';
 }

@@ -162,6 +162,16 @@ const entries = {
     description: 'Settings of postgresql.conf by name',
     propDefault: "PostgreSQL's",
   },
+  logicalReplication: {
+    variable: 'PGRAFT_LOGICAL_REPLICATION',
+    schema: flag.optional(),
+    form: asFlag,
+    description:
+      'Logical decoding, with failover slots that follow the primary. A change replaces the servers one by one',
+    propDefault: 'false',
+    see: '../guide/change-streams.md',
+    review: inVariable('PGRAFT_LOGICAL_REPLICATION', 'off'),
+  },
   backup: {
     variable: 'PGRAFT_BACKUP',
     schema: backupSettings,

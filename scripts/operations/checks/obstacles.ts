@@ -1,6 +1,6 @@
 /** Finds what on running servers stands in the way of the declared cluster. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { librariesIn } from '../../../cluster/settings/postgres.js';
+import { hasLogicalReplication, librariesIn } from '../../../cluster/settings/postgres.js';
 import type { Container, Docker } from '../../access/docker.js';
 import { readServerFacts, type ServerFacts } from '../../access/server-facts.js';
 import {
@@ -97,7 +97,7 @@ function untriedSettings(answering: readonly Container[], cluster: Declared): st
 function obstaclesOf(server: Container, facts: ServerFacts, cluster: Declared): string[] {
   const ofContainer = isKept(server, cluster)
     ? [buffersProblem(facts, cluster.server.memory)]
-    : [slotsProblem(facts, cluster), tablespacesProblem(facts)];
+    : [slotsProblem(server, facts, cluster), tablespacesProblem(facts)];
   const problems = [...ofContainer, preparedProblem(facts, cluster), overrideProblem(facts, cluster)];
   return [
     ...problems.flatMap((problem) => (problem === undefined ? [] : [`${server.container} ${problem}`])),
@@ -105,9 +105,20 @@ function obstaclesOf(server: Container, facts: ServerFacts, cluster: Declared): 
   ];
 }
 
-function slotsProblem({ logicalSlots }: ServerFacts, cluster: Declared): string | undefined {
-  if (logicalSlots.length === 0 || declaredSettings(cluster)['wal_level']?.toLowerCase() === 'logical')
-    return undefined;
+function slotsProblem(
+  server: Container,
+  { logicalSlots, standby }: ServerFacts,
+  cluster: Declared,
+): string | undefined {
+  if (logicalSlots.length === 0 || hasLogicalReplication(cluster.server.environment)) return undefined;
+  if (hasLogicalReplication(server.environment ?? [])) {
+    const copies = standby ? "; a copy of the primary's slot goes within 30 s of that slot" : '';
+    return (
+      `has logical replication slots (${logicalSlots.join(', ')}), which need logicalReplication; ` +
+      `keep that on, or drop them with pg_drop_replication_slot()${copies}`
+    );
+  }
+  if (declaredSettings(cluster)['wal_level']?.toLowerCase() === 'logical') return undefined;
   return (
     `has logical replication slots (${logicalSlots.join(', ')}), with which it starts only with wal_level = 'logical'; ` +
     'keep that in postgresSettings, or drop them with pg_drop_replication_slot()'

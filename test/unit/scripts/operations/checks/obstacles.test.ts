@@ -27,6 +27,19 @@ describe('a deploy is refused', () => {
     expect(await refusals(declare({ postgresSettings: { wal_level: 'logical' } }), slot)).toBe('');
   });
 
+  it('when logicalReplication is turned off while a slot exists, and not when it is turned on', async () => {
+    const on = declare({ logicalReplication: true });
+    const turnedOff = async (cluster: HookCluster, logicalSlots: string[]) => {
+      const docker = fakeDocker([], () => ok(JSON.stringify(facts({ logicalSlots }))));
+      return (await findServerObstacles([deployed(on)], cluster, docker)).refusals.join('\n');
+    };
+    for (const off of [before, declare({ postgresSettings: { wal_level: 'logical' } })]) {
+      expect(await turnedOff(off, ['debezium'])).toContain('slots (debezium), which need logicalReplication');
+      expect(await turnedOff(off, [])).toBe('');
+    }
+    expect(await refusals(on, { logicalSlots: ['debezium'] })).toBe('');
+  });
+
   it('when a server that is replaced has data outside its volume', async () => {
     const outside = { tablespaces: ['fast in /fast'] };
     expect(await refusals(rolled, outside)).toContain('has tablespaces outside of its volume (fast in /fast)');
