@@ -3,10 +3,12 @@ export { PgraftCluster, type PgraftCredentials, type PgraftServer } from './cons
 export type { PgraftClusterProps, PgraftDependency, PgraftProvider } from './constructs/props.js';
 export type {
   PgraftBackup,
+  PgraftDatabase,
   PgraftExporter,
   PgraftHost,
   PgraftPooler,
   PgraftRestore,
+  PgraftRole,
   PgraftS3Store,
   PgraftTls,
 } from './constructs/setting-props.js';

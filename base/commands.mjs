@@ -18,6 +18,7 @@ export const commands = {
   backups: 'the backups that there are, and the moments that can be restored',
   restore: 'a cluster from a backup, beside this one or in place of a lost one',
   'rotate-key': 'change the key that the servers prove to each other',
+  'rotate-password': 'give a role a new generated password',
   'rotate-tls': "replace the cluster's TLS certificate and its key",
   'update-postgres': 'have the next start bring the newest minor release of PostgreSQL',
   recover: 'the last resort, when no majority can come back',

@@ -89,13 +89,19 @@ export function withOptions(url: string, options: string): string {
  * The libpq URL of several servers. libpq tries them in order, and picks one that matches `session`.
  *
  * @param user the role, with `:` and the escaped password where it may be shown
+ * @param database escaped
  */
-export function serversUrl(user: string, endpoints: readonly Endpoint[], session: TargetSession): string {
+export function serversUrl(
+  user: string,
+  endpoints: readonly Endpoint[],
+  session: TargetSession,
+  database = 'app',
+): string {
   const query = `target_session_attrs=${session}&connect_timeout=${connectTimeoutSeconds}`;
-  return `postgresql://${user}@${endpoints.map(addressOf).join(',')}/app?${query}`;
+  return `postgresql://${user}@${endpoints.map(addressOf).join(',')}/${database}?${query}`;
 }
 
 /** Without a timeout: at the session address and the pools, a new connection waits for the next primary. */
-export function endpointUrl(user: string, endpoint: Endpoint): string {
-  return `postgresql://${user}@${addressOf(endpoint)}/app`;
+export function endpointUrl(user: string, endpoint: Endpoint, database = 'app'): string {
+  return `postgresql://${user}@${addressOf(endpoint)}/${database}`;
 }

@@ -9,6 +9,7 @@
  *
  * A destroy hook therefore knows both the node that goes and the nodes that stay.
  */
+import { gunzipSync } from 'node:zlib';
 import * as z from 'zod';
 import { hookNames, hookTable, nodeId, type HookName, type InputOf } from './hooks.js';
 import { backupSettings } from './settings/backup.js';
@@ -22,6 +23,9 @@ export const hookClusterVariable = 'PGRAFT_HOOK_CLUSTER';
 
 /** Environment variable with which Guard in a user's stack learns of that stack. */
 export const hookStackVariable = 'PGRAFT_HOOK_STACK';
+
+/** Environment variable with a hook's trigger `declared`, compressed: Linux allows a variable 128 KiB. */
+export const hookDeclarationVariable = 'PGRAFT_HOOK_DECLARATION';
 
 const hookInput = z.discriminatedUnion('hook', hookNames.map(inputSchema) as [ReturnType<typeof inputSchema>]);
 
@@ -170,12 +174,19 @@ export function readHookStack(env: Readonly<Record<string, string | undefined>>)
   return env[hookStackVariable] === undefined ? undefined : parse(hookStackVariable, stack, env);
 }
 
-function parse<T>(variable: string, schema: z.ZodType<T>, env: Readonly<Record<string, string | undefined>>): T {
+/** The hook's trigger `declared`. @throws as readHookCall */
+export function readHookDeclaration(env: Readonly<Record<string, string | undefined>>): string {
+  return gunzipSync(Buffer.from(textOf(hookDeclarationVariable, env), 'base64')).toString();
+}
+
+function textOf(variable: string, env: Readonly<Record<string, string | undefined>>): string {
   const text = env[variable];
-  if (text === undefined) {
-    throw new Error(`${variable} is not set: hooks are called by Terraform; run them through cdktf deploy or destroy`);
-  }
-  const result = schema.safeParse(json(variable, text));
+  if (text !== undefined) return text;
+  throw new Error(`${variable} is not set: hooks are called by Terraform; run them through cdktf deploy or destroy`);
+}
+
+function parse<T>(variable: string, schema: z.ZodType<T>, env: Readonly<Record<string, string | undefined>>): T {
+  const result = schema.safeParse(json(variable, textOf(variable, env)));
   if (!result.success) throw new Error(`${variable} is not what hooks expect: ${z.prettifyError(result.error)}`);
   return result.data;
 }

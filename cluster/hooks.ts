@@ -63,7 +63,9 @@ const entries = {
   },
   check: { when: 'create', alone: 'unfinished', input: { ...slot, containerId: z.string().min(1) } },
   join: { when: 'create', onDestroy: 'archive', rules: 'last', alone: 'unfinished' },
+  catalog: { when: 'create' },
   credentials: { when: 'create' },
+  'role-credentials': { when: 'create' },
   'pooler-image': { when: 'create' },
   // destroyed before the poolers, and never tainted: its own script reports a failure and goes on
   'pooler-resume': { when: 'create', onDestroy: 'pooler-check', idleInTeardown: true },

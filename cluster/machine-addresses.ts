@@ -13,7 +13,7 @@ export function lostAddresses(machines: readonly Machine[] = [], named = (name: 
     .flatMap(({ id }) =>
       Object.entries({
         docker_container: [nodeName(id), ...['rw', 'ro', 'exporter'].map((name) => onMachine(name, id))],
-        docker_volume: [`${nodeName(id)}_data`, onMachine('credentials', id)],
+        docker_volume: [`${nodeName(id)}_data`, onMachine('credentials', id), onMachine('role-credentials', id)],
         docker_network: [onMachine('network', id)],
         docker_image: [onMachine('node', id)],
       }).flatMap(([type, names]) => names.map((name) => `${type}.${named(name)}`)),

@@ -3,7 +3,12 @@ import { realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import type { ITerraformDependable, LocalExecProvisioner, TerraformResource, TerraformResourceLifecycle } from 'cdktf';
 import type { Construct } from 'constructs';
-import { type HookCluster, hookClusterVariable, hookInputVariable } from '../cluster/hook-input.js';
+import {
+  type HookCluster,
+  hookClusterVariable,
+  hookDeclarationVariable,
+  hookInputVariable,
+} from '../cluster/hook-input.js';
 import { hookResource, hookTable, type Hook, type HookInput } from '../cluster/hooks.js';
 import { hookEngineVariable } from '../base/provider-engine.mjs';
 import { declareResource, stackOf, terraformLiteral } from './resource.js';
@@ -37,6 +42,9 @@ export interface HookProps {
   /** Variables besides those that every hook gets. */
   readonly environment?: Readonly<Record<string, string>>;
 }
+
+/** The `environment` of a hook whose script reads its trigger `declared`. */
+export const passingDeclared = { [hookDeclarationVariable]: '${base64gzip(self.triggers_replace.declared)}' };
 
 /** Declare the hook `props.input.hook`; its address is `terraform_data.<hook><slot>`, which plans and logs show. */
 export function declareHook(scope: Construct, props: HookProps): TerraformResource {

@@ -2,9 +2,11 @@
 import { resolve } from 'node:path';
 import type { ITerraformDependable, TerraformProvider, TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
+import { catalogOf, type Catalog } from '../cluster/catalog.js';
 import { verifyFull, withOptions } from '../cluster/endpoints.js';
 import { hookStackVariable } from '../cluster/hook-input.js';
 import { imageTag } from '../cluster/image-tag.js';
+import { roleVolume } from '../cluster/role-credentials.js';
 import { restoreRequest } from '../cluster/settings/restore.js';
 import { SettingsError } from '../cluster/settings/checks.js';
 import { stateDirectory } from '../cluster/state-path.js';
@@ -23,6 +25,7 @@ import { coreOf, declareResource, stackOf } from './resource.js';
 import { programDirectory, projectDirectory } from '../base/directories.mjs';
 import { hookCluster } from '../cluster/container-definition.js';
 import { declareMoves, namesOf } from './addresses.js';
+import { declareCatalog } from './catalog.js';
 import { checkProps } from './check-props.js';
 import { Credentials } from './credentials.js';
 import { limitDependencies } from './dependencies.js';
@@ -36,6 +39,7 @@ import { NodeHooks } from './node-hooks.js';
 import type { PgraftClusterProps, PgraftProvider } from './props.js';
 import { Protection } from './protection.js';
 import { useProvider } from './provider.js';
+import { loginMistake, RoleCredentials } from './role-credentials.js';
 
 /** The CDK context key under which main.ts and tests override the defaults of Place. */
 export const placeKey = 'pgraft-cluster';
@@ -67,7 +71,7 @@ export interface PgraftServer {
 export interface PgraftCredentials {
   /**
    * The name of a Docker volume for containers on the cluster's network; mount it read-only. The file `url` holds a
-   * libpq URL with all servers and the password. The file `password` holds the password of role `app`. With
+   * libpq URL with all servers and the password. The file `password` holds the role's password. With
    * `pooler`, `session_url` holds the session address, which suits any driver, and `pooler_url` the transaction pool.
    * With TLS the URLs name the file `ca.crt` in it, so mount it at /run/db.
    */
@@ -82,7 +86,7 @@ export interface PgraftCredentials {
  * Without `hosts`, the stack needs the Docker provider. Resources that need the database list the cluster in `dependsOn`.
  */
 export class PgraftCluster extends Construct {
-  /** For `dependsOn`: dependents are created once the cluster accepts writes. */
+  /** For `dependsOn`: dependents are created once the cluster accepts writes, and has its roles and databases. */
   readonly fqn: string;
   /**
    * Docker's name of the cluster's network. Containers on it reach the servers by their names, at port 5432. With `hosts`
@@ -95,6 +99,10 @@ export class PgraftCluster extends Construct {
   readonly #authority: string | undefined;
   readonly #declareCredentials: () => PgraftCredentials;
   #credentials: PgraftCredentials | undefined;
+  readonly #declared: Catalog | undefined;
+  /** Undefined without servers. */
+  readonly #declareRoleCredentials: (() => RoleCredentials) | undefined;
+  #roleCredentials: RoleCredentials | undefined;
 
   constructor(scope: Construct, id: string, props: PgraftClusterProps = {}) {
     super(scope, id);
@@ -103,6 +111,7 @@ export class PgraftCluster extends Construct {
     const image = imageTag(program, settings.packages, settings.postgresRelease);
     this.#topology = clusterTopology(settings);
     this.#refuseOverlap(id);
+    this.#declared = catalogOf(settings);
     this.network = this.#topology.network;
     const own = stateDirectory(settings.prefix, props.home);
     this.#authority = (settings.tls ?? settings.hosts) && resolve(root, own, authorityFile);
@@ -168,11 +177,14 @@ export class PgraftCluster extends Construct {
     const site = { context, settings, guard, networks, join };
     const poolers = settings.pooler && new Poolers(this, 'poolers', site, settings.pooler);
     const exporter = settings.exporter && new Exporter(this, 'exporter', site);
-    const shielded = [teardown, ...[poolers, exporter].flatMap((companions) => companions?.ready ?? [])];
+    const catalog = this.#declared && declareCatalog(this, context, this.#declared, join);
+    const shielded = [teardown, ...[poolers?.ready, exporter?.ready, catalog].flatMap((hook) => hook ?? [])];
     const containers = nodes.map(({ container }) => container);
     new Protection(this, 'protection', { context, join, containers, shielded });
     this.#declareCredentials = () => new Credentials(this, 'credentials', { context, join, poolers: poolers?.ready });
-    this.fqn = join.fqn;
+    this.#declareRoleCredentials =
+      catalog && (() => new RoleCredentials(this, 'role-credentials', { context, catalog, poolers: poolers?.ready }));
+    this.fqn = (catalog ?? join).fqn;
     this.servers = nodes.map(({ spec, container }) => ({
       container: spec.container,
       port: spec.postgresPort,
@@ -184,6 +196,23 @@ export class PgraftCluster extends Construct {
   /** Credentials for containers on the cluster's network. The volume is declared on first use. */
   get credentials(): PgraftCredentials {
     return (this.#credentials ??= this.#declareCredentials());
+  }
+
+  /**
+   * Like `credentials`, for a declared role: a volume of its own, with no other role's password.
+   *
+   * @param database a declared one, or `app`. @default - the one that has the role's name
+   * @throws SettingsError unless both are declared
+   */
+  credentialsFor(role: string, database: string = role): PgraftCredentials {
+    const login = { role, database };
+    const mistake = loginMistake(login, this.#declared);
+    if (mistake !== undefined) {
+      const call = `credentialsFor(${JSON.stringify(role)}, ${JSON.stringify(database)})`;
+      throw new SettingsError([`${call} (PgraftCluster ${this.node.id}): ${mistake}`]);
+    }
+    this.#roleCredentials ??= this.#declareRoleCredentials?.();
+    return this.#roleCredentials?.add(login) ?? { volume: roleVolume(this.#topology.prefix, login), fqn: this.fqn };
   }
 
   /** A libpq URL for clients on the host: all servers, role and database `app`, without the password. */

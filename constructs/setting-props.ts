@@ -84,6 +84,16 @@ export interface PgraftSettings {
    */
   readonly logicalReplication?: boolean | undefined;
   /**
+   * Roles by name, each with a generated password. A role that is not listed is left alone.
+   * @default - none
+   */
+  readonly roles?: Readonly<Record<string, PgraftRole>> | undefined;
+  /**
+   * Databases by name. A database that is not listed is left alone.
+   * @default - none
+   */
+  readonly databases?: Readonly<Record<string, PgraftDatabase>> | undefined;
+  /**
    * Backups with point-in-time recovery; `true` for all defaults.
    * @default - none
    */
@@ -233,6 +243,58 @@ export interface PgraftHost {
    * @default - the machine has a server
    */
   readonly state?: 'leaving' | 'lost' | undefined;
+}
+
+/** A role of PostgreSQL, with a generated password. */
+export interface PgraftRole {
+  /**
+   * Databases whose tables, views and sequences it may read, future ones too: declared ones, or `app`.
+   * @default - none
+   */
+  readonly readOnly?: readonly string[] | undefined;
+  /**
+   * Roles whose rights it has: declared ones, `app`, `pgraft_admin`, or PostgreSQL's own such as `pg_monitor`.
+   * @default - none
+   */
+  readonly memberOf?: readonly string[] | undefined;
+  /**
+   * `false` makes a group, which gets no password.
+   * @default - true
+   */
+  readonly login?: boolean | undefined;
+  /**
+   * The most connections that it may have to each server.
+   * @default - no limit
+   */
+  readonly connectionLimit?: number | undefined;
+  /**
+   * It may create databases.
+   * @default - false
+   */
+  readonly createDatabase?: boolean | undefined;
+  /**
+   * It may stream changes from every declared database. PostgreSQL also lets such a role copy all data of the cluster.
+   * @default - false
+   */
+  readonly replication?: boolean | undefined;
+  /**
+   * Settings that its sessions begin with, such as `{ statement_timeout: '5s' }`.
+   * @default - none
+   */
+  readonly settings?: Readonly<Record<string, string | number | boolean>> | undefined;
+}
+
+/** A database that only the roles with a declared right can connect to. */
+export interface PgraftDatabase {
+  /**
+   * A declared role, or `app`.
+   */
+  readonly owner: string;
+  /**
+   * Extensions to create in it, with those that they require.
+   * @default - none
+   */
+  readonly extensions?: readonly string[] | undefined;
 }
 
 /** A backup of the cluster itself. Its store and key are read from `.pgraft/<prefix>/backups.json`. */

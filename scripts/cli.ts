@@ -28,6 +28,7 @@ const subcommands: Readonly<Record<keyof typeof commands | 'stacks', () => Promi
   backups: async () => import('./commands/backups.js'),
   restore: async () => import('./commands/restore.js'),
   'rotate-key': async () => import('./commands/rotate-key.js'),
+  'rotate-password': async () => import('./commands/rotate-password.js'),
   'rotate-tls': async () => import('./commands/rotate-tls.js'),
   'update-postgres': async () => import('./commands/update-postgres.js'),
   recover: async () => import('./commands/recover.js'),

@@ -5,6 +5,7 @@ import { portsInside } from '../endpoints.js';
 import { isActive, machineIdOf, machinesOf } from '../hosts.js';
 import { clusterTopology, hostPorts, type HostPort } from '../topology.js';
 import { archivingSettings } from './backup.js';
+import { referenceMistakes } from './catalog.js';
 import { isSetting, schema, settingNames, type ClusterSettings, type Key } from './schema.js';
 import { lastPort } from './types.js';
 
@@ -59,6 +60,9 @@ export function check(given: ReadonlyMap<string, Given>, mistakes: string[], { i
     ...logicalMistakes(settings, given),
     ...hostsMistakes(settings, given, inCode),
     ...tlsMistakes(settings, given),
+    ...referenceMistakes(settings).map(({ path: [key, ...rest], value, cause }) =>
+      mistake([key, ...rest.map((name) => JSON.stringify(name))].join(' '), value, given.get(key)?.source, cause),
+    ),
   );
   if (mistakes.length > 0) throw new SettingsError(mistakes);
   return settings;

@@ -53,6 +53,15 @@ export function asFeature(type: string, example: string): Form {
   };
 }
 
+/** Objects of the interface `type`, by name. @param example JSON */
+export function asByName(type: string, example: string): Form {
+  return {
+    type: `Readonly<Record<string, ${type}>>`,
+    fromText: json,
+    inText: `. A JSON object, such as \`${example}\``,
+  };
+}
+
 function flag(text: string): boolean | undefined {
   const word = text.trim().toLowerCase();
   return word === 'true' || word === 'false' ? word === 'true' : undefined;

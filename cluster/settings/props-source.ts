@@ -3,6 +3,7 @@
  * put zod into the package's public types. Pure.
  */
 import { z } from 'zod';
+import { databaseSettings, roleSettings } from './catalog.js';
 import { hostSettings } from './hosts.js';
 import { restoreRequest } from './restore.js';
 import { settingNames, settingTable } from './schema.js';
@@ -27,7 +28,13 @@ export function propsSource(): string {
     'export interface PgraftSettings {',
     ...members,
     '}',
-    ...[...props.map((key) => settingTable[key].schema), hostSettings, restoreRequest].flatMap(interfacesIn),
+    ...[
+      ...props.map((key) => settingTable[key].schema),
+      hostSettings,
+      roleSettings,
+      databaseSettings,
+      restoreRequest,
+    ].flatMap(interfacesIn),
   ].join('\n');
 }
 

@@ -8,7 +8,18 @@ import { exporterSettings } from '../exporter.js';
 import { poolerSettings } from '../pooler.js';
 import { maximumNodes, packagesLabel, releaseLabel } from '../topology.js';
 import { backupSettings } from './backup.js';
-import { asFeature, asFlag, asHosts, asNames, asNumber, asPostgresSettings, asText, type Form } from './forms.js';
+import { databasesSettings, rolesSettings } from './catalog.js';
+import {
+  asByName,
+  asFeature,
+  asFlag,
+  asHosts,
+  asNames,
+  asNumber,
+  asPostgresSettings,
+  asText,
+  type Form,
+} from './forms.js';
 import { hostsSettings } from './hosts.js';
 import { tlsSettings } from './tls.js';
 import { inLabel, inLimit, inPort, inVariable, type Trace } from './traces.js';
@@ -171,6 +182,20 @@ const entries = {
     propDefault: 'false',
     see: '../guide/change-streams.md',
     review: inVariable('PGRAFT_LOGICAL_REPLICATION', 'off'),
+  },
+  roles: {
+    variable: 'PGRAFT_ROLES',
+    schema: rolesSettings,
+    form: asByName('PgraftRole', '{"shop": {}, "analyst": {"readOnly": ["shop"]}}'),
+    description: 'Roles by name, each with a generated password. A role that is not listed is left alone',
+    see: 'roles.md',
+  },
+  databases: {
+    variable: 'PGRAFT_DATABASES',
+    schema: databasesSettings,
+    form: asByName('PgraftDatabase', '{"shop": {"owner": "shop", "extensions": ["pg_trgm"]}}'),
+    description: 'Databases by name. A database that is not listed is left alone',
+    see: 'roles.md',
   },
   backup: {
     variable: 'PGRAFT_BACKUP',

@@ -136,7 +136,8 @@ export function prefixMistake(value: string): string | undefined {
   return undefined;
 }
 
-function postgresSettingMistake(name: string, value: unknown): string | undefined {
+/** @param isAllowed the setting may be given here although the cluster owns it in postgresql.conf */
+export function postgresSettingMistake(name: string, value: unknown, isAllowed = false): string | undefined {
   if (!['string', 'number', 'boolean'].includes(typeof value)) {
     return 'not text, a number, true or false; write the value as in postgresql.conf';
   }
@@ -145,6 +146,6 @@ function postgresSettingMistake(name: string, value: unknown): string | undefine
   }
   // eslint-disable-next-line no-control-regex -- a line feed would begin another setting
   if (/[\u0000-\u001f\u007f]/.test(String(value))) return 'has a control character; write the value on one line';
-  const reason = ownedPostgresSetting(name);
+  const reason = isAllowed ? undefined : ownedPostgresSetting(name);
   return reason === undefined ? refusedValue(name, String(value)) : `belongs to the cluster (${reason}); remove it`;
 }

@@ -1,4 +1,4 @@
-/** npm run url: prints the application role's connection URL with its password. No other command prints a secret. */
+/** npm run url: prints a role's connection URL with its password. No other command prints a secret. */
 import { relative } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { commandName } from '../../base/commands.mjs';
@@ -9,7 +9,7 @@ import { authorityFile, credentialsDirectory } from '../../cluster/tls.js';
 import { cut, openCommand } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
-import { isPlaceholder, secretsPath, unknownPassword } from '../lib/secrets.js';
+import { isPlaceholder, secretsPath, unknownPassword, type Secrets } from '../lib/secrets.js';
 import { authorityPath, isInForce, writeAuthority } from '../lib/tls-state.js';
 import {
   authorityVariableOf,
@@ -25,6 +25,8 @@ import { readExistingCluster } from '../access/read.js';
 import { findTls, mayHaveTls } from '../access/server-tls.js';
 import { refusesApplication } from '../access/sql.js';
 import { primaryOf } from '../access/view.js';
+import { findLogin } from '../catalog/find-login.js';
+import { unknownRolePassword } from '../catalog/passwords.js';
 
 interface Options {
   readonly readOnly?: boolean;
@@ -33,6 +35,8 @@ interface Options {
   readonly pooler?: boolean;
   readonly session?: boolean;
   readonly ca?: string;
+  readonly role?: string;
+  readonly database?: string;
 }
 
 /** Milliseconds. */
@@ -40,6 +44,11 @@ const tlsDeadline = 5_000;
 
 export const command = openCommand('url')
   .description('Print the read-write URL, password included, for libpq and drivers that take several hosts.')
+  .option('--role <name>', 'for this role in place of app')
+  .option(
+    '--database <name>',
+    "for this database; by default the role's namesake, or else the only one that it was given",
+  )
   .option('--read-only', 'the URL for reads: standbys first')
   .option('--driver <name>', `in the form that this driver takes: ${drivers.join(', ')}`, driverName)
   .option('--container', "for clients in containers on the cluster's network")
@@ -72,13 +81,28 @@ export async function run(): Promise<number> {
     const session = readOnly ? 'prefer-standby' : 'read-write';
     const published = containers.flatMap(({ postgres }) => postgres ?? []);
     const authority = await authorityForClient(containers, live);
-    const password = isPlaceholder(secrets.application_password) ? undefined : secrets.application_password;
-    if (password === undefined) console.error(`this URL has no password: ${unknownPassword(prefix)}`);
-    else if (await refusesApplication(published, password, docker, authority !== undefined))
-      console.error(changedPassword(live));
-    console.log(driverUrl(driver, { address, endpoints, session, password, authority }));
+    const { role = 'app', database } = command.opts<Options>();
+    const login = role === 'app' && (database ?? 'app') === 'app' ? undefined : await roleLogin(role, database, live);
+    const password =
+      role === 'app' ? await applicationPassword(secrets, published, live, authority !== undefined) : login?.password;
+    console.log(driverUrl(driver, { address, endpoints, session, ...login, password, authority }));
     return 0;
   });
+}
+
+async function applicationPassword(secrets: Secrets, published: readonly Endpoint[], live: Live, hasTls: boolean) {
+  const password = isPlaceholder(secrets.application_password) ? undefined : secrets.application_password;
+  if (password === undefined) console.error(`this URL has no password: ${unknownPassword(live.prefix)}`);
+  else if (await refusesApplication(published, password, live.docker, hasTls)) console.error(changedPassword(live));
+  return password;
+}
+
+async function roleLogin(role: string, wanted: string | undefined, live: Live) {
+  const { database, password, isFromStandby } = await findLogin(role, wanted, live);
+  if (isFromStandby)
+    console.error('no server accepts writes: this URL is from a standby, which may lack a recent rotation');
+  if (password === undefined && role !== 'app') console.error(`this URL has no password: ${unknownRolePassword(role)}`);
+  return { role, database, password };
 }
 
 /** The path by which the client finds the CA; undefined without TLS. Writes this machine's copy if it is missing. */

@@ -19,42 +19,55 @@ export interface Target {
   readonly address?: Address;
   readonly endpoints: readonly Endpoint[];
   readonly session: TargetSession;
-  /** Password of role `app`, whose database is `app`. Undefined leaves it to the client. */
+  /** @default app */
+  readonly role?: string;
+  /** @default app */
+  readonly database?: string;
+  /** Undefined leaves it to the client. */
   readonly password: string | undefined;
   /** The path of the CA's certificate, where the client runs. @default - the cluster has no TLS */
   readonly authority?: string | undefined;
 }
 
-const userInfo = (password: Target['password']) =>
-  password === undefined ? 'app' : `app:${encodeURIComponent(password)}`;
+/** encodeURIComponent() leaves characters that end a word in a shell. */
+const escaped = (name: string) =>
+  encodeURIComponent(name).replaceAll(/[!'()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`);
 
-const libpqUrl = ({ endpoints, session, password }: Target) => serversUrl(userInfo(password), endpoints, session);
+const userInfo = ({ role = 'app', password }: Target) =>
+  password === undefined ? escaped(role) : `${escaped(role)}:${encodeURIComponent(password)}`;
+
+const pathOf = ({ database = 'app' }: Target) => escaped(database);
+
+const libpqUrl = (target: Target) => serversUrl(userInfo(target), target.endpoints, target.session, pathOf(target));
 
 const connectTimeout = `connect_timeout=${connectTimeoutSeconds}`;
 
 /** For URL parsers that take only one host before the path. */
-function hostsInQuery({ endpoints, session, password }: Target): string {
+function hostsInQuery(target: Target): string {
+  const { endpoints, session } = target;
   const hosts = endpoints.map(({ host }) => host).join(',');
   const ports = endpoints.map(({ port }) => port).join(',');
-  return `postgresql://${userInfo(password)}@/app?host=${hosts}&port=${ports}&target_session_attrs=${session}`;
+  return `postgresql://${userInfo(target)}@/${pathOf(target)}?host=${hosts}&port=${ports}&target_session_attrs=${session}`;
 }
 
-function oneHostUrl({ endpoints: [first], password }: Target): string {
+function oneHostUrl(target: Target): string {
+  const [first] = target.endpoints;
   if (first === undefined) throw new Error('a driver for one server needs one');
-  return endpointUrl(userInfo(password), first);
+  return endpointUrl(userInfo(target), first, pathOf(target));
 }
 
-function jdbcUrl({ endpoints, session, password }: Target): string {
+function jdbcUrl(target: Target): string {
+  const { endpoints, session, role = 'app', password } = target;
   const type = session === 'read-write' ? 'primary' : 'preferSecondary';
   // By default, JDBC caches a server's role for ten seconds.
   const query = `targetServerType=${type}&hostRecheckSeconds=1&connectTimeout=${connectTimeoutSeconds}`;
-  const login = password === undefined ? 'user=app' : `user=app&password=${encodeURIComponent(password)}`;
-  return `jdbc:postgresql://${endpoints.map(addressOf).join(',')}/app?${login}&${query}`;
+  const login = `user=${escaped(role)}${password === undefined ? '' : `&password=${encodeURIComponent(password)}`}`;
+  return `jdbc:postgresql://${endpoints.map(addressOf).join(',')}/${pathOf(target)}?${login}&${query}`;
 }
 
-function npgsqlString({ address, endpoints, session, password }: Target): string {
-  const login = password === undefined ? 'Username=app' : `Username=app;Password=${dotNetValue(password)}`;
-  const common = `Host=${endpoints.map(addressOf).join(',')};${login};Database=app`;
+function npgsqlString({ address, endpoints, session, role = 'app', database = 'app', password }: Target): string {
+  const login = `Username=${dotNetValue(role)}${password === undefined ? '' : `;Password=${dotNetValue(password)}`}`;
+  const common = `Host=${endpoints.map(addressOf).join(',')};${login};Database=${dotNetValue(database)}`;
   // Npgsql's DISCARD ALL would reach another client's server connection.
   if (address === 'pool') return `${common};No Reset On Close=true`;
   // Npgsql refuses Target Session Attributes with one host.

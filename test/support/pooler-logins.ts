@@ -1,7 +1,7 @@
 /** Logins through a pooler that PostgreSQL itself would refuse. PgBouncer must refuse them too: it has pooled connections. */
 import { randomBytes } from 'node:crypto';
 import pg from 'pg';
-import { verifierOf } from '../../scripts/operations/members/replication-role.js';
+import { verifierOf } from '../../scripts/lib/verifier.js';
 import { eventually } from './eventually.js';
 
 /** Runs statements as superuser on the primary, and returns the value that they select. */

@@ -8,19 +8,17 @@ import type { Companion } from '../../../cluster/image-tag.js';
 import { exportersOf, peerEndpoint, type ClusterTopology } from '../../../cluster/topology.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
+import { scramRounds, verifierOf } from '../../lib/verifier.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../../lib/wait.js';
 import { archiveNameSql } from '../../status/backups.js';
 import type { Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
-import { sessionSettings } from '../../access/sql.js';
 import { primaryOf } from '../../access/view.js';
-import { verifierOf } from '../members/replication-role.js';
+import { companionRoleSql } from '../../catalog/statements.js';
 import { seeLogs } from '../node-commands.js';
 import { sendCompanionTls } from '../tls/send.js';
 
 const deadlines = { query: 10_000, exec: 10_000, ready: 60_000 };
-/** PostgreSQL's default. */
-const scramRounds = 4096;
 
 interface CompanionSetup {
   /** Its program is `pgraft-<companion>`. Its role and the schema of its functions are `pgraft_<companion>`. */
@@ -38,17 +36,10 @@ async function provisionCompanions({ companion, containers, grants }: CompanionS
   const primary = primaryOf(await readExistingCluster(live));
   if (sql === undefined || primary?.endpoint === undefined)
     throw new UserError(`no server accepts writes; ${commandName('status')} tells why; deploy again when one does`);
-  const role = `pgraft_${companion}`;
   // the hooks of both companions run at once, and PostgreSQL fails the second of two concurrent grants on a database
   const statements = `
     select pg_advisory_xact_lock(hashtextextended('pgraft-cluster companions', 0));
-    do $$ begin
-      if not exists (select from pg_roles where rolname = '${role}') then create role ${role}; end if;
-    end $$;
-    alter role ${role} login password '${verifierOf(password, randomBytes(16), scramRounds)}';
-    grant connect on database postgres to ${role};
-    ${ownSettings(role)}
-    create schema if not exists ${role};
+    ${companionRoleSql(`pgraft_${companion}`, verifierOf(password, randomBytes(16), scramRounds))};
     ${grants}`;
   const names = containers.map(({ container }) => container);
   await sendCompanionTls(companion, names, live);
@@ -76,18 +67,6 @@ function portLines(companion: Companion, [node]: ClusterTopology['nodes']): stri
 
 function serverLines(hosts: readonly string[]): string[] {
   return [...new Set(hosts)].map((host) => `server=${host}`);
-}
-
-/**
- * SQL that gives `role` the settings of our sessions. Those of a role in one database override all others, and may be
- * ones that only a superuser can send at login. SET takes no empty list: pgraft is loaded anyway, and the companions
- * send local_preload_libraries themselves.
- */
-function ownSettings(role: string): string {
-  return Object.entries({ ...sessionSettings, session_preload_libraries: 'pgraft' })
-    .filter(([, value]) => value !== '')
-    .map(([name, value]) => `alter role ${role} in database postgres set ${name} = '${value}';`)
-    .join('\n');
 }
 
 /** Polls the companion's `state` command until `isReady` accepts the output. `unready` is reported until then. */

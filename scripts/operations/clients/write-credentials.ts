@@ -1,16 +1,17 @@
 /**
- * Fills the volume that application containers read: `url` and `password` of role `app`, with poolers `session_url` and
- * `pooler_url`, and with TLS `ca.crt`. With `hosts`, each machine has such a volume.
+ * Fills the volumes that application containers read: `url` and `password` of one role, with poolers `session_url` and
+ * `pooler_url`, and with TLS `ca.crt`. With `hosts`, each machine has these volumes.
  */
 import { insideEndpoint } from '../../../cluster/endpoints.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
+import { isRoleVolume } from '../../../cluster/role-credentials.js';
 import { authorityFile, credentialsDirectory } from '../../../cluster/tls.js';
 import { credentialsVolume, peerEndpoint } from '../../../cluster/topology.js';
 import { UserError } from '../../lib/errors.js';
 import type { Secrets } from '../../lib/secrets.js';
 import { trustedBy, type TlsState } from '../../lib/tls-state.js';
 import { driverUrl } from '../../status/driver-urls.js';
-import type { Docker } from '../../access/docker.js';
+import type { Container, Docker } from '../../access/docker.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import { activeEngines, type Engines } from '../../access/engines.js';
 import { findTls } from '../../access/server-tls.js';
@@ -26,57 +27,137 @@ const write = `cd /credentials && umask 022 &&
     if [ -z "$value" ]; then rm -f "$name"; else printf %b "$value" >"$name.new" && mv "$name.new" "$name"; fi || exit 1
   done`;
 
+/** Role and password are escaped in a URL, so its first `@` ends the password, and the `:` before that begins it. */
+const replacePassword = `cd /credentials && umask 022 && read -r password &&
+  for name in url session_url pooler_url password; do
+    [ -e "$name" ] || continue
+    text="$(cat "$name")" && login="\${text%%@*}" &&
+      if [ "$name" = password ]; then printf %s "$password"; else printf %s "\${login%:*}:$password@\${text#*@}"; fi >"$name.new" &&
+      mv "$name.new" "$name" || exit 1
+  done`;
+
 interface Place {
   readonly prefix: string;
   /** The servers' image. */
   readonly image: string;
 }
 
-/** @throws UserError when Docker cannot write them, or no server tells the CA */
+interface VolumeLogin {
+  readonly volume: string;
+  readonly role: string;
+  readonly database: string;
+  readonly password: string;
+}
+
+/** Those of role `app`. @throws as writeLogins */
 export async function writeCredentials(
-  { prefix, nodes, poolers, server, tls }: HookCluster,
+  cluster: HookCluster,
   { application_password: password }: Pick<Secrets, 'application_password'>,
+  docker: Docker,
+): Promise<void> {
+  const volume = credentialsVolume(cluster.prefix);
+  await writeLogins(cluster, [{ volume, role: 'app', database: 'app', password }], docker);
+}
+
+/** @throws UserError when Docker cannot write them, or no server tells the CA */
+export async function writeLogins(
+  { prefix, nodes, poolers, server, tls }: HookCluster,
+  logins: readonly VolumeLogin[],
   docker: Docker,
 ): Promise<void> {
   const state = tls && (await findTls(prefix, docker)).state;
   if (tls !== undefined && state === undefined)
     throw new UserError(`no server of ${prefix} gives its CA; start the servers, then deploy again`);
-  const target = {
-    session: 'read-write',
-    password,
-    authority: tls && `${credentialsDirectory}/${authorityFile}`,
-  } as const;
-  const pooled = (service: 'session' | 'pool') =>
-    poolers && driverUrl('node-postgres', { ...target, endpoints: [insideEndpoint(service, `${prefix}-rw`)] });
-  const files = {
-    // before the URLs that name it. Without TLS it stays, for clients that have yet to read theirs again
-    ...(state && { [authorityFile]: trustedBy(state) }),
-    url: driverUrl('libpq', { ...target, endpoints: nodes.map(peerEndpoint) }),
-    password,
-    session_url: pooled('session'),
-    pooler_url: pooled('pool'),
-  };
   const { engines } = activeEngines(docker);
-  await Promise.all(engines.map(async (engine) => writeFiles(files, { prefix, image: server.image }, engine)));
-}
-
-/** Replaces the CA's certificate in the volumes that exist. @throws UserError when Docker cannot write it */
-export async function updateCredentialsAuthority(place: Place, state: TlsState, all: Engines): Promise<void> {
-  for (const engine of activeEngines(all).engines) {
-    if (await engine.hasVolume(credentialsVolume(place.prefix)))
-      await writeFiles({ [authorityFile]: trustedBy(state) }, place, engine);
+  for (const { volume, ...login } of logins) {
+    const target = {
+      ...login,
+      session: 'read-write',
+      authority: tls && `${credentialsDirectory}/${authorityFile}`,
+    } as const;
+    const pooled = (service: 'session' | 'pool') =>
+      poolers && driverUrl('node-postgres', { ...target, endpoints: [insideEndpoint(service, `${prefix}-rw`)] });
+    const files = {
+      // before the URLs that name it. Without TLS it stays, for clients that have yet to read theirs again
+      ...(state && { [authorityFile]: trustedBy(state) }),
+      url: driverUrl('libpq', { ...target, endpoints: nodes.map(peerEndpoint) }),
+      password: login.password,
+      session_url: pooled('session'),
+      pooler_url: pooled('pool'),
+    };
+    await Promise.all(engines.map(async (engine) => writeFiles(files, { volume, image: server.image }, engine)));
   }
 }
 
-async function writeFiles(files: Record<string, string | undefined>, { prefix, image }: Place, engine: Engine) {
-  const volume = credentialsVolume(prefix);
-  const writer = { image, user: 'root', entrypoint: 'sh', command: ['-c', write], volumes: [`${volume}:/credentials`] };
+/** Replaces the CA's certificate in the volumes that exist. @throws UserError when Docker cannot write it */
+export async function updateCredentialsAuthority(
+  { prefix, image }: Place,
+  state: TlsState,
+  all: Engines,
+): Promise<void> {
+  for (const engine of activeEngines(all).engines) {
+    for (const volume of await volumesOn(engine, prefix)) {
+      if (volume === credentialsVolume(prefix) || isRoleVolume(prefix, volume))
+        await writeFiles({ [authorityFile]: trustedBy(state) }, { volume, image }, engine);
+    }
+  }
+}
+
+/**
+ * Replaces the password in the volumes of `role`, on every machine that answers.
+ *
+ * @param containers the servers, of which one lends its image
+ * @returns the volumes' names
+ * @throws UserError when a machine does not answer, or Docker cannot write a volume
+ */
+export async function updateRolePassword(
+  { prefix, containers }: { readonly prefix: string; readonly containers: readonly Container[] },
+  { role, password }: Pick<VolumeLogin, 'role' | 'password'>,
+  all: Engines,
+): Promise<string[]> {
+  const update = async (engine: Engine) => {
+    const volumes = (await volumesOn(engine, prefix)).filter((volume) => isRoleVolume(prefix, volume, role));
+    const image = containers.find(({ machine }) => machine === engine.machine?.id)?.image;
+    for (const volume of volumes) {
+      if (image === undefined)
+        throw new UserError(`no server runs beside volume ${volume}, whose image could write it`);
+      await runWriter(replacePassword, `${password}\n`, { volume, image }, engine);
+    }
+    return volumes;
+  };
+  const updates = activeEngines(all).engines.map(update);
+  await Promise.allSettled(updates);
+  return [...new Set((await Promise.all(updates)).flat())];
+}
+
+/** The volumes whose names contain that of the credentials. */
+async function volumesOn(engine: Engine, prefix: string): Promise<string[]> {
+  return (await engine.rows(['volume', 'ls', '--quiet', '--filter', `name=${credentialsVolume(prefix)}`])).flat();
+}
+
+interface Writing {
+  readonly volume: string;
+  readonly image: string;
+}
+
+async function writeFiles(files: Record<string, string | undefined>, writing: Writing, engine: Engine) {
   const input = Object.entries(files)
     .map(([name, value = '']) => `${name} ${value.replaceAll('\\', '\\\\').replaceAll('\n', '\\n')}\n`)
     .join('');
+  await runWriter(write, input, writing, engine);
+}
+
+async function runWriter(script: string, input: string, { volume, image }: Writing, engine: Engine) {
+  const writer = {
+    image,
+    user: 'root',
+    entrypoint: 'sh',
+    command: ['-c', script],
+    volumes: [`${volume}:/credentials`],
+  };
   const { ok, problem } = await engine.runContainer(writer, { input, deadline });
   if (ok) return;
   throw new UserError(
-    `volume ${volume} cannot be written: ${problem}; see "${dockerOn(engine)} info", then deploy again`,
+    `volume ${volume} cannot be written: ${problem}; see "${dockerOn(engine)} info", then run this again`,
   );
 }

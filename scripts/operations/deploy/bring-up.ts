@@ -1,5 +1,6 @@
 /** Brings a cluster from any state to a healthy one. Shared by npm start and npx pgraft_cluster --init. */
 import { commandName } from '../../../base/commands.mjs';
+import { catalogOf } from '../../../cluster/catalog.js';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { imageTag, type Companion } from '../../../cluster/image-tag.js';
@@ -26,6 +27,7 @@ import { dockerOn } from '../../access/engine.js';
 import { askState } from '../../access/node-state.js';
 import { withDeployedLive, withLive, type Live } from '../../access/open.js';
 import { openWatch, readCluster } from '../../access/read.js';
+import { applyCatalog } from '../../catalog/apply.js';
 import { readStatus } from '../../status/read-status.js';
 import type { ClusterView } from '../../access/view.js';
 import { sendBackupSettings } from '../backups/backup-settings.js';
@@ -161,6 +163,9 @@ async function bringUpLocked(
     if (cluster.tls !== undefined) await applyTls(cluster, { ...live, report, look: tools.watch });
     const healthy = await awaitHealth(settings, cluster, tools);
     await storePasswords(prefix, live.docker, report);
+    // repairs what was changed by hand, for which no hook runs
+    const declared = catalogOf(settings);
+    if (declared !== undefined) await applyCatalog(declared, live, report);
     // the hook Join has done this only if the declaration has changed
     const hasRestarted = await enforceSettings(cluster, { live, report, pause: openPauseNote(prefix) });
     return hasRestarted ? awaitHealth(settings, cluster, tools) : healthy;

@@ -163,7 +163,10 @@ const rebuilds: Readonly<Record<HookName, Rebuild>> = {
     const leaves = Array.from({ length: maximumNodes }, (_, index) => ids.get(hookAddress('leave', index + 1)) ?? '');
     return { triggers: { leaves: leaves.join(',') } };
   },
+  // Docker does not show whether the roles and databases are as declared
+  catalog: () => undefined,
   credentials: asDeclared,
+  'role-credentials': () => undefined,
   'pooler-image': asDeclared,
   'pooler-resume': ofCompanions('rw', 'ro'),
   pooler: ofCompanions('rw', 'ro'),

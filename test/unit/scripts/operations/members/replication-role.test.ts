@@ -1,9 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import {
-  matchesPassword,
-  repairReplicationRole,
-  verifierOf,
-} from '../../../../../scripts/operations/members/replication-role.js';
+import { repairReplicationRole } from '../../../../../scripts/operations/members/replication-role.js';
+import { matchesPassword, verifierOf } from '../../../../../scripts/lib/verifier.js';
 import { healthyView, withNode } from '../../fakes.js';
 
 /** From RFC 7677, whose password is `pencil`. */
@@ -40,17 +37,19 @@ describe('repairReplicationRole', () => {
     const sent = await given({ rolpassword: known });
     expect(sent).toContain('pg_use_reserved_connections');
     expect(sent).toMatch(/^begin;[^]*END \$way_in\$;\ncommit$/);
-    expect(sent).not.toContain('alter role pgraft_replication password');
+    expect(sent).not.toContain('alter role "pgraft_replication" password');
   });
 
   it('resets a password that a restored dump has changed, without sending it in clear text', async () => {
     const sent = await given({ rolpassword: verifierOf('another') });
-    expect(sent).toContain("alter role pgraft_replication password 'SCRAM-SHA-256$1:");
+    expect(sent).toContain(`alter role "pgraft_replication" password 'SCRAM-SHA-256$1:`);
     expect(sent).not.toContain('pencil');
   });
 
   it('sets the password of a role that was gone', async () => {
-    expect(await given(undefined)).toMatch(/CREATE ROLE pgraft_replication[^]*alter role pgraft_replication password/);
+    expect(await given(undefined)).toMatch(
+      /CREATE ROLE pgraft_replication[^]*alter role "pgraft_replication" password/,
+    );
   });
 
   it('returns the cause of a failure, and does nothing without a primary', async () => {

@@ -1,0 +1,196 @@
+/** The settings `roles` and `databases`. Pure. */
+import * as z from 'zod';
+import { flag, numberBetween, objectLike, postgresSettingMistake } from './types.js';
+
+/** PostgreSQL would cut a longer name short. */
+export const longestName = 63;
+
+/** Why PostgreSQL does not take `name` as it is; undefined if it does. */
+function nameMistake(name: string): string | undefined {
+  if (name === '') return 'the name is empty; choose one such as shop';
+  if (/[\0\p{Surrogate}]/u.test(name)) return 'the name has a NUL or half a surrogate pair; remove that character';
+  const bytes = Buffer.byteLength(name);
+  if (bytes <= longestName) return undefined;
+  return `the name has ${bytes} bytes, and PostgreSQL keeps ${longestName}; choose a shorter one`;
+}
+
+/** The superuser, and the roles with which the cluster's own programs work. */
+export function isClusterRole(name: string): boolean {
+  return name === 'postgres' || name.startsWith('pgraft_');
+}
+
+function reservedRole(name: string): string | undefined {
+  if (name === 'app') return 'the cluster manages role app; remove it here. It can still be an owner, or in memberOf';
+  if (isClusterRole(name))
+    return 'postgres and the names that begin with pgraft_ belong to the cluster; choose another name';
+  if (name === 'public' || name === 'none' || name.startsWith('pg_'))
+    return 'PostgreSQL reserves public, none and the names that begin with pg_; choose another name';
+  return undefined;
+}
+
+function reservedDatabase(name: string): string | undefined {
+  if (name === 'app') return 'the cluster manages database app; remove it here. It can still be in readOnly';
+  if (!['postgres', 'template0', 'template1'].includes(name)) return undefined;
+  return 'postgres, template0 and template1 belong to the cluster; choose another name';
+}
+
+/** An object of values by name. z.record() would drop the name `__proto__`. */
+function byName<S extends z.ZodType>(
+  example: string,
+  schema: S,
+  mistakeOf: (name: string, value: unknown) => string | undefined,
+) {
+  return z.unknown().transform((given, context): Readonly<Record<string, z.output<S>>> => {
+    const report = (message: string, path: PropertyKey[] = []) => {
+      context.addIssue({ code: 'custom', message, path });
+      return [];
+    };
+    if (!isPlainObject(given)) {
+      const isObject = Object.prototype.toString.call(given) === '[object Object]';
+      report(
+        `not a plain object of names; write ${example}${isObject ? ", and in code the name __proto__ as ['__proto__']" : ''}`,
+      );
+      return z.NEVER;
+    }
+    const entries = Object.entries(given).flatMap(([name, value]) => {
+      const mistake = mistakeOf(name, value);
+      if (mistake !== undefined) return report(mistake, [name]);
+      const result = schema.safeParse(value);
+      if (result.success) return [[name, result.data] as const];
+      return result.error.issues.flatMap(({ message, path }) => report(message, [name, ...path]));
+    });
+    return Object.fromEntries(entries);
+  });
+}
+
+function isPlainObject(value: unknown): value is object {
+  if (typeof value !== 'object' || value === null) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+
+const name = z.string({ error: 'not a name; write it as text, such as "shop"' }).superRefine((text, context) => {
+  const message = nameMistake(text);
+  if (message !== undefined) context.addIssue({ code: 'custom', message });
+});
+
+const names = (example: string) =>
+  z
+    .array(name, { error: `not a list of names; write ["${example}"]` })
+    .meta({ title: 'readonly string[]' })
+    .optional();
+
+/** PostgreSQL ignores the case of a setting's name, and its manual writes TimeZone. */
+function roleSettingMistake(setting: string, value: unknown): string | undefined {
+  const name = setting.toLowerCase();
+  return postgresSettingMistake(name, value, name === 'synchronous_commit');
+}
+
+/** The interface `PgraftRole` is generated from it. */
+export const roleSettings = objectLike('{}, or {"readOnly": ["shop"]}', {
+  readOnly: names('shop').describe(
+    'Databases whose tables, views and sequences it may read, future ones too: declared ones, or `app`',
+  ),
+  memberOf: names('pg_monitor').describe(
+    "Roles whose rights it has: declared ones, `app`, `pgraft_admin`, or PostgreSQL's own such as `pg_monitor`",
+  ),
+  login: flag.optional().meta({ description: '`false` makes a group, which gets no password', propDefault: 'true' }),
+  connectionLimit: numberBetween(0, 2 ** 31 - 1, 'its connections to each server')
+    .optional()
+    .meta({ description: 'The most connections that it may have to each server', propDefault: 'no limit' }),
+  createDatabase: flag.optional().meta({ description: 'It may create databases', propDefault: 'false' }),
+  replication: flag.optional().meta({
+    description:
+      'It may stream changes from every declared database. PostgreSQL also lets such a role copy all data of the cluster',
+    propDefault: 'false',
+  }),
+  settings: byName('{"statement_timeout": "5s"}', z.coerce.string(), roleSettingMistake).optional().meta({
+    title: 'Readonly<Record<string, string | number | boolean>>',
+    description: "Settings that its sessions begin with, such as `{ statement_timeout: '5s' }`",
+  }),
+}).meta({ title: 'PgraftRole', description: 'A role of PostgreSQL, with a generated password' });
+
+/** The interface `PgraftDatabase` is generated from it. */
+export const databaseSettings = objectLike('{"owner": "shop"}', {
+  owner: name.describe('A declared role, or `app`'),
+  extensions: names('pg_trgm').describe('Extensions to create in it, with those that they require'),
+}).meta({
+  title: 'PgraftDatabase',
+  description: 'A database that only the roles with a declared right can connect to',
+});
+
+export const rolesSettings = byName(
+  '{"shop": {}}',
+  roleSettings,
+  (role) => nameMistake(role) ?? reservedRole(role),
+).optional();
+
+export const databasesSettings = byName(
+  '{"shop": {"owner": "shop"}}',
+  databaseSettings,
+  (database) => nameMistake(database) ?? reservedDatabase(database),
+).optional();
+
+export interface CatalogSettings {
+  readonly roles?: z.output<typeof rolesSettings>;
+  readonly databases?: z.output<typeof databasesSettings>;
+}
+
+/** Those of PostgreSQL 17 that can have members. */
+const predefinedRoles = [
+  'pg_checkpoint',
+  'pg_create_subscription',
+  'pg_execute_server_program',
+  'pg_maintain',
+  'pg_monitor',
+  'pg_read_all_data',
+  'pg_read_all_settings',
+  'pg_read_all_stats',
+  'pg_read_server_files',
+  'pg_signal_backend',
+  'pg_stat_scan_tables',
+  'pg_use_reserved_connections',
+  'pg_write_all_data',
+  'pg_write_server_files',
+];
+
+export interface ReferenceMistake {
+  readonly path: readonly ['roles' | 'databases', string, string];
+  readonly value: unknown;
+  readonly cause: string;
+}
+
+/** Names that lead nowhere, or in a circle. Each setting is already valid on its own. */
+export function referenceMistakes({ roles = {}, databases = {} }: CatalogSettings): ReferenceMistake[] {
+  const isRole = (role: string) => role === 'app' || Object.hasOwn(roles, role);
+  const isGroup = (role: string) => isRole(role) || role === 'pgraft_admin' || predefinedRoles.includes(role);
+  const groups = new Map(Object.entries(roles).map(([role, { memberOf = [] }]) => [role, memberOf]));
+  const ofRoles = Object.entries(roles).flatMap(([role, { readOnly = [], memberOf = [] }]) => {
+    const about = (field: string, value: unknown, cause: string) =>
+      ({ path: ['roles', role, field], value, cause }) as const;
+    const noGroup =
+      'no such role; declare it in roles, or choose app, pgraft_admin or a predefined one like pg_monitor';
+    return [
+      ...readOnly
+        .filter((database) => database !== 'app' && !Object.hasOwn(databases, database))
+        .map((database) => about('readOnly', database, 'no such database; declare it in databases, or choose app')),
+      ...memberOf.filter((group) => !isGroup(group)).map((group) => about('memberOf', group, noGroup)),
+      ...(groupsOf(role, groups).has(role)
+        ? [about('memberOf', memberOf, 'the role would be a member of itself; remove a membership of that circle')]
+        : []),
+    ];
+  });
+  const cause = 'no such role; declare it in roles, or choose app';
+  const ofDatabases = Object.entries(databases)
+    .filter(([, { owner }]) => !isRole(owner))
+    .map(([database, { owner }]) => ({ path: ['databases', database, 'owner'], value: owner, cause }) as const);
+  return [...ofRoles, ...ofDatabases];
+}
+
+/** The roles that `role` is a member of, directly or not. */
+export function groupsOf(role: string, direct: ReadonlyMap<string, readonly string[]>): Set<string> {
+  const reached = new Set(direct.get(role));
+  // the loop also visits what it adds
+  for (const group of reached) for (const next of direct.get(group) ?? []) reached.add(next);
+  return reached;
+}

@@ -1,0 +1,97 @@
+/** Makes the roles and databases as declared. Every step begins with what exists, so an interrupted run can be repeated. */
+import { commandName } from '../../base/commands.mjs';
+import { shownName, type Catalog } from '../../cluster/catalog.js';
+import { messageOf, UserError } from '../lib/errors.js';
+import type { Report } from '../lib/report.js';
+import { found, notYet, waitUntil } from '../lib/wait.js';
+import type { Live } from '../access/open.js';
+import { readCluster } from '../access/read.js';
+import { primaryOf } from '../access/view.js';
+import { changesOf, obstaclesOf, type Change } from './changes.js';
+import { describeChange } from './describe.js';
+import { readExisting } from './existing.js';
+import { newPassword } from './passwords.js';
+import { inEachDatabase, queryOf, superuserPassword, type Query } from './session.js';
+import { databaseSteps, roleSql } from './statements.js';
+
+/** Milliseconds. An extension, or the grants on many thousand tables, may take minutes. */
+const deadlines = { primary: 30_000, change: 600_000 };
+/** A database that was closed shows its contents only in the second round. */
+const mostRounds = 3;
+
+/** @throws UserError when no server accepts writes, or a change fails */
+export async function applyCatalog(declared: Catalog, live: Live, report: Report): Promise<void> {
+  await report.step('the roles and databases are as declared', async (progress) => {
+    const key = superuserPassword(live);
+    await reconcile(declared, { query: await awaitPrimary(live, progress), key, report });
+  });
+}
+
+/** A query for the primary, once there is one. */
+export async function awaitPrimary(live: Live, progress?: (line: string) => void): Promise<Query> {
+  const probe = async () => {
+    const view = await readCluster(live, { askEntryPoint: false });
+    const endpoint = view && primaryOf(view)?.endpoint;
+    return endpoint === undefined ? notYet('no server accepts writes') : found(queryOf(live, endpoint));
+  };
+  const fix = `${commandName('status')} tells why; run this again when one does`;
+  return waitUntil('a primary', probe, {
+    deadline: deadlines.primary,
+    fix,
+    clock: live.clock,
+    ...(progress && { progress }),
+  });
+}
+
+export interface ReconcileTools {
+  readonly query: Query;
+  /** The superuser's password. */
+  readonly key: string;
+  readonly report: Pick<Report, 'note'>;
+}
+
+/** Returns only after it has read that nothing is left to change. @throws UserError */
+export async function reconcile(declared: Catalog, tools: ReconcileTools): Promise<void> {
+  for (let round = 0; ; round++) {
+    const existing = await explained('the roles and databases cannot be read', readExisting(declared, tools.query));
+    const obstacles = obstaclesOf(declared, existing);
+    if (obstacles.length > 0) throw new UserError(`${obstacles.join('\n')}; then deploy again`);
+    const changes = changesOf(declared, existing);
+    if (changes.length === 0) return;
+    if (round === mostRounds) {
+      const left = changes.flatMap((change) => describeChange(change) ?? []).join('; ');
+      throw new UserError(`these changes do not last: ${left}; stop what undoes them, then deploy again`);
+    }
+    await applyChanges(changes, tools);
+  }
+}
+
+async function applyChanges(changes: readonly Change[], { query, key, report }: ReconcileTools): Promise<void> {
+  const deadline = deadlines.change;
+  const tell = (change: Change) => {
+    const line = describeChange(change);
+    if (line !== undefined) report.note(line);
+  };
+  const ofRoles = changes.filter((change) => 'role' in change);
+  if (ofRoles.length > 0) {
+    const statements = ofRoles.map((change) => roleSql(change, (role) => newPassword(key, role).verifier));
+    await explained('the roles cannot be changed', query(statements.join(';\n'), { deadline }));
+    ofRoles.forEach(tell);
+  }
+  const ofDatabases = changes.filter((change) => 'database' in change);
+  await inEachDatabase([...new Set(ofDatabases.map(({ database }) => database))], async (name) => {
+    for (const change of ofDatabases.filter(({ database }) => database === name)) {
+      for (const { text, database } of databaseSteps(change))
+        await explained(`database ${shownName(name)} cannot be changed`, query(text, { database, deadline }));
+      tell(change);
+    }
+  });
+}
+
+async function explained<T>(what: string, work: Promise<T>): Promise<T> {
+  try {
+    return await work;
+  } catch (error) {
+    throw new UserError(`${what}: ${messageOf(error)}; fix that, then deploy again`);
+  }
+}

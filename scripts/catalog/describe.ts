@@ -1,0 +1,43 @@
+/** A change of a role or a database in words. Pure. */
+import { connectGroup, shownName } from '../../cluster/catalog.js';
+import type { Change } from './changes.js';
+import { attributeWords } from './statements.js';
+
+/** Undefined for a change that only serves another one, which is described. */
+export function describeChange(change: Change): string | undefined {
+  const subject = shownName('role' in change ? change.role : change.database);
+  switch (change.kind) {
+    case 'create-group':
+      return undefined;
+    case 'create-role':
+      return `creates role ${subject}`;
+    case 'alter-role':
+      return `changes role ${subject} to ${attributeWords(change.to)}`;
+    case 'set-password':
+      return `gives role ${subject} a password`;
+    case 'grant':
+      if (change.group === connectGroup) return `${subject} may connect to every declared database`;
+      if (change.reads !== undefined) return `${subject} may read ${shownName(change.reads)}`;
+      return `${subject} becomes a member of ${shownName(change.group)}`;
+    case 'revoke':
+      if (change.group === connectGroup) return `${subject} may no longer connect to every declared database`;
+      if (change.reads !== undefined) return `${subject} may no longer read ${shownName(change.reads)}`;
+      return `${subject} loses its membership of ${shownName(change.group)}`;
+    case 'set':
+      return `sets ${change.name} for role ${subject}`;
+    case 'reset':
+      return `resets ${change.name} for role ${subject}`;
+    case 'create-database':
+      return `creates database ${subject}`;
+    case 'change-owner':
+      return `gives database ${subject} from ${shownName(change.from)} to ${shownName(change.to)}`;
+    case 'restrict-database': {
+      const kept = change.keeping.length === 0 ? '' : `; still open to ${change.keeping.map(shownName).join(', ')}`;
+      return `closes database ${subject} to PUBLIC${kept}`;
+    }
+    case 'create-extension':
+      return `creates extension ${shownName(change.extension)} in ${subject}`;
+    case 'share-tables':
+      return `lets the readers of ${subject} read all its tables, future ones too`;
+  }
+}

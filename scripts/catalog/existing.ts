@@ -1,0 +1,136 @@
+/** Reads the roles and databases that exist, as far as a declaration concerns them. It changes nothing. */
+import { connectGroup, readDatabases, readGroup, type Catalog } from '../../cluster/catalog.js';
+import { inEachDatabase, type Query } from './session.js';
+
+export interface Attributes {
+  readonly login: boolean;
+  readonly createDatabase: boolean;
+  readonly replication: boolean;
+  readonly connectionLimit: number;
+  readonly inherit: boolean;
+  readonly superuser: boolean;
+  readonly createRole: boolean;
+  readonly bypassRls: boolean;
+}
+
+export interface Membership {
+  readonly group: string;
+  readonly grantor: string;
+  /** It inherits, and has no admin option. */
+  readonly isPlain: boolean;
+}
+
+export interface ExistingRole extends Attributes {
+  readonly name: string;
+  readonly hasPassword: boolean;
+  readonly memberships: readonly Membership[];
+  /** Those for all databases, as `name=value`. */
+  readonly settings: readonly string[];
+}
+
+export interface ExistingDatabase {
+  readonly name: string;
+  readonly owner: string;
+  readonly allowsConnections: boolean;
+  /** An interrupted DROP DATABASE has left it. */
+  readonly isInvalid: boolean;
+  /** What PUBLIC may do: CONNECT, CREATE, TEMPORARY. */
+  readonly publicRights: readonly string[];
+  /** The roles that have CONNECT in their own name. */
+  readonly connecting: readonly string[];
+}
+
+/** What is inside a database. */
+export interface Contents {
+  readonly extensions: readonly string[];
+  /** How many schemas, tables, views and sequences its read group cannot read. */
+  readonly unreadable: number;
+  /** The roles that own any of those, readable or not. */
+  readonly owners: readonly string[];
+  /** The roles whose future schemas, tables and sequences its read group can read. */
+  readonly covered: readonly string[];
+}
+
+export interface Existing {
+  /** All of them, by name. */
+  readonly roles: ReadonlyMap<string, ExistingRole>;
+  /** All of them, by name. */
+  readonly databases: ReadonlyMap<string, ExistingDatabase>;
+  /** Of the databases that have declared extensions or readers, and allow connections. */
+  readonly contents: ReadonlyMap<string, Contents>;
+  /** The extensions that the primary's image has; undefined if there is no server to ask. */
+  readonly available: readonly string[] | undefined;
+}
+
+/** Stands for a cluster that is yet to be made. */
+export const nothingExists: Existing = {
+  roles: new Map(),
+  databases: new Map(),
+  contents: new Map(),
+  available: undefined,
+};
+
+const rolesSql = `
+  select rolname as name, rolcanlogin as login, rolcreatedb as "createDatabase", rolreplication as replication,
+         rolconnlimit as "connectionLimit", rolinherit as inherit, rolsuper as superuser, rolcreaterole as "createRole",
+         rolbypassrls as "bypassRls", rolpassword is not null as "hasPassword",
+         (select coalesce(json_agg(json_build_object('group', pg_get_userbyid(roleid), 'grantor', pg_get_userbyid(grantor),
+                                                     'isPlain', inherit_option and not admin_option)), '[]')
+            from pg_auth_members where member = r.oid) as memberships,
+         coalesce((select setconfig from pg_db_role_setting where setrole = r.oid and setdatabase = 0), '{}') as settings
+    from pg_authid r order by rolname`;
+
+const databasesSql = `
+  select datname as name, pg_get_userbyid(datdba) as owner, datallowconn as "allowsConnections",
+         datconnlimit = -2 as "isInvalid",
+         array(select distinct privilege_type from aclexplode(acl) where grantee = 0 order by 1) as "publicRights",
+         array(select pg_get_userbyid(grantee)::text from aclexplode(acl)
+                where grantee <> 0 and privilege_type = 'CONNECT') as connecting
+    from pg_database, coalesce(datacl, acldefault('d', datdba)) acl`;
+
+/** The schemas and relations of the current database that `readOnly` is about, and whether the role `reader` can read each. */
+export function objectsSql(reader: string): string {
+  return `
+    with schemas as (select oid, nspname, nspowner from pg_namespace
+                      where nspname !~ '^pg_' and nspname <> 'information_schema')
+    select 'usage' as privilege, format('schema %I', nspname) as object, nspowner as owner,
+           has_schema_privilege(${reader}, oid, 'usage') as readable
+      from schemas
+    union all
+    select 'select', format('table %I.%I', nspname, relname), relowner, has_table_privilege(${reader}, c.oid, 'select')
+      from pg_class c join schemas s on s.oid = relnamespace where relkind in ('r', 'p', 'v', 'm', 'f', 'S')`;
+}
+
+const contentsSql = `
+  with reader as (select oid from pg_roles where rolname = $1), objects as (${objectsSql('(table reader)')})
+  select array(select extname::text from pg_extension) as extensions,
+         (select count(*)::int from objects where readable is not true) as unreadable,
+         array(select distinct pg_get_userbyid(owner)::text from objects) as owners,
+         array(select pg_get_userbyid(defaclrole)::text from pg_default_acl, aclexplode(defaclacl)
+                where defaclnamespace = 0 and grantee = (table reader)
+                  and (defaclobjtype, privilege_type) in (('r', 'SELECT'), ('S', 'SELECT'), ('n', 'USAGE'))
+                group by defaclrole having count(distinct defaclobjtype) = 3) as covered`;
+
+/** @throws Error when a query fails: what could not be read never counts as absent */
+export async function readExisting(declared: Catalog, query: Query): Promise<Existing> {
+  const byName = <T extends { name: string }>(rows: readonly T[]) => new Map(rows.map((row) => [row.name, row]));
+  const roles = byName(await query<ExistingRole>(rolesSql));
+  const databases = byName(await query<ExistingDatabase>(databasesSql));
+  const available = await query<{ name: string }>('select name from pg_available_extensions');
+  const extended = declared.databases.filter(({ extensions }) => extensions.length > 0).map(({ name }) => name);
+  const open = [...new Set([...extended, ...readDatabases(declared)])].filter((name) => {
+    const database = databases.get(name);
+    return database?.allowsConnections === true && !database.isInvalid;
+  });
+  const contents = new Map<string, Contents>();
+  await inEachDatabase(open, async (database) => {
+    const [row] = await query<Contents>(contentsSql, { database, values: [readGroup(database)] });
+    if (row !== undefined) contents.set(database, row);
+  });
+  return { roles, databases, contents, available: available.map(({ name }) => name) };
+}
+
+/** Whether a deploy has taken `database` over. */
+export function isAdopted({ connecting }: ExistingDatabase): boolean {
+  return connecting.includes(connectGroup);
+}

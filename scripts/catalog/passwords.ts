@@ -1,0 +1,72 @@
+/**
+ * The passwords of declared roles. None is stored: each is derived from the superuser's password and the salt of the
+ * role's verifier. So it changes in the transaction that changes the verifier, and comes back wherever the data and the
+ * superuser's password do. The data alone, which a role with REPLICATION can copy, does not tell it (decision 0035).
+ */
+import { createHmac, randomBytes } from 'node:crypto';
+import { commandName } from '../../base/commands.mjs';
+import { shownName } from '../../cluster/catalog.js';
+import { UserError } from '../lib/errors.js';
+import { matchesPassword, scramRounds, verifierOf } from '../lib/verifier.js';
+import type { Live } from '../access/open.js';
+import { recoverFromServers } from '../access/recover-secrets.js';
+import type { Query } from './session.js';
+
+/** Every deployed role depends on this exact formula. */
+function derived(key: string, role: string, salt: Buffer): string {
+  return createHmac('sha256', key).update(`pgraft-cluster role password\0${role}\0`).update(salt).digest('base64url');
+}
+
+/** @param key the superuser's password */
+export function newPassword(key: string, role: string): { readonly password: string; readonly verifier: string } {
+  const salt = randomBytes(16);
+  const password = derived(key, role, salt);
+  return { password, verifier: verifierOf(password, salt, scramRounds) };
+}
+
+/** Undefined unless newPassword() made `verifier` with `key`. */
+export function passwordOf(key: string, role: string, verifier: string): string | undefined {
+  const [, salt = ''] = /^SCRAM-SHA-256\$\d+:([^$]+)\$/.exec(verifier) ?? [];
+  const password = derived(key, role, Buffer.from(salt, 'base64'));
+  return matchesPassword(verifier, password) ? password : undefined;
+}
+
+export interface Login {
+  readonly mayLogIn: boolean;
+  /** Undefined if the role has none, or one that was not made here. */
+  readonly password: string | undefined;
+}
+
+/** Those of `roles` that exist, by name. */
+export async function readLogins(roles: readonly string[], live: Live, query: Query): Promise<Map<string, Login>> {
+  const rows = await query<{ role: string; mayLogIn: boolean; verifier: string }>(
+    `select rolname as role, rolcanlogin as "mayLogIn", coalesce(rolpassword, '') as verifier
+       from pg_authid where rolname::text = any ($1::text[])`,
+    { values: [roles] },
+  );
+  const known = (secrets: Live['secrets']) =>
+    rows.map(({ role, verifier }) => secrets && passwordOf(secrets.superuser_password, role, verifier));
+  const own = known(live.secrets);
+  // the servers keep the superuser's first password when it is changed in secrets.json
+  const former = own.includes(undefined)
+    ? known(await recoverFromServers(live.docker, live.prefix, { deadline: 10_000 }))
+    : [];
+  return new Map(rows.map(({ role, mayLogIn }, index) => [role, { mayLogIn, password: own[index] ?? former[index] }]));
+}
+
+/** @throws UserError unless `role` is among `logins`, and may log in */
+export function expectLogin(role: string, logins: ReadonlyMap<string, Login>): Login {
+  const login = logins.get(role);
+  if (login === undefined) throw new UserError(`there is no role ${shownName(role)}; declare it in roles, and deploy`);
+  if (!login.mayLogIn) throw new UserError(`role ${shownName(role)} may not log in; choose one of its members`);
+  return login;
+}
+
+/** Cause and fix for a role whose password is not known. */
+export function unknownRolePassword(role: string): string {
+  const word = /^\w[\w.-]*$/.test(role) ? role : `'${role.replaceAll("'", "'\\''")}'`;
+  return (
+    `the password of role ${shownName(role)} is not known here, because this cluster did not generate it. ` +
+    `It stays valid; ${commandName('rotate-password', word)} replaces it with a generated one`
+  );
+}

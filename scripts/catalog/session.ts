@@ -1,0 +1,78 @@
+/** SQL as the superuser in any database of one server. */
+import { commandName } from '../../base/commands.mjs';
+import type { Endpoint } from '../../cluster/endpoints.js';
+import { UserError } from '../lib/errors.js';
+import { openClusterSql, type Live } from '../access/open.js';
+import { readExistingCluster } from '../access/read.js';
+import type { SessionOptions, Sql } from '../access/sql.js';
+import { primaryOf } from '../access/view.js';
+
+export interface QueryOptions {
+  /** @default postgres */
+  readonly database?: string | undefined;
+  readonly values?: readonly unknown[];
+  /** Milliseconds. @default 30000 */
+  readonly deadline?: number;
+}
+
+/** Several statements in one text are one transaction. */
+export type Query = <Row>(text: string, options?: QueryOptions) => Promise<Row[]>;
+
+const settings = {
+  // the owner of a database could otherwise have the superuser call functions of the owner's
+  search_path: 'pg_catalog,pg_temp',
+  // a statement must not outlive the command that gave up on it
+  client_connection_check_interval: '1s',
+  lock_timeout: '20s',
+};
+
+/** A query for the server at `endpoint`. Each call has its own connection, so that 50 databases do not take 50 at once. */
+export function queryAt(endpoint: Endpoint, open: (options: SessionOptions) => Sql): Query {
+  return async <Row>(text: string, { database = 'postgres', values = [], deadline = 30_000 }: QueryOptions = {}) => {
+    const sql = open({ database, settings });
+    try {
+      return (await sql.query(endpoint, text, { values, deadline })) as Row[];
+    } finally {
+      sql.close();
+    }
+  };
+}
+
+/** @throws UserError when the secrets are missing */
+export function superuserPassword({ prefix, secrets }: Live): string {
+  if (secrets !== undefined) return secrets.superuser_password;
+  throw new UserError(`no server of ${prefix} gives its secrets; start the servers, then run this again`);
+}
+
+/** @throws UserError when the secrets are missing */
+export function queryOf(live: Live, endpoint: Endpoint): Query {
+  const password = superuserPassword(live);
+  return queryAt(endpoint, (options) => openClusterSql(live.docker, live.prefix, password, options));
+}
+
+/** Runs `work` on the primary. @throws UserError when no server accepts writes */
+export async function withPrimary<T>(live: Live, work: (query: Query) => Promise<T>): Promise<T> {
+  const endpoint = primaryOf(await readExistingCluster(live, { askEntryPoint: false }))?.endpoint;
+  if (endpoint === undefined)
+    throw new UserError(`no server accepts writes; ${commandName('status')} tells why; run this again when one does`);
+  return work(queryOf(live, endpoint));
+}
+
+/** As many as PostgreSQL reserves for superusers. */
+const connections = 3;
+
+/** Runs `work` for a few databases at a time. After a failure it begins no more, and waits for those under way. */
+export async function inEachDatabase(
+  databases: readonly string[],
+  work: (database: string) => Promise<void>,
+): Promise<void> {
+  const waiting = [...databases];
+  const failures: unknown[] = [];
+  const worker = async () => {
+    for (let next = waiting.shift(); next !== undefined && failures.length === 0; next = waiting.shift()) {
+      await work(next).catch((error: unknown) => failures.push(error));
+    }
+  };
+  await Promise.all(Array.from({ length: connections }, worker));
+  if (failures.length > 0) throw failures[0];
+}

@@ -1,0 +1,151 @@
+/** The SQL that makes and changes roles and databases. A password reaches it only as a verifier. Pure. */
+import pg from 'pg';
+import { connectGroup, readGroup } from '../../cluster/catalog.js';
+import { sessionSettings } from '../access/sql.js';
+import type { DatabaseChange, RoleChange } from './changes.js';
+import { objectsSql, type Attributes } from './existing.js';
+import { elementsOf } from './setting-values.js';
+
+const { escapeIdentifier: quoted, escapeLiteral: literal } = pg;
+
+const listed = (names: readonly string[]) => names.map(quoted).join(', ');
+
+const keywords = {
+  login: 'LOGIN',
+  createDatabase: 'CREATEDB',
+  replication: 'REPLICATION',
+  inherit: 'INHERIT',
+  superuser: 'SUPERUSER',
+  createRole: 'CREATEROLE',
+  bypassRls: 'BYPASSRLS',
+} as const;
+
+/** As CREATE ROLE and ALTER ROLE take them. */
+export function attributeWords({ connectionLimit, ...flags }: Partial<Attributes>): string {
+  return [
+    ...Object.entries(flags).map(([key, isOn]) => `${isOn ? '' : 'NO'}${keywords[key as keyof typeof keywords]}`),
+    ...(connectionLimit === undefined ? [] : [`CONNECTION LIMIT ${connectionLimit}`]),
+  ].join(' ');
+}
+
+export function passwordSql(role: string, verifier: string): string {
+  return `alter role ${quoted(role)} password ${literal(verifier)}`;
+}
+
+/** @param newVerifier makes a password for a role */
+export function roleSql(change: RoleChange, newVerifier: (role: string) => string): string {
+  const role = quoted(change.role);
+  switch (change.kind) {
+    case 'create-group':
+      return `create role ${role}`;
+    case 'create-role': {
+      const password = change.attributes.login ? ` password ${literal(newVerifier(change.role))}` : '';
+      return `create role ${role} ${attributeWords(change.attributes)}${password}`;
+    }
+    case 'alter-role':
+      return `alter role ${role} ${attributeWords(change.to)}`;
+    case 'set-password':
+      return passwordSql(change.role, newVerifier(change.role));
+    case 'grant': {
+      // nobody is to own anything in the name of one of our groups
+      const maySet = change.reads === undefined && change.group !== connectGroup;
+      return `grant ${quoted(change.group)} to ${role} with inherit true, set ${String(maySet)}`;
+    }
+    case 'revoke':
+      return `revoke ${quoted(change.group)} from ${role} granted by ${quoted(change.grantor)}`;
+    case 'set':
+      return `alter role ${role} set ${quoted(change.name)} = ${elementsOf(change.name, change.to).map(literal).join(', ')}`;
+    case 'reset':
+      return `alter role ${role} reset ${quoted(change.name)}`;
+  }
+}
+
+/** One transaction. */
+export interface Step {
+  readonly text: string;
+  /** @default postgres */
+  readonly database?: string;
+}
+
+export function databaseSteps(change: DatabaseChange): Step[] {
+  const { database } = change;
+  const name = quoted(database);
+  switch (change.kind) {
+    case 'create-database':
+      // closed until PUBLIC has lost its rights, which CREATE DATABASE cannot share a transaction with
+      return [
+        { text: `create database ${name} owner ${quoted(change.owner)} allow_connections false` },
+        { text: restrictionSql(database) },
+      ];
+    case 'change-owner':
+      return [{ text: `alter database ${name} owner to ${quoted(change.to)}` }];
+    case 'restrict-database': {
+      const { rights, keeping } = change;
+      const kept = keeping.length === 0 ? '' : `; grant ${rights.join(', ')} on database ${name} to ${listed(keeping)}`;
+      return [{ text: `${restrictionSql(database)}${kept}` }];
+    }
+    case 'create-extension':
+      return [
+        {
+          database,
+          text: `set local search_path = public; create extension if not exists ${quoted(change.extension)} cascade`,
+        },
+      ];
+    case 'share-tables':
+      // the defaults are committed first, so that they cover a table that is created during the second step
+      return [
+        { database, text: futureObjectsSql(database, change.creators) },
+        { database, text: presentObjectsSql(database) },
+      ];
+  }
+}
+
+function restrictionSql(database: string): string {
+  const name = quoted(database);
+  return `
+    revoke all on database ${name} from public;
+    grant connect on database ${name} to ${connectGroup};
+    alter database ${name} allow_connections true`;
+}
+
+function futureObjectsSql(database: string, creators: readonly string[]): string {
+  return ['usage on schemas', 'select on tables', 'select on sequences']
+    .map(
+      (right) =>
+        `alter default privileges for role ${listed(creators)} grant ${right} to ${quoted(readGroup(database))}`,
+    )
+    .join(';\n');
+}
+
+function presentObjectsSql(database: string): string {
+  const group = literal(readGroup(database));
+  const body = `
+    declare lacking record;
+    begin
+      for lacking in select * from (${objectsSql(`${group}::name`)}) objects where not readable loop
+        execute format('grant %s on %s to %I', lacking.privilege, lacking.object, ${group});
+      end loop;
+    end`;
+  return `do ${literal(body)}; grant connect on database ${quoted(database)} to ${quoted(readGroup(database))}`;
+}
+
+/**
+ * Makes or repairs the role of a pooler or the exporter, and the schema of its functions.
+ *
+ * It gets the settings of our sessions. Those of a role in one database override all others, and may be ones that only
+ * a superuser can send at login. SET takes no empty list: pgraft is loaded anyway, and the companions send
+ * local_preload_libraries themselves.
+ */
+export function companionRoleSql(role: `pgraft_${string}`, verifier: string): string {
+  const settings = Object.entries({ ...sessionSettings, session_preload_libraries: 'pgraft' })
+    .filter(([, value]) => value !== '')
+    .map(([name, value]) => `alter role ${role} in database postgres set ${name} = '${value}';`);
+  return `
+    do $$ begin
+      if not exists (select from pg_roles where rolname = '${role}') then create role ${role}; end if;
+    end $$;
+    alter role ${role} login password '${verifier}';
+    grant connect on database postgres to ${role};
+    ${settings.join('\n')}
+    create schema if not exists ${role}`;
+}

@@ -1,0 +1,14 @@
+/** Catalog runs after the cluster has formed. It makes the roles and databases as declared. */
+import { decodeCatalog } from '../../cluster/catalog.js';
+import { readHookCall, readHookDeclaration } from '../../cluster/hook-input.js';
+import { main } from '../lib/command.js';
+import { openReport } from '../lib/report.js';
+import { withDeployedLive } from '../access/open.js';
+import { applyCatalog } from '../catalog/apply.js';
+
+await main(async () => {
+  const { cluster } = readHookCall('catalog', process.env);
+  const declared = decodeCatalog(readHookDeclaration(process.env));
+  await withDeployedLive(cluster, async (live) => applyCatalog(declared, live, openReport()));
+  return 0;
+});
