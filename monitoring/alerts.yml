@@ -79,6 +79,35 @@ groups:
             Reads there are out of date, and a failover to it would take longer. Often a long query on that standby holds replay up:
             npm run status names the session.
 
+      - alert: PgraftSlotLost
+        expr: max by (cluster) (pgraft_logical_slots_lost) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: Cluster {{ $labels.cluster }} has lost a logical slot
+          description: >-
+            Its consumer may have missed changes, even if it runs on with a new slot. npm run status names the slot, the cause, and the
+            statement that acknowledges the loss once the consumer has copied its tables again.
+
+      - alert: PgraftSlotUnsafe
+        expr: max by (cluster) (pgraft_logical_slots_valid) > min by (cluster) (pgraft_logical_slots_valid)
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A failover of cluster {{ $labels.cluster }} can lose a logical slot
+          description: >-
+            A standby has no copy of it: the slot was made without failover, or its consumer confirms nothing. npm run status names
+            the slot and the standby. Start the consumer, or drop the slot.
+
+      - alert: PgraftSlotLags
+        expr: max by (cluster) (pgraft_logical_slots_wal_limit_ratio) > 0.5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A logical slot of cluster {{ $labels.cluster }} holds {{ $value | humanizePercentage }} of the WAL that it may
+          description: >-
+            Its consumer is down or slow, and at 100% the slot is lost. npm run status has each slot's lag. Start the consumer, raise
+            max_slot_wal_keep_size if the disk has room, or drop the slot.
+
       - alert: PgraftArchivingLate
         expr: pgraft_archive_waiting_seconds > 600
         for: 5m

@@ -1,4 +1,4 @@
-# Metrics that Debian's exporter lacks. Only the primary reports them, because it archives WAL and takes the backups.
+# Metrics that Debian's exporter lacks. Only the primary reports those of the archive and the backups, because it makes them.
 
 # pg_monitor is enough to list that directory.
 pgraft_archive:
@@ -32,3 +32,16 @@ pgraft_backup:
     - verified_timestamp_seconds:
         usage: GAUGE
         description: When the last complete verification of the archive began, in Unix time; 0 when there is none.
+
+pgraft_logical_slots:
+  query: select valid, lost, wal_limit_ratio from pgraft_exporter.slots()
+  metrics:
+    - valid:
+        usage: GAUGE
+        description: Logical slots that this server has as the primary, or would have after a promotion.
+    - lost:
+        usage: GAUGE
+        description: Losses of logical slots that nobody has acknowledged.
+    - wal_limit_ratio:
+        usage: GAUGE
+        description: The largest share of max_slot_wal_keep_size that a logical slot has used; above 1 it is invalidated.

@@ -154,6 +154,19 @@ const archiveMetrics = `
       verified_timestamp_seconds := coalesce(verified_timestamp_seconds, 0);
     end $$`;
 
+/** All zero without `logicalReplication`, where the table may not exist. A standby knows only its copies. */
+const slotMetrics = `
+  create or replace function pgraft_exporter.slots(out valid bigint, out lost bigint, out wal_limit_ratio float8)
+    language plpgsql stable security definer set search_path = pg_catalog, pg_temp
+    as $$ begin
+      valid := 0; lost := 0; wal_limit_ratio := 0;
+      if current_setting('pgraft.logical_replication', true) is distinct from 'on' then return; end if;
+      select count(*), greatest(max(1 - safe_wal_size::float8 / nullif(pg_size_bytes(current_setting('max_slot_wal_keep_size')), 0)), 0)
+        into valid, wal_limit_ratio from pg_replication_slots
+       where slot_type = 'logical' and not temporary and invalidation_reason is null and (synced or not pg_is_in_recovery());
+      if to_regclass('pgraft_lost_slots') is not null then select count(*) into lost from pgraft_lost_slots; end if;
+    end $$`;
+
 /** What the exporter uses through PUBLIC, from which hardening guides revoke it. */
 const catalogGrants = `
   grant select on pg_database, pg_locks, pg_replication_slots, pg_roles, pg_settings, pg_stat_activity, pg_stat_archiver,
@@ -182,8 +195,9 @@ export const exporterGrants = `
          and (pg_stat_file('/var/lib/postgresql/cluster/backup.d/store.conf', true)).size is not null
     $$;
   ${archiveMetrics};
-  revoke all on function pgraft_exporter.backup(), pgraft_exporter.archive() from public;
-  grant execute on function pgraft_exporter.backup(), pgraft_exporter.archive() to pg_monitor;`;
+  ${slotMetrics};
+  revoke all on function pgraft_exporter.backup(), pgraft_exporter.archive(), pgraft_exporter.slots() from public;
+  grant execute on function pgraft_exporter.backup(), pgraft_exporter.archive(), pgraft_exporter.slots() to pg_monitor;`;
 
 /** Lets the exporter read the servers' metrics; with `hosts`, each those of its machine. @throws UserError when one reaches no server */
 export async function configureExporter(
