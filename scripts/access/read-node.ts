@@ -30,6 +30,7 @@ const postgresFacts = `
          end::text as replayed_lsn,
          (select system_identifier from pg_control_system())::text as system_identifier,
          current_setting('synchronous_standby_names') as synchronous_names,
+         current_setting('pgraft.logical_replication', true) as logical_replication,
          current_setting('server_version') as version,
          (select coalesce(sum(checksum_failures), 0) from pg_stat_database)::int as checksum_failures`;
 
@@ -94,6 +95,7 @@ function readPostgres(facts: SqlRow, streams: readonly SqlRow[]): PostgresView {
     release: /\(Debian ([^)]+)\)/.exec(String(facts['version']))?.[1],
     synchronousNames: typeof facts['synchronous_names'] === 'string' ? facts['synchronous_names'] : '',
     checksumFailures: Number(facts['checksum_failures'] ?? 0),
+    ...(facts['logical_replication'] === 'on' && { logicalReplication: true }),
     streams: streams.filter((row) => !isCopy(row)).map(readStream),
     copies: streams.filter((row) => isCopy(row) && typeof row['copied'] === 'string').map(readCopy),
   };

@@ -10,6 +10,7 @@ import type { PendingSettings } from '../status/pending-settings.js';
 import type { Pressure } from '../status/pressure.js';
 import type { ProtectionView } from '../status/protection.js';
 import type { Failover } from '../status/recent-failovers.js';
+import type { SlotsView } from '../status/slots.js';
 import type { Unchecked } from '../status/unchecked.js';
 import type { Verification } from '../verify/result.js';
 import { cut } from '../lib/command-line.js';
@@ -37,6 +38,8 @@ export interface ClusterView {
   readonly missing?: readonly string[] | undefined;
   /** Backlogs on the servers that answer; undefined if not read. */
   readonly pressures?: readonly Pressure[];
+  /** Undefined without `logicalReplication`, or if they were not read. */
+  readonly logicalSlots?: SlotsView | undefined;
   /** Undefined if backups are off or were not read. */
   readonly backups?: BackupsView | undefined;
   /** Undefined if there are no poolers or they were not read. */
@@ -112,6 +115,8 @@ export type PostgresView =
       readonly synchronousNames: string;
       /** Page checksum failures since the statistics were last reset. @default 0 */
       readonly checksumFailures?: number | undefined;
+      /** It runs with the setting `logicalReplication`. @default false */
+      readonly logicalReplication?: boolean;
       /** The server rejected the stored superuser password and was queried through its container. @default false */
       readonly refusesPassword?: boolean;
       /** On the primary: the streaming standbys. */

@@ -12,6 +12,7 @@ export const command = openCommand('switchover')
     'after',
     '\nCommits under way are finished first; those that come meanwhile wait, and fail with SQLSTATE 57P03, not made, once the other\n' +
       'server leads. Clients have to connect again. Without a candidate it refuses and changes nothing.\n' +
+      'With logicalReplication it waits until the candidate has every logical slot, or refuses.\n' +
       `\nExample: ${commandName('switchover', 'replica1')}`,
   );
 

@@ -11,6 +11,7 @@ import { archivingProblems } from './pressure-remarks.js';
 import { protectionProblems } from './protection.js';
 import { dockerFor, unaskedLeader, unreachableProblem } from './machine-advice.js';
 import { sizeText } from './format.js';
+import { slotProblems } from './slot-lines.js';
 import { uncheckedProblems } from './unchecked.js';
 import { verificationProblems } from './verification-lines.js';
 import {
@@ -32,6 +33,7 @@ export function problemsOf(view: ClusterView): string[] {
     ...view.nodes.flatMap((node) => nodeProblems(view, node)),
     ...missingProblems(view),
     ...verificationProblems(view),
+    ...slotProblems(view),
     ...archivingProblems(view),
     ...backupProblems(view),
     ...(view.preloadProblems ?? []),

@@ -26,7 +26,7 @@ const pressure = z.object({
     /** The setting max_wal_size. */
     maximum: bytes,
   }),
-  /** Replication slots other than the cluster's own. */
+  /** Replication slots other than the cluster's own, and than a standby's copies of the primary's. */
   slots: z.array(
     z.object({
       name: z.string(),
@@ -61,7 +61,8 @@ const query = `
     select pg_is_in_recovery() as standby, pg_size_bytes(current_setting('wal_segment_size')) as segment,
            case when pg_is_in_recovery() then coalesce(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) else pg_current_wal_lsn() end as lsn
   ), slots as (
-    select slot_name as name, active, wal_status is not distinct from 'lost' as lost, greatest(pg_wal_lsn_diff(lsn, restart_lsn), 0) as bytes
+    select slot_name as name, active, wal_status is not distinct from 'lost' as lost, greatest(pg_wal_lsn_diff(lsn, restart_lsn), 0) as bytes,
+           standby and synced as copied
       from pg_replication_slots, here where (restart_lsn is not null or wal_status = 'lost') and not temporary
   ), sessions as (
     select * from pg_stat_activity where backend_type = 'client backend' and pid <> pg_backend_pid() and xact_start is not null
@@ -85,7 +86,7 @@ const query = `
       greatest(pg_size_bytes(current_setting('wal_keep_size')), (select max(bytes) from slots)),
     'maximum', pg_size_bytes(current_setting('max_wal_size'))
   ) as wal, (
-    select coalesce(json_agg(slots order by bytes desc), '[]') from slots where name not like 'pgraft\\_node\\_%'
+    select coalesce(json_agg(slots order by bytes desc), '[]') from slots where name not like 'pgraft\\_node\\_%' and not copied
   ) as slots, (
     select coalesce(json_agg(json_build_object('gid', gid, 'database', database, 'since', prepared) order by prepared), '[]')
       from pg_prepared_xacts where not standby

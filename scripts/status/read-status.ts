@@ -15,6 +15,7 @@ import { readCluster } from '../access/read.js';
 import { readFailovers } from './recent-failovers.js';
 import { readSettingDifferences } from './setting-differences.js';
 import { readExporters, readPoolers } from './sidecars.js';
+import { readSlots } from './slots.js';
 import { openDetailReader, type DetailReader } from './unchecked.js';
 import { answeringServers, primaryOf, type ClusterView } from '../access/view.js';
 
@@ -81,6 +82,7 @@ async function readDetails(
           onUnknown(id, problem);
         }),
       )),
+    logicalSlots: await read('logicalSlots', async (...asking) => readSlots(sql, view, ...asking)),
     verification: await read('verification', async (...asking) => readVerification({ sql }, view, ...asking)),
     preloadProblems: await read('preloadProblems', async (...asking) =>
       readPreloadProblems({ docker, sql }, view, ...asking),

@@ -8,6 +8,7 @@ import { failoverRemarks } from './recent-failovers.js';
 import { sizeText } from './format.js';
 import { problemsOf } from './health.js';
 import { dockerFor } from './machine-advice.js';
+import { logicalSlotRemarks } from './slot-lines.js';
 import { uncheckedRemarks } from './unchecked.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type SettingDifference } from '../access/view.js';
 
@@ -21,6 +22,7 @@ export function remarksOf(view: ClusterView): string[] {
     ...failoverRemarks(view),
     ...lagRemarks(view),
     ...pressureRemarks(view),
+    ...logicalSlotRemarks(view),
     ...passwordRemarks(view),
     ...exporterRemarks(view),
     ...tlsRemarks(view),

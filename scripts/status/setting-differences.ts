@@ -16,6 +16,7 @@ const perServerSettings = [
   'primary_conninfo',
   'primary_slot_name',
   'synchronous_standby_names',
+  'sync_replication_slots',
   'wal_retrieve_retry_interval',
   'checkpoint_completion_target',
   // off on a primary that applied lowered limits, until its next restart (images/server/node/limits.sh)

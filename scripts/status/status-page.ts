@@ -8,6 +8,7 @@ import { machineLines, machinesThatMayFail } from './machines.js';
 import { exporterLine, exportersIn, poolerLines } from './sidecars.js';
 import { protectionLines } from './protection.js';
 import { isNotableLag, remarksOf } from './remarks.js';
+import { slotLines } from './slot-lines.js';
 import { synchronousSentence, synchronousSetOf } from './synchronous-set.js';
 import { verificationLines } from './verification-lines.js';
 import {
@@ -33,6 +34,9 @@ export function statusPage(view: ClusterView, paint: Paint = plain): string {
     [leaderLine(view, paint)],
     [paint.heading('=== Replication ==='), ...replicationLines(view, paint)],
     [paint.heading('=== Failover ==='), ...failoverLines(view, paint)],
+    ...(view.logicalSlots === undefined
+      ? []
+      : [[paint.heading('=== Logical Slots ==='), ...slotLines(view, view.logicalSlots, paint)]]),
     ...(view.machines === undefined ? [] : [[paint.heading('=== Machines ==='), ...machineLines(view, paint)]]),
     ...(view.backups === undefined ? [] : [[paint.heading('=== Backups ==='), ...backupLines(view, view.backups)]]),
     ...(view.tls === undefined ? [] : [[paint.heading('=== TLS ==='), ...tlsLines(view.tls)]]),

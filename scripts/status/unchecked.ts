@@ -7,6 +7,7 @@ import { findNode, type ClusterView } from '../access/view.js';
 const details = {
   pressures: { subject: 'WAL archiving and backlogs', judged: true, deadline: 2_000 },
   backups: { subject: 'the backups', judged: true, deadline: 2_000 },
+  logicalSlots: { subject: 'the logical slots', judged: true, deadline: 2_000 },
   protection: { subject: 'data protection', judged: true, deadline: 2_000 },
   preloadProblems: { subject: 'whether clients can log in', judged: true, deadline: 2_000 },
   verification: { subject: 'the last verification', judged: true, deadline: 5_000 },

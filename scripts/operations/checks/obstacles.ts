@@ -3,6 +3,7 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { hasLogicalReplication, librariesIn } from '../../../cluster/settings/postgres.js';
 import type { Container, Docker } from '../../access/docker.js';
 import { readServerFacts, type ServerFacts } from '../../access/server-facts.js';
+import { failoverFix } from '../../status/slot-lines.js';
 import {
   declaredSettings,
   limitChangesOf,
@@ -65,6 +66,12 @@ export async function findServerObstacles(
     .map(({ server: { container }, facts }) => ({ container, settings: settingsToRestartFor(facts, cluster) }))
     .filter(({ settings }) => settings.length > 0);
   const answering = answered.map(({ server }) => server);
+  if (primary !== undefined && staying.length > 1) {
+    const { server, facts } = primary;
+    const switches = !isKept(server, cluster) || restarts.some(({ container }) => container === server.container);
+    if (switches && hasLogicalReplication(server.environment ?? []))
+      refusals.push(...facts.localSlots.map(localSlotProblem));
+  }
   return { ...merged({ refusals, unchecked: untriedSettings(answering, cluster) }, ...silent), answering, restarts };
 }
 
@@ -123,6 +130,11 @@ function slotsProblem(
     `has logical replication slots (${logicalSlots.join(', ')}), with which it starts only with wal_level = 'logical'; ` +
     'keep that in postgresSettings, or drop them with pg_drop_replication_slot()'
   );
+}
+
+/** The switchover would refuse too, but only when the standbys have been replaced. */
+function localSlotProblem(name: string): string {
+  return `the deploy's switchover would lose the slot ${name}: it was made without failover; ${failoverFix(name)}`;
 }
 
 function tablespacesProblem({ tablespaces }: ServerFacts): string | undefined {

@@ -6,6 +6,7 @@ import { UserError } from '../../lib/errors.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { problemsOf } from '../../status/health.js';
 import { brokenCompanions } from '../../status/sidecars.js';
+import { slotProblems } from '../../status/slot-lines.js';
 import { verificationProblems } from '../../status/verification-lines.js';
 import type { ClusterView } from '../../access/view.js';
 
@@ -46,8 +47,9 @@ export async function reachVerdict({ look, repair, clock, progress }: VerdictToo
   for (const companion of broken) await repair(companion);
   const healthy = async () => {
     const view = await read();
-    // only another verification ends this problem
-    const [failed] = verificationProblems(view);
+    // only another verification, or an operator's acknowledgement, ends these problems
+    const isLost = view.logicalSlots?.lost.some(({ reason }) => reason !== null) === true;
+    const [failed] = [...verificationProblems(view), ...(isLost ? [slotProblems(view).join('; ')] : [])];
     if (failed !== undefined) throw new UserError(`all servers run, but ${failed}`);
     const problems = problemsOf(view);
     return problems.length === 0 ? found(view) : notYet(problems.join('; '));

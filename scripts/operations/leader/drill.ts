@@ -10,6 +10,7 @@ import { notYetIn } from '../../status/outlook.js';
 import { openWatch } from '../../access/read.js';
 import type { SqlRow } from '../../access/sql.js';
 import { leaderOf, primaryOf, streamOf, type ClusterView, type NodeView } from '../../access/view.js';
+import { awaitSlotCopies } from './await-slots.js';
 import { wayToThree } from './three-servers.js';
 import { withVerification } from '../../verify/record.js';
 
@@ -44,7 +45,8 @@ async function runSteps(live: Live, report: Report): Promise<ClusterView> {
     expectHealthy(await withVerification(live, await view()), live),
   );
   const { primary, candidate } = chooseCandidate(before);
-  await report.step(`2. Leadership goes from ${primary.container} to ${candidate.container}`, async () => {
+  await report.step(`2. Leadership goes from ${primary.container} to ${candidate.container}`, async (progress) => {
+    await awaitSlotCopies(live, before, [candidate], progress);
     await call(live, primary, 'select pgraft_transfer_leadership($1)', [candidate.id]);
   });
   await report.step(

@@ -15,6 +15,8 @@ export interface SwitchoverPlan {
   readonly from: NodeView;
   /** Undefined lets the leader choose the candidate. */
   readonly to: NodeView | undefined;
+  /** The servers that can take over; only `to` if that was given. */
+  readonly candidates: readonly NodeView[];
   /** Every server but `from`. */
   readonly others: readonly NodeView[];
 }
@@ -35,7 +37,13 @@ export function planSwitchover(view: ClusterView, to?: NodeView): SwitchoverPlan
   const obstacle = pauseObstacle(from) ?? (to === undefined ? whyNoCandidate(view, from) : obstacleOf(view, from, to));
   const reason = obstacle ?? majorityObstacle(view, from);
   if (reason !== undefined) throw new UserError(`${reason}; ${unchanged}`);
-  return { from, to, others: serversExcept(view, from) };
+  const others = serversExcept(view, from);
+  return {
+    from,
+    to,
+    others,
+    candidates: to === undefined ? others.filter((node) => canTakeOver(view, from, node)) : [to],
+  };
 }
 
 function serversExcept({ nodes }: ClusterView, { id }: NodeView): NodeView[] {

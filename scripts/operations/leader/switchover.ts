@@ -13,6 +13,7 @@ import { pickNode, primaryOf, type ClusterView, type NodeView } from '../../acce
 import { openWatch, readExistingCluster } from '../../access/read.js';
 import { readSynchronousNames } from '../../status/synchronous-set.js';
 import { withClientsHeld, type HoldOptions } from '../clients/hold-clients.js';
+import { awaitSlotCopies } from './await-slots.js';
 import { planSwitchover, type SwitchoverPlan } from './switchover-plan.js';
 
 // a copy takes as long as the data is large
@@ -53,7 +54,8 @@ export async function switchover(
   { to, report, end = noCancellation.end, ...forcing }: SwitchoverOptions,
 ): Promise<Switched> {
   const run = new Run(live, report, end);
-  const plan = await report.step(`1. ${to ?? 'A standby'} can take over`, async () => run.plan(to)).catch(notBegun);
+  const title = `1. ${to ?? 'A standby'} can take over`;
+  const plan = await report.step(title, async (progress) => run.plan(to, progress)).catch(notBegun);
   try {
     return await orInterrupted(end, run.perform(plan, forcing));
   } catch (error) {
@@ -79,7 +81,7 @@ class Run {
     this.#stoppable = { ...live, clock: stoppableClock(live.clock, end) };
   }
 
-  async plan(given: string | undefined): Promise<SwitchoverPlan> {
+  async plan(given: string | undefined, progress: (line: string) => void): Promise<SwitchoverPlan> {
     const view = await readExistingCluster(this.live);
     if (this.live.sql === undefined) {
       throw new UserError(`the superuser password is not known: the secrets are missing; run ${commandName('start')}`);
@@ -87,10 +89,21 @@ class Run {
     const to = given === undefined ? undefined : pickNode(view.nodes, given);
     // during another switchover only one standby streams, which is no fault to report
     const others = await this.#concurrentChanges(view);
-    if (others.length === 0) return planSwitchover(view, to);
+    if (others.length === 0) return this.#keepingSlots(view, planSwitchover(view, to), progress);
     throw new UserError(
       `another change of the cluster is under way, ${others.join('; ')}; nothing was changed; run this again when that has ended`,
     );
+  }
+
+  /** The leader chooses a candidate without regard to the slots, so one is named unless all have them. */
+  async #keepingSlots(
+    view: ClusterView,
+    plan: SwitchoverPlan,
+    progress: (line: string) => void,
+  ): Promise<SwitchoverPlan> {
+    const ready = await awaitSlotCopies(this.#stoppable, view, plan.candidates, progress);
+    if (ready === undefined) return plan;
+    return ready.length === plan.others.length ? plan : { ...plan, to: ready[0] };
   }
 
   /** Retries: with two servers the old primary must be back before the promotion, and may win that election. */

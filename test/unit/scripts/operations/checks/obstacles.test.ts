@@ -40,6 +40,17 @@ describe('a deploy is refused', () => {
     expect(await refusals(on, { logicalSlots: ['debezium'] })).toBe('');
   });
 
+  it('when its switchover would lose a slot without failover', async () => {
+    const on = { logicalReplication: true };
+    const docker = fakeDocker([], () => ok(JSON.stringify(facts({ logicalSlots: ['plain'], localSlots: ['plain'] }))));
+    const servers = [1, 2].map((node) => deployed(declare(on), node));
+    const refused = async (cluster: HookCluster, some = servers) =>
+      (await findServerObstacles(some, cluster, docker)).refusals.join('\n');
+    expect(await refused(declare(on, 'i:2'))).toContain('would lose the slot plain: it was made without failover');
+    expect(await refused(declare(on, 'i:2'), servers.slice(0, 1))).toBe('');
+    expect(await refused(declare({ ...on, nodes: 5 }))).toBe('');
+  });
+
   it('when a server that is replaced has data outside its volume', async () => {
     const outside = { tablespaces: ['fast in /fast'] };
     expect(await refusals(rolled, outside)).toContain('has tablespaces outside of its volume (fast in /fast)');

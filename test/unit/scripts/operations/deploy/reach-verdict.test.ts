@@ -36,6 +36,13 @@ describe('the verdict of npm start', () => {
     await expect(repairs(() => ({ ...healthy, poolers }))).rejects.toThrow('last seen: pgraft-rw: it is dead');
   });
 
+  it('fails at once on a lost slot, which no wait mends', async () => {
+    const lost = [{ name: 'cdc', database: 'app', reason: 'invalidated', lostAt: healthy.takenAt }];
+    await expect(repairs(() => ({ ...healthy, logicalSlots: { slots: [], unasked: [], lost } }))).rejects.toThrow(
+      /^all servers run, but the logical slot cdc of database app was lost/,
+    );
+  });
+
   it('fails on any other problem of status that lasts', async () => {
     await expect(repairs(() => ({ ...healthy, backups }))).rejects.toThrow('last seen: backups are failing: full');
     expect(await repairs((ms) => (ms < 60_000 ? { ...healthy, backups } : healthy))).toEqual([]);

@@ -1,0 +1,113 @@
+/** Reads the logical replication slots of a cluster with `logicalReplication`: the primary's, their copies, and lost ones. */
+import * as z from 'zod';
+import { readEach, type OnUnknown, type Sql } from '../access/sql.js';
+import { answeringServers, primaryOf, type ClusterView } from '../access/view.js';
+
+const bytes = z.coerce.number().nullable();
+
+const slot = z.object({
+  name: z.string(),
+  database: z.string(),
+  /** PostgreSQL copies only such a slot to the standbys. */
+  failover: z.boolean(),
+  /** A consumer is connected. */
+  active: z.boolean(),
+  /** PostgreSQL's reason, such as wal_removed. */
+  invalidated: z.string().nullable(),
+  /** WAL that the consumer has not confirmed; null while the slot is being created. */
+  lagBytes: bytes,
+  /** WAL that can still be written before the slot is invalidated; null without a limit. */
+  safeBytes: bytes,
+});
+
+const lostSlot = z.object({
+  name: z.string(),
+  database: z.string(),
+  /** As in pgraft_lost_slots; null for a slot that is gone and not recorded yet. */
+  reason: z.string().nullable(),
+  lostAt: z
+    .date()
+    .transform((date) => date.toISOString())
+    .nullable(),
+});
+
+export type LostSlot = z.infer<typeof lostSlot>;
+
+export type Slot = z.infer<typeof slot> & {
+  /** Ids of the standbys that have a persistent copy. */
+  readonly copies: readonly number[];
+  /** Whether any other voter would have it as the next primary; null if that depends on one that does not answer. */
+  readonly survives: boolean | null;
+};
+
+export interface SlotsView {
+  readonly slots: readonly Slot[];
+  /** Those that nobody has acknowledged. */
+  readonly lost: readonly LostSlot[];
+  /** Ids of the voters that could not be asked for their copies. */
+  readonly unasked: readonly number[];
+}
+
+const slotsQuery = `
+  select slot_name as name, database, failover, active, invalidation_reason as invalidated,
+         greatest(pg_current_wal_flush_lsn(), confirmed_flush_lsn) - confirmed_flush_lsn as "lagBytes", safe_wal_size as "safeBytes"
+    from pg_replication_slots where slot_type = 'logical' and not temporary order by slot_name`;
+
+const copiesQuery = `
+  select slot_name as name from pg_replication_slots
+   where pg_is_in_recovery() and synced and not temporary and invalidation_reason is null`;
+
+// A new primary accepts commits a moment before it records what it lacks.
+const lostQuery = `
+  select slot_name as name, database, reason, lost_at as "lostAt" from pgraft_lost_slots
+   union all
+  select slot_name, database, null, null from pgraft_known_slots k
+   where not exists (select from pg_replication_slots s where s.slot_name = k.slot_name)
+   order by 1, 4`;
+
+/**
+ * The primary's slots. A standby that does not answer leaves its copies unknown.
+ *
+ * @param deadline milliseconds for each query
+ * @throws Error when the primary does not answer
+ */
+export async function readPrimarySlots(
+  sql: Sql,
+  view: ClusterView,
+  deadline: number,
+): Promise<Omit<SlotsView, 'lost'>> {
+  const { id: primary, endpoint } = primaryOf(view) ?? {};
+  if (endpoint === undefined) throw new Error('no server accepts writes');
+  const own = z.array(slot).parse(await sql.query(endpoint, slotsQuery, { deadline }));
+  if (own.length === 0) return { slots: [], unasked: [] };
+  const voters = view.members.filter(({ id, voter }) => voter && id !== primary).map(({ id }) => id);
+  const standbys = answeringServers(view).filter(({ id }) => voters.includes(id));
+  const answers = await readEach(standbys, async ({ id, endpoint: standby }) => {
+    const rows = await sql.query(standby, copiesQuery, { deadline });
+    return { id, names: rows.map(({ name }) => name) };
+  });
+  const unasked = voters.filter((id) => !answers.some((answer) => answer.id === id));
+  const slots = own.map((one): Slot => {
+    const isCopied = one.failover && one.invalidated === null;
+    const copies = answers.filter(({ names }) => isCopied && names.includes(one.name)).map(({ id }) => id);
+    const isLacking = !isCopied || copies.length < answers.length;
+    return { ...one, copies, survives: isLacking ? false : unasked.length > 0 ? null : true };
+  });
+  return { slots, unasked };
+}
+
+/** @returns undefined without a primary that has `logicalReplication`, or if it does not answer */
+export async function readSlots(
+  sql: Sql,
+  view: ClusterView,
+  deadline: number,
+  onUnknown?: OnUnknown,
+): Promise<SlotsView | undefined> {
+  const { id = 0, endpoint, postgres } = primaryOf(view) ?? {};
+  if (endpoint === undefined || postgres?.accepting !== true || postgres.logicalReplication !== true) return undefined;
+  const read = async () => ({
+    ...(await readPrimarySlots(sql, view, deadline)),
+    lost: z.array(lostSlot).parse(await sql.query(endpoint, lostQuery, { deadline })),
+  });
+  return (await readEach([{ id, endpoint }], read, onUnknown))[0];
+}
