@@ -22,7 +22,7 @@ const alone = matching([
   'cluster/lifecycle',
   ...inside('hosts', 'lifecycle rig'),
   ...inside('faults', 'failover new-voter operations running-cluster slow-replay stalls'),
-  ...inside('faults', 'backups damage disk interruption kills large'),
+  ...inside('faults', 'backups consumers damage disk interruption kills large'),
 ]).map((file) => `test/${file}`);
 
 /** Unit tests share a worker's modules, so a mocked one would reach the next file, or come too late for this one. */

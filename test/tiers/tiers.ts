@@ -40,6 +40,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     ),
   },
   clients: { long: ['cluster/clients', 'cluster/tls'] },
+  consumers: { long: ['faults/consumers'] },
   operations: {
     long: inside('faults', 'hardship new-voter operations running-cluster slow-replay spoilt-files verification'),
   },

@@ -1,15 +1,11 @@
 /** The client programs of `programs/`, installed once for each content with this machine's npm, pip and Go. */
-import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { withLock } from '../../../base/lock.mjs';
-import { mustRun, run, type Ended, type RunOptions } from '../../support/shell.js';
+import { Installation } from '../../support/installation.js';
+import { run, type Ended, type RunOptions } from '../../support/shell.js';
 
-const sources = join(import.meta.dirname, 'programs');
-const cache = join(homedir(), '.cache', 'pgraft-tests');
+const installation = new Installation('clients', join(import.meta.dirname, 'programs'));
 
-export const installed = join(cache, `clients-${hashOf(sources)}`);
+export const installed = installation.directory;
 
 const env = {
   ...process.env,
@@ -31,16 +27,7 @@ const steps = [
 ];
 
 export async function installClients(): Promise<void> {
-  const complete = join(installed, 'complete');
-  const install = async () => {
-    if (existsSync(complete)) return;
-    rmSync(installed, { recursive: true, force: true });
-    cpSync(sources, installed, { recursive: true });
-    await mustRun('sh', ['-ec', steps.join('\n')], { cwd: installed, env });
-    writeFileSync(complete, '');
-  };
-  mkdirSync(cache, { recursive: true });
-  await withLock(`${installed}.lock`, install, () => undefined);
+  await installation.ensure(steps, env);
 }
 
 /** Runs an installed program with `url` as DATABASE_URL. */
@@ -67,12 +54,4 @@ export class RunningClient {
     if (this.#pid !== undefined) process.kill(this.#pid, 'SIGKILL');
     await this.#ended;
   }
-}
-
-function hashOf(directory: string): string {
-  const files = readdirSync(directory, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
-  const paths = files.map(({ parentPath, name }) => join(parentPath, name)).sort();
-  const hash = createHash('sha256');
-  for (const path of paths) hash.update(readFileSync(path));
-  return hash.digest('hex').slice(0, 12);
 }
