@@ -176,6 +176,8 @@ shake_hands(Connection *connection, const uv_buf_t *received)
 	{
 		/* After a restart, another container may have that address. */
 		forget_address(connection->server);
+		/* Each attempt costs the server a process, a signature and a line in its log. */
+		avoid_server(connection->server);
 		server_failed(connection);
 		return;
 	}

@@ -44,6 +44,9 @@ extern const struct sockaddr *server_address(const Server *server);
 /* Resolves the name again before the next connection: a restarted container may have another address. */
 extern void forget_address(Server *server);
 
+/* No connection goes there for a second, or until it is made a target again. */
+extern void avoid_server(Server *server);
+
 /* --- startup.c: the first messages of a connection --- */
 
 /* The first bytes that one side has sent. */

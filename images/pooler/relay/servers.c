@@ -10,6 +10,7 @@
 
 #define MAX_SERVERS 16
 #define NAME_SIZE	256
+#define AVOID_MS	1000
 
 struct Server
 {
@@ -18,6 +19,7 @@ struct Server
 	bool known;			  /* address is valid */
 	bool untried;		  /* no connection has gone there since it became a target */
 	bool resolving;		  /* lookup is in use */
+	uint64_t avoided_until;
 	struct sockaddr_storage address;
 	uv_getaddrinfo_t lookup;
 };
@@ -98,6 +100,7 @@ add_target(Server *server)
 {
 	server->target = true;
 	server->untried = true;
+	server->avoided_until = 0;
 	forget_address(server);
 	resolve(server);
 }
@@ -115,7 +118,7 @@ next_server(void)
 	{
 		Server *server = &servers[(last_used + i) % MAX_SERVERS];
 
-		if (!server->target)
+		if (!server->target || uv_now(uv_default_loop()) < server->avoided_until)
 			continue;
 		if (server->known)
 		{
@@ -144,4 +147,10 @@ void
 forget_address(Server *server)
 {
 	server->known = false;
+}
+
+void
+avoid_server(Server *server)
+{
+	server->avoided_until = uv_now(uv_default_loop()) + AVOID_MS;
 }

@@ -19,7 +19,7 @@
 static bool is_on;
 static SSL_CTX *context; /* NULL while is_on: the authority is unreadable, and no server is reached */
 
-/* A server that is rejected is tried again many times a second. */
+/* A server that is rejected is tried again every second. */
 static void
 warn(const char *what, const char *why)
 {
