@@ -3,7 +3,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inStage } from './stage.js';
-import { corpora, extensionSource, type Target } from './targets.js';
+import { extensionSource, type Target } from './targets.js';
 
 /** An input that takes longer is a finding. */
 const secondsPerInput = 10;
@@ -74,7 +74,7 @@ async function runIn(work: string, run: FuzzRun): Promise<FuzzResult> {
     target: name,
     iterations: lastNumber(output, /number_of_executed_units:\s+(\d+)/g),
     coverage: lastNumber(output, /cov: (\d+)/g),
-    corpus: sizeOf(join(corpora, name)),
+    corpus: sizeOf(target.corpus),
     seconds,
     ...(status === 0 ? {} : { finding: output.slice(-6_000) }),
   };
@@ -91,7 +91,7 @@ async function merge(run: FuzzRun, work: string, grown: string): Promise<void> {
     [[chosen, '/chosen']],
   );
   if (status !== 0) throw new Error(`cannot merge the corpus of ${run.target.name}:\n${output.slice(-2_000)}`);
-  const corpus = join(corpora, run.target.name);
+  const { corpus } = run.target;
   rmSync(corpus, { recursive: true });
   cpSync(chosen, corpus, { recursive: true });
 }
@@ -108,7 +108,7 @@ function inTarget(
     mounts: [
       [programs, '/programs:ro'],
       [extensionSource, '/source:ro'],
-      [join(corpora, target.name), '/corpus:ro'],
+      [target.corpus, '/corpus:ro'],
       [grown, '/grown'],
       [findings, '/findings'],
       ...more,

@@ -1,4 +1,4 @@
-/** npm run fuzz: random inputs for each reader of bytes from outside (images/server/pgraft/fuzz). */
+/** npm run fuzz: random inputs for each reader of bytes from outside (targets.ts). */
 import { Command, InvalidArgumentError } from 'commander';
 import { mkdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';

@@ -4,6 +4,7 @@ import { imageContext } from '../../cluster/image-tag.js';
 import { UserError } from '../../scripts/lib/errors.js';
 import { projectDirectory } from '../../scripts/lib/paths.js';
 import { $, outcomeOf, required } from '../../scripts/lib/shell.js';
+import { relaySource, relayTargets } from './targets.js';
 
 const buildDeadline = 10 * 60_000;
 /** Above libFuzzer's own memory limit, because only that one reports the offending input. */
@@ -36,16 +37,17 @@ async function build(args: readonly string[]): Promise<string> {
 
 /** Compile the targets incrementally into the host directory `programs`. */
 export async function compileTargets(stage: string, source: string, programs: string): Promise<void> {
-  const outcome = await inStage({
-    stage,
-    mounts: [
-      [source, '/source:ro'],
-      [programs, '/programs'],
-    ],
-    command: ['make', '--silent', '--jobs=2', '--directory=/source/fuzz', 'OUT=/programs'],
-    deadline: buildDeadline,
-  });
-  if (outcome.status !== 0) throw new UserError(`the fuzz targets do not compile:\n${outcome.output.slice(-4_000)}`);
+  const mounts = [
+    [source, '/source:ro'],
+    [relaySource, '/relay:ro'],
+    [relayTargets, '/relay-targets:ro'],
+    [programs, '/programs'],
+  ] as const;
+  for (const directory of ['/source/fuzz', '/relay-targets']) {
+    const command = ['make', '--silent', '--jobs=2', `--directory=${directory}`, 'OUT=/programs'];
+    const outcome = await inStage({ stage, mounts, command, deadline: buildDeadline });
+    if (outcome.status !== 0) throw new UserError(`the fuzz targets do not compile:\n${outcome.output.slice(-4_000)}`);
+  }
 }
 
 /** Run a command as the current user, who therefore owns the files that it writes. */

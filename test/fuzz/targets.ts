@@ -1,4 +1,4 @@
-/** The fuzz targets: each C file of images/server/pgraft/fuzz is one. */
+/** The fuzz targets: each C file of images/server/pgraft/fuzz and of test/fuzz/relay is one. */
 import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { UserError } from '../../scripts/lib/errors.js';
@@ -6,8 +6,10 @@ import { projectDirectory } from '../../scripts/lib/paths.js';
 
 /** The extension's sources, in the tree. */
 export const extensionSource = join(projectDirectory, 'images', 'server', 'pgraft');
-/** Inputs that cover everything known so far, in the tree: a directory for each target. */
-export const corpora = join(extensionSource, 'fuzz', 'corpus');
+/** Those of the pooler's relay. */
+export const relaySource = join(projectDirectory, 'images', 'pooler', 'relay');
+/** Its targets are not beside it, where they would change the pooler's image. */
+export const relayTargets = join(projectDirectory, 'test', 'fuzz', 'relay');
 
 /** The maximum input size in bytes, where it differs from the default: just enough for every kind of input. */
 const longest: Readonly<Record<string, number>> = {
@@ -21,6 +23,7 @@ const longest: Readonly<Record<string, number>> = {
   settings: 1_024,
   rejoin_file: 1_024,
   tls: 600,
+  relay_tls: 600,
   state_files: 300,
   promised_file: 300,
 };
@@ -29,15 +32,20 @@ const usual = 4_096;
 export interface Target {
   readonly name: string;
   readonly longest: number;
+  /** The directory of the inputs that cover everything known so far, in the tree. */
+  readonly corpus: string;
 }
 
 /** In the order of their names. */
 export function fuzzTargets(): Target[] {
-  const files = readdirSync(join(extensionSource, 'fuzz')).filter((file) => file.endsWith('.c'));
-  return files
-    .map((file) => basename(file, '.c'))
-    .sort()
-    .map((name) => ({ name, longest: longest[name] ?? usual }));
+  const targetsIn = (directory: string) =>
+    readdirSync(directory)
+      .filter((file) => file.endsWith('.c'))
+      .map((file) => basename(file, '.c'))
+      .map((name) => ({ name, longest: longest[name] ?? usual, corpus: join(directory, 'corpus', name) }));
+  return [join(extensionSource, 'fuzz'), relayTargets]
+    .flatMap(targetsIn)
+    .sort((one, other) => (one.name < other.name ? -1 : 1));
 }
 
 /** The named targets, or all if `names` is empty. @throws UserError for an unknown name */
