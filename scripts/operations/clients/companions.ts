@@ -18,7 +18,7 @@ import { verifierOf } from '../members/replication-role.js';
 import { seeLogs } from '../node-commands.js';
 import { sendCompanionTls } from '../tls/send.js';
 
-const deadlines = { query: 10_000, exec: 10_000, ready: 60_000 };
+const deadlines = { primary: 15_000, query: 10_000, exec: 10_000, ready: 60_000 };
 /** PostgreSQL's default. */
 const scramRounds = 4096;
 
@@ -34,10 +34,14 @@ interface CompanionSetup {
 /** @throws UserError when no server accepts writes, or a container rejects the configuration */
 async function provisionCompanions({ companion, containers, grants }: CompanionSetup, live: Live): Promise<void> {
   const password = randomBytes(24).toString('hex');
-  const { sql, docker } = live;
-  const primary = primaryOf(await readExistingCluster(live));
-  if (sql === undefined || primary?.endpoint === undefined)
-    throw new UserError(`no server accepts writes; ${commandName('status')} tells why; deploy again when one does`);
+  const { sql, docker, clock } = live;
+  // several hooks run at once, so a single look can miss its short deadline
+  const look = async () => {
+    const endpoint = primaryOf(await readExistingCluster(live))?.endpoint;
+    return sql === undefined || endpoint === undefined ? notYet('no server accepts writes') : found({ sql, endpoint });
+  };
+  const fix = `${commandName('status')} tells why; deploy again when one does`;
+  const primary = await waitUntil('the primary', look, { deadline: deadlines.primary, fix, clock });
   const role = `pgraft_${companion}`;
   // the hooks of both companions run at once, and PostgreSQL fails the second of two concurrent grants on a database
   const statements = `
@@ -52,7 +56,7 @@ async function provisionCompanions({ companion, containers, grants }: CompanionS
     ${grants}`;
   const names = containers.map(({ container }) => container);
   await sendCompanionTls(companion, names, live);
-  await sql.query(primary.endpoint, statements, { deadline: deadlines.query });
+  await primary.sql.query(primary.endpoint, statements, { deadline: deadlines.query });
   for (const { container, lines } of containers) {
     const input = [`password=${password}`, ...lines].map((line) => `${line}\n`).join('');
     const { ok, problem } = await docker.exec(container, [`pgraft-${companion}`, 'configure'], {
