@@ -54,7 +54,9 @@ export async function copyTls(prefix: string, docker: Docker, asking: Asking = {
 export async function mayHaveTls(prefix: string, docker: Docker, endpoints: readonly Endpoint[]): Promise<boolean> {
   if (docker.machines !== undefined || readTls(prefix) !== undefined) return true;
   const asked = endpoints.map(async (endpoint) => servedCertificate(docker.engineAt(endpoint), endpoint, 1_000));
-  return (await Promise.allSettled(asked)).some((one) => one.status === 'fulfilled' && one.value !== undefined);
+  const shown = (await Promise.allSettled(asked)).flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
+  // silence is no answer: a busy machine misses that deadline
+  return shown.length === 0 || shown.some((certificate) => certificate !== undefined);
 }
 
 async function runningServers(prefix: string, docker: Docker): Promise<string[]> {
@@ -68,7 +70,8 @@ async function ask(server: string, docker: Docker, deadline: number): Promise<An
     const { ok, stdout, problem, failure } = outcome;
     if (failure !== undefined || isUnanswered(outcome)) return { silent: `${server}: ${problem}` };
     // a server of a version without TLS does not know the name
-    if (!ok) return problem.includes('damaged') ? 'damaged' : 'none';
+    if (problem.includes("unknown secret 'tls'")) return 'none';
+    if (!ok) return problem.includes('damaged') ? 'damaged' : { silent: `${server}: ${problem}` };
     if (stdout.trim() === '') return 'none';
     const state = readServerLines(stdout);
     return state === undefined ? 'damaged' : { state };

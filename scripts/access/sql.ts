@@ -269,6 +269,23 @@ export async function logInAt(
   }
 }
 
+/**
+ * Whether a login in plain text gets as far as its password. It sends none that is valid.
+ *
+ * @param deadline milliseconds
+ * @throws Error when there is no answer
+ */
+export async function acceptsPlaintext(engine: Engine, endpoint: Endpoint, deadline: number): Promise<boolean> {
+  const login = { user: 'app', database: 'app', password: 'none', connectionTimeoutMillis: deadline };
+  try {
+    (await logInOn(streamTo(endpoint, engine), endpoint, login, false)).stream.destroy();
+    return true;
+  } catch (error) {
+    if (error instanceof pg.DatabaseError) return !needsTls(error);
+    throw error;
+  }
+}
+
 /** pg's error has no code. */
 function hasNoTls(error: unknown): boolean {
   return messageOf(error) === 'The server does not support SSL connections';

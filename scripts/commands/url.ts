@@ -87,7 +87,9 @@ async function authorityForClient(containers: readonly Container[], { prefix, do
   const servers = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
   const endpoints = containers.flatMap(({ postgres }) => postgres ?? []);
   const asks = await mayHaveTls(prefix, docker, endpoints);
-  const { state } = asks ? await findTls(prefix, docker, { servers, deadline: tlsDeadline }) : {};
+  const { state, silent = [] } = asks ? await findTls(prefix, docker, { servers, deadline: tlsDeadline }) : {};
+  if (state === undefined && asks && silent.length === servers.length)
+    console.error('this URL is for a cluster without TLS: no server answers whether this one has it');
   if (!isInForce(state)) {
     if (ca === undefined) return undefined;
     throw new UserError(`--ca ${cut(ca)}: cluster ${prefix} has no TLS; leave it out, or set tls to true and deploy`);

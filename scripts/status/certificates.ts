@@ -7,6 +7,7 @@ import { isInForce, trustedBy, type TlsState } from '../lib/tls-state.js';
 import type { ClusterObjects, Docker } from '../access/docker.js';
 import { servedCertificate } from '../access/served-certificate.js';
 import { findTls, mayHaveTls } from '../access/server-tls.js';
+import { acceptsPlaintext } from '../access/sql.js';
 import type { ClusterView } from '../access/view.js';
 
 export interface TlsView {
@@ -22,8 +23,11 @@ export interface TlsView {
 
 interface Deviation {
   readonly container: string;
-  /** `former`: another one that clients accept. `rejected`: none, an expired one, or one of another CA. */
-  readonly shows: 'former' | 'rejected' | 'unknown';
+  /**
+   * `former`: another one that clients accept. `rejected`: none, an expired one, or one of another CA. `optional`: TLS is
+   * required, but this pooler also serves clients without.
+   */
+  readonly shows: 'former' | 'rejected' | 'optional' | 'unknown';
   /** Why it is unknown. */
   readonly problem?: string;
 }
@@ -50,7 +54,12 @@ export async function readTlsView(
   ].map(async ({ container, endpoint }): Promise<Deviation[]> => {
     if (endpoint === undefined) return [];
     try {
-      const shows = judge(await servedCertificate(docker.engineOf(container), endpoint, deadline), state, view);
+      const engine = docker.engineOf(container);
+      const shows = judge(await servedCertificate(engine, endpoint, deadline), state, view);
+      // a deploy passes over a stopped pooler. What the servers require is known from their own state
+      const isToBeAsked = state.clients === 'require' && shows !== 'rejected' && works(container);
+      if (isToBeAsked && (await acceptsPlaintext(engine, endpoint, deadline)))
+        return [{ container, shows: 'optional' }];
       return shows === undefined ? [] : [{ container, shows }];
     } catch (error) {
       return [{ container, shows: 'unknown', problem: messageOf(error) }];
@@ -89,14 +98,17 @@ export function tlsLines({ required, issuer, expires }: TlsView): string[] {
   ];
 }
 
-/** What makes clients that verify the certificate fail now. Pure. */
+/** What makes clients that verify the certificate fail now, or lets those without TLS in. Pure. */
 export function tlsProblems(view: ClusterView): string[] {
-  const rejected = (view.tls?.deviations ?? []).filter(({ shows }) => shows === 'rejected');
+  const showing = (what: Deviation['shows']) => (view.tls?.deviations ?? []).filter(({ shows }) => shows === what);
   return [
     ...expiries(view)
       .filter(({ left }) => left <= 0)
       .map(({ what, day, fix }) => `${what} expired on ${day}, and clients that verify it cannot connect; ${fix}`),
-    ...rejected.map(({ container }) => `${container} shows no certificate that clients accept; ${resend}`),
+    ...showing('rejected').map(({ container }) => `${container} shows no certificate that clients accept; ${resend}`),
+    ...showing('optional').map(
+      ({ container }) => `${container} accepts clients without TLS, despite requireTls; run ${commandName('start')}`,
+    ),
   ];
 }
 
@@ -107,7 +119,7 @@ export function tlsRemarks(view: ClusterView): string[] {
       .filter(({ left }) => left > 0 && left <= warningDays * dayMs)
       .map(({ what, day, fix }) => `${what} expires on ${day}, and clients that verify it fail from then on; ${fix}`),
     ...(view.tls?.deviations ?? []).flatMap(({ container, shows, problem = '' }) => {
-      if (shows === 'unknown') return `${container}: could not check its certificate: ${problem}`;
+      if (shows === 'unknown') return `${container}: could not check its TLS: ${problem}`;
       return shows === 'former' ? `${container} shows a former certificate; ${resend}` : [];
     }),
   ];

@@ -40,6 +40,7 @@ import { applyProtection } from './protect.js';
 import { reachVerdict } from './reach-verdict.js';
 import { repairReplicationRole } from '../members/replication-role.js';
 import { settle } from './settle.js';
+import { updateCredentialsAuthority } from '../clients/write-credentials.js';
 import { applyTls } from '../tls/apply.js';
 import { copyTls } from '../../access/server-tls.js';
 import { storePasswords } from '../backups/stored-passwords.js';
@@ -158,7 +159,9 @@ async function bringUpLocked(
     if (view !== undefined) await endPause(live, view, openPauseNote(prefix));
     await repairRole(view, live, report);
     // repairs and renews a certificate, for which no hook runs
-    if (cluster.tls !== undefined) await applyTls(cluster, { ...live, report, look: tools.watch });
+    const tls = cluster.tls && (await applyTls(cluster, { ...live, report, look: tools.watch }));
+    // that may have finished an interrupted change of the CA
+    if (tls !== undefined) await updateCredentialsAuthority({ prefix, image: cluster.server.image }, tls, live.docker);
     const healthy = await awaitHealth(settings, cluster, tools);
     await storePasswords(prefix, live.docker, report);
     // the hook Join has done this only if the declaration has changed

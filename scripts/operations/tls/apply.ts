@@ -74,20 +74,21 @@ export async function prepareTls(
  * Call when the cluster is healthy. It also repairs a container that has lost its certificate, and renews one of the
  * cluster's CA that expires soon.
  *
+ * @returns what the servers have now; undefined if TLS was off and stays so
  * @throws UserError naming the container; the cluster goes on working at the stage that it has reached
  */
-export async function applyTls(cluster: HookCluster, tools: TlsTools): Promise<void> {
+export async function applyTls(cluster: HookCluster, tools: TlsTools): Promise<TlsState | undefined> {
   const { prefix, tls, machines } = cluster;
   const { docker, report } = tools;
   // expectTried() has asked the servers
-  if (tls === undefined && (readTls(prefix)?.links ?? 'off') === 'off') return;
+  if (tls === undefined && (readTls(prefix)?.links ?? 'off') === 'off') return undefined;
   const servers = serversOf(cluster);
   const { state: present, silent } = await copyTls(prefix, docker, { servers });
   if (silent.length > 0)
     throw new UserError(`TLS was not changed: ${silent.join('; ')}; see ${commandName('status')}, then deploy again`);
   const archive = signerOf(present) === undefined ? currentArchive(prefix) : undefined;
   const identity = await wantedIdentity(cluster, { present, archive }, docker);
-  if (identity === undefined) return;
+  if (identity === undefined) return undefined;
   const to = declaredStage(tls);
   // servers with hosts never had another stage
   const from = machines === undefined ? Math.max(1, present === undefined ? 0 : stageOf(present)) : to;
@@ -95,11 +96,11 @@ export async function applyTls(cluster: HookCluster, tools: TlsTools): Promise<v
   for (let stage = from; ; stage += Math.sign(to - from)) {
     const next = { ...state, ...stages[stage] };
     state = await report.step(titles[stage] ?? '', async (progress) => {
-      const sent = await spread(next, { prefix, servers }, tools);
-      if (from !== to) await awaitHealth(tools, progress);
-      return sent;
+      // a standby that cannot stream any more must stay the only one
+      const afterEach = from === to ? undefined : async () => awaitHealth(tools, progress);
+      return spread(next, { prefix, servers, afterEach }, tools);
     });
-    if (stage === to) return;
+    if (stage === to) return state;
   }
 }
 
@@ -135,23 +136,31 @@ export function withIdentity(present: TlsState | undefined, identity: Identity):
   };
 }
 
+interface Recipients {
+  readonly prefix: string;
+  readonly servers: readonly string[];
+  /** Some servers are left out, so former CAs stay trusted. @default false */
+  readonly isPartial?: boolean;
+  /** Awaited after each server. */
+  readonly afterEach?: (() => Promise<void>) | undefined;
+}
+
 /**
  * Sends `state` to the running companions and to `servers`. The companions come first, because they must trust a CA
  * before a server uses it.
  *
- * @param isPartial some servers are left out, so former CAs stay trusted
  * @returns what they all have now
  */
 export async function spread(
   state: TlsState,
-  { prefix, servers, isPartial = false }: { prefix: string; servers: readonly string[]; isPartial?: boolean },
+  { prefix, servers, isPartial = false, afterEach }: Recipients,
   tools: SendTools,
 ): Promise<TlsState> {
   // first: the only copy of a CA's key must never be on a server that can be lost. `off` is true only afterwards
   if (state.links !== 'off') writeTls(prefix, state);
   const objects = await answeringObjects(prefix, tools.docker);
   await sendToCompanions(objects, state, tools);
-  await sendToServers(servers, state, tools.docker);
+  await sendToServers(servers, state, tools.docker, afterEach);
   const settled = isPartial ? state : { ...state, formerAuthorities: undefined };
   if (settled.formerAuthorities !== state.formerAuthorities) await sendToCompanions(objects, settled, tools);
   writeTls(prefix, settled);

@@ -6,7 +6,7 @@ import { UserError } from '../../lib/errors.js';
 import { exporterLines, isInForce, poolerLines, readTls, serverLines, type TlsState } from '../../lib/tls-state.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import type { ClusterObjects, Docker, Pooler } from '../../access/docker.js';
-import type { DockerOutcome } from '../../access/docker-errors.js';
+import { isUnanswered, type DockerOutcome } from '../../access/docker-errors.js';
 import { dockerOn } from '../../access/engine.js';
 import { servedCertificate } from '../../access/served-certificate.js';
 import { findTls } from '../../access/server-tls.js';
@@ -24,11 +24,21 @@ export async function sendTls(container: string, docker: Docker): Promise<void> 
   if (state !== undefined && state.links !== 'off') await sendToServers([container], state, docker);
 }
 
-/** One after the other: a standby connects again when its WAL gets TLS, and commits need the others meanwhile. */
-export async function sendToServers(servers: readonly string[], state: TlsState, docker: Docker): Promise<void> {
+/**
+ * One after the other: a standby connects again when its WAL gets or loses TLS, and commits need the others meanwhile.
+ *
+ * @param afterEach is awaited before the next server is changed
+ */
+export async function sendToServers(
+  servers: readonly string[],
+  state: TlsState,
+  docker: Docker,
+  afterEach?: () => Promise<void>,
+): Promise<void> {
   for (const server of servers) {
     const options = { input: serverLines(state), deadline: deadlines.server };
     expectSent(server, await docker.exec(server, ['pgraft-node', 'tls'], options), docker);
+    await afterEach?.();
   }
 }
 
@@ -48,20 +58,24 @@ export async function sendToCompanions(objects: ClusterObjects, state: TlsState,
   const { poolers = [], exporter, exporters = exporter === undefined ? [] : [exporter] } = objects;
   const runs = ({ status }: { readonly status: string }) => status === 'running';
   await Promise.all([
-    ...poolers.filter(runs).map(async (pooler) => sendToPooler(pooler, state, tools)),
-    ...exporters.filter(runs).map(async ({ container }) => {
-      const outcome = await send('exporter', container, state, tools.docker);
-      if (!isReplaced(outcome)) expectSent(container, outcome, tools.docker);
-    }),
+    ...poolers.filter(runs).map(async (pooler) => sendToRunning('pooler', pooler, state, tools)),
+    ...exporters.filter(runs).map(async ({ container }) => sendToRunning('exporter', { container }, state, tools)),
   ]);
 }
 
-async function sendToPooler({ container, postgres }: Pooler, state: TlsState, { docker, clock }: SendTools) {
+async function sendToRunning(
+  companion: Companion,
+  { container, postgres }: Pick<Pooler, 'container'> & Partial<Pick<Pooler, 'postgres'>>,
+  state: TlsState,
+  { docker, clock }: SendTools,
+) {
   const wanted = isInForce(state) ? firstIn(state.certificate).fingerprint256 : undefined;
   // sent at each attempt, because the hook that configures a new pooler may send an earlier state meanwhile
   const probe = async () => {
-    const outcome = await send('pooler', container, state, docker);
+    const outcome = await send(companion, container, state, docker);
     if (isReplaced(outcome)) return found(true);
+    // a container that is stopped kills the command
+    if (isUnanswered(outcome)) return notYet(outcome.problem);
     expectSent(container, outcome, docker);
     if (!outcome.stdout.includes('reloads') || postgres === undefined) return found(true);
     const served = await servedCertificate(docker.engineOf(container), postgres, deadlines.handshake);

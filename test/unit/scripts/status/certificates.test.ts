@@ -50,6 +50,13 @@ describe('the status', () => {
     });
   });
 
+  it('asks the containers when no server completes a handshake', async () => {
+    const own = await endingIn(-1);
+    const broken = { ...own, key: '', certificate: '' };
+    const { problems } = await status(own, [broken, broken, broken]);
+    expect(problems).toEqual([expect.stringContaining('expired on')]);
+  });
+
   it('warns of the CA too', async () => {
     const signer = await issued({ now: takenAt - 7_300 * dayMs });
     const { remarks } = await status(await issued({ signer, now: takenAt }));

@@ -9,7 +9,7 @@ import { signerOf } from '../../../../../scripts/operations/tls/issue.js';
 import { rotateTls } from '../../../../../scripts/operations/tls/rotate.js';
 import { checkSettings } from '../../../../../cluster/settings/checks.js';
 import { issued, writeIdentity } from '../../../../support/certificates.js';
-import { failed, fakeDocker, ok, unanswered } from '../../fakes.js';
+import { failed, fakeDocker, healthyView, ok, unanswered } from '../../fakes.js';
 import { declared, markFormed, newHome, World } from './world.js';
 
 const required = { tls: true, requireTls: true };
@@ -118,10 +118,27 @@ describe('a deploy', () => {
     }
   });
 
-  it('makes no CA while a server that may have one does not answer', async () => {
-    world.override = (name) => (name === 'pgraft-replica2' ? unanswered : undefined);
-    await expect(world.deploy({ tls: true })).rejects.toThrow('TLS was not changed: pgraft-replica2: OCI');
-    expect([readTls('pgraft'), world.sent.size]).toEqual([undefined, 0]);
+  it.each([unanswered, failed('cat: Input/output error')])(
+    'makes no CA while a server that may have one says $problem',
+    async (outcome) => {
+      world.override = (name) => (name === 'pgraft-replica2' ? outcome : undefined);
+      const refusal = `TLS was not changed: pgraft-replica2: ${outcome.problem}`;
+      await expect(world.deploy({ tls: true })).rejects.toThrow(refusal);
+      expect([readTls('pgraft'), world.sent.size]).toEqual([undefined, 0]);
+    },
+  );
+
+  it('changes no further server after one has stopped working with TLS', async () => {
+    world.tools.look = () => Promise.resolve(world.states()[1]?.links === 'dial' ? undefined : healthyView(3));
+    await expect(world.deploy({ tls: true })).rejects.toThrow('the servers to work together');
+    expect(world.states().map((state) => state?.links)).toEqual(['dial', 'dial', 'accept']);
+  });
+
+  it.each(['pgraft-rw', 'pgraft-exporter'])('goes on when %s is replaced during its command', async (replaced) => {
+    const outcomes = [unanswered, { ...failed('No such container'), failure: 'absent' } as const];
+    world.override = (name) => (name === replaced ? outcomes.shift() : undefined);
+    await world.deploy(required);
+    expect(world.trustOf(replaced)).toBe(world.state()?.authority);
   });
 
   it("changes to a user's CA without a companion rejecting a server, wherever it is interrupted", async () => {

@@ -13,8 +13,9 @@ import { generateSecrets, secretsPath, writeSecrets } from '../../../../../scrip
 import { readServerLines, stageOf, type TlsState } from '../../../../../scripts/lib/tls-state.js';
 import { applyTls, prepareTls } from '../../../../../scripts/operations/tls/apply.js';
 import { copyTls } from '../../../../../scripts/access/server-tls.js';
+import type { ClusterView } from '../../../../../scripts/access/view.js';
 import { shellEngine } from '../../../../support/certificates.js';
-import { container, fakeClock, fakeDocker, healthyView, ok, silentReport, unanswered } from '../../fakes.js';
+import { container, failed, fakeClock, fakeDocker, healthyView, ok, silentReport } from '../../fakes.js';
 
 /** A new PGRAFT_HOME for the rest of this test, as another machine has. */
 export function newHome(): string {
@@ -56,7 +57,7 @@ export class World {
     } as const;
     const fake = fakeDocker(this.servers, (...call) => this.#answer(...call), companions);
     this.docker = { ...fake, ...openEngines(shellEngine()) };
-    const look = () => Promise.resolve(healthyView(3));
+    const look = (): Promise<ClusterView | undefined> => Promise.resolve(healthyView(3));
     this.tools = { docker: this.docker, clock: fakeClock(), report: silentReport(), look };
   }
 
@@ -92,7 +93,7 @@ export class World {
     if (command[1] === 'secret') return ok(this.sent.get(name) ?? '');
     expect(command[1]).toBe('tls');
     this.budget -= 1;
-    if (this.budget < 0) return unanswered;
+    if (this.budget < 0) return failed('No space left on device');
     this.sent.set(name, input);
     if (this.isFormed) this.#expectWorking();
     return ok();
