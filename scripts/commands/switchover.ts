@@ -21,7 +21,7 @@ export async function run(): Promise<number> {
   return changeCluster(
     [commandName('switchover'), ...command.args].join(' '),
     async (live, { report, cancellation: { end } }) => {
-      console.log(switchedSentence(await switchover(live, { to, force, report, end })));
+      console.log(switchedSentence(await switchover(live, { to, force, report, end, withBareMajority: true })));
       return 0;
     },
   );

@@ -98,6 +98,20 @@ describe('a cluster of three that is written to:', () => {
     },
   );
 
+  it('npm run switchover goes there and back while one server is dead', async () => {
+    await during(kill(standbys[0]), async () => {
+      for (const target of [standbys[1], primary]) {
+        await gapOf(`switchover to ${target.name} beside a dead server`, async () => {
+          const { status, output } = await scripts.npm('switchover', target.name);
+          expect(status, output).toBe(0);
+          expect(output).toContain('writes will wait until');
+          expect(output).not.toContain('was elected again');
+        });
+        expect(await target.status()).toMatchObject({ writable: true });
+      }
+    });
+  });
+
   const paused: Fault = {
     what: 'failover is paused',
     inject: async () => {
@@ -158,7 +172,7 @@ describe('a cluster of three that is written to:', () => {
     ],
     ['while failover is paused', () => paused, async () => switched(), () => /^failover is paused .*enable it first/],
     [
-      'without the majority that the others have to be',
+      'to a deploy, without the majority that the others have to be',
       () => kill(standbys[0]),
       async () => switched(standbys[1].name),
       () =>

@@ -222,13 +222,11 @@ describe('when the first machine dies with the primary', () => {
     expect(stdout).toContain(dead.ssh);
   });
 
-  it('a switchover is refused, since the other two servers need each other', async () => {
+  it('a switchover goes on, although the other two servers need each other', async () => {
     const before = await application.primary();
-    const { status, output } = await operator.npm('switchover');
-    expect(output).toContain(dead.ssh);
-    expect(output).toContain('nothing was changed');
-    expect(status).toBe(1);
-    expect(await application.primary()).toBe(before);
+    expect(await operator.must('switchover')).toContain('is its standby again');
+    expect(await application.primary()).not.toBe(before);
+    expect(await application.damageOn(alive)).toEqual([]);
   });
 
   it('one plain deploy replaces it by a fourth, and touches no other server', async () => {

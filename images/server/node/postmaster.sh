@@ -63,8 +63,11 @@ step_down() {
 }
 
 # Only a primary transfers leadership. While failover is paused, no other server may be promoted (R18).
+# Of more than two voters, the others must be a majority: this server may not come back.
 readonly transfer_query="SELECT pgraft_transfer_leadership() FROM pgraft_get_cluster_status() \
-WHERE role = 'primary' AND failover_enabled AND num_nodes > 1"
+WHERE role = 'primary' AND failover_enabled AND num_nodes > 1 \
+AND (SELECT count(*) <= 2 OR count(*) FILTER (WHERE state = 'follower') > count(*) / 2 \
+FROM pgraft_get_nodes() WHERE voter)"
 
 # query_before_stop <milliseconds> <statement>: false if the statement fails, times out or returns no row.
 query_before_stop() {

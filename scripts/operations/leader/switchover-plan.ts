@@ -17,13 +17,24 @@ export interface SwitchoverPlan {
   readonly to: NodeView | undefined;
   /** Every server but `from`. */
   readonly others: readonly NodeView[];
+  /** So many voters are down that writes wait until `from` has restarted. */
+  readonly needsOldPrimary: boolean;
+}
+
+export interface PlanOptions {
+  /** Go on even if so many voters are down that writes wait for the old primary's restart. @default false */
+  readonly withBareMajority?: boolean;
 }
 
 /**
  * @param to the requested candidate
  * @throws UserError with the obstacle and the fix
  */
-export function planSwitchover(view: ClusterView, to?: NodeView): SwitchoverPlan {
+export function planSwitchover(
+  view: ClusterView,
+  to?: NodeView,
+  { withBareMajority = false }: PlanOptions = {},
+): SwitchoverPlan {
   const unchanged = 'nothing was changed';
   if (votersOf(view).length === 1) {
     throw new UserError(
@@ -33,9 +44,10 @@ export function planSwitchover(view: ClusterView, to?: NodeView): SwitchoverPlan
   const from = primaryOf(view);
   if (from === undefined) throw new UserError(`${noPrimaryText(view)}; ${unchanged}`);
   const obstacle = pauseObstacle(from) ?? (to === undefined ? whyNoCandidate(view, from) : obstacleOf(view, from, to));
-  const reason = obstacle ?? majorityObstacle(view, from);
+  const shortage = majorityObstacle(view, from);
+  const reason = obstacle ?? (withBareMajority ? undefined : shortage);
   if (reason !== undefined) throw new UserError(`${reason}; ${unchanged}`);
-  return { from, to, others: serversExcept(view, from) };
+  return { from, to, others: serversExcept(view, from), needsOldPrimary: shortage !== undefined };
 }
 
 function serversExcept({ nodes }: ClusterView, { id }: NodeView): NodeView[] {

@@ -13,16 +13,23 @@ import { pickNode, primaryOf, type ClusterView, type NodeView } from '../../acce
 import { openWatch, readExistingCluster } from '../../access/read.js';
 import { readSynchronousNames } from '../../status/synchronous-set.js';
 import { withClientsHeld, type HoldOptions } from '../clients/hold-clients.js';
-import { planSwitchover, type SwitchoverPlan } from './switchover-plan.js';
+import { planSwitchover, type PlanOptions, type SwitchoverPlan } from './switchover-plan.js';
 
 // a copy takes as long as the data is large
-const deadlines = { call: 30_000, query: 900, writable: 30_000, streaming: 120_000, copied: 3_600_000 };
+const deadlines = {
+  call: 30_000,
+  query: 900,
+  checkpoint: 120_000,
+  writable: 30_000,
+  streaming: 120_000,
+  copied: 3_600_000,
+};
 const fix = `see ${commandName('status')} and ${commandName('logs')}`;
 const attempts = 3;
 /** Milliseconds between polls for the new primary: each takes CPU time from the promotion. */
 const pollInterval = 50;
 
-export interface SwitchoverOptions extends Forcing {
+export interface SwitchoverOptions extends Forcing, PlanOptions {
   /** Name, container or id of the server that is to lead. @default - the best standby */
   readonly to?: string | undefined;
   readonly report: Report;
@@ -50,10 +57,12 @@ export interface Switched {
  */
 export async function switchover(
   live: Live,
-  { to, report, end = noCancellation.end, ...forcing }: SwitchoverOptions,
+  { to, report, end = noCancellation.end, withBareMajority = false, ...forcing }: SwitchoverOptions,
 ): Promise<Switched> {
   const run = new Run(live, report, end);
-  const plan = await report.step(`1. ${to ?? 'A standby'} can take over`, async () => run.plan(to)).catch(notBegun);
+  const plan = await report
+    .step(`1. ${to ?? 'A standby'} can take over`, async () => run.plan(to, { withBareMajority }))
+    .catch(notBegun);
   try {
     return await orInterrupted(end, run.perform(plan, forcing));
   } catch (error) {
@@ -79,7 +88,7 @@ class Run {
     this.#stoppable = { ...live, clock: stoppableClock(live.clock, end) };
   }
 
-  async plan(given: string | undefined): Promise<SwitchoverPlan> {
+  async plan(given: string | undefined, options: PlanOptions): Promise<SwitchoverPlan> {
     const view = await readExistingCluster(this.live);
     if (this.live.sql === undefined) {
       throw new UserError(`the superuser password is not known: the secrets are missing; run ${commandName('start')}`);
@@ -87,17 +96,18 @@ class Run {
     const to = given === undefined ? undefined : pickNode(view.nodes, given);
     // during another switchover only one standby streams, which is no fault to report
     const others = await this.#concurrentChanges(view);
-    if (others.length === 0) return planSwitchover(view, to);
+    if (others.length === 0) return planSwitchover(view, to, options);
     throw new UserError(
       `another change of the cluster is under way, ${others.join('; ')}; nothing was changed; run this again when that has ended`,
     );
   }
 
-  /** Retries: with two servers the old primary must be back before the promotion, and may win that election. */
+  /** Retries: where the old primary must be back before the promotion, it may be elected and promoted again. */
   async perform(plan: SwitchoverPlan, forcing: Forcing): Promise<Switched> {
     const { from } = plan;
     const { report, live } = this;
     this.end.throwIfAborted();
+    if (plan.needsOldPrimary) await this.#checkpoint(from);
     // Read beforehand: a docker command after the promotion would take the CPU from the clients that reconnect.
     const objects = await answeringObjects(live.prefix, live.docker);
     let begun: number | undefined;
@@ -115,6 +125,19 @@ class Run {
     throw new UserError(
       `leadership came back to ${from.container} ${attempts} times, which goes on as the primary; ${fix}`,
     );
+  }
+
+  /** The old primary confirms commits only after it has replayed its WAL since the last checkpoint. */
+  async #checkpoint({ container, endpoint }: NodeView): Promise<void> {
+    const { sql } = this.live;
+    if (sql === undefined || endpoint === undefined) return;
+    this.report.note(`the other voters are no majority: writes will wait until ${container} has restarted`);
+    try {
+      await unlessAborted(this.end, sql.query(endpoint, 'checkpoint', { deadline: deadlines.checkpoint }));
+    } catch (error) {
+      if (error instanceof InterruptedError) throw error;
+      throw new UserError(`no checkpoint on ${container}: ${messageOf(error)}; nothing was changed; ${fix}`);
+    }
   }
 
   /** @returns undefined if the old primary was elected again */
@@ -187,7 +210,7 @@ class Run {
    * @returns the new primary; undefined when it is the old one, promoted again
    */
   async #writable(
-    { from, to: wanted, others }: SwitchoverPlan,
+    { from, to: wanted, others, needsOldPrimary }: SwitchoverPlan,
     former: number,
     progress: (line: string) => void,
   ): Promise<NodeView | undefined> {
@@ -198,7 +221,8 @@ class Run {
       return again > former ? found(undefined) : notYet(`no server but ${from.container} does`);
     };
     const { clock } = this.#stoppable;
-    const waiting = { deadline: deadlines.writable, every: pollInterval, fix, clock, progress };
+    const deadline = needsOldPrimary ? deadlines.streaming : deadlines.writable;
+    const waiting = { deadline, every: pollInterval, fix, clock, progress };
     const writer = await waitUntil('another server to accept writes', look, waiting);
     if (writer === undefined || wanted === undefined || wanted.id === writer.id) return writer;
     throw new UserError(`${writer.container} accepts writes now, and not ${wanted.container}; ${fix}`);

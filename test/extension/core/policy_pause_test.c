@@ -58,7 +58,7 @@ TEST(R18_a_candidate_that_is_no_voter_counts_for_nothing)
 	CHECK_DECISION(leader(2, 2), PGRAFT_TRANSFER, 1, 2);
 }
 
-TEST(with_failover_enabled_a_candidate_has_no_effect)
+TEST(with_failover_enabled_and_all_voters_reachable_a_candidate_has_no_effect)
 {
 	after_first_promotion();
 	CHECK(apply_transfer(&state, 2));

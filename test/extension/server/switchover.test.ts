@@ -1,23 +1,17 @@
 /** A switchover moves leadership to the requested server without losing a row, or changes nothing. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually, happensWithin } from '../../support/eventually.js';
-import { secrets } from '../../support/node-container.js';
-import { WriteLoad } from '../../support/write-load.js';
-import { findLost, isAcknowledged, rangesQuery, type Range } from '../../support/write-record.js';
+import type { WriteLoad } from '../../support/write-load.js';
+import { beginLoad, clients, goesOn, nothingLost } from './group-load.js';
 import { RecordedSession } from './recorded-session.js';
 import { ServerGroup, type MoreOptions, type Server } from './server-group.js';
 import { serving } from './serving.js';
 import { StoppedReceivers } from './stopped-receivers.js';
 
 const notCommitted = 'this server does not accept commits';
-const login = { user: 'postgres', password: secrets.superuser_password, database: 'postgres' };
-/** Longer than commits are held by an aborted switchover. */
-const patience = { connect: 5_000, statement: 10_000 };
 const transfer = 'SELECT pgraft_transfer_leadership($1)';
 const atTheGate = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgraftHandOver'";
 const atTheStandbys = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
-const clients = 4;
-const warm = 40;
 const rounds = 4;
 
 let group: ServerGroup;
@@ -42,25 +36,6 @@ beforeEach(() => {
   group.showLogsOnFailure();
 });
 
-const begin = async () => {
-  const endpoints = group.servers.map(({ ports }) => ({ host: '127.0.0.1', port: ports.postgres }));
-  load = await WriteLoad.begin({ endpoints, login, clients, patience });
-};
-const goesOn = async () => {
-  const already = load.acknowledged;
-  await eventually(
-    `${warm} more acknowledged writes`,
-    () => load.acknowledged,
-    (now) => now >= already + warm,
-    20_000,
-  );
-};
-const nothingLost = async (primary: Server) => {
-  await load.end();
-  const { rows } = await primary.query<Range>(rangesQuery);
-  expect(findLost(load.writes.filter(isAcknowledged), rows)).toEqual([]);
-};
-
 /** Nothing was on its disk that the others did not have. */
 const comesBackAsItWas = (server: Server) => {
   expect(server.log()).toContain('it no longer leads the term of its promotion');
@@ -71,20 +46,20 @@ describe('pgraft_transfer_leadership() under a write load', () => {
   formed(['primary', 'replica1', 'replica2']);
 
   it(`switches over to the server that is named ${rounds} times of ${rounds}, and no acknowledged row is lost`, async () => {
-    await begin();
+    load = await beginLoad(group);
     for (let round = 0; round < rounds; round += 1) {
-      await goesOn();
+      await goesOn(load);
       const { primary, standbys } = await serving(group, 30_000);
       const target = standbys[round % 2] as Server;
       expect(await primary.value(transfer, [target.id])).toBe(true);
       await happensWithin(`${target.name} to accept commits`, 2_000, async () => (await target.status()).writable);
-      await goesOn();
+      await goesOn(load);
       expect((await serving(group, 30_000)).primary).toBe(target);
       comesBackAsItWas(primary);
     }
     // held commits got an error saying that nothing was committed; a single transfer may hold none
     expect(load.failures.get(notCommitted)).toBeGreaterThan(0);
-    await nothingLost((await serving(group, 30_000)).primary);
+    await nothingLost(load, (await serving(group, 30_000)).primary);
   });
 
   it('loses no commit that waited for no standby', async () => {
@@ -164,8 +139,8 @@ describe('pgraft_transfer_leadership() under a write load', () => {
   });
 
   it('is given up when the server that is named does not get the newest WAL, and no commit fails', async () => {
-    await begin();
-    await goesOn();
+    load = await beginLoad(group);
+    await goesOn(load);
     const { primary, standbys } = await serving(group, 30_000);
     const { current_term } = await primary.status();
     const [target] = standbys as [Server];
@@ -183,11 +158,11 @@ describe('pgraft_transfer_leadership() under a write load', () => {
     } finally {
       receivers.resume();
     }
-    await goesOn();
+    await goesOn(load);
     expect((await serving(group, 30_000)).primary).toBe(primary);
     expect((await primary.status()).current_term).toBe(current_term);
     expect([...load.failures]).toEqual([]);
-    await nothingLost(primary);
+    await nothingLost(load, primary);
   });
 });
 
@@ -197,16 +172,16 @@ describe('pgraft_transfer_leadership() of two servers, where each is needed for 
   formed(['primary', 'replica1'], patientElections);
 
   it(`switches over ${rounds} times of ${rounds} under a write load, and no acknowledged row is lost`, async () => {
-    await begin();
+    load = await beginLoad(group);
     for (let round = 0; round < rounds; round += 1) {
-      await goesOn();
+      await goesOn(load);
       const { primary, standbys } = await serving(group, 30_000);
       const [target] = standbys as [Server];
       expect(await primary.value(transfer, [target.id])).toBe(true);
-      await goesOn();
+      await goesOn(load);
       expect((await serving(group, 30_000)).primary).toBe(target);
       comesBackAsItWas(primary);
     }
-    await nothingLost((await serving(group, 30_000)).primary);
+    await nothingLost(load, (await serving(group, 30_000)).primary);
   });
 });

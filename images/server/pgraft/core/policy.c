@@ -22,6 +22,9 @@
 #define NEVER_CONFIRMED_MS	   60000
 #define UNCONFIRMED_FOR_ALL_MS (10 * 60 * 1000)
 
+/* For how many terms after the last promotion a switchover's candidate is preferred.  It may be unable to win one. */
+#define CANDIDATE_TERMS 4
+
 static PgraftDecision
 decision(PgraftAction action, int32_t node_id, uint64_t term)
 {
@@ -150,6 +153,37 @@ only_candidate(const PgraftView *view)
 	return last->node_id;
 }
 
+/* Would the loss of any reachable voter end the majority? */
+static bool
+is_bare_majority(const PgraftView *view)
+{
+	int reachable = 0;
+
+	for (int i = 0; i < view->n_voters; i++)
+		reachable += view->voters[i].reachable;
+	return reachable <= view->n_voters / 2 + 1;
+}
+
+/*
+ * In a bare majority a switchover's candidate loses its leadership while the old primary restarts, and any server may
+ * win the next election.  Returns that candidate if it is as good as this leader and has not tried yet, or else 0.
+ */
+static int32_t
+interrupted_candidate(const PgraftView *view, const PgraftVoter *self)
+{
+	const PgraftPromotion *last = pgraft_state_last_record(view->state);
+	const PgraftVoter *asked = find_voter(view, view->state->candidate);
+
+	/* An aborted switchover names the primary itself. */
+	if (last == NULL || asked == NULL || asked == self || asked->node_id == last->node_id)
+		return 0;
+	if (last != newest_promotion(view->state) || view->current_term > last->term + CANDIDATE_TERMS)
+		return 0;
+	if (!is_bare_majority(view) || !asked->reachable || !is_promotable(view, asked) || !is_not_ahead(view, self, asked))
+		return 0;
+	return asked->node_id;
+}
+
 /* Decides for a leader that has applied its barrier and is frozen for its own term. */
 static PgraftDecision
 decide_leader(const PgraftView *view)
@@ -176,7 +210,11 @@ decide_leader(const PgraftView *view)
 												 : decision(PGRAFT_WAIT, 0, 0);
 	}
 	if (may_be_promoted(view, self))
-		return decision(PGRAFT_COMMIT_INTENT, view->self, view->current_term);
+	{
+		other = interrupted_candidate(view, self);
+		return other != 0 ? decision(PGRAFT_TRANSFER, other, view->current_term)
+						  : decision(PGRAFT_COMMIT_INTENT, view->self, view->current_term);
+	}
 	other = better_candidate(view, self);
 	return other != 0 ? decision(PGRAFT_TRANSFER, other, view->current_term) : decision(PGRAFT_WAIT, 0, 0);
 }

@@ -229,28 +229,6 @@ pgraft_best_candidate(const PgraftMembershipView *view)
 	return best == NULL ? 0 : best->node_id;
 }
 
-/*
- * The old primary writes some WAL while it stops.  If the others have no majority without it, its report counts when it
- * returns, so it is ahead and leads again.  Two voters always need each other, so they attempt the transfer anyway.
- */
-static bool
-needs_old_leader(const PgraftMembershipView *view)
-{
-	int voters = 0;
-	int others = 0;
-
-	for (int i = 0; i < view->n_servers; i++)
-	{
-		const PgraftServer *server = &view->servers[i];
-
-		if (server->role != PGRAFT_VOTER)
-			continue;
-		voters++;
-		others += server->node_id != view->self && server->reachable;
-	}
-	return voters > 2 && others <= voters / 2;
-}
-
 static bool
 can_transfer(const PgraftMembershipView *view, const PgraftRequest *request, PgraftOutcome *outcome)
 {
@@ -267,11 +245,6 @@ can_transfer(const PgraftMembershipView *view, const PgraftRequest *request, Pgr
 		return request_refuse(
 			outcome, pgraft_outcome(PGRAFT_OUTCOME_STATE, "Look at pgraft_get_nodes().",
 									"no other voter could take over: none answers, streams and has caught up"));
-	if (needs_old_leader(view))
-		return request_refuse(outcome,
-							  pgraft_outcome(PGRAFT_OUTCOME_STATE, "Bring the other voters back first.",
-											 "without node %" PRId32 ", the leader, no majority of the voters answers",
-											 view->self));
 	return true;
 }
 

@@ -106,7 +106,7 @@ best_candidate(const PgraftTick *tick)
 			least = lag;
 		}
 	}
-	/* If the others are no majority they need this server, which would return with the newest WAL and lead again. */
+	/* If the others are no majority they need this server: writes would wait for a restart on a full disk. */
 	return others > tick->n_voters / 2 ? best : 0;
 }
 

@@ -53,6 +53,14 @@ describe('planSwitchover', () => {
     expect(planSwitchover(healthyView(2))).toMatchObject({ from: { id: 1 } });
   });
 
+  it('accepts a bare majority on request, and says that the old primary is needed', () => {
+    const options = { withBareMajority: true };
+    const view = stopped(healthy, 3);
+    expect(planSwitchover(view, undefined, options)).toMatchObject({ from: { id: 1 }, needsOldPrimary: true });
+    expect(planSwitchover(healthy, undefined, options).needsOldPrimary).toBe(false);
+    expect(() => planSwitchover(view, pick(view, 3), options)).toThrow(/so it cannot take over: choose replica1/);
+  });
+
   const refusals: [string, ClusterView, number | undefined, RegExp][] = [
     ['is the primary', healthy, 1, /^pgraft-primary is the primary already; choose one of replica1, replica2; nothing/],
     [

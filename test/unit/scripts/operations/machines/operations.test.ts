@@ -46,6 +46,7 @@ describe('a switchover beside a dead machine', () => {
 
   it('goes on while the others are a majority, and otherwise says how they become one', () => {
     expect(planSwitchover(withDead(5)).from.id).toBe(1);
+    expect(planSwitchover(withDead(3), undefined, { withBareMajority: true }).needsOldPrimary).toBe(true);
     expect(() => planSwitchover(withDead(3))).toThrow(/1 of 3 voters would answer.*deployed with state: 'lost'/);
   });
 });
