@@ -113,8 +113,11 @@ propose(PgraftEntryType type, uint64_t term, uint64_t ticket)
 	entry.type = type;
 	entry.term = term;
 	entry.u.record.n_entries = 1;
-	entry.u.record.entries[0] = (PgraftPromotion){
-		.term = term, .node_id = 1, .timeline = (uint32_t) term + 1, .parent = (uint32_t) term, .fork_lsn = 0x1000};
+	entry.u.record.entries[0] = (PgraftPromotion){.term = term,
+												  .node_id = pgraft_config->self.node_id,
+												  .timeline = (uint32_t) term + 1,
+												  .parent = (uint32_t) term,
+												  .fork_lsn = 0x1000};
 	pgraft_consensus_propose(&entry, ticket);
 }
 
