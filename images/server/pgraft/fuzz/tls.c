@@ -13,14 +13,20 @@
 #define FLAG_SECOND_KEY 2 /* the listener is a step further in a rotation */
 #define FLAG_PLAIN		4 /* the caller does not use TLS */
 
-#define MAX_WRITTEN (256 * 1024)
+/* Most actions end a handshake, so without these few inputs would get to the records. */
+#define FLAG_ESTABLISHED 8	/* the steps begin after the greeting */
+#define FLAG_GENTLE		 16 /* no step disturbs the connection */
+#define FLAG_NARROW		 32 /* the caller's socket soon takes no more */
+
+#define NARROW_BYTES (32 * 1024)
+#define MAX_WRITTEN	 (512 * 1024)
 
 typedef enum Action
 {
 	PASS_SOME,
 	PASS_ALL,
 	WRITE,
-	PAUSE_READING,
+	PAUSE_READING, /* or go on */
 	/* These disturb the connection. */
 	FLIP,
 	INSERT,
@@ -51,8 +57,10 @@ act(Action action, LinkEnd *end, uint8_t number, FuzzInput *in)
 				link_write((size_t) number * number + 1);
 			break;
 		case PAUSE_READING:
-			if (end->stream != NULL)
+			if (end->stream != NULL && number % 2 == 0)
 				uv_read_stop(end->stream);
+			else if (end->stream != NULL)
+				(void) uv_read_start(end->stream, link_alloc, link_read);
 			break;
 		case FLIP:
 			link_pass(end, 1, number);
@@ -79,13 +87,27 @@ act(Action action, LinkEnd *end, uint8_t number, FuzzInput *in)
 }
 
 static void
+narrow_socket(void)
+{
+	int size = NARROW_BYTES;
+
+	HOLDS(uv_send_buffer_size((uv_handle_t *) the_link.caller.t->connections->stream, &size) == 0);
+}
+
+static void
+establish(void)
+{
+	LINK_UNTIL(the_link.caller.authenticated && the_link.listener.authenticated, link_pass_both(SIZE_MAX));
+	HOLDS(the_link.caller.stream != NULL && the_link.listener.stream != NULL);
+}
+
+static void
 expect_delivery(void)
 {
 	LinkEnd *caller = &the_link.caller;
 	LinkEnd *listener = &the_link.listener;
 
-	LINK_UNTIL(caller->authenticated && listener->authenticated, link_pass_both(SIZE_MAX));
-	HOLDS(caller->stream != NULL && listener->stream != NULL);
+	establish();
 	(void) uv_read_start(listener->stream, link_alloc, link_read); /* it may be reading already */
 	LINK_UNTIL(uv_stream_get_write_queue_size(caller->stream) == 0, link_pass_both(SIZE_MAX));
 	pgraft_stream_close(&caller->stream);
@@ -106,11 +128,15 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	link_open((flags & FLAG_OTHER_KEY) != 0 ? "x" : "kn", plain ? PGRAFT_LINKS_ACCEPT : PGRAFT_LINKS_DIAL,
 			  (flags & FLAG_SECOND_KEY) != 0 ? "nk" : "k", PGRAFT_LINKS_REQUIRE);
 	link_dial();
+	if ((flags & FLAG_NARROW) != 0)
+		narrow_socket();
+	if (may_pass && (flags & FLAG_ESTABLISHED) != 0)
+		establish();
 	while (in.size > 0)
 	{
 		const uint8_t what = take_u8(&in);
 		const uint8_t number = take_u8(&in);
-		const Action action = (Action) (what / 2 % N_ACTIONS);
+		const Action action = (Action) (what / 2 % ((flags & FLAG_GENTLE) != 0 ? FLIP : N_ACTIONS));
 
 		disturbed |= action >= FLIP;
 		act(action, what % 2 == 0 ? &the_link.caller : &the_link.listener, number, &in);

@@ -12,6 +12,7 @@
 #include <fcntl.h>
 #include <netinet/tcp.h>
 #include <signal.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "fuzz/support/weak_mac.h"
@@ -21,6 +22,7 @@
 #define LINK_TEXT		 "a marked row; "
 #define LINK_ADDRESS	 "listener:7002"
 #define LINK_PATIENCE_MS 8000
+#define LINK_PIECE		 5000
 #define LINK_MAX_FD		 128
 
 typedef struct LinkEnd
@@ -59,10 +61,16 @@ link_count_descriptors(void)
 	return n;
 }
 
-static inline uint8_t
-link_byte_at(size_t position)
+/* At least LINK_PIECE bytes of the text.  Loops over single bytes would take most of the fuzzer's time. */
+static inline const char *
+link_text_at(size_t position)
 {
-	return (uint8_t) LINK_TEXT[position % (sizeof LINK_TEXT - 1)];
+	static char text[LINK_PIECE + sizeof LINK_TEXT];
+
+	if (text[0] == '\0')
+		for (size_t i = 0; i < sizeof text; i++)
+			text[i] = LINK_TEXT[i % (sizeof LINK_TEXT - 1)];
+	return text + position % (sizeof LINK_TEXT - 1);
 }
 
 /* ---- the owners of the streams ---- */
@@ -70,7 +78,7 @@ link_byte_at(size_t position)
 static inline void
 link_alloc(uv_handle_t *handle, size_t suggested_size, uv_buf_t *buf)
 {
-	static char buffer[5000];
+	static char buffer[LINK_PIECE];
 
 	*buf = uv_buf_init(buffer, sizeof buffer);
 }
@@ -81,8 +89,11 @@ link_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 	LinkEnd *end = stream->data;
 
 	HOLDS(nread <= 0 || end == &the_link.listener);
-	for (ssize_t i = 0; i < nread; i++)
-		HOLDS((uint8_t) buf->base[i] == link_byte_at(the_link.n_received++));
+	if (nread > 0)
+	{
+		HOLDS(memcmp(buf->base, link_text_at(the_link.n_received), (size_t) nread) == 0);
+		the_link.n_received += (size_t) nread;
+	}
 	HOLDS(the_link.n_received <= the_link.n_written);
 	if (nread < 0)
 	{
@@ -129,8 +140,9 @@ link_write(size_t size)
 	uv_write_t *write = malloc(sizeof *write + size);
 	uv_buf_t buf = uv_buf_init((char *) (write + 1), (unsigned) size);
 
-	for (size_t i = 0; i < size; i++)
-		buf.base[i] = (char) link_byte_at(the_link.n_written++);
+	for (size_t i = 0; i < size; i += LINK_PIECE)
+		memcpy(buf.base + i, link_text_at(the_link.n_written + i), MIN(size - i, LINK_PIECE));
+	the_link.n_written += size;
 	HOLDS(uv_write(write, the_link.caller.stream, &buf, 1, link_written) == 0);
 }
 
@@ -167,6 +179,7 @@ link_pass(LinkEnd *from, size_t most, uint8_t flip)
 {
 	LinkEnd *to = link_other(from);
 	uint8_t bytes[16384];
+	size_t kept;
 	ssize_t n;
 
 	if (from->relay < 0 || to->relay < 0)
@@ -181,8 +194,9 @@ link_pass(LinkEnd *from, size_t most, uint8_t flip)
 	if (n <= 0)
 		return 0;
 	HOLDS(recv(from->relay, bytes, (size_t) n, 0) == n);
-	for (ssize_t i = 0; i < n && the_link.n_seen < sizeof the_link.seen; i++)
-		the_link.seen[the_link.n_seen++] = bytes[i];
+	kept = MIN((size_t) n, sizeof the_link.seen - the_link.n_seen);
+	memcpy(the_link.seen + the_link.n_seen, bytes, kept);
+	the_link.n_seen += kept;
 	return (size_t) n;
 }
 
@@ -202,8 +216,11 @@ link_pass_both(size_t most)
 static inline bool
 link_has_seen(const char *text)
 {
-	for (size_t i = 0; i + strlen(text) <= the_link.n_seen; i++)
-		if (memcmp(the_link.seen + i, text, strlen(text)) == 0)
+	const uint8_t *end = the_link.seen + the_link.n_seen;
+	const size_t size = strlen(text);
+
+	for (const uint8_t *at = the_link.seen; (at = memchr(at, text[0], (size_t) (end - at))) != NULL; at++)
+		if ((size_t) (end - at) >= size && memcmp(at, text, size) == 0)
 			return true;
 	return false;
 }
