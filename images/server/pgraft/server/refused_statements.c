@@ -5,11 +5,13 @@
 #include "postgres.h"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "tcop/utility.h"
 #include "utils/guc.h"
 
 #include "server/refused_statements.h"
+#include "server/settings.h"
 
 /* Generated from owned_settings, which the deploy and the entry point also read. */
 static const struct
@@ -46,6 +48,32 @@ refuse_owned(VariableSetStmt *set)
 					errmsg("parameter \"%s\" cannot be set to \"%s\": pgraft sets it", owned[i].name,
 						   ExtractSetVariableArgs(set)),
 					errdetail("It belongs to the cluster: %s.", owned[i].reason), errhint("%s", hint_for(i)));
+}
+
+/* The entry point keeps the certificate beside the links file while the cluster has TLS (node/tls-configuration.sh). */
+static bool
+cluster_has_tls(void)
+{
+	char directory[MAXPGPATH];
+
+	strlcpy(directory, pgraft_links_file, sizeof directory);
+	get_parent_directory(directory);
+	return directory[0] != '\0' && access(psprintf("%s/server.pem", directory), F_OK) == 0;
+}
+
+/* Without the cluster's TLS these are the user's. */
+static void
+refuse_tls_setting(VariableSetStmt *set)
+{
+	static const char *const names[] = {"ssl", "ssl_cert_file", "ssl_key_file"};
+
+	for (size_t i = 0; set->kind == VAR_SET_VALUE && i < lengthof(names); i++)
+		if (pg_strcasecmp(set->name, names[i]) == 0 && cluster_has_tls())
+			ereport(ERROR, errcode(ERRCODE_CANT_CHANGE_RUNTIME_PARAM),
+					errmsg("parameter \"%s\" cannot be set to \"%s\": pgraft sets it", names[i],
+						   ExtractSetVariableArgs(set)),
+					errdetail("It belongs to a cluster that has TLS: the standbys need it to stream."),
+					errhint("Change the cluster setting tls and deploy."));
 }
 
 /* A session may set these, so they are allowed as role or database defaults.  Members' streams ignore such defaults. */
@@ -99,7 +127,10 @@ static void
 refuse_statement(Node *statement)
 {
 	if (IsA(statement, AlterSystemStmt))
+	{
 		refuse_owned(castNode(AlterSystemStmt, statement)->setstmt);
+		refuse_tls_setting(castNode(AlterSystemStmt, statement)->setstmt);
+	}
 	else if (IsA(statement, AlterDatabaseSetStmt))
 		refuse_default(castNode(AlterDatabaseSetStmt, statement)->setstmt);
 	else if (IsA(statement, AlterRoleSetStmt))
