@@ -6,8 +6,10 @@ import { serverCertificate, tlsLines } from '../../support/server-certificate.js
 import { ServerGroup, type Server } from './server-group.js';
 
 const deadline = 60_000;
+const password = `PGPASSWORD=${secrets.application_password}`;
+const unconfirmed = 'no leader has confirmed lately';
 const expired = serverCertificate({ expired: true });
-const encryptedStreams = `SELECT count(*) FROM pg_stat_replication JOIN pg_stat_ssl USING (pid) WHERE ssl AND state = 'streaming'`;
+const encryptedStreams = `SELECT count(*) FROM pg_stat_replication JOIN pg_stat_ssl USING (pid) WHERE ssl AND state = 'streaming' AND sync_state = 'quorum'`;
 
 let group: ServerGroup;
 beforeEach(() => {
@@ -24,11 +26,18 @@ const answers = (server: Server, query: string, wanted: string) =>
 
 /** What psql prints for a login of the application over TCP. */
 function login(server: Server, sslmode: string): string {
-  const password = `PGPASSWORD=${secrets.application_password}`;
   const target = `host=127.0.0.1 user=app dbname=app sslmode=${sslmode}`;
   const { stdout, stderr } = server.attempt(['env', password, 'psql', '-XAt', target, '-c', "SELECT 'served'"]);
   return stdout + stderr;
 }
+
+const serves = (server: Server) =>
+  eventually(
+    'a login',
+    () => login(server, 'require'),
+    (said) => said === 'served\n',
+    deadline,
+  );
 
 describe('three running servers that get an expired certificate (R33)', { timeout: 3 * deadline }, () => {
   const send = (input: string) => {
@@ -40,6 +49,12 @@ describe('three running servers that get an expired certificate (R33)', { timeou
   }, 3 * deadline);
   afterAll(() => {
     group.remove();
+  });
+
+  it('leave the settings of TLS to the user until then', () => {
+    group.primary.sql('ALTER SYSTEM SET ssl = off');
+    expect(() => group.primary.exec(['pgraft-node', 'tls'], tlsLines(expired))).toThrow('ALTER SYSTEM RESET ssl');
+    group.primary.sql('ALTER SYSTEM RESET ssl');
   });
 
   it('take each step without an election, and stream with channel binding from the second on', async () => {
@@ -61,6 +76,11 @@ describe('three running servers that get an expired certificate (R33)', { timeou
     send(tlsLines(expired));
     expect(login(group.primary, 'disable')).toContain('pg_hba.conf rejects connection');
     expect(login(group.primary, 'require')).toBe('served\n');
+  });
+
+  it.each(['ssl = off', "ssl_cert_file = 'other'", `"SSL_key_file" = 'other'`])('refuse ALTER SYSTEM SET %s', (set) => {
+    const { stderr } = group.primary.attempt(['psql', '-X', '-U', 'postgres', '-c', `ALTER SYSTEM SET ${set}`]);
+    expect(stderr).toContain('It belongs to a cluster that has TLS');
   });
 
   it('clone a standby', async () => {
@@ -120,17 +140,34 @@ describe('servers 2 and 3 alone, with the ports and rules of several machines', 
   });
 
   it('serve no application after a start, until they hear from a leader (R32)', async () => {
-    expect(login(second, 'require')).toBe('served\n');
+    await serves(second);
     docker(['kill', first.hostname, second.hostname]);
     docker(['start', second.hostname]);
     await answers(second, 'SELECT pg_is_in_recovery()', 't');
-    expect(login(second, 'require')).toContain('no leader has confirmed since the start');
+    expect(login(second, 'require')).toContain(unconfirmed);
     docker(['start', first.hostname]);
-    await eventually(
-      'a login',
-      () => login(second, 'require'),
-      (said) => said === 'served\n',
-      deadline,
-    );
+    await serves(second);
+  });
+
+  it('end the sessions of applications 10 s after they last heard from a leader, and serve again with one (R32)', async () => {
+    // A primary without a majority ends its sessions sooner, when it steps down.
+    const findPrimary = () => [first, second].find((server) => server.sql(encryptedStreams) === '1');
+    const primary = (await eventually('a primary with a standby', findPrimary, Boolean, deadline)) ?? first;
+    const standby = primary === first ? second : first;
+    await serves(standby);
+    const session = `psql -X 'host=127.0.0.1 user=app dbname=app' -c 'SELECT pg_sleep(600)' &>/dev/null &`;
+    const sessions = "SELECT count(*) FROM pg_stat_activity WHERE usename = 'app' AND wait_event = 'PgSleep'";
+    standby.exec(['env', password, 'bash', '-c', session]);
+    await answers(standby, sessions, '1');
+    const since = performance.now();
+    docker(['pause', primary.hostname]);
+    try {
+      await answers(standby, sessions, '0');
+      expect(performance.now() - since).toBeGreaterThan(10_000);
+      expect(login(standby, 'require')).toContain(unconfirmed);
+    } finally {
+      docker(['unpause', primary.hostname]);
+    }
+    await serves(standby);
   });
 });

@@ -13,6 +13,7 @@
 #include "miscadmin.h"
 
 #include "core/peer_message.h"
+#include "net/clock.h"
 #include "net/files.h"
 #include "server/bridge.h"
 #include "server/describe_server.h"
@@ -86,7 +87,8 @@ publish_status(const PgraftRaftStatus *status)
 	LWLockAcquire(pgraft_shared->lock, LW_EXCLUSIVE);
 	before = pgraft_shared->raft;
 	pgraft_shared->raft = *status;
-	pgraft_shared->membership_confirmed |= status->quorum;
+	if (status->quorum)
+		pgraft_shared->confirmed_ms = pgraft_now_ms();
 	LWLockRelease(pgraft_shared->lock);
 	wake = matters_to_role_worker(&before, status);
 	if (wake)

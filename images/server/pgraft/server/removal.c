@@ -15,10 +15,15 @@
 #include "storage/proc.h"
 #include "utils/acl.h"
 
+#include "net/clock.h"
 #include "net/raft/formation.h"
 #include "server/removal.h"
 #include "server/settings.h"
 #include "server/shared.h"
+
+/* A confirmation outlasts several elections, so a failover ends no session on a standby. */
+#define CONFIRMED_FOR_ELECTIONS 10
+#define CONFIRMED_AT_LEAST_MS	10000
 
 static bool
 raft_runs(void)
@@ -42,14 +47,15 @@ pgraft_is_removed(void)
 bool
 pgraft_is_unconfirmed(void)
 {
-	bool confirmed;
+	const int64 lasts_ms = Max(CONFIRMED_FOR_ELECTIONS * pgraft_election_timeout, CONFIRMED_AT_LEAST_MS);
+	int64 confirmed_ms;
 
 	if (!pgraft_confirm_membership)
 		return false;
 	LWLockAcquire(pgraft_shared->lock, LW_SHARED);
-	confirmed = pgraft_shared->membership_confirmed;
+	confirmed_ms = pgraft_shared->confirmed_ms;
 	LWLockRelease(pgraft_shared->lock);
-	return !confirmed;
+	return confirmed_ms == 0 || pgraft_now_ms() - confirmed_ms > lasts_ms;
 }
 
 static bool
@@ -80,17 +86,20 @@ pgraft_removal_admit(const Port *port)
 				errdetail("It was removed or has lost its Raft state, so its data is not kept up to date."),
 				errhint("Connect to another server. SELECT pgraft_add_node() on a member adds this one again."));
 	if (pgraft_is_unconfirmed())
-		ereport(FATAL, errcode(ERRCODE_CANNOT_CONNECT_NOW), errmsg(PGRAFT_UNCONFIRMED_MESSAGE),
-				errdetail("It may have been replaced while it was down, and then its data is not kept up to date."),
-				errhint("Connect to another server. This one accepts sessions once it reaches a majority."));
+		ereport(
+			FATAL, errcode(ERRCODE_CANNOT_CONNECT_NOW), errmsg(PGRAFT_UNCONFIRMED_MESSAGE),
+			errdetail(
+				"It may have been replaced while it was down or cut off, and then its data is not kept up to date."),
+			errhint("Connect to another server. This one accepts sessions once it reaches a majority."));
 }
 
 void
 pgraft_removal_tick(void)
 {
+	const bool removed = pgraft_is_removed();
 	int ended = 0;
 
-	if (!pgraft_is_removed())
+	if (!removed && !pgraft_is_unconfirmed())
 		return;
 	for (int i = 0; i < pgraft_process_slots(); i++)
 	{
@@ -99,5 +108,6 @@ pgraft_removal_tick(void)
 		ended += pid != 0 && kill(pid, SIGTERM) == 0;
 	}
 	if (ended > 0)
-		ereport(LOG, errmsg("pgraft: " PGRAFT_REMOVED_MESSAGE "; sessions of applications ended: %d", ended));
+		ereport(LOG, errmsg("pgraft: %s; sessions of applications ended: %d",
+							removed ? PGRAFT_REMOVED_MESSAGE : PGRAFT_UNCONFIRMED_MESSAGE, ended));
 }

@@ -2,9 +2,9 @@
  * removal.h
  *	  Keeps applications away from a server that is no longer a member.  It streams no WAL, so its data only gets older.
  *
- * A server that was removed while it was down does not know that when it starts, and a firewall may keep it from ever
- * learning it.  With pgraft.confirm_membership it therefore refuses applications until it hears from a leader, which
- * sends only to members, or leads a majority itself.
+ * A server that was removed while it was down or cut off does not know that, and a firewall may keep it from ever
+ * learning it.  With pgraft.confirm_membership it therefore serves applications only if it has lately heard from a
+ * leader, which sends only to members, or led a majority itself.
  *
  * Administrators keep their access: any role over the local socket, and superusers in database postgres, which is how
  * the commands log in.  The other members' logins are accepted too.
@@ -15,18 +15,18 @@
 #include "libpq/libpq-be.h"
 
 #define PGRAFT_REMOVED_MESSAGE	   "this server is no longer a member of its cluster"
-#define PGRAFT_UNCONFIRMED_MESSAGE "no leader has confirmed since the start that this server is still a member"
+#define PGRAFT_UNCONFIRMED_MESSAGE "no leader has confirmed lately that this server is still a member"
 
 /* Was this server removed, or has it lost its Raft state, and not been added again?  Any process; takes the lock. */
 extern bool pgraft_is_removed(void);
 
-/* Does this server still wait for that confirmation?  Any process; takes the lock. */
+/* Is that confirmation missing, or too old?  Any process; takes the lock. */
 extern bool pgraft_is_unconfirmed(void);
 
 /* Call after the authentication of a remote session.  FATAL for an application if this server is removed or unconfirmed. */
 extern void pgraft_removal_admit(const Port *port);
 
-/* Role worker, on each tick.  Ends the applications' sessions if this server is removed. */
+/* Role worker, on each tick.  Ends the applications' sessions if this server is removed or unconfirmed. */
 extern void pgraft_removal_tick(void);
 
 #endif

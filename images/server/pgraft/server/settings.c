@@ -168,7 +168,7 @@ define_confirm_membership(void)
 	char *given = text_before("pgraft.confirm_membership");
 
 	DefineCustomBoolVariable("pgraft.confirm_membership",
-							 "After a start, refuses applications until this server has heard from a leader.", NULL,
+							 "Refuses applications unless this server has lately heard from a leader.", NULL,
 							 &pgraft_confirm_membership, false, PGC_POSTMASTER, SETTING_FLAGS, NULL, NULL, NULL);
 	require_accepted("pgraft.confirm_membership", given);
 }

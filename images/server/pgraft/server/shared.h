@@ -113,7 +113,7 @@ typedef struct PgraftShared
 	/* written by the consensus worker */
 	pid_t consensus_pid;
 	PgraftRaftStatus raft;
-	bool membership_confirmed; /* it has had a quorum since the server started (removal.h) */
+	int64 confirmed_ms; /* when it last had a quorum (removal.h); 0: not since the server started */
 	PgraftState state;
 	uint64 state_generation;
 	uint64 proposal_settled; /* ticket of the newest settled proposal */
