@@ -76,7 +76,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
       full: 'test:faults -- --kills 30 --rate 65',
     },
   },
-  fuzz: { script: { small: 'fuzz -- --iterations 1000', full: 'fuzz -- --iterations 100000 --minutes 6' } },
+  fuzz: { script: { small: 'fuzz -- --iterations 1000', full: 'fuzz -- --iterations 100000 --minutes 20' } },
 };
 
 function campaign(options: string): NightlyPart {
