@@ -22,7 +22,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   servers: {
     long: [
       ...inside('extension/node', 'image lifecycle packages refusal rejoin try-settings try-tls'),
-      ...inside('extension/server', 'bad-input disk-space health held-up subscription tls'),
+      ...inside('extension/server', 'bad-input bare-majority disk-space health held-up subscription tls'),
       ...inside('extension/net', 'dial membership presence snapshots truncation'),
       ...inside('faults', 'held-wal partial-majority removed-server short-history worker-slots'),
     ],
@@ -77,7 +77,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
       full: 'test:faults -- --kills 30 --rate 65',
     },
   },
-  fuzz: { script: { small: 'fuzz -- --iterations 1000', full: 'fuzz -- --iterations 100000 --minutes 6' } },
+  fuzz: { script: { small: 'fuzz -- --iterations 1000', full: 'fuzz -- --iterations 100000 --minutes 20' } },
 };
 
 function campaign(options: string): NightlyPart {

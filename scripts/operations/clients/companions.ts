@@ -18,7 +18,7 @@ import { companionRoleSql } from '../../catalog/statements.js';
 import { seeLogs } from '../node-commands.js';
 import { sendCompanionTls } from '../tls/send.js';
 
-const deadlines = { query: 10_000, exec: 10_000, ready: 60_000 };
+const deadlines = { primary: 15_000, query: 10_000, exec: 10_000, ready: 60_000 };
 
 interface CompanionSetup {
   /** Its program is `pgraft-<companion>`. Its role and the schema of its functions are `pgraft_<companion>`. */
@@ -32,10 +32,14 @@ interface CompanionSetup {
 /** @throws UserError when no server accepts writes, or a container rejects the configuration */
 async function provisionCompanions({ companion, containers, grants }: CompanionSetup, live: Live): Promise<void> {
   const password = randomBytes(24).toString('hex');
-  const { sql, docker } = live;
-  const primary = primaryOf(await readExistingCluster(live));
-  if (sql === undefined || primary?.endpoint === undefined)
-    throw new UserError(`no server accepts writes; ${commandName('status')} tells why; deploy again when one does`);
+  const { sql, docker, clock } = live;
+  // several hooks run at once, so a single look can miss its short deadline
+  const look = async () => {
+    const endpoint = primaryOf(await readExistingCluster(live))?.endpoint;
+    return sql === undefined || endpoint === undefined ? notYet('no server accepts writes') : found({ sql, endpoint });
+  };
+  const fix = `${commandName('status')} tells why; deploy again when one does`;
+  const primary = await waitUntil('the primary', look, { deadline: deadlines.primary, fix, clock });
   // the hooks of both companions run at once, and PostgreSQL fails the second of two concurrent grants on a database
   const statements = `
     select pg_advisory_xact_lock(hashtextextended('pgraft-cluster companions', 0));
@@ -43,7 +47,7 @@ async function provisionCompanions({ companion, containers, grants }: CompanionS
     ${grants}`;
   const names = containers.map(({ container }) => container);
   await sendCompanionTls(companion, names, live);
-  await sql.query(primary.endpoint, statements, { deadline: deadlines.query });
+  await primary.sql.query(primary.endpoint, statements, { deadline: deadlines.query });
   for (const { container, lines } of containers) {
     const input = [`password=${password}`, ...lines].map((line) => `${line}\n`).join('');
     const { ok, problem } = await docker.exec(container, [`pgraft-${companion}`, 'configure'], {
