@@ -88,7 +88,7 @@ async function authorityForClient(containers: readonly Container[], { prefix, do
   const endpoints = containers.flatMap(({ postgres }) => postgres ?? []);
   const asks = await mayHaveTls(prefix, docker, endpoints);
   const { state, silent = [] } = asks ? await findTls(prefix, docker, { servers, deadline: tlsDeadline }) : {};
-  if (state === undefined && asks && silent.length === servers.length)
+  if (state === undefined && silent.length > 0 && silent.length === servers.length)
     console.error('this URL is for a cluster without TLS: no server answers whether this one has it');
   if (!isInForce(state)) {
     if (ca === undefined) return undefined;

@@ -22,7 +22,8 @@ afterAll(async () => {
 it('a restored cluster has the CA of the lost one, which the store keeps encrypted', async () => {
   const url = (await project.npm('url', '--driver', 'node-postgres')).stdout;
   const authority = readFileSync(site.file('ca.crt'), 'utf8');
-  await ask(url, `${create}; ${fill(1, 100)}`);
+  await ask(url, create);
+  await ask(url, fill(1, 100));
   expect((await project.npm('backup')).status).toBe(0);
   await site.archive();
   site.copyKeys();
