@@ -263,4 +263,16 @@ describe('a cluster that grows from one member', () => {
     group.signal('CONT', ...rest);
     await group.leader(asker.id, ...rest);
   });
+
+  it('R32: a member without a vote has no quorum beside a leader that has stepped down', async () => {
+    const first = await group.leader();
+    const rest = others(first).map(({ id }) => id);
+    first.tell('barriers hold');
+    const newcomer = await group.start(5);
+    first.ask('add 5 7005');
+    await newcomer.shows('its place', ({ servers, quorum }) => quorum && servers.includes('5 stand-by'));
+    group.signal('STOP', ...rest);
+    await first.shows('that nobody leads', ({ leader }) => leader === 0);
+    await newcomer.shows('that it has no quorum', ({ quorum }) => !quorum);
+  });
 });

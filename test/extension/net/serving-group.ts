@@ -29,6 +29,7 @@ export interface ServingStatus {
   readonly role: number;
   readonly term: number;
   readonly leader: number;
+  readonly quorum: boolean;
   readonly serving: boolean;
   /** The newcomer of the newest barrier that was wanted; 0: none; -1: none was ever wanted. */
   readonly wanted: number;

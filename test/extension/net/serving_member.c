@@ -174,9 +174,9 @@ quotable(char *text)
 static void
 print_status(void)
 {
-	printf("{\"role\":%d,\"term\":%llu,\"leader\":%d,\"serving\":%s,\"wanted\":%d,\"servers\":[", status.role,
-		   (unsigned long long) status.term, status.leader_id, serving_term != 0 ? "true" : "false",
-		   barrier.ticket == 0 ? -1 : barrier.node_id);
+	printf("{\"role\":%d,\"term\":%llu,\"leader\":%d,\"quorum\":%s,\"serving\":%s,\"wanted\":%d,\"servers\":[",
+		   status.role, (unsigned long long) status.term, status.leader_id, status.quorum ? "true" : "false",
+		   serving_term != 0 ? "true" : "false", barrier.ticket == 0 ? -1 : barrier.node_id);
 	for (int i = 0; i < status.n_peers; i++)
 		printf("%s\"%d %s\"", i == 0 ? "" : ",", status.peers[i].node_id, role_of(status.peers[i].node_id));
 	printf("],\"lags\":[");

@@ -257,6 +257,7 @@ pgraft_detection_heard(int32_t from, uint64_t term)
 
 	if (term != pgraft_raft_term() || from == pgraft_config->self.node_id)
 		return;
+	pgraft_raft_note_led();
 	pgraft_silence_hear(&silence, from, term, now);
 	pgraft_raft_counters()->longest_leader_silence_ms = (uint64_t) silence.longest_ms;
 	if (pgraft_suspicion_hear(&suspicion, from, term, now) != PGRAFT_ALIVE)

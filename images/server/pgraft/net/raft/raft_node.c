@@ -220,6 +220,14 @@ pgraft_raft_match_index(int32_t node_id)
 
 /* ---- reachability ---- */
 
+static int64_t led_ms;
+
+void
+pgraft_raft_note_led(void)
+{
+	led_ms = pgraft_now_ms();
+}
+
 void
 pgraft_raft_note_heard(int32_t node_id)
 {
@@ -240,6 +248,16 @@ pgraft_raft_heard_lately(int32_t node_id)
 	return heard_ms != 0 && pgraft_now_ms() - heard_ms < (int64_t) pgraft_config->election_timeout_ms;
 }
 
+/* A member without a vote has no election timer, so libraft keeps its leader also after that has stepped down. */
+static bool
+is_still_led(void)
+{
+	const struct raft_server *self = pgraft_raft_server(pgraft_config->self.node_id);
+
+	return (self != NULL && self->role == RAFT_VOTER) ||
+		   pgraft_now_ms() - led_ms < (int64_t) pgraft_config->election_timeout_ms;
+}
+
 bool
 pgraft_raft_quorum(void)
 {
@@ -248,7 +266,7 @@ pgraft_raft_quorum(void)
 	int heard = 0;
 
 	if (!pgraft_raft_leads())
-		return leader != 0 && pgraft_raft_heard_lately(leader);
+		return leader != 0 && pgraft_raft_heard_lately(leader) && is_still_led();
 	for (unsigned i = 0; i < raft.configuration.n && i < PGRAFT_MAX_NODES; i++)
 	{
 		const struct raft_server *server = &raft.configuration.servers[i];

@@ -52,6 +52,9 @@ extern void pgraft_raft_note_heard(int32_t node_id);
 extern int64_t pgraft_raft_heard_ms(int32_t node_id);
 extern bool pgraft_raft_heard_lately(int32_t node_id);
 
+/* Call for a message of the current term that only a leader sends. */
+extern void pgraft_raft_note_led(void);
+
 /* On the leader: is a majority reachable? Elsewhere: is the leader reachable? */
 extern bool pgraft_raft_quorum(void);
 
