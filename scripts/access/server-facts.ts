@@ -10,8 +10,8 @@ export const volumeDirectory = '/var/lib/postgresql';
 const schema = z.object({
   standby: z.boolean(),
   logicalSlots: z.array(z.string()),
-  /** The valid ones among them that were made without failover. */
-  localSlots: z.array(z.string()),
+  /** Those among them that are not invalidated; on a standby, only its copies of the primary's. */
+  validSlots: z.array(z.object({ name: z.string(), failover: z.boolean(), active: z.boolean() })),
   /** Those outside the volume. The extension refuses them, but an older version allowed them. */
   tablespaces: z.array(z.string()),
   /** The oldest first. Only a primary lists them. */
@@ -44,8 +44,8 @@ select count(*) from pg_file_settings \gset
 select json_build_object(
   'standby', pg_is_in_recovery(),
   'logicalSlots', array(select slot_name from pg_replication_slots where slot_type = 'logical' and not temporary),
-  'localSlots', array(select slot_name from pg_replication_slots
-                       where slot_type = 'logical' and not temporary and not failover and invalidation_reason is null),
+  'validSlots', array(select json_build_object('name', slot_name, 'failover', failover, 'active', active) from pg_replication_slots
+                       where slot_type = 'logical' and not temporary and invalidation_reason is null and (synced or not pg_is_in_recovery())),
   'tablespaces', array(select format('%I in %s', spcname, location) from pg_tablespace, pg_tablespace_location(oid) location
                         where location like '/%' and location not like '${volumeDirectory}/%'),
   'prepared', array(select format('%L in database %I', gid, database) from pg_prepared_xacts order by prepared),

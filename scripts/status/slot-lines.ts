@@ -67,14 +67,12 @@ export function logicalSlotRemarks({ logicalSlots }: ClusterView): string[] {
 }
 
 /** The cause and the fix, for a slot that a standby lacks. */
-export function whyNotCopied({ name, failover, active }: Slot): string {
-  if (!failover) return `it was made without failover; ${failoverFix(name)}`;
+export function whyNotCopied({ name, failover, active }: Pick<Slot, 'name' | 'failover' | 'active'>): string {
+  if (!failover) {
+    return `it was made without failover; turn that on (docs/guide/change-streams.md), or drop the slot: ${dropCommand(name)}`;
+  }
   const rule = 'a standby gets its copy only when the consumer confirms a newer position';
   return active ? rule : `${rule}, and none is connected; start it, or drop the slot: ${dropCommand(name)}`;
-}
-
-export function failoverFix(name: string): string {
-  return `turn that on for the slot (docs/guide/change-streams.md), or drop it: ${dropCommand(name)}`;
 }
 
 /** A slot's name has only small letters, digits and underscores. */

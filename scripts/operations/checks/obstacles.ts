@@ -3,7 +3,7 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { hasLogicalReplication, librariesIn } from '../../../cluster/settings/postgres.js';
 import type { Container, Docker } from '../../access/docker.js';
 import { readServerFacts, type ServerFacts } from '../../access/server-facts.js';
-import { failoverFix } from '../../status/slot-lines.js';
+import { whyNotCopied } from '../../status/slot-lines.js';
 import {
   declaredSettings,
   limitChangesOf,
@@ -66,11 +66,13 @@ export async function findServerObstacles(
     .map(({ server: { container }, facts }) => ({ container, settings: settingsToRestartFor(facts, cluster) }))
     .filter(({ settings }) => settings.length > 0);
   const answering = answered.map(({ server }) => server);
-  if (primary !== undefined && staying.length > 1) {
+  if (primary !== undefined && staying.length > 1 && hasLogicalReplication(primary.server.environment ?? [])) {
     const { server, facts } = primary;
     const switches = !isKept(server, cluster) || restarts.some(({ container }) => container === server.container);
-    if (switches && hasLogicalReplication(server.environment ?? []))
-      refusals.push(...facts.localSlots.map(localSlotProblem));
+    const others = asked
+      .filter((one) => one.server !== server)
+      .map(({ answer }) => (answer.ok ? answer.value : undefined));
+    if (switches) refusals.push(...slotLosses(facts, others));
   }
   return { ...merged({ refusals, unchecked: untriedSettings(answering, cluster) }, ...silent), answering, restarts };
 }
@@ -132,9 +134,17 @@ function slotsProblem(
   );
 }
 
-/** The switchover would refuse too, but only when the standbys have been replaced. */
-function localSlotProblem(name: string): string {
-  return `the deploy's switchover would lose the slot ${name}: it was made without failover; ${failoverFix(name)}`;
+/**
+ * The slots for which the switchover would wait in vain, when the standbys have been replaced already.
+ *
+ * @param standbys undefined for one that does not answer, and may have any copy
+ */
+function slotLosses({ validSlots }: ServerFacts, standbys: readonly (ServerFacts | undefined)[]): string[] {
+  const mayHaveCopy = (name: string) =>
+    standbys.some((one) => one?.validSlots.some((copy) => copy.name === name) ?? true);
+  return validSlots
+    .filter(({ name, failover, active }) => !failover || !(active || mayHaveCopy(name)))
+    .map((slot) => `the deploy's switchover would lose the slot ${slot.name}: ${whyNotCopied(slot)}`);
 }
 
 function tablespacesProblem({ tablespaces }: ServerFacts): string | undefined {

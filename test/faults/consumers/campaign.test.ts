@@ -6,7 +6,7 @@ import { showLogsOfFailed } from '../../support/failed-logs.js';
 import { docker } from '../../support/shell.js';
 import { expectComplete, Recvlogical, Subscriber, type Consumer } from './consumers.js';
 import { Debezium, installDebezium } from './debezium.js';
-import { deadline, Site } from './site.js';
+import { common, deadline, Site } from './site.js';
 
 /** Each has two kills and a switchover. */
 const rounds = byDepth({ small: 1, full: 10 });
@@ -22,7 +22,7 @@ const complete = async (some = consumers) => Promise.all(some.map(async (one) =>
 
 beforeAll(async () => {
   await installDebezium();
-  site = await Site.open({ nodes: 3, pooler: true, logicalReplication: true });
+  site = await Site.open({ ...common, logicalReplication: true });
   const { project, load } = site.cluster;
   await project.sqlAtPrimary('create publication orders for table writes', 'app');
   consumers = [

@@ -4,9 +4,9 @@ import { eventually } from '../../support/eventually.js';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
 import { dockerLines } from '../../support/shell.js';
 import { expectComplete, Recvlogical } from './consumers.js';
-import { deadline, Site } from './site.js';
+import { common, deadline, Site } from './site.js';
 
-const off = { nodes: 3, pooler: true, exporter: true };
+const off = { ...common, exporter: true };
 const on = { ...off, logicalReplication: true };
 const rolled = { ...on, postgresSettings: { max_files_per_process: 900 } };
 

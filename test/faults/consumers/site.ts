@@ -8,6 +8,9 @@ import { WrittenCluster } from '../../support/written-cluster.js';
 export const clients = 4;
 export const deadline = 120_000;
 
+/** What every cluster of these tests has. */
+export const common = { nodes: 3, pooler: true, roles: { cdc: { replication: true, readOnly: ['app'] } } };
+
 interface Status {
   readonly healthy: boolean;
   readonly problems: readonly string[];
@@ -25,10 +28,16 @@ export class Site {
   static async open(context: Context): Promise<Site> {
     const cluster = await WrittenCluster.open(context, { clients, pace: 50 });
     try {
-      const { project } = cluster;
-      await project.sqlAtPrimary("create role cdc login replication password 'cdc' in role pg_read_all_data");
-      const { stdout } = await project.npm('url', '--session');
-      return new Site(cluster, stdout.trim().replace(/app:.*@/, 'cdc:cdc@'));
+      const { status, stdout, output } = await cluster.project.npm(
+        'url',
+        '--session',
+        '--role',
+        'cdc',
+        '--database',
+        'app',
+      );
+      if (status !== 0) throw new Error(output);
+      return new Site(cluster, stdout.trim());
     } catch (error) {
       await cluster.close();
       throw error;

@@ -32,6 +32,6 @@ export function entry(name: string, value: string, file: string, error = ''): Se
 
 /** Those of a primary with PostgreSQL's defaults. */
 export function facts(changes: Partial<ServerFacts> = {}): ServerFacts {
-  const none = { logicalSlots: [], localSlots: [], tablespaces: [], prepared: [], files: [], rejected: [] };
+  const none = { logicalSlots: [], validSlots: [], tablespaces: [], prepared: [], files: [], rejected: [] };
   return { standby: false, ...none, running: {}, ...changes };
 }

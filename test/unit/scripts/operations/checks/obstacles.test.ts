@@ -40,15 +40,23 @@ describe('a deploy is refused', () => {
     expect(await refusals(on, { logicalSlots: ['debezium'] })).toBe('');
   });
 
-  it('when its switchover would lose a slot without failover', async () => {
+  it('when its switchover would lose a slot', async () => {
     const on = { logicalReplication: true };
-    const docker = fakeDocker([], () => ok(JSON.stringify(facts({ logicalSlots: ['plain'], localSlots: ['plain'] }))));
     const servers = [1, 2].map((node) => deployed(declare(on), node));
-    const refused = async (cluster: HookCluster, some = servers) =>
-      (await findServerObstacles(some, cluster, docker)).refusals.join('\n');
-    expect(await refused(declare(on, 'i:2'))).toContain('would lose the slot plain: it was made without failover');
-    expect(await refused(declare(on, 'i:2'), servers.slice(0, 1))).toBe('');
-    expect(await refused(declare({ ...on, nodes: 5 }))).toBe('');
+    const refused = async (slot: object, { cluster = declare(on, 'i:2'), copied = false, count = 2 } = {}) => {
+      const validSlots = [{ name: 'cdc', failover: true, active: true, ...slot }];
+      const standby = facts({ standby: true, validSlots: copied ? validSlots : [] });
+      const docker = fakeDocker([], (name) =>
+        ok(JSON.stringify(name === 'pgraft-primary' ? facts({ validSlots }) : standby)),
+      );
+      return (await findServerObstacles(servers.slice(0, count), cluster, docker)).refusals.join('\n');
+    };
+    expect(await refused({ failover: false })).toContain('would lose the slot cdc: it was made without failover');
+    expect(await refused({ active: false })).toMatch(/would lose the slot cdc: .* none is connected/);
+    expect(await refused({})).toBe('');
+    expect(await refused({ active: false }, { copied: true })).toBe('');
+    expect(await refused({ failover: false }, { count: 1 })).toBe('');
+    expect(await refused({ failover: false }, { cluster: declare({ ...on, nodes: 5 }) })).toBe('');
   });
 
   it('when a server that is replaced has data outside its volume', async () => {
