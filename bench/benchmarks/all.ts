@@ -14,6 +14,7 @@ import { outage } from './outage.js';
 import { patroni } from './patroni.js';
 import { pooler } from './pooler.js';
 import { revisions } from './revisions.js';
+import { roles } from './roles.js';
 import { session } from './session.js';
 import { sqlFunctions } from './sql-functions.js';
 import { throughput } from './throughput.js';
@@ -28,6 +29,7 @@ export const benchmarks: readonly Benchmark[] = [
   deploy(5, 20),
   deploy(9, 30),
   noOp,
+  roles,
   everyday,
   plan,
   changing,

@@ -28,6 +28,11 @@ function reservedRole(name: string): string | undefined {
   return undefined;
 }
 
+function passwordMistake(role: unknown): string | undefined {
+  if (!isPlainObject(role) || !('password' in role)) return undefined;
+  return 'passwords are generated, so that none is in the code or the state; remove it, and see url --role';
+}
+
 function reservedDatabase(name: string): string | undefined {
   if (name === 'app') return 'the cluster manages database app; remove it here. It can still be in readOnly';
   if (!['postgres', 'template0', 'template1'].includes(name)) return undefined;
@@ -122,7 +127,7 @@ export const databaseSettings = objectLike('{"owner": "shop"}', {
 export const rolesSettings = byName(
   '{"shop": {}}',
   roleSettings,
-  (role) => nameMistake(role) ?? reservedRole(role),
+  (role, value) => nameMistake(role) ?? reservedRole(role) ?? passwordMistake(value),
 ).optional();
 
 export const databasesSettings = byName(

@@ -79,8 +79,10 @@ function describe(issue: z.core.$ZodIssue, given: ReadonlyMap<string, Given>): s
 }
 
 function mistake(name: string, value: unknown, source: string | undefined, cause: string): string {
-  // a key may have been given in place of its path
-  const given = `${name} = ${JSON.stringify(value)}`.replaceAll(/-----BEGIN[^"]*/g, '-----BEGIN…');
+  // a key may have been given in place of its path, or a password for a role
+  const given = `${name} = ${JSON.stringify(value)}`
+    .replaceAll(/-----BEGIN[^"]*/g, '-----BEGIN…')
+    .replaceAll(/"password":"(\\.|[^"\\])*"/g, '"password":…');
   return `${given} (${source ?? 'default'}): ${cause}`;
 }
 

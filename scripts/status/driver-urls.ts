@@ -36,7 +36,9 @@ const escaped = (name: string) =>
 const userInfo = ({ role = 'app', password }: Target) =>
   password === undefined ? escaped(role) : `${escaped(role)}:${encodeURIComponent(password)}`;
 
-const pathOf = ({ database = 'app' }: Target) => escaped(database);
+/** node-postgres does not decode `$&+,/:;=@`, which a path may have as they are. */
+const pathOf = ({ database = 'app' }: Target) =>
+  escaped(database).replaceAll(/%(2[46BCF]|3[ABD]|40)/g, decodeURIComponent);
 
 const libpqUrl = (target: Target) => serversUrl(userInfo(target), target.endpoints, target.session, pathOf(target));
 
@@ -57,12 +59,12 @@ function oneHostUrl(target: Target): string {
 }
 
 function jdbcUrl(target: Target): string {
-  const { endpoints, session, role = 'app', password } = target;
+  const { endpoints, session, role = 'app', database = 'app', password } = target;
   const type = session === 'read-write' ? 'primary' : 'preferSecondary';
   // By default, JDBC caches a server's role for ten seconds.
   const query = `targetServerType=${type}&hostRecheckSeconds=1&connectTimeout=${connectTimeoutSeconds}`;
   const login = `user=${escaped(role)}${password === undefined ? '' : `&password=${encodeURIComponent(password)}`}`;
-  return `jdbc:postgresql://${endpoints.map(addressOf).join(',')}/${pathOf(target)}?${login}&${query}`;
+  return `jdbc:postgresql://${endpoints.map(addressOf).join(',')}/${escaped(database)}?${login}&${query}`;
 }
 
 function npgsqlString({ address, endpoints, session, role = 'app', database = 'app', password }: Target): string {

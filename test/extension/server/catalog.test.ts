@@ -1,0 +1,216 @@
+/** The SQL of declared roles and databases, against the image's PostgreSQL without a cluster around it. */
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { catalogOf, type Catalog } from '../../../cluster/catalog.js';
+import { checkSettings } from '../../../cluster/settings/checks.js';
+import { openSql } from '../../../scripts/access/sql.js';
+import { reconcile } from '../../../scripts/catalog/apply.js';
+import { changesOf } from '../../../scripts/catalog/changes.js';
+import { readExisting } from '../../../scripts/catalog/existing.js';
+import { passwordOf } from '../../../scripts/catalog/passwords.js';
+import { queryAt, type Query } from '../../../scripts/catalog/session.js';
+import { example, expectRightsOfExample, oddNames, outcomeOf, type Ask } from '../../support/declared-roles.js';
+import { eventually } from '../../support/eventually.js';
+import { ensureImage } from '../../support/image.js';
+import { docker, run } from '../../support/shell.js';
+
+const key = 'the-superusers';
+/** That of the roles which the test makes by hand. */
+const byHand = 'by-hand';
+const container = `pgtest-${process.pid}-catalog`;
+const endpoint = { host: '127.0.0.1', port: 0 };
+const query = queryAt(endpoint, (options) => openSql(key, options));
+
+beforeAll(async () => {
+  const script = `echo ${key} >/tmp/password && initdb -D /tmp/data --no-sync -U postgres --pwfile /tmp/password -E UTF8 &&
+    echo 'host all all all scram-sha-256' >/tmp/data/pg_hba.conf &&
+    exec postgres -D /tmp/data -c listen_addresses='*' -c fsync=off -c log_statement=all`;
+  const options = ['--detach', '--rm', '--name', container, '--publish', '127.0.0.1::5432', '--entrypoint', 'sh'];
+  await docker('run', ...options, ensureImage(), '-c', script);
+  endpoint.port = Number((await docker('port', container, '5432')).split(':').at(-1));
+  await eventually('PostgreSQL', async () => query('select 1'), Boolean, 60_000);
+  await query(`create role app login password '${byHand}'`);
+  await query('create database app owner app');
+});
+afterAll(async () => {
+  await run('docker', ['rm', '--force', '--volumes', container]);
+});
+
+function declare(settings: object): Catalog {
+  return catalogOf(checkSettings({ ...settings }, 'test')) ?? expect.unreachable();
+}
+
+/** @returns what it reports */
+async function deploy(settings: object, through: Query = query): Promise<string[]> {
+  const lines: string[] = [];
+  await reconcile(declare(settings), { query: through, key, report: { note: (line) => lines.push(line) } });
+  return lines;
+}
+
+async function generatedPassword(role: string): Promise<string | undefined> {
+  const text = 'select rolpassword from pg_authid where rolname = $1';
+  const [row] = await query<{ rolpassword: string | null }>(text, { values: [role] });
+  return passwordOf(key, role, row?.rolpassword ?? '');
+}
+
+const ask: Ask = async (user, database, text) =>
+  outcomeOf({ ...endpoint, user, database, password: (await generatedPassword(user)) ?? byHand }, text);
+
+describe('the example', () => {
+  it('is made, and then there is nothing to change', async () => {
+    expect(await deploy(example)).toEqual([
+      'creates role analyst',
+      'creates role cdc',
+      'creates role shop',
+      'analyst may read shop',
+      'cdc may connect to every declared database',
+      'creates database shop',
+      'creates extension pg_trgm in shop',
+      'lets the readers of shop read all its tables, future ones too',
+    ]);
+    expect(await deploy(example)).toEqual([]);
+  });
+
+  it('lets each role do what is declared and no more, and stays as declared while the owner works', async () => {
+    await expectRightsOfExample(ask, 'first');
+    expect(await deploy(example)).toEqual([]);
+  });
+
+  it('has sent no password to the server', async () => {
+    const { output } = await run('docker', ['logs', container]);
+    expect(output).toContain('create role "analyst"');
+    for (const role of Object.keys(example.roles)) expect(output).not.toContain(await generatedPassword(role));
+  });
+
+  it('reverts what was changed by hand, keeps the password, and leaves grants on objects alone', async () => {
+    const password = await generatedPassword('analyst');
+    await query(`alter role analyst superuser nologin; grant pg_write_all_data to analyst; alter role shop set work_mem = '1GB';
+      grant pgraft_connect to cdc with admin option; grant connect on database shop to public; alter role cdc password null`);
+    await query('revoke all on first.t from pgraft_read_shop; drop extension pg_trgm; grant select on first to cdc', {
+      database: 'shop',
+    });
+    expect(await deploy(example)).toEqual([
+      'changes role analyst to LOGIN NOSUPERUSER',
+      'gives role cdc a password',
+      'analyst loses its membership of pg_write_all_data',
+      'cdc may no longer connect to every declared database',
+      'cdc may connect to every declared database',
+      'resets work_mem for role shop',
+      'closes database shop to PUBLIC',
+      'creates extension pg_trgm in shop',
+      'lets the readers of shop read all its tables, future ones too',
+    ]);
+    expect(await generatedPassword('analyst')).toBe(password);
+    expect(await ask('analyst', 'shop', 'select name from first.t')).toBe('tea');
+    expect(await ask('cdc', 'shop', 'table first')).toBe('7');
+    await expectRightsOfExample(ask, 'second');
+  });
+
+  it("covers the future tables of the owner's members and of the superuser, and those of app", async () => {
+    const roles = { ...example.roles, migrator: { memberOf: ['shop'] }, analyst: { readOnly: ['shop', 'app'] } };
+    await deploy({ ...example, roles });
+    await ask('migrator', 'shop', 'create schema m; create table m.t as select 1 as n');
+    await query('create table public.s as select 2 as n', { database: 'shop' });
+    await ask('app', 'app', 'create table later as select 3 as n');
+    expect(await ask('analyst', 'shop', 'select m.t.n + s.n from m.t, s')).toBe('3');
+    expect(await ask('analyst', 'app', 'table later')).toBe('3');
+  });
+
+  it('takes back a deleted right, and keeps a deleted role and database', async () => {
+    expect(await deploy({ roles: { analyst: {} } })).toEqual(
+      expect.arrayContaining(['analyst may no longer read shop', 'analyst may no longer read app']),
+    );
+    expect(await ask('analyst', 'shop', 'select 1')).toContain('permission denied for database');
+    expect(await ask('analyst', 'app', 'table later')).toContain('permission denied for table');
+    expect(await ask('shop', 'shop', 'table first')).toBe('7');
+  });
+});
+
+it('gives a role its limit, its settings and the right to create databases', async () => {
+  const settings = {
+    statement_timeout: 5000,
+    TimeZone: 'Asia/Tokyo',
+    search_path: '"$user", "A,b", Public',
+    'my.x': "a'=\\",
+  };
+  const roles = { tuned: { settings, createDatabase: true }, full: { connectionLimit: 0 }, team: { login: false } };
+  await deploy({ roles });
+  const shown = `select concat_ws(' | ', ${Object.keys(settings)
+    .map((name) => `current_setting('${name}')`)
+    .join()})`;
+  expect(await ask('tuned', 'postgres', shown)).toBe(`5s | Asia/Tokyo | "$user", "A,b", public | a'=\\`);
+  expect(await ask('tuned', 'postgres', 'create database own')).toBe('undefined');
+  expect(await ask('full', 'postgres', 'select 1')).toContain('too many connections for role');
+  expect(await generatedPassword('team')).toBeUndefined();
+  expect(await deploy({ roles: { tuned: { settings: { search_path: '' } } } })).toEqual(
+    expect.arrayContaining([
+      'changes role tuned to NOCREATEDB',
+      'resets timezone for role tuned',
+      'sets search_path for role tuned',
+    ]),
+  );
+});
+
+it('adopts what exists: passwords stay valid, and no undeclared role is locked out', async () => {
+  await query(`create role old login password '${byHand}'; create role bystander login password '${byHand}'`);
+  await query('create database old owner old');
+  await ask('old', 'old', 'create table t as select 1 as n; grant select on t to bystander');
+  const roles = { old: {}, reader: { readOnly: ['old'] }, stranger: {} };
+  await deploy({ roles, databases: { old: { owner: 'old' } } });
+  expect(await generatedPassword('old')).toBeUndefined();
+  for (const role of ['old', 'bystander', 'reader']) expect(await ask(role, 'old', 'table t'), role).toBe('1');
+  expect(await ask('stranger', 'old', 'select 1')).toContain('permission denied for database');
+  expect(await deploy({ roles, databases: { old: { owner: 'stranger' } } })).toContain(
+    'gives database old from old to stranger',
+  );
+  expect(await ask('stranger', 'old', 'create schema mine; select 1')).toBe('1');
+});
+
+it('keeps every odd name a name', async () => {
+  const named = <T>(value: (name: string) => T) => Object.fromEntries(oddNames.map((name) => [name, value(name)]));
+  const settings = {
+    roles: { ...named(() => ({})), 'all readers': { readOnly: oddNames } },
+    databases: named((owner) => ({ owner })),
+  };
+  await deploy(settings);
+  for (const name of oddNames) {
+    await ask(name, name, 'create table t as select current_user || current_database() as names');
+    expect(await ask('all readers', name, 'table t')).toBe(name + name);
+  }
+  expect(await deploy(settings)).toEqual([]);
+});
+
+it('changes nothing when an extension is missing, or PostgreSQL refuses a value', async () => {
+  const databases = { never: { owner: 'never', extensions: ['postgis'] } };
+  await expect(deploy({ roles: { never: {} }, databases })).rejects.toThrow('postgis, which the servers do not have');
+  const roles = { never: { settings: { statement_timeout: 'soon' } } };
+  await expect(deploy({ roles, databases: { never: { owner: 'never' } } })).rejects.toThrow(
+    '"statement_timeout": "soon"',
+  );
+  expect(
+    await query(
+      "select from pg_roles where rolname = 'never' union all select from pg_database where datname = 'never'",
+    ),
+  ).toEqual([]);
+});
+
+it.each([1, 2, 3, 4, 5, 6])('is finished by the next run if it loses the answer to change %i', async (last) => {
+  const [owner, reader] = [`owner${last}`, `reader${last}`];
+  const settings = {
+    roles: { [owner]: {}, [reader]: { readOnly: [owner] } },
+    databases: { [owner]: { owner, extensions: ['citext'] } },
+  };
+  let changes = 0;
+  const breaking: Query = async <Row>(...args: Parameters<Query>) => {
+    const rows = await query<Row>(...args);
+    if (!/^\s*(select|with)/.test(args[0]) && ++changes === last) throw new Error('connection lost');
+    return rows;
+  };
+  await expect(deploy(settings, breaking)).rejects.toThrow('connection lost');
+  const password = await generatedPassword(owner);
+  await deploy(settings);
+  expect(changesOf(declare(settings), await readExisting(declare(settings), query))).toEqual([]);
+  expect(await generatedPassword(owner)).toBe(password);
+  await ask(owner, owner, "create table t as select 'A'::citext = 'a' as same");
+  expect(await ask(reader, owner, 'table t')).toBe('true');
+  expect(await ask('app', owner, 'select 1')).toContain('permission denied for database');
+});

@@ -1,0 +1,60 @@
+import { describe, expect, it } from 'vitest';
+import { decodeLogins } from '../../cluster/role-credentials.js';
+import { PgraftCluster, type PgraftClusterProps } from '../../index.js';
+import { example } from '../support/declared-roles.js';
+import { synthesizeOwn } from './own-stack.js';
+import { resources, synthesize } from './synthesize.js';
+
+describe('declared roles and databases', () => {
+  it('add one hook after Join, and change no other resource', () => {
+    const [before, after] = [synthesize(), synthesize(example)];
+    const { catalog, veto, ...others } = resources(after, 'terraform_data');
+    expect(catalog?.['depends_on']).toEqual(['terraform_data.join']);
+    expect(veto?.['depends_on']).toContain('terraform_data.catalog');
+    const unchanged = { ...others, veto: resources(before, 'terraform_data')['veto'] };
+    expect({ ...after.resource, terraform_data: unchanged }).toEqual(before.resource);
+  });
+
+  it('are there before a resource that depends on the cluster', () => {
+    expect.assertions(1);
+    synthesizeOwn((stack) => {
+      expect(stack.resolve(new PgraftCluster(stack, 'db', example).fqn)).toBe('${terraform_data.db-catalog}');
+    });
+  });
+});
+
+describe('credentialsFor()', () => {
+  const withCluster = (props: PgraftClusterProps, use: (db: PgraftCluster) => unknown) =>
+    synthesizeOwn((stack) => use(new PgraftCluster(stack, 'db', { ...example, ...props })));
+
+  it('declares each volume once, and tells the hook of all', () => {
+    const volumes: string[] = [];
+    const template = withCluster({}, (db) => {
+      for (const role of ['shop', 'analyst', 'shop']) volumes.push(db.credentialsFor(role, 'shop').volume);
+    });
+    const names = JSON.stringify([...new Set(volumes)].sort());
+    expect(resources(template, 'docker_volume')['db-role-credentials']?.['for_each']).toBe(`\${toset(${names})}`);
+    const triggers = resources(template, 'terraform_data')['db-role-credentials']?.['triggers_replace'];
+    expect(decodeLogins((triggers as { declared: string }).declared)).toEqual([
+      { role: 'analyst', database: 'shop' },
+      { role: 'shop', database: 'shop' },
+    ]);
+  });
+
+  it("has the volumes on each active machine, and forgets a lost machine's", () => {
+    const hosts = { 1: 'root@10.0.0.1', 2: { ssh: 'root@10.0.0.2', state: 'lost' }, 3: 'root@10.0.0.3' } as const;
+    const template = withCluster({ hosts }, (db) => db.credentialsFor('shop'));
+    const names = Object.keys(resources(template, 'docker_volume')).filter((name) => name.includes('credentials'));
+    expect(names).toEqual(['db-role-credentials-1', 'db-role-credentials-3']);
+    expect(template.text).toContain('"from": "docker_volume.db-role-credentials-2"');
+  });
+
+  it.each([
+    ['typo', 'shop', 'credentialsFor("typo", "shop") (PgraftCluster db): no such role'],
+    ['team', 'shop', 'login: false'],
+    ['analyst', undefined, 'credentialsFor("analyst", "analyst") (PgraftCluster db): no such database'],
+  ])('refuses role %s with database %s', (role, database, message) => {
+    const roles = { ...example.roles, team: { login: false } };
+    expect(() => withCluster({ roles }, (db) => db.credentialsFor(role, database))).toThrow(message);
+  });
+});
