@@ -1,45 +1,25 @@
 /** Makes the roles and databases as declared. Every step begins with what exists, so an interrupted run can be repeated. */
-import { commandName } from '../../base/commands.mjs';
 import { shownName, type Catalog } from '../../cluster/catalog.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
-import { found, notYet, waitUntil } from '../lib/wait.js';
 import type { Live } from '../access/open.js';
-import { readCluster } from '../access/read.js';
-import { primaryOf } from '../access/view.js';
 import { changesOf, obstaclesOf, type Change } from './changes.js';
 import { describeChange } from './describe.js';
 import { readExisting } from './existing.js';
 import { newPassword } from './passwords.js';
-import { inEachDatabase, queryOf, superuserPassword, type Query } from './session.js';
+import { awaitPrimary, inEachDatabase, superuserPassword, type Query } from './session.js';
 import { databaseSteps, roleSql } from './statements.js';
 
 /** Milliseconds. An extension, or the grants on many thousand tables, may take minutes. */
-const deadlines = { primary: 30_000, change: 600_000 };
+const deadline = 600_000;
 /** A database that was closed shows its contents only in the second round. */
 const mostRounds = 3;
 
 /** @throws UserError when no server accepts writes, or a change fails */
 export async function applyCatalog(declared: Catalog, live: Live, report: Report): Promise<void> {
-  await report.step('the roles and databases are as declared', async (progress) => {
+  await report.step('the roles and databases are as declared', async () => {
     const key = superuserPassword(live);
-    await reconcile(declared, { query: await awaitPrimary(live, progress), key, report });
-  });
-}
-
-/** A query for the primary, once there is one. */
-export async function awaitPrimary(live: Live, progress?: (line: string) => void): Promise<Query> {
-  const probe = async () => {
-    const view = await readCluster(live, { askEntryPoint: false });
-    const endpoint = view && primaryOf(view)?.endpoint;
-    return endpoint === undefined ? notYet('no server accepts writes') : found(queryOf(live, endpoint));
-  };
-  const fix = `${commandName('status')} tells why; run this again when one does`;
-  return waitUntil('a primary', probe, {
-    deadline: deadlines.primary,
-    fix,
-    clock: live.clock,
-    ...(progress && { progress }),
+    await reconcile(declared, { query: await awaitPrimary(live), key, report });
   });
 }
 
@@ -67,7 +47,6 @@ export async function reconcile(declared: Catalog, tools: ReconcileTools): Promi
 }
 
 async function applyChanges(changes: readonly Change[], { query, key, report }: ReconcileTools): Promise<void> {
-  const deadline = deadlines.change;
   const tell = (change: Change) => {
     const line = describeChange(change);
     if (line !== undefined) report.note(line);

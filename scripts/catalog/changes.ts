@@ -78,7 +78,7 @@ export function changesOf(declared: Catalog, existing: Existing): Change[] {
 }
 
 /** Why a deploy would fail, each with its fix. It then changes no role and no database. */
-export function obstaclesOf(declared: Catalog, { databases, available }: Existing): string[] {
+export function obstaclesOf(declared: Catalog, { roles, databases, available }: Existing): string[] {
   const unavailable = declared.databases.flatMap(({ name, extensions }) =>
     extensions
       .filter((extension) => available?.includes(extension) === false)
@@ -91,7 +91,25 @@ export function obstaclesOf(declared: Catalog, { databases, available }: Existin
     .filter(({ name }) => databases.get(name)?.isInvalid === true)
     .map(({ name }) => `database ${shownName(name)} is half dropped; finish that with DROP DATABASE`);
   const isAppGone = databases.size > 0 && !databases.has('app') && readDatabases(declared).includes('app');
-  return [...unavailable, ...invalid, ...(isAppGone ? ['database app was dropped; remove it from readOnly'] : [])];
+  return [
+    ...passedOn(declared, roles),
+    ...unavailable,
+    ...invalid,
+    ...(isAppGone ? ['database app was dropped; remove it from readOnly'] : []),
+  ];
+}
+
+/** PostgreSQL revokes no admin option that has been used, and CASCADE would change roles that are not declared. */
+function passedOn(declared: Catalog, roles: Existing['roles']): string[] {
+  const names = new Set(declared.roles.map(({ name }) => name));
+  return [...roles.values()].flatMap(({ name, memberships }) =>
+    memberships
+      .filter(({ grantor }) => names.has(grantor))
+      .map(({ group, grantor }) => {
+        const [member, of, by] = [name, group, grantor].map(shownName);
+        return `role ${by} would lose its admin option on ${of}, by which ${member} is a member; revoke that membership, and grant it as the superuser`;
+      }),
+  );
 }
 
 function attributeChanges(declared: DeclaredRole, existing: ExistingRole | undefined): RoleChange[] {

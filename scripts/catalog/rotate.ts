@@ -7,7 +7,7 @@ import { answeringObjects } from '../access/docker.js';
 import type { Live } from '../access/open.js';
 import { updateRolePassword } from '../operations/clients/write-credentials.js';
 import { expectLogin, newPassword, readLogins } from './passwords.js';
-import { superuserPassword, withPrimary } from './session.js';
+import { awaitPrimary, superuserPassword } from './session.js';
 import { passwordSql } from './statements.js';
 
 /** @returns the credentials volumes that have the new password @throws UserError */
@@ -16,13 +16,11 @@ export async function rotatePassword(role: string, live: Live): Promise<string[]
     throw new UserError(`role ${shownName(role)} belongs to the cluster; SECURITY.md says how its password is changed`);
   const { prefix, docker } = live;
   const again = `run ${commandName('rotate-password')} again`;
-  const password = await withPrimary(live, async (query) => {
-    expectLogin(role, await readLogins([role], live, query));
-    const made = newPassword(superuserPassword(live), role);
-    await query(passwordSql(role, made.verifier)).catch((error: unknown) => {
-      throw new UserError(`role ${shownName(role)} may have either password now: ${messageOf(error)}; ${again}`);
-    });
-    return made.password;
+  const query = await awaitPrimary(live);
+  expectLogin(role, await readLogins([role], live, query));
+  const { password, verifier } = newPassword(superuserPassword(live), role);
+  await query(passwordSql(role, verifier)).catch((error: unknown) => {
+    throw new UserError(`role ${shownName(role)} may have either password now: ${messageOf(error)}; ${again}`);
   });
   try {
     const { containers } = await answeringObjects(prefix, docker);

@@ -2,6 +2,7 @@
 import { commandName } from '../../base/commands.mjs';
 import type { Endpoint } from '../../cluster/endpoints.js';
 import { UserError } from '../lib/errors.js';
+import { found, notYet, waitUntil } from '../lib/wait.js';
 import { openClusterSql, type Live } from '../access/open.js';
 import { readExistingCluster } from '../access/read.js';
 import type { SessionOptions, Sql } from '../access/sql.js';
@@ -50,12 +51,15 @@ export function queryOf(live: Live, endpoint: Endpoint): Query {
   return queryAt(endpoint, (options) => openClusterSql(live.docker, live.prefix, password, options));
 }
 
-/** Runs `work` on the primary. @throws UserError when no server accepts writes */
-export async function withPrimary<T>(live: Live, work: (query: Query) => Promise<T>): Promise<T> {
-  const endpoint = primaryOf(await readExistingCluster(live, { askEntryPoint: false }))?.endpoint;
-  if (endpoint === undefined)
-    throw new UserError(`no server accepts writes; ${commandName('status')} tells why; run this again when one does`);
-  return work(queryOf(live, endpoint));
+/** A query for the primary. @throws UserError when there is none for half a minute */
+export async function awaitPrimary(live: Live): Promise<Query> {
+  const probe = async () => {
+    const endpoint = primaryOf(await readExistingCluster(live, { askEntryPoint: false }))?.endpoint;
+    const query = endpoint && queryOf(live, endpoint);
+    return query === undefined ? notYet('no server accepts writes') : found(query);
+  };
+  const fix = `${commandName('status')} tells why; run this again when one does`;
+  return waitUntil('the primary', probe, { deadline: 30_000, fix, clock: live.clock });
 }
 
 /** As many as PostgreSQL reserves for superusers. */

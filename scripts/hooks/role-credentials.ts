@@ -4,8 +4,8 @@ import { decodeLogins, roleVolume } from '../../cluster/role-credentials.js';
 import { main } from '../lib/command.js';
 import { UserError } from '../lib/errors.js';
 import { withDeployedLive } from '../access/open.js';
-import { awaitPrimary } from '../catalog/apply.js';
 import { readLogins, unknownRolePassword } from '../catalog/passwords.js';
+import { awaitPrimary } from '../catalog/session.js';
 import { writeLogins } from '../operations/clients/write-credentials.js';
 
 await main(async () => {

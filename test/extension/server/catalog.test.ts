@@ -193,6 +193,15 @@ it('changes nothing when an extension is missing, or PostgreSQL refuses a value'
   ).toEqual([]);
 });
 
+it('names a membership that a declared role has granted, and that it could not keep', async () => {
+  await query(
+    'create role club; create role chair; create role guest; grant club to chair with admin option; grant club to guest granted by chair',
+  );
+  await expect(deploy({ roles: { chair: {} } })).rejects.toThrow('admin option on club, by which guest is a member');
+  await query('revoke club from guest granted by chair; grant club to guest');
+  expect(await deploy({ roles: { chair: { login: false } } })).toEqual(['chair loses its membership of club']);
+});
+
 it.each([1, 2, 3, 4, 5, 6])('is finished by the next run if it loses the answer to change %i', async (last) => {
   const [owner, reader] = [`owner${last}`, `reader${last}`];
   const settings = {
