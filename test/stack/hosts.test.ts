@@ -127,7 +127,10 @@ describe('the stack of a cluster with hosts', () => {
 
 describe('a machine that goes', () => {
   it('is forgotten with all that it may have had if it is lost, even by a stack that declares less now', () => {
-    const before = own(three, companions, (db) => db.credentials);
+    const before = own(three, { ...companions, roles: { shop: {} } }, (db) => [
+      db.credentials,
+      db.credentialsFor('shop', 'app'),
+    ]);
     const had = onEngines(before).filter((one) => blockAt(before, one)['provider'] === 'docker.db-machine-1');
     const { removed = [], provider } = topLevel(own(replaced));
     expect(removed.map(({ from }) => from).sort()).toEqual(had);

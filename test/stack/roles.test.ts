@@ -1,3 +1,4 @@
+import { TerraformResource } from 'cdktf';
 import { describe, expect, it } from 'vitest';
 import { decodeLogins } from '../../cluster/role-credentials.js';
 import { PgraftCluster, type PgraftClusterProps } from '../../index.js';
@@ -16,10 +17,11 @@ describe('declared roles and databases', () => {
   });
 
   it('are there before a resource that depends on the cluster', () => {
-    expect.assertions(1);
-    synthesizeOwn((stack) => {
-      expect(stack.resolve(new PgraftCluster(stack, 'db', example).fqn)).toBe('${terraform_data.db-catalog}');
+    const template = synthesizeOwn((stack) => {
+      const dependsOn = [new PgraftCluster(stack, 'db', example)];
+      new TerraformResource(stack, 'web', { terraformResourceType: 'terraform_data', dependsOn });
     });
+    expect(resources(template, 'terraform_data')['web']?.['depends_on']).toEqual(['terraform_data.db-catalog']);
   });
 });
 
