@@ -14,6 +14,8 @@ require_environment() {
   [[ "${PGRAFT_TLS:-required}" == required ]] || fail "PGRAFT_TLS is '$PGRAFT_TLS'; set it to required, or remove it"
   [[ "${PGRAFT_CONFIRM_MEMBERSHIP:-yes}" == yes ]] ||
     fail "PGRAFT_CONFIRM_MEMBERSHIP is '$PGRAFT_CONFIRM_MEMBERSHIP'; set it to yes, or remove it"
+  [[ "${PGRAFT_LOGICAL_REPLICATION:-on}" == on ]] ||
+    fail "PGRAFT_LOGICAL_REPLICATION is '$PGRAFT_LOGICAL_REPLICATION'; set it to on, or remove it"
   check_addresses
 }
 
@@ -55,6 +57,7 @@ postgresql_conf() {
   setting include_if_exists "$settings_file"
   setting include "$tls_conf_file"
   limit_settings
+  logical_settings
   printf '\n# written by the role worker: where to stream from, who confirms commits\n'
   setting include_if_exists "$role_conf_file"
 }
@@ -109,6 +112,13 @@ replication_settings() {
   setting wal_retrieve_retry_interval 200ms
   setting hot_standby_feedback off
   setting reserved_connections "$(reserved_connections)"
+}
+
+# logical_settings: they follow the cluster settings, so that those cannot lower wal_level. The extension sets the rest.
+logical_settings() {
+  [[ -n "${PGRAFT_LOGICAL_REPLICATION:-}" ]] || return 0
+  setting wal_level logical
+  setting pgraft.logical_replication on
 }
 
 # reserved_connections: lets pg_rewind connect when clients have used up the other connections. At most a tenth.

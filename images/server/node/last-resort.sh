@@ -60,6 +60,7 @@ handle_last_resort() {
   read -r what term <"$last_resort_file" || true
   case "$what" in
     recover)
+      discard_slots
       record_highest_term "$term"
       renew_state "pgraft-node recover makes it the only member of a new group"
       # no server is left to complete the data, and an incomplete standby is never promoted
@@ -69,6 +70,20 @@ handle_last_resort() {
     *) note "$last_resort_file says '$what', which is neither recover nor forget: it is removed" ;;
   esac
   durable_remove "$last_resort_file"
+}
+
+# discard_slots: consumers may have read changes that this data lacks, and would skip as much of the new WAL. Without
+# their slots they are recorded as lost (R35). PostgreSQL removes directories that end in .tmp when it starts.
+discard_slots() {
+  local slot
+  [[ -n "${PGRAFT_LOGICAL_REPLICATION:-}" ]] || return 0
+  for slot in "$data_dir"/pg_replslot/*; do
+    if [[ -d "$slot" && "$slot" != *.tmp ]]; then
+      remove_directory "$slot.tmp"
+      mv -T "$slot" "$slot.tmp"
+      sync "$data_dir/pg_replslot"
+    fi
+  done
 }
 
 # record_highest_term <term>: records the highest known term, counting that of an interrupted recover. The new group

@@ -70,6 +70,7 @@ describe("a server in its machine's network", () => {
     ['PGRAFT_HEALTH_ADDRESS', '10.0.0.2'],
     ['PGRAFT_TLS', 'yes'],
     ['PGRAFT_CONFIRM_MEMBERSHIP', 'no'],
+    ['PGRAFT_LOGICAL_REPLICATION', 'off'],
   ])('refuses %s=%s', (name, value) => {
     const { status, stderr } = node.call('require_environment', [], { ...machine, [name]: value });
     expect(stderr).toContain(`pgraft-node: ${name} is '${value}'; set it to `);

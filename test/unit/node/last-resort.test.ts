@@ -40,6 +40,18 @@ describe('the last resort', () => {
     expect(node.read(recover)).toBe('term=12\n');
   });
 
+  it('recover discards the replication slots, but only with logical replication', () => {
+    node.write(`${data}/pg_replslot/cdc/state`, '');
+    const keepsSlot = (environment: Record<string, string>) => {
+      node.write(request, 'recover 4\n');
+      const { status, stderr } = node.call('handle_last_resort', [], environment);
+      expect(status, stderr).toBe(0);
+      return node.has(`${data}/pg_replslot/cdc`);
+    };
+    expect(keepsSlot({})).toBe(true);
+    expect(keepsSlot({ PGRAFT_LOGICAL_REPLICATION: 'on' })).toBe(false);
+  });
+
   it('forget drops the Raft state of a refused server, and does not touch its data', () => {
     node.write(`${data}/system`, '42');
     expect(node.command(['forget']).status).toBe(0);

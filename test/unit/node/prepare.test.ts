@@ -79,6 +79,17 @@ describe('before every start', () => {
     expect(options.join(' ')).not.toContain('work_mem');
   });
 
+  it('raises wal_level for logical replication, whatever the cluster settings say', () => {
+    const options = (more: Record<string, string>) =>
+      node
+        .call('prepare; set_owned_options; printf "%s\\n" "${owned_options[@]}"', [], { ...environment, ...more })
+        .stdout.match(/^(wal_level|pgraft\.logical_replication)=.*/gm);
+    expect(options({})).toEqual(['wal_level=replica']);
+    expect(
+      options({ PGRAFT_LOGICAL_REPLICATION: 'on', PGRAFT_POSTGRES_SETTINGS: "wal_level = 'replica'" })?.slice(-2),
+    ).toEqual(['wal_level=logical', 'pgraft.logical_replication=on']);
+  });
+
   it('makes an empty file of settings where none were provisioned, and keeps those that were', () => {
     const settings = `${volume}/cluster/settings.conf`;
     prepare();

@@ -18,12 +18,14 @@
 #include "postmaster/bgworker.h"
 #include "utils/guc.h"
 
+#include "server/consumer_gate.h"
 #include "server/gate.h"
 #include "server/refused_statements.h"
 #include "server/replay_waits.h"
 #include "server/role_settings.h"
 #include "server/settings.h"
 #include "server/shared.h"
+#include "server/slot_copies.h"
 #include "server/subscriptions.h"
 #include "server/wal_receiver.h"
 #include "server/way_in.h"
@@ -112,4 +114,9 @@ _PG_init(void)
 	register_worker("pgraft consensus", "pgraft_consensus_main");
 	register_worker("pgraft role", "pgraft_role_main");
 	pgraft_way_in_install();
+	if (pgraft_logical_replication)
+	{
+		pgraft_consumer_gate_install();
+		pgraft_slot_copies_install();
+	}
 }

@@ -34,6 +34,7 @@ char *pgraft_data_dir;
 char *pgraft_key_file;
 char *pgraft_links_file;
 bool pgraft_confirm_membership;
+bool pgraft_logical_replication;
 int pgraft_election_timeout;
 int pgraft_heartbeat_interval;
 int pgraft_snapshot_threshold;
@@ -163,14 +164,12 @@ define_int(const char *name, const char *description, int *variable, int boot, i
 }
 
 static void
-define_confirm_membership(void)
+define_flag(const char *name, const char *description, bool *variable)
 {
-	char *given = text_before("pgraft.confirm_membership");
+	char *given = text_before(name);
 
-	DefineCustomBoolVariable("pgraft.confirm_membership",
-							 "Refuses applications unless this server has lately heard from a leader.", NULL,
-							 &pgraft_confirm_membership, false, PGC_POSTMASTER, SETTING_FLAGS, NULL, NULL, NULL);
-	require_accepted("pgraft.confirm_membership", given);
+	DefineCustomBoolVariable(name, description, NULL, variable, false, PGC_POSTMASTER, SETTING_FLAGS, NULL, NULL, NULL);
+	require_accepted(name, given);
 }
 
 /* The only user setting that a reload can change, for example during a long import. */
@@ -297,7 +296,10 @@ pgraft_define_settings(void)
 	define_string("pgraft.links_file",
 				  "File that says how far members use TLS: accept, dial or require; empty: accept.", &pgraft_links_file,
 				  "", check_optional_path);
-	define_confirm_membership();
+	define_flag("pgraft.confirm_membership", "Refuses applications unless this server has lately heard from a leader.",
+				&pgraft_confirm_membership);
+	define_flag("pgraft.logical_replication", "Keeps logical failover slots through a change of the primary.",
+				&pgraft_logical_replication);
 	define_int("pgraft.election_timeout", "Silence of the leader after which a follower stands for election.",
 			   &pgraft_election_timeout, PGRAFT_ELECTION_TIMEOUT_MS, 100, 60000, GUC_UNIT_MS);
 	define_int("pgraft.heartbeat_interval", "Time between a leader's heartbeats.", &pgraft_heartbeat_interval,

@@ -65,6 +65,7 @@ startup_shared(void)
 		ConditionVariableInit(&pgraft_shared->commits_released);
 		ConditionVariableInit(&pgraft_shared->state_changed);
 		pg_atomic_init_u32(&pgraft_shared->commits_open, 0);
+		pg_atomic_init_u32(&pgraft_shared->consumers_admitted, 0);
 		pg_atomic_init_u64(&pgraft_shared->commits_held_ms, 0);
 		pg_atomic_init_u64(&pgraft_shared->logins_held_until_ms, 0);
 		pg_atomic_init_u64(&pgraft_shared->only_stream, 0);
@@ -84,6 +85,7 @@ startup_shared(void)
 		pg_atomic_init_u32(&pgraft_shared->streams_ended, 0);
 		pg_atomic_init_u32(&pgraft_shared->stopped_receiver, 0);
 		pg_atomic_init_u64(&pgraft_shared->checkpointer_sync, 0);
+		pg_atomic_init_u64(&pgraft_shared->copy_ahead, 0);
 		pg_atomic_init_u32(&pgraft_shared->commit_releases, 0);
 		pg_atomic_init_u32(&pgraft_shared->reload_sent, 0);
 		pgraft_want_present_settings();

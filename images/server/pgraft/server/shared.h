@@ -160,7 +160,8 @@ typedef struct PgraftShared
 	/* without the lock */
 	ConditionVariable request_settled;
 	pg_atomic_uint32 commits_open;
-	pg_atomic_uint64 commits_held_ms; /* since when new commits wait for a switchover; 0: they do not */
+	pg_atomic_uint32 consumers_admitted; /* consumer_gate.h */
+	pg_atomic_uint64 commits_held_ms;	 /* since when new commits wait for a switchover; 0: they do not */
 	ConditionVariable commits_released;
 	ConditionVariable state_changed;	   /* state or role changed (stream.c, wal_receiver.c) */
 	pg_atomic_uint64 logins_held_until_ms; /* CLOCK_BOOTTIME (login_hold.h) */
@@ -173,6 +174,7 @@ typedef struct PgraftShared
 	pg_atomic_uint32 delay_suspended;	   /* the startup process ignores recovery_min_apply_delay (replay_waits.h) */
 	pg_atomic_uint32 streams_ended;		   /* counts WAL receivers that ended without our request */
 	pg_atomic_uint32 stopped_receiver;	   /* pid of the last one that the role worker stopped */
+	pg_atomic_uint64 copy_ahead;		   /* the last copy of a slot that was ahead of the primary's (slot_copies.c) */
 	pg_atomic_uint32 commit_releases;	   /* how often the checkpointer read an empty synchronous setting */
 	pg_atomic_uint64 checkpointer_sync;	   /* hash of the synchronous_standby_names that it applies (R12) */
 	pg_atomic_uint32 reload_sent;		   /* newest generation signalled to all walsenders (R12) */

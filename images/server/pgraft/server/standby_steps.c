@@ -20,6 +20,7 @@
 #include "server/role_steps.h"
 #include "server/segment_file.h"
 #include "server/settings.h"
+#include "server/slot_copies.h"
 #include "server/slots.h"
 #include "server/sync_setting.h"
 #include "server/wal_end.h"
@@ -232,12 +233,14 @@ primary_conninfo(const PgraftTick *tick, int32_t node_id, uint64_t term, char *b
 	if (primary == NULL || self == NULL || !pgraft_member_host(tick, node_id, host, sizeof host))
 		return false;
 	application_name(tick, self, name, sizeof name);
-	length = snprintf(buf, size,
-					  "host=%s port=%u user=%s passfile=%s application_name=%s connect_timeout=2 gssencmode=disable %s"
-					  "keepalives_idle=1 keepalives_interval=1 keepalives_count=3 tcp_user_timeout=3000 "
-					  "options='-c pgraft.follow_term=" UINT64_FORMAT "'",
-					  host, primary->postgres_port, pgraft_replication_user, pgraft_replication_passfile, name,
-					  pgraft_links_allow_plain(tick->raft.links, false) ? "" : TLS_OPTIONS, term);
+	length =
+		snprintf(buf, size,
+				 "host=%s port=%u user=%s passfile=%s application_name=%s connect_timeout=2 gssencmode=disable %s%s"
+				 "keepalives_idle=1 keepalives_interval=1 keepalives_count=3 tcp_user_timeout=3000 "
+				 "options='-c pgraft.follow_term=" UINT64_FORMAT "'",
+				 host, primary->postgres_port, pgraft_replication_user, pgraft_replication_passfile, name,
+				 pgraft_links_allow_plain(tick->raft.links, false) ? "" : TLS_OPTIONS,
+				 pgraft_logical_replication ? "dbname=postgres " : "", term);
 	if ((size_t) length >= size)
 		ereport(ERROR, errmsg("the connection string for the primary has %d bytes, and only %zu fit", length, size - 1),
 				errhint("Shorten pgraft.replication_passfile or the servers' host names."));
@@ -373,6 +376,7 @@ pgraft_step_follow(PgraftTick *tick, int32_t node_id, uint64_t term)
 {
 	PgraftRoleConf conf;
 	int generation;
+	bool sync_slots = false;
 
 	if (!update_rejoin_goal(tick, node_id, term))
 		return;
@@ -401,6 +405,7 @@ pgraft_step_follow(PgraftTick *tick, int32_t node_id, uint64_t term)
 			pgraft_make_slots(tick);
 			pgraft_keep_wal_like_primary(tick);
 			pgraft_slots_drop_of_clones(NULL);
+			sync_slots = pgraft_logical_replication && pgraft_slot_copies_tick();
 		}
 	}
 	if (!follow_conf(tick, node_id, term, &conf))
@@ -408,6 +413,7 @@ pgraft_step_follow(PgraftTick *tick, int32_t node_id, uint64_t term)
 		pgraft_refuse_commits(tick, "the log does not have the primary's or this server's name yet");
 		return;
 	}
+	conf.sync_slots = sync_slots;
 	generation = pgraft_role_conf_apply(&conf);
 	hurry_unless_confirming(tick, term);
 	pgraft_refuse_commits(tick, obstacle(generation, standby_message(tick)));

@@ -69,6 +69,9 @@ pgraft_role_conf_apply(const PgraftRoleConf *conf)
 	/* A spread restartpoint would free segments too late to recycle them (decision 0026). */
 	if (conf->primary_conninfo[0] != '\0')
 		append_setting(&text, "checkpoint_completion_target", "0.1");
+	/* Without a primary the postmaster would complain at each connection, and a worker that fails stays away for 10 s. */
+	if (pgraft_logical_replication)
+		append_setting(&text, "sync_replication_slots", conf->sync_slots ? "on" : "off");
 	append_setting(&text, "synchronous_standby_names", conf->synchronous_standby_names);
 	applied_generation = next_generation();
 	appendStringInfo(&text, "pgraft.sync_generation = %d\n", applied_generation);

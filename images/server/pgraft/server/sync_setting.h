@@ -25,6 +25,7 @@ typedef struct PgraftRoleConf
 	char primary_slot_name[64];
 	char synchronous_standby_names[1024];
 	bool slow_retry; /* pause before restarting a stream that ended */
+	bool sync_slots; /* sync_replication_slots; only with pgraft.logical_replication */
 } PgraftRoleConf;
 
 /*

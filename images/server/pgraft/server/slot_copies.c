@@ -1,0 +1,119 @@
+/*
+ * slot_copies.c
+ *	  See slot_copies.h.
+ */
+#include "postgres.h"
+
+#include <signal.h>
+
+#include "miscadmin.h"
+#include "replication/slot.h"
+#include "storage/proc.h"
+#include "storage/spin.h"
+#include "utils/wait_event.h"
+
+#include "net/clock.h"
+#include "server/logical_slots.h"
+#include "server/role_settings.h"
+#include "server/shared.h"
+#include "server/slot_copies.h"
+
+#define WAKE_MS 900 /* less than the time between a standby's ticks */
+
+/* Each attempt at a temporary copy is logged, and one of a stopped consumer stays temporary. */
+#define TEMPORARY_PATIENCE_MS 60000
+
+static emit_log_hook_type previous_log_hook;
+
+/*
+ * A new primary's slot may be behind this server's copy.  The worker then exits, without synchronizing the slots after
+ * that one, and restarts after 10 s.  A running consumer has passed the copy by then.  If the same copy fails again, it
+ * becomes a slot of this server's own, which the next tick drops.
+ */
+static void
+give_up_copy_ahead(ErrorData *error)
+{
+	ReplicationSlot *slot = MyReplicationSlot;
+
+	if (AmLogicalSlotSyncWorkerProcess() && slot != NULL && error->message_id != NULL &&
+		strcmp(error->message_id, "cannot synchronize local slot \"%s\"") == 0)
+	{
+		const uint64 copy = pgraft_value_hash(NameStr(slot->data.name)) ^ slot->data.confirmed_flush;
+
+		if (pg_atomic_exchange_u64(&pgraft_shared->copy_ahead, copy) == copy)
+		{
+			SpinLockAcquire(&slot->mutex);
+			slot->data.synced = false;
+			SpinLockRelease(&slot->mutex);
+		}
+	}
+	if (previous_log_hook)
+		previous_log_hook(error);
+}
+
+void
+pgraft_slot_copies_install(void)
+{
+	previous_log_hook = emit_log_hook;
+	emit_log_hook = give_up_copy_ahead;
+}
+
+/*
+ * The worker sleeps for up to 30 s after a quiet time, and a new slot would have no copy meanwhile.  The postmaster
+ * starts a missing worker only when something wakes it.
+ */
+static void
+wake_worker(void)
+{
+	for (ProcNumber i = 0; i < pgraft_process_slots(); i++)
+	{
+		PGPROC *proc = GetPGProcByNumber(i);
+
+		if (proc->pid != 0 && proc->wait_event_info == WAIT_EVENT_REPLICATION_SLOTSYNC_MAIN)
+		{
+			SetLatch(&proc->procLatch);
+			return;
+		}
+	}
+	(void) kill(PostmasterPid, SIGUSR1);
+}
+
+static void
+hurry(bool has_temporary)
+{
+	static int64_t woken_ms;
+	static int64_t complete_ms; /* last time without a temporary copy */
+	const int64_t now = pgraft_now_ms();
+
+	if (!has_temporary || complete_ms == 0)
+		complete_ms = now;
+	if (now - woken_ms < WAKE_MS || now - complete_ms > TEMPORARY_PATIENCE_MS)
+		return;
+	woken_ms = now;
+	wake_worker();
+}
+
+/* A slot of its own would retain WAL and catalog rows, and the worker exits if the primary has one of that name. */
+bool
+pgraft_slot_copies_tick(void)
+{
+	List *slots = pgraft_logical_slots();
+	bool has_own = false;
+	bool has_temporary = false;
+
+	foreach_ptr(PgraftLogicalSlot, slot, slots)
+	{
+		if (slot->synced)
+			has_temporary |= !slot->persistent;
+		else if (slot->active)
+			has_own = true;
+		else
+		{
+			ReplicationSlotDrop(NameStr(slot->name), true);
+			ereport(LOG, errmsg("pgraft: dropped logical slot \"%s\": it cannot be synchronized with the primary",
+								NameStr(slot->name)));
+		}
+	}
+	hurry(has_temporary);
+	return !has_own;
+}
