@@ -85,9 +85,12 @@ describe('the example', () => {
     const password = await generatedPassword('analyst');
     await query(`alter role analyst superuser nologin; grant pg_write_all_data to analyst; alter role shop set work_mem = '1GB';
       grant pgraft_connect to cdc with admin option; grant connect on database shop to public; alter role cdc password null`);
-    await query('revoke all on first.t from pgraft_read_shop; drop extension pg_trgm; grant select on first to cdc', {
-      database: 'shop',
-    });
+    await query(
+      'revoke all on first.t from pgraft_read_shop; drop extension pg_trgm; grant select on public.first to cdc',
+      {
+        database: 'shop',
+      },
+    );
     expect(await deploy(example)).toEqual([
       'changes role analyst to LOGIN NOSUPERUSER',
       'gives role cdc a password',
