@@ -4,7 +4,7 @@ import { withLock } from '../../base/lock.mjs';
 import { systemClock, type Clock } from '../lib/clock.js';
 import { UserError } from '../lib/errors.js';
 import { clusterDirectory } from '../lib/paths.js';
-import { readSecrets, recoverSecrets, secretsPath, writeSecrets, type Secrets } from '../lib/secrets.js';
+import { raftKeys, readSecrets, recoverSecrets, secretsPath, writeSecrets, type Secrets } from '../lib/secrets.js';
 import { answeringObjects, type Docker } from './docker.js';
 import { readState } from './node-state.js';
 import { isUnanswered } from './docker-errors.js';
@@ -114,4 +114,19 @@ export async function restoreSecrets(docker: Docker, prefix: string): Promise<vo
     if (secrets?.formed === true) writeSecrets(path, secrets);
   };
   await withLock(join(clusterDirectory(prefix), 'secrets.lock'), restore, () => undefined);
+}
+
+/**
+ * Call before a server of `hosts` gets the secrets: another operator may have rotated the Raft key.
+ *
+ * @throws UserError when running servers do not give it
+ */
+export async function refreshRaftKey(docker: Docker, prefix: string): Promise<void> {
+  const path = secretsPath(prefix);
+  const known = readSecrets(path);
+  if (docker.machines === undefined || known?.formed !== true) return;
+  const inUse = await recoverFromServers(docker, prefix);
+  if (inUse?.formed !== true || raftKeys(known).includes(inUse.raft_key)) return;
+  const { raft_key, former_raft_key } = inUse;
+  writeSecrets(path, { ...known, raft_key, former_raft_key, next_raft_key: undefined });
 }

@@ -5,6 +5,7 @@ import { openCommand } from '../lib/command-line.js';
 import { withOperation } from '../lib/operation.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
+import { withMachines } from '../operations/machines/lock.js';
 import { adopt } from '../operations/recovery/adopt.js';
 import { reviewText } from '../plan/markdown.js';
 import { openDocker } from '../access/docker.js';
@@ -16,8 +17,10 @@ export const command = openCommand('adopt').description(
 export async function run(): Promise<number> {
   const settings = loadSettings(projectDirectory);
   const { prefix } = settings;
-  const review = await withOperation(prefix, commandName('adopt'), async () =>
-    adopt(settings, openDocker(), openReport()),
+  const what = commandName('adopt');
+  // a state that is made during another operator's deploy would have half of that
+  const review = await withOperation(prefix, what, async () =>
+    withMachines(prefix, what, async () => adopt(settings, openDocker(), openReport())),
   );
   console.log(`\n${reviewText(review)}\n`);
   console.log(`Cluster ${prefix} is operated from this ${projectNoun} now; operate it from no other one.`);

@@ -14,13 +14,14 @@ export function silentMachines(situation: Situation): (Machine & { readonly prob
   );
 }
 
-/** One sentence for each. They hold whether or not the plan changes anything. */
+/** One sentence for each, and what to do. They hold whether or not the plan changes anything. */
 export function silenceSentences({ situation, changes, machines = [] }: ReviewInput): string[] {
-  return silentMachines(situation).map((machine) => {
-    const isAlive = situation.kind === 'live' && isHeard(situation.view, machine.id);
-    const isDeployed = changes.deployed.includes(machine.id);
-    const advice = isDeployed && !isAlive ? `; ${lostAdvice(machine, machines)}` : '';
-    return `Every deploy of this stack fails until machine ${machine.id} answers: ${machine.problem}${advice}.`;
+  const silent = silentMachines(situation);
+  const isAlive = (id: number) => situation.kind === 'live' && isHeard(situation.view, id);
+  const dead = silent.map(({ id }) => id).filter((id) => changes.deployed.includes(id) && !isAlive(id));
+  return silent.map(({ id, problem }) => {
+    const end = id === dead.at(-1) ? `; ${lostAdvice(machines, dead)}` : '.';
+    return `Every deploy of this stack fails until machine ${id} answers: ${problem}${end}`;
   });
 }
 

@@ -1,5 +1,7 @@
 /** What to tell about a machine of `hosts` that cannot be asked, and about commands on one that can. Pure. */
+import { commandName } from '../../base/commands.mjs';
 import { machineName, sshTarget, type Machine } from '../../cluster/hosts.js';
+import { majority } from '../../cluster/quorum.js';
 import { maximumNodes } from '../../cluster/topology.js';
 import { dockerAt } from '../access/docker-errors.js';
 import { leaderOf, type ClusterView, type NodeView } from '../access/view.js';
@@ -9,15 +11,32 @@ export function dockerFor({ machines }: { readonly machines?: readonly Machine[]
   return dockerAt(machines?.find((machine) => machine.id === id));
 }
 
-/** The line that gives `machine` up, and what follows it. */
-export function lostAdvice({ id, ssh, address }: Machine, machines: readonly Machine[]): string {
-  const isImplied = sshTarget(ssh)?.host === address;
-  const line = `${id}: { ssh: '${ssh}', ${isImplied ? '' : `address: '${address}', `}state: 'lost' }`;
-  const free = Array.from({ length: maximumNodes }, (_, index) => index + 1).find(
-    (one) => !machines.some((machine) => machine.id === one),
-  );
-  const replacement = free === undefined ? '' : `, add a new machine as ${free},`;
-  return `if it is gone for good, write ${line} in hosts${replacement} and deploy`;
+/** How to give up machines `ids`. It ends with what is to be pasted: JSON suits the prop, cdktf.json and the variable. */
+export function lostAdvice(machines: readonly Machine[], ids: readonly number[]): string {
+  const marked = machines.map((one): Machine => (ids.includes(one.id) ? { ...one, state: 'lost' } : one));
+  const hosts = JSON.stringify(Object.fromEntries(marked.map((one) => [one.id, asWritten(one)])));
+  const countIn = (all: readonly Machine[]) => all.filter(({ state }) => state !== 'lost').length;
+  const gone = `if ${ids.length === 1 ? `machine ${ids.join()} is` : `machines ${ids.join(', ')} are`} gone for good`;
+  if (countIn(marked) === 0)
+    return `${gone}, restore a backup with these hosts and new machines under other ids: ${hosts}`;
+  // a command does not run a user's stack, and knows only its last deploy
+  if (countIn(marked) < majority(countIn(machines)))
+    return `${gone}, run this, and then deploy with the same hosts: PGRAFT_HOSTS='${hosts}' ${commandName('recover')}`;
+  const slots = Array.from({ length: maximumNodes }, (_, index) => index + 1);
+  const free = slots.filter((id) => !machines.some((one) => one.id === id)).slice(0, ids.length);
+  const added = free.length === 1 ? 'a new machine' : 'new machines';
+  return `${gone}, deploy with these hosts${free.length === 0 ? '' : ` and ${added} as ${free.join(', ')}`}: ${hosts}`;
+}
+
+/** The shortest form of a machine in `hosts`. */
+function asWritten({ ssh, address, state }: Machine) {
+  const more = { ...(sshTarget(ssh)?.host !== address && { address }), ...(state !== 'active' && { state }) };
+  return Object.keys(more).length === 0 ? ssh : { ssh, ...more };
+}
+
+/** The problem of a machine that is marked lost, while the other servers hear it. */
+export function stillRunning(machine: Machine): string {
+  return `${machineName(machine)} is marked lost, but its server runs; shut the machine down, or mark it leaving instead`;
 }
 
 /** Whether the servers that answer are in touch with server `id`. */
@@ -41,11 +60,8 @@ export function unreachableProblem(view: ClusterView, { id, postgres }: NodeView
   const cause = postgres.accepting ? '' : postgres.problem;
   if (machine === undefined) return `${cause}; give this command the hosts of the last deploy`;
   if (machine.state === 'lost') {
-    return isHeard(view, id)
-      ? `${machineName(machine)} is marked lost, but its server runs; shut the machine down, or mark it leaving instead`
-      : `${cause}; the next deploy removes its server from the cluster`;
+    return isHeard(view, id) ? stillRunning(machine) : `${cause}; the next deploy removes its server from the cluster`;
   }
   if (isHeard(view, id)) return `${cause}. The other servers still hear it, so the machine is not lost`;
-  const silence = since === '' ? '' : `. The other servers have not heard it${since}`;
-  return `${cause}${silence}; ${lostAdvice(machine, machines)}`;
+  return since === '' ? cause : `${cause}. The other servers have not heard it${since}`;
 }

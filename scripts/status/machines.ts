@@ -1,11 +1,10 @@
 /** The machines of `hosts` on the status page: which may fail, and what then. Pure. */
 import { majority } from '../../cluster/quorum.js';
-import { markLostAdvice } from '../operations/machines/mark-lost.js';
 import { findNode, primaryOf, type ClusterView, type MachineView } from '../access/view.js';
 import { failoverSafety } from './failover.js';
 import type { Paint } from './format.js';
 import { problemOf, votersOf } from './health.js';
-import { isHeard } from './machine-advice.js';
+import { isHeard, lostAdvice } from './machine-advice.js';
 
 /** The machines with a server, any one of which could fail now while writes go on. */
 export function machinesThatMayFail(view: ClusterView): number[] {
@@ -26,21 +25,13 @@ export function machinesThatMayFail(view: ClusterView): number[] {
 export function machineLines(view: ClusterView, paint: Paint): string[] {
   const { machines = [] } = view;
   const mayFail = machinesThatMayFail(view);
-  const dead = machines.filter(({ id, state, problem }) => {
-    return state !== 'lost' && problem !== undefined && findNode(view, id) !== undefined && !isHeard(view, id);
-  });
+  const dead = machines
+    .filter(({ id, state, problem }) => state !== 'lost' && problem !== undefined && findNode(view, id) !== undefined)
+    .map(({ id }) => id)
+    .filter((id) => !isHeard(view, id));
   return [
     ...machines.map((machine) => `Machine ${machine.id} : ${machine.ssh}, ${stateOf(machine)}`),
-    ...(dead.length === 0
-      ? []
-      : [
-          paint.notable(
-            `- ${markLostAdvice(
-              machines,
-              dead.map(({ id }) => id),
-            )}`,
-          ),
-        ]),
+    ...(dead.length === 0 ? [] : [paint.notable(`- ${lostAdvice(machines, dead)}`)]),
   ];
 
   function stateOf({ id, address, state, problem }: MachineView): string {

@@ -94,7 +94,7 @@ describe('the review of a cluster with hosts', () => {
 
   it('goes on beside a dead machine, and says that a deploy fails until it is marked', () => {
     const view = withSilentMachine(viewOn(three), 3);
-    const line = /fails until machine 3 answers.*3: \{ ssh: 'root@192\.0\.2\.3', state: 'lost' \}/;
+    const line = /fails until machine 3 answers.*"3":{"ssh":"root@192\.0\.2\.3","state":"lost"}/;
     expect(reviewed(three, view).remarks.join()).toMatch(line);
     const changed = reviewed(three, view, { postgresSettings: { work_mem: '8MB' } });
     expect(changed.outcome).toBe('refused');

@@ -16,11 +16,12 @@ import { clusterDirectory, projectDirectory } from '../../lib/paths.js';
 import { openReport } from '../../lib/report.js';
 import { ownerOfRun } from '../../lib/rolling-update-lock.js';
 import { openDocker } from '../../access/docker.js';
-import { restoreSecrets } from '../../access/recover-secrets.js';
+import { refreshRaftKey, restoreSecrets } from '../../access/recover-secrets.js';
 import { copyTls } from '../../access/server-tls.js';
 import { tryTls } from '../tls/users-certificate.js';
 import { buildCompanionImage, buildImage } from '../deploy/build-image.js';
 import { trialTitle } from '../deploy/deploy-lines.js';
+import { expectLostMayGo } from '../deploy/expect-machines.js';
 import type { Findings } from './findings.js';
 import { holdUnprotected } from '../deploy/protect.js';
 import { closeArchivesToRestore, forgetLostCluster, pendingRestore } from '../backups/pending-restore.js';
@@ -75,6 +76,7 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
   };
   expectNone(await checkMachines(cluster, docker));
   await holdMachinesForRun(cluster, docker);
+  await expectLostMayGo(cluster.prefix, docker);
   // an unfinished first deploy has no data, and stays free to be destroyed
   const { firstDeploy } = readRecord(recordPath(projectDirectory, cluster.prefix));
   if (firstDeploy?.finished !== false) await holdUnprotected(cluster, tools);
@@ -106,6 +108,7 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
   }
   // the hooks that follow need them, and would fail half-way
   await restoreSecrets(docker, cluster.prefix);
+  if (hasNewMachines) await refreshRaftKey(docker, cluster.prefix);
   await copyTls(cluster.prefix, docker);
   expectNone(await tryTls(cluster, tools));
   // last, and never taken from an earlier deploy: the data changes, also during a build

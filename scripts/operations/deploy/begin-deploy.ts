@@ -2,6 +2,7 @@
 import { resolve } from 'node:path';
 import { claimOutputDirectory } from '../../../cluster/state-path.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
+import type { Docker } from '../../access/docker.js';
 import { claimDeploy } from '../../lib/operation.js';
 
 /**
@@ -18,13 +19,23 @@ export async function beginDeploy(settings: ClusterSettings, outdir: string, roo
   // imported lazily: most synth runs are read-only and do not need these modules
   const { openDocker } = await import('../../access/docker.js');
   const docker = openDocker();
-  const { expectAnswering } = await import('./expect-machines.js');
+  const { expectAnswering, expectLostMayGo } = await import('./expect-machines.js');
   await expectAnswering(prefix, docker);
-  if (begun === 'deploy') {
-    const { sweepKilledDeploy } = await import('./sweep-killed.js');
-    await sweepKilledDeploy(settings, docker);
-    return;
-  }
+  if (begun === 'deploy') await expectLostMayGo(prefix, docker);
+  // What another operator's deploy is creating looks like a leftover. The first hook takes the lock again, for as long
+  // as Terraform runs, which can outlive cdktf.
+  const { withMachines } = await import('../machines/lock.js');
+  const prepare = begun === 'deploy' ? prepareDeploy : prepareDestroy;
+  await withMachines(prefix, `cdktf ${begun}`, async () => prepare(settings, docker), docker);
+}
+
+async function prepareDeploy(settings: ClusterSettings, docker: Docker): Promise<void> {
+  const { sweepKilledDeploy } = await import('./sweep-killed.js');
+  await sweepKilledDeploy(settings, docker);
+}
+
+async function prepareDestroy(settings: ClusterSettings, docker: Docker): Promise<void> {
+  const { prefix } = settings;
   const { expectOwnStates, hasTeardown } = await import('../../lib/terraform-state.js');
   await expectOwnStates(prefix);
   const { refuseWhileProtected } = await import('../../lib/protection.js');

@@ -19,6 +19,7 @@ import { findObstacles, findUnmanaged, listObjects } from '../../lib/guards.js';
 import { refuseDuringDeploy, refuseDuringOperation, withOperation } from '../../lib/operation.js';
 import { programDirectory } from '../../lib/paths.js';
 import { nestedReport, type Report } from '../../lib/report.js';
+import { readSecrets, secretsPath } from '../../lib/secrets.js';
 import { $, required } from '../../lib/shell.js';
 import { findTerraform, runStacks } from '../../lib/terraform.js';
 import { containersOf, openDocker, type ClusterObjects, type Docker } from '../../access/docker.js';
@@ -26,6 +27,7 @@ import { dockerOn } from '../../access/engine.js';
 import { askState } from '../../access/node-state.js';
 import { withDeployedLive, withLive, type Live } from '../../access/open.js';
 import { openWatch, readCluster } from '../../access/read.js';
+import { refreshRaftKey } from '../../access/recover-secrets.js';
 import { readStatus } from '../../status/read-status.js';
 import type { ClusterView } from '../../access/view.js';
 import { sendBackupSettings } from '../backups/backup-settings.js';
@@ -35,7 +37,7 @@ import { enforceSettings } from '../settings/enforce-settings.js';
 import { offerSettings, sendSecrets } from '../node-commands.js';
 import { endPause } from '../leader/pause.js';
 import { withMachines } from '../machines/lock.js';
-import { expectAnswering, expectFitMachines } from './expect-machines.js';
+import { expectAnswering, expectFitMachines, expectLostMayGo } from './expect-machines.js';
 import { applyProtection } from './protect.js';
 import { reachVerdict } from './reach-verdict.js';
 import { repairReplicationRole } from '../members/replication-role.js';
@@ -132,6 +134,7 @@ async function bringUpLocked(
   const reading = containersOf(objects).every(({ status }) => status === 'running') ? { objects } : {};
   // a replaced server may need the replication role to rejoin
   await withDeployedLive(settings, async (live) => repairRole(await readCluster(live, reading), live, report));
+  await expectLostMayGo(prefix, docker);
   await confirm?.();
   changeRecord(prefix, { unfinished: true });
   const { status, interruptedBy, cause, log } = await runStacks('deploy', settings, terraform, output);
@@ -221,10 +224,13 @@ async function resendSecrets(settings: ClusterSettings, { docker, secrets }: Liv
     nodes.map(async ({ container }) => ({ container, answer: await askState(docker, container, 5_000) })),
   );
   const unconfigured = answers.filter(({ answer }) => answer.asked && answer.state.configured === 'no');
-  if (unconfigured.length > 0) await copyTls(settings.prefix, docker);
+  if (unconfigured.length === 0) return;
+  await copyTls(settings.prefix, docker);
+  await refreshRaftKey(docker, settings.prefix);
+  const current = readSecrets(secretsPath(settings.prefix)) ?? secrets;
   for (const { container } of unconfigured) {
     await report.step(`${container} gets the secrets again`, async () =>
-      sendSecrets(container, { docker, secrets, nodes }),
+      sendSecrets(container, { docker, secrets: current, nodes }),
     );
   }
 }

@@ -2,10 +2,13 @@
 import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { Docker } from '../../access/docker.js';
+import { withLive } from '../../access/open.js';
+import { readCluster } from '../../access/read.js';
 import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { lostAdvice } from '../../status/machine-advice.js';
 import { checkMachines } from '../machines/preflight.js';
+import { whyLostMustStay } from '../members/remove-member-plan.js';
 
 /** Does nothing without `hosts`. @throws UserError naming each silent machine, and for a deployed one the line to write */
 export async function expectAnswering(prefix: string, { machines, engines }: Docker): Promise<void> {
@@ -14,12 +17,24 @@ export async function expectAnswering(prefix: string, { machines, engines }: Doc
   const answers = await Promise.all(
     engines.map(async (engine) => ({ machine: engine.machine, problem: await engine.whyUnreachable() })),
   );
-  const problems = answers.flatMap(({ machine, problem }) => {
-    if (problem === undefined) return [];
-    const isDeployed = machine !== undefined && machine.id in deployed;
-    return [isDeployed ? `${problem}; ${lostAdvice(machine, machines)}` : problem];
-  });
-  if (problems.length > 0) throw new UserError(`nothing was changed: ${problems.join('\n       ')}`);
+  const silent = answers.filter(({ problem }) => problem !== undefined);
+  if (silent.length === 0) return;
+  const ids = silent.flatMap(({ machine }) => (machine !== undefined && machine.id in deployed ? machine.id : []));
+  const lines = [...silent.map(({ problem }) => problem), ...(ids.length === 0 ? [] : [lostAdvice(machines, ids)])];
+  throw new UserError(`nothing was changed: ${lines.join('\n       ')}`);
+}
+
+/**
+ * Call before Terraform applies anything. It forgets a lost machine's companions and network without waiting for Leave,
+ * so a refusal there would leave them behind.
+ *
+ * @throws UserError when the servers of the machines that are marked lost cannot be removed
+ */
+export async function expectLostMayGo(prefix: string, { machines = [] }: Docker): Promise<void> {
+  if (!machines.some(({ state }) => state === 'lost')) return;
+  const view = await withLive({ prefix }, async (live) => readCluster(live, { askEntryPoint: false }));
+  const problem = view && whyLostMustStay(view);
+  if (problem !== undefined) throw new UserError(`no server was changed: ${problem}`);
 }
 
 /** The checks of the machines themselves. Does nothing without `hosts`. @throws UserError with all that they find */

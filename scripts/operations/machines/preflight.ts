@@ -12,10 +12,10 @@ import { openEngines } from '../../access/engines.js';
 import { addressesOf, readLogin } from '../../access/machine-facts.js';
 import { reachFrom } from '../../access/ssh-reach.js';
 import { listObjects } from '../../lib/guards.js';
+import { lostAdvice } from '../../status/machine-advice.js';
 import { merged, type Findings } from '../checks/findings.js';
 import { findLeftovers } from './leftovers.js';
 import { faultsAmong, faultsOf, isNew, type Examined } from './machine-faults.js';
-import { markLostAdvice } from './mark-lost.js';
 import { findBlockedPorts } from './reachability.js';
 
 const info = z.object({
@@ -44,7 +44,7 @@ export async function checkMachines(cluster: HookCluster, docker: Docker, reach 
   const ids = silent.map(({ machine }) => machine.id);
   const refusals = [
     ...silent.map(({ problem }) => problem),
-    ...(exists && ids.length > 0 ? [markLostAdvice(machines, ids)] : []),
+    ...(exists && ids.length > 0 ? [lostAdvice(machines, ids)] : []),
     ...active.flatMap(faultsOf),
     ...faultsAmong(active),
     ...leftovers,

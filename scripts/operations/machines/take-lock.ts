@@ -10,8 +10,8 @@ import type { Engines } from '../../access/engines.js';
 import { systemClock, type Clock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
 import { ancestors } from '../../lib/processes.mjs';
+import { lostAdvice } from '../../status/machine-advice.js';
 import { examine, lockName, silenceLimit, take, type Holder, type Part, type Place } from './lock-container.js';
-import { markLostAdvice } from './mark-lost.js';
 
 export interface Lock {
   /** Resolves if fewer than a majority of its parts are left before release(). */
@@ -151,7 +151,7 @@ function withoutMajority(
     `nothing was changed: the lock of cluster ${prefix} needs a majority of its machines`,
     ...failures.map(({ problem }) => problem),
     // otherwise no machine is known to have a server that could go on
-    ...(held > 0 ? [markLostAdvice(machines, ids)] : []),
+    ...(held > 0 ? [lostAdvice(machines, ids)] : []),
   ];
   return new UserError(lines.join('\n       '));
 }

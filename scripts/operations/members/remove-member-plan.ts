@@ -3,6 +3,7 @@ import { commandName } from '../../../base/commands.mjs';
 import { fewestLeft, majority } from '../../../cluster/quorum.js';
 import { whyNoPrimary } from '../../status/failover.js';
 import { problemOf, votersOf } from '../../status/health.js';
+import { isHeard, stillRunning, unaskedLeader } from '../../status/machine-advice.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type NodeView } from '../../access/view.js';
 
 /**
@@ -37,6 +38,17 @@ export function whyLostForGood(voters: readonly number[], lost: readonly number[
       ? 'restore a backup with restoreFrom'
       : `run ${commandName('recover')} first, with the same hosts, and then deploy`;
   return `${gone.length} of ${voters.length} voters are on machines that are marked lost (${gone.join(', ')}), so no majority is left to remove them; ${fix}`;
+}
+
+/** Why the servers of the machines that are marked lost cannot be removed; undefined if they can, or that is not known. */
+export function whyLostMustStay(view: ClusterView): string | undefined {
+  if (view.members.length === 0) return undefined;
+  const lost = (view.machines ?? []).filter(({ state }) => state === 'lost');
+  const ids = lost.map(({ id }) => id);
+  const hopeless = whyLostForGood(votersOf(view), ids);
+  // a leader is removed only after a switchover, which has to ask it
+  const alive = lost.find(({ id }) => (hopeless === undefined ? unaskedLeader(view)?.id === id : isHeard(view, id)));
+  return alive === undefined ? hopeless : stillRunning(alive);
 }
 
 /** Why server `id` cannot be removed yet; undefined when a majority of the remaining voters is healthy. */

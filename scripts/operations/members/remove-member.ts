@@ -27,7 +27,10 @@ export async function removeMember(input: InputOf<'leave'>, tools: DepartureTool
   const { live, report, cluster, lock, pause } = tools;
   const { node: id, container } = input;
   const view = await readCluster(live);
-  const member = input.present === 'yes' && isMember(view, id, live.secrets?.formed);
+  // after the loss of all machines, the new servers begin another group from a backup
+  const isOfFormerGroup =
+    isGivenUp(cluster.machines, id) && live.secrets?.formed === false && view?.members.length === 0;
+  const member = input.present === 'yes' && !isOfFormerGroup && isMember(view, id, live.secrets?.formed);
   const done = whyLeavingIsDone(input, { member });
   if (done !== undefined) {
     report.note(`nothing to do: ${done}`);

@@ -3,8 +3,8 @@ import { commandName } from '../../../base/commands.mjs';
 import { majority } from '../../../cluster/quorum.js';
 import { dockerAt } from '../../access/docker-errors.js';
 import type { MachineView } from '../../access/view.js';
-import { markLostAdvice } from '../machines/mark-lost.js';
 import { hasLostState } from '../../status/health.js';
+import { lostAdvice } from '../../status/machine-advice.js';
 import type { NodeState } from '../../access/node-state.js';
 
 /** How far a server's data goes, as `pgraft-node position` says (safety.md R1). */
@@ -48,6 +48,8 @@ export interface Survey {
   readonly servers: readonly Surveyed[];
   /** @default - the cluster runs on the local engine */
   readonly machines?: readonly MachineView[];
+  /** The container of a leader that is followed, and whose machine cannot be asked. @default - there is none */
+  readonly followed?: string | undefined;
 }
 
 export type RecoverPlan =
@@ -130,7 +132,13 @@ function planAdding(survey: Survey, { id, writable }: Leader, given: Surveyed | 
 const isWaiting = ({ found }: Surveyed) => found !== undefined && hasLostState(found.state);
 
 /** The error, with its fix, when a server that we could not inspect may have the newest data. */
-function obstacleOf({ servers, machines = [] }: Survey): string | undefined {
+function obstacleOf({ servers, machines = [], followed }: Survey): string | undefined {
+  if (followed !== undefined) {
+    return (
+      `${followed} cannot be asked from here, but other servers follow it, so it may accept writes; nothing was changed. ` +
+      'Repair the way to its machine, or shut that down'
+    );
+  }
   const unseen = unseenObstacle(servers, machines);
   if (unseen !== undefined) return unseen;
   const dockerFor = ({ id }: Surveyed) => dockerAt(machines.find((machine) => machine.id === id));
@@ -165,7 +173,7 @@ function unseenObstacle(servers: readonly Surveyed[], machines: readonly Machine
     const lines = [
       'nothing was changed: a machine that does not answer may still serve clients, or have the newest data',
       ...silent.flatMap(({ problem }) => problem ?? []),
-      markLostAdvice(
+      lostAdvice(
         machines,
         silent.map(({ id }) => id),
       ),
@@ -176,7 +184,7 @@ function unseenObstacle(servers: readonly Surveyed[], machines: readonly Machine
     ({ id, status }) => status === 'unreachable' && !machines.some((one) => one.id === id),
   );
   if (unknown.length === 0) return undefined;
-  return `hosts has no machine for the member ${list(unknown)}; add its line again, with state: 'lost' if it is gone for good`;
+  return `hosts has no machine for the member ${list(unknown)}; add its line again, with the state lost if it is gone for good`;
 }
 
 /** The running voters that have both their data and their Raft state. */

@@ -6,6 +6,7 @@ import { UserError } from '../../lib/errors.js';
 import { answeringObjects, type Docker } from '../../access/docker.js';
 import { dockerOn } from '../../access/engine.js';
 import { votersOf } from '../../status/health.js';
+import { unaskedLeader } from '../../status/machine-advice.js';
 import { askState } from '../../access/node-state.js';
 import type { Live } from '../../access/open.js';
 import { openWatch } from '../../access/read.js';
@@ -47,7 +48,7 @@ export async function survey(live: Live, first: ClusterView): Promise<Survey> {
     leader: serving ?? leaderIn(view),
     waited: limit > 0,
     servers,
-    ...(first.machines && { machines: first.machines }),
+    ...(first.machines && { machines: first.machines, followed: unaskedLeader(view)?.container }),
   };
 }
 

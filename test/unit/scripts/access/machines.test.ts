@@ -8,7 +8,7 @@ import { isListenedOn, readListeners } from '../../../../scripts/access/machine-
 import { readCluster } from '../../../../scripts/access/read.js';
 import { recoverFromServers, SecretsUnansweredError } from '../../../../scripts/access/recover-secrets.js';
 import { reachOf } from '../../../../scripts/access/ssh-command.js';
-import { dockerOver, listenerLine, machinesIn, prefix, threeMachines, type Answer } from '../fake-hosts.js';
+import { dockerOver, listenerLine, machinesIn, prefix, threeMachines, type Answer } from '../fake-machines.js';
 
 function inspected({ id, address }: Machine) {
   const Labels = {
@@ -37,7 +37,7 @@ const servingExcept =
 
 describe('the engines of hosts', () => {
   const asked: number[] = [];
-  const docker = dockerOver(machinesIn('lost', 'leaving', 'active', 'active'), ({ id }) => {
+  const docker = dockerOver(machinesIn({ 1: 'lost', 2: 'leaving', 3: 'active', 4: 'active' }), ({ id }) => {
     asked.push(id);
     return id === 2 ? { exitCode: 1, stderr: 'Error: No such image: image:1' } : '';
   });

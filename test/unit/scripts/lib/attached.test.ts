@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { refuseWhileAttached } from '../../../../scripts/lib/attached.js';
+import { dockerOver, threeMachines } from '../fake-machines.js';
 import { dockerAnswering } from '../fakes.js';
 import type { Docker } from '../../../../scripts/access/docker.js';
 
@@ -28,5 +29,14 @@ describe('before a cluster is destroyed', () => {
     const refused = refuseWhileAttached('two', dockerWith(users));
     await expect(refused).rejects.toThrow(/^nothing was removed: /);
     await expect(refused).rejects.toThrow(command);
+  });
+
+  it('that command names the machine that the container is on', async () => {
+    const docker = dockerOver(threeMachines, ({ id }, command) =>
+      id === 2 && command.includes('network=') ? 'shop\t' : '',
+    );
+    await expect(refuseWhileAttached('two', docker)).rejects.toThrow(
+      'docker -H ssh://root@192.0.2.2 network disconnect two-network shop',
+    );
   });
 });

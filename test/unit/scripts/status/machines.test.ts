@@ -1,9 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { hostsOf } from '../../../../cluster/hosts.js';
+import { parseSettings } from '../../../../cluster/settings/sources.js';
 import { problemOf, problemsOf } from '../../../../scripts/status/health.js';
 import { lostAdvice } from '../../../../scripts/status/machine-advice.js';
 import { machinesThatMayFail } from '../../../../scripts/status/machines.js';
 import { statusJson, statusPage } from '../../../../scripts/status/status-page.js';
-import { three, viewOn, withSilentMachine } from '../fake-machines.js';
+import { machinesIn, three, threeMachines, viewOn, withSilentMachine } from '../fake-machines.js';
 import { healthyView, withNode } from '../fakes.js';
 
 describe('the status of machines', () => {
@@ -32,23 +34,32 @@ describe('the status of machines', () => {
 
   it('prints the line to write for a dead machine, and never calls its container missing', () => {
     const page = statusPage(withSilentMachine(viewOn(three), 3));
-    expect(page).toContain(
-      "write 3: { ssh: 'root@192.0.2.3', state: 'lost' } in hosts, add a new machine as 4, and deploy",
-    );
+    expect(page.split('\n').filter((line) => line.includes('lost'))).toEqual([
+      '- if machine 3 is gone for good, deploy with these hosts and a new machine as 4: ' +
+        '{"1":"root@192.0.2.1","2":"root@192.0.2.2","3":{"ssh":"root@192.0.2.3","state":"lost"}}',
+    ]);
     expect(page).toContain('pgraft-replica1 at 192.0.2.2, must not fail: writes would stop');
     expect(page).toContain('have not heard it since 03:03:06 UTC');
     expect(page).not.toMatch(/missing|not running/);
   });
 
-  it('keeps an address in that line which SSH does not imply', () => {
-    const machine = { id: 2, ssh: 'db2', address: '192.0.2.2', state: 'active' } as const;
-    expect(lostAdvice(machine, [machine])).toContain("2: { ssh: 'db2', address: '192.0.2.2', state: 'lost' }");
+  it('prints hosts that are accepted as they are, with an address that SSH does not imply', () => {
+    const named = { id: 4, ssh: 'db4:2222', address: '192.0.2.4', state: 'leaving' } as const;
+    const [hosts] = /{.*$/.exec(lostAdvice([...threeMachines, named], [3])) ?? [];
+    const marked = hostsOf([...machinesIn({ ...three, 3: 'lost' }), named]);
+    expect(parseSettings({ environment: { PGRAFT_HOSTS: hosts } }).hosts).toEqual(marked);
+    expect(parseSettings({ context: { hosts: JSON.parse(hosts ?? '') } }).hosts).toEqual(marked);
+  });
+
+  it('advises recover when no majority is left, and a restore when nothing is', () => {
+    expect(lostAdvice(threeMachines, [1, 2])).toMatch(/: PGRAFT_HOSTS='{[^']+}' npm run recover$/);
+    expect(lostAdvice(threeMachines, [1, 2, 3])).toContain('restore a backup');
   });
 
   it('does not advise giving up a machine that only the operator cannot reach', () => {
     const page = statusPage(withSilentMachine(viewOn(three), 3, { isHeard: true }));
     expect(page).toContain('The other servers still hear it');
-    expect(page).not.toContain("state: 'lost'");
+    expect(page).not.toContain('gone for good');
   });
 
   it('does not deny that there is a leader whose machine cannot be asked', () => {

@@ -5,7 +5,7 @@ import { isFree } from '../../../../../scripts/lib/guards.js';
 import { buildImage } from '../../../../../scripts/operations/deploy/build-image.js';
 import { tryPorts } from '../../../../../scripts/operations/machines/try-ports.js';
 import { releasePorts, takePorts } from '../../../../support/ports.js';
-import { clusterOn, machinesIn, threeMachines } from '../../fake-hosts.js';
+import { clusterOn, machinesIn, threeMachines } from '../../fake-machines.js';
 import { silentReport } from '../../fakes.js';
 import { ScriptedMachines } from './scripted-machines.js';
 
@@ -27,7 +27,7 @@ describe('the image on the machines', () => {
   });
 
   it('comes from a machine that has it, even a leaving one, before the local engine', async () => {
-    const machines = new ScriptedMachines(machinesIn('leaving', 'leaving', 'active')).put('image', [0, 2]);
+    const machines = new ScriptedMachines(machinesIn({ 1: 'leaving', 2: 'leaving', 3: 'active' })).put('image', [0, 2]);
     await provide(machines);
     expect([machines.ran('build'), machines.ran('save'), machines.ran('load')]).toEqual([[], [2], [3]]);
   });

@@ -7,7 +7,7 @@ import { holderHere, type Holder } from '../../../../../scripts/operations/machi
 import { withMachines } from '../../../../../scripts/operations/machines/lock.js';
 import { hasFreeParts, takeLock } from '../../../../../scripts/operations/machines/take-lock.js';
 import { eventually } from '../../../../support/eventually.js';
-import { machinesIn, prefix, threeMachines } from '../../fake-hosts.js';
+import { machinesIn, prefix, threeMachines } from '../../fake-machines.js';
 import { ScriptedMachines } from './scripted-machines.js';
 
 const me = holderHere('switchover', ownerOf(process.pid));
@@ -56,13 +56,13 @@ describe('the lock on the machines', () => {
     expect(machines.locked()).toEqual([2, 3]);
     await lock.release();
     await expect(taken(machines.put(fault, [2]))).rejects.toThrow(
-      /needs a majority[^]*machine 1[^]*machine 2[^]*state: 'lost'/,
+      /needs a majority[^]*machine 1[^]*machine 2[^]*"state":"lost"/,
     );
     expect(machines.locked()).toEqual([]);
   });
 
   it('does not count machines that are marked lost', async () => {
-    const machines = deployed(machinesIn('lost', 'lost', 'active'));
+    const machines = deployed(machinesIn({ 1: 'lost', 2: 'lost', 3: 'active' }));
     await taken(machines);
     expect(machines.locked()).toEqual([3]);
   });

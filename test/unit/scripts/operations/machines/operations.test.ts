@@ -9,10 +9,10 @@ import { planSwitchover } from '../../../../../scripts/operations/leader/switcho
 import { saveVerification } from '../../../../../scripts/verify/record.js';
 import { repairLines } from '../../../../../scripts/verify/repair.js';
 import type { Verification } from '../../../../../scripts/verify/result.js';
-import { clusterOn, dockerOver, machinesIn, prefix, threeMachines } from '../../fake-hosts.js';
+import { clusterOn, dockerOver, machinesIn, prefix, threeMachines } from '../../fake-machines.js';
 import { healthyView, silentReport, withNode } from '../../fakes.js';
 
-const replaced = machinesIn('lost', 'active', 'active', 'active');
+const replaced = machinesIn({ 1: 'lost', 2: 'active', 3: 'active', 4: 'active' });
 const withoutFirst = dockerOver(threeMachines, ({ id }) => (id === 1 ? undefined : ''));
 
 function recorded() {

@@ -6,7 +6,7 @@ import { findShortages } from '../../../../../scripts/lib/capacity.js';
 import { findPortObstacles, type NamedObject } from '../../../../../scripts/lib/guards.js';
 import { leftoversOf, type Known } from '../../../../../scripts/operations/machines/leftovers.js';
 import { checkMachines } from '../../../../../scripts/operations/machines/preflight.js';
-import { clusterOn, dockerOver, listenerLine, prefix, threeMachines, type Answer } from '../../fake-hosts.js';
+import { clusterOn, dockerOver, listenerLine, prefix, threeMachines, type Answer } from '../../fake-machines.js';
 
 const cluster = clusterOn(threeMachines);
 const info = (id: number, changes: object = {}) =>
@@ -100,7 +100,7 @@ describe('the check of the machines', () => {
 
   it('says how to give up a dead machine of a cluster that exists', async () => {
     const [, advice] = await refusals({ 1: withServer('primary'), 2: 'dead' });
-    expect(advice).toContain('"2":{"ssh":"root@192.0.2.2","address":"192.0.2.2","state":"lost"}');
+    expect(advice).toContain('"2":{"ssh":"root@192.0.2.2","state":"lost"}');
   });
 
   it('names a blocked port with both ends', async () => {

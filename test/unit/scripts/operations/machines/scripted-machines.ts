@@ -8,7 +8,7 @@ import { openDocker, type Docker } from '../../../../../scripts/access/docker.js
 import { enginesFor } from '../../../../../scripts/access/engines.js';
 import { localTransport, type Transport } from '../../../../../scripts/access/transport.js';
 import { $ } from '../../../../../scripts/lib/shell.js';
-import { prefix } from '../../fake-hosts.js';
+import { prefix } from '../../fake-machines.js';
 
 export const scriptedDocker = join(import.meta.dirname, 'docker');
 

@@ -7,6 +7,7 @@ import { addMember } from '../../../../../scripts/operations/members/add-member.
 import { bootstrap } from '../../../../../scripts/operations/members/bootstrap.js';
 import type { DepartureTools } from '../../../../../scripts/operations/members/departure-tools.js';
 import { isMember } from '../../../../../scripts/operations/members/departure.js';
+import { whyLostMustStay } from '../../../../../scripts/operations/members/remove-member-plan.js';
 import { removeMember } from '../../../../../scripts/operations/members/remove-member.js';
 import { prepareReplacement } from '../../../../../scripts/operations/members/roll.js';
 import { sendSecrets } from '../../../../../scripts/operations/node-commands.js';
@@ -14,7 +15,7 @@ import { readExistingCluster } from '../../../../../scripts/access/read.js';
 import { fakeCluster } from '../../fake-cluster.js';
 import { FakeGroup, fakeLock, fakePause } from '../../fake-group.js';
 import { declaredOn, machinesIn, three, viewOn, withSilentMachine, type States } from '../../fake-machines.js';
-import { fakeClock, silentReport } from '../../fakes.js';
+import { failed, fakeClock, silentReport } from '../../fakes.js';
 
 /** The servers of lost machines are down, and their engines are not asked. */
 function toolsOn(
@@ -106,6 +107,35 @@ describe('a lost machine', () => {
       /marked lost \(2, 3\).*recover first/,
     );
     expect(group.done).toEqual([]);
+  });
+
+  it('is refused before a deploy if its server leads, or is part of a majority that is marked lost', () => {
+    const seen = (states: States, isHeard: boolean) =>
+      whyLostMustStay(
+        [1, 2, 3]
+          .filter((id) => states[id] === 'lost')
+          .reduce((view, id) => withSilentMachine(view, id, { isHeard }), viewOn(states)),
+      );
+    const most: States = { 1: 'active', 2: 'lost', 3: 'lost' };
+    expect(seen({ ...three, 1: 'lost' }, true)).toContain(
+      'machine 1 (root@192.0.2.1) is marked lost, but its server runs',
+    );
+    expect(seen(most, true)).toContain('machine 2 (root@192.0.2.2) is marked lost, but its server runs');
+    expect(seen(most, false)).toContain('recover first');
+    for (const isHeard of [true, false]) expect(seen(replaced, isHeard)).toBeUndefined();
+  });
+
+  it('is no member of the group that a restore begins on other machines, whose servers do not answer yet', async () => {
+    const group = new FakeGroup(1);
+    const tools = toolsOn(group, { 1: 'active', 2: 'lost' });
+    const silent = async () => Promise.resolve(failed('not yet'));
+    const live = {
+      ...tools.live,
+      sql: undefined,
+      secrets: generateSecrets(),
+      docker: { ...tools.live.docker, exec: silent },
+    };
+    await expect(removeMember({ hook: 'leave', ...slot(2) }, { ...tools, live })).resolves.toBeUndefined();
   });
 
   it('has no container to roll', async () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { rebuildState, type Present } from '../../../../../scripts/operations/recovery/rebuilt-state.js';
 import { mismatchWithHosts } from '../../../../../scripts/operations/recovery/adopt.js';
-import { threeMachines } from '../../fake-hosts.js';
+import { threeMachines } from '../../fake-machines.js';
 import { container } from '../../fakes.js';
 
 const docker = 'registry.terraform.io/kreuzwerker/docker';

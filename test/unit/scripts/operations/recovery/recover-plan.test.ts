@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import type { HostState } from '../../../../../cluster/hosts.js';
 import {
   describeSurvey,
   planRecovery,
@@ -9,7 +8,7 @@ import {
 } from '../../../../../scripts/operations/recovery/recover-plan.js';
 import { readPosition } from '../../../../../scripts/operations/recovery/survey.js';
 import type { NodeState } from '../../../../../scripts/access/node-state.js';
-import { machinesIn } from '../../fake-hosts.js';
+import { machinesIn, type States } from '../../fake-machines.js';
 import { container, state } from '../../fakes.js';
 
 const member: Partial<NodeState> = { data: 'present', raft: 'present', formation: 'consumed', configured: 'yes' };
@@ -64,16 +63,26 @@ describe('planRecovery', () => {
 
   it('takes machines that do not answer for lost only once they are marked so', () => {
     const servers = [server(1, member), server(2, 'unreachable'), server(3, 'unreachable')];
-    const seen = (...states: HostState[]) => ({
-      machines: machinesIn(...states).map((one) => (one.id === 1 ? one : { ...one, problem: `${one.ssh} is silent` })),
+    const seen = (others: States) => ({
+      machines: machinesIn({ 1: 'active', ...others }).map((one) =>
+        one.id === 1 ? one : { ...one, problem: `${one.ssh} is silent` },
+      ),
     });
-    expect(reason(plan(servers, 1, seen('active', 'lost', 'active')))).toMatch(
-      /may still serve clients[^]*root@192.0.2.3 is silent[^]*if machine 3 is gone for good, write state: 'lost'/,
+    expect(reason(plan(servers, 1, seen({ 2: 'lost', 3: 'active' })))).toMatch(
+      /may still serve clients[^]*root@192.0.2.3 is silent[^]*if machine 3 is gone for good.*"lost"}}' npm run recover$/,
     );
-    expect(reason(plan(servers, 1, seen('active', 'lost')))).toContain(
+    expect(reason(plan(servers, 1, seen({ 2: 'lost' })))).toContain(
       'hosts has no machine for the member pgraft-replica2',
     );
-    expect(plan(servers, 1, seen('active', 'lost', 'lost'))).toMatchObject({ kind: 'recover', others: [] });
+    expect(plan(servers, 1, seen({ 2: 'lost', 3: 'lost' }))).toMatchObject({ kind: 'recover', others: [] });
+  });
+
+  it('begins no second group beside a leader that is marked lost and still followed', () => {
+    const servers = [server(1, member), server(2, 'unreachable'), server(3, 'unreachable')];
+    const seen = { machines: machinesIn({ 1: 'active', 2: 'lost', 3: 'lost' }), followed: 'pgraft-replica1' };
+    expect(reason(plan(servers, 1, seen))).toMatch(
+      /^pgraft-replica1 cannot be asked.*may accept writes; nothing was changed/,
+    );
   });
 
   it('R1: compares by the term of the promotion first, then by LSN as a number', () => {
