@@ -55,6 +55,7 @@ it('moves from one machine to three as the guide says, with every row and the sa
   const ask = async (text: string) => psql((command) => rig.host(1).inNetwork(command), oldUrl, text);
   const fill = `create table orders as select id, md5(id::text) from generate_series(1, ${rows}) as id`;
   expect(await ask(fill)).toMatchObject({ status: 0 });
+  await old.must('backup');
   await prepareMachines();
   await operator.type(blockOf('Before the outage').replace('../old', `'${old.project.directory}'`));
   const review = await operator.npm('plan');
@@ -100,12 +101,26 @@ it('is recovered on the last machine after two have died', async () => {
   const url = await operator.must('url');
   await Promise.all([first.powerOff(), second.powerOff()]);
   const refused = await operator.npm('recover', 'replica2');
-  expect(refused.output).toContain('lost');
-  expect(refused.status).toBe(1);
+  expect(refused.status, refused.output).toBe(1);
 
-  const lost = ({ ssh }: TestHost) => ({ ssh, state: 'lost' });
-  operator.configure({ backup, hosts: { 1: lost(first), 2: lost(second), 3: last.ssh } });
-  await operator.must('recover', 'replica2');
+  const [command = refused.output, marked = ''] = /PGRAFT_HOSTS='(.*)' npm run recover$/m.exec(refused.output) ?? [];
+  await operator.type(`${command} -- replica2`);
   await eventuallyAsk(outside, url, 'insert into orders values (0)');
   expect(await eventuallyAsk(outside, url, count)).toBe(String(rows + 3));
+
+  operator.configure({ backup, hosts: JSON.parse(marked) });
+  await operator.deploy();
+  expect(await operator.must('status')).toMatch(new RegExp(`${last.ssh}, .* must not fail[^]*Cluster is healthy`));
+});
+
+it('comes back on a new machine after that one has died too, in the same checkout and state', async () => {
+  const [, , last] = hosts as readonly [TestHost, TestHost, TestHost];
+  const { authority } = operator;
+  await operator.must('backup');
+  await last.powerOff();
+  const { ssh } = await rig.addHost();
+  operator.configure({ backup, hosts: { 3: { ssh: last.ssh, state: 'lost' }, 4: ssh } });
+  await operator.type(blockIn('guide/disaster-recovery.md', 'Standalone'));
+  expect(await eventuallyAsk(outside, await operator.must('url'), count)).toBe(String(rows + 3));
+  expect(operator.authority).toBe(authority);
 });

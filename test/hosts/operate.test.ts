@@ -1,9 +1,10 @@
 /** The life of one cluster with everything turned on, under writes. The tests follow each other. */
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { companionContext, companionTag } from '../../cluster/image-tag.js';
+import { statePath } from '../../cluster/state-path.js';
 import { projectDirectory } from '../../scripts/lib/paths.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
@@ -47,6 +48,12 @@ async function expectHealthy(): Promise<void> {
     120_000,
   );
   expect(await application.damageOn(members)).toEqual([]);
+}
+
+async function expectEmpty(host: TestHost): Promise<void> {
+  // the lock ends a moment after Terraform
+  const left = async () => objectsOn([host]);
+  await eventually('an empty machine', left, (names) => names.length === 0, 30_000);
 }
 
 async function expectPoolersAtPrimary(hosts: readonly TestHost[]): Promise<void> {
@@ -131,9 +138,11 @@ describe('on three machines, from a computer without Docker', () => {
 
   it('a restore makes a second cluster on the same machines, whose destroy leaves the first', async () => {
     const [copy, before] = [`${operator.prefix}-copy`, await containersOn(members)];
+    const env = { PGRAFT_PROTECT_DATA: 'false' };
     const onCopy = async (...args: string[]) =>
-      operator.run(['node', 'scripts/run.mjs', ...args], { env: { PGRAFT_PREFIX: copy } });
-    await operator.must('restore', '--to', 'latest', '--as', copy);
+      operator.run(['node', 'scripts/run.mjs', ...args], { env: { ...env, PGRAFT_PREFIX: copy } });
+    const made = await operator.run(['node', 'scripts/run.mjs', 'restore', '--to', 'latest', '--as', copy], { env });
+    expect(made.status, made.output).toBe(0);
     const restored = await onCopy('psql', '--', '-At', '-d', 'app', '-c', 'select count(*) > 0 from writes');
     expect(restored).toMatchObject({ status: 0, stdout: 't\n' });
     expect(await onCopy('destroy', '--yes')).toMatchObject({ status: 0 });
@@ -155,7 +164,8 @@ describe('on three machines, from a computer without Docker', () => {
     expect(operator.authority).toBe(before.authority);
     await expectPoolersAtPrimary(members);
     expect(failures).toEqual(before.failures);
-    await operator.must('rotate-key');
+    // the first operator is not told, and later gives a new machine its key
+    await colleague.must('rotate-key');
     await expectHealthy();
   });
 
@@ -165,9 +175,14 @@ describe('on three machines, from a computer without Docker', () => {
     const maintenance = operator.npm('maintain', 'replica1', '--', ...work);
     try {
       await eventually('the maintenance', () => existsSync(begun), Boolean, 120_000);
-      const { status, output } = await colleague.npm('switchover');
-      expect(output).toMatch(new RegExp(`maintain.* is under way.* on ${hostname()}`));
-      expect(status).toBe(1);
+      for (const { status, output } of [
+        await colleague.npm('switchover'),
+        await colleague.npm('adopt'),
+        await colleague.tryDeploy(),
+      ]) {
+        expect(output).toMatch(new RegExp(`maintain.* is under way.* on ${hostname()}`));
+        expect(status).toBe(1);
+      }
     } finally {
       writeFileSync(done, '');
       await maintenance;
@@ -181,8 +196,9 @@ describe('on three machines, from a computer without Docker', () => {
   it('a deploy replaces the servers one by one, and keeps the second operator out', async () => {
     change({ postgresSettings: { shared_buffers: '48MB' } });
     const deploy = operator.deploy();
-    const locks = async () => rig.host(1).docker('ps', '--quiet', '--filter', `name=${operator.prefix}-lock`);
-    const refused = eventually('the lock', locks, Boolean, 240_000).then(async () => colleague.npm('switchover'));
+    const locks = async () => rig.host(1).docker('ps', '--format', '{{.Label "pgraft.lock"}}');
+    const isOfTerraform = (holders: string) => holders.includes('"a deploy"');
+    const refused = eventually('the lock', locks, isOfTerraform, 240_000).then(async () => colleague.npm('switchover'));
     const [{ status, output }] = await Promise.all([refused, deploy]);
     expect(output).toMatch(/deploy.* is under way/);
     expect(status).toBe(1);
@@ -190,11 +206,29 @@ describe('on three machines, from a computer without Docker', () => {
     for (const host of members)
       expect(await application.server(host).query('show shared_buffers')).toEqual([{ shared_buffers: '48MB' }]);
   });
+
+  it('two machines that are marked lost while they run are neither recovered from nor forgotten', async () => {
+    const primary = await application.primary();
+    const last = members.find((host) => host !== primary) ?? primary;
+    const hosts = members.map((host) => [host.id, { ssh: host.ssh, ...(host !== last && { state: 'lost' }) }]);
+    const state = () => readFileSync(statePath(operator.project.directory, operator.prefix), 'utf8');
+    const before = state();
+    operator.configure({ ...settings, hosts: Object.fromEntries(hosts) });
+    const [recovery, deploy] = [await operator.npm('recover', String(last.id)), await operator.tryDeploy()];
+    operator.configure(settings);
+    expect(recovery.output).toContain('other servers follow it');
+    expect(deploy.output).toContain('is marked lost, but its server runs');
+    expect([recovery.status, deploy.status]).toEqual([1, 1]);
+    expect(state()).toBe(before);
+    expect(await application.primary()).toBe(primary);
+  });
 });
 
 describe('when the first machine dies with the primary', () => {
   let dead: TestHost;
   let alive: readonly TestHost[];
+  /** The setting `hosts` as the status prints it. */
+  let advised: object;
 
   beforeAll(async () => {
     [dead, alive] = [rig.host(1), members.slice(1)];
@@ -211,7 +245,8 @@ describe('when the first machine dies with the primary', () => {
     const { status, stdout, output } = await operator.npm('status');
     expect(status, output).toBe(1);
     expect(stdout).toContain(`${dead.ssh}, does not answer`);
-    expect(stdout).toContain("state: 'lost'");
+    advised = JSON.parse(/a new machine as 4: (.*)$/m.exec(stdout)?.[1] ?? stdout) as object;
+    expect(advised).toEqual({ ...hostsSetting(members), 1: { ssh: dead.ssh, state: 'lost' } });
   });
 
   it('backups and the review go on', async () => {
@@ -222,6 +257,16 @@ describe('when the first machine dies with the primary', () => {
     expect(stdout).toContain(dead.ssh);
   });
 
+  it('logs and verify go on and say what they lack, and recover finds nothing to do', async () => {
+    const logs = await operator.npm('logs', '--tail', '5');
+    expect(logs.stderr).toMatch(/the log of primary is missing: machine 1 .* does not answer/);
+    for (const name of ['replica1 |', 'replica2 |']) expect(logs.stdout).toContain(name);
+    const [verify, recovery] = await Promise.all([operator.npm('verify'), operator.npm('recover', 'replica1')]);
+    expect(verify.output).toContain(dead.ssh);
+    expect(recovery.output).toContain('accepts writes: the cluster repairs lost servers by itself');
+    expect([logs.status, verify.status, recovery.status]).toEqual([0, 3, 1]);
+  });
+
   it('a switchover goes on, although the other two servers need each other', async () => {
     const before = await application.primary();
     expect(await operator.must('switchover')).toContain('is its standby again');
@@ -229,11 +274,24 @@ describe('when the first machine dies with the primary', () => {
     expect(await application.damageOn(alive)).toEqual([]);
   });
 
+  it('a new machine whose firewall rejects a port is named with both ends, and gets nothing but the image', async () => {
+    const [from, to] = [rig.host(2), rig.host(4)];
+    const rule = ['INPUT', '--source', from.address, '-p', 'tcp', '--dport', String(ports.raftPort), '-j', 'REJECT'];
+    await to.run(['iptables', '-A', ...rule]);
+    change({ hosts: { ...advised, 4: to.ssh } });
+    const { status, output } = await operator.tryDeploy();
+    await to.run(['iptables', '-D', ...rule]);
+    expect(output).toContain(
+      `machine 2 (${from.ssh}) does not reach machine 4 (${to.ssh}) at ${to.address}, port ${ports.raftPort}`,
+    );
+    expect(status).toBe(1);
+    await expectEmpty(to);
+  });
+
   it('one plain deploy replaces it by a fourth, and touches no other server', async () => {
     const servers = async () => (await containersOn(alive)).filter((line) => /-replica\d /.test(line));
     const before = await servers();
     expect(before).toHaveLength(2);
-    change({ hosts: { ...hostsSetting(rig.hosts), 1: { ssh: dead.ssh, state: 'lost' } } });
     await operator.deploy();
     members = [...alive, rig.host(4)];
     await expectHealthy();
@@ -282,9 +340,7 @@ describe('in the end', () => {
     change({ hosts: { ...others(), 4: { ssh: leaving.ssh, state: 'leaving' } } });
     await operator.deploy();
     members = members.filter((host) => host !== leaving);
-    // the lock ends a moment after Terraform
-    const left = async () => objectsOn([leaving]);
-    await eventually('an empty machine', left, (names) => names.length === 0, 30_000);
+    await expectEmpty(leaving);
     await expectHealthy();
   });
 
@@ -299,7 +355,7 @@ describe('in the end', () => {
 
   it('the second operator adopts the cluster, and destroys it', async () => {
     const before = await containersOn(members);
-    await colleague.must('adopt');
+    expect(await colleague.must('adopt')).toContain('No change');
     expect(await containersOn(members)).toEqual(before);
     expect(await application.damageOn(members)).toEqual([]);
     await application.load.end();

@@ -59,9 +59,14 @@ export class Operator {
     return succeeded(await this.npm(script, ...args)).stdout.trim();
   }
 
-  /** One plain `cdktf deploy`. @returns its output @throws Error with that when it fails */
+  /** One plain `cdktf deploy`. */
+  async tryDeploy(): Promise<Ended> {
+    return this.run(['node_modules/.bin/cdktf', 'deploy', '*', '--auto-approve']);
+  }
+
+  /** The same. @returns its output @throws Error with that when it fails */
   async deploy(): Promise<string> {
-    return succeeded(await this.run(['node_modules/.bin/cdktf', 'deploy', '*', '--auto-approve'])).output;
+    return succeeded(await this.tryDeploy()).output;
   }
 
   /** Commands of the manual, with the test's prefix. @throws Error with their output when one fails */

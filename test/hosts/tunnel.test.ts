@@ -15,7 +15,7 @@ import { reachFrom } from '../../scripts/access/ssh-reach.js';
 import { sshTransport } from '../../scripts/access/ssh-transport.js';
 import { Tunnel } from '../../scripts/access/ssh-tunnel.js';
 import { eventually } from '../support/eventually.js';
-import { prefix } from '../unit/scripts/fake-hosts.js';
+import { prefix } from '../unit/scripts/fake-machines.js';
 import { ScriptedMachines, scriptedDocker } from '../unit/scripts/operations/machines/scripted-machines.js';
 import { LoopbackMachine, mockVersion } from './tunnel/loopback-machine.js';
 
