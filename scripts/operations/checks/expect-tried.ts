@@ -21,7 +21,7 @@ import { copyTls } from '../../access/server-tls.js';
 import { tryTls } from '../tls/users-certificate.js';
 import { buildCompanionImage, buildImage } from '../deploy/build-image.js';
 import { trialTitle } from '../deploy/deploy-lines.js';
-import { expectLostMayGo } from '../deploy/expect-machines.js';
+import { expectMarkedMayGo } from '../deploy/expect-machines.js';
 import type { Findings } from './findings.js';
 import { holdUnprotected } from '../deploy/protect.js';
 import { closeArchivesToRestore, forgetLostCluster, pendingRestore } from '../backups/pending-restore.js';
@@ -76,7 +76,7 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
   };
   expectNone(await checkMachines(cluster, docker));
   await holdMachinesForRun(cluster, docker);
-  await expectLostMayGo(cluster.prefix, docker);
+  await expectMarkedMayGo(cluster, docker);
   // an unfinished first deploy has no data, and stays free to be destroyed
   const { firstDeploy } = readRecord(recordPath(projectDirectory, cluster.prefix));
   if (firstDeploy?.finished !== false) await holdUnprotected(cluster, tools);

@@ -19,9 +19,9 @@ export async function beginDeploy(settings: ClusterSettings, outdir: string, roo
   // imported lazily: most synth runs are read-only and do not need these modules
   const { openDocker } = await import('../../access/docker.js');
   const docker = openDocker();
-  const { expectAnswering, expectLostMayGo } = await import('./expect-machines.js');
+  const { expectAnswering, expectMarkedMayGo } = await import('./expect-machines.js');
   await expectAnswering(prefix, docker);
-  if (begun === 'deploy') await expectLostMayGo(prefix, docker);
+  if (begun === 'deploy') await expectMarkedMayGo(settings, docker);
   // What another operator's deploy is creating looks like a leftover. The first hook takes the lock again, for as long
   // as Terraform runs, which can outlive cdktf.
   const { withMachines } = await import('../machines/lock.js');

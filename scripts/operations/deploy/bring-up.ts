@@ -37,7 +37,7 @@ import { enforceSettings } from '../settings/enforce-settings.js';
 import { offerSettings, sendSecrets } from '../node-commands.js';
 import { endPause } from '../leader/pause.js';
 import { withMachines } from '../machines/lock.js';
-import { expectAnswering, expectFitMachines, expectLostMayGo } from './expect-machines.js';
+import { expectAnswering, expectFitMachines, expectMarkedMayGo } from './expect-machines.js';
 import { applyProtection } from './protect.js';
 import { reachVerdict } from './reach-verdict.js';
 import { repairReplicationRole } from '../members/replication-role.js';
@@ -134,7 +134,7 @@ async function bringUpLocked(
   const reading = containersOf(objects).every(({ status }) => status === 'running') ? { objects } : {};
   // a replaced server may need the replication role to rejoin
   await withDeployedLive(settings, async (live) => repairRole(await readCluster(live, reading), live, report));
-  await expectLostMayGo(prefix, docker);
+  await expectMarkedMayGo(settings, docker);
   await confirm?.();
   changeRecord(prefix, { unfinished: true });
   const { status, interruptedBy, cause, log } = await runStacks('deploy', settings, terraform, output);

@@ -1,6 +1,7 @@
 /** Stops a deploy or a destroy at a machine that does not answer, before Terraform does so in its own words. */
 import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
+import { isActive } from '../../../cluster/hosts.js';
 import type { Docker } from '../../access/docker.js';
 import { withLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
@@ -8,7 +9,7 @@ import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { lostAdvice } from '../../status/machine-advice.js';
 import { checkMachines } from '../machines/preflight.js';
-import { whyLostMustStay } from '../members/remove-member-plan.js';
+import { whyMarkedMustStay } from '../members/remove-member-plan.js';
 
 /** Does nothing without `hosts`. @throws UserError naming each silent machine, and for a deployed one the line to write */
 export async function expectAnswering(prefix: string, { machines, engines }: Docker): Promise<void> {
@@ -25,15 +26,18 @@ export async function expectAnswering(prefix: string, { machines, engines }: Doc
 }
 
 /**
- * Call before Terraform applies anything. It forgets a lost machine's companions and network without waiting for Leave,
- * so a refusal there would leave them behind.
+ * Call before Terraform applies anything. It removes or forgets a machine's companions and network without waiting for
+ * Leave, so a refusal there comes too late for them.
  *
- * @throws UserError when the servers of the machines that are marked lost cannot be removed
+ * @throws UserError when the servers of the machines that are marked leaving or lost cannot be removed
  */
-export async function expectLostMayGo(prefix: string, { machines = [] }: Docker): Promise<void> {
-  if (!machines.some(({ state }) => state === 'lost')) return;
-  const view = await withLive({ prefix }, async (live) => readCluster(live, { askEntryPoint: false }));
-  const problem = view && whyLostMustStay(view);
+export async function expectMarkedMayGo(
+  cluster: Pick<HookCluster, 'prefix' | 'shrinkBelowMajority'>,
+  { machines = [] }: Docker,
+): Promise<void> {
+  if (machines.every(isActive)) return;
+  const view = await withLive(cluster, async (live) => readCluster(live, { askEntryPoint: false }));
+  const problem = view && whyMarkedMustStay(view, cluster);
   if (problem !== undefined) throw new UserError(`no server was changed: ${problem}`);
 }
 

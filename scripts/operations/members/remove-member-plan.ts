@@ -1,5 +1,6 @@
 /** Decides whether a member can be removed now, and which server takes over as leader. Pure. */
 import { commandName } from '../../../base/commands.mjs';
+import { isActive } from '../../../cluster/hosts.js';
 import { fewestLeft, majority } from '../../../cluster/quorum.js';
 import { whyNoPrimary } from '../../status/failover.js';
 import { problemOf, votersOf } from '../../status/health.js';
@@ -40,15 +41,21 @@ export function whyLostForGood(voters: readonly number[], lost: readonly number[
   return `${gone.length} of ${voters.length} voters are on machines that are marked lost (${gone.join(', ')}), so no majority is left to remove them; ${fix}`;
 }
 
-/** Why the servers of the machines that are marked lost cannot be removed; undefined if they can, or that is not known. */
-export function whyLostMustStay(view: ClusterView): string | undefined {
-  if (view.members.length === 0) return undefined;
-  const lost = (view.machines ?? []).filter(({ state }) => state === 'lost');
+/** Why the servers of the machines that are leaving or lost cannot be removed; undefined if they can, or that is not known. */
+export function whyMarkedMustStay(
+  view: ClusterView,
+  allowed: { readonly shrinkBelowMajority: boolean },
+): string | undefined {
+  const { machines = [], members } = view;
+  if (members.length === 0) return undefined;
+  const lost = machines.filter(({ state }) => state === 'lost');
   const ids = lost.map(({ id }) => id);
   const hopeless = whyLostForGood(votersOf(view), ids);
   // a leader is removed only after a switchover, which has to ask it
   const alive = lost.find(({ id }) => (hopeless === undefined ? unaskedLeader(view)?.id === id : isHeard(view, id)));
-  return alive === undefined ? hopeless : stillRunning(alive);
+  if (alive !== undefined) return stillRunning(alive);
+  const staying = machines.filter(isActive).map(({ id }) => id);
+  return hopeless ?? majorityGuard(view, staying, allowed);
 }
 
 /** Why server `id` cannot be removed yet; undefined when a majority of the remaining voters is healthy. */

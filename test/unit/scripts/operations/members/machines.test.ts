@@ -7,7 +7,7 @@ import { addMember } from '../../../../../scripts/operations/members/add-member.
 import { bootstrap } from '../../../../../scripts/operations/members/bootstrap.js';
 import type { DepartureTools } from '../../../../../scripts/operations/members/departure-tools.js';
 import { isMember } from '../../../../../scripts/operations/members/departure.js';
-import { whyLostMustStay } from '../../../../../scripts/operations/members/remove-member-plan.js';
+import { whyMarkedMustStay } from '../../../../../scripts/operations/members/remove-member-plan.js';
 import { removeMember } from '../../../../../scripts/operations/members/remove-member.js';
 import { prepareReplacement } from '../../../../../scripts/operations/members/roll.js';
 import { sendSecrets } from '../../../../../scripts/operations/node-commands.js';
@@ -111,10 +111,11 @@ describe('a lost machine', () => {
 
   it('is refused before a deploy if its server leads, or is part of a majority that is marked lost', () => {
     const seen = (states: States, isHeard: boolean) =>
-      whyLostMustStay(
+      whyMarkedMustStay(
         [1, 2, 3]
           .filter((id) => states[id] === 'lost')
           .reduce((view, id) => withSilentMachine(view, id, { isHeard }), viewOn(states)),
+        { shrinkBelowMajority: false },
       );
     const most: States = { 1: 'active', 2: 'lost', 3: 'lost' };
     expect(seen({ ...three, 1: 'lost' }, true)).toContain(
@@ -149,6 +150,14 @@ describe('a lost machine', () => {
     const tools = toolsOn(new FakeGroup(3), replaced, 'new');
     await expect(prepareReplacement(roll(2), tools)).rejects.toThrow('pgraft-replica2 first');
     expect(tools.lock.log).toEqual([]);
+  });
+});
+
+describe('machines that are leaving', () => {
+  it('are refused before a deploy if they are a majority, unless that is allowed', () => {
+    const view = viewOn({ 1: 'active', 2: 'leaving', 3: 'leaving' });
+    expect(whyMarkedMustStay(view, { shrinkBelowMajority: false })).toContain('2 of 3 voters');
+    expect(whyMarkedMustStay(view, { shrinkBelowMajority: true })).toBeUndefined();
   });
 });
 
