@@ -262,6 +262,9 @@ export async function logInAt(
   try {
     return await attempt(withTls);
   } catch (error) {
+    // SSH accepts every connection, and closes it if the port refuses
+    if (engine.machine !== undefined && isClosed(error))
+      throw new Error(`the connection to ${addressOf(endpoint)} is refused or closed at once`, { cause: error });
     if (!(withTls ? hasNoTls(error) : needsTls(error))) throw error;
     return attempt(!withTls).catch((second: unknown) => {
       throw hasNoTls(second) ? error : second;
@@ -284,6 +287,10 @@ export async function acceptsPlaintext(engine: Engine, endpoint: Endpoint, deadl
     if (error instanceof pg.DatabaseError) return !needsTls(error);
     throw error;
   }
+}
+
+function isClosed(error: unknown): boolean {
+  return ['EPIPE', 'ECONNRESET'].includes(codeOf(error)) || messageOf(error) === 'Connection terminated unexpectedly';
 }
 
 /** pg's error has no code. */

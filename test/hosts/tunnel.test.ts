@@ -11,6 +11,7 @@ import { UnreachableError } from '../../scripts/access/docker-errors.js';
 import { Engine } from '../../scripts/access/engine.js';
 import { addressesOf, isListenedOn, listenersOn, readLogin, roomOn } from '../../scripts/access/machine-facts.js';
 import { streamTo } from '../../scripts/access/sql.js';
+import { logInAt } from '../../scripts/access/sql.js';
 import { reachFrom } from '../../scripts/access/ssh-reach.js';
 import { sshTransport } from '../../scripts/access/ssh-transport.js';
 import { Tunnel } from '../../scripts/access/ssh-tunnel.js';
@@ -81,6 +82,7 @@ describe('the tunnel to a machine', () => {
     expect(await text(stream)).toContain('got /late');
     // a refusal arrives as the end of the connection
     expect(await text(engine.connect(endpoint(2)))).toBe('');
+    await expect(logInAt(engine, endpoint(2), { connectionTimeoutMillis: patience })).rejects.toThrow('is refused');
     expect(remote.logins()).toBe(1);
   });
 
