@@ -39,7 +39,7 @@ export interface Build {
 }
 
 /** Milliseconds. */
-const deadlines = { query: 10_000, change: 60_000, build: 1_200_000 };
+const deadlines = { query: 10_000, change: 60_000, build: 1_200_000, overSsh: 5_000 };
 
 /** docker exec exits silently with this code if the engine went away or did not record the command's exit code. */
 const unknownExitCode = 255;
@@ -50,6 +50,11 @@ const errorLines = 4;
 /** How a docker command for `engine` begins in advice. */
 export function dockerOn({ machine }: Engine): string {
   return dockerAt(machine);
+}
+
+/** `deadline` for a request to `engine` or its ports. A login takes some ten round trips, and a machine may be far away. */
+export function deadlineOn({ machine }: Engine, deadline: number): number {
+  return machine === undefined ? deadline : Math.max(deadline, deadlines.overSsh);
 }
 
 export class Engine {
@@ -75,8 +80,9 @@ export class Engine {
 
   /** Runs `docker <args>`. @param what names the command in a problem */
   async run(args: readonly string[], options: RunOptions, what = 'docker'): Promise<DockerOutcome> {
-    const ended = await this.transport.run(args, options);
-    const outcome = outcomeOf(ended, what, options.deadline);
+    const deadline = deadlineOn(this, options.deadline);
+    const ended = await this.transport.run(args, { ...options, deadline });
+    const outcome = outcomeOf(ended, what, deadline);
     if (outcome.ok) return outcome;
     const isExitUnknown = ended.exitCode === unknownExitCode && ended.stderr.trim() === '';
     const problem = isExitUnknown ? await this.whyUnreachable() : engineProblem(this.name, outcome.problem);

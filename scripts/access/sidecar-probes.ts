@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Endpoint } from '../../cluster/endpoints.js';
 import { within } from '../lib/clock.js';
 import { messageOf } from '../lib/errors.js';
-import type { Engine } from './engine.js';
+import { deadlineOn, type Engine } from './engine.js';
 import { logInAt } from './sql.js';
 
 /** After a login at a server has failed, PgBouncer repeats that error to the next client, and only then tries again. */
@@ -31,7 +31,7 @@ export async function whyNoLogin(
   deadline: number,
 ): Promise<string | undefined> {
   for (let attempt = 1; ; attempt += 1) {
-    const why = await logIn(engine, endpoint, password, deadline).then(() => undefined, messageOf);
+    const why = await logIn(engine, endpoint, password, deadlineOn(engine, deadline)).then(() => undefined, messageOf);
     if (why === undefined || why.includes(usersLibrary)) return undefined;
     if (!formerFailure.message.test(why) || attempt === formerFailure.attempts) return why;
     await sleep(formerFailure.pause);
@@ -75,7 +75,7 @@ export async function whyNoMetrics(
   const answer = new Promise<IncomingMessage>((resolve, reject) => request.on('response', resolve).on('error', reject));
   const whole = answer.then(async (response) => ({ status: response.statusCode, body: await text(response) }));
   try {
-    const { status, body } = await within(deadline, 'the exporter', whole);
+    const { status, body } = await within(deadlineOn(engine, deadline), 'the exporter', whole);
     if (status !== 200) return `${path} is answered with status ${status}`;
     return server === undefined || /^pg_up 1$/m.test(body) ? undefined : `it cannot log in to ${server}`;
   } catch (error) {

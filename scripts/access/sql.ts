@@ -6,7 +6,7 @@ import { addressOf, type Endpoint } from '../../cluster/endpoints.js';
 import { within } from '../lib/clock.js';
 import { codeOf, messageOf } from '../lib/errors.js';
 import { streamInto } from './container-socket.js';
-import type { Engine } from './engine.js';
+import { deadlineOn, type Engine } from './engine.js';
 import { openEngines, type Engines } from './engines.js';
 
 /**
@@ -162,8 +162,9 @@ export function openSql(password: string, { containerOf, engines = openEngines()
   const ask = async (endpoint: Endpoint, text: string, values: readonly unknown[], deadline: number) => {
     const key = addressOf(endpoint);
     const container = refusing.get(key);
-    const limit = container === undefined ? deadline : Math.max(deadline, containerDeadline);
-    const route = { engine: engines.engineAt(endpoint), endpoint, container, deadline: limit };
+    const engine = engines.engineAt(endpoint);
+    const limit = deadlineOn(engine, container === undefined ? deadline : Math.max(deadline, containerDeadline));
+    const route = { engine, endpoint, container, deadline: limit };
     const session = sessions.get(key) ?? open(route, { password, ...options });
     if (!sessions.has(key)) keep(key, session);
     try {
@@ -345,7 +346,7 @@ export async function refusesApplication(
 }
 
 async function isRefused(endpoint: Endpoint, password: string, engine: Engine, prefersTls: boolean): Promise<boolean> {
-  const login = { user: 'app', database: 'app', password, connectionTimeoutMillis: loginDeadline };
+  const login = { user: 'app', database: 'app', password, connectionTimeoutMillis: deadlineOn(engine, loginDeadline) };
   try {
     const { client, stream } = await logInAt(engine, endpoint, login, prefersTls);
     await client.end().finally(() => stream.destroy());

@@ -9,6 +9,8 @@ const perServerSettings = [
   'pgraft.node_id',
   'pgraft.listen_address',
   'pgraft.advertise_address',
+  'pgraft.health_address',
+  'listen_addresses',
   // lists the servers that existed when this one was added; only used to form the group
   'pgraft.initial_cluster',
   // written by the role worker, see docs/internals/interfaces.md

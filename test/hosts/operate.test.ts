@@ -95,7 +95,8 @@ afterAll(async () => {
 describe('on three machines, from a computer without Docker', () => {
   it('the cluster is healthy and protected, and a plan finds nothing to do', async () => {
     await expectHealthy();
-    expect(await operator.must('status')).toContain('Data protection: on');
+    // no remark follows the verdict
+    expect(await operator.must('status')).toMatch(/Data protection: on[^]*Cluster is healthy.*$/);
     expect(await operator.must('plan')).toContain('**No change**');
   });
 

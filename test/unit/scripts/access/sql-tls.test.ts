@@ -1,9 +1,12 @@
+import { Socket } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { localEngine, openEngines } from '../../../../scripts/access/engines.js';
+import { enginesFor, localEngine, openEngines } from '../../../../scripts/access/engines.js';
 import { whyNoLogin } from '../../../../scripts/access/sidecar-probes.js';
 import { openSql } from '../../../../scripts/access/sql.js';
+import { localTransport } from '../../../../scripts/access/transport.js';
 import { dayMs } from '../../../../scripts/lib/certificates.js';
 import { issued } from '../../../support/certificates.js';
+import { prefix, threeMachines } from '../fake-machines.js';
 import { playPostgres, type PlayedPostgres } from '../played-postgres.js';
 
 const rejected = ['28000', 'pg_hba.conf rejects connection'] as const;
@@ -33,6 +36,21 @@ describe('our own sessions', () => {
 
   it("report the server's refusal if it has no TLS either", async () => {
     await expect(query(await playPostgres(undefined, rejected), false)).rejects.toThrow(rejected[1]);
+  });
+
+  it('give a distant machine more time than a server of this one', async () => {
+    const { endpoint } = await playPostgres(await issued(), rejected);
+    const connect = () => {
+      const socket = new Socket();
+      setTimeout(socket.connect.bind(socket, endpoint.port, endpoint.host), 300);
+      return socket;
+    };
+    const engines = enginesFor(prefix, threeMachines, () => ({ ...localTransport(), connect }));
+    const sql = openSql('password', { engines });
+    onTestFinished(() => {
+      sql.close();
+    });
+    await expect(sql.query(endpoint, 'select', { deadline: 100 })).resolves.toEqual([]);
   });
 
   it('log in at a pooler that requires TLS', async () => {
