@@ -77,6 +77,7 @@ static SSL_CTX *contexts[N_CERTIFICATES];
 static int listener;
 static Server *server;
 static int idle_handles;
+static char rows[sizeof((Flow *) NULL)->bytes]; /* what both ends write */
 
 /* Of one input. */
 static SSL *postgres;
@@ -84,6 +85,7 @@ static int client;
 static int wire; /* the server's socket */
 static bool client_reads;
 static bool has_answered;
+static bool has_trusted_again;
 static char first_reply[sizeof offered];
 static Flow up;
 static Flow down;
@@ -136,6 +138,8 @@ set_up(void)
 	FILE *trusted = fopen(TRUSTED, "w");
 
 	signal(SIGPIPE, SIG_IGN);
+	for (size_t at = 0; at < sizeof rows; at++)
+		rows[at] = at % 64 < strlen(TEXT) ? TEXT[at % 64] : (char) (at / 64);
 	contexts[VALID] = new_server_context("IP:127.0.0.1", 100, trusted);
 	contexts[EXPIRED] = new_server_context("IP:127.0.0.1", -1, trusted);
 	contexts[OTHER_NAME] = new_server_context("IP:127.0.0.2,DNS:localhost", 100, trusted);
@@ -228,8 +232,7 @@ write_text(Flow *flow, size_t size)
 
 	if (down.received == 0 || flow->written > MAX_WRITTEN)
 		return;
-	for (size_t i = 0, at = flow->written; i < size; i++, at++)
-		text[i] = at % 64 < strlen(TEXT) ? TEXT[at % 64] : (char) (at / 64);
+	memcpy(text, rows + flow->written, size);
 	done = flow == &up ? send(client, text, size, MSG_DONTWAIT) : SSL_write(postgres, text, (int) size);
 	flow->written += done > 0 ? (size_t) done : 0;
 }
@@ -274,7 +277,10 @@ act(Action action, uint8_t number, FuzzInput *in)
 				(void) SSL_do_handshake(postgres);
 			break;
 		case TRUST_AGAIN:
-			tls_trust(TRUSTED);
+			/* Once: it takes longer than a handshake. */
+			if (!has_trusted_again)
+				tls_trust(TRUSTED);
+			has_trusted_again = true;
 			break;
 		case FLIP:
 			pass(1, number, false);
@@ -314,7 +320,7 @@ begin(SSL_CTX *context, int version)
 	HOLDS(SSL_set_max_proto_version(postgres, version));
 	up.written = up.received = down.written = down.received = 0;
 	client_reads = true;
-	has_answered = false;
+	has_answered = has_trusted_again = false;
 	add_target(server);
 	client = socket(AF_UNIX, SOCK_STREAM, 0);
 	HOLDS(connect(client, (const struct sockaddr *) &address, sizeof address) == 0);
