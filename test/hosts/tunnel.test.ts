@@ -11,11 +11,12 @@ import { UnreachableError } from '../../scripts/access/docker-errors.js';
 import { Engine } from '../../scripts/access/engine.js';
 import { addressesOf, isListenedOn, listenersOn, readLogin, roomOn } from '../../scripts/access/machine-facts.js';
 import { streamTo } from '../../scripts/access/sql.js';
+import { logInAt } from '../../scripts/access/sql.js';
 import { reachFrom } from '../../scripts/access/ssh-reach.js';
 import { sshTransport } from '../../scripts/access/ssh-transport.js';
 import { Tunnel } from '../../scripts/access/ssh-tunnel.js';
 import { eventually } from '../support/eventually.js';
-import { prefix } from '../unit/scripts/fake-hosts.js';
+import { prefix } from '../unit/scripts/fake-machines.js';
 import { ScriptedMachines, scriptedDocker } from '../unit/scripts/operations/machines/scripted-machines.js';
 import { LoopbackMachine, mockVersion } from './tunnel/loopback-machine.js';
 
@@ -81,6 +82,7 @@ describe('the tunnel to a machine', () => {
     expect(await text(stream)).toContain('got /late');
     // a refusal arrives as the end of the connection
     expect(await text(engine.connect(endpoint(2)))).toBe('');
+    await expect(logInAt(engine, endpoint(2), { connectionTimeoutMillis: patience })).rejects.toThrow('is refused');
     expect(remote.logins()).toBe(1);
   });
 

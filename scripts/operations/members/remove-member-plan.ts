@@ -1,8 +1,10 @@
 /** Decides whether a member can be removed now, and which server takes over as leader. Pure. */
 import { commandName } from '../../../base/commands.mjs';
+import { isActive } from '../../../cluster/hosts.js';
 import { fewestLeft, majority } from '../../../cluster/quorum.js';
 import { whyNoPrimary } from '../../status/failover.js';
 import { problemOf, votersOf } from '../../status/health.js';
+import { isHeard, stillRunning, unaskedLeader } from '../../status/machine-advice.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type NodeView } from '../../access/view.js';
 
 /**
@@ -37,6 +39,23 @@ export function whyLostForGood(voters: readonly number[], lost: readonly number[
       ? 'restore a backup with restoreFrom'
       : `run ${commandName('recover')} first, with the same hosts, and then deploy`;
   return `${gone.length} of ${voters.length} voters are on machines that are marked lost (${gone.join(', ')}), so no majority is left to remove them; ${fix}`;
+}
+
+/** Why the servers of the machines that are leaving or lost cannot be removed; undefined if they can, or that is not known. */
+export function whyMarkedMustStay(
+  view: ClusterView,
+  allowed: { readonly shrinkBelowMajority: boolean },
+): string | undefined {
+  const { machines = [], members } = view;
+  if (members.length === 0) return undefined;
+  const lost = machines.filter(({ state }) => state === 'lost');
+  const ids = lost.map(({ id }) => id);
+  const hopeless = whyLostForGood(votersOf(view), ids);
+  // a leader is removed only after a switchover, which has to ask it
+  const alive = lost.find(({ id }) => (hopeless === undefined ? unaskedLeader(view)?.id === id : isHeard(view, id)));
+  if (alive !== undefined) return stillRunning(alive);
+  const staying = machines.filter(isActive).map(({ id }) => id);
+  return hopeless ?? majorityGuard(view, staying, allowed);
 }
 
 /** Why server `id` cannot be removed yet; undefined when a majority of the remaining voters is healthy. */

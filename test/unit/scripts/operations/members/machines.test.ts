@@ -7,6 +7,7 @@ import { addMember } from '../../../../../scripts/operations/members/add-member.
 import { bootstrap } from '../../../../../scripts/operations/members/bootstrap.js';
 import type { DepartureTools } from '../../../../../scripts/operations/members/departure-tools.js';
 import { isMember } from '../../../../../scripts/operations/members/departure.js';
+import { whyMarkedMustStay } from '../../../../../scripts/operations/members/remove-member-plan.js';
 import { removeMember } from '../../../../../scripts/operations/members/remove-member.js';
 import { prepareReplacement } from '../../../../../scripts/operations/members/roll.js';
 import { sendSecrets } from '../../../../../scripts/operations/node-commands.js';
@@ -14,7 +15,7 @@ import { readExistingCluster } from '../../../../../scripts/access/read.js';
 import { fakeCluster } from '../../fake-cluster.js';
 import { FakeGroup, fakeLock, fakePause } from '../../fake-group.js';
 import { declaredOn, machinesIn, three, viewOn, withSilentMachine, type States } from '../../fake-machines.js';
-import { fakeClock, silentReport } from '../../fakes.js';
+import { failed, fakeClock, silentReport } from '../../fakes.js';
 
 /** The servers of lost machines are down, and their engines are not asked. */
 function toolsOn(
@@ -108,6 +109,36 @@ describe('a lost machine', () => {
     expect(group.done).toEqual([]);
   });
 
+  it('is refused before a deploy if its server leads, or is part of a majority that is marked lost', () => {
+    const seen = (states: States, isHeard: boolean) =>
+      whyMarkedMustStay(
+        [1, 2, 3]
+          .filter((id) => states[id] === 'lost')
+          .reduce((view, id) => withSilentMachine(view, id, { isHeard }), viewOn(states)),
+        { shrinkBelowMajority: false },
+      );
+    const most: States = { 1: 'active', 2: 'lost', 3: 'lost' };
+    expect(seen({ ...three, 1: 'lost' }, true)).toContain(
+      'machine 1 (root@192.0.2.1) is marked lost, but its server runs',
+    );
+    expect(seen(most, true)).toContain('machine 2 (root@192.0.2.2) is marked lost, but its server runs');
+    expect(seen(most, false)).toContain('recover first');
+    for (const isHeard of [true, false]) expect(seen(replaced, isHeard)).toBeUndefined();
+  });
+
+  it('is no member of the group that a restore begins on other machines, whose servers do not answer yet', async () => {
+    const group = new FakeGroup(1);
+    const tools = toolsOn(group, { 1: 'active', 2: 'lost' });
+    const silent = async () => Promise.resolve(failed('not yet'));
+    const live = {
+      ...tools.live,
+      sql: undefined,
+      secrets: generateSecrets(),
+      docker: { ...tools.live.docker, exec: silent },
+    };
+    await expect(removeMember({ hook: 'leave', ...slot(2) }, { ...tools, live })).resolves.toBeUndefined();
+  });
+
   it('has no container to roll', async () => {
     const tools = toolsOn(new FakeGroup(3), replaced);
     const objects = async () => Promise.reject(new Error('an engine was asked'));
@@ -119,6 +150,14 @@ describe('a lost machine', () => {
     const tools = toolsOn(new FakeGroup(3), replaced, 'new');
     await expect(prepareReplacement(roll(2), tools)).rejects.toThrow('pgraft-replica2 first');
     expect(tools.lock.log).toEqual([]);
+  });
+});
+
+describe('machines that are leaving', () => {
+  it('are refused before a deploy if they are a majority, unless that is allowed', () => {
+    const view = viewOn({ 1: 'active', 2: 'leaving', 3: 'leaving' });
+    expect(whyMarkedMustStay(view, { shrinkBelowMajority: false })).toContain('2 of 3 voters');
+    expect(whyMarkedMustStay(view, { shrinkBelowMajority: true })).toBeUndefined();
   });
 });
 
