@@ -60,7 +60,8 @@ export function settingsPage(): string {
     `Of the extension only ${tunableExtensionSettings.map((name) => `\`pgraft.${name}\``).join(', ')} can be set.`,
     "pgraft takes three of the `max_worker_processes` (8 by default), and PostgreSQL's launcher of logical replication one. Parallel queries, subscriptions and extensions share the other four, so raise the limit for pg_cron or TimescaleDB.",
     'The cluster manages the settings below. `ALTER SYSTEM`, `ALTER DATABASE` and `ALTER ROLE` refuse them, except `synchronous_commit`, which a session, a role or a database may ' +
-      'choose for itself. Values that an older version or a manual edit left in postgresql.auto.conf are removed when the server starts.',
+      'choose for itself. Values that an older version or a manual edit left in postgresql.auto.conf are removed when the server starts. ' +
+      'With `tls` or `hosts`, the same holds for `ssl`, `ssl_cert_file` and `ssl_key_file`.',
     table(
       ['setting', 'set by', 'because'],
       [...owned, ['`recovery_target…`', 'the cluster', 'a standby replays everything']],
