@@ -65,6 +65,7 @@ describe('the build of a checkout', () => {
     setWord('hello');
     write('main.ts', "import { word } from './cluster/word.js';\nconsole.log(word, import.meta.dirname);\n");
     write('scripts/cli.ts', "import { word } from '../cluster/word.js';\nconsole.log(word);\n");
+    write('scripts/operations/machines/keep-lock.ts', '');
     write('scripts/hooks/join.ts', "import { word } from '../../cluster/word.js';\nconsole.log(word);\n");
   });
   afterEach(() => {
