@@ -25,7 +25,11 @@ export interface Reading {
   readonly objects?: ClusterObjects;
   /** Ask the entry point of a server whose PostgreSQL does not answer. @default true */
   readonly askEntryPoint?: boolean;
+  /** Milliseconds for its answer. Only it knows of lost data, and a busy machine is slow to start it. @default 5000 */
+  readonly entryPointDeadline?: number;
 }
+
+const queryDeadline = 900;
 
 /**
  * Read the cluster as it is now. Servers and machines that do not answer are part of the view; it is an error only if no
@@ -42,9 +46,7 @@ export async function readCluster(sources: Sources, reading: Reading = {}): Prom
   const silent = machines?.filter(({ problem }) => problem !== undefined) ?? [];
   const unknown = silent.filter(({ state }) => state === 'active').map(({ id }) => id);
   if (containers.length + withoutContainer.length + unknown.length === 0) return undefined;
-  const read = await Promise.all(
-    containers.map(async (container) => readServer(sources, container, reading.askEntryPoint ?? true)),
-  );
+  const read = await Promise.all(containers.map(async (container) => readServer(sources, container, reading)));
   const members = membersOf(read);
   const known = new Set([...containers.map(({ node }) => node), ...withoutContainer, ...unknown]);
   const alsoMissing = members.map(({ id }) => id).filter((id) => !known.has(id));
@@ -65,15 +67,15 @@ export async function readExistingCluster(sources: Sources, reading: Reading = {
 }
 
 async function readServer(
-  { prefix, docker, sql, deadline = 900 }: Sources,
+  { prefix, docker, sql, deadline = queryDeadline }: Sources,
   container: Container,
-  askEntryPoint: boolean,
+  { askEntryPoint = true, entryPointDeadline = 5_000 }: Reading,
 ): Promise<{ node: NodeView; members: readonly MemberView[] }> {
   const { postgres: endpoint, node: id, name, container: full } = container;
   const running = container.status === 'running';
   const answer = await askSql();
   const silent = running && (!answer.postgres.accepting || !answer.raft.available) && askEntryPoint;
-  const entryPoint = silent ? await askState(docker, full, deadline).catch(unlessMachine) : undefined;
+  const entryPoint = silent ? await askState(docker, full, entryPointDeadline).catch(unlessMachine) : undefined;
   const { postgres, raft, members } = answer;
   const docked = dockerView(prefix, container);
   return { node: { id, name, container: full, docker: docked, entryPoint, endpoint, postgres, raft }, members };
@@ -169,7 +171,9 @@ export function openWatch(
     }
     const askEntryPoint = clock.now() - askedAt >= entryPointEvery;
     if (askEntryPoint) askedAt = clock.now();
-    const view = await readCluster(sources, { objects: objects.value, askEntryPoint });
+    // a watch asks again soon, and must not be late for what SQL tells
+    const entryPointDeadline = sources.deadline ?? queryDeadline;
+    const view = await readCluster(sources, { objects: objects.value, askEntryPoint, entryPointDeadline });
     return view && { ...view, nodes: view.nodes.map(remember) };
   };
 

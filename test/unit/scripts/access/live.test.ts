@@ -154,6 +154,18 @@ describe('readCluster', () => {
     expect(view?.nodes[0]?.entryPoint).toBeUndefined();
     expect(view?.nodes[1]?.entryPoint).toMatchObject({ asked: true, state: { phase: 'cloning' } });
   });
+
+  it('has the answer of an entry point for which a busy machine needs 3 s', async () => {
+    const { docker, sql } = fakeCluster([whole, { phase: 'cloning', message: '3 %' }]);
+    const busy: typeof docker = {
+      ...docker,
+      exec: async (name, command, options) =>
+        options.deadline < 3_000 ? failed('it took too long') : docker.exec(name, command, options),
+    };
+    const objects = { containers: [container(2)], volumes: [], networks: [] };
+    const view = await readCluster({ ...sources, docker: busy, sql }, { objects });
+    expect(view?.nodes[0]?.entryPoint).toMatchObject({ asked: true, state: { phase: 'cloning' } });
+  });
 });
 
 describe('nameOfApplication', () => {
