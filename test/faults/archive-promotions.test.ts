@@ -126,8 +126,12 @@ describe('the archive after a promotion', () => {
   });
 
   it('is sent only those history files that it lacks', async () => {
-    const next = await standby();
+    const next = await cluster.primary();
     const [kept, removed] = ['00000002.history', '00000003.history'];
+    // what a primary leaves if pgBackRest pushed all in one run
+    await next.exec('touch', `/var/spool/pgbackrest/archive/pgraft/out/${removed}.ok`);
+    await promote(await standby());
+    await store.catchUp();
     const timeOf = async (name: string) => next.exec('find', '/var/lib/pgbackrest', '-name', name, '-printf', '%T@');
     const before = await timeOf(kept);
     await next.exec('find', '/var/lib/pgbackrest', '-name', removed, '-delete');

@@ -15,6 +15,7 @@ start_postmaster() {
   ((!lowering)) || hot_standby=off # with it PostgreSQL would refuse lowered values (limits.sh)
   stop_voter
   rm -f "$archiving_file"
+  rm -f "$archive_spool_dir"/*.history.ok # each promotion asks the archive which of them it has
   set_owned_options
   if has_in_place_tablespace; then
     owned_options+=(-c allow_in_place_tablespaces=on)
