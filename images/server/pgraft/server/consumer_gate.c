@@ -7,9 +7,13 @@
 #include "access/xlog.h"
 #include "catalog/objectaccess.h"
 #include "libpq/auth.h"
+#include "libpq/libpq.h"
+#include "libpq/protocol.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
+#include "replication/slot.h"
 #include "replication/walsender.h"
+#include "storage/standby.h"
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
 #include "utils/wait_event.h"
@@ -30,6 +34,13 @@
 static ClientAuthentication_hook_type previous_authentication_hook;
 static object_access_hook_type previous_access_hook;
 
+/* The session's output methods with one of them wrapped, and the originals. */
+static PQcommMethods methods;
+static const PQcommMethods *original_methods;
+
+/* The running statement may create a slot. */
+static bool creating;
+
 void
 pgraft_consumers_admit(void)
 {
@@ -43,16 +54,24 @@ pgraft_consumers_admitted(void)
 }
 
 static void
+sleep_briefly(void)
+{
+	static uint32 wait_event;
+
+	if (wait_event == 0)
+		wait_event = WaitEventExtensionNew("PgraftSlotRecord");
+	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, RECORD_POLL_MS, wait_event);
+	ResetLatch(MyLatch);
+	CHECK_FOR_INTERRUPTS();
+}
+
+static void
 pass_gate(int elevel)
 {
 	const int64_t deadline = pgraft_now_ms() + RECORD_TIMEOUT_MS;
 
 	while (!pgraft_consumers_admitted() && !RecoveryInProgress() && pgraft_now_ms() < deadline)
-	{
-		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, RECORD_POLL_MS, PG_WAIT_EXTENSION);
-		ResetLatch(MyLatch);
-		CHECK_FOR_INTERRUPTS();
-	}
+		sleep_briefly();
 	if (pgraft_consumers_admitted())
 		return;
 	if (RecoveryInProgress())
@@ -63,13 +82,49 @@ pass_gate(int elevel)
 			errhint("Try again. If it lasts, look for \"pgraft slots\" in the server's log."));
 }
 
+/* The worker releases WAL that is newer than a slot only when a majority has that slot's row (slots_worker.c). */
+static void
+await_slot_record(void)
+{
+	const XLogRecPtr end = LogStandbySnapshot();
+
+	XLogFlush(end);
+	while (!StandbySlotsHaveCaughtup(end, DEBUG1))
+		sleep_briefly();
+}
+
+/*
+ * Holds the end of the reply to a slot's creation, which PostgreSQL has no hook for.  Of the replication commands, only
+ * CREATE_REPLICATION_SLOT describes a row while it has a slot.
+ */
+static int
+put(char type, const char *bytes, size_t length)
+{
+	if (type == PqMsg_RowDescription && am_db_walsender && MyReplicationSlot != NULL)
+		creating = true;
+	else if (type == PqMsg_ErrorResponse)
+		creating = false;
+	else if (creating && (type == PqMsg_CommandComplete || type == PqMsg_PortalSuspended))
+	{
+		creating = false;
+		await_slot_record();
+	}
+	return original_methods->putmessage(type, bytes, length);
+}
+
 /* The servers' own role logs in this way to query each other.  A role's or a client's timeout overrides ours. */
 static void
 check_login(Port *port, int status)
 {
 	if (previous_authentication_hook)
 		previous_authentication_hook(port, status);
-	if (status != STATUS_OK || !am_db_walsender || strcmp(port->user_name, pgraft_replication_user) == 0)
+	if (status != STATUS_OK || strcmp(port->user_name, pgraft_replication_user) == 0)
+		return;
+	original_methods = PqCommMethods;
+	methods = *original_methods;
+	methods.putmessage = put;
+	PqCommMethods = &methods;
+	if (!am_db_walsender)
 		return;
 	pgraft_login_await_promotion();
 	pass_gate(FATAL);
@@ -78,7 +133,7 @@ check_login(Port *port, int status)
 }
 
 static bool
-creates_or_reads_slot(Oid function)
+creates_slot(Oid function)
 {
 	switch (function)
 	{
@@ -86,6 +141,17 @@ creates_or_reads_slot(Oid function)
 		case F_PG_COPY_LOGICAL_REPLICATION_SLOT_NAME_NAME:
 		case F_PG_COPY_LOGICAL_REPLICATION_SLOT_NAME_NAME_BOOL:
 		case F_PG_COPY_LOGICAL_REPLICATION_SLOT_NAME_NAME_BOOL_NAME:
+			return true;
+		default:
+			return false;
+	}
+}
+
+static bool
+reads_slot(Oid function)
+{
+	switch (function)
+	{
 		case F_PG_LOGICAL_SLOT_GET_CHANGES:
 		case F_PG_LOGICAL_SLOT_GET_BINARY_CHANGES:
 		case F_PG_LOGICAL_SLOT_PEEK_CHANGES:
@@ -101,8 +167,10 @@ check_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, v
 {
 	if (previous_access_hook)
 		previous_access_hook(access, class_id, object_id, sub_id, arg);
-	if (access == OAT_FUNCTION_EXECUTE && creates_or_reads_slot(object_id))
-		pass_gate(ERROR);
+	if (access != OAT_FUNCTION_EXECUTE || !(creates_slot(object_id) || reads_slot(object_id)))
+		return;
+	pass_gate(ERROR);
+	creating |= creates_slot(object_id);
 }
 
 void

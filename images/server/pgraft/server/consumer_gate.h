@@ -4,6 +4,7 @@
  *
  * In recovery PostgreSQL decodes without waiting for anybody, also WAL that a failover has abandoned (safety.md R34).
  * And a slot that is created before the record is updated could pass for a lost one of the same name (R35).
+ * The creation of a slot is answered only when a majority has its row, so that no failover loses it unnoticed.
  */
 #ifndef PGRAFT_CONSUMER_GATE_H
 #define PGRAFT_CONSUMER_GATE_H

@@ -31,21 +31,34 @@ static emit_log_hook_type previous_log_hook;
  * becomes a slot of this server's own, which the next tick drops.
  */
 static void
-give_up_copy_ahead(ErrorData *error)
+give_up_copy_ahead(ReplicationSlot *slot)
 {
-	ReplicationSlot *slot = MyReplicationSlot;
+	const uint64 copy = pgraft_value_hash(NameStr(slot->data.name)) ^ slot->data.confirmed_flush;
 
-	if (AmLogicalSlotSyncWorkerProcess() && slot != NULL && error->message_id != NULL &&
-		strcmp(error->message_id, "cannot synchronize local slot \"%s\"") == 0)
+	if (pg_atomic_exchange_u64(&pgraft_shared->copy_ahead, copy) != copy)
+		return;
+	SpinLockAcquire(&slot->mutex);
+	slot->data.synced = false;
+	SpinLockRelease(&slot->mutex);
+}
+
+/* The worker logs these whenever it advances a copy, which would be most of a standby's log. */
+static bool
+is_routine(const char *message_id)
+{
+	return strcmp(message_id, "starting logical decoding for slot \"%s\"") == 0 ||
+		   strcmp(message_id, "logical decoding found consistent point at %X/%X") == 0;
+}
+
+static void
+emit_log(ErrorData *error)
+{
+	if (AmLogicalSlotSyncWorkerProcess() && MyReplicationSlot != NULL && error->message_id != NULL)
 	{
-		const uint64 copy = pgraft_value_hash(NameStr(slot->data.name)) ^ slot->data.confirmed_flush;
-
-		if (pg_atomic_exchange_u64(&pgraft_shared->copy_ahead, copy) == copy)
-		{
-			SpinLockAcquire(&slot->mutex);
-			slot->data.synced = false;
-			SpinLockRelease(&slot->mutex);
-		}
+		if (strcmp(error->message_id, "cannot synchronize local slot \"%s\"") == 0)
+			give_up_copy_ahead(MyReplicationSlot);
+		else if (is_routine(error->message_id))
+			error->output_to_server = false;
 	}
 	if (previous_log_hook)
 		previous_log_hook(error);
@@ -55,7 +68,7 @@ void
 pgraft_slot_copies_install(void)
 {
 	previous_log_hook = emit_log_hook;
-	emit_log_hook = give_up_copy_ahead;
+	emit_log_hook = emit_log;
 }
 
 /*
