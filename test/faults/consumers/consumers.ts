@@ -43,6 +43,8 @@ export async function expectComplete(consumer: Consumer, site: Site, first: numb
 /** A container with PostgreSQL's programs, which reaches the session address on loopback. */
 async function runContainer(name: string, url: string, script: string): Promise<void> {
   const options = ['--network', 'host', '--init', '--no-healthcheck', '--user', 'postgres', '--workdir', '/tmp'];
+  const ca = new URL(url).searchParams.get('sslrootcert');
+  if (ca !== null) options.push('--volume', `${ca}:${ca}:ro`);
   const command = ['--env', `URL=${url}`, '--entrypoint', 'bash', ensureImage(), '-ec', script];
   await docker('run', '--detach', '--name', name, ...options, ...command);
 }

@@ -1,4 +1,4 @@
-/** The operator's side of `logicalReplication` on one cluster, from turning it on to turning it off. */
+/** The operator's side of `logicalReplication` on one cluster with TLS, from turning it on to turning it off. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
@@ -6,7 +6,7 @@ import { dockerLines } from '../../support/shell.js';
 import { expectComplete, Recvlogical } from './consumers.js';
 import { common, deadline, Site } from './site.js';
 
-const off = { ...common, exporter: true };
+const off = { ...common, exporter: true, tls: true, requireTls: true };
 const on = { ...off, logicalReplication: true };
 const rolled = { ...on, postgresSettings: { max_files_per_process: 900 } };
 
@@ -56,6 +56,8 @@ describe('logicalReplication', () => {
     expect((await npm('status')).stdout).toMatch(/^audit \(app\): connected, lag .*B, survives a failover now: yes$/m);
     expect((await site.status()).remarks).toEqual([]);
     for (const name of site.cluster.names) expect(await metric(name, 'valid')).toBe(1);
+    const verified = await npm('verify');
+    expect(verified.status, verified.output).toBe(0);
   });
 
   it('is not turned off while a slot exists', async () => {
