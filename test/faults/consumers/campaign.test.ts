@@ -20,19 +20,16 @@ let first: number;
 const surviving = async () => site.untilSurviving(consumers.map(({ slot }) => slot));
 const complete = async (some = consumers) => Promise.all(some.map(async (one) => expectComplete(one, site, first)));
 
+beforeAll(installDebezium);
 beforeAll(async () => {
-  await installDebezium();
   site = await Site.open({ ...common, logicalReplication: true });
-  const { project, load } = site.cluster;
+  const { project } = site.cluster;
   await project.sqlAtPrimary('create publication orders for table writes', 'app');
   consumers = [
     new Recvlogical(project.container('recvlogical'), site.url),
     new Subscriber(project.container('subscriber'), site.url),
     new Debezium(site.url),
   ];
-  await Promise.all(consumers.map(async (one) => one.start()));
-  await surviving();
-  first = load.writes.length + 1;
 });
 showLogsOfFailed(() => site.cluster.project);
 beforeEach(({ onTestFailed }) => {
@@ -46,6 +43,15 @@ afterAll(async () => {
 });
 
 describe('consumers get every acknowledged row, and none that the cluster lacks,', () => {
+  it('once they are set up as the guide says', async () => {
+    await Promise.all(consumers.map(async (one) => one.start()));
+    await surviving();
+    first = site.cluster.load.writes.length + 1;
+    const look = () => site.acknowledged(first).length;
+    await eventually('rows to be acknowledged', look, (count) => count > 0, deadline);
+    await complete();
+  });
+
   it(`through ${2 * rounds} kills and ${rounds} switchovers`, { timeout: (rounds + 2) * deadline }, async () => {
     const { project, load } = site.cluster;
     for (let round = 0; round < rounds; round += 1) {
