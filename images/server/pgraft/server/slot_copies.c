@@ -20,9 +20,6 @@
 
 #define WAKE_MS 900 /* less than the time between a standby's ticks */
 
-/* Each attempt at a temporary copy is logged, and one of a stopped consumer stays temporary. */
-#define TEMPORARY_PATIENCE_MS 60000
-
 static emit_log_hook_type previous_log_hook;
 
 /*
@@ -42,12 +39,13 @@ give_up_copy_ahead(ReplicationSlot *slot)
 	SpinLockRelease(&slot->mutex);
 }
 
-/* The worker logs these whenever it advances a copy, which would be most of a standby's log. */
+/* The worker logs these up to five times a second for each copy, the last one while a copy is temporary. */
 static bool
 is_routine(const char *message_id)
 {
 	return strcmp(message_id, "starting logical decoding for slot \"%s\"") == 0 ||
-		   strcmp(message_id, "logical decoding found consistent point at %X/%X") == 0;
+		   strcmp(message_id, "logical decoding found consistent point at %X/%X") == 0 ||
+		   strcmp(message_id, "could not synchronize replication slot \"%s\"") == 0;
 }
 
 static void
@@ -92,15 +90,12 @@ wake_worker(void)
 }
 
 static void
-hurry(bool has_temporary)
+hurry(void)
 {
 	static int64_t woken_ms;
-	static int64_t complete_ms; /* last time without a temporary copy */
 	const int64_t now = pgraft_now_ms();
 
-	if (!has_temporary || complete_ms == 0)
-		complete_ms = now;
-	if (now - woken_ms < WAKE_MS || now - complete_ms > TEMPORARY_PATIENCE_MS)
+	if (now - woken_ms < WAKE_MS)
 		return;
 	woken_ms = now;
 	wake_worker();
@@ -112,13 +107,12 @@ pgraft_slot_copies_tick(void)
 {
 	List *slots = pgraft_logical_slots();
 	bool has_own = false;
-	bool has_temporary = false;
 
 	foreach_ptr(PgraftLogicalSlot, slot, slots)
 	{
 		if (slot->synced)
-			has_temporary |= !slot->persistent;
-		else if (slot->active)
+			continue;
+		if (slot->active)
 			has_own = true;
 		else
 		{
@@ -127,6 +121,6 @@ pgraft_slot_copies_tick(void)
 								NameStr(slot->name)));
 		}
 	}
-	hurry(has_temporary);
+	hurry();
 	return !has_own;
 }
