@@ -42,7 +42,7 @@ describe('our own sessions', () => {
     const { endpoint } = await playPostgres(await issued(), rejected);
     const connect = () => {
       const socket = new Socket();
-      setTimeout(socket.connect.bind(socket, endpoint.port, endpoint.host), 300);
+      setTimeout(() => socket.connect(endpoint.port, endpoint.host), 300);
       return socket;
     };
     const engines = enginesFor(prefix, threeMachines, () => ({ ...localTransport(), connect }));
