@@ -20,7 +20,12 @@ const role = z.object({
 
 const database = z.object({ name: z.string(), owner: z.string(), extensions: names });
 
-const catalog = z.object({ roles: z.array(role).readonly(), databases: z.array(database).readonly() });
+const catalog = z.object({
+  roles: z.array(role).readonly(),
+  databases: z.array(database).readonly(),
+  /** The databases to drop. */
+  drop: names,
+});
 
 export type DeclaredRole = z.infer<typeof role>;
 export type DeclaredDatabase = z.infer<typeof database>;
@@ -29,7 +34,7 @@ export type DeclaredDatabase = z.infer<typeof database>;
 export type Catalog = z.infer<typeof catalog>;
 
 /** Undefined if the settings declare nothing. */
-export function catalogOf({ roles = {}, databases = {} }: CatalogSettings): Catalog | undefined {
+export function catalogOf({ roles = {}, databases = {}, dropDatabases }: CatalogSettings): Catalog | undefined {
   const declared: Catalog = {
     roles: sortedEntries(roles).map(([name, given]) => ({
       name,
@@ -48,8 +53,9 @@ export function catalogOf({ roles = {}, databases = {} }: CatalogSettings): Cata
       owner,
       extensions: sorted(extensions),
     })),
+    drop: sorted(dropDatabases),
   };
-  return declared.roles.length + declared.databases.length === 0 ? undefined : declared;
+  return declared.roles.length + declared.databases.length + declared.drop.length === 0 ? undefined : declared;
 }
 
 function sorted(list: readonly string[] = []): string[] {

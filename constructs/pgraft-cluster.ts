@@ -180,7 +180,8 @@ export class PgraftCluster extends Construct {
     const catalog = this.#declared && declareCatalog(this, context, this.#declared, join);
     const shielded = [teardown, ...[poolers?.ready, exporter?.ready, catalog].flatMap((hook) => hook ?? [])];
     const containers = nodes.map(({ container }) => container);
-    new Protection(this, 'protection', { context, join, containers, shielded });
+    const dropping = this.#declared?.drop.length === 0 ? undefined : catalog;
+    new Protection(this, 'protection', { context, join, dropping, containers, shielded });
     this.#declareCredentials = () => new Credentials(this, 'credentials', { context, join, poolers: poolers?.ready });
     this.#declareRoleCredentials =
       catalog && (() => new RoleCredentials(this, 'role-credentials', { context, catalog, poolers: poolers?.ready }));

@@ -12,6 +12,8 @@ export interface ProtectionProps {
   readonly context: HookContext;
   /** Protect waits for it, so that a first deploy that has failed can be destroyed. */
   readonly join: TerraformResource;
+  /** The hook that drops databases, which has to find the holders still there. @default - none is dropped */
+  readonly dropping?: TerraformResource | undefined;
   /** The servers' containers. */
   readonly containers: readonly TerraformResource[];
   /** What a refused destroy must leave alone, besides Join and all that Join depends on. */
@@ -19,7 +21,7 @@ export interface ProtectionProps {
 }
 
 export class Protection extends Construct {
-  constructor(scope: Construct, id: string, { context, join, containers, shielded }: ProtectionProps) {
+  constructor(scope: Construct, id: string, { context, join, dropping, containers, shielded }: ProtectionProps) {
     super(scope, id);
     const { cluster } = context;
     const { prefix, protectData } = cluster;
@@ -39,7 +41,7 @@ export class Protection extends Construct {
             .join(','),
         }),
       },
-      dependsOn: [join],
+      dependsOn: [join, ...(dropping === undefined ? [] : [dropping])],
     });
     // Terraform destroys it first. It is never replaced, so no failed deploy leaves it tainted or missing.
     declareHook(this, {

@@ -94,6 +94,11 @@ export interface PgraftSettings {
    */
   readonly databases?: Readonly<Record<string, PgraftDatabase>> | undefined;
   /**
+   * Formerly declared databases that a deploy drops, with their data. `protectData` refuses that.
+   * @default - none
+   */
+  readonly dropDatabases?: readonly string[] | undefined;
+  /**
    * Backups with point-in-time recovery; `true` for all defaults.
    * @default - none
    */

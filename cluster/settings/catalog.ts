@@ -136,9 +136,19 @@ export const databasesSettings = byName(
   (database) => nameMistake(database) ?? reservedDatabase(database),
 ).optional();
 
+export const dropDatabasesSettings = z
+  .array(
+    name.refine((database) => reservedDatabase(database) === undefined, {
+      error: 'app, postgres, template0 and template1 belong to the cluster, and cannot be dropped; remove it here',
+    }),
+    { error: 'not a list of names; write ["shop"]' },
+  )
+  .optional();
+
 export interface CatalogSettings {
   readonly roles?: z.output<typeof rolesSettings>;
   readonly databases?: z.output<typeof databasesSettings>;
+  readonly dropDatabases?: readonly string[] | undefined;
 }
 
 /** Those of PostgreSQL 17 that can have members. */
@@ -160,13 +170,17 @@ const predefinedRoles = [
 ];
 
 export interface ReferenceMistake {
-  readonly path: readonly ['roles' | 'databases', string, string];
+  readonly path: readonly [keyof CatalogSettings, ...string[]];
   readonly value: unknown;
   readonly cause: string;
 }
 
 /** Names that lead nowhere, or in a circle. Each setting is already valid on its own. */
-export function referenceMistakes({ roles = {}, databases = {} }: CatalogSettings): ReferenceMistake[] {
+export function referenceMistakes({
+  roles = {},
+  databases = {},
+  dropDatabases = [],
+}: CatalogSettings): ReferenceMistake[] {
   const isRole = (role: string) => role === 'app' || Object.hasOwn(roles, role);
   const isGroup = (role: string) => isRole(role) || role === 'pgraft_admin' || predefinedRoles.includes(role);
   const groups = new Map(Object.entries(roles).map(([role, { memberOf = [] }]) => [role, memberOf]));
@@ -189,7 +203,11 @@ export function referenceMistakes({ roles = {}, databases = {} }: CatalogSetting
   const ofDatabases = Object.entries(databases)
     .filter(([, { owner }]) => !isRole(owner))
     .map(([database, { owner }]) => ({ path: ['databases', database, 'owner'], value: owner, cause }) as const);
-  return [...ofRoles, ...ofDatabases];
+  const both = 'it is also in databases; delete it there to drop it, or here to keep it';
+  const ofDrops = dropDatabases
+    .filter((database) => Object.hasOwn(databases, database))
+    .map((database) => ({ path: ['dropDatabases'], value: database, cause: both }) as const);
+  return [...ofRoles, ...ofDatabases, ...ofDrops];
 }
 
 /** The roles that `role` is a member of, directly or not. */

@@ -8,7 +8,7 @@ import { exporterSettings } from '../exporter.js';
 import { poolerSettings } from '../pooler.js';
 import { maximumNodes, packagesLabel, releaseLabel } from '../topology.js';
 import { backupSettings } from './backup.js';
-import { databasesSettings, rolesSettings } from './catalog.js';
+import { databasesSettings, dropDatabasesSettings, rolesSettings } from './catalog.js';
 import {
   asByName,
   asFeature,
@@ -196,6 +196,13 @@ const entries = {
     form: asByName('PgraftDatabase', '{"shop": {"owner": "shop", "extensions": ["pg_trgm"]}}'),
     description: 'Databases by name. A database that is not listed is left alone',
     see: 'roles.md',
+  },
+  dropDatabases: {
+    variable: 'PGRAFT_DROP_DATABASES',
+    schema: dropDatabasesSettings,
+    form: asNames,
+    description: 'Formerly declared databases that a deploy drops, with their data. `protectData` refuses that',
+    see: 'roles.md#drop-a-database',
   },
   backup: {
     variable: 'PGRAFT_BACKUP',

@@ -16,10 +16,10 @@ const deadline = 600_000;
 const mostRounds = 3;
 
 /** @throws UserError when no server accepts writes, or a change fails */
-export async function applyCatalog(declared: Catalog, live: Live, report: Report): Promise<void> {
+export async function applyCatalog(declared: Catalog, live: Live, report: Report, isProtected = true): Promise<void> {
   await report.step('the roles and databases are as declared', async () => {
     const key = superuserPassword(live);
-    await reconcile(declared, { query: await awaitPrimary(live), key, report });
+    await reconcile(declared, { query: await awaitPrimary(live), key, report, isProtected });
   });
 }
 
@@ -28,13 +28,15 @@ export interface ReconcileTools {
   /** The superuser's password. */
   readonly key: string;
   readonly report: Pick<Report, 'note'>;
+  /** protectData is declared, or still holds the volumes. @default true */
+  readonly isProtected?: boolean;
 }
 
 /** Returns only after it has read that nothing is left to change. @throws UserError */
 export async function reconcile(declared: Catalog, tools: ReconcileTools): Promise<void> {
   for (let round = 0; ; round++) {
     const existing = await explained('the roles and databases cannot be read', readExisting(declared, tools.query));
-    const obstacles = obstaclesOf(declared, existing);
+    const obstacles = obstaclesOf(declared, existing, tools.isProtected);
     if (obstacles.length > 0) throw new UserError(`${obstacles.join('\n')}; then deploy again`);
     const changes = changesOf(declared, existing);
     if (changes.length === 0) return;
@@ -54,7 +56,7 @@ async function applyChanges(changes: readonly Change[], { query, key, report }: 
   const ofRoles = changes.filter((change) => 'role' in change);
   if (ofRoles.length > 0) {
     const statements = ofRoles.map((change) => roleSql(change, (role) => newPassword(key, role).verifier));
-    await explained('the roles cannot be changed', query(statements.join(';\n'), { deadline }));
+    await explained('the roles cannot be changed', query(statements.join(';\n'), { deadline, hasVerifier: true }));
     ofRoles.forEach(tell);
   }
   const ofDatabases = changes.filter((change) => 'database' in change);

@@ -9,6 +9,7 @@ import {
   type DeclaredRole,
 } from '../../cluster/catalog.js';
 import { groupsOf, isClusterRole } from '../../cluster/settings/catalog.js';
+import { databasesToDrop, dropObstacles } from './drops.js';
 import { isAdopted, type Attributes, type Existing, type ExistingRole } from './existing.js';
 import { isSameValue } from './setting-values.js';
 
@@ -40,6 +41,7 @@ export type RoleChange =
 
 export type DatabaseChange =
   | { readonly kind: 'create-database'; readonly database: string; readonly owner: string }
+  | { readonly kind: 'drop-database'; readonly database: string }
   | { readonly kind: 'change-owner'; readonly database: string; readonly from: string; readonly to: string }
   /** PUBLIC loses its rights. The undeclared roles `keeping` get `rights` in their own name, so that none is locked out. */
   | {
@@ -74,11 +76,17 @@ export function changesOf(declared: Catalog, existing: Existing): Change[] {
     ...declared.roles.flatMap((role) => settingChanges(role, existing.roles.get(role.name))),
     ...declared.databases.flatMap((database) => databaseChanges(database, declared, existing)),
     ...read.flatMap((database) => sharingChanges(database, declared, existing)),
+    ...databasesToDrop(declared, existing).map((database) => ({ kind: 'drop-database', database }) as const),
   ];
 }
 
-/** Why a deploy would fail, each with its fix. It then changes no role and no database. */
-export function obstaclesOf(declared: Catalog, { roles, databases, available }: Existing): string[] {
+/**
+ * Why a deploy would fail, each with its fix. It then changes no role and no database.
+ *
+ * @param isProtected protectData is declared, or still holds the volumes
+ */
+export function obstaclesOf(declared: Catalog, existing: Existing, isProtected = true): string[] {
+  const { roles, databases, available } = existing;
   const unavailable = declared.databases.flatMap(({ name, extensions }) =>
     extensions
       .filter((extension) => available?.includes(extension) === false)
@@ -92,6 +100,7 @@ export function obstaclesOf(declared: Catalog, { roles, databases, available }: 
     .map(({ name }) => `database ${shownName(name)} is half dropped; finish that with DROP DATABASE`);
   const isAppGone = databases.size > 0 && !databases.has('app') && readDatabases(declared).includes('app');
   return [
+    ...dropObstacles(declared, existing, isProtected),
     ...passedOn(declared, roles),
     ...unavailable,
     ...invalid,

@@ -29,6 +29,8 @@ export function describeChange(change: Change): string | undefined {
       return `resets ${change.name} for role ${subject}`;
     case 'create-database':
       return `creates database ${subject}`;
+    case 'drop-database':
+      return `drops database ${subject}`;
     case 'change-owner':
       return `gives database ${subject} from ${shownName(change.from)} to ${shownName(change.to)}`;
     case 'restrict-database': {

@@ -34,6 +34,8 @@ export interface ExistingDatabase {
   readonly allowsConnections: boolean;
   /** An interrupted DROP DATABASE has left it. */
   readonly isInvalid: boolean;
+  /** It has what makes even a forced DROP DATABASE fail. */
+  readonly isBusy: boolean;
   /** What PUBLIC may do: CONNECT, CREATE, TEMPORARY. */
   readonly publicRights: readonly string[];
   /** The roles that have CONNECT in their own name. */
@@ -83,6 +85,8 @@ const rolesSql = `
 const databasesSql = `
   select datname as name, pg_get_userbyid(datdba) as owner, datallowconn as "allowsConnections",
          datconnlimit = -2 as "isInvalid",
+         datname in (select database from pg_replication_slots where active union select database from pg_prepared_xacts)
+           is true or oid in (select subdbid from pg_subscription) as "isBusy",
          array(select distinct privilege_type from aclexplode(acl) where grantee = 0 order by 1) as "publicRights",
          array(select pg_get_userbyid(grantee)::text from aclexplode(acl)
                 where grantee <> 0 and privilege_type = 'CONNECT') as connecting

@@ -19,7 +19,7 @@ export async function rotatePassword(role: string, live: Live): Promise<string[]
   const query = await awaitPrimary(live);
   expectLogin(role, await readLogins([role], live, query));
   const { password, verifier } = newPassword(superuserPassword(live), role);
-  await query(passwordSql(role, verifier)).catch((error: unknown) => {
+  await query(passwordSql(role, verifier), { hasVerifier: true }).catch((error: unknown) => {
     throw new UserError(`role ${shownName(role)} may have either password now: ${messageOf(error)}; ${again}`);
   });
   try {

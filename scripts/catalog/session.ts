@@ -14,6 +14,8 @@ export interface QueryOptions {
   readonly values?: readonly unknown[];
   /** Milliseconds. @default 30000 */
   readonly deadline?: number;
+  /** Keeps the text out of the server's log and statistics, also if it fails. @default false */
+  readonly hasVerifier?: boolean;
 }
 
 /** Several statements in one text are one transaction. */
@@ -27,10 +29,24 @@ const settings = {
   lock_timeout: '20s',
 };
 
+const unrecorded = {
+  log_statement: 'none',
+  log_min_error_statement: 'panic',
+  log_min_duration_statement: '-1',
+  log_min_duration_sample: '-1',
+  log_transaction_sample_rate: '0',
+  debug_print_parse: 'off',
+  debug_print_rewritten: 'off',
+  debug_print_plan: 'off',
+  track_activities: 'off',
+  'pg_stat_statements.track': 'none',
+};
+
 /** A query for the server at `endpoint`. Each call has its own connection, so that 50 databases do not take 50 at once. */
 export function queryAt(endpoint: Endpoint, open: (options: SessionOptions) => Sql): Query {
-  return async <Row>(text: string, { database = 'postgres', values = [], deadline = 30_000 }: QueryOptions = {}) => {
-    const sql = open({ database, settings });
+  return async <Row>(text: string, options: QueryOptions = {}) => {
+    const { database = 'postgres', values = [], deadline = 30_000, hasVerifier = false } = options;
+    const sql = open({ database, settings: { ...settings, ...(hasVerifier && unrecorded) } });
     try {
       return (await sql.query(endpoint, text, { values, deadline })) as Row[];
     } finally {

@@ -77,6 +77,9 @@ export function databaseSteps(change: DatabaseChange): Step[] {
         { text: `create database ${name} owner ${quoted(change.owner)} allow_connections false` },
         { text: restrictionSql(database) },
       ];
+    case 'drop-database':
+      // the poolers keep sessions open
+      return [{ text: `drop database ${name} with (force)` }, { text: disbandingSql(readGroup(database)) }];
     case 'change-owner':
       return [{ text: `alter database ${name} owner to ${quoted(change.to)}` }];
     case 'restrict-database': {
@@ -106,6 +109,21 @@ function restrictionSql(database: string): string {
     revoke all on database ${name} from public;
     grant connect on database ${name} to ${connectGroup};
     alter database ${name} allow_connections true`;
+}
+
+/** Its members must not read a later database of the same name. The group stays while a copy of the database names it. */
+function disbandingSql(group: string): string {
+  const body = `
+    declare one record;
+    begin
+      drop role if exists ${quoted(group)};
+    exception when dependent_objects_still_exist then
+      for one in select roleid::regrole, member::regrole, grantor::regrole from pg_auth_members
+                  where pg_get_userbyid(roleid) = ${literal(group)} loop
+        execute format('revoke %s from %s granted by %s cascade', one.roleid, one.member, one.grantor);
+      end loop;
+    end`;
+  return `do ${literal(body)}`;
 }
 
 function futureObjectsSql(database: string, creators: readonly string[]): string {

@@ -119,7 +119,7 @@ it('has nothing to do in a second deploy, and no password in the state, the plan
     ...logs.map(({ output }) => output),
     ...files.map((file) => readFileSync(join(app.directory, file), 'utf8')),
   ].join();
-  expect(texts).toContain('create role "analyst"');
+  expect(texts).toContain('create database "shop"');
   expect([...urls].filter(([, text]) => texts.includes(passwordIn(text)))).toEqual([]);
 });
 

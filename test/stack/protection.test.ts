@@ -33,6 +33,19 @@ describe('the hooks of protectData', () => {
     expect(veto?.['depends_on']).toEqual(before);
   });
 
+  it('release the volumes only after the hook that drops a database has looked for their holders', () => {
+    const before = (context: Block) => hooksOf(context)['protect']?.['depends_on'];
+    expect(before({ dropDatabases: ['shop'] })).toEqual(['terraform_data.join', 'terraform_data.catalog']);
+    expect(before({ roles: { shop: {} } })).toEqual(['terraform_data.join']);
+  });
+
+  it.each([
+    [{ dropDatabases: ['app'] }, 'belong to the cluster, and cannot be dropped'],
+    [{ dropDatabases: ['shop'], databases: { shop: { owner: 'app' } } }, 'it is also in databases'],
+  ])('are not even declared for %j', (context, cause) => {
+    expect(() => hooksOf(context)).toThrow(cause);
+  });
+
   it('replace no server when it is toggled', () => {
     const containers = (protectData: boolean) => resources(synthesize({ protectData }), 'docker_container');
     expect(containers(true)).toEqual(containers(false));

@@ -169,9 +169,9 @@ async function bringUpLocked(
     if (tls !== undefined) await updateCredentialsAuthority({ prefix, image: cluster.server.image }, tls, live.docker);
     const healthy = await awaitHealth(settings, cluster, tools);
     await storePasswords(prefix, live.docker, report);
-    // repairs what was changed by hand, for which no hook runs
+    // repairs what was changed by hand, for which no hook runs. Only the hook drops, since only that is reviewed
     const declared = catalogOf(settings);
-    if (declared !== undefined) await applyCatalog(declared, live, report);
+    if (declared !== undefined) await applyCatalog({ ...declared, drop: [] }, live, report);
     // the hook Join has done this only if the declaration has changed
     const hasRestarted = await enforceSettings(cluster, { live, report, pause: openPauseNote(prefix) });
     return hasRestarted ? awaitHealth(settings, cluster, tools) : healthy;

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { catalogOf, type Catalog } from '../../../cluster/catalog.js';
 import { checkSettings } from '../../../cluster/settings/checks.js';
 import { openSql } from '../../../scripts/access/sql.js';
-import { reconcile } from '../../../scripts/catalog/apply.js';
+import { reconcile, type ReconcileTools } from '../../../scripts/catalog/apply.js';
 import { changesOf } from '../../../scripts/catalog/changes.js';
 import { readExisting } from '../../../scripts/catalog/existing.js';
 import { passwordOf } from '../../../scripts/catalog/passwords.js';
@@ -23,7 +23,7 @@ const query = queryAt(endpoint, (options) => openSql(key, options));
 beforeAll(async () => {
   const script = `echo ${key} >/tmp/password && initdb -D /tmp/data --no-sync -U postgres --pwfile /tmp/password -E UTF8 &&
     echo 'host all all all scram-sha-256' >/tmp/data/pg_hba.conf &&
-    exec postgres -D /tmp/data -c listen_addresses='*' -c fsync=off -c log_statement=all`;
+    exec postgres -D /tmp/data -c listen_addresses='*' -c fsync=off -c log_statement=all -c shared_preload_libraries=pg_stat_statements`;
   const options = ['--detach', '--rm', '--name', container, '--publish', '127.0.0.1::5432', '--entrypoint', 'sh'];
   await docker('run', ...options, ensureImage(), '-c', script);
   endpoint.port = Number((await docker('port', container, '5432')).split(':').at(-1));
@@ -40,9 +40,9 @@ function declare(settings: object): Catalog {
 }
 
 /** @returns what it reports */
-async function deploy(settings: object, through: Query = query): Promise<string[]> {
+async function deploy(settings: object, tools: Partial<ReconcileTools> = {}): Promise<string[]> {
   const lines: string[] = [];
-  await reconcile(declare(settings), { query: through, key, report: { note: (line) => lines.push(line) } });
+  await reconcile(declare(settings), { query, key, report: { note: (line) => lines.push(line) }, ...tools });
   return lines;
 }
 
@@ -75,10 +75,16 @@ describe('the example', () => {
     expect(await deploy(example)).toEqual([]);
   });
 
-  it('has sent no password to the server', async () => {
+  it("leaves no password and no verifier in the server's log and statistics, also if a change fails", async () => {
+    await expect(deploy({ roles: { failed: { settings: { work_mem: 'much' } } } })).rejects.toThrow('work_mem');
+    await query('create extension pg_stat_statements schema public');
+    const statistics = await query<{ query: string }>('select query from public.pg_stat_statements');
     const { output } = await run('docker', ['logs', container]);
-    expect(output).toContain('create role "analyst"');
-    for (const role of Object.keys(example.roles)) expect(output).not.toContain(await generatedPassword(role));
+    for (const text of [output, statistics.map((row) => row.query).join()]) {
+      expect(text).toContain('create database "shop"');
+      expect(text).not.toContain('SCRAM-SHA-256$');
+      for (const role of Object.keys(example.roles)) expect(text).not.toContain(await generatedPassword(role));
+    }
   });
 
   it('reverts what was changed by hand, keeps the password, and leaves grants on objects alone', async () => {
@@ -205,6 +211,38 @@ it('names a membership that a declared role has granted, and that it could not k
   expect(await deploy({ roles: { chair: { login: false } } })).toEqual(['chair loses its membership of club']);
 });
 
+describe('dropDatabases', () => {
+  const unprotected = { isProtected: false };
+  const exists = async (name: string) =>
+    (await query('select from pg_database where datname = $1', { values: [name] })).length > 0;
+
+  it('is refused by protectData, and for a database that no deploy has managed; nothing else changes', async () => {
+    await deploy({ databases: { held: { owner: 'app' } } });
+    await query('create database foreign_one');
+    const roles = { unmade: {} };
+    await expect(deploy({ roles, dropDatabases: ['held'] })).rejects.toThrow('protectData refuses that');
+    await expect(deploy({ roles, dropDatabases: ['held', 'foreign_one'] }, unprotected)).rejects.toThrow(
+      'foreign_one is not dropped: no deploy has managed it',
+    );
+    expect([await exists('held'), await exists('foreign_one')]).toEqual([true, true]);
+    expect(await query("select from pg_roles where rolname = 'unmade'")).toEqual([]);
+  });
+
+  it.each(['alone', 'copied'])('ends the sessions of a database (%s), whose readers get no later one', async (name) => {
+    const databases = { [name]: { owner: 'app' } };
+    await deploy({ roles: { former: { readOnly: [name] } }, databases });
+    if (name === 'copied') await query('create database copy template copied');
+    const session = ask('former', name, 'select pg_sleep(60)');
+    const sleepers = async () => query("select from pg_stat_activity where wait_event = 'PgSleep'");
+    await eventually('the session', sleepers, ({ length }) => length === 1, 10_000);
+    expect(await deploy({ dropDatabases: [name] }, unprotected)).toEqual([`drops database ${name}`]);
+    expect(await session).toContain('terminating connection');
+    expect(await exists(name)).toBe(false);
+    await deploy({ roles: { later: { readOnly: [name] } }, databases });
+    expect(await ask('former', name, 'select 1')).toContain('permission denied for database');
+  });
+});
+
 it.each([1, 2, 3, 4, 5, 6])('is finished by the next run if it loses the answer to change %i', async (last) => {
   const [owner, reader] = [`owner${last}`, `reader${last}`];
   const settings = {
@@ -217,7 +255,7 @@ it.each([1, 2, 3, 4, 5, 6])('is finished by the next run if it loses the answer 
     if (!/^\s*(select|with)/.test(args[0]) && ++changes === last) throw new Error('connection lost');
     return rows;
   };
-  await expect(deploy(settings, breaking)).rejects.toThrow('connection lost');
+  await expect(deploy(settings, { query: breaking })).rejects.toThrow('connection lost');
   const password = await generatedPassword(owner);
   await deploy(settings);
   expect(changesOf(declare(settings), await readExisting(declare(settings), query))).toEqual([]);
