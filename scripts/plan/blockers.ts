@@ -17,6 +17,7 @@ export function blockersOf(input: ReviewInput, facts: Facts): Finding[] {
     ...lostMajority(input.changes.nodes, facts),
     ...networkBlocker(input),
     ...raftPortBlocker(input.changes.nodes),
+    ...(input.catalog?.dangers ?? []).map((text) => finding(text)),
   ];
 }
 

@@ -145,6 +145,11 @@ export function isTouched({ action }: NodeChange): boolean {
   return action === 'replaced' || action === 'removed' || action === 'restored' || action === 'restarted';
 }
 
+/** What logicalReplication becomes; undefined if it stays. */
+export function logicalChange(nodes: readonly NodeChange[]): string | undefined {
+  return nodes.flatMap(({ causes }) => causes).find(({ setting }) => setting === 'logicalReplication')?.to;
+}
+
 export type NodesByAction = Readonly<Record<Exclude<NodeAction, 'none'>, readonly NodeChange[]>>;
 
 export function byAction(nodes: readonly NodeChange[]): NodesByAction {

@@ -6,6 +6,12 @@ export function list(items: readonly string[]): string {
   return `${items.slice(0, -1).join(', ')} and ${items.at(-1) ?? ''}`;
 }
 
+/** As list(), but only the first twenty: a comment has a size limit. */
+export function listSome(items: readonly string[]): string {
+  const most = 20;
+  return list(items.length > most ? [...items.slice(0, most), `${items.length - most} more`] : items);
+}
+
 /** `1 server`, `3 servers`. */
 export function count(number: number, what: string): string {
   return `${number} ${what}${number === 1 ? '' : 's'}`;

@@ -71,6 +71,7 @@ function details(review: Review): string[] {
     steps.length === 0
       ? ''
       : blocks(['### In this order', steps.map((step, index) => `${index + 1}. ${step}`).join('\n')]),
+    catalogSection(review),
     '### Server by server',
     table(
       ['server', 'what happens', 'data', 'because of'],
@@ -83,6 +84,16 @@ function details(review: Review): string[] {
     ),
     reloads.length === 0 ? '' : `Reloaded by every server: ${reloads.map(causeText).join(', ')}.`,
   ];
+}
+
+/** Enough for a pull request that people read, and far below the size limit. */
+const mostCatalogLines = 80;
+
+function catalogSection({ catalog = [] }: Review): string {
+  if (catalog.length === 0) return '';
+  const rest = catalog.length - mostCatalogLines;
+  const more = rest > 0 ? [`… and ${rest} more, which --json lists`] : [];
+  return blocks(['### Roles and databases', bullets([...catalog.slice(0, mostCatalogLines), ...more])]);
 }
 
 const actions: Readonly<Record<NodeChange['action'], string>> = {

@@ -47,6 +47,8 @@ export interface Review {
   readonly poolers: string | null;
   /** What the deploy means for Prometheus, if anything. */
   readonly exporter: string | null;
+  /** What the deploy changes in roles and databases. @default - none is declared, or was */
+  readonly catalog?: readonly string[];
   /** Which machines may fail afterwards, and what then. @default - the cluster has no `hosts` */
   readonly machines?: string;
   /** What could not be found out. */
@@ -62,6 +64,7 @@ export function review(input: ReviewInput): Review {
     removal === undefined ? changes.declared.length : nodes.filter(({ action }) => action === 'none').length;
   const stays = removal === undefined ? changes : undefined;
   const machines = stays && machinesSentence(input);
+  const catalog = stays && input.catalog;
   return {
     cluster: prefix,
     level,
@@ -72,11 +75,12 @@ export function review(input: ReviewInput): Review {
     remarks: [
       ...remarks,
       ...changes.tls.remarks,
+      ...(catalog?.remarks ?? []),
       ...(changes.any ? [] : [...silenceSentences(input), ...idleRemarks(facts)]),
       ...(input.restore?.acts === false ? ['restoreFrom does nothing, because the cluster has data.'] : []),
     ],
     quorum: { before: groupOf(facts.voters.length), up: facts.up ?? null, after: groupOf(servers) },
-    data: dataOf({ nodes }),
+    data: dataOf({ nodes }, catalog?.dropped),
     procedure,
     addresses: stays?.addresses ?? null,
     nodes,
@@ -84,6 +88,7 @@ export function review(input: ReviewInput): Review {
     backups: backups ?? null,
     poolers: stays?.poolers ?? null,
     exporter: stays?.exporter ?? null,
+    ...(catalog !== undefined && { catalog: catalog.changes }),
     ...(machines !== undefined && { machines }),
     unknown: unknownOf(input),
   };

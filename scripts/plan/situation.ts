@@ -2,6 +2,7 @@
 import type { Machine } from '../../cluster/hosts.js';
 import { problemOf, problemsOf, quorumOf, votersOf } from '../status/health.js';
 import { findNode, primaryOf, type ClusterView } from '../access/view.js';
+import type { CatalogReview } from './catalog.js';
 import type { ClusterChanges, NodeChange } from './changes.js';
 import type { PlannedCluster } from './clusters.js';
 import { releaseSetting } from './causes.js';
@@ -51,6 +52,8 @@ export interface ReviewInput {
   readonly destroys?: boolean;
   /** @default - none is requested, or that was not checked */
   readonly restore?: PlannedRestore;
+  /** @default - no role and no database is declared, or was */
+  readonly catalog?: CatalogReview | undefined;
   readonly mishap?: PlannedCluster['mishap'];
   readonly upstream?: PlannedCluster['upstream'];
   /** The prefixes of the other clusters that the same plan creates, and of those that it removes. */
@@ -114,7 +117,12 @@ export interface Facts {
   readonly stopped: boolean;
 }
 
-export function factsOf({ changes, situation, firstUnfinished, restore }: ReviewInput): Facts {
+export function factsOf({
+  changes,
+  situation,
+  firstUnfinished,
+  restore,
+}: Pick<ReviewInput, 'changes' | 'situation' | 'firstUnfinished' | 'restore'>): Facts {
   const first = changes.deployed.length === 0 || firstUnfinished || restore?.acts === true;
   const nothing = { up: undefined, primary: undefined, problems: [], unhealthy: [], stopped: false };
   if (first) return { first, voters: [], ...nothing };

@@ -1,6 +1,6 @@
 /** The review's one-sentence summaries: the verdict, and what happens to the volumes. Pure. */
 import { toleratedFailures } from '../../cluster/quorum.js';
-import { byAction, type ClusterChanges, type DataAction } from './changes.js';
+import { byAction, logicalChange, type ClusterChanges, type DataAction } from './changes.js';
 import type { Procedure } from './procedure.js';
 import type { Level } from './review.js';
 import type { Facts, ReviewInput } from './situation.js';
@@ -17,13 +17,13 @@ interface HeadlineInput {
 }
 
 export function headline({ input, facts, data, procedure, level, ending }: HeadlineInput): string {
-  const { changes, prefix } = input;
+  const { prefix } = input;
   if (level === 'none') return 'nothing changes; a deploy has nothing to do.';
   const end = ending === undefined ? '' : ` ${ending}`;
   if (facts.first) return `${first(prefix, input)}${end}`;
   // A deploy that fails does not have the predicted effect on writes.
-  if (ending !== undefined) return `${changeClause(changes, facts, data)}; ${dataClause(data, facts, changes)}.${end}`;
-  return `${changeClause(changes, facts, data)}; ${dataClause(data, facts, changes)}, and ${writesClause(procedure, facts)}.`;
+  if (ending !== undefined) return `${changeClause(input, facts, data)}; ${dataClause(data, facts, input)}.${end}`;
+  return `${changeClause(input, facts, data)}; ${dataClause(data, facts, input)}, and ${writesClause(procedure, facts)}.`;
 }
 
 function first(
@@ -43,7 +43,7 @@ function first(
   return `creates cluster ${prefix} with ${count(declared.length, 'server')}${rest}.`;
 }
 
-function changeClause(changes: ClusterChanges, { voters }: Facts, { replaced: emptied }: DataReview): string {
+function changeClause({ changes, catalog }: ReviewInput, { voters }: Facts, { replaced: emptied }: DataReview): string {
   const { nodes, deployed, declared, backups, protection, image, unfinished } = changes;
   const turnsBackups = backups !== undefined && (backups.before === undefined || backups.after === undefined);
   // that setting comes and goes with the backups
@@ -74,6 +74,9 @@ function changeClause(changes: ClusterChanges, { voters }: Facts, { replaced: em
   if (turnsBackups) parts.push(`turns backups ${backups.after === undefined ? 'off' : 'on'}`);
   else if (backups !== undefined) parts.push('changes the backup settings');
   if (changes.tls.clause !== undefined) parts.push(changes.tls.clause);
+  const logical = logicalChange(nodes);
+  if (logical !== undefined) parts.push(`turns logicalReplication ${logical}`);
+  if (catalog?.clause !== undefined) parts.push(catalog.clause);
   if (protection.before !== protection.after) parts.push(`turns protectData ${protection.after ? 'on' : 'off'}`);
   if (parts.length === 0 && changes.poolers !== undefined) parts.push('changes the poolers');
   if (parts.length === 0 && changes.exporter !== undefined) parts.push('changes the exporter');
@@ -83,8 +86,13 @@ function changeClause(changes: ClusterChanges, { voters }: Facts, { replaced: em
   return parts.length === 0 ? 'changes nothing that the servers notice' : parts.join(', and ');
 }
 
-function dataClause({ removed, replaced, lost }: DataReview, { voters }: Facts, { nodes }: ClusterChanges): string {
+function dataClause(
+  { removed, replaced, lost }: DataReview,
+  { voters }: Facts,
+  { changes: { nodes }, catalog }: ReviewInput,
+): string {
   if (lost.length > toleratedFailures(voters.length)) return 'the data of a majority is lost';
+  if (catalog !== undefined && catalog.dropped.length > 0) return `the data of ${list(catalog.dropped)} is deleted`;
   if (replaced.length > 0)
     return `the data of ${replaced.length === 1 ? 'a server that stays' : 'servers that stay'} is deleted`;
   if (removed.length > 0 && removed.length === abandonedIn(nodes).length) return 'the servers that stay keep the data';
@@ -105,7 +113,8 @@ function writesClause({ interrupts, leadershipMoves, longestWait }: Procedure, {
 /** Volume names, grouped by what the deploy does to them. */
 export type DataReview = Readonly<Record<DataAction, readonly string[]>> & { readonly sentence: string };
 
-export function dataOf({ nodes }: Pick<ClusterChanges, 'nodes'>): DataReview {
+/** @param dropped databases */
+export function dataOf({ nodes }: Pick<ClusterChanges, 'nodes'>, dropped: readonly string[] = []): DataReview {
   const of = (action: DataAction) => nodes.filter(({ data }) => data === action).map(({ volume }) => volume);
   const volumes = {
     kept: of('kept'),
@@ -114,7 +123,8 @@ export function dataOf({ nodes }: Pick<ClusterChanges, 'nodes'>): DataReview {
     replaced: of('replaced'),
     lost: of('lost'),
   };
-  return { ...volumes, sentence: dataSentence(volumes, abandonedIn(nodes)) };
+  const drops = dropped.map((name) => ` Database ${name} is dropped.`).join('');
+  return { ...volumes, sentence: dataSentence(volumes, abandonedIn(nodes)) + drops };
 }
 
 function abandonedIn(nodes: ClusterChanges['nodes']): string[] {

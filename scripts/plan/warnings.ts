@@ -40,6 +40,7 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
       ...lossWarnings(changes.nodes, facts),
       ...addressWarnings(input),
       ...changes.tls.warnings,
+      ...(input.catalog?.warnings ?? []),
     ].map((text) => finding(text)),
     ...settingWarnings(changes.nodes, refusals),
     ...(changes.network === 'lost'
@@ -47,6 +48,13 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
       : []),
     ...otherWarnings(input).map((text) => finding(text)),
     ...comebackWarnings(changes, facts),
+    ...(input.catalog?.obstacles ?? []).map((obstacle) => catalogWarning(withoutCredentials(obstacle), changes)),
+    ...(input.catalog?.unwritable ?? []).map((cause) =>
+      finding(
+        `In the way: ${cause}.`,
+        'As things stand, the deploy fails at its end, where it writes the credentials.',
+      ),
+    ),
     ...uncheckedWarnings(input, facts),
   ];
 }
@@ -56,6 +64,16 @@ function refusalWarning(refusal: string, { hooks, nodes }: ClusterChanges): Find
   return isLate
     ? finding(`In the way: ${refusal}.`, 'As things stand, the deploy fails, but only after it has changed servers.')
     : refused(`The deploy refuses: ${refusal}.`);
+}
+
+/** The hook Catalog comes after everything that changes a server, and changes nothing if it finds an obstacle. */
+function catalogWarning(obstacle: string, { hooks, nodes }: ClusterChanges): Finding {
+  return hooks.rules === undefined && nodes.every(({ action }) => action === 'none')
+    ? refused(`The deploy refuses: ${obstacle}.`)
+    : finding(
+        `In the way: ${obstacle}.`,
+        'As things stand, the deploy fails after its work on the servers, and changes no role and no database.',
+      );
 }
 
 /** The rules compare the declaration with the containers, and a volume alone tells neither. */

@@ -1,8 +1,12 @@
 /** Finds changes that leave the cluster with less backup, protection or durability than it has. Pure. */
+import { shownName, type Catalog } from '../../cluster/catalog.js';
 import { archivingSettings } from '../../cluster/settings/backup.js';
+import type { Change } from '../catalog/changes.js';
+import { describeChange } from '../catalog/describe.js';
+import type { Attributes } from '../catalog/existing.js';
 import { lessBackup } from './backups.js';
 import { settingChanges } from './causes.js';
-import type { ClusterChanges } from './changes.js';
+import { logicalChange, type ClusterChanges } from './changes.js';
 
 /** One sentence for each, with the old and the new value. */
 export function weakenings(changes: ClusterChanges): string[] {
@@ -18,12 +22,66 @@ export function weakenings(changes: ClusterChanges): string[] {
     ...(protection.before && !protection.after
       ? ['protectData goes from true to false: from then on an edit can delete the data.']
       : []),
+    ...(logicalChange(nodes) === 'off'
+      ? ['logicalReplication goes from true to false: consumers of changes can no longer rely on a slot.']
+      : []),
     ...[...settings.values()].flatMap(({ name, from, to }) => {
       const effect = effectOf(name, from, to);
       return effect === undefined ? [] : [`${name} goes from ${from ?? 'unset'} to ${to ?? 'unset'}: ${effect}.`];
     }),
     ...cutOff,
   ];
+}
+
+/** Their members control the cluster, reach the data of every owner, or can make themselves superusers. */
+const powerfulGroups = [
+  'pgraft_admin',
+  'pg_read_all_data',
+  'pg_write_all_data',
+  'pg_execute_server_program',
+  'pg_read_server_files',
+  'pg_write_server_files',
+];
+
+/**
+ * Undefined unless `change` takes something that clients may be using, or gives a right over the whole cluster.
+ *
+ * @param deployed the roles that were declared before; the others' settings were made by hand
+ */
+export function catalogWeakening(change: Change, deployed: Catalog['roles']): string | undefined {
+  const when = (holds: boolean) => (holds ? describeChange(change) : undefined);
+  const copies = (role: string) => `${shownName(role)} may copy all data of the cluster, as replication allows`;
+  switch (change.kind) {
+    case 'create-role':
+      return change.attributes.replication ? copies(change.role) : undefined;
+    case 'alter-role':
+      return when(takesRights(change.from, change.to)) ?? (change.to.replication ? copies(change.role) : undefined);
+    case 'grant':
+      return when(powerfulGroups.includes(change.group));
+    case 'set':
+      return change.name === 'synchronous_commit' && !/^(on|t.*|y.*|1|remote_apply)$/i.test(change.to)
+        ? `a failover can lose the commits of ${shownName(change.role)}, whose synchronous_commit is ${change.to}`
+        : when(effectOf(change.name, change.from, change.to) !== undefined);
+    case 'reset':
+      return when(!deployed.some(({ name }) => name === change.role));
+    case 'restrict-database':
+      return when(change.rights.length > 0);
+    case 'revoke':
+    case 'change-owner':
+      return describeChange(change);
+    case 'create-group':
+    case 'set-password':
+    case 'create-database':
+    case 'create-extension':
+    case 'share-tables':
+    case 'drop-database':
+      return undefined;
+  }
+}
+
+function takesRights(from: Partial<Attributes>, to: Partial<Attributes>): boolean {
+  const limit = ({ connectionLimit = -1 }: Partial<Attributes>) => (connectionLimit < 0 ? Infinity : connectionLimit);
+  return Object.values(to).includes(false) || limit(to) < limit(from);
 }
 
 interface Switch {

@@ -40,6 +40,7 @@ import { withHolders, withReleases, withRestarts, type ReviewInput, type Situati
 import { review, type Review } from '../../plan/review.js';
 import { readPlan, type TerraformPlan } from '../../plan/terraform-plan.js';
 import { withVerification } from '../../verify/record.js';
+import { checkCatalog } from './catalog-checks.js';
 import { checkPlan, findDrift, type Checked } from './plan-checks.js';
 import { readSentSettings } from '../settings/sent-settings.js';
 import { whyUnreachable } from '../../access/engines.js';
@@ -134,7 +135,7 @@ async function gather(prefix: string, situation: Situation, checked: Omit<Checke
   const planned = withHolders(withReleases(changesOf(prefix, plan, await sentTo(situation, plan)), situation), held);
   const { restarts, ...findings } = await checkPlan({ ...checked, changes: planned, withDocker });
   const changes = withRestarts(planned, restarts);
-  return {
+  const found = {
     prefix,
     firstUnfinished: isFirstDeployUnfinished(prefix),
     changes,
@@ -143,6 +144,8 @@ async function gather(prefix: string, situation: Situation, checked: Omit<Checke
     machines: checked.cluster?.machines,
     ...findings,
   };
+  const { catalog, unchecked } = await checkCatalog(found, { ...checked, withDocker });
+  return { ...found, catalog, unchecked: [...found.unchecked, ...unchecked] };
 }
 
 async function sentTo(situation: Situation, plan: TerraformPlan): Promise<SentSettings | undefined> {

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Review } from '../../../scripts/plan/review.js';
 import { untruths, type ContainerEvent } from '../../support/plan-truth.js';
+import { catalogUntruths, emptyCatalog } from './catalog.js';
 import { weakens, type Design } from './edits.js';
 import type { Seen } from './observe.js';
 
@@ -63,6 +64,11 @@ function ofCluster(trial: Trial, course: Course): string[] {
     ),
     ...when(isDeployed && hadData && after.primary !== undefined && !after.hasRows, 'THE ROWS ARE GONE'),
     ...when(
+      isDeployed &&
+        lostDatabases(course).some((name) => isProtected(from, to) || !to.props.dropDatabases?.includes(name)),
+      'A DATABASE IS GONE THAT WAS PROTECTED, OR NOT NAMED',
+    ),
+    ...when(
       stays && (succeeded || before.primary !== undefined) && after.primary === undefined,
       'no server is the primary',
     ),
@@ -75,6 +81,7 @@ function ofCluster(trial: Trial, course: Course): string[] {
   const isDone = outcome === 'unknown' ? succeeded : outcome !== 'refused' && (outcome !== 'fails' || !stays);
   // a cluster that comes back has its members in its volumes
   const voters = before.containers.size === 0 ? before.volumes.size : before.voters;
+  const had = hadData ? before.catalog : emptyCatalog;
   return [
     ...safety,
     ...when(hadData && kept === 0 && level !== 'dangerous', `its data was deleted, and the review was ${level}`),
@@ -86,16 +93,26 @@ function ofCluster(trial: Trial, course: Course): string[] {
       `it claims a change of backups: ${review.backups ?? ''}`,
     ),
     ...when(outcome === 'unknown' && !mayBeUnknown(trial, course), `it did not check: ${review.unknown.join(' ')}`),
+    ...(had && after.catalog && stays ? catalogUntruths(review, had, after.catalog, succeeded) : []),
     ...(isDone
       ? untruths(review, { ...course, before: { ...before, voters }, gap: undefined })
       : when(!isUntouched(course), 'it was changed all the same')),
   ];
 }
 
-/** Only an image that is not built, and volumes without servers, cannot be checked. */
+/** Only an image that is not built cannot be checked, and what takes a server: volumes, and the settings of a role. */
 function mayBeUnknown({ from: { props: from }, to: { props: to } }: Trial, { before }: Course): boolean {
   const comesBack = before.containers.size === 0 && before.volumes.size > 0;
-  return comesBack || from.packages?.length !== to.packages?.length || (!from.pooler && !!to.pooler);
+  const isUntried = before.containers.size === 0 && to.roles?.analyst.settings !== undefined;
+  return comesBack || isUntried || from.packages?.length !== to.packages?.length || (!from.pooler && !!to.pooler);
+}
+
+function lostDatabases({ before, after }: Course): readonly string[] {
+  return before.catalog?.databases.filter((name) => after.catalog?.databases.includes(name) === false) ?? [];
+}
+
+function isProtected(...designs: readonly Design[]): boolean {
+  return designs.some(({ props }) => props.protectData === true);
 }
 
 function settingsOf({ props }: Design): unknown {

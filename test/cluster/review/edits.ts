@@ -15,6 +15,16 @@ export interface Props {
   readonly pooler?: { readonly port: number } | undefined;
   readonly protectData?: boolean;
   readonly shrinkBelowMajority?: boolean;
+  readonly logicalReplication?: boolean;
+  readonly roles?: { readonly shop: object; readonly analyst: Analyst } | undefined;
+  readonly databases?: Readonly<Record<string, { readonly owner: string; readonly extensions: string[] }>> | undefined;
+  readonly dropDatabases?: readonly string[] | undefined;
+}
+
+interface Analyst {
+  readonly readOnly?: readonly string[];
+  readonly connectionLimit?: number | undefined;
+  readonly settings?: { readonly statement_timeout: string } | undefined;
 }
 
 /** The app's code. */
@@ -42,6 +52,8 @@ export interface Edit {
   readonly make: (design: Design, stock: Stock) => Design;
   /** Every deploy of it has to be refused, whatever the review says. */
   readonly isRefused?: (before: Design, after: Design) => boolean;
+  /** Somebody changes a declared role by hand before the review. @default false */
+  readonly tampers?: true;
 }
 
 export const extension = { package: 'postgresql-17-pgvector', name: 'vector' };
@@ -73,6 +85,32 @@ const setting = (...names: string[]) =>
     const value = other(stock, [...(tunables[name]?.values ?? []), undefined], now);
     return { postgresSettings: value === undefined ? rest : { ...rest, [name]: value } };
   });
+
+/** Declares `names`, all of which analyst may read. */
+export function withDatabases(
+  { roles }: Partial<Props>,
+  names: readonly string[],
+  extension = 'pg_trgm',
+): Partial<Props> {
+  return {
+    roles: { shop: {}, analyst: { ...roles?.analyst, readOnly: names } },
+    databases: Object.fromEntries(names.map((name) => [name, { owner: 'shop', extensions: [extension] }])),
+  };
+}
+
+const databasesIn = ({ databases = {} }: Props) => Object.keys(databases);
+const newDatabase = ({ name }: Stock) => name.replaceAll('-', '_');
+const withAnalyst = ({ roles }: Props, analyst: Analyst): Partial<Props> => ({
+  roles: { shop: {}, analyst: { ...roles?.analyst, ...analyst } },
+});
+
+const role = ofProps((now, stock) => {
+  const { connectionLimit, settings } = now.roles?.analyst ?? {};
+  return withAnalyst(now, {
+    connectionLimit: other(stock, [undefined, 5, 20], connectionLimit),
+    settings: settings === undefined ? { statement_timeout: '5s' } : undefined,
+  });
+});
 
 export const edits = {
   size: {
@@ -133,6 +171,36 @@ export const edits = {
   },
   pooler: { make: ofProps((now, { ports }) => ({ pooler: now.pooler ? undefined : { port: ports.pooler } })) },
   protection: { make: ofProps(({ protectData = false }) => ({ protectData: !protectData })) },
+  logical: { make: ofProps(({ logicalReplication = false }) => ({ logicalReplication: !logicalReplication })) },
+  database: { make: ofProps((now, stock) => withDatabases(now, [...databasesIn(now), newDatabase(stock)])) },
+  role: { make: role },
+  'role-typo': {
+    make: ofProps((now, stock) =>
+      stock.pick([
+        withAnalyst(now, { settings: { statement_timeout: 'long' } }),
+        withDatabases(now, [...databasesIn(now), newDatabase(stock)], 'pg_trigram'),
+      ]),
+    ),
+    isRefused: always,
+  },
+  'by-hand': { make: (design) => design, tampers: true },
+  'deleted-database': {
+    make: ofProps((now, { pick }) =>
+      pick([
+        withDatabases(now, databasesIn(now).slice(1)),
+        { roles: undefined, databases: undefined, dropDatabases: undefined },
+      ]),
+    ),
+  },
+  // another takes its place, so that the next drop has one too
+  'dropped-database': {
+    make: ofProps((now, stock) => ({
+      ...withDatabases(now, [...databasesIn(now).slice(1), newDatabase(stock)]),
+      dropDatabases: databasesIn(now).slice(0, 1),
+    })),
+    isRefused: ({ props: from }, { props: to }) =>
+      databasesIn(from).length > 0 && (from.protectData === true || to.protectData === true),
+  },
   'deleted-line': { make: (design) => ({ ...design, removal: 'deleted' }) },
   destroy: {
     make: (design) => ({ ...design, removal: 'destroyed' }),
@@ -158,9 +226,17 @@ const mixable: readonly Kind[] = [
   'typo',
   'backup',
   'protection',
+  'logical',
+  'database',
+  'role',
 ];
 /** They switch something on and off, which takes two to see. */
-const toggles: readonly Kind[] = ['size', 'package', 'backup', 'protection'];
+const toggles: readonly Kind[] = ['size', 'package', 'backup', 'protection', 'logical'];
+/** Pairs that chance would seldom deal. */
+const pairs: Kind[][] = [
+  ['by-hand', 'role'],
+  ['dropped-database', 'protection'],
+];
 
 /** The same `key` gives the same choices. */
 export function picker(key: string): Stock['pick'] {
@@ -178,7 +254,7 @@ export function dealEdits(seed: number, count: number, { builds }: { readonly bu
       return [first, pick(mixable.filter((kind) => kind !== first))];
     };
     const single = [...kinds, ...toggles].filter((kind) => builds || !building.includes(kind));
-    const deck = [...single.map((kind) => [kind]), pair(), pair(), pair(), pair()];
+    const deck = [...single.map((kind) => [kind]), ...pairs, pair(), pair(), pair(), pair()];
     const lots = deck.map((edit, index) => ({ edit, lot: lot(`${seed} ${round} deck ${index}`) }));
     dealt.push(...lots.sort((one, two) => one.lot - two.lot).map(({ edit }) => edit));
   }
@@ -211,7 +287,9 @@ export function weakens({ props: from }: Design, { props: to }: Design): boolean
     to.nodes < from.nodes ||
     (from.protectData === true && to.protectData !== true) ||
     (from.pooler !== undefined && to.pooler === undefined) ||
-    (vacuums(from) && !vacuums(to))
+    (vacuums(from) && !vacuums(to)) ||
+    (from.logicalReplication === true && to.logicalReplication !== true) ||
+    (to.roles !== undefined && from.roles?.analyst.readOnly?.some((name) => !databasesIn(to).includes(name)) === true)
   );
 }
 

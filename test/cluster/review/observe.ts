@@ -1,6 +1,7 @@
 /** What Docker and SQL say of a cluster. Nothing here uses the product's code, which is what is judged. */
 import type { Moment } from '../../support/plan-truth.js';
 import { docker, dockerLines, run } from '../../support/shell.js';
+import { tampering, type SeenCatalog } from './catalog.js';
 import { extension, tunables, type Props } from './edits.js';
 
 const rows = 1000;
@@ -8,6 +9,8 @@ const rows = 1000;
 export interface Seen extends Moment {
   /** The table that fill() made is whole. */
   readonly hasRows: boolean;
+  /** Undefined without a primary. */
+  readonly catalog?: SeenCatalog | undefined;
 }
 
 async function sql(container: string, text: string): Promise<string | undefined> {
@@ -15,6 +18,15 @@ async function sql(container: string, text: string): Promise<string | undefined>
   const { status, stdout } = await run('docker', ['exec', container, ...psql]);
   return status === 0 ? stdout.trim() : undefined;
 }
+
+const catalogSql = `
+  with own as (select oid, datname from pg_database where oid >= 16384 and datname <> 'app'),
+       analyst as (select oid, rolcreaterole from pg_roles where rolname = 'analyst')
+  select json_build_object(
+    'databases', array(select datname from own),
+    'roles', array(select rolname from pg_roles where rolname in ('shop', 'analyst')),
+    'readable', array(select datname from own, analyst where has_database_privilege(analyst.oid, own.oid, 'connect')),
+    'isTampered', exists (select from analyst where rolcreaterole))`;
 
 async function inspect(kind: string, format: string, names: readonly string[]): Promise<string[][]> {
   const lines = names.length === 0 ? [] : await dockerLines(kind, 'inspect', '--format', format, ...names);
@@ -34,8 +46,8 @@ export async function observe(prefix: string): Promise<Seen> {
   ]);
   const primary = names[roles.indexOf('f')];
   const voters = 'select count(*) from pgraft_get_nodes() where voter';
-  const [members, sum] = await Promise.all(
-    [voters, 'select sum(n) from kept'].map(async (text) => primary && sql(primary, text)),
+  const [members, sum, catalog] = await Promise.all(
+    [voters, 'select sum(n) from kept', catalogSql].map(async (text) => primary && sql(primary, text)),
   );
   return {
     containers: new Map(
@@ -49,6 +61,7 @@ export async function observe(prefix: string): Promise<Seen> {
     promotion: undefined,
     voters: Number(members ?? 0),
     hasRows: sum === String((rows * (rows + 1)) / 2),
+    catalog: catalog === undefined ? undefined : (JSON.parse(catalog) as SeenCatalog),
   };
 }
 
@@ -67,8 +80,14 @@ export async function fill(primary: string, { packages = [] }: Props): Promise<v
   if ((await sql(primary, statements.join('; '))) === undefined) throw new Error(`${primary} could not be filled`);
 }
 
+export async function tamper({ prefix }: Props): Promise<void> {
+  const { primary } = await observe(prefix);
+  if (primary === undefined || (await sql(primary, tampering.sql)) === undefined)
+    throw new Error(`the role could not be changed in ${prefix}`);
+}
+
 /** Each declared setting that is not in force. */
-export async function notInForce(props: Props, { containers, volumes }: Seen): Promise<string[]> {
+export async function notInForce(props: Props, { containers, volumes, primary }: Seen): Promise<string[]> {
   const { prefix, nodes, pooler, protectData = false } = props;
   const running = await dockerLines('ps', '--filter', `label=pgraft.cluster=${prefix}`, '--format', '{{.Names}}');
   const guarded = await Promise.all(
@@ -82,6 +101,7 @@ export async function notInForce(props: Props, { containers, volumes }: Seen): P
     ['poolers', running.filter((name) => /-r[wo]$/.test(name)).length, pooler === undefined ? 0 : 2],
     ['held volumes', guarded.filter(Boolean).length, protectData ? nodes : 0],
     ...ofServers.flat(),
+    ...(await ofAnalyst(primary, props)),
   ];
   return compared
     .filter(([, found, declared]) => String(found) !== String(declared))
@@ -90,9 +110,18 @@ export async function notInForce(props: Props, { containers, volumes }: Seen): P
 
 type Compared = readonly [what: string, found: string | number | undefined, declared: string | number | undefined];
 
+async function ofAnalyst(primary: string | undefined, { roles }: Props): Promise<Compared[]> {
+  if (primary === undefined || roles === undefined) return [];
+  const { connectionLimit = -1, settings } = roles.analyst;
+  const found = await sql(primary, "select rolconnlimit, rolconfig[1] from pg_roles where rolname = 'analyst'");
+  const timeout = settings === undefined ? '' : `statement_timeout=${settings.statement_timeout}`;
+  return [['role analyst', found, `${connectionLimit}|${timeout}`]];
+}
+
 async function ofServer(container: string, props: Props): Promise<Compared[]> {
   const { postgresSettings = {}, preloadLibraries = ['pg_stat_statements'], packages = [], memory = 0, backup } = props;
-  const settings = Object.entries(tunables).flatMap(([name, { usual }]) => {
+  const walLevel = { usual: props.logicalReplication === true ? 'logical' : 'replica' };
+  const settings = Object.entries({ ...tunables, wal_level: walLevel }).flatMap(([name, { usual }]) => {
     const value = postgresSettings[name] ?? usual;
     return value === undefined ? [] : [[name, value] as const];
   });

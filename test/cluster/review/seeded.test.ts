@@ -14,13 +14,23 @@ import { containerEvents } from '../../support/planned.js';
 import { seed } from '../../support/seed.js';
 import type { Ended } from '../../support/shell.js';
 import { mismatches, type Course } from './compare.js';
-import { codeOf, dealEdits, edits, parseEdits, picker, type Design, type Edit, type Stock } from './edits.js';
-import { fill, notInForce, observe } from './observe.js';
+import {
+  codeOf,
+  dealEdits,
+  edits,
+  parseEdits,
+  picker,
+  withDatabases,
+  type Design,
+  type Edit,
+  type Stock,
+} from './edits.js';
+import { fill, notInForce, observe, tamper } from './observe.js';
 
 const named = process.env['PGRAFT_TEST_EDITS'];
 const dealt = named
   ? parseEdits(named)
-  : dealEdits(seed, byDepth({ small: 3, full: 62 }), { builds: byDepth({ small: false, full: true }) });
+  : dealEdits(seed, byDepth({ small: 3, full: 78 }), { builds: byDepth({ small: false, full: true }) });
 
 describe(`the review tells what the deploy does, with seed ${seed}:`, () => {
   let app: OwnApp;
@@ -36,7 +46,8 @@ describe(`the review tells what the deploy does, with seed ${seed}:`, () => {
     ports = { postgres: await two(), raft: await two(), pooler: await app.takePorts(), busy: await app.takePorts() };
     await once(occupant.listen(ports.busy, '127.0.0.1'), 'listening');
     const [prefix, [postgresPort = 0], [raftPort = 0]] = [`${app.prefix}-0`, ports.postgres, ports.raft];
-    current = { stack: 'platform', id: prefix, props: { prefix, nodes: 1, postgresPort, raftPort } };
+    const props = { prefix, nodes: 1, postgresPort, raftPort, ...withDatabases({}, ['shop']) };
+    current = { stack: 'platform', id: prefix, props };
   });
   afterAll(async () => {
     occupant.close();
@@ -98,7 +109,7 @@ describe(`the review tells what the deploy does, with seed ${seed}:`, () => {
     const story = [
       codeOf(from),
       codeOf(to),
-      reviews?.flatMap((one) => [one.verdict, ...one.cares, ...one.unknown]),
+      reviews?.flatMap((one) => [one.verdict, ...one.cares, ...one.remarks, ...one.unknown]),
       deploy.output.slice(-3_000),
     ];
     expect.soft(found, [title, ...story.flat()].join('\n')).toEqual([]);
@@ -127,6 +138,7 @@ describe(`the review tells what the deploy does, with seed ${seed}:`, () => {
       const chosen: Edit[] = kinds.map((kind) => edits[kind]);
       const from = current;
       const to = chosen.reduce((design, { make }) => make(design, stock), from);
+      if (chosen.some(({ tampers }) => tampers) && from.props.roles !== undefined) await tamper(from.props);
       const [old] = await tryOut(
         title,
         to,

@@ -1,14 +1,15 @@
 /** The seeded test of the review is worth only what it deals and what it notices. */
 import { describe, expect, it } from 'vitest';
+import { emptyCatalog } from '../../cluster/review/catalog.js';
 import { mismatches, type Trial } from '../../cluster/review/compare.js';
 import { dealEdits, edits, type Design } from '../../cluster/review/edits.js';
 import type { Seen } from '../../cluster/review/observe.js';
 import { deployed, plannedFrom } from '../scripts/plan/worlds.js';
 
-describe('62 edits', () => {
+describe('78 edits', () => {
   it('have every kind and some pairs, in an order that follows from the seed', () => {
-    const dealt = (seed: number) => dealEdits(seed, 62, { builds: true });
-    expect(dealt(1)).toHaveLength(62);
+    const dealt = (seed: number) => dealEdits(seed, 78, { builds: true });
+    expect(dealt(1)).toHaveLength(78);
     expect(new Set(dealt(1).flat())).toEqual(new Set(Object.keys(edits)));
     expect(dealt(1).filter(({ length }) => length === 2).length).toBeGreaterThanOrEqual(8);
     expect(dealt(1)).toEqual(dealt(1));
@@ -22,6 +23,7 @@ describe('a review that calls a reload Safe', () => {
     containers: new Map(names.map((name) => [name, { id: name, runningSince: 'noon' }])),
     volumes: new Map(names.map((name) => [`${name}-data`, 'noon'])),
     ...{ primary: 'pgraft-primary', promotion: undefined, voters: 3, hasRows: true },
+    catalog: { ...emptyCatalog, databases: ['shop'] },
   };
   const props = { prefix: 'pgraft', nodes: 3, postgresPort: 5432, raftPort: 7001, protectData: true };
   const from: Design = { stack: 'platform', id: 'db', props };
@@ -44,6 +46,7 @@ describe('a review that calls a reload Safe', () => {
     const containers = new Map([...seen.containers, ['pgraft-replica1', { id: 'new', runningSince: 'one' }]]);
     expect(found({}, { containers })).toContain('pgraft-replica1: planned "none"');
     expect(found({}, { hasRows: false })).toContain('THE ROWS ARE GONE');
+    expect(found({}, { catalog: emptyCatalog })).toMatch(/A DATABASE IS GONE[^]*not foreseen: drops database shop/);
     expect(found({}, { volumes: new Map() })).toContain('A PROTECTED CLUSTER LOST DATA');
     expect(found({ to: { ...to, props: { ...to.props, protectData: false } } })).toContain('it weakens');
   });

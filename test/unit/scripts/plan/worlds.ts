@@ -25,6 +25,7 @@ export interface World {
   readonly packages: string;
   readonly postgresSettings: Readonly<Record<string, string>>;
   readonly protectData?: boolean;
+  readonly logicalReplication?: boolean;
   readonly backup?: BackupSettings;
   /** A label of the volumes that no version of ours has: changing it replaces them. */
   readonly volumeLabel?: string;
@@ -262,6 +263,7 @@ function container(world: World, id: number): Attributes {
       `PGRAFT_NODE_ID=${id}`,
       `PGRAFT_POSTGRES_SETTINGS=${restart}`,
       `PGRAFT_PRELOAD_LIBRARIES=${world.preloadLibraries}`,
+      ...(world.logicalReplication === true ? ['PGRAFT_LOGICAL_REPLICATION=on'] : []),
     ],
     restart: 'unless-stopped',
     must_run: false,
@@ -301,13 +303,13 @@ function url({ nodes, bindAddress, postgresPort }: World): string {
   return `postgresql://app@${hosts.join(',')}/app?target_session_attrs=read-write&connect_timeout=2`;
 }
 
-/** What the review says of `after`, in a healthy cluster that was deployed as `deployed`. */
-export function plannedFrom(after: World): Review {
+/** What the review says of `after`, in a healthy cluster that was deployed as `before`. */
+export function plannedFrom(after: World, before = deployed): Review {
   return review({
     prefix: 'pgraft',
     shrinkBelowMajority: false,
     firstUnfinished: false,
-    changes: changesOf('pgraft', readPlan(planOf(deployed, after))),
+    changes: changesOf('pgraft', readPlan(planOf(before, after))),
     situation: { kind: 'live', view: healthyView(3) },
     others: [],
     obstacles: [],

@@ -1,0 +1,160 @@
+/** Reads what the review needs to tell what the hook Catalog would do. It commits nothing. */
+import pg from 'pg';
+import { commandName } from '../../../base/commands.mjs';
+import type { Catalog } from '../../../cluster/catalog.js';
+import { hookResource } from '../../../cluster/hooks.js';
+import { messageOf } from '../../lib/errors.js';
+import { openDocker } from '../../access/docker.js';
+import { hasImage } from '../../access/engines.js';
+import { withLive, type Live } from '../../access/open.js';
+import { primaryOf } from '../../access/view.js';
+import { changesOf, obstaclesOf, type Change } from '../../catalog/changes.js';
+import { nothingExists, readExisting, type Existing } from '../../catalog/existing.js';
+import { readLogins, unknownRolePassword } from '../../catalog/passwords.js';
+import { queryOf, type Query } from '../../catalog/session.js';
+import { roleSql } from '../../catalog/statements.js';
+import {
+  plannedCatalog,
+  reviewCatalog,
+  rolesToWrite,
+  type CatalogReview,
+  type PlannedCatalog,
+} from '../../plan/catalog.js';
+import { withoutCredentials } from '../../plan/redact.js';
+import { factsOf, type ReviewInput } from '../../plan/situation.js';
+import type { Checked } from './plan-checks.js';
+
+type Found = Pick<ReviewInput, 'prefix' | 'changes' | 'situation' | 'firstUnfinished' | 'restore' | 'held'>;
+type Context = Pick<Checked, 'plan' | 'cluster' | 'standalone' | 'withDocker'>;
+
+interface Reading {
+  readonly existing: Existing | undefined;
+  readonly obstacles?: readonly string[];
+  readonly unwritable?: readonly string[];
+  readonly unchecked?: readonly string[];
+}
+
+/** @returns no review for a cluster that declares no role and no database, and never has */
+export async function checkCatalog(
+  found: Found,
+  context: Context,
+): Promise<{ catalog?: CatalogReview; unchecked: readonly string[] }> {
+  const { prefix, changes, held } = found;
+  const { plan, cluster, standalone } = context;
+  // without `cluster`, the hooks are another version's or there are none
+  const planned = cluster && changes.declared.length > 0 ? plannedCatalog(plan) : undefined;
+  if (planned === undefined) return { unchecked: [] };
+  const { existing, obstacles = [], unwritable = [], unchecked = [] } = await read(planned, found, context);
+  const isProtected = changes.protection.after || (held === undefined ? changes.protection.before : held.length > 0);
+  const catalog = reviewCatalog(planned, {
+    existing,
+    obstacles: [...(existing ? obstaclesOf(planned.after, existing, isProtected) : []), ...obstacles],
+    repair: standalone
+      ? commandName('start')
+      : `terraform apply -replace=terraform_data.${prefix}-${hookResource('catalog')}`,
+  });
+  if (planned.runs || rolesToWrite(plan).length > 0) return { catalog: { ...catalog, unwritable }, unchecked };
+  // the deploy does not depend on it
+  const remarks = unchecked.map((what) => `Not known: ${withoutCredentials(what)}`);
+  return { catalog: { ...catalog, remarks: [...catalog.remarks, ...remarks] }, unchecked: [] };
+}
+
+async function read(planned: PlannedCatalog, found: Found, context: Context): Promise<Reading> {
+  const { prefix, situation, restore } = found;
+  const unknown = (why: string) => ({
+    existing: undefined,
+    unchecked: [`Which roles and databases exist, and what was changed in them by hand: ${why}.`],
+  });
+  if (restore?.acts === true) return unknown('only the restore shows that');
+  const primary = situation.kind === 'live' ? primaryOf(situation.view)?.endpoint : undefined;
+  try {
+    if (factsOf(found).first) return await beforeFirstDeploy(planned.after, context);
+    if (primary === undefined) return unknown('no primary answers');
+    return await withLive({ prefix }, async (live) => {
+      const query = queryOf(live, primary);
+      const reading = await readPrimary(planned, query, found, context);
+      return {
+        ...reading,
+        unwritable: await unknownPasswords(rolesToWrite(context.plan), reading.existing, live, query),
+      };
+    });
+  } catch (error) {
+    return unknown(messageOf(error));
+  }
+}
+
+async function beforeFirstDeploy(declared: Catalog, context: Context): Promise<Reading> {
+  const hasSettings = declared.roles.some(({ settings }) => settings.length > 0);
+  return {
+    existing: { ...nothingExists, available: await extensionsInImage(declared, context) },
+    unchecked: hasSettings ? ['Whether PostgreSQL accepts the settings of the roles: there is no server yet.'] : [],
+  };
+}
+
+async function readPrimary(
+  { before, after, runs }: PlannedCatalog,
+  query: Query,
+  { changes }: Found,
+  context: Context,
+): Promise<Reading> {
+  const both = {
+    ...after,
+    roles: [...before.roles, ...after.roles],
+    databases: [...before.databases, ...after.databases],
+  };
+  const existing = await readExisting(both, query);
+  if (!runs) return { existing };
+  const mayChangeImage = changes.nodes.some(({ action }) => action === 'replaced');
+  return {
+    existing: mayChangeImage ? { ...existing, available: await extensionsInImage(after, context) } : existing,
+    obstacles: await refusedSettings(changesOf(after, existing), query),
+  };
+}
+
+/** A role without a password gets a generated one. */
+async function unknownPasswords(
+  roles: readonly string[],
+  existing: Existing | undefined,
+  live: Live,
+  query: Query,
+): Promise<string[]> {
+  const keeping = roles.filter((role) => existing?.roles.get(role)?.hasPassword === true);
+  const logins = await readLogins(keeping, live, query);
+  return keeping.filter((role) => logins.get(role)?.password === undefined).map(unknownRolePassword);
+}
+
+/** Undefined if nobody needs them, or without the image, which the review then names as unchecked. */
+async function extensionsInImage(
+  { databases }: Catalog,
+  { cluster, withDocker }: Context,
+): Promise<string[] | undefined> {
+  if (cluster === undefined || !withDocker || databases.every(({ extensions }) => extensions.length === 0))
+    return undefined;
+  const docker = openDocker();
+  if (!(await hasImage(cluster.server.image, docker))) return undefined;
+  const engine = docker.engineOf(cluster.nodes[0]?.container ?? '');
+  const { ok, stdout, problem } = await engine.runContainer(
+    { image: cluster.server.image, entrypoint: 'ls', command: ['/usr/share/postgresql/17/extension'] },
+    { deadline: 60_000 },
+  );
+  if (!ok) throw new Error(problem);
+  return stdout.split('\n').flatMap((file) => /^(.+)\.control$/.exec(file)?.[1] ?? []);
+}
+
+/** SQLSTATE classes: not supported, bad value, unknown name, not settable. */
+const refusing = /^(0A|22|42|55P02)/;
+
+/** Only ALTER ROLE checks a value as ALTER ROLE does, so it runs in a transaction that is rolled back. */
+async function refusedSettings(changes: readonly Change[], query: Query): Promise<string[]> {
+  const statements = changes.flatMap((change) =>
+    change.kind === 'set' ? roleSql({ ...change, role: 'postgres' }, String) : [],
+  );
+  if (statements.length === 0) return [];
+  try {
+    await query(['begin', ...new Set(statements), 'rollback'].join(';\n'));
+    return [];
+  } catch (error) {
+    if (!(error instanceof pg.DatabaseError) || !refusing.test(error.code ?? '')) throw error;
+    return [`PostgreSQL rejects a setting of a role: ${error.message}; correct it in roles`];
+  }
+}

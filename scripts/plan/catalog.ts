@@ -1,0 +1,174 @@
+/** What a deploy means for the declared roles and databases. The changes are those that the hook Catalog computes. Pure. */
+import { isDeepStrictEqual } from 'node:util';
+import { decodeCatalog, shownName, type Catalog } from '../../cluster/catalog.js';
+import { hookAddress } from '../../cluster/hooks.js';
+import { decodeLogins } from '../../cluster/role-credentials.js';
+import { changesOf, type Change } from '../catalog/changes.js';
+import { describeChange } from '../catalog/describe.js';
+import { nothingExists, type Existing } from '../catalog/existing.js';
+import { describeDrift, driftOf } from './drift.js';
+import { count, list, listSome } from './format.js';
+import { field, type Attributes, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
+import { catalogWeakening } from './weakening.js';
+
+export interface PlannedCatalog {
+  /** As last deployed, and as declared now. */
+  readonly before: Catalog;
+  readonly after: Catalog;
+  /** The last run of the hook has failed, so `before` may never have been in force. */
+  readonly hasFailed: boolean;
+  /** The deploy runs the hook. */
+  readonly runs: boolean;
+}
+
+export interface CatalogReview {
+  /** For the verdict, such as "creates database shop"; undefined if nothing changes. */
+  readonly clause: string | undefined;
+  /** Each change in words. */
+  readonly changes: readonly string[];
+  /** The databases that are dropped, as messages name them. */
+  readonly dropped: readonly string[];
+  readonly dangers: readonly string[];
+  readonly warnings: readonly string[];
+  readonly remarks: readonly string[];
+  /** What the hook fails for. */
+  readonly obstacles: readonly string[];
+  /** Why credentials cannot be written afterwards. @default - they can */
+  readonly unwritable?: readonly string[];
+}
+
+const nothingDeclared: Catalog = { roles: [], databases: [], drop: [] };
+
+/** Undefined if no role and no database is declared, or was. @throws Error for the declaration of another version */
+export function plannedCatalog({ resources }: Pick<TerraformPlan, 'resources'>): PlannedCatalog | undefined {
+  const hook = resources.get(hookAddress('catalog'));
+  if (hook === undefined) return undefined;
+  const declaredIn = (side: Attributes | undefined) =>
+    side === undefined ? nothingDeclared : decodeCatalog(String(field(side, 'declared', 'triggers_replace')));
+  return {
+    before: declaredIn(hook.before),
+    after: declaredIn(hook.after),
+    hasFailed: hook.reason === 'replace_because_tainted',
+    runs: isCreated(hook),
+  };
+}
+
+/** The roles whose credentials the deploy writes. */
+export function rolesToWrite({ resources }: Pick<TerraformPlan, 'resources'>): string[] {
+  const hook = resources.get(hookAddress('role-credentials'));
+  if (!isCreated(hook)) return [];
+  const logins = decodeLogins(String(field(hook?.after, 'declared', 'triggers_replace')));
+  return [...new Set(logins.map(({ role }) => role))];
+}
+
+function isCreated(hook: ResourceChange | undefined): boolean {
+  return hook?.action === 'create' || hook?.action === 'replace';
+}
+
+export interface CatalogFacts {
+  /** Undefined if it could not be read. */
+  readonly existing: Existing | undefined;
+  readonly obstacles: readonly string[];
+  /** The command that reverts changes by hand when Terraform has nothing to do. */
+  readonly repair: string;
+}
+
+export function reviewCatalog(planned: PlannedCatalog, { existing, obstacles, repair }: CatalogFacts): CatalogReview {
+  const { after, runs } = planned;
+  const due = existing === undefined ? editsOf(planned) : changesOf(after, existing);
+  const drift = existing === undefined || planned.hasFailed ? [] : driftOf(planned.before, existing, due);
+  const byHand = [...new Set(drift.flatMap((change) => describeDrift(change) ?? []))];
+  const changes = runs ? due : [];
+  const dropped = changes.filter(({ kind }) => kind === 'drop-database');
+  const released = releasedBy(planned, existing);
+  const lines = [
+    ...[...dropped, ...changes.filter(({ kind }) => kind === 'create-database'), ...changes].flatMap(
+      (change) => describeChange(change) ?? [],
+    ),
+    ...(runs && existing !== undefined ? adoptions(planned, existing) : []),
+    ...released.databases.map((name) => `no longer manages database ${name}`),
+    ...released.roles.map((name) => `no longer manages role ${name}`),
+  ];
+  const names = dropped.flatMap((change) => ('database' in change ? shownName(change.database) : []));
+  const weakenings = changes.flatMap((change) => catalogWeakening(change, planned.before.roles) ?? []);
+  const sentence = `Changed by hand: ${listSome(byHand)}.`;
+  const described = [...new Set(lines)];
+  return {
+    clause: clauseOf(described),
+    changes: described,
+    dropped: names,
+    dangers: names.map(
+      (name) =>
+        `dropDatabases drops database ${name} with all its data${existing === undefined ? ', if it exists' : ''}, on every server at once.`,
+    ),
+    warnings: [
+      ...(runs && byHand.length > 0 ? [`${sentence} The deploy reverts that; to keep it, declare it.`] : []),
+      ...(weakenings.length > 0 ? [`Rights or guarantees change: ${listSome(weakenings)}.`] : []),
+    ],
+    remarks: [
+      ...(!runs && byHand.length > 0 ? [`${sentence} This plan leaves that as it is; ${repair} reverts it.`] : []),
+      ...releaseRemarks(released),
+    ],
+    obstacles: runs ? obstacles : [],
+  };
+}
+
+/** Without the cluster, only what the edit adds can be named. */
+function editsOf({ before, after }: PlannedCatalog): Change[] {
+  const made = changesOf(before, nothingExists);
+  const isMade = (change: Change) =>
+    (change.kind === 'create-role' && before.roles.some(({ name }) => name === change.role)) ||
+    (change.kind === 'create-database' && before.databases.some(({ name }) => name === change.database)) ||
+    made.some((one) => isDeepStrictEqual(one, change));
+  return [
+    ...changesOf(after, nothingExists).filter((change) => !isMade(change)),
+    ...after.drop.map((database) => ({ kind: 'drop-database', database }) as const),
+  ];
+}
+
+function adoptions({ before, after }: PlannedCatalog, { roles }: Existing): string[] {
+  return after.roles
+    .filter(({ name }) => roles.has(name) && !before.roles.some((role) => role.name === name))
+    .map(({ name }) => `adopts role ${shownName(name)}`);
+}
+
+type Released = Readonly<Record<'roles' | 'databases', readonly string[]>>;
+
+/** What a deleted line leaves behind. */
+function releasedBy({ before, after }: PlannedCatalog, existing: Existing | undefined): Released {
+  const of = (kind: keyof Released, dropped: readonly string[] = []) => {
+    const named = new Set([...after[kind].map(({ name }) => name), ...dropped]);
+    const names = before[kind].map(({ name }) => name);
+    return names.filter((name) => !named.has(name) && existing?.[kind].has(name) !== false).map(shownName);
+  };
+  return { roles: of('roles'), databases: of('databases', after.drop) };
+}
+
+function releaseRemarks({ roles, databases }: Released): string[] {
+  return [
+    ...(databases.length === 0
+      ? []
+      : [
+          `A deleted line drops no database: the data of ${listSome(databases)} stays. To drop one, name it in dropDatabases.`,
+        ]),
+    ...(roles.length === 0
+      ? []
+      : [
+          `A deleted line locks nobody out: the password and the rights of ${listSome(roles)} stay valid. To end them, deploy login: false first.`,
+        ]),
+  ];
+}
+
+/** The verdict stays one sentence. */
+const mostInVerdict = 3;
+
+function clauseOf(lines: readonly string[]): string | undefined {
+  if (lines.length === 0) return undefined;
+  // a sentence about a role, such as "analyst may read shop", has a subject of its own
+  const actions = lines
+    .filter((line) => /^(drops|creates|adopts|no longer manages) /.test(line))
+    .slice(0, mostInVerdict);
+  if (actions.length === 0) return `makes ${count(lines.length, 'change')} to roles and databases`;
+  const rest = lines.length - actions.length;
+  return list([...actions, ...(rest === 0 ? [] : [`makes ${count(rest, 'more change')} to roles and databases`])]);
+}

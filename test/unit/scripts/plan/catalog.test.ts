@@ -1,0 +1,196 @@
+import { describe, expect, it } from 'vitest';
+import { catalogOf, encodeCatalog } from '../../../../cluster/catalog.js';
+import type { CatalogSettings } from '../../../../cluster/settings/catalog.js';
+import { obstaclesOf } from '../../../../scripts/catalog/changes.js';
+import {
+  nothingExists,
+  type Existing,
+  type ExistingDatabase,
+  type ExistingRole,
+} from '../../../../scripts/catalog/existing.js';
+import { plannedCatalog, reviewCatalog } from '../../../../scripts/plan/catalog.js';
+import { changesOf } from '../../../../scripts/plan/changes.js';
+import { reviewText } from '../../../../scripts/plan/markdown.js';
+import { review } from '../../../../scripts/plan/review.js';
+import { readPlan } from '../../../../scripts/plan/terraform-plan.js';
+import { healthyView } from '../fakes.js';
+import { deployed, plannedFrom, planOf } from './worlds.js';
+
+const example = {
+  roles: { shop: {}, analyst: { readOnly: ['shop'] } },
+  databases: { shop: { owner: 'shop', extensions: ['pg_trgm'] } },
+};
+const withoutShop = { roles: { shop: {}, analyst: {} } };
+const withAnalyst = (more: object) => ({
+  ...example,
+  roles: { shop: {}, analyst: { ...example.roles.analyst, ...more } },
+});
+
+/** The example as deployed, but for what is given. */
+function inForce(analyst: Partial<ExistingRole> = {}, shop: Partial<ExistingDatabase> | null = {}): Existing {
+  const role = (name: string, more: Partial<ExistingRole> = {}): [string, ExistingRole] => [
+    name,
+    {
+      ...{ name, login: true, createDatabase: false, replication: false, connectionLimit: -1, inherit: true },
+      ...{ superuser: false, createRole: false, bypassRls: false, hasPassword: true, memberships: [], settings: [] },
+      ...more,
+    },
+  ];
+  const memberships = [{ group: 'pgraft_read_shop', grantor: 'postgres', isPlain: true }];
+  const connecting = ['pgraft_connect', 'pgraft_read_shop'];
+  const database = {
+    ...{ name: 'shop', owner: 'shop', allowsConnections: true, isInvalid: false, isBusy: false },
+    ...{ publicRights: [], connecting, ...shop },
+  };
+  const contents = { extensions: ['pg_trgm'], unreadable: 0, owners: [], covered: ['shop', 'postgres'] };
+  return {
+    roles: new Map([
+      role('shop'),
+      role('analyst', { memberships, ...analyst }),
+      ...connecting.map((name) => role(name)),
+    ]),
+    databases: new Map(shop === null ? [] : [['shop', database]]),
+    contents: new Map(shop === null ? [] : [['shop', contents]]),
+    available: ['pg_trgm'],
+  };
+}
+
+/** The review of a healthy cluster in which only these settings are edited. */
+function reviewed(from: CatalogSettings, to: CatalogSettings, existing: Existing | undefined, isProtected = false) {
+  const [before, after] = [from, to].map((settings) => {
+    const declared = catalogOf(settings);
+    return declared && { triggers_replace: { declared: encodeCatalog(declared) } };
+  });
+  const isSame = JSON.stringify(before) === JSON.stringify(after);
+  const action = isSame ? 'none' : after === undefined ? 'delete' : before === undefined ? 'create' : 'replace';
+  const address = 'terraform_data.catalog';
+  const rest = readPlan(planOf(deployed, deployed));
+  const hook = { address, action, before, after, unknown: {}, reason: undefined } as const;
+  const plan = { ...rest, resources: new Map([...rest.resources, [address, hook]]) };
+  const planned = plannedCatalog(plan);
+  if (planned === undefined) throw new Error('the plan has no hook Catalog');
+  const obstacles = existing === undefined ? [] : obstaclesOf(planned.after, existing, isProtected);
+  return review({
+    ...{ prefix: 'pgraft', shrinkBelowMajority: false, firstUnfinished: false, others: [], obstacles: [], remarks: [] },
+    changes: changesOf('pgraft', plan),
+    situation: { kind: 'live', view: healthyView(3) },
+    catalog: reviewCatalog(planned, { existing, obstacles, repair: 'npm start' }),
+  });
+}
+
+describe('the review of roles and databases', () => {
+  it('names what is created, and who may read it', () => {
+    const result = reviewed({}, example, nothingExists);
+    expect(result).toMatchObject({ level: 'safe', outcome: 'succeeds' });
+    expect(result.verdict).toMatch(/^creates database shop, creates role analyst, .*; all data is kept/);
+    expect(reviewText(result)).toContain('\n- analyst may read shop\n');
+  });
+
+  it('has nothing to say of what is in force', () => {
+    expect(reviewed(example, example, inForce())).toMatchObject({ level: 'none', catalog: [], remarks: [] });
+  });
+
+  it('says that deleted lines keep the data and the logins', () => {
+    const result = reviewed(example, {}, inForce());
+    expect(result).toMatchObject({ level: 'safe', dangers: [] });
+    expect(result.remarks.join()).toMatch(/the data of shop stays.*rights of analyst and shop stay valid/);
+  });
+
+  it.each([
+    [{ readOnly: [] }, 'analyst may no longer read shop'],
+    [{ login: false }, 'NOLOGIN'],
+    [{ connectionLimit: 5 }, 'CONNECTION LIMIT 5'],
+    [{ replication: true }, 'may copy all data'],
+    [{ memberOf: ['pg_execute_server_program'] }, 'member of pg_execute_server_program'],
+    [{ memberOf: ['pg_write_all_data'] }, 'member of pg_write_all_data'],
+    [{ settings: { synchronous_commit: 'off' } }, 'a failover can lose the commits of analyst'],
+  ])('is Careful about %j', (edit, words) => {
+    expect(reviewed(example, withAnalyst(edit), inForce())).toMatchObject({
+      level: 'careful',
+      cares: [expect.stringContaining(words)],
+    });
+  });
+
+  it('is Careful about a setting that an adopted role loses, but not about a deleted one', () => {
+    const existing = inForce({ settings: ['search_path=sales'] });
+    expect(reviewed({ ...example, roles: { shop: {} } }, example, existing)).toMatchObject({
+      level: 'careful',
+      cares: [expect.stringContaining('resets search_path for role analyst')],
+    });
+    expect(reviewed(withAnalyst({ settings: { search_path: 'sales' } }), example, existing).level).toBe('safe');
+  });
+
+  it('keeps its size with 200 roles', () => {
+    const roles = Object.fromEntries(Array.from({ length: 200 }, (_, n) => [`role${n}`, { replication: true }]));
+    const result = reviewed({}, { roles }, nothingExists);
+    expect(result.catalog).toHaveLength(400);
+    expect(reviewText(result).length).toBeLessThan(10_000);
+  });
+});
+
+describe('a change by hand', () => {
+  const tampered = inForce({ superuser: true });
+  const named = 'Changed by hand: role analyst has SUPERUSER.';
+
+  it('is left by a deploy that has nothing to do', () => {
+    expect(reviewed(example, example, tampered)).toMatchObject({
+      level: 'none',
+      catalog: [],
+      remarks: [`${named} This plan leaves that as it is; npm start reverts it.`],
+    });
+  });
+
+  it('is reverted by a deploy that changes a role, and told apart from the edit', () => {
+    const result = reviewed(example, withAnalyst({ createDatabase: true }), tampered);
+    expect(result).toMatchObject({ level: 'careful', catalog: ['changes role analyst to CREATEDB NOSUPERUSER'] });
+    expect(result.cares[0]).toContain(`${named} The deploy reverts that`);
+  });
+
+  it('is none once it is declared', () => {
+    const result = reviewed(example, withAnalyst({ createDatabase: true }), inForce({ createDatabase: true }));
+    expect(result).toMatchObject({ level: 'safe', cares: [], remarks: [] });
+  });
+
+  it('that dropped a database is named once', () => {
+    expect(reviewed(example, example, inForce({}, null)).remarks).toEqual([
+      expect.stringContaining('Changed by hand: database shop is gone (it comes back empty). '),
+    ]);
+  });
+});
+
+describe('dropDatabases', () => {
+  const dropping = { ...withoutShop, dropDatabases: ['shop'] };
+
+  it('is Dangerous, also if the cluster cannot be read', () => {
+    for (const existing of [inForce(), undefined]) {
+      const result = reviewed(example, dropping, existing);
+      expect(result.level).toBe('dangerous');
+      expect(result.verdict).toMatch(/^drops database shop.*; the data of shop is deleted/);
+    }
+  });
+
+  it('is refused by protectData, and while the database is busy', () => {
+    const protectedOne = reviewed(example, dropping, inForce(), true);
+    expect(protectedOne).toMatchObject({ level: 'dangerous', outcome: 'refused' });
+    expect(protectedOne.cares.join()).toContain('protectData refuses that');
+    expect(reviewed(example, dropping, inForce({}, { isBusy: true })).outcome).toBe('refused');
+  });
+
+  it('is refused for a database that was made by hand', () => {
+    const result = reviewed(withoutShop, dropping, inForce({ memberships: [] }, { connecting: [] }));
+    expect(result).toMatchObject({ outcome: 'refused', catalog: [] });
+  });
+
+  it('does nothing once the database is gone, with protectData too', () => {
+    const result = reviewed(withoutShop, dropping, inForce({ memberships: [] }, null), true);
+    expect(result).toMatchObject({ level: 'safe', outcome: 'succeeds', catalog: [] });
+  });
+});
+
+it('logicalReplication is named in the verdict, and turning it off is Careful', () => {
+  const logical = { ...deployed, logicalReplication: true };
+  const [on, off] = [plannedFrom(logical), plannedFrom(deployed, logical)];
+  expect([on.level, off.level]).toEqual(['safe', 'careful']);
+  expect(on.verdict).toContain('turns logicalReplication on');
+  expect(off.verdict).toContain('turns logicalReplication off');
+});
