@@ -57,13 +57,9 @@ export class BenchCluster {
   }
 
   /** `npx cdktf deploy '*'`. @returns seconds */
-  async deploy(nodes: number, settings: Readonly<Record<string, string>> = {}): Promise<number> {
+  async deploy(nodes: number): Promise<number> {
     const output = join(stateDirectory(prefix), 'cdktf.out');
-    return this.#timed(
-      nodes,
-      ['node_modules/.bin/cdktf', 'deploy', '*', '--auto-approve', '--output', output],
-      settings,
-    );
+    return this.#timed(nodes, ['node_modules/.bin/cdktf', 'deploy', '*', '--auto-approve', '--output', output]);
   }
 
   /** `npm run plan`, which must find nothing to do. @returns seconds */

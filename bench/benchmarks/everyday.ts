@@ -9,11 +9,14 @@ const released = '1c339b6';
 /** Of the first deploy, in which a released version has the provider build the image a second time. */
 const deadline = 20 * 60_000;
 
-const commands: Readonly<Record<string, (project: ClusterProject) => Promise<Ended>>> = {
-  status: async (project) => project.npm('status'),
+type Commands = Readonly<Record<string, (project: ClusterProject) => Promise<Ended>>>;
+
+export const deploys: Commands = {
   start: async (project) => project.start(),
   'cdktf-deploy': async (project) => project.cdktf('deploy', '*', '--auto-approve'),
 };
+
+const commands: Commands = { status: async (project) => project.npm('status'), ...deploys };
 
 export const everyday: Benchmark = {
   name: 'everyday',
@@ -61,7 +64,8 @@ export const everyday: Benchmark = {
   },
 };
 
-function secondsOf({ status, output, milliseconds }: Ended): number {
+/** @throws Error when the command has failed */
+export function secondsOf({ status, output, milliseconds }: Ended): number {
   if (status !== 0) throw new Error(`the command ended with status ${status}:\n${output}`);
   return milliseconds / 1000;
 }
