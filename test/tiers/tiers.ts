@@ -42,6 +42,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   clients: { long: ['cluster/clients', 'cluster/tls'] },
   consumers: { long: ['faults/consumers'] },
   roles: { long: ['cluster/roles'] },
+  'move-in': { long: ['cluster/move-in'] },
   operations: {
     long: inside('faults', 'hardship new-voter operations running-cluster slow-replay spoilt-files verification'),
   },
