@@ -1,10 +1,12 @@
 /** Compares the declared cluster with the standalone stack's Terraform state, which is much faster than a plan. Pure. */
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
+import { catalogOf, encodeCatalog } from '../../cluster/catalog.js';
 import { trialHash } from '../../cluster/container-definition.js';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { hookResource, type HookName } from '../../cluster/hooks.js';
 import { onMachine } from '../../cluster/hosts.js';
+import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { definitionLabel, exportersOf } from '../../cluster/topology.js';
 
 /** A state has the type of a hook's values beside them. */
@@ -23,11 +25,9 @@ const schema = z.object({
 
 /**
  * False only if the state has no cluster, or has every setting as declared. What has happened to the containers since is
- * not looked at.
- *
- * @param connections of each pooler
+ * not looked at. A database to drop always counts, because it may have come back.
  */
-export function isDeclaredDifferently(state: string, cluster: HookCluster, connections: number | undefined): boolean {
+export function isDeclaredDifferently(state: string, cluster: HookCluster, settings: ClusterSettings): boolean {
   const resources = resourcesIn(state);
   if (resources === undefined) return true;
   if (!resources.some(({ type }) => type === 'docker_volume')) return false;
@@ -43,6 +43,8 @@ export function isDeclaredDifferently(state: string, cluster: HookCluster, conne
   const [rw = '', metrics = ''] = ['rw', 'exporter'].map((name) => onMachine(name, cluster.machines && first));
   const port = (name: string) => container(name)?.ports?.[0]?.external;
   const { nodes, definitions, reloadable, backup, protectData, poolers } = cluster;
+  const catalog = catalogOf(settings);
+  if (catalog !== undefined && catalog.drop.length > 0) return true;
   const pairs = [
     [triggers('join')['nodes'], nodes.map(({ id }) => id).join(',')],
     [triggers('join')['settings'], reloadable],
@@ -50,13 +52,14 @@ export function isDeclaredDifferently(state: string, cluster: HookCluster, conne
     // has the memory limit, which is no part of a container's definition
     [triggers('trial', first)['settings'], trialHash(cluster)],
     [hookNamed('protect')?.input?.value['protected'] === 'yes', protectData],
+    [triggers('catalog')['declared'], catalog && encodeCatalog(catalog)],
     ...nodes.map(({ id, name }) => [
       container(name)?.labels?.find(({ label }) => label === definitionLabel)?.value,
       definitions[String(id)],
     ]),
     [port(rw), poolers?.[0]?.port],
     [container(rw)?.ports?.[1]?.external, poolers?.[0]?.sessionPort],
-    [container(rw)?.env?.includes(`PGRAFT_POOL_SIZE=${connections ?? ''}`), poolers && true],
+    [container(rw)?.env?.includes(`PGRAFT_POOL_SIZE=${settings.pooler?.connections ?? ''}`), poolers && true],
     [port(metrics), exportersOf(cluster)[0]?.port],
   ];
   return pairs.some(([deployed, declared]) => !isDeepStrictEqual(deployed, declared));

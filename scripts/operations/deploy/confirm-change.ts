@@ -23,7 +23,7 @@ export async function confirmChange(settings: ClusterSettings, progress: Progres
   const state = readTextFile(statePath(projectDirectory, prefix));
   if (state === undefined || isFirstDeployUnfinished(prefix)) return;
   const cluster = hookCluster(settings, imageTag(programDirectory, packages, postgresRelease));
-  if (!isDeclaredDifferently(state, cluster, settings.pooler?.connections)) return;
+  if (!isDeclaredDifferently(state, cluster, settings)) return;
   progress.working('The change is reviewed');
   const { review } = await planReview(settings);
   if (review.level === 'none' || review.level === 'safe') return;

@@ -145,3 +145,8 @@ describe('an option that was typed before --, which npm keeps for itself,', () =
     expect((await run('status', ['--watch', 'x'], kept)).output).toContain('too many arguments');
   });
 });
+
+it('a restore is refused while its deploy would drop a database again', async () => {
+  const { output } = await run('restore', ['--to', 'latest', '--as', 'copy'], { PGRAFT_DROP_DATABASES: 'shop' });
+  expect(output).toContain('dropDatabases has shop, which the restored cluster would drop again');
+});

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { catalogOf, encodeCatalog } from '../../../../cluster/catalog.js';
 import { hookCluster, trialHash } from '../../../../cluster/container-definition.js';
 import { parseSettings } from '../../../../cluster/settings/sources.js';
 import { isDeclaredDifferently } from '../../../../scripts/plan/state.js';
@@ -6,7 +7,7 @@ import { isDeclaredDifferently } from '../../../../scripts/plan/state.js';
 const context = { nodes: 1, memory: 512, backup: true, pooler: true, exporter: true, protectData: true };
 const declared = (changes: object) => {
   const settings = parseSettings({ context: { ...context, ...changes } });
-  return [hookCluster(settings, 'image'), settings.pooler?.connections] as const;
+  return [hookCluster(settings, 'image'), settings] as const;
 };
 
 const [cluster] = declared({});
@@ -42,8 +43,19 @@ describe('the quick comparison with the state', () => {
     { pooler: { sessionPort: 6000 } },
     { exporter: false },
     { protectData: false },
+    { roles: { shop: {} } },
+    { dropDatabases: ['shop'] },
   ])('finds %j', (changes) => {
     expect(isDeclaredDifferently(state, ...declared(changes))).toBe(true);
+  });
+
+  it('finds nothing in deployed roles, but in a database to drop', () => {
+    const isDifferent = (changes: object) => {
+      const [cluster, settings] = declared(changes);
+      const catalog = hook('catalog', { declared: encodeCatalog(catalogOf(settings) ?? expect.unreachable()) });
+      return isDeclaredDifferently(JSON.stringify({ resources: [...resources, catalog] }), cluster, settings);
+    };
+    expect([{ roles: { shop: {} } }, { dropDatabases: ['shop'] }].map(isDifferent)).toEqual([false, true]);
   });
 
   it('leaves it to a plan after a failed deploy, and if the state cannot be read', () => {
