@@ -53,6 +53,8 @@ function optionsWith(settings: Readonly<Record<string, string>>): string {
     .join(' ');
 }
 
+export const { escapeIdentifier, escapeLiteral } = pg;
+
 /** The psql command to run inside a container, where no password is needed. */
 export const asSuperuser = ['psql', '--no-psqlrc', '--username', 'postgres', '--dbname', 'postgres'];
 

@@ -1,12 +1,9 @@
 /** The SQL that makes and changes roles and databases. A password reaches it only as a verifier. Pure. */
-import pg from 'pg';
 import { connectGroup, readGroup } from '../../cluster/catalog.js';
-import { sessionSettings } from '../access/sql.js';
+import { escapeIdentifier as quoted, escapeLiteral as literal, sessionSettings } from '../access/sql.js';
 import type { DatabaseChange, RoleChange } from './changes.js';
 import { objectsSql, type Attributes } from './existing.js';
 import { elementsOf } from './setting-values.js';
-
-const { escapeIdentifier: quoted, escapeLiteral: literal } = pg;
 
 const listed = (names: readonly string[]) => names.map(quoted).join(', ');
 

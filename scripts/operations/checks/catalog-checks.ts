@@ -1,9 +1,8 @@
 /** Reads what the review needs to tell what the hook Catalog would do. It commits nothing. */
-import pg from 'pg';
 import { commandName } from '../../../base/commands.mjs';
 import type { Catalog } from '../../../cluster/catalog.js';
 import { hookResource } from '../../../cluster/hooks.js';
-import { messageOf } from '../../lib/errors.js';
+import { codeOf, messageOf } from '../../lib/errors.js';
 import { openDocker } from '../../access/docker.js';
 import { hasImage } from '../../access/engines.js';
 import { withLive, type Live } from '../../access/open.js';
@@ -154,7 +153,7 @@ async function refusedSettings(changes: readonly Change[], query: Query): Promis
     await query(['begin', ...new Set(statements), 'rollback'].join(';\n'));
     return [];
   } catch (error) {
-    if (!(error instanceof pg.DatabaseError) || !refusing.test(error.code ?? '')) throw error;
-    return [`PostgreSQL rejects a setting of a role: ${error.message}; correct it in roles`];
+    if (!refusing.test(codeOf(error))) throw error;
+    return [`PostgreSQL rejects a setting of a role: ${messageOf(error)}; correct it in roles`];
   }
 }

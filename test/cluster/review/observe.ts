@@ -120,7 +120,7 @@ async function ofAnalyst(primary: string | undefined, { roles }: Props): Promise
 
 async function ofServer(container: string, props: Props): Promise<Compared[]> {
   const { postgresSettings = {}, preloadLibraries = ['pg_stat_statements'], packages = [], memory = 0, backup } = props;
-  const walLevel = { usual: props.logicalReplication === true ? 'logical' : 'replica' };
+  const walLevel: { usual?: string } = { usual: props.logicalReplication === true ? 'logical' : 'replica' };
   const settings = Object.entries({ ...tunables, wal_level: walLevel }).flatMap(([name, { usual }]) => {
     const value = postgresSettings[name] ?? usual;
     return value === undefined ? [] : [[name, value] as const];
