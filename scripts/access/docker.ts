@@ -51,7 +51,7 @@ export interface Container {
   readonly startError?: string;
   /** Hash of the container definition, from its label; undefined if an older version created the container. */
   readonly definition?: string | undefined;
-  /** The image tag and PGRAFT_ variables that the container was created with. */
+  /** The image tag and the variables that the container was declared with, without those of its image. */
   readonly image?: string | undefined;
   readonly environment?: readonly string[] | undefined;
   /** The requested PostgreSQL release, from its label. */
@@ -348,7 +348,7 @@ function container(one: z.infer<typeof inspected>): Container {
     networks: Object.keys(NetworkSettings.Networks ?? {}),
     definition: Config.Labels[definitionLabel],
     image: Config.Image,
-    environment: Config.Env?.filter((variable) => variable.startsWith('PGRAFT_')),
+    environment: Config.Env?.filter((variable) => /^(PGRAFT_|PGPORT=)/.test(variable)),
     release: Config.Labels[releaseLabel],
     ...(Config.Labels[packagesLabel] !== undefined && { packages: Config.Labels[packagesLabel].split(',') }),
     ...(Config.Labels[rewindLabel] !== undefined && { rewindsSafely: true }),

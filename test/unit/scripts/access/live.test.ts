@@ -50,6 +50,12 @@ describe('readContainers', () => {
     expect(readContainers(inspected({ HostConfig }), networks).containers[0]?.postgres).toEqual({ host, port: 5433 });
   });
 
+  it('has the variables that a server on a machine is declared with, and not those of its image', () => {
+    const declared = ['PGRAFT_NAME=replica1', 'PGPORT=5432'];
+    const Config = { Labels: { 'pgraft.cluster': 'pgraft', 'pgraft.node': '2' }, Env: [...declared, 'LANG=C.UTF-8'] };
+    expect(readContainers(inspected({ Config }), networks).containers[0]?.environment).toEqual(declared);
+  });
+
   it('has a stopped container since it stopped, without a health', () => {
     const State = { Status: 'exited', ExitCode: 137, StartedAt: 'then', FinishedAt: 'now' };
     expect(readContainers(inspected({ State }), networks).containers[0]).toMatchObject({
