@@ -1,10 +1,13 @@
 /** The operator's side of `logicalReplication` on one cluster with TLS, from turning it on to turning it off. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { showLogsOfFailed } from '../../support/failed-logs.js';
 import { dockerLines } from '../../support/shell.js';
 import { expectComplete, Recvlogical } from './consumers.js';
 import { common, deadline, Site } from './site.js';
+
+// a test may replace every server, and then switch over
+vi.setConfig({ testTimeout: 600_000 });
 
 const off = { ...common, exporter: true, tls: true, requireTls: true };
 const on = { ...off, logicalReplication: true };
