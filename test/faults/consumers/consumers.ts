@@ -1,4 +1,5 @@
 /** Real consumers of the table `writes`, set up by the blocks of the guide's page. */
+import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import { eventually } from '../../support/eventually.js';
 import { ensureImage } from '../../support/image.js';
@@ -43,9 +44,11 @@ export async function expectComplete(consumer: Consumer, site: Site, first: numb
 /** A container with PostgreSQL's programs, which reaches the session address on loopback. */
 async function runContainer(name: string, url: string, script: string): Promise<void> {
   const options = ['--network', 'host', '--init', '--no-healthcheck', '--user', 'postgres', '--workdir', '/tmp'];
+  // only its owner can read the CA's file, so the container gets a copy
   const ca = new URL(url).searchParams.get('sslrootcert');
-  if (ca !== null) options.push('--volume', `${ca}:${ca}:ro`);
-  const command = ['--env', `URL=${url}`, '--entrypoint', 'bash', ensureImage(), '-ec', script];
+  if (ca !== null) options.push('--env', `CA=${readFileSync(ca, 'utf8')}`);
+  options.push('--env', `URL=${url.replace(/sslrootcert=[^&]*/, 'sslrootcert=/tmp/ca.crt')}`);
+  const command = ['--entrypoint', 'bash', ensureImage(), '-ec', `echo "$CA" >ca.crt; ${script}`];
   await docker('run', '--detach', '--name', name, ...options, ...command);
 }
 
