@@ -9,7 +9,7 @@ import { common, deadline, Site } from './site.js';
 // a test may replace every server, and then switch over
 vi.setConfig({ testTimeout: 600_000 });
 
-const off = { ...common, exporter: true, tls: true, requireTls: true };
+const off = { ...common, exporter: true, tls: true };
 const on = { ...off, logicalReplication: true };
 const rolled = { ...on, postgresSettings: { max_files_per_process: 900 } };
 
