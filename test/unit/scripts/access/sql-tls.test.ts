@@ -42,7 +42,9 @@ describe('our own sessions', () => {
     const { endpoint } = await playPostgres(await issued(), rejected);
     const connect = () => {
       const socket = new Socket();
-      setTimeout(() => socket.connect(endpoint.port, endpoint.host), 300);
+      // the login replaces the socket's own method
+      const open = socket.connect.bind(socket);
+      setTimeout(() => open(endpoint.port, endpoint.host), 300);
       return socket;
     };
     const engines = enginesFor(prefix, threeMachines, () => ({ ...localTransport(), connect }));
