@@ -68,7 +68,7 @@ describe('PostgreSQL settings', () => {
   it('that a node writes for itself are all decided: these are mere defaults, the others belong to the cluster', () => {
     const written = namesIn('images/server/node/configuration.sh', /^ +setting ([a-z_.]+) /gm);
     expect(written.length).toBeGreaterThan(30);
-    expect(written.filter((name) => ownedPostgresSetting(name) === undefined).sort()).toEqual([
+    expect([...new Set(written)].filter((name) => ownedPostgresSetting(name) === undefined).sort()).toEqual([
       'archive_command',
       'archive_mode',
       'compute_query_id',
