@@ -18,6 +18,8 @@ interface HostsCase {
   readonly what: string;
   /** Seconds. @default - it is held against the same fault on one machine */
   readonly limit?: Limits;
+  /** It needs loop disks, whose fsync is slower than that of the one machine's volumes. */
+  readonly cutsPower?: true;
   fault(cluster: FaultCluster, primary: FaultServer): Fault;
 }
 
@@ -29,7 +31,10 @@ const cases: readonly HostsCase[] = [
   { name: 'kill', what: 'docker kill of the primary', fault: (_, primary) => kill(primary) },
   { name: 'cut', what: "the primary's machine is cut off", limit: silent, fault: disconnect },
   {
-    ...{ name: 'dead', what: "the primary's machine loses its power", limit: silent },
+    name: 'dead',
+    what: "the primary's machine loses its power",
+    limit: silent,
+    cutsPower: true,
     fault: (cluster, primary) => powerCut(cluster, [primary]),
   },
 ];
@@ -53,22 +58,25 @@ export const hostsOutage: Benchmark = {
         await site.remove();
       }
     };
-    const rig = await openRig(3, { disk: { megabytes: 8_192, holds: 'volumes' } });
-    try {
-      const { lines: tls } = await issueCertificates(rig);
-      const series: Series[] = [];
-      for (const one of chooseCases(cases, only)) {
-        const spread = await measure('three hosts', await FaultCluster.formOn(rig, { tls }), one);
-        series.push(...spread);
-        if (one.limit !== undefined) continue;
-        const local = await measure('one machine', await FaultCluster.form(3), one);
-        const what = `${one.what}: three hosts over one machine, of the medians`;
-        series.push(...local, { what, unit: '×', limit: mostSlower, values: [outageIn(spread) / outageIn(local)] });
+    const onHosts = async (one: HostsCase) => {
+      const rig = await openRig(3, one.cutsPower ? { disk: { megabytes: 8_192, holds: 'volumes' } } : {});
+      try {
+        const { lines: tls } = await issueCertificates(rig);
+        return await measure('three hosts', await FaultCluster.formOn(rig, { tls }), one);
+      } finally {
+        await rig.close();
       }
-      return series;
-    } finally {
-      await rig.close();
+    };
+    const series: Series[] = [];
+    for (const one of chooseCases(cases, only)) {
+      const spread = await onHosts(one);
+      series.push(...spread);
+      if (one.limit !== undefined) continue;
+      const local = await measure('one machine', await FaultCluster.form(3), one);
+      const what = `${one.what}: three hosts over one machine, of the medians`;
+      series.push(...local, { what, unit: '×', limit: mostSlower, values: [outageIn(spread) / outageIn(local)] });
     }
+    return series;
   },
 };
 
