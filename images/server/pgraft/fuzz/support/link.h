@@ -299,6 +299,12 @@ link_open(const char *caller_keys, PgraftLinks caller_links, const char *listene
 	link_open_end(&the_link.listener, 2, listener_keys, listener_links);
 }
 
+/* libFuzzer's timer interrupts a call that waits, as these do on a busy machine. */
+#define UNINTERRUPTED(result, call) \
+	do \
+		(result) = (call); \
+	while ((result) < 0 && errno == EINTR)
+
 /* The caller dials the relay, and the relay dials the listener. */
 static inline void
 link_dial(void)
@@ -307,18 +313,21 @@ link_dial(void)
 	socklen_t length = sizeof at;
 	const int port = socket(AF_INET, SOCK_STREAM, 0);
 	const int one = 1;
+	int connected;
 
 	HOLDS(bind(port, (struct sockaddr *) &at, length) == 0 && listen(port, 1) == 0);
 	HOLDS(getsockname(port, (struct sockaddr *) &at, &length) == 0);
 	the_link.relay_port = ntohs(at.sin_port);
 	pgraft_cache_address(the_link.caller.t, LINK_ADDRESS, &at);
 	HOLDS(pgraft_transport_dial(the_link.caller.t, PGRAFT_STREAM_PEER, 2, LINK_ADDRESS, link_dialled, NULL));
-	the_link.caller.relay = accept(port, NULL, NULL);
+	UNINTERRUPTED(the_link.caller.relay, accept(port, NULL, NULL));
 	close(port);
 
 	HOLDS(uv_tcp_getsockname(&the_link.listener.t->listener, (struct sockaddr *) &at, (int *) &length) == 0);
 	the_link.listener.relay = socket(AF_INET, SOCK_STREAM, 0);
-	HOLDS(the_link.caller.relay >= 0 && connect(the_link.listener.relay, (struct sockaddr *) &at, length) == 0);
+	UNINTERRUPTED(connected, connect(the_link.listener.relay, (struct sockaddr *) &at, length));
+	HOLDS(the_link.caller.relay >= 0);
+	HOLDS(connected == 0);
 	setsockopt(the_link.caller.relay, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
 	setsockopt(the_link.listener.relay, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
 	link_turn();
