@@ -56,7 +56,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'killed-deploys': { long: ['faults/kills'] },
   damage: { long: inside('faults', 'damage standby') },
   disk: { long: ['faults/disk'] },
-  hosts: { long: inside('hosts', 'encryption move operate rig') },
+  hosts: { long: inside('hosts', 'encryption move operate rig roles') },
   large: { long: ['faults/large'] },
   'crash-steps': { deeper: inside('unit/node', 'rejoin loss last-resort') },
   repeats: { deeper: ['extension/schedules', 'faults/membership', 'faults/strangers', 'extension/restore/damage'] },
