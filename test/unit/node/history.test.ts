@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NodeShell, volume } from './node-shell.js';
+import { controlFile, writeWal } from './wal.js';
 
 let node: NodeShell;
 beforeEach(() => {
@@ -93,8 +94,54 @@ describe('a history file that is missing', () => {
   it('is taken from a later file once the promotion history has dropped its oldest entries', () => {
     const chain = ['3 4 0/5000000 2 2', '4 5 0/6000000 3 1', '5 6 0/7000000 4 1'];
     kept(chain, { '00000004': ['1\t0/3000148', '2\t0/5000000', '3\t0/6000000'] });
-    expect(historyOf('00000003')).toBe('1\t0/3000148\tpromotion\n2\t0/5000000\tpromotion\n');
-    expect([historyOf('00000002'), historyOf('00000005')]).toEqual([undefined, undefined]);
+    expect(historyOf('00000003')).toBe('1\t0/3000148\tpromotion\n2\t0/5000000\tterm 4\n');
+    expect(historyOf('00000002')).toBeUndefined();
+  });
+
+  it('is continued from an earlier file once the promotion history has dropped its oldest entries', () => {
+    kept(['3 4 0/5000000 2 2', '4 5 0/6000000 3 1'], { '00000003': ['1\t0/3000148', '2\t0/5000000'] });
+    expect(historyOf('00000004')).toBe('1\t0/3000148\tpromotion\n2\t0/5000000\tterm 4\n3\t0/6000000\tterm 5\n');
+  });
+
+  describe('and cannot be told', () => {
+    const rejoin = `${volume}/pgraft/rejoin`;
+    const prepareWith = (chain: string, timeline: number) => {
+      node.write(`${volume}/pgraft/members`, '');
+      node.write(`${data}/global/pg_control`, controlFile(undefined, [8, 8]));
+      const { files } = writeWal('0/4800000', [{ size: 0x100 }, { size: 0x100 }], { timeline });
+      for (const [name, content] of Object.entries(files)) node.write(`${data}/pg_wal/${name}`, content);
+      kept([chain], {});
+    };
+
+    it('has the data cloned if it has WAL of that timeline, and keeps the end of that WAL as its position (R3)', () => {
+      prepareWith('9 7 0/4800100 8 3', 9);
+      expect(node.read(rejoin)).toContain('how clone\nstate working\ndata incomplete\n');
+      expect(node.read(rejoin)).toContain('end 0/4800228\nlink 9 7 0/4800100 8 3\n');
+    });
+
+    it.each([
+      ['the data has not reached that timeline', '9 7 0/4900000 8 3', 8],
+      ['its promotion was interrupted before it wrote the file', '9 7 0/0 8 3', 9],
+    ])('is no matter if %s', (_, chain, timeline) => {
+      prepareWith(chain, timeline);
+      expect(node.has(rejoin)).toBe(false);
+    });
+  });
+});
+
+describe('a history file of 24,000 promotions, which has more than a megabyte', () => {
+  const newest = 24_001;
+  const nameOf = (timeline: number) => timeline.toString(16).toUpperCase().padStart(8, '0');
+  const endOf = (timeline: number) => `${timeline.toString(16).toUpperCase()}/3000148`;
+  const entryOf = (timeline: number) => `${timeline} ${timeline} ${endOf(timeline - 1)} ${timeline - 1} 1`;
+  const stepsTo = (timeline: number) => Array.from({ length: timeline - 1 }, (_, i) => `${i + 1}\t${endOf(i + 1)}`);
+  const stepsIn = (timeline: number) => node.read(`${data}/pg_wal/${nameOf(timeline)}.history`).match(/^\d+\t\S+/gm);
+
+  it('stays, and gives the files before and after it', () => {
+    const chain = [newest - 1, newest, newest + 1].map(entryOf);
+    expect(kept(chain, { [nameOf(newest)]: stepsTo(newest) })).toEqual([nameOf(newest)]);
+    expect(stepsIn(newest - 1)).toEqual(stepsTo(newest - 1));
+    expect(stepsIn(newest + 1)).toEqual(stepsTo(newest + 1));
   });
 });
 

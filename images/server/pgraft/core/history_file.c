@@ -173,21 +173,3 @@ pgraft_history_parse(const char *text, PgraftPromotion *entries, int max, char *
 	}
 	return n;
 }
-
-size_t
-pgraft_timeline_history_format(const PgraftPromotion *entries, int n, char *buf, size_t size)
-{
-	PgraftText text;
-
-	if (n < 1 || entries[0].parent != PGRAFT_FIRST_TIMELINE)
-		return 0;
-	pgraft_text_begin(&text, buf, size);
-	for (int i = 0; i < n; i++)
-	{
-		if (entries[i].fork_lsn == 0)
-			return 0;
-		pgraft_text_add(&text, "%" PRIu32 "\t" PGRAFT_LSN_FORMAT "\tterm %" PRIu64 "\n", entries[i].parent,
-						PGRAFT_LSN_ARGS(entries[i].fork_lsn), entries[i].term);
-	}
-	return text.failed ? 0 : text.used;
-}

@@ -31,10 +31,4 @@ extern void pgraft_write_history_entry(PgraftText *text, const PgraftPromotion *
 /* Parses one entry and advances *text past its newline.  Returns false if it is malformed. */
 extern bool pgraft_take_history_entry(const char **text, PgraftPromotion *entry);
 
-/*
- * Formats PostgreSQL's history file for the timeline of the last entry.  Returns the length without the NUL, or 0 if
- * the text does not fit, the oldest entries were dropped, or a fork is not known yet.
- */
-extern size_t pgraft_timeline_history_format(const PgraftPromotion *entries, int n, char *buf, size_t size);
-
 #endif

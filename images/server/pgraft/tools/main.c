@@ -83,8 +83,10 @@ prepare(char **arguments)
 	if (pgraft_discard_hand_made(&data, arguments[1]) || pgraft_discard_unreachable(&data, arguments[1]))
 		return;
 	pgraft_separate_linked_wal(&data, arguments[0], arguments[1]);
-	pgraft_repair_timeline_files(&data);
-	pgraft_remove_partial_segments(&data);
+	if (pgraft_repair_timeline_files(&data))
+		pgraft_remove_partial_segments(&data);
+	else
+		pgraft_discard_with_hole(&data, arguments[1]);
 }
 
 /* ---- terms ---- */

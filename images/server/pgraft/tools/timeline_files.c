@@ -12,15 +12,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
-#include "core/history_file.h"
 #include "core/text_parts.h"
+#include "core/text_writer.h"
 #include "net/files.h"
 #include "tools/log.h"
 #include "tools/wal_directory.h"
 
 #define FILE_NAME_SIZE (TIMELINE_DIGITS + sizeof HISTORY_ENDING)
-#define MAX_FILE_SIZE  (1024 * 1024)
+
+/* Room for a line that is written here: a timeline, an LSN and a term. */
+#define LINE_SIZE 64
 
 static bool
 take_step(const char *line, PgraftTimelineSwitch *step)
@@ -70,20 +73,30 @@ pgraft_timeline_of_file(const char *name)
 	return pgraft_take_number(&text, 16, UINT32_MAX, &timeline) && *text == '\0' ? (uint32_t) timeline : 0;
 }
 
+/* Each promotion adds a line, and PostgreSQL never drops one, so the file has no size limit. */
 PgraftTimelineFile
 pgraft_timeline_file_read(const PgraftData *data, const char *name)
 {
-	static char text[MAX_FILE_SIZE];
 	char path[PATH_MAX + 256];
 	PgraftTimelineFile history = {.timeline = pgraft_timeline_of_file(name)};
+	struct stat file;
+	char *text = NULL;
 	int rc;
 
 	pgraft_wal_path(data, name, path);
-	rc = pgraft_read_file(path, text, sizeof text);
+	rc = stat(path, &file) == 0 ? 0 : errno;
+	if (rc == 0)
+	{
+		const size_t size = (size_t) file.st_size + 2; /* the NUL, and a byte that shows the end of the file */
+
+		text = pgraft_resize(NULL, size);
+		rc = pgraft_read_file(path, text, size);
+	}
 	if (rc == 0)
 		history.n = take_steps(text, &history.steps);
-	else if (rc != EFBIG && rc != EBADMSG)
+	else if (rc != EBADMSG)
 		pgraft_fail("could not read %s: %s; look at the volume's disk", path, strerror(rc));
+	free(text);
 	return history;
 }
 
@@ -154,7 +167,17 @@ name_file(const PgraftData *data, uint32_t timeline, char name[FILE_NAME_SIZE], 
 	pgraft_wal_path(data, name, path);
 }
 
-/* Reads the newest file that there is.  The caller frees steps. */
+static bool
+has_file(const PgraftData *data, uint32_t timeline)
+{
+	char name[FILE_NAME_SIZE];
+	char path[PATH_MAX + 256];
+
+	name_file(data, timeline, name, path);
+	return pgraft_file_exists(path);
+}
+
+/* Reads the newest file that there is.  The first timeline has none, and no steps.  The caller frees steps. */
 static PgraftTimelineFile
 read_newest(const PgraftData *data)
 {
@@ -167,67 +190,116 @@ read_newest(const PgraftData *data)
 		if (pgraft_file_exists(path))
 			return pgraft_timeline_file_read(data, name);
 	}
-	return (PgraftTimelineFile){0};
-}
-
-/* A timeline's file is the beginning of that of a later one.  Returns 0 if `later` does not reach the entry. */
-static size_t
-format_from_later(const PgraftTimelineFile *later, const PgraftPromotion *entry, char *buf, size_t size)
-{
-	PgraftText text;
-
-	if (later->timeline <= entry->timeline)
-		return 0;
-	pgraft_text_begin(&text, buf, size);
-	for (int i = 0; i < later->n && later->steps[i].timeline <= entry->parent; i++)
-		pgraft_text_add(&text, "%" PRIu32 "\t" PGRAFT_LSN_FORMAT "\tpromotion\n", later->steps[i].timeline,
-						PGRAFT_LSN_ARGS(later->steps[i].lsn));
-	return text.failed ? 0 : text.used;
+	return (PgraftTimelineFile){.timeline = PGRAFT_FIRST_TIMELINE};
 }
 
 /*
- * A clone has only the newest file, and a standby of this server will ask for each one after its own timeline.  Once the
- * promotion history has dropped entries, the first lines can come only from that newest file.
+ * Returns the steps to the newest timeline that can be told.  A file has the oldest ones, which the promotion history
+ * may have dropped, and that history has the ones after the file.  The caller frees steps.
+ */
+static PgraftTimelineFile
+known_history(const PgraftData *data)
+{
+	PgraftTimelineFile known = read_newest(data);
+
+	known.steps = pgraft_resize(known.steps, (size_t) (known.n + data->n_entries + 1) * sizeof *known.steps);
+	for (int i = 0; i < data->n_entries; i++)
+	{
+		const PgraftPromotion *entry = &data->entries[i];
+
+		if (entry->parent != known.timeline || entry->fork_lsn == 0)
+			continue;
+		known.steps[known.n++] = (PgraftTimelineSwitch){.timeline = entry->parent, .lsn = entry->fork_lsn};
+		known.timeline = entry->timeline;
+	}
+	return known;
+}
+
+/* A timeline's file is the beginning of that of a later one.  Returns 0 or an errno. */
+static int
+write_file(const PgraftData *data, const PgraftTimelineFile *known, const PgraftPromotion *entry, const char *path)
+{
+	const size_t size = (size_t) known->n * LINE_SIZE;
+	char *buf = pgraft_resize(NULL, size);
+	PgraftText text;
+	int rc;
+
+	pgraft_text_begin(&text, buf, size);
+	for (int i = 0; i < known->n && known->steps[i].timeline <= entry->parent; i++)
+	{
+		const PgraftPromotion *next =
+			pgraft_timeline_promotion(data, i + 1 < known->n ? known->steps[i + 1].timeline : known->timeline);
+
+		pgraft_text_add(&text, "%" PRIu32 "\t" PGRAFT_LSN_FORMAT "\t", known->steps[i].timeline,
+						PGRAFT_LSN_ARGS(known->steps[i].lsn));
+		if (next != NULL)
+			pgraft_text_add(&text, "term %" PRIu64 "\n", next->term);
+		else
+			pgraft_text_add(&text, "promotion\n");
+	}
+	rc = pgraft_write_unsynced(path, buf, text.used);
+	free(buf);
+	return rc;
+}
+
+/*
+ * Does the data have WAL of this timeline, or pages that it changed?  Its segments do not prove that, because a
+ * promotion makes them before it writes the history file.
+ */
+static bool
+has_reached(const PgraftData *data, const PgraftPromotion *entry)
+{
+	return data->timeline == entry->timeline ||
+		   (entry->fork_lsn != 0 && pgraft_timeline_end(&data->wal, entry->timeline) > entry->fork_lsn);
+}
+
+/* Recovery counts the files up from the timeline in pg_control, and takes the first that is missing for the end. */
+static bool
+is_needed(const PgraftData *data, const PgraftPromotion *entry)
+{
+	if (entry->timeline < data->timeline)
+		return false;
+	for (const PgraftPromotion *later = entry; later < data->entries + data->n_entries; later++)
+		if (has_reached(data, later))
+			return true;
+	return false;
+}
+
+/*
+ * A clone has only the newest file, and a standby of this server will ask for each one after its own timeline.
  *
  * Skips fsync: a clone may lack hundreds of files, and lost ones are rewritten before the next start.
  */
 static void
 write_missing(const PgraftData *data)
 {
-	static char text[MAX_FILE_SIZE];
-	const bool is_shortened = data->n_entries > 0 && data->entries[0].parent != PGRAFT_FIRST_TIMELINE;
-	PgraftTimelineFile newest = is_shortened ? read_newest(data) : (PgraftTimelineFile){0};
+	PgraftTimelineFile known = known_history(data);
 	int written = 0;
 
-	for (int n = 1; n <= data->n_entries; n++)
+	for (int i = 0; i < data->n_entries && data->entries[i].timeline <= known.timeline; i++)
 	{
+		const PgraftPromotion *entry = &data->entries[i];
 		char name[FILE_NAME_SIZE];
 		char path[PATH_MAX + 256];
-		size_t size;
 		int rc;
 
-		name_file(data, data->entries[n - 1].timeline, name, path);
+		name_file(data, entry->timeline, name, path);
 		if (pgraft_file_exists(path))
 			continue;
-		size = is_shortened ? format_from_later(&newest, &data->entries[n - 1], text, sizeof text)
-							: pgraft_timeline_history_format(data->entries, n, text, sizeof text);
-		if (size == 0)
-			continue;
-		rc = pgraft_write_unsynced(path, text, size);
-		if (rc != 0)
-		{
-			/* Not fatal: PostgreSQL can fetch the file if it needs it. */
+		rc = write_file(data, &known, entry, path);
+		if (rc == 0)
+			written++;
+		else if (is_needed(data, entry))
+			pgraft_fail("could not write %s: %s; look at the volume's disk", path, strerror(rc));
+		else /* PostgreSQL can fetch the file if it needs it */
 			pgraft_note("could not write %s: %s; look at the volume's disk", path, strerror(rc));
-			break;
-		}
-		written++;
 	}
-	free(newest.steps);
+	free(known.steps);
 	if (written > 0)
 		pgraft_note("%d missing history files are written again, from the promotion history", written);
 }
 
-void
+bool
 pgraft_repair_timeline_files(const PgraftData *data)
 {
 	bool removed = false;
@@ -236,4 +308,16 @@ pgraft_repair_timeline_files(const PgraftData *data)
 	if (removed)
 		pgraft_wal_sync(data);
 	write_missing(data);
+	for (int i = 0; i < data->n_entries; i++)
+	{
+		const PgraftPromotion *entry = &data->entries[i];
+
+		if (has_file(data, entry->timeline) || !is_needed(data, entry))
+			continue;
+		pgraft_note("%08" PRIX32 HISTORY_ENDING " is missing, and recovery would stop short of WAL that this data has: "
+					"the data is cloned",
+					entry->timeline);
+		return false;
+	}
+	return true;
 }

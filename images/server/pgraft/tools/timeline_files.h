@@ -33,7 +33,10 @@ extern const PgraftPromotion *pgraft_timeline_promotion(const PgraftData *data, 
 /* Is the timeline older than the oldest entry that the promotion history still has? */
 extern bool pgraft_timeline_is_forgotten(const PgraftData *data, uint32_t timeline);
 
-/* Removes the history files of timelines that this data was never on, and writes the missing ones. */
-extern void pgraft_repair_timeline_files(const PgraftData *data);
+/*
+ * Removes the history files of timelines that this data was never on, and writes the missing ones.  Returns false if one
+ * that recovery needs cannot be told.  The data must not start then: it would report less than it has confirmed.
+ */
+extern bool pgraft_repair_timeline_files(const PgraftData *data);
 
 #endif
