@@ -30,6 +30,7 @@
 #include "server/confirm.h"
 #include "server/gate.h"
 #include "server/login_hold.h"
+#include "server/object_ids.h"
 #include "server/removal.h"
 #include "server/reply_hold.h"
 #include "server/shared.h"
@@ -184,6 +185,9 @@ process_utility(PlannedStmt *statement, const char *query, bool read_only, Proce
 {
 	bool gated = finishes_prepared(statement->utilityStmt) && is_gated();
 
+	/* A session that was open during the promotion may create a file before the role worker's next step. */
+	if (is_gated())
+		pgraft_skip_object_ids();
 	if (gated)
 		pass_gate(PGRAFT_RECORD_FINISH_PREPARED);
 	if (previous_utility_hook)

@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "access/timeline.h"
-#include "access/transam.h"
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
 #include "miscadmin.h"
@@ -24,6 +23,7 @@
 #include "core/sync_names.h"
 #include "net/clock.h"
 #include "server/conflicts.h"
+#include "server/object_ids.h"
 #include "server/recycled_segments.h"
 #include "server/role_steps.h"
 #include "server/segment_file.h"
@@ -35,9 +35,6 @@
 
 #define TRANSFER_RETRY_MS 500
 #define SLOTS_RETRY_MS	  1000
-
-/* How many OIDs an old primary may have used in unreplicated WAL.  Each TOASTed value takes one. */
-#define OBJECT_IDS_LOST (128 * 1024)
 
 /* How long one server's rejoin may delay another's, if writes are impossible without the second. */
 #define REJOIN_GRANT_MS 10000
@@ -243,19 +240,6 @@ correct_own_entry(PgraftTick *tick, TimeLineID timeline)
 	tick->fork_unsaved = true;
 }
 
-/*
- * R26: a relation's file is created before its WAL.  An old primary that follows without a rewind keeps such files, and
- * would confuse them with relations created here under the same numbers.
- */
-static void
-skip_object_ids(void)
-{
-	LWLockAcquire(OidGenLock, LW_EXCLUSIVE);
-	TransamVariables->nextOid += OBJECT_IDS_LOST;
-	TransamVariables->oidCount = 0;
-	LWLockRelease(OidGenLock);
-}
-
 void
 pgraft_step_commit_record(PgraftTick *tick, uint64_t term)
 {
@@ -274,7 +258,7 @@ pgraft_step_commit_record(PgraftTick *tick, uint64_t term)
 	}
 	pgraft_segment_keep_parent(own_entry(tick)->timeline);
 	pgraft_wal_withdraw_give_up();
-	skip_object_ids();
+	pgraft_skip_object_ids();
 	memset(&entry, 0, sizeof entry);
 	entry.type = PGRAFT_ENTRY_RECORD;
 	entry.term = term;

@@ -140,6 +140,9 @@ typedef struct PgraftShared
 	PgraftLag lags[PGRAFT_MAX_NODES]; /* of the streaming standbys, as of the last tick */
 	PgraftReport report;			  /* our position, for the term we are frozen for or follow */
 
+	/* written by any process, under OidGenLock */
+	bool object_ids_skipped;
+
 	/* written by the WAL receiver */
 	PgraftStreamFailures stream_failures;
 
