@@ -55,6 +55,7 @@ socket_dir="$node_root/var/run/postgresql"
 phase_file="$socket_dir/pgraft-node.phase"
 failure_file="$socket_dir/pgraft-node.failure"
 crashes_file="$socket_dir/pgraft-node.crashes"
+exit_cause_file="$socket_dir/pgraft-node.cause"      # why the last run ended; the extension writes it
 copy_output_file="$socket_dir/pgraft-node.copy"      # output of a running or failed pg_basebackup
 copy_size_file="$socket_dir/pgraft-node.size"        # least size of a copy, after one was stopped for lack of room
 backups_file="$socket_dir/pgraft-node.backups"       # cached output of pgbackrest info

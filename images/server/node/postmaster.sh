@@ -14,14 +14,15 @@ start_postmaster() {
   local hot_standby=on owned_options
   ((!lowering)) || hot_standby=off # with it PostgreSQL would refuse lowered values (limits.sh)
   stop_voter
-  rm -f "$archiving_file"
+  rm -f "$archiving_file" "$exit_cause_file"
   rm -f "$archive_spool_dir"/*.history.ok # each promotion asks the archive which of them it has
   set_owned_options
   if has_in_place_tablespace; then
     owned_options+=(-c allow_in_place_tablespaces=on)
   fi
   log_mark="$(stat -c %s "$log_file" 2>/dev/null || echo 0)"
-  postgres -D "$data_dir" -c config_file="$configuration_dir/postgresql.conf" "${owned_options[@]}" \
+  PGRAFT_EXIT_CAUSE_FILE="$exit_cause_file" \
+    postgres -D "$data_dir" -c config_file="$configuration_dir/postgresql.conf" "${owned_options[@]}" \
     -c hot_standby="$hot_standby" \
     {volume_lock}<&- &
   postmaster_pid=$!
@@ -129,9 +130,19 @@ last_fatal_error() {
       FATAL* | PANIC*) complaint="${line#*: }" ;;
     esac
     before="${line#*: }"
-  done < <(tail -c "+$((log_mark + 1))" "$log_file" | tail -n 200 | sed -nE \
-    -e 's/^[^]]*\[[0-9]+\] (LOG|FATAL|PANIC): +/\1: /p' -e 's/^[^]]*\[[0-9]+\] [^ ]+@[^ ]+ (PANIC): +/\1: /p')
+  done < <(last_messages)
   printf '%s' "${killed:-$complaint}"
+}
+
+# last_messages: prints lines "<level>: <message>". Only the log has an error from before the extension was loaded. Users
+# may change its format, so it serves for messages and never for a decision.
+last_messages() {
+  if [[ -s "$exit_cause_file" ]]; then
+    cat "$exit_cause_file"
+  else
+    tail -c "+$((log_mark + 1))" "$log_file" | tail -n 200 | sed -nE \
+      -e 's/^[^]]*\[[0-9]+\] (LOG|FATAL|PANIC): +/\1: /p' -e 's/^[^]]*\[[0-9]+\] [^ ]+@[^ ]+ (PANIC): +/\1: /p'
+  fi
 }
 
 # memory_kills: prints how many processes of this container the kernel has killed for lack of memory (cgroup v2 or v1).

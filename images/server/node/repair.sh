@@ -12,8 +12,8 @@ crashed_checkpoint=''
 # restartpoint shows that replay gets further, so the count begins again.
 replay_crashed() {
   local checkpoint
-  local failure='^[^]]*\[[0-9]+\] LOG: +startup process \(PID [0-9]+\) (exited with exit code 1$|was terminated by signal (4|6|7|8|11):)'
-  ((child_status == 1)) && grep -qE "$failure" < <(tail -c "+$((log_mark + 1))" "$log_file" | tail -n 200) || return 1
+  local failure='^LOG: startup process \(PID [0-9]+\) (exited with exit code 1$|was terminated by signal (4|6|7|8|11):)'
+  ((child_status == 1)) && grep -qsE "$failure" "$exit_cause_file" || return 1
   case "$(last_fatal_error)" in
     *'No space left on device'* | *'Disk quota exceeded'* | *'Read-only file system'*) return 1 ;;
     *'out of memory'* | *'Too many open files'* | *'insufficient parameter settings'*) return 1 ;;

@@ -3,7 +3,7 @@ import type { FaultServer } from '../fault-cluster.js';
 import { kill, start } from '../verbs/containers.js';
 import { blockStreaming } from '../verbs/network.js';
 import { whole } from '../verify.js';
-import { becomesTrue, logs, ownCluster, replaced } from './own-cluster.js';
+import { becomesTrue, logs, ownCluster, replaced, setOn } from './own-cluster.js';
 
 const three = ownCluster('replay-crash');
 
@@ -18,6 +18,9 @@ async function breakReplay(primary: FaultServer, standby: FaultServer, id: numbe
 
 it('R23: a standby that crashes in replay at every start is cloned when it is its turn, but not without end', async () => {
   const { cluster, primary, one, other } = three();
+  // no decision depends on the log's format
+  await setOn(one, 'log_line_prefix', '%t [%p]: user=%u,db=%d,app=%a,client=%h ');
+  await setOn(one, 'log_error_verbosity', 'verbose');
   // the other one is being cloned, and cannot go on
   await blockStreaming(other).inject();
   await other.query('SELECT pg_promote(false)');

@@ -95,8 +95,7 @@ describe('a start of incomplete data that fails after a long time', () => {
     before('pg_controldata', `echo "Latest checkpoint location: ${checkpoint}"`);
     node.program(
       'postgres',
-      `printf '2026-11-22 02:14:06.583 UTC [2] %s\\n' 'FATAL:  ${fatal}' 'LOG:  startup process (PID 3) ${end}' \\
-         >>"$PGRAFT_ROOT/var/log/postgresql/postgresql-17-main.log"; exit 1`,
+      `printf '%s\\n' 'FATAL: ${fatal}' 'LOG: startup process (PID 3) ${end}' >>"$PGRAFT_EXIT_CAUSE_FILE"; exit 1`,
     );
     const statements = `short_life_ms=0; exec {volume_lock}<"$volume_dir"; : >>"$log_file"
       pause_before_start() { printf '%s ' "$1"; }

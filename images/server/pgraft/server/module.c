@@ -19,6 +19,7 @@
 #include "utils/guc.h"
 
 #include "server/consumer_gate.h"
+#include "server/exit_cause.h"
 #include "server/gate.h"
 #include "server/refused_statements.h"
 #include "server/replay_waits.h"
@@ -103,6 +104,7 @@ _PG_init(void)
 	if (!process_shared_preload_libraries_in_progress || !IsPostmasterEnvironment)
 		return;
 	close_files_on_exec();
+	pgraft_exit_cause_install();
 	pgraft_define_settings();
 	pgraft_shared_request();
 	pgraft_gate_install();
