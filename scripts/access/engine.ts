@@ -115,8 +115,7 @@ export class Engine {
 
   /** The output of a quick query as rows of tab-separated columns. Any failure counts as no answer. */
   async rows(args: readonly string[]): Promise<string[][]> {
-    const { ok, stdout, problem } = await this.run(args, { deadline: deadlines.query });
-    if (!ok) throw new UnreachableError(silence(this.name, problem));
+    const { stdout } = await this.query(args);
     return stdout
       .split('\n')
       .filter((line) => line !== '')
@@ -125,19 +124,13 @@ export class Engine {
 
   /** The JSON of `docker container inspect`, without the containers that the engine says are gone. */
   async inspect(containers: readonly string[]): Promise<string> {
-    const args = ['container', 'inspect', ...containers];
     // whatever the error, docker prints a valid list of the other containers
-    const { ok, stdout, problem, failure } = await this.run(args, { deadline: deadlines.query });
-    if (ok || failure === 'absent') return stdout;
-    throw new UnreachableError(silence(this.name, problem));
+    return (await this.query(['container', 'inspect', ...containers], { mayBeAbsent: true })).stdout;
   }
 
   async hasImage(tag: string): Promise<boolean> {
     // `image ls` goes through all of the engine's images
-    const args = ['image', 'inspect', '--format', '{{.Id}}', tag];
-    const { ok, problem, failure } = await this.run(args, { deadline: deadlines.query });
-    if (ok || failure === 'absent') return ok;
-    throw new UnreachableError(silence(this.name, problem));
+    return (await this.query(['image', 'inspect', '--format', '{{.Id}}', tag], { mayBeAbsent: true })).ok;
   }
 
   async hasVolume(name: string): Promise<boolean> {
@@ -222,5 +215,12 @@ export class Engine {
     const variables = environment.flatMap((variable) => ['--env', variable]);
     const args = ['exec', '--interactive', ...terminal, ...variables, container, ...command];
     return this.transport.spawn(args, { stdio: 'inherit' });
+  }
+
+  /** @throws UnreachableError at any failure but an absence that the caller expects */
+  private async query(args: readonly string[], { mayBeAbsent = false } = {}): Promise<DockerOutcome> {
+    const outcome = await this.run(args, { deadline: deadlines.query });
+    if (outcome.ok || (mayBeAbsent && outcome.failure === 'absent')) return outcome;
+    throw new UnreachableError(silence(this.name, outcome.problem));
   }
 }
