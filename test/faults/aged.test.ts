@@ -22,5 +22,7 @@ it('an aged cluster loses nothing in a short campaign with a power cut of all it
   expect(totals.promotions).toBeGreaterThanOrEqual(2);
   expect(totals.recycled).toBeGreaterThan(60);
   expect(totals.snapshots).toBeGreaterThan(0);
+  expect(totals.standbyReads).toBeGreaterThan(0);
+  expect(totals.rewrites).toBeGreaterThan(0);
   expect(totals.transfers).toBeGreaterThan(50);
 });

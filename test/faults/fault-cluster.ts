@@ -61,11 +61,12 @@ function mountOf(raftVolume: string | undefined): string[] {
   return raftVolume === undefined ? [] : ['--volume', `${raftVolume}:${volumeDirectory}/pgraft`];
 }
 
-function commonOptions({ prefix }: Place, id: number): string[] {
+function commonOptions({ prefix }: Place, id: number, { logicalReplication }: FaultClusterOptions): string[] {
   // a health check that begins just as its container is paused blocks the engine for good (seen with Docker 20.10)
   const unchecked = '--no-healthcheck';
+  const logical = logicalReplication === true ? ['--env', 'PGRAFT_LOGICAL_REPLICATION=on'] : [];
   // so that our scripts find it
-  return [unchecked, '--label', `${clusterLabel}=${prefix}`, '--label', `${nodeLabel}=${id}`];
+  return [unchecked, ...logical, '--label', `${clusterLabel}=${prefix}`, '--label', `${nodeLabel}=${id}`];
 }
 
 export class FaultServer {
@@ -79,9 +80,10 @@ export class FaultServer {
     readonly host?: TestHost,
   ) {}
 
-  static declare(place: Place, id: number, port: number, ownRaftDisk: boolean, settings?: string): FaultServer {
-    const options = [...commonOptions(place, id), '--publish', `127.0.0.1:${port}:5432`];
-    const raftVolume = ownRaftDisk ? `${place.prefix}-${nodeName(id)}-raft` : undefined;
+  static declare(place: Place, id: number, port: number, given: FaultClusterOptions): FaultServer {
+    const { raftDisk, settings } = given;
+    const options = [...commonOptions(place, id, given), '--publish', `127.0.0.1:${port}:5432`];
+    const raftVolume = raftDisk === undefined ? undefined : `${place.prefix}-${nodeName(id)}-raft`;
     options.push(...mountOf(raftVolume), '--volume', `${backupsVolume(place.prefix)}:/var/lib/pgbackrest`);
     return new FaultServer(
       new NodeContainer({ place, name: nodeName(id), id, options, settings }),
@@ -92,7 +94,8 @@ export class FaultServer {
   }
 
   /** As the stack declares it with `hosts`. Its id is the host's. */
-  static async onHost(place: Place, rig: Rig, host: TestHost, { settings, tls }: HostedOptions): Promise<FaultServer> {
+  static async onHost(place: Place, rig: Rig, host: TestHost, given: HostedOptions): Promise<FaultServer> {
+    const { settings, tls } = given;
     const { id, address } = host;
     const { postgres, health } = portsInside;
     const labels = [`${endpointLabel}=${addressOf({ host: address, port: postgres })}`, `${healthLabel}=${health}`];
@@ -104,7 +107,7 @@ export class FaultServer {
       ...(tls === undefined ? [] : ['PGRAFT_TLS=required']),
     ];
     const options = [
-      ...commonOptions(place, id),
+      ...commonOptions(place, id, given),
       ...labels.flatMap((label) => ['--label', label]),
       ...variables.flatMap((variable) => ['--env', variable]),
     ];
@@ -201,6 +204,8 @@ export interface FaultClusterOptions extends Disks {
   /** Tag of the servers' image. */
   readonly image?: string | undefined;
   readonly settings?: string | undefined;
+  /** As the cluster's setting of that name. @default false */
+  readonly logicalReplication?: boolean | undefined;
 }
 
 export interface HostedOptions extends Omit<FaultClusterOptions, keyof Disks> {
@@ -233,15 +238,13 @@ export class FaultCluster {
    */
   static async form(nodes: number, options: FaultClusterOptions = {}): Promise<FaultCluster> {
     await removeAbandoned();
-    const { disk, raftDisk, settings, image = ensureImage() } = options;
+    const { disk, raftDisk, image = ensureImage() } = options;
     FaultCluster.made += 1;
     const prefix = `pgf-${process.pid}-${FaultCluster.made}`;
     const network = `${prefix}-network`;
     const ports = await takePorts(firstPort, lastPort, nodes);
     const place = { prefix, network, image };
-    const servers = ports.map((port, index) =>
-      FaultServer.declare(place, index + 1, port, raftDisk !== undefined, settings),
-    );
+    const servers = ports.map((port, index) => FaultServer.declare(place, index + 1, port, options));
     const cluster = new FaultCluster(network, servers, backupsVolume(prefix));
     try {
       command(['network', 'create', network]);

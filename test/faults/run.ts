@@ -34,6 +34,7 @@ const command = new Command('test:faults')
   )
   .option('--servers <n>', 'one cluster of 1, 3 or 5 servers (default: a new one every 16 rounds, of each size)', size)
   .option('--backups', 'archive WAL, and restore it every 16 rounds and in the end')
+  .option('--slot', 'turn logicalReplication on, and judge the consumer of a failover slot after each round')
   .addOption(
     new Option('--mutant <name...>', 'take a safety rule out, and succeed if that is found').choices(mutantNames),
   )
@@ -51,6 +52,7 @@ const options = command.opts<
     mix?: Mix;
     servers?: number;
     backups?: boolean;
+    slot?: boolean;
     mutant?: MutantName[];
     seeds?: number;
     kills?: number;
@@ -63,13 +65,16 @@ const options = command.opts<
 await main(async () => {
   const isAnyGiven = (...names: (keyof typeof options)[]) => names.some((name) => options[name] !== undefined);
   const atRandom = isAnyGiven('minutes', 'rounds', 'promotions', 'wal', 'powerCuts', 'round');
-  if (!atRandom && isAnyGiven('mix', 'servers', 'backups', 'mutant')) {
+  if (!atRandom && isAnyGiven('mix', 'servers', 'backups', 'slot', 'mutant')) {
     throw new UserError(
-      '--mix, --servers, --backups and --mutant are of a campaign: give it a goal, such as --minutes',
+      '--mix, --servers, --backups, --slot and --mutant are of a campaign: give it a goal, such as --minutes',
     );
   }
   if (options.mix === 'hosts' && options.backups === true) {
     throw new UserError('--backups needs a volume that all servers share, which test hosts lack: leave it out');
+  }
+  if (options.mix === 'taken-back' && options.servers !== 5) {
+    throw new UserError('--mix taken-back cuts off two servers, and needs a majority without them: add --servers 5');
   }
   if (options.seeds !== undefined && options.mutant === undefined) {
     throw new UserError('--seeds is of --mutant: say which');
@@ -138,6 +143,7 @@ async function playCampaign(chosen: Pick<CampaignOptions, 'seed' | 'mix' | 'serv
     goals: options,
     first: options.round,
     backups: options.backups,
+    slot: options.slot,
     tell: (line) => {
       console.log(line);
     },

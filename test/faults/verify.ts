@@ -100,11 +100,21 @@ export async function verify(
   try {
     const primary = await cluster.primary(deadline);
     await everyStandbyReplayed(primary, cluster.others(primary), deadline);
-    const missing = cluster.servers.map(async (server) => missingOn(server, acknowledged, load, application));
-    return { lost: (await Promise.all(missing)).flat(), stale, stuck, took };
+    const missing = async (server: FaultServer) => missingOn(server, acknowledged, load, application);
+    return { lost: await standbysFirst(cluster, primary, missing), stale, stuck, took };
   } catch (error) {
     return { lost: [], stale, stuck: messageOf(error), took };
   }
+}
+
+/** A read on the primary sets hint bits, which sends its pages to the standbys and hides what they had. */
+export async function standbysFirst<T>(
+  cluster: FaultCluster,
+  primary: FaultServer,
+  read: (server: FaultServer) => Promise<T[]>,
+): Promise<T[]> {
+  const standbys = await Promise.all(cluster.others(primary).map(read));
+  return [...standbys.flat(), ...(await read(primary))];
 }
 
 /** Of a cluster that is stuck only its primary, if it has one, says what is lost: a standby may still lag. */

@@ -63,7 +63,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   review: { deeper: ['cluster/review'] },
   'random-faults': campaign('--backups'),
   'three-servers': campaign('--servers 3 --backups'),
-  'five-servers': campaign('--servers 5 --backups'),
+  'five-servers': campaign('--servers 5 --backups --slot'),
   promotions: campaign('--mix failovers --servers 3 --backups'),
   'power-cuts': campaign('--mix power --backups'),
   'five-hosts': campaign('--mix hosts --servers 5'),

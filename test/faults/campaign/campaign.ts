@@ -9,11 +9,11 @@ import { whyNoDisks } from '../disks.js';
 import type { FaultCluster } from '../fault-cluster.js';
 import { filesAfterPowerCut } from '../power.js';
 import { goesOn } from '../verify.js';
-import { audit, judgeClients, judgeLogs, judgeServers, recoveryDeadline, unlessStuck } from './judge.js';
+import { audit, judgeClients, judgeConsumer, judgeLogs, judgeServers, recoveryDeadline, unlessStuck } from './judge.js';
 import { despiteFailovers } from './own-failovers.js';
 import { play, type Outcome } from './round.js';
 import { blockLength, describeRound, roundOf, type Round, type Schedule } from './schedule.js';
-import { beginSideLoad } from './side-loads.js';
+import { beginSideLoad, readOnStandbys } from './side-loads.js';
 import { closeStage, countAge, openStage, renewLoad, type Stage } from './stage.js';
 import { Totals, type Finding, type Goals } from './totals.js';
 
@@ -23,6 +23,8 @@ export interface CampaignOptions extends Schedule {
   readonly first?: number | undefined;
   /** WAL is archived, and each audit restores it. @default false */
   readonly backups?: boolean | undefined;
+  /** With `logicalReplication`, a failover slot and its consumer. @default false */
+  readonly slot?: boolean | undefined;
   /** Servers that are meant to fail: the campaign ends at its first finding. @default - those of this checkout */
   readonly mutant?: { readonly name: string; readonly image: string } | undefined;
   readonly signal: AbortSignal;
@@ -65,14 +67,14 @@ class Campaign {
 
   /** @returns undefined after a finding: the cluster got stuck without any fault */
   async #open(nodes: number, disks: boolean): Promise<Stage | undefined> {
-    const { seed, mix, backups = false, mutant, tell } = this.options;
+    const { seed, mix, backups = false, slot = false, mutant, tell } = this.options;
     const failed = async (cluster: FaultCluster) => {
       const directory = mkdtempSync(join(tmpdir(), `pgraft-faults-seed-${seed}-ageing-`));
       await cluster.saveLogs(directory);
       tell(`  seed ${seed}, before the first fault; logs of all servers: ${directory}`);
     };
     try {
-      return await openStage({ nodes, disks, hosts: mix === 'hosts', backups, image: mutant?.image, failed });
+      return await openStage({ nodes, disks, hosts: mix === 'hosts', backups, slot, image: mutant?.image, failed });
     } catch (error) {
       if (!(error instanceof UserError)) throw error;
       tell(`  stuck: ${error.message}`);
@@ -129,6 +131,7 @@ class Campaign {
       if (isInterrupted()) return false;
       found.push(...(await judgeServers(stage, isSound() ? recoveryDeadline : lastLook)));
       await then(async () => countAge(stage, totals).then(() => []));
+      await then(async () => judgeConsumer(stage, totals));
       const isLast = this.#isOver() || (endsBlock && servers === undefined);
       const isAudited = endsBlock || isLast;
       if (mix === 'all' || isAudited) await then(async () => judgeClients(stage));
@@ -152,15 +155,20 @@ class Campaign {
   /** @throws UserError when the cluster could not be healed, or not be written to while the round's clients were there */
   async #playBesideLoads(stage: Stage, round: Round): Promise<Finding[]> {
     const { signal, tell } = this.options;
-    const { cluster, load } = stage;
-    const report = ({ what, at, missed, cut }: Outcome) => {
+    const { cluster, load, ledger, rewrites } = stage;
+    const report = ({ what, at, missed, cut, isTakenBack }: Outcome) => {
       tell(`  ${String(at).padStart(5)} ms  ${what}${missed === undefined ? '' : `: came too late (${missed})`}`);
       if (missed === undefined) this.#totals.faults += 1;
+      if (isTakenBack === true) this.#totals.takenBack += 1;
       if (cut === undefined) return;
       stage.cuts.push(cut);
       this.#totals.powerCuts.push({ all: cut.servers.length === round.nodes, during: cut.during });
     };
-    const loads = round.loads.map((name) => beginSideLoad(cluster, name));
+    const loads = [
+      await rewrites.begin(() => (this.#totals.rewrites += 1)),
+      readOnStandbys(cluster, ledger, () => (this.#totals.standbyReads += 1)),
+      ...round.loads.map((name) => beginSideLoad(cluster, name)),
+    ];
     try {
       await play(round, { ...stage, signal, report });
       if (!signal.aborted) await goesOn(load, recoveryDeadline);
@@ -193,7 +201,7 @@ class Campaign {
 
   /** Everything that may explain a failure, in a directory that is named. */
   async #keepEvidence({ cluster, load, cuts }: Stage, round: Round, findings: string): Promise<void> {
-    const { seed, mix, servers, first, backups, mutant, tell } = this.options;
+    const { seed, mix, servers, first, backups, slot, mutant, tell } = this.options;
     const directory = mkdtempSync(join(tmpdir(), `pgraft-faults-seed-${seed}-round-${round.number}-`));
     const keep = (name: string, text: string) => {
       writeFileSync(join(directory, name), text);
@@ -214,7 +222,7 @@ class Campaign {
       rounds: this.#totals.rounds,
     })
       .flatMap(([name, value]) => (value === undefined ? [] : [`--${name} ${value}`]))
-      .concat(backups === true ? ['--backups'] : []);
+      .concat(backups === true ? ['--backups'] : [], slot === true ? ['--slot'] : []);
     tell(`  seed ${seed}, round ${round.number}; logs of all servers and all writes: ${directory}`);
     tell(`  again: npm run test:faults -- ${again.join(' ')}`);
   }

@@ -7,9 +7,9 @@ import { rangesQuery, type Range } from '../../support/write-record.js';
 import { application, superuser, type FaultServer } from '../fault-cluster.js';
 import { missingInBackup, type Store } from '../store.js';
 import { openCheckout, runVerify } from '../verification/run-verify.js';
-import { unhurried, verify, whole } from '../verify.js';
+import { standbysFirst, unhurried, verify, whole } from '../verify.js';
 import { alarmsIn, recycledIn } from './alarms.js';
-import type { Content, LedgerCheck } from './ledger.js';
+import { checkOf, type Check, type Content } from './contents.js';
 import { onPrimary } from './on-primary.js';
 import { despiteFailovers } from './own-failovers.js';
 import { brokenSessions } from './session-tables.js';
@@ -42,19 +42,21 @@ export async function judgeServers(stage: Stage, deadline = recoveryDeadline): P
   const outdated = stale.map((one) => JSON.stringify(one));
   const found = [...findings('lost', lost), ...findings('stale', outdated)];
   if (stuck !== undefined) return [...findings('stuck', [stuck]), ...found];
-  return [...found, ...(await judgeLedgers(stage, stage.ledger.check(false), deadline))];
+  return [...found, ...(await judgeLedgers(stage, tablesOf(stage, false), deadline))];
 }
 
-async function judgeLedgers({ cluster }: Stage, check: LedgerCheck, deadline: number): Promise<Finding[]> {
+function tablesOf({ ledger, rewrites }: Stage, withArchived: boolean): Check {
+  return checkOf([...ledger.expected(withArchived), ...rewrites.expected()]);
+}
+
+async function judgeLedgers({ cluster }: Stage, check: Check, deadline: number): Promise<Finding[]> {
   return unlessStuck(async () => {
     const primary = await cluster.primary(deadline);
-    // The primary is last: reading sets hint bits, which sends its pages to the standbys.
-    const standbys = await Promise.all(cluster.others(primary).map(async (server) => judgeLedger(check, server)));
-    return [...standbys.flat(), ...(await judgeLedger(check, primary))];
+    return standbysFirst(cluster, primary, async (server) => judgeLedger(check, server));
   });
 }
 
-async function judgeLedger(ledger: LedgerCheck, server: FaultServer): Promise<Finding[]> {
+async function judgeLedger(ledger: Check, server: FaultServer): Promise<Finding[]> {
   const read = async () => server.query<Content>(ledger.query, [], application, queryDeadline);
   const contents = await eventually(`the tables of ${server.name}`, read, () => true, recoveryDeadline);
   const wrong = ledger.wrongIn(contents).map((sentence) => `${server.name} ${sentence}`);
@@ -67,6 +69,20 @@ export async function judgeClients({ cluster, publisher }: Stage): Promise<Findi
     ...findings('lost', await publisher.damageIn(cluster, recoveryDeadline)),
     ...findings('broken', await despiteFailovers(cluster, async () => brokenSessions(cluster))),
   ]);
+}
+
+/** S9: the consumer has no row that the cluster lacks, and every acknowledged one unless its slot is named as lost. */
+export async function judgeConsumer({ consumer }: Stage, totals: Totals): Promise<Finding[]> {
+  if (consumer === undefined) return [];
+  const { rows, takenBack, missed, wasLost } = await consumer.settle(recoveryDeadline);
+  totals.streamed += rows;
+  if (wasLost) totals.lostSlots += 1;
+  const sentences = (ids: readonly number[], what: string) =>
+    ids.length === 0 ? [] : [`the slot's consumer ${what}: ${ids.length} rows, the first ${ids[0]}`];
+  return [
+    ...findings('differing', sentences(takenBack, 'got what the cluster lacks')),
+    ...findings('lost', sentences(missed, 'missed what was acknowledged, and no slot is named as lost')),
+  ];
 }
 
 /** What the servers have logged since the last call. */
@@ -93,10 +109,10 @@ export async function audit(stage: Stage, totals: Totals): Promise<Finding[]> {
       const primary = await cluster.primary(recoveryDeadline);
       await everyStandbyReplayed(primary, cluster.others(primary), recoveryDeadline);
       const acknowledged = load.acknowledgedWrites();
-      const missing = cluster.servers.map(async (server) => missingOn(server, acknowledged, load, application));
-      return findings('lost', (await Promise.all(missing)).flat());
+      const missing = async (server: FaultServer) => missingOn(server, acknowledged, load, application);
+      return findings('lost', await standbysFirst(cluster, primary, missing));
     });
-    const differing = await judgeLedgers(stage, stage.ledger.check(true), recoveryDeadline);
+    const differing = await judgeLedgers(stage, tablesOf(stage, true), recoveryDeadline);
     const [verified, restored] = await Promise.all([
       unlessStuck(async () => judgeByVerify(stage, totals)),
       store === undefined ? [] : judgeRestore(stage, store, totals),
@@ -127,7 +143,8 @@ async function judgeByVerify({ cluster }: Stage, totals: Totals): Promise<Findin
 }
 
 /** It replays all WAL since the audit before, unless the cluster has recorded a gap: a full disk drops WAL that waits (docs/reference/backups.md). */
-async function judgeRestore({ cluster, load, ledger }: Stage, store: Store, totals: Totals): Promise<Finding[]> {
+async function judgeRestore(stage: Stage, store: Store, totals: Totals): Promise<Finding[]> {
+  const { cluster, load } = stage;
   try {
     await despiteFailovers(cluster, async () => store.catchUp(recoveryDeadline));
     const gaps = await onPrimary(cluster, ['SELECT since FROM pgraft_archive_gaps'], superuser);
@@ -136,7 +153,7 @@ async function judgeRestore({ cluster, load, ledger }: Stage, store: Store, tota
       await onPrimary(cluster, ['DELETE FROM pgraft_archive_gaps'], superuser);
       await despiteFailovers(cluster, async () => store.backUp());
     }
-    const check = ledger.check(true);
+    const check = tablesOf(stage, true);
     const queries = [rangesQuery, check.query] as const;
     const [present, contents] = await store.answersAt<[Range[], Content[]]>({ kind: 'latest' }, queries);
     totals.restores += 1;

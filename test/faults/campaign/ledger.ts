@@ -2,11 +2,11 @@
  * Old rows that are updated and deleted under an invariant, and tables that are left alone for long. A server that missed a change
  * gets the whole page with the next change to it, so only a table that nobody writes to keeps the evidence.
  */
-import type pg from 'pg';
 import { connectPrimary, type Session } from '../../support/primary-connection.js';
 import { SessionLoop } from '../../support/session-loop.js';
 import { application, type FaultCluster } from '../fault-cluster.js';
 import { unhurried } from '../verify.js';
+import { contentQuery, idsFrom, type Content, type Expected } from './contents.js';
 import { onPrimary } from './on-primary.js';
 
 const accounts = 10_000;
@@ -14,6 +14,8 @@ const accounts = 10_000;
 const openEntries = 500;
 const shelves = 8;
 const shelfRows = 1_000;
+/** Left alone, but for deletions that are taken back. */
+export const reprieved = { name: 'reprieved', rows: shelfRows };
 /** Milliseconds between two transfers. */
 const pace = 20;
 const patience = { connect: 2_000, statement: 5_000 };
@@ -37,22 +39,10 @@ const settle = `
 const reopen = 'WITH gone AS (DELETE FROM account WHERE id = $1 RETURNING *) INSERT INTO account SELECT * FROM gone';
 
 const balances = `
-  SELECT 'account' AS name, format('%s rows, balances of %s, %s unlike their entries',
+  SELECT format('%s rows, balances of %s, %s unlike their entries',
            count(*), sum(balance), count(*) FILTER (WHERE balance <> settled + coalesce(open, 0))) AS content
   FROM account LEFT JOIN (SELECT account AS id, sum(amount) AS open FROM entry GROUP BY 1) AS entries USING (id)`;
 const balanced = `${accounts} rows, balances of 0, 0 unlike their entries`;
-
-/** What a table holds, in a few words. */
-export interface Content extends pg.QueryResultRow {
-  readonly name: string;
-  readonly content: string;
-}
-
-export interface LedgerCheck {
-  readonly query: string;
-  /** A sentence for each table that does not hold what it has to, from the rows of `query`. */
-  readonly wrongIn: (found: readonly Content[]) => string[];
-}
 
 export class Ledger {
   /** Acknowledged ones. */
@@ -67,7 +57,7 @@ export class Ledger {
 
   static async open(cluster: FaultCluster): Promise<Ledger> {
     const ledger = new Ledger(cluster);
-    const names = ['founding', ...Array.from({ length: shelves }, (_, index) => `shelf_${index}`)];
+    const names = ['founding', reprieved.name, ...Array.from({ length: shelves }, (_, index) => `shelf_${index}`)];
     const made = names.map(
       (name) => `CREATE TABLE IF NOT EXISTS ${name} WITH (autovacuum_enabled = off) AS ${shelfIds(0)}`,
     );
@@ -83,16 +73,12 @@ export class Ledger {
   }
 
   /** @param withArchived these grow to millions of rows, and keep their evidence until an audit reads them */
-  check(withArchived: boolean): LedgerCheck {
+  expected(withArchived: boolean): Expected[] {
     const tables = [...this.#untouched, ...(withArchived ? this.#archived : [])];
-    return {
-      query: [balances, ...tables.map(([table]) => contentQuery(table))].join(' UNION ALL '),
-      wrongIn: (found) =>
-        [['account', balanced] as const, ...tables].flatMap(([table, expected]) => {
-          const content = found.find(({ name }) => name === table)?.content ?? 'nothing';
-          return content === expected ? [] : [`has in table ${table} ${content}, instead of ${expected}`];
-        }),
-    };
+    return [
+      { name: 'account', query: balances, content: balanced },
+      ...tables.map(([name, content]) => ({ name, query: contentQuery(name), content })),
+    ];
   }
 
   /** Replace every row of the shelf that was left alone for the longest time. */
@@ -113,7 +99,7 @@ export class Ledger {
   async archive(table: string): Promise<void> {
     const name = `${table}_${this.#archived.size}`;
     const rename = `ALTER TABLE IF EXISTS ${table} RENAME TO ${name}`;
-    const [row] = await onPrimary<Content>(this.cluster, [rename, contentQuery(name)]);
+    const [row] = await onPrimary<Pick<Content, 'content'>>(this.cluster, [rename, contentQuery(name)]);
     this.#archived.set(name, row?.content ?? '');
   }
 
@@ -142,14 +128,10 @@ export class Ledger {
   }
 }
 
-function contentQuery(table: string): string {
-  return `SELECT '${table}' AS name, format('%s rows whose ids add up to %s', count(*), sum(id)) AS content FROM ${table}`;
-}
-
 function shelfIds(version: number): string {
   return `SELECT generate_series(${version * shelfRows}, ${(version + 1) * shelfRows - 1}) AS id`;
 }
 
 function shelfContent(version: number): string {
-  return `${shelfRows} rows whose ids add up to ${version * shelfRows ** 2 + (shelfRows * (shelfRows - 1)) / 2}`;
+  return idsFrom(version * shelfRows, shelfRows);
 }

@@ -5,7 +5,7 @@ import { losses } from '../verbs/losses.js';
 import { processNames } from '../verbs/processes.js';
 import type { Act, Burst, Cut, Mix, OccasionName, Round, SideLoadName, Step } from './schedule.js';
 
-export const mixes: readonly Mix[] = ['all', 'failovers', 'power', 'old-age', 'hosts'];
+export const mixes: readonly Mix[] = ['all', 'failovers', 'power', 'old-age', 'hosts', 'taken-back'];
 
 export const sideLoads: readonly SideLoadName[] = [
   'bulk writes',
@@ -17,7 +17,7 @@ export const sideLoads: readonly SideLoadName[] = [
   'Raft entries',
 ];
 
-type Faults = Pick<Round, 'victims' | 'steps' | 'loss' | 'split' | 'all' | 'cut' | 'strikes'>;
+type Faults = Pick<Round, 'victims' | 'steps' | 'loss' | 'split' | 'all' | 'cut' | 'strikes' | 'takeBack'>;
 
 const noFaults: Faults = {
   victims: [],
@@ -27,7 +27,11 @@ const noFaults: Faults = {
   all: undefined,
   cut: undefined,
   strikes: [],
+  takeBack: false,
 };
+
+/** Beside a commit that is taken back: more WAL would make the standby write its pages before it has read them. */
+const quiet = { loads: [], lag: undefined, saturated: 0 };
 
 /** Above every timeout of the cluster but the next. */
 const longest = 5_000;
@@ -58,7 +62,7 @@ export function roundArbitrary(mix: Mix, nodes: number, number: number): fc.Arbi
         lag: lagArbitrary(faults, nodes),
         saturated: sometimes(fc.integer({ min: 1_000, max: longest }), 1, 0, 5 * rarity),
       })
-      .map((beside) => ({ ...faults, ...beside })),
+      .map((beside) => ({ ...faults, ...beside, ...(faults.takeBack && quiet) })),
   );
 }
 
@@ -78,7 +82,10 @@ function faultsOf(mix: Exclude<Mix, 'old-age'>, nodes: number, number: number): 
         [3, powerCut(nodes, 'some')],
         [1, powerCut(nodes, 'all')],
         [8 * withPairs, split(nodes)],
+        [3 * withPairs, takeBack(nodes)],
       );
+    case 'taken-back':
+      return weighted([1, takeBack(nodes)]);
     case 'failovers':
       return weighted([10, deposal(nodes)], [withOthers, fc.record({ strikes: atOnce })], [withPairs, split(nodes)]);
     case 'power':
@@ -193,6 +200,11 @@ function split(nodes: number): fc.Arbitrary<Partial<Faults>> {
     split: fc.record({ at: upTo(300), lasts: fc.integer({ min: failover, max: longest }) }),
     steps: fc.tuple(...positionsOf(minority).map(killed)).map((lists) => lists.flat()),
   });
+}
+
+function takeBack(nodes: number): fc.Arbitrary<Partial<Faults>> {
+  const victims = order(nodes).map((all) => [0, ...all.filter((position) => position !== 0)].slice(0, 2));
+  return fc.record({ victims, takeBack: fc.constant(true) });
 }
 
 /** One fault that ends the primary's term, and lasts no longer than that needs. */

@@ -2,13 +2,14 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../support/eventually.js';
-import type { FaultCluster, FaultServer } from '../fault-cluster.js';
+import { superuser, type FaultCluster, type FaultServer } from '../fault-cluster.js';
 import { during } from '../fault.js';
 import { restart } from '../verbs/containers.js';
 import { addMember, removeMember } from '../verbs/membership.js';
 import { partition } from '../verbs/network.js';
 import type { PathOn } from '../verbs/power.js';
 import { unhurried, whole } from '../verify.js';
+import { onPrimary } from './on-primary.js';
 import type { OccasionName } from './schedule.js';
 
 export interface Occasion {
@@ -66,6 +67,8 @@ function rewind(cluster: FaultCluster, primary: FaultServer): Occasion {
   return {
     isUnderWay,
     begin: async (pathOn) => {
+      // It is cloned unless it wrote the last checkpoint before the fork. The commit waits until a majority has this one.
+      await onPrimary(cluster, ['CHECKPOINT', "SELECT pg_logical_emit_message(true, 'campaign', '')"], superuser);
       await during(partition(cluster, primary, 'to'), async () =>
         eventually('another primary', hasSuccessor, Boolean, deadline),
       );

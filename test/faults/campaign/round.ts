@@ -26,6 +26,7 @@ import type { Outage } from './alarms.js';
 import type { Ledger } from './ledger.js';
 import { occasionOf } from './occasions.js';
 import type { Act, Cut, OccasionName, Round, Step } from './schedule.js';
+import { takeBackCommit } from './take-back.js';
 
 export interface Outcome {
   readonly what: string;
@@ -34,6 +35,8 @@ export interface Outcome {
   /** Why nothing broke; undefined for a fault that counts. */
   readonly missed: string | undefined;
   readonly cut?: PowerCut;
+  /** A standby has shown a commit that its cluster will never have. */
+  readonly isTakenBack?: boolean;
 }
 
 export interface PowerCut extends Outage {
@@ -131,11 +134,18 @@ async function breakAndHeal(round: Round, ordered: readonly FaultServer[], setti
     });
     await occasion?.finish?.();
   };
+  const takeBack = async () => {
+    const [primary, standby] = round.victims.map((position) => ordered[position]) as [FaultServer, FaultServer];
+    const missed = await takeBackCommit(cluster, primary, standby);
+    const what = `take back a commit of ${primary.name} that ${standby.name} has shown`;
+    tell(what, { missed, isTakenBack: missed === undefined });
+  };
   const { machine, losses, others } = plan(cluster, round, ordered);
   const servers = async () => {
     await together(losses.map(run));
     await together(others.map(run));
     if (round.cut !== undefined) await cutPower(round.cut);
+    if (round.takeBack) await takeBack();
     if (round.strikes.length > 0) await (await strikeAll(cluster, round.strikes, { signal, report: tell })).started;
   };
   await together([...machine.map(run), servers()]);
@@ -165,7 +175,7 @@ function possible(round: Round, { partitions, disks }: Abilities): Round {
   const { cut, split } = round;
   // a rewind is brought about by a partition
   const power = cut === undefined || (disks && partitions) ? {} : ({ cut: undefined, all: 'kill' } as const);
-  return { ...round, steps, split: partitions ? split : undefined, ...power };
+  return { ...round, steps, split: partitions ? split : undefined, takeBack: partitions && round.takeBack, ...power };
 }
 
 interface Plan {

@@ -40,9 +40,10 @@ export type OccasionName = 'a clone' | 'a rewind' | 'a roll' | 'a removal' | 'an
 
 /**
  * Which faults are drawn: every kind, mostly those that depose the primary, power cuts alone, or the last two in turn. With `hosts`
- * the servers are on test hosts, and most faults are of their network and their power.
+ * the servers are on test hosts, and most faults are of their network and their power. `taken-back` has only the rounds
+ * of that name, which need five servers.
  */
-export type Mix = 'all' | 'failovers' | 'power' | 'old-age' | 'hosts';
+export type Mix = 'all' | 'failovers' | 'power' | 'old-age' | 'hosts' | 'taken-back';
 
 /** What is written before the faults of a round. */
 export interface Burst {
@@ -83,6 +84,8 @@ export interface Round {
   readonly cut: Cut | undefined;
   /** Instead of steps, kills in quick succession, of whoever is the primary then. */
   readonly strikes: readonly Strike[];
+  /** Instead of steps, the victims are the primary and a standby that shows a commit which is then taken back. */
+  readonly takeBack: boolean;
 }
 
 export interface Schedule {
@@ -123,6 +126,7 @@ export function describeRound(round: Round): string {
     const aim = cut.aim === undefined ? '' : `, during ${cut.aim.during} of ${who(cut.aim.subject)}`;
     parts.push(`power cut of ${victims.length === nodes ? 'all' : everyVictim} ${when(cut)}${aim}`);
   }
+  if (round.takeBack) parts.push(`a commit that ${victim(1)} shows is taken back`);
   parts.push(...strikes.map(describeStrike));
   if (saturated > 0) parts.push(`all cores saturated for ${saturated} ms`);
   const beside = loads.length === 0 ? '' : `, beside ${loads.join(', ')}`;

@@ -7,6 +7,8 @@ import { docker } from '../../support/shell.js';
 import { application, superuser, type FaultCluster, type FaultServer } from '../fault-cluster.js';
 import { inTurn } from '../turns.js';
 import { raftEntry } from './ageing.js';
+import { checkOf } from './contents.js';
+import type { Ledger } from './ledger.js';
 import type { SideLoadName } from './schedule.js';
 import { useSessionTables } from './session-tables.js';
 
@@ -52,6 +54,18 @@ export function beginSideLoad(cluster: FaultCluster, name: SideLoadName): SideLo
     case 'Raft entries':
       return asSuperuser(endpoints, raftEntry, 50);
   }
+}
+
+/**
+ * Each standby reads the tables that are judged, and so sets hint bits of its own. The answers are not judged: a standby may lag,
+ * or show a commit that is taken back.
+ */
+export function readOnStandbys({ endpoints }: FaultCluster, ledger: Ledger, answered: () => void): SideLoad {
+  // The session outlasts a promotion. The subquery is evaluated first, so a primary reads no table.
+  const query = `SELECT * FROM (${checkOf(ledger.expected(false)).query}) AS tables WHERE (SELECT pg_is_in_recovery())`;
+  return onStandbys(endpoints, async ({ client }) => {
+    if ((await client.query(query)).rows.length > 0) answered();
+  });
 }
 
 /** @param pause milliseconds between two of these statements on the primary */

@@ -9,9 +9,11 @@ import { Store } from '../store.js';
 import { canPartition } from '../verbs/network.js';
 import { unhurried, whole } from '../verify.js';
 import { age, smallLimits } from './ageing.js';
+import { Consumer } from './consumer.js';
 import { Ledger } from './ledger.js';
 import { onPrimary } from './on-primary.js';
 import { Publisher } from './publisher.js';
+import { Rewrites } from './rewrites.js';
 import type { Abilities, PowerCut } from './round.js';
 import { prepareSideLoads } from './side-loads.js';
 import type { Totals } from './totals.js';
@@ -22,6 +24,7 @@ export interface StageOptions {
   /** Each server is on a test host of its own, with TLS. */
   readonly hosts: boolean;
   readonly backups: boolean;
+  readonly slot: boolean;
   readonly image: string | undefined;
   /** Gets a cluster that could not be aged, before it is removed. */
   readonly failed: (cluster: FaultCluster) => Promise<void>;
@@ -30,7 +33,9 @@ export interface StageOptions {
 export interface Stage {
   readonly cluster: FaultCluster;
   readonly ledger: Ledger;
+  readonly rewrites: Rewrites;
   readonly publisher: Publisher;
+  readonly consumer: Consumer | undefined;
   readonly store: Store | undefined;
   readonly able: Abilities;
   readonly cuts: PowerCut[];
@@ -62,34 +67,39 @@ const ageQuery = `
   FROM pg_current_wal_lsn() AS lsn, pgraft_log_get_stats()`;
 
 export async function openStage(options: StageOptions): Promise<Stage> {
-  const { disks, backups, failed } = options;
+  const { disks, backups, slot, failed } = options;
   const logsRead = new Date();
   const cluster = await form(options);
   let ledger: Ledger | undefined;
   let publisher: Publisher | undefined;
+  let consumer: Consumer | undefined;
   try {
     await whole(cluster, formDeadline);
     await prepareSideLoads(cluster);
     publisher = await Publisher.open(cluster, ensureImage());
     const store = backups ? await Store.open(cluster) : undefined;
     ledger = await Ledger.open(cluster);
+    const rewrites = await Rewrites.open(cluster);
     const young = await ageOf(cluster, ledger);
     await age(cluster, ledger);
+    consumer = slot ? await Consumer.open(cluster) : undefined;
     await whole(cluster, formDeadline);
     const able = { partitions: await canPartition(cluster.servers[0] as FaultServer), disks };
-    return { cluster, ledger, publisher, store, able, cuts: [], logsRead, age: young, load: await beginLoad(cluster) };
+    const clients = { ledger, rewrites, publisher, consumer, load: await beginLoad(cluster) };
+    return { cluster, ...clients, store, able, cuts: [], logsRead, age: young };
   } catch (error) {
-    await Promise.allSettled([ledger?.end(), publisher?.remove(), failed(cluster)]);
+    await Promise.allSettled([ledger?.end(), consumer?.end(), publisher?.remove(), failed(cluster)]);
     await remove(cluster);
     throw error;
   }
 }
 
-async function form({ nodes, disks, hosts, image }: StageOptions): Promise<FaultCluster> {
-  if (!hosts) return FaultCluster.form(nodes, { disk: disks ? disk : undefined, settings: smallLimits, image });
+async function form({ nodes, disks, hosts, image, slot }: StageOptions): Promise<FaultCluster> {
+  const servers = { settings: smallLimits, image, logicalReplication: slot };
+  if (!hosts) return FaultCluster.form(nodes, { ...servers, disk: disks ? disk : undefined });
   const rig = await openRig(nodes, { disk: { megabytes: disk, holds: 'volumes' } });
   try {
-    return await FaultCluster.formOn(rig, { settings: smallLimits, image, tls: (await issueCertificates(rig)).lines });
+    return await FaultCluster.formOn(rig, { ...servers, tls: (await issueCertificates(rig)).lines });
   } catch (error) {
     await rig.close();
     throw error;
@@ -119,8 +129,9 @@ export async function countAge(stage: Stage, totals: Totals): Promise<void> {
   if (stage.age.snapshot > before.snapshot) totals.snapshots += 1;
 }
 
-export async function closeStage({ cluster, load, ledger, publisher }: Stage, totals: Totals): Promise<void> {
-  await Promise.all([load.end(), ledger.end(), publisher.remove()]).finally(async () => {
+export async function closeStage(stage: Stage, totals: Totals): Promise<void> {
+  const { cluster, load, ledger, publisher, consumer } = stage;
+  await Promise.all([load.end(), ledger.end(), consumer?.end(), publisher.remove()]).finally(async () => {
     totals.acknowledged += load.acknowledged;
     await remove(cluster);
   });

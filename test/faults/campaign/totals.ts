@@ -2,9 +2,9 @@
 import type { OccasionName } from './schedule.js';
 
 const kinds = {
-  /** An acknowledged row is missing, on a server or in the backups. */
+  /** An acknowledged row is missing, on a server, in the backups or at a consumer. */
   lost: 'lost',
-  /** Balances do not add up, a table that was left alone has changed, or `npm run verify` objects. */
+  /** Balances do not add up, a table that was left alone has changed, a consumer has a row too many, or `npm run verify` objects. */
   differing: 'differing',
   /** Acknowledged by a primary that had a successor. */
   stale: 'stale',
@@ -52,6 +52,16 @@ export class Totals {
   restores = 0;
   /** Those that the cluster itself has recorded in its archive, and closed with a backup. */
   archiveGaps = 0;
+  /** Answered ones, during the rounds' faults. */
+  standbyReads = 0;
+  /** Acknowledged index builds and rewrites of a table. */
+  rewrites = 0;
+  /** Commits that a standby had shown before a failover took them back. */
+  takenBack = 0;
+  /** Rows that the slot's consumer got. */
+  streamed = 0;
+  /** Those that the cluster itself has named. */
+  lostSlots = 0;
 
   /** @param minutes since the campaign began */
   reach(goals: Goals, minutes: number): boolean {
@@ -76,6 +86,10 @@ export class Totals {
     return [
       `${this.clusters} clusters, ${this.rounds} rounds, ${this.faults} faults, ${this.progress} (${cuts.join(', ')})`,
       `${this.acknowledged} acknowledged rows, ${this.transfers} transfers, ${this.recycled} recycled segments, ${this.snapshots} Raft snapshots`,
+      `${this.standbyReads} reads on standbys, ${this.takenBack} commits taken back after a read, ${this.rewrites} index builds and rewrites`,
+      ...(this.streamed + this.lostSlots === 0
+        ? []
+        : [`${this.streamed} rows through the slot, ${this.lostSlots} named losses of it`]),
       `${this.verifications} verifications, ${this.restores} restores, ${this.archiveGaps} recorded gaps in the archive`,
       found.join(', '),
     ];

@@ -70,17 +70,24 @@ export function partition(cluster: FaultCluster, server: FaultServer, direction:
   };
 }
 
-/** These servers still reach each other and their clients, and none of the other servers. */
-export function split(cluster: FaultCluster, servers: readonly FaultServer[]): Fault {
+/**
+ * These servers still reach each other and their clients, and none of the other servers.
+ *
+ * @param onceUnheard is called as soon as nothing that they send arrives: a primary's lease is short
+ */
+export function split(cluster: FaultCluster, servers: readonly FaultServer[], onceUnheard?: () => void): Fault {
   const rest = cluster.servers.filter((server) => !servers.includes(server));
   return {
     what: `split ${servers.map(({ name }) => name).join(' ')} from the others`,
     inject: async () => {
       const address = (await Promise.all(rest.map(async (other) => addressOf(cluster, other)))).join(',');
+      const lose = async (direction: Direction) => {
+        for (const rule of rules(direction, { address })) for (const server of servers) await iptables(server, rule);
+      };
       // Outgoing packets first. Otherwise all commits would wait, with their WAL already on the other side.
-      for (const rule of [...rules('to', { address }), ...rules('from', { address })]) {
-        for (const server of servers) await iptables(server, rule);
-      }
+      await lose('to');
+      onceUnheard?.();
+      await lose('from');
     },
     heal: async () => {
       for (const server of servers) await removeRules(server);

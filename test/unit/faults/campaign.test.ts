@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { alarmsIn, recycledIn } from '../../faults/campaign/alarms.js';
+import { checkOf, contentQuery, idsFrom } from '../../faults/campaign/contents.js';
+import { Deliveries } from '../../faults/campaign/deliveries.js';
 import { mutantNames, mutatedFiles } from '../../faults/campaign/mutants.js';
 import { despiteFailovers } from '../../faults/campaign/own-failovers.js';
 import { Totals } from '../../faults/campaign/totals.js';
@@ -52,6 +54,49 @@ describe('a campaign', () => {
 
   it.each(mutantNames)('can make the mutant %s of the present sources', (name) => {
     expect(mutatedFiles(name).size).toBeGreaterThan(0);
+  });
+});
+
+describe('a check of tables', () => {
+  it('names each one that holds something else, or was not read', () => {
+    const tables = ['a', 'b', 'c'].map((name) => ({ name, query: contentQuery(name), content: idsFrom(3, 4) }));
+    const found = [
+      { name: 'a', content: '4 rows whose ids add up to 18' },
+      { name: 'b', content: '2 rows whose ids add up to 8' },
+    ];
+    expect(checkOf(tables).wrongIn(found)).toEqual([
+      'has in table b 2 rows whose ids add up to 8, instead of 4 rows whose ids add up to 18',
+      'has in table c nothing, instead of 4 rows whose ids add up to 18',
+    ]);
+  });
+});
+
+describe("a slot's consumer", () => {
+  /** Six rows were sent. */
+  function after(acknowledged: number[], delivered: number[]): Deliveries {
+    const deliveries = new Deliveries();
+    while (deliveries.send() < 6);
+    for (const id of acknowledged) deliveries.acknowledge(id);
+    for (const id of delivered) deliveries.deliver(id);
+    return deliveries;
+  }
+
+  it('may get a row twice, and an unacknowledged one or not', () => {
+    expect(after([1, 4], [1, 2, 1, 2, 4, 5]).settle(4)).toEqual({ got: [1, 2, 4, 5], missed: [] });
+  });
+
+  it('has missed an acknowledged row once it has passed it', () => {
+    const deliveries = after([1, 2, 3, 4, 5], [1, 3]);
+    expect(deliveries.settle(2)).toEqual({ got: [1, 3], missed: [2] });
+    for (const id of [3, 5, 6]) deliveries.deliver(id);
+    expect(deliveries.settle(5)).toEqual({ got: [5, 6], missed: [4] });
+  });
+
+  it('is owed by a new slot only the rows after it', () => {
+    const deliveries = after([1, 2, 3], [1]);
+    deliveries.beginAgain();
+    for (const id of [6, deliveries.send()]) deliveries.acknowledge(id);
+    expect(deliveries.settle(7)).toEqual({ got: [1], missed: [7] });
   });
 });
 

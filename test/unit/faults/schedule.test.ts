@@ -16,7 +16,7 @@ describe('the rounds of a fault campaign', () => {
   });
 
   it('break a minority, or all servers, unless they cut the power', () => {
-    for (const { nodes, victims, steps, loss, split, all, cut, strikes } of [1, 2, 3, 4].flatMap(rounds)) {
+    for (const { nodes, victims, steps, loss, split, all, cut, strikes, takeBack } of [1, 2, 3, 4].flatMap(rounds)) {
       expect(new Set(victims).size).toBe(victims.length);
       expect(Math.max(-1, ...victims)).toBeLessThan(nodes);
       if (strikes.length > 0) {
@@ -33,7 +33,7 @@ describe('the rounds of a fault campaign', () => {
         continue;
       }
       expect(victims.length).toBeLessThanOrEqual(Math.max(1, (nodes - 1) / 2));
-      if (loss === undefined && split === undefined) expect(steps.length).toBeGreaterThan(0);
+      if (loss === undefined && split === undefined && !takeBack) expect(steps.length).toBeGreaterThan(0);
       for (const { victim } of steps) expect(victim).toBeLessThan(victims.length);
     }
   });
@@ -80,7 +80,8 @@ describe('the rounds of a fault campaign', () => {
   });
 
   it('ask nothing of a single server that takes another', () => {
-    for (const { lag, loss, split, strikes, steps, cut } of mixes.flatMap((mix) => roundsOn(1, mix, 100))) {
+    const forOne = mixes.filter((mix) => mix !== 'taken-back');
+    for (const { lag, loss, split, strikes, steps, cut } of forOne.flatMap((mix) => roundsOn(1, mix, 100))) {
       expect({ lag, loss, split, strikes }).toEqual({ strikes: [] });
       expect([undefined, 'a roll']).toContain(cut?.aim?.during);
       for (const { act } of steps) expect(act.verb).not.toMatch(/partition|block|lose|remove|switchover/);
@@ -111,6 +112,17 @@ describe('the rounds of a fault campaign', () => {
       ({ split, lag, victims }) => split !== undefined && lag !== undefined && victims.includes(lag.position),
     );
     expect(forked.length).toBeGreaterThan(15);
+  });
+
+  it('take back a commit that one standby has shown, with nothing beside it, only among five servers', () => {
+    const aimed = (servers: number, mix: Mix) => roundsOn(servers, mix, 100).filter(({ takeBack }) => takeBack);
+    expect([aimed(1, 'all'), aimed(3, 'all')]).toEqual([[], []]);
+    expect(aimed(5, 'all').length).toBeGreaterThanOrEqual(5);
+    expect(aimed(5, 'taken-back')).toHaveLength(100);
+    for (const { victims, steps, loads, lag } of aimed(5, 'all')) {
+      expect(victims.join()).toMatch(/^0,[1-4]$/);
+      expect({ steps, loads, lag }).toEqual({ steps: [], loads: [] });
+    }
   });
 
   it('read as a line each', () => {
