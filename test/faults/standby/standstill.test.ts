@@ -1,12 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { statusPage } from '../../../scripts/status/status-page.js';
 import { eventually } from '../../support/eventually.js';
+import { docker } from '../../support/shell.js';
 import type { FaultServer } from '../fault-cluster.js';
 import { openScripts } from '../scripts-on.js';
+import { kill, start } from '../verbs/containers.js';
 import { blockStreaming } from '../verbs/network.js';
 import { terminateProcess } from '../verbs/processes.js';
 import { whole } from '../verify.js';
-import { becomesTrue, logs, ownCluster, replaced, writeSegment } from './own-cluster.js';
+import { becomesTrue, logs, ownCluster, replaced, setOn, writeSegment } from './own-cluster.js';
 
 /** The minute, and time to act. */
 const deadline = 80_000;
@@ -40,6 +42,42 @@ describe('a standby whose replication stands still for a minute', () => {
     expect(await one.log()).toMatch(/has stood at \S+ for a minute \(replay finds no valid WAL.*has to be cloned/);
     expect(await other.log()).toMatch(/has stood at \S+ for a minute \(.*has already been removed.*has to be cloned/);
     for (const standby of [one, other]) await becomesTrue(standby, '(SELECT count(*) = 6 FROM note)');
+  });
+
+  it('R3: keeps what it has confirmed and cannot read, though the primary dies before the clone', async () => {
+    const { cluster, primary, one, other } = three();
+    await setOn(primary, 'autovacuum', 'off');
+    await writeSegment(primary, 1);
+    await becomesTrue(one, 'EXISTS (SELECT FROM note)');
+    await one.query('SELECT pg_wal_replay_pause()');
+    await becomesTrue(one, "pg_get_wal_replay_pause_state() = 'paused'");
+    // In the last page that it receives, where damage looks like a torn write.
+    await primary.query("SELECT pg_switch_wal(); SELECT pg_logical_emit_message(true, 'test', 'confirmed')");
+    const [{ confirmed } = { confirmed: '' }] = await primary.query<{ confirmed: string }>(
+      'SELECT pg_current_wal_flush_lsn() AS confirmed',
+    );
+    await becomesTrue(one, `pg_last_wal_receive_lsn() >= '${confirmed}'`);
+    const [{ path } = { path: '' }] = await primary.query<{ path: string }>(
+      "SELECT '17/main/pg_wal/' || pg_walfile_name($1) AS path",
+      [confirmed],
+    );
+    await one.exec('sh', '-c', `printf damaged | dd of=${path} bs=1 seek=48 conv=notrunc status=none`);
+    await cutStream(one);
+    for (const id of [2, 3, 4]) await writeSegment(primary, id);
+    await primary.exec('rm', path);
+    const copier = '"$(type -P pg_basebackup)"';
+    const asRoot = async (script: string) => docker('exec', '--user', 'root', one.container, 'bash', '-c', script);
+    await asRoot(`p=${copier} && mv "$p" /tmp && ln -s /bin/false "$p"`);
+    await blockStreaming(one).heal();
+
+    await logs(one, 'pg_basebackup ended with status 1', deadline);
+    for (const server of [primary, other]) await kill(server).inject();
+    await one.node.reaches({ message: /must not be started: waits for the confirmed primary/ }, 20_000);
+    const stored = await one.exec('sed', '-n', 's/^end //p', 'pgraft/rejoin');
+    await asRoot(`mv /tmp/pg_basebackup ${copier}`);
+    for (const server of [primary, other]) await start(server);
+    await whole(cluster, 60_000);
+    expect(await one.query('SELECT $1::pg_lsn >= $2 AS enough', [stored, confirmed])).toEqual([{ enough: true }]);
   });
 
   it('gets all rows after two promotions in one segment, from a primary that was cloned since', async () => {

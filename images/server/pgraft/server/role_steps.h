@@ -86,6 +86,7 @@ typedef struct PgraftTick
 	PgraftStandstillWatch watch;		/* of a following standby */
 	char standstill[PGRAFT_VALUE_SIZE]; /* why its replication stands still; "": it does not */
 	uint64_t stuck_term;				/* promotion that it can follow only after a clone; 0: none */
+	XLogRecPtr stuck_lsn;				/* how far it had received when only a clone would help; 0: never */
 	bool reads_all_wal;					/* its position will be stored for a clone, so no segment is skipped */
 } PgraftTick;
 

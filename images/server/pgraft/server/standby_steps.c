@@ -110,11 +110,26 @@ has_primary(const PgraftTick *tick, uint64_t term)
 	return tick->raft.heartbeat.promotion_term == term || (last != NULL && last->term == term);
 }
 
+/*
+ * R30: a stuck standby has confirmed what it received, even if it cannot read that.  A start would take such damage for
+ * the end of WAL (R29).  A record that is merely cut off at the end of a segment has confirmed nothing.
+ */
+static void
+add_unreadable_wal(const PgraftTick *tick, PgraftWalEnd *wal)
+{
+	if (tick->stuck_lsn <= Max(wal->end, wal->cut.page))
+		return;
+	*wal = (PgraftWalEnd){
+		.end = tick->stuck_lsn,
+		.damage = XLogRecPtrIsInvalid(wal->damage) ? wal->end : wal->damage,
+		.streamed = true,
+	};
+}
+
 /* R3: a server whose data is being replaced reports its last known position. */
 static void
 make_report(PgraftTick *tick, uint64_t term)
 {
-	const bool stuck = tick->stuck_term == term;
 	const bool trusted = has_primary(tick, term) && !tick->role.incomplete && !tick->reads_all_wal;
 	PgraftReport *report = &tick->report;
 	PgraftWalEnd wal;
@@ -122,6 +137,8 @@ make_report(PgraftTick *tick, uint64_t term)
 
 	if (!pgraft_wal_end(trusted, !tick->role.incomplete, &wal))
 		return;
+	if (!trusted && !tick->role.incomplete)
+		add_unreadable_wal(tick, &wal);
 	end = wal.end;
 	if (!XLogRecPtrIsInvalid(wal.damage))
 	{
@@ -132,15 +149,11 @@ make_report(PgraftTick *tick, uint64_t term)
 		pgraft_segment_end_record(wal.cut.timeline, wal.cut.page);
 	pgraft_history_settle(&tick->history, pgraft_newest_timeline());
 
-	/* It has confirmed what it received, even if that cannot be read now. */
-	if (stuck)
-		end = Max(end, GetWalRcvFlushRecPtr(NULL, NULL));
-
 	/*
 	 * Replaced data is on the primary's newest timeline, although its WAL has not been received yet.  A stuck standby
 	 * would forget in the restart that it needs a clone.
 	 */
-	if (!tick->role.incomplete && !stuck &&
+	if (!tick->role.incomplete && tick->stuck_term != term && !pgraft_streamed_wal_is_damaged(tick) &&
 		pgraft_entries_in_use(tick->history.entries, tick->history.n, end) < tick->history.n)
 	{
 		pgraft_step_drop_unused_entries(tick, end);

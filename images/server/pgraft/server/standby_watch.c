@@ -87,6 +87,8 @@ pgraft_watch_standby(PgraftTick *tick, uint64_t term, XLogRecPtr primary_end)
 	tick->standstill[0] = '\0';
 	if (standstill == PGRAFT_STANDSTILL_NONE)
 		return false;
+	if (clone)
+		tick->stuck_lsn = facts.received;
 	if (clone && clones_in_a_row() >= MOST_CLONES_IN_A_ROW)
 	{
 		clone = false;
