@@ -11,7 +11,7 @@ import { saveLogsOfFailed } from './saved-logs.js';
 import { openScripts, type Scripts } from './scripts-on.js';
 import { kill, start } from './verbs/containers.js';
 import { whole } from './verify.js';
-import { asSuperuser, writeAlone } from './write-alone.js';
+import { asSuperuser, shareCheckpoint, writeAlone } from './write-alone.js';
 
 const recovery = 60_000;
 /** The primary looks at what the others log in with every ten seconds. */
@@ -57,6 +57,7 @@ describe('whatever was done to it in ordinary use, a cluster of three', () => {
   /** The primary dies with WAL that nobody else has, and is started again. */
   const forkPrimary = async () => {
     const primary = await primaryNow();
+    await shareCheckpoint(primary);
     await writeAlone(primary);
     await asSuperuser(primary, 'CHECKPOINT');
     await kill(primary).inject();

@@ -1,4 +1,4 @@
-/** A standby that has to be rewound while it has not replayed its WAL. Needs only the names of the containers. */
+/** A standby that has diverged while it has not replayed its WAL. Needs only the names of the containers. */
 import { eventually } from '../support/eventually.js';
 import { docker } from '../support/shell.js';
 
@@ -19,16 +19,24 @@ export async function sqlIn(container: string, ...statements: string[]): Promise
   return docker('exec', container, ...psql, ...statements.flatMap((statement) => ['-c', statement]));
 }
 
-async function becomesTrue(container: string, condition: string): Promise<void> {
+export async function becomesTrue(container: string, condition: string): Promise<void> {
   const look = async () => sqlIn(container, `SELECT ${condition}`).catch(String);
   await eventually(`${condition} on ${container}`, look, (seen) => seen === 't', deadline);
 }
 
-async function primaryOf(containers: readonly string[]): Promise<string> {
+export async function primaryOf(containers: readonly string[]): Promise<string> {
   const isWritable = async (container: string) =>
     (await sqlIn(container, 'SELECT writable FROM pgraft_get_cluster_status()').catch(String)) === 't';
   const look = async () => containers[(await Promise.all(containers.map(isWritable))).indexOf(true)] ?? '';
   return eventually('a primary', look, (container) => container !== '', deadline);
+}
+
+/** The process ids of the primary's streams to all other standbys. */
+export async function sendersExcept(primary: string, standby: string): Promise<string[]> {
+  const slot = await sqlIn(standby, 'SELECT slot_name FROM pg_stat_wal_receiver');
+  const query = `SELECT active_pid FROM pg_replication_slots JOIN pg_stat_replication ON pid = active_pid
+    WHERE slot_name <> '${slot}'`;
+  return (await sqlIn(primary, query)).split('\n');
 }
 
 /**
@@ -63,12 +71,7 @@ export async function rewindUnreplayedWal(containers: readonly string[]): Promis
   const common = await flushed(primary);
   for (const standby of [...others, lagging]) await becomesTrue(standby, `pg_last_wal_receive_lsn() >= '${common}'`);
 
-  const slot = await sqlIn(lagging, 'SELECT slot_name FROM pg_stat_wal_receiver');
-  const senders = await sqlIn(
-    primary,
-    `SELECT active_pid FROM pg_replication_slots WHERE active AND slot_name <> '${slot}'`,
-  );
-  await docker('exec', primary, 'kill', '-STOP', ...senders.split('\n'));
+  await docker('exec', primary, 'kill', '-STOP', ...(await sendersExcept(primary, lagging)));
   const alone = await sqlIn(
     primary,
     'BEGIN; INSERT INTO later SELECT generate_series(1, 1000); SELECT pg_switch_wal(); ROLLBACK',

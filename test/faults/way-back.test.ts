@@ -7,7 +7,7 @@ import { saveLogsOfFailed } from './saved-logs.js';
 import { kill, start } from './verbs/containers.js';
 import { makeSegmentsReady } from './verbs/segments.js';
 import { whole } from './verify.js';
-import { writeAlone } from './write-alone.js';
+import { asSuperuser, shareCheckpoint, writeAlone } from './write-alone.js';
 
 /** Hexadecimal digits of a segment's name that are its timeline. */
 const ofTimeline = 8;
@@ -30,7 +30,7 @@ describe('after a failover', () => {
   let cluster: FaultCluster;
 
   beforeAll(async () => {
-    cluster = await FaultCluster.form(3);
+    cluster = await FaultCluster.form(3, { settings: "shared_buffers = '32MB'\nmax_prepared_transactions = 1" });
     await whole(cluster, 60_000);
   });
   saveLogsOfFailed('way-back', () => cluster);
@@ -139,6 +139,7 @@ describe('after a failover', () => {
   it('R3: a server whose data was taken from a primary that died with the rest of it is copied anew, by itself', async () => {
     const old = await cluster.primary();
     await copyLessWal(old);
+    await shareCheckpoint(old);
     await writeAlone(old);
     await kill(old).inject();
     const source = await cluster.primary();
@@ -162,6 +163,30 @@ describe('after a failover', () => {
     await whole(cluster, 60_000);
     expect(await said()).toContain("its data cannot follow the primary's history");
     expect(await said()).not.toMatch(/PANIC|minimum recovery point/);
+  });
+
+  it('R19: a primary that has no checkpoint in common with the next one keeps no hint of its abandoned commit', async () => {
+    const first = await cluster.primary();
+    const [promoted] = cluster.others(first) as [FaultServer];
+    await asSuperuser(
+      first,
+      // the checkpoint after the promotion takes minutes for these pages, and writes them first
+      "CREATE TABLE ballast AS SELECT repeat('x', 1000) FROM generate_series(1, 10000)",
+      'CREATE TABLE account WITH (autovacuum_enabled = off) AS SELECT generate_series(1, 1000) AS id',
+      "BEGIN; DELETE FROM account WHERE id <= 500; PREPARE TRANSACTION 'half'",
+    );
+    await shareCheckpoint(first);
+    await first.query('SELECT pgraft_transfer_leadership($1)', [promoted.id], undefined, 30_000);
+    await whole(cluster, 30_000);
+    const senders = await asSuperuser(promoted, "SELECT string_agg(pid::text, ' ') FROM pg_stat_replication");
+    const count = 'SELECT count(*) FROM account';
+    const alone = [`\\! kill -STOP ${senders}`, 'SET synchronous_commit = local', "COMMIT PREPARED 'half'"];
+    expect(await asSuperuser(promoted, ...alone, count, 'CHECKPOINT')).toBe('500');
+    await kill(promoted).inject();
+    await asSuperuser(await cluster.primary(), "ROLLBACK PREPARED 'half'", 'CHECKPOINT');
+    await start(promoted);
+    await whole(cluster, 60_000);
+    expect(await asSuperuser(promoted, count)).toBe('1000');
   });
 
   it('a standby writes the new timeline to the segments that it had ready', async () => {

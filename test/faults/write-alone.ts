@@ -15,6 +15,11 @@ export async function asSuperuser(server: FaultServer, ...statements: string[]):
   return docker(...server.node.engine, 'exec', '--env', `PGOPTIONS=${anySession}`, server.container, ...psql);
 }
 
+/** R19: only a primary whose own checkpoint has reached the next one is rewound. The commit waits for that. */
+export async function shareCheckpoint(primary: FaultServer): Promise<void> {
+  await asSuperuser(primary, 'CHECKPOINT', "SELECT pg_logical_emit_message(true, 'test', '')");
+}
+
 /** WAL that no other server has, more than waits in their sockets: whatever streams is stopped until the server ends. */
 export async function writeAlone(server: FaultServer): Promise<void> {
   const stop = "pkill -STOP -f 'postgres: .*walsender .* streaming'";

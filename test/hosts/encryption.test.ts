@@ -6,7 +6,7 @@ import { during } from '../faults/fault.js';
 import { saveLogsOfFailed } from '../faults/saved-logs.js';
 import { kill, start } from '../faults/verbs/containers.js';
 import { unhurried, verify, whole } from '../faults/verify.js';
-import { asSuperuser, writeAlone } from '../faults/write-alone.js';
+import { asSuperuser, shareCheckpoint, writeAlone } from '../faults/write-alone.js';
 import { eventually } from '../support/eventually.js';
 import { everyStandbyReplayed } from '../support/missing-rows.js';
 import { secrets } from '../support/node-container.js';
@@ -65,6 +65,7 @@ const steps: Readonly<Record<string, (marker: string) => Promise<Buffer>>> = {
     const [old, since] = [await cluster.primary(), new Date()];
     // the stream of a fresh clone has sent nothing yet, and would not be stopped
     await mark('unmarked', cluster.servers);
+    await shareCheckpoint(old);
     await writeAlone(old);
     await kill(old).inject();
     await mark(marker, cluster.others(old));

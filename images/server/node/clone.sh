@@ -49,7 +49,9 @@ copy_data() {
     fail "copying the data of $1:$2 failed (${problem:-pg_basebackup ended with status $status}); it is tried again"
   fi
   rm -f "$copy_output_file" "$copy_size_file" "$new_data_dir/pgraft.incarnation"
-  printf '%s\n' $((clones + 1)) >"$clones_file"
+  if [[ "${rejoin[how]:-}" != rewind ]]; then # a failover is no sign that clones do not help (R30)
+    printf '%s\n' $((clones + 1)) >"$clones_file"
+  fi
 }
 
 clone_slot() {
@@ -82,8 +84,8 @@ expect_room() {
   [[ -z "$lack" ]] || fail "$lack; the copy begins as soon as it fits"
 }
 
-# lack_of_room <host> <port>: prints why a copy does not fit, if it does not. A tenth is added for the WAL that is
-# written meanwhile. If the source does not tell its size, only keep_reserve protects the disk.
+# lack_of_room <host> <port> [bytes that will be freed]: prints why a copy does not fit, if it does not. A tenth is added
+# for the WAL that is written meanwhile. If the source does not tell its size, only keep_reserve protects the disk.
 lack_of_room() {
   local size least
   size="$(source_size "$1" "$2" 2>/dev/null)" || size=''
@@ -92,6 +94,7 @@ lack_of_room() {
   least="$(number_in "$copy_size_file")"
   ((size >= least)) || size="$least"
   measure_room
+  free_bytes=$((free_bytes + ${3:-0}))
   ((free_bytes < size + reserve_bytes)) || return 0
   printf 'no room for a copy of the data of %s:%s (it needs %s MB, %s MB must stay free, and %s MB are free): make room on its disk' \
     "$1" "$2" $((size / megabyte)) $((reserve_bytes / megabyte)) $((free_bytes / megabyte))
@@ -118,11 +121,16 @@ keep_reserve() {
   read -r -a streamers 2>/dev/null <"/proc/$1/task/$1/children" || true
   kill -KILL "$1" "${streamers[@]}" 2>/dev/null || true # its WAL streamer would outlive it
   wait_gone "$1" 10000 || true
-  copied="$(du --summarize --block-size 1 "$new_data_dir" 2>/dev/null | cut -f 1)" || true
+  copied="$(size_of "$new_data_dir")"
   remove_directory "$new_data_dir"
   printf '%s\n' $((${copied:-0} * 5 / 4)) >"$copy_size_file"
   printf 'error: stopped with %s MB free, before it fills the disk\n' $((free_bytes / megabyte)) >"$copy_output_file"
   return 1
+}
+
+# size_of <directory>: prints the bytes that it takes on the disk; nothing if it is missing.
+size_of() {
+  du --summarize --block-size 1 "$1" 2>/dev/null | cut -f 1 || true
 }
 
 # copying <host> <port>: the message for `state`. Retries follow each other closely, so it includes the last error.

@@ -35,6 +35,7 @@ store_certificate_file="$cluster_dir/backup.certificate"
 replication_pgpass_file="$cluster_dir/replication.pgpass"
 role_conf_file="$raft_dir/role.conf"
 rejoin_file="$raft_dir/rejoin"
+own_checkpoint_file="$raft_dir/own_checkpoint" # "<timeline> <LSN>" (own-checkpoint.sh)
 clones_file="$raft_dir/clones" # how many in a row; the role worker removes it
 members_file="$raft_dir/members"
 token_file="$raft_dir/formation.token"

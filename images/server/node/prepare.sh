@@ -13,6 +13,7 @@ prepare() {
   make_private_directory "$raft_dir"
   lock_data
   remove_stale_locks
+  record_own_checkpoint
   pgraft-data prepare "$data_dir" "$rejoin_file"
   start_in_recovery
   discard_overrides

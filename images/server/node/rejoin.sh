@@ -141,16 +141,26 @@ finish_rejoin() {
   note "the data is whole again, taken from ${rejoin[host]}:${rejoin[port]}, primary of term ${rejoin[term]}"
 }
 
-# rejoin_by_clone: the old data stays intact until the copy is finished. Two renames then exchange them; `main.old`
-# exists from the first rename until the new data is in place.
+# give_up_data: from here on the data is not intact. Without its incarnation, it is not started even if pgraft/rejoin is
+# lost.
+give_up_data() {
+  set_rejoin state working
+  durable_remove "$data_incarnation_file"
+}
+
+# rejoin_by_clone: the old data stays until the copy is finished, unless it has to make room. Two renames then exchange
+# them; `main.old` exists from the first rename until the new data is in place.
 rejoin_by_clone() {
-  local term="${rejoin[term]}" node="${rejoin[node]}"
   remove_directory "$new_data_dir"
-  if [[ "${rejoin[state]}" == working ]] && has_data &&
-    [[ "$(copy_problem)" == *'No space left on device'* || -n "$(lack_of_room "${rejoin[host]}" "${rejoin[port]}")" ]]; then
-    note "there is no space for a copy: removing the unusable data of an interrupted rewind first"
+  if has_to_make_room; then
+    aim_at_primary # confirm it again just before the data is touched (R7)
+    [[ -n "$aimed" ]] || return 0
+    note "there is no space for a copy beside the old data, which cannot follow the primary: removing that first"
+    give_up_data
+    set_rejoin how clone
     remove_directory "$data_dir"
   fi
+  local term="${rejoin[term]}" node="${rejoin[node]}"
   make_private_directory "$data_dir" # exchange_data renames it
   expect_room "${rejoin[host]}" "${rejoin[port]}"
   set_phase rejoining "$(copying "${rejoin[host]}" "${rejoin[port]}"), primary of term $term" copying
@@ -160,8 +170,20 @@ rejoin_by_clone() {
   if [[ "${rejoin[term]}" != "$term" || "${rejoin[node]}" != "$node" ]]; then
     fail "the primary changed while its data was copied (now node ${rejoin[node]}, term ${rejoin[term]}); the copy starts over"
   fi
-  set_rejoin state working
+  set_rejoin how clone state working
   exchange_data
+}
+
+# has_to_make_room: a copy does not fit beside data that may go. Unusable data may. So may diverged data, which a rewind
+# would overwrite under the same permission (R23), but only if the copy then fits.
+has_to_make_room() {
+  local source=("${rejoin[host]}" "${rejoin[port]}") own lack
+  has_data && [[ "${rejoin[state]}" == working || "${rejoin[how]}" == rewind ]] || return 1
+  [[ "$(copy_problem)" == *'No space left on device'* || -n "$(lack_of_room "${source[@]}")" ]] || return 1
+  [[ "${rejoin[state]}" != working ]] || return 0
+  own="$(size_of "$data_dir")"
+  lack="$(lack_of_room "${source[@]}" "$own")" || exit 1
+  [[ -z "$lack" ]] || fail "$lack; the copy begins as soon as it fits in place of the old data, which counts as free"
 }
 
 # exchange_data: resumes after a crash.

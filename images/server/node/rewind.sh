@@ -1,39 +1,37 @@
 # shellcheck shell=bash
 #
-# Rewinds diverged data to the fork with pg_rewind, which copies the changed pages from the primary. If that fails, the
-# rejoin falls back to a clone.
+# Rewinds a former primary's data to the fork with pg_rewind, which copies the changed pages from the primary. Other
+# diverged data is cloned (own-checkpoint.sh), and so is data whose rewind fails.
 
 rewind_tries=3 # of pg_rewind, as long as it changes nothing
 
-own_end='' # where the WAL ended before recover_to_end added records that fit no other server's history
-
 rewind_data() {
   local try
+  record_own_checkpoint
   pgraft-data prepare "$data_dir" "$rejoin_file" # a power cut may have lost a history file
   read_rejoin && [[ "${rejoin[how]}" == rewind ]] || return 0
-  [[ "${rejoin[data]}" != whole ]] || own_end="${rejoin[end]}"
   confirm_source # while the data can still be started, should the primary be gone
   [[ -n "$aimed" ]] || return 0
-  if ! is_ancestor; then
+  if ! is_ancestor || ! has_own_checkpoint; then
     note "pg_rewind cannot be trusted with this data, see the line above: clones instead"
-    set_rejoin how clone
+    rejoin_by_clone # `how` stays while the data is intact: it tells that the data may make room
     return
   fi
-  begin_rewind
+  give_up_data
   [[ "$(control_value 'Database cluster state')" == 'shut down' ]] || recover_to_end
   [[ "${rejoin[how]}" == rewind ]] || return 0
   for ((try = 1; try <= rewind_tries; try++)); do
     confirm_source # again, just before the rewind (R7)
     is_ancestor || break
     set_phase rejoining "rewinds to the history of ${rejoin[host]}:${rejoin[port]}, primary of term ${rejoin[term]}"
-    if run_pg_rewind && is_fork_in_own_wal && has_wal_to_fork; then
+    if run_pg_rewind && is_own_checkpoint "${common[@]}" && is_fork_in_own_wal && has_wal_to_fork; then
       finish_rejoin
       return
     fi
     is_worth_another_try || break
     note "the primary, or the way to it, went away before pg_rewind changed anything"
   done
-  note "pg_rewind failed, or WAL that it needs is gone, see the lines above: clones instead"
+  note "pg_rewind failed, or its result cannot be used, see the lines above: clones instead"
   set_rejoin how clone
 }
 
@@ -50,21 +48,12 @@ confirm_source() {
   done
 }
 
-# begin_rewind: from here on the data is not intact. Without its incarnation, it is not started even if pgraft/rejoin is
-# lost.
-begin_rewind() {
-  set_rejoin state working
-  durable_remove "$data_incarnation_file"
-}
-
-# recover_to_end: replays all local WAL in single-user mode, which must not see standby.signal (R19). pg_rewind takes
-# everything before the last common checkpoint to be in the data files, and a standby may have stopped, even cleanly,
-# before it replayed that far. The final checkpoint must keep all WAL, because pg_rewind reads back from the fork to the
-# checkpoint before it.
+# recover_to_end: replays all local WAL in single-user mode, which must not see standby.signal (R19). pg_rewind reads
+# only the WAL that pg_control accounts for, and the server may have stopped, even cleanly, before it replayed all of it.
+# The final checkpoint must keep all WAL, because pg_rewind reads back from the fork to the checkpoint before it.
 #
-# The checkpoint that ends the recovery tells how far it got. Recovery stops early at damaged WAL, and does not enter a
-# timeline that pg_control does not name yet. Without standby.signal it also ends without an error before pg_control's
-# minimum, as at a gap in the WAL that an earlier rewind has copied.
+# The checkpoint that ends the recovery tells how far it got. Recovery stops early at damaged WAL. Without
+# standby.signal that is no error, even before pg_control's minimum.
 recover_to_end() {
   local output minimum
   minimum="$(control_value 'Minimum recovery ending location')"
@@ -80,9 +69,8 @@ recover_to_end() {
     return
   fi
   local reached="${BASH_REMATCH[1]}"
-  own_end="${own_end:-$reached}" # pgraft/rejoin does not have the end of incomplete data
-  if (($(lsn_number "$reached") < $(lsn_number "$own_end"))); then
-    note "recovery ended at $reached, before the end of WAL at $own_end: clones instead"
+  if (($(lsn_number "$reached") < $(lsn_number "${rejoin[end]}"))); then
+    note "recovery ended at $reached, before the end of WAL at ${rejoin[end]}: clones instead"
     set_rejoin how clone
   elif (($(lsn_number "$reached") < $(lsn_number "$minimum"))); then
     note "recovery ended at $reached, and pages have changes up to $minimum: clones instead"
@@ -92,8 +80,8 @@ recover_to_end() {
 
 # is_fork_in_own_wal: with a later fork, pg_rewind may have taken the recovery's checkpoint for a common one.
 is_fork_in_own_wal() {
-  if [[ -n "$fork" && -n "$own_end" ]] && (($(lsn_number "$fork") > $(lsn_number "$own_end"))); then
-    note "pg_rewind found the fork at $fork, after the end of this server's WAL at $own_end"
+  if [[ -n "$fork" ]] && (($(lsn_number "$fork") > $(lsn_number "${rejoin[end]}"))); then
+    note "pg_rewind found the fork at $fork, after the end of this server's WAL at ${rejoin[end]}"
     return 1
   fi
 }
@@ -112,6 +100,7 @@ is_ancestor() {
 cut_off=''    # whether pg_rewind's connection failed
 untouched=yes # until pg_rewind prints how much it will copy, which it does just before its first write
 fork=''       # the LSN at which pg_rewind says the histories diverge
+common=()     # the timeline and LSN of what it takes for the last common checkpoint
 
 # run_pg_rewind: finding nothing to do counts as a failure, because the role worker saw the histories differ.
 # pg_rewind turns statement_timeout off by itself, but a short one cancels that very statement.
@@ -128,7 +117,8 @@ run_pg_rewind() {
   if [[ "$output" =~ 'diverged at WAL location '($lsn_pattern) ]]; then
     fork="${BASH_REMATCH[1]}"
   fi
-  ((status == 0)) && [[ "$output" != *'no rewind required'* ]]
+  ((status == 0)) && [[ "$output" =~ 'last common checkpoint at '($lsn_pattern)' on timeline '([0-9]+) ]] &&
+    common=("${BASH_REMATCH[2]}" "${BASH_REMATCH[1]}")
 }
 
 # is_worth_another_try: pg_rewind has changed nothing, and either the connection failed or the source is no longer the primary.

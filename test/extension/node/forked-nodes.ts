@@ -86,6 +86,7 @@ export async function fork({ meanwhile, abandoned = false }: Fork = {}): Promise
   const history = abandoned ? [...promotions] : promotions;
   promote(target, history);
   ownPromotions = history.slice(-2);
+  target.sql('CHECKPOINT'); // or it is not rewound (R19)
   await meanwhile?.();
   if (!abandoned) await catchUp(source, target);
   promote(source, promotions);

@@ -55,13 +55,15 @@ export const mutants = {
       },
     ],
   },
-  /** R19: the end of the received WAL is written to pg_control, and pg_rewind runs without a recovery. */
+  /** R19: a standby is rewound too. The end of its WAL is written to pg_control, and pg_rewind runs without a recovery. */
   'unreplayed-wal': {
     servers: 5,
     mix: 'all',
     revived: { object: '1c339b6:image/pgraft/rewind/mark_wal_end.c', file: 'node/mark_wal_end.c' },
     edits: [
       { file: 'Dockerfile', from: '\nFROM ${BASE}\n', to: `${compileMarker}\nFROM \${BASE}\n` },
+      { file: 'node/rewind.sh', from: ' || ! has_own_checkpoint', to: '' },
+      { file: 'node/rewind.sh', from: ' && is_own_checkpoint "${common[@]}"', to: '' },
       { file: 'node/rewind.sh', from: '|| recover_to_end\n', to: `|| ${markWalEnd} || recover_to_end\n` },
     ],
   },

@@ -1,9 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { during } from '../fault.js';
+import { kill, start } from '../verbs/containers.js';
 import { fillDisk } from '../verbs/disk.js';
 import { blockStreaming } from '../verbs/network.js';
 import { killProcess } from '../verbs/processes.js';
 import { whole } from '../verify.js';
+import { asSuperuser } from '../write-alone.js';
 import { becomesTrue, logs, ownCluster, replaced, setOn, writeSegment } from './own-cluster.js';
 
 const megabyte = 1024 * 1024;
@@ -28,6 +30,33 @@ describe('a clone', () => {
       await primary.onVolume('rm 17/main/ballast');
     });
     await whole(cluster, 60_000);
+  });
+
+  it('takes the place of diverged data that cannot be rewound, if there is no room beside it', async () => {
+    const { cluster, primary, one } = three();
+    await asSuperuser(primary, "CREATE TABLE large AS SELECT repeat('x', 1000) FROM generate_series(1, 100000)");
+    await asSuperuser(primary, 'CHECKPOINT');
+    await becomesTrue(one, "to_regclass('large') IS NOT NULL");
+    // the checkpoint after the promotion takes minutes for these pages
+    await asSuperuser(primary, 'CREATE TABLE dirty AS TABLE large LIMIT 10000');
+    await primary.query('SELECT pgraft_transfer_leadership($1)', [one.id], undefined, 30_000);
+    await whole(cluster, 30_000);
+    const senders = await asSuperuser(one, "SELECT string_agg(pid::text, ' ') FROM pg_stat_replication");
+    await asSuperuser(
+      one,
+      `\\! kill -STOP ${senders}`,
+      'SET synchronous_commit = local',
+      'INSERT INTO note VALUES (1)',
+    );
+    await kill(one).inject();
+    await (await cluster.primary()).query('INSERT INTO note VALUES (2)', [], undefined, 30_000);
+    await one.onVolume(`fallocate --length $(($(df --output=avail -B1 . | tail -1) - ${200 * megabyte})) filler`);
+
+    await start(one);
+    await whole(cluster, 90_000);
+    expect(await one.log()).toMatch(/has finished no checkpoint as the primary[^]*no space for a copy beside/);
+    expect(await one.log()).not.toContain('No space left on device');
+    await becomesTrue(one, "(SELECT array_agg(id) = '{2}' FROM note) AND (SELECT count(*) = 100000 FROM large)");
   });
 
   it('of a server that is no member finds the WAL that was written until it streams', async () => {

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { volume } from './node-shell.js';
-import { data, rejoinFile, RejoiningNode } from './rejoining-node.js';
+import { data, ownCheckpointFile, ownSystem, rejoinFile, RejoiningNode } from './rejoining-node.js';
 import { succeeds } from './succeeds.js';
 
 vi.setConfig({ testTimeout: 60_000 });
@@ -66,6 +66,53 @@ describe('a clone of 1000 MB on a disk of 100 GB', () => {
     expect(node.started()).toBe('new');
   });
 
+  describe('R31: in place of a rewind, of data that takes 900 MB', () => {
+    const hasOldData = () => node.has(`${data}/pgraft.incarnation`) && node.read(`${data}/rows`) === 'old\n';
+
+    beforeEach(() => {
+      node.request('rewind');
+      node.remove(ownCheckpointFile);
+      node.program('du', `echo ${900 * megabyte}`);
+      before('rm', `[[ "$*" != "-rf $PGRAFT_ROOT/${data}" ]] || echo 1612 >"$PGRAFT_ROOT/free"`);
+    });
+
+    it('leaves the old data intact during the copy if there is room for both', () => {
+      node.write('free', '1612');
+      before('pg_basebackup', 'echo "error: cut off" >&2; exit 1');
+      node.run({ until: 'failed' });
+      expect(hasOldData()).toBe(true);
+      expect(node.rejoin()).toMatchObject({ state: 'requested' });
+    });
+
+    it('removes the old data once the copy fits in its place, and no sooner', () => {
+      node.write('free', '711');
+      expect(node.run({ until: 'no room' }).stdout).toContain('and 1611 MB are free');
+      expect(hasOldData()).toBe(true);
+      node.write('free', '712');
+      succeeds(node.run());
+      expect(node.started()).toBe('new');
+      expect(node.rejoin()).toMatchObject({ how: 'clone', state: 'done', end: '0/4000100' });
+    });
+
+    it('R3: keeps the position of the removed data, and waits for a primary', () => {
+      node.write('free', '712');
+      before('pg_basebackup', '/usr/bin/rm "$PGRAFT_ROOT/primaries/host2"; exit 1');
+      node.run({ searchMs: 0, until: 'must not be started' });
+      expect(node.has(`${data}/rows`)).toBe(false);
+      expect(node.rejoin()).toMatchObject({ how: 'clone', state: 'working', end: '0/4000100' });
+    });
+
+    it.each([
+      ['has died', '/usr/bin/rm "$PGRAFT_ROOT/primaries/host2"'],
+      ['has a successor', `echo '8 3 ${ownSystem} 0/7000000' >"$PGRAFT_ROOT/primaries/host2"`],
+    ])('R7: removes nothing if the primary %s while the room was measured', (_, change) => {
+      node.write('free', '712');
+      before('du', change);
+      succeeds(node.run({ searchMs: 0 }));
+      expect(node.started()).toBe('old');
+    });
+  });
+
   it('is stopped and removed when others fill the disk meanwhile, and the old data stays', () => {
     node.request('clone');
     node.write('free', '2000');
@@ -84,6 +131,14 @@ it('a second clone in a row is reported', () => {
   expect(node.run().stderr).not.toContain('in a row');
   node.request('clone', { data: 'incomplete' });
   expect(node.run().stderr).toMatch(/clone 2 in a row .*max_slot_wal_keep_size/);
+});
+
+it('R30: a clone in place of a rewind does not count as one in a row', () => {
+  node.request('rewind');
+  node.remove(ownCheckpointFile);
+  succeeds(node.run());
+  expect(node.ran).toEqual(['pg_basebackup']);
+  expect(node.has(clones)).toBe(false);
 });
 
 describe('a start of incomplete data that fails after a long time', () => {

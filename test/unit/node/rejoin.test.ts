@@ -133,23 +133,9 @@ describe('a rewind', () => {
   });
 
   it.each([
-    ['0/3800000', ['recovery', 'pg_rewind']],
-    ['0/3800008', ['recovery', 'pg_rewind', 'pg_basebackup']],
-  ])('R19: of incomplete data compares the fork at %s with where its recovery ended', (fork, ran) => {
-    node.request('rewind', { data: 'incomplete' });
-    node.write('recovered.to', '0/3800000');
-    node.write('rewind.fork', fork);
-    node.primary('host2');
-    run();
-    expectDone();
-    expect(node.ran).toEqual(ran);
-  });
-
-  it.each([
     ['0/4000100', ['recovery', 'pg_rewind']],
     ['0/4000108', ['recovery', 'pg_basebackup']],
-  ])('R19: of incomplete data whose pages go up to %s compares that with where its recovery ended', (minimum, ran) => {
-    node.request('rewind', { data: 'incomplete' });
+  ])('R19: of data whose pages go up to %s compares that with where its recovery ended', (minimum, ran) => {
     node.write('minimum', minimum);
     node.primary('host2');
     run();

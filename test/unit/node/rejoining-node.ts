@@ -8,6 +8,7 @@ import { controlFile, megabyte } from './wal.js';
 
 export const data = `${volume}/17/main`;
 export const rejoinFile = `${volume}/pgraft/rejoin`;
+export const ownCheckpointFile = `${volume}/pgraft/own_checkpoint`;
 export const incarnation = 'f'.repeat(32);
 export const ownSystem = '7710813957713891434';
 
@@ -66,6 +67,9 @@ export class RejoiningNode extends NodeShell {
     this.write('rewind.fork', '0/4000100');
     this.write('recovered.to', '0/4000100');
     this.write('minimum', '0/0');
+    this.write(ownCheckpointFile, '3 0/4000060\n');
+    this.write('checkpoint', '0/4000060');
+    this.write('rewind.checkpoint', '0/4000060 on timeline 3');
     this.write('steps', '0');
     this.configure(secrets);
     this.#programs();
@@ -148,6 +152,8 @@ export class RejoiningNode extends NodeShell {
       'pg_controldata',
       `echo "Database system identifier:           $(cat "$1/system")"
        echo "Database cluster state:               $(cat "$1/state")"
+       echo "Latest checkpoint location:           $(cat "$PGRAFT_ROOT/checkpoint")"
+       echo "Latest checkpoint's TimeLineID:       3"
        echo "Minimum recovery ending location:     $(cat "$PGRAFT_ROOT/minimum")"`,
     );
     this.program('postgres', this.#postgres());
@@ -178,6 +184,7 @@ export class RejoiningNode extends NodeShell {
       [[ ! -e "$PGRAFT_ROOT/rewind.says" ]] || { cat "$PGRAFT_ROOT/rewind.says"; exit "$(cat "$PGRAFT_ROOT/rewind.status")"; }
       step
       echo "pg_rewind: servers diverged at WAL location $(cat "$PGRAFT_ROOT/rewind.fork") on timeline 1"
+      echo "pg_rewind: rewinding from last common checkpoint at $(cat "$PGRAFT_ROOT/rewind.checkpoint")"
       echo half >"$target/half"
       step
       echo 00000000000000000000000000000002 >"$target/pgraft.incarnation"
@@ -197,7 +204,7 @@ export class RejoiningNode extends NodeShell {
       mkdir -p "$target/global"
       echo half >"$target/half"
       step
-      echo 17 >"$target/PG_VERSION"; echo x >"$target/global/pg_control"; echo new >"$target/rows"
+      : >"$target/backup_label"; echo 17 >"$target/PG_VERSION"; echo x >"$target/global/pg_control"; echo new >"$target/rows"
       printf 'in production' >"$target/state"; cat "$PGRAFT_ROOT/${volume}/cluster/system_identifier" >"$target/system"
       echo 00000000000000000000000000000002 >"$target/pgraft.incarnation"
       [[ ! -e "$PGRAFT_ROOT/after.copy" ]] || cp "$PGRAFT_ROOT/after.copy" "$PGRAFT_ROOT/primaries/host2"

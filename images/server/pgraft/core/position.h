@@ -27,7 +27,7 @@ extern int pgraft_position_compare(PgraftPosition a, PgraftPosition b);
 typedef enum PgraftFit
 {
 	PGRAFT_FIT_FOLLOW = 1, /* its data is a prefix of the primary's: it can stream */
-	PGRAFT_FIT_REWIND,	   /* it has WAL that the primary never had */
+	PGRAFT_FIT_REWIND,	   /* it has WAL that the primary never had; the entry point may clone it all the same (R19) */
 	PGRAFT_FIT_CLONE	   /* the point of divergence is unknown */
 } PgraftFit;
 

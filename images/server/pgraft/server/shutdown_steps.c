@@ -105,7 +105,7 @@ reason_to_rejoin(const PgraftTick *tick)
 	if (pgraft_streamed_wal_is_damaged(tick))
 		return "WAL that it has received is damaged: it has to be cloned again";
 	if (tick->fit != PGRAFT_FIT_CLONE)
-		return "it has WAL that the primary never had: it has to be rewound";
+		return "it has WAL that the primary never had: it has to be rewound or cloned";
 	return tick->wal_is_gone ? "the primary no longer has the WAL that it lacks: it has to be cloned again"
 							 : "its data cannot follow the primary's history: it has to be cloned again";
 }
