@@ -3,6 +3,7 @@ import pg from 'pg';
 import * as z from 'zod';
 import { askServer, type Answer } from './ask-server.js';
 import type { Docker } from './docker.js';
+import { slotHasItsWal } from './slot-wal.js';
 
 /** Where a server's volume is mounted; everything else is gone with the container. */
 export const volumeDirectory = '/var/lib/postgresql';
@@ -45,7 +46,8 @@ select json_build_object(
   'standby', pg_is_in_recovery(),
   'logicalSlots', array(select slot_name from pg_replication_slots where slot_type = 'logical' and not temporary),
   'validSlots', array(select json_build_object('name', slot_name, 'failover', failover, 'active', active) from pg_replication_slots
-                       where slot_type = 'logical' and not temporary and invalidation_reason is null and (synced or not pg_is_in_recovery())),
+                       where slot_type = 'logical' and not temporary and invalidation_reason is null
+                         and (synced and ${slotHasItsWal} or not pg_is_in_recovery())),
   'tablespaces', array(select format('%I in %s', spcname, location) from pg_tablespace, pg_tablespace_location(oid) location
                         where location like '/%' and location not like '${volumeDirectory}/%'),
   'prepared', array(select format('%L in database %I', gid, database) from pg_prepared_xacts order by prepared),

@@ -1,5 +1,6 @@
 /** Reads the logical replication slots of a cluster with `logicalReplication`: the primary's, their copies, and lost ones. */
 import * as z from 'zod';
+import { slotHasItsWal } from '../access/slot-wal.js';
 import { readEach, type OnUnknown, type Sql } from '../access/sql.js';
 import { answeringServers, primaryOf, type ClusterView } from '../access/view.js';
 
@@ -34,7 +35,7 @@ const lostSlot = z.object({
 export type LostSlot = z.infer<typeof lostSlot>;
 
 export type Slot = z.infer<typeof slot> & {
-  /** Ids of the standbys that have a persistent copy. */
+  /** Ids of the standbys that have a persistent copy, and its WAL. */
   readonly copies: readonly number[];
   /** Whether any other voter would have it as the next primary; null if that depends on one that does not answer. */
   readonly survives: boolean | null;
@@ -55,7 +56,7 @@ const slotsQuery = `
 
 const copiesQuery = `
   select slot_name as name from pg_replication_slots
-   where pg_is_in_recovery() and synced and not temporary and invalidation_reason is null`;
+   where pg_is_in_recovery() and synced and not temporary and invalidation_reason is null and ${slotHasItsWal}`;
 
 // A new primary accepts commits a moment before it records what it lacks.
 const lostQuery = `

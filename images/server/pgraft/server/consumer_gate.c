@@ -16,10 +16,10 @@
 #include "storage/standby.h"
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
-#include "utils/wait_event.h"
 
 #include "net/clock.h"
 #include "server/consumer_gate.h"
+#include "server/latch_wait.h"
 #include "server/login_hold.h"
 #include "server/settings.h"
 #include "server/shared.h"
@@ -27,6 +27,7 @@
 /* How long a consumer waits for a new primary's record, and how often it checks. */
 #define RECORD_TIMEOUT_MS 2000
 #define RECORD_POLL_MS	  10
+#define RECORD_WAIT_EVENT "PgraftSlotRecord"
 
 /* PostgreSQL's own wal_sender_timeout.  The cluster's value is meant for its standbys. */
 #define CONSUMER_TIMEOUT_MS 60000
@@ -54,24 +55,12 @@ pgraft_consumers_admitted(void)
 }
 
 static void
-sleep_briefly(void)
-{
-	static uint32 wait_event;
-
-	if (wait_event == 0)
-		wait_event = WaitEventExtensionNew("PgraftSlotRecord");
-	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, RECORD_POLL_MS, wait_event);
-	ResetLatch(MyLatch);
-	CHECK_FOR_INTERRUPTS();
-}
-
-static void
 pass_gate(int elevel)
 {
 	const int64_t deadline = pgraft_now_ms() + RECORD_TIMEOUT_MS;
 
 	while (!pgraft_consumers_admitted() && !RecoveryInProgress() && pgraft_now_ms() < deadline)
-		sleep_briefly();
+		pgraft_latch_wait(RECORD_WAIT_EVENT, RECORD_POLL_MS);
 	if (pgraft_consumers_admitted())
 		return;
 	if (RecoveryInProgress())
@@ -90,7 +79,7 @@ await_slot_record(void)
 
 	XLogFlush(end);
 	while (!StandbySlotsHaveCaughtup(end, DEBUG1))
-		sleep_briefly();
+		pgraft_latch_wait(RECORD_WAIT_EVENT, RECORD_POLL_MS);
 }
 
 /*

@@ -110,17 +110,10 @@ pgraft_slot_copies_tick(void)
 
 	foreach_ptr(PgraftLogicalSlot, slot, slots)
 	{
-		if (slot->synced)
-			continue;
-		if (slot->active)
-			has_own = true;
-		else
-		{
-			ReplicationSlotDrop(NameStr(slot->name), true);
-			ereport(LOG, errmsg("pgraft: dropped logical slot \"%s\": it cannot be synchronized with the primary",
-								NameStr(slot->name)));
-		}
+		if (!slot->synced)
+			has_own |= !pgraft_logical_slot_drop(slot, "it cannot be synchronized with the primary");
 	}
+	(void) pgraft_logical_slots_drop_dead_copies();
 	hurry();
 	return !has_own;
 }

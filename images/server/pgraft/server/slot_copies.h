@@ -10,7 +10,8 @@ extern void pgraft_slot_copies_install(void);
 
 /*
  * Role worker, on each tick of a standby that follows a recorded primary.  Drops the logical slots that this server had
- * as a primary, and keeps the copies fresh.  Returns whether sync_replication_slots may be on.
+ * as a primary and the copies whose WAL it lacks, and keeps the others fresh.  Returns whether sync_replication_slots
+ * may be on.
  */
 extern bool pgraft_slot_copies_tick(void);
 

@@ -12,6 +12,7 @@
 #include "utils/wait_event.h"
 
 #include "server/slots.h"
+#include "server/wal_end.h"
 
 #define PREFIX "pgraft_node_"
 
@@ -216,10 +217,14 @@ pgraft_slots_reserve(const int32_t *node_ids, int n)
 	reserve_all(node_ids, n, GetRedoRecPtr(), false);
 }
 
+/* PostgreSQL takes the lowest slot as proof that WAL exists from there, when it makes a copy of a logical slot. */
 void
 pgraft_slots_keep(const int32_t *node_ids, int n, uint64_t from)
 {
-	reserve_all(node_ids, n, from, true);
+	const XLogRecPtr begin = pgraft_wal_begin();
+
+	if (!XLogRecPtrIsInvalid(begin))
+		reserve_all(node_ids, n, Max(from, begin), true);
 }
 
 static pid_t

@@ -38,7 +38,10 @@ extern bool pgraft_slots_create(const int32_t *node_ids, int n);
  */
 extern void pgraft_slots_reserve(const int32_t *node_ids, int n);
 
-/* On a standby: retains WAL from this position, like the primary, for members that return after a failover. */
+/*
+ * On a standby: retains WAL from this position, like the primary, for members that return after a failover.  If its own
+ * WAL begins later, as on a clone, from there.
+ */
 extern void pgraft_slots_keep(const int32_t *node_ids, int n, uint64_t from);
 
 /* How many bytes the member on this slot is behind flushed; -1 if it is not connected. */

@@ -21,13 +21,13 @@
 #include "tcop/tcopprot.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
-#include "utils/wait_event.h"
 
 #include "core/consumers.h"
 #include "net/clock.h"
 #include "server/confirm.h"
 #include "server/consumer_gate.h"
 #include "server/gate.h"
+#include "server/latch_wait.h"
 #include "server/logical_slots.h"
 #include "server/shared.h"
 #include "server/slot_record.h"
@@ -41,13 +41,7 @@ PGDLLEXPORT void pgraft_slots_main(Datum arg) pg_attribute_noreturn();
 static void
 sleep_ms(long milliseconds)
 {
-	static uint32 wait_event;
-
-	if (wait_event == 0)
-		wait_event = WaitEventExtensionNew("PgraftSlotsMain");
-	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, milliseconds, wait_event);
-	ResetLatch(MyLatch);
-	CHECK_FOR_INTERRUPTS();
+	pgraft_latch_wait("PgraftSlotsMain", milliseconds);
 	if (ConfigReloadPending)
 	{
 		ConfigReloadPending = false;
@@ -128,6 +122,9 @@ pgraft_slots_main(Datum arg)
 	while (!pgraft_commits_open())
 		sleep_ms(BUSY_WAIT_MS);
 	pgraft_slot_record_connect();
+	/* Before the first record, which then finds them lost. */
+	while (!pgraft_consumers_admitted() && !pgraft_logical_slots_drop_dead_copies())
+		sleep_ms(BUSY_WAIT_MS);
 	ReplicationSlotCreate(PGRAFT_MAJORITY_SLOT, false, RS_TEMPORARY, false, false, false);
 	for (;;)
 	{

@@ -354,10 +354,21 @@ timeline_of(List *history, XLogSegNo segment)
 	return 0;
 }
 
+static TimeLineID
+current_timeline(void)
+{
+	TimeLineID replayed;
+
+	if (!RecoveryInProgress())
+		return GetWALInsertionTimeLine();
+	(void) GetXLogReplayRecPtr(&replayed);
+	return replayed;
+}
+
 XLogRecPtr
 pgraft_wal_begin(void)
 {
-	List *history = readTimeLineHistory(GetWALInsertionTimeLine());
+	List *history = readTimeLineHistory(current_timeline());
 	DIR *directory = AllocateDir(XLOGDIR);
 	XLogSegNo oldest = 0;
 	TimeLineID timeline;
