@@ -19,6 +19,7 @@
 #include "utils/guc.h"
 
 #include "server/consumer_gate.h"
+#include "server/database_drop.h"
 #include "server/exit_cause.h"
 #include "server/gate.h"
 #include "server/refused_statements.h"
@@ -120,5 +121,6 @@ _PG_init(void)
 	{
 		pgraft_consumer_gate_install();
 		pgraft_slot_copies_install();
+		pgraft_database_drop_install();
 	}
 }
