@@ -22,7 +22,10 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   servers: {
     long: [
       ...inside('extension/node', 'image lifecycle packages refusal rejoin try-settings try-tls'),
-      ...inside('extension/server', 'bad-input bare-majority disk-space health held-up logical-slots subscription tls'),
+      ...inside(
+        'extension/server',
+        'bad-input bare-majority disk-space health held-up logical-slots slot-copies subscription tls',
+      ),
       ...inside('extension/net', 'dial membership presence snapshots truncation'),
       ...inside('faults', 'held-wal partial-majority removed-server short-history worker-slots'),
     ],

@@ -4,7 +4,16 @@ import { eventually } from '../../support/eventually.js';
 import { docker } from '../../support/node-container.js';
 import type { Server } from './server-group.js';
 import { SlotConsumer } from './slot-consumer.js';
-import { alterSystem, answers, lost, SlotGroup, stopSynchronizing, waitsForMajority } from './slot-group.js';
+import {
+  alterSystem,
+  answers,
+  copyOf,
+  lost,
+  SlotGroup,
+  stopSynchronizing,
+  suspendSynchronizing,
+  waitsForMajority,
+} from './slot-group.js';
 import { StoppedReceivers } from './stopped-receivers.js';
 
 vi.setConfig({ testTimeout: 150_000 });
@@ -24,6 +33,18 @@ beforeEach(() => {
 });
 
 describe('with pgraft.logical_replication', () => {
+  it('R35: the standbys replay the drop of a database while they have temporary copies of its slot', async () => {
+    await site.createWithTemporaryCopies('doomed');
+    const started = () => site.group.each((server) => server.value('SELECT pg_postmaster_start_time()'));
+    const before = await started();
+    const resumes = await Promise.all(site.standbys.map(suspendSynchronizing));
+    await site.primary.query('DROP DATABASE doomed WITH (FORCE)', [], undefined, 30_000);
+    for (const resume of resumes) await resume();
+    await site.settle();
+    for (const standby of site.standbys) expect(await standby.value(copyOf('doomed'))).toBe('none');
+    expect(await started()).toEqual(before);
+  });
+
   it('a failover slot is copied to both standbys', async () => {
     await site.createSlot('cdc', true);
     cdc = await SlotConsumer.start(site.primary, 'cdc');

@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { docker } from '../../support/node-container.js';
-import { newPrimary } from './rules/terms.js';
 import type { Server } from './server-group.js';
 import { SlotConsumer } from './slot-consumer.js';
 import { alterSystem, answers, lost, SlotGroup, stopSynchronizing, waitsForMajority } from './slot-group.js';
@@ -31,12 +30,6 @@ afterAll(() => {
 beforeEach(() => {
   site.group.showLogsOnFailure();
 });
-
-async function switchOver(to: Server): Promise<void> {
-  // the answer may be lost when the former primary stops
-  await site.primary.value('SELECT pgraft_transfer_leadership($1)', [to.id]).catch(() => undefined);
-  site.primary = await newPrimary([to], 5_000);
-}
 
 describe('with only wal_level = logical', () => {
   it('nothing is synchronized or recorded', async () => {
@@ -96,7 +89,7 @@ describe('with pgraft.logical_replication, turned on one server after the other'
     await cdc.senderShows("now() - reply_time > '12s'", 20_000);
     const [paused, former] = [cdc, site.primary];
     const logged = former.log().length;
-    await switchOver(site.standbys[0] as Server);
+    await site.switchOver(site.standbys[0] as Server);
     paused.signal('KILL');
     cdc = await SlotConsumer.start(site.primary, 'cdc');
     await cdc.gets(waiting);
@@ -131,7 +124,7 @@ describe('with pgraft.logical_replication, turned on one server after the other'
     );
     await cdc.stop();
     const logged = ahead.log().length;
-    await switchOver(behind);
+    await site.switchOver(behind);
     await site.createSlot('young', true);
     expect(await site.primary.value(lost)).toBe('young not_synchronized');
     await alterSystem(behind, 'RESET sync_replication_slots');
