@@ -45,7 +45,7 @@ export const packagesLabel = 'pgraft.packages';
 /** Docker label of a node's container; its value is the requested PostgreSQL release, if any. */
 export const releaseLabel = 'pgraft.postgres';
 
-/** Docker label that a node's container inherits from an image whose rewinds skip no changes (images/server/Dockerfile). */
+/** Docker label that a node's container inherits from its image; its value tells how that rewinds (images/server/Dockerfile). */
 export const rewindLabel = 'pgraft.rewind';
 
 /** What the topology is computed from; `ClusterSettings` has these fields. */

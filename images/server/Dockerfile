@@ -73,13 +73,13 @@ RUN ln -s ../lib/pgraft-node/pgraft-node /usr/local/bin/pgraft-node \
  && ln -s /usr/local/lib/pgraft-node/pgbackrest.conf /etc/pgbackrest/pgbackrest.conf \
  && ln -s /var/lib/postgresql/cluster/backup.d /etc/pgbackrest/conf.d
 
-# pgraft.rewind: an image without it could rewind a server past WAL that it never replayed. A deploy compares the
-# servers before it replaces such containers.
+# pgraft.rewind: an image without it, or with "recovers-first", could leave one server with other data than the rest.
+# A deploy compares the servers before it replaces such containers (scripts/verify/older-images.ts).
 LABEL org.opencontainers.image.title="postgres-pgraft" \
       org.opencontainers.image.description="PostgreSQL 17 with the pgraft extension: Raft inside the server" \
       org.opencontainers.image.licenses="Apache-2.0" \
       org.opencontainers.image.version="17" \
-      pgraft.rewind="recovers-first"
+      pgraft.rewind="keeps-no-hints"
 
 USER postgres
 WORKDIR /var/lib/postgresql

@@ -58,8 +58,8 @@ export interface Container {
   readonly release?: string | undefined;
   /** The Debian packages that were added to its image, from its label. @default - none */
   readonly packages?: readonly string[];
-  /** Its image recovers to the end of WAL before a rewind. Older ones could skip changes. @default false */
-  readonly rewindsSafely?: boolean;
+  /** How its image rewinds, from its label. @default - the image is older than that label */
+  readonly rewind?: string;
 }
 
 /** A container that routes clients to the servers. */
@@ -351,6 +351,6 @@ function container(one: z.infer<typeof inspected>): Container {
     environment: Config.Env?.filter((variable) => /^(PGRAFT_|PGPORT=)/.test(variable)),
     release: Config.Labels[releaseLabel],
     ...(Config.Labels[packagesLabel] !== undefined && { packages: Config.Labels[packagesLabel].split(',') }),
-    ...(Config.Labels[rewindLabel] !== undefined && { rewindsSafely: true }),
+    ...(Config.Labels[rewindLabel] !== undefined && { rewind: Config.Labels[rewindLabel] }),
   };
 }

@@ -9,7 +9,12 @@ import { releaseSetting } from './causes.js';
 
 /** `absent`: Docker answers, and nothing there belongs to the cluster. */
 export type Situation =
-  | { readonly kind: 'live'; readonly view: ClusterView }
+  | {
+      readonly kind: 'live';
+      readonly view: ClusterView;
+      /** A server has an image that could leave the servers with different data. @default false */
+      readonly mayDiffer?: boolean;
+    }
   | { readonly kind: 'absent' }
   | { readonly kind: 'unknown'; readonly problem: string; readonly withoutDocker: boolean };
 

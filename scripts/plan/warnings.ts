@@ -167,15 +167,22 @@ function healthWarnings({ changes, situation }: ReviewInput, facts: Facts): Find
   return unhealthyWarnings(changes, facts, situation.view);
 }
 
-/** Before the hooks stop a server, they compare again the servers that disagreed. */
+/** Before the hooks stop a server, they compare the servers that disagreed or have an older image. */
 function verificationWarnings({ changes, situation }: ReviewInput): Finding[] {
   if (situation.kind !== 'live' || !asksServers(changes)) return [];
-  const [problem] = verificationProblems(situation.view);
-  if (problem === undefined) return [];
+  const { view, mayDiffer = false } = situation;
+  const [problem] = verificationProblems(view);
   const stops = changes.nodes.some(({ action }) => action === 'replaced' || action === 'removed');
-  return stops && disagreementReason(situation.view) !== undefined
-    ? [stopsAt(`The deploy compares the servers again, and stops unless they agree: ${problem}.`)]
-    : [finding(`The cluster is not healthy: ${problem}.`)];
+  if (stops && problem !== undefined && disagreementReason(view) !== undefined)
+    return [stopsAt(`The deploy compares the servers again, and stops unless they agree: ${problem}.`)];
+  const comparison = doubt(
+    'The servers have an image that could leave them with different data. The deploy compares them first, which reads all ' +
+      'data, and stops before it replaces or removes a running server if they differ.',
+  );
+  return [
+    ...(problem === undefined ? [] : [finding(`The cluster is not healthy: ${problem}.`)]),
+    ...(stops && mayDiffer && view.members.length > 1 ? [comparison] : []),
+  ];
 }
 
 /** Whether the deploy runs a hook that checks the entire cluster. */

@@ -11,9 +11,11 @@ import { checkIndex, checkTable, checkVisibilityMap, type Schemas } from './stru
 
 type Progress = (line: string) => void;
 
+/** @param spared the oids of the tables that must not be read (stored-pages.ts) */
 export async function checkDatabase(
   inspection: Inspection,
   which: Pick<Database, 'name' | 'oid'>,
+  spared: readonly number[],
   progress: Progress,
 ): Promise<void> {
   await inspection.withSessions({ database: which.name }, async (sql) => {
@@ -27,7 +29,12 @@ export async function checkDatabase(
       const relations = lists.get(primary);
       const standbys = inspection.standbys.filter((standby) => lists.has(standby));
       if (relations === undefined) await inspection.skip(standbys, subject, 'the primary cannot read it');
-      else await checkRelations({ database, schemas, standbys }, relations, progress);
+      else
+        await checkRelations(
+          { database, schemas, standbys },
+          relations.filter(({ oid }) => !spared.includes(oid)),
+          progress,
+        );
     });
   });
 }

@@ -103,13 +103,18 @@ export class Inspection {
     await Promise.all(this.#standbys.map(wait));
   }
 
-  /** Has every server write its changed pages. A standby can only repeat a checkpoint of the primary. */
-  async checkpoint(): Promise<void> {
-    await this.withSessions({}, async (sql) => {
+  /**
+   * Has every server write its changed pages. A standby can only repeat a checkpoint of the primary.
+   *
+   * @returns the servers that did
+   */
+  async checkpoint(): Promise<Server[]> {
+    return this.withSessions({}, async (sql) => {
       const flush = async ({ endpoint }: Server) => sql.query(endpoint, 'checkpoint', { deadline: checkpointDeadline });
-      await this.ask([this.primary], { check: 'pages' }, flush);
+      const first = await this.ask([this.primary], { check: 'pages' }, flush);
       await this.catchUp();
-      await this.ask(this.#standbys, { check: 'pages' }, flush);
+      const others = await this.ask(this.#standbys, { check: 'pages' }, flush);
+      return first.size === 0 ? [] : [this.primary, ...others.keys()];
     });
   }
 

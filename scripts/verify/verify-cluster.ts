@@ -10,11 +10,13 @@ import type { SessionOptions, Sql } from '../access/sql.js';
 import { newestTerm, primaryOf, type ClusterView } from '../access/view.js';
 import { checkDatabase } from './database.js';
 import { deadlineFor, Inspection } from './inspection.js';
+import type { Owner } from './owners.js';
 import { checkPages } from './pages.js';
 import { readerRole } from './reader.js';
 import { readVerification, saveVerification } from './record.js';
 import { AbandonedError, Replay } from './replay.js';
 import { withOpenFindings, type Verification } from './result.js';
+import { checkStoredPages } from './stored-pages.js';
 import { checkWal } from './wal.js';
 
 export interface VerifyOptions {
@@ -23,8 +25,8 @@ export interface VerifyOptions {
   readonly end: AbortSignal;
   /** Identifies the deploy that asks. @default - none does */
   readonly deploy?: string;
-  /** Servers of an old image are replaced next. The new one repairs their WAL, so that is not read. @default false */
-  readonly isUpgrade?: boolean;
+  /** The servers are replaced next by an image that repairs their WAL, so that is not read. @default false */
+  readonly repairsWal?: boolean;
 }
 
 /** Milliseconds for each query about the cluster's state: the checks keep the servers busy. */
@@ -114,13 +116,20 @@ async function excludeOtherRuns(sql: Sql, { primary }: Inspection): Promise<void
 }
 
 /** @returns the size of the databases, and the names of those that allow no connections */
-async function runChecks(inspection: Inspection, sql: Sql, live: Live, { report, isUpgrade = false }: VerifyOptions) {
+async function runChecks(inspection: Inspection, sql: Sql, live: Live, { report, repairsWal = false }: VerifyOptions) {
+  const found = await report.step('compare the files', async (progress) => checkStoredPages(inspection, progress));
+  const spared = spare(inspection, found);
+  // it has the shared catalogs, and the other checks run in it
+  if (spared.databases.includes('postgres')) return { bytes: 0, closed: [] };
   const rows = await sql.query(inspection.primary.endpoint, databasesSql, { deadline: deadlineFor() });
   const databases = z.array(databaseSchema).parse(rows);
   await report.step('read the page checksums', async (progress) => checkPages(inspection, progress));
-  for (const database of databases.filter(({ open }) => open)) {
+  for (const database of databases.filter(({ name, open }) => open && !spared.databases.includes(name))) {
+    const tables = spared.tables
+      .filter((one) => one.database === database.name)
+      .flatMap(({ oid, table }) => [oid, table]);
     await report.step(`read database ${database.name}`, async (progress) =>
-      checkDatabase(inspection, database, progress),
+      checkDatabase(inspection, database, tables, progress),
     );
     // it is still there if the database was dropped meanwhile
     await sql
@@ -133,10 +142,27 @@ async function runChecks(inspection: Inspection, sql: Sql, live: Live, { report,
   inspection.limits.push(
     ...closed.map((name) => `database ${name} allows no connections: only its page checksums are checked`),
   );
-  if (isUpgrade) {
+  if (repairsWal) {
     inspection.limits.push('the retained WAL was not read');
     // the servers are about to restart, and should need no WAL that the old image may have overwritten
     await inspection.checkpoint();
   } else await report.step('read the retained WAL', async (progress) => checkWal(inspection, live.docker, progress));
   return { bytes: databases.reduce((sum, { bytes }) => sum + bytes, 0), closed };
+}
+
+/** Records what is left unread because of the damage in `found`. Every query in a database reads its catalogs. */
+function spare({ servers, gaps, limits }: Inspection, found: readonly Owner[]) {
+  const why = 'a read on the primary would overwrite pages on the standbys';
+  const tables = found.filter(({ isIndex, isSystem }) => !isIndex && !isSystem);
+  const catalogs = found.filter(({ isIndex, isSystem }) => !isIndex && isSystem);
+  const databases = [...new Set(catalogs.map(({ database }) => database))];
+  limits.push(
+    ...tables.map(({ relation, database }) => `${relation} in database ${database} is read no further: ${why}`),
+  );
+  for (const database of databases) {
+    const place = database === 'postgres' ? {} : ({ check: 'table', database } as const);
+    const problem = `it is read no further, because a catalog is damaged and ${why}`;
+    gaps.push(...servers.map(({ container }) => ({ server: container, ...place, problem })));
+  }
+  return { tables, databases };
 }

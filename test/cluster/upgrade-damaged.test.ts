@@ -58,7 +58,9 @@ describe(`a cluster of ${released} in which a rewound standby lacks acknowledged
     expect(status, output).toBe(1);
     expect(stderr).toContain('the servers do not hold the same data, so the deploy stops before leadership moves');
     // Not a certain table: a read on the primary can log a whole page for its hint bits, which mends it on the standby.
-    expect(stderr).toMatch(new RegExp(`- ${damaged}: \\S+ in database postgres: its rows differ from those of `));
+    expect(stderr).toMatch(
+      new RegExp(`- ${damaged}: \\S+ in database postgres: its (rows|pages) differ from those of `),
+    );
     const sum = await sqlIn(damaged, 'SELECT sum(balance) = count(*) AND count(*) = max(id) FROM account');
     expect(sum === 't' || stderr.includes(`- ${damaged}: public.account in database postgres: `), stderr).toBe(true);
     expect(new Set([...stderr.matchAll(/^ +- (pgtest\S+): /gm)].map(([, server]) => server))).toEqual(

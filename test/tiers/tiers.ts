@@ -52,7 +52,9 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   backups: {
     long: ['cluster/backups', 'cluster/disaster', 'cluster/last-wal', 'cluster/lost-archive', 'faults/backups'],
   },
-  upgrade: { long: [...inside('cluster', 'upgrade-aged upgrade-construct'), 'extension/restore/released'] },
+  upgrade: {
+    long: [...inside('cluster', 'upgrade-aged upgrade-construct upgrade-hints'), 'extension/restore/released'],
+  },
   'interrupted-deploys': { long: ['faults/interruption/campaign'] },
   'interrupted-operations': { long: inside('faults/interruption', 'at-once operations docker-operations') },
   'docker-away': { long: ['faults/interruption/docker'] },

@@ -1,7 +1,7 @@
 /**
  * Keeps a deploy from promoting a server with wrong data, or from removing the only one with the right data.
  *
- * The servers are compared if one still has an image whose rewinds could skip changes, or if they disagreed at the last
+ * The servers are compared if one still has an image that could leave them different, or if they disagreed at the last
  * verification. The first hook of a deploy does the work, and the others use its result.
  */
 import { join } from 'node:path';
@@ -15,6 +15,7 @@ import type { Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
 import { newestTerm } from '../../access/view.js';
 import type { Engines } from '../../access/engines.js';
+import { mayDiffer, mayShareWal } from '../../verify/older-images.js';
 import { readVerification } from '../../verify/record.js';
 import { disagreementsOf, type Verification } from '../../verify/result.js';
 import { detailLines } from '../../verify/summary.js';
@@ -40,7 +41,7 @@ export async function expectAgreement(live: Live, report: Report, { declared, re
     const objects = await live.docker.objects(live.prefix);
     const view = await readExistingCluster({ ...live, deadline: viewDeadline }, { objects });
     if (view.members.length === 1 || (replaced !== undefined && !isServing(view, replaced))) return;
-    const isUpgrade = objects.containers.some(({ rewindsSafely }) => rewindsSafely !== true);
+    const isUpgrade = mayDiffer(objects.containers);
     const last = await readVerification(live, view);
     if (!isUpgrade && last !== undefined && (last === null || disagreementsOf(last).length === 0)) return;
     const { pid, started } = ownerOfRun();
@@ -51,7 +52,8 @@ export async function expectAgreement(live: Live, report: Report, { declared, re
       return;
     }
     await report.step('the servers hold the same data', async (progress) => {
-      const options = { report: throttledReport(progress), end: noCancellation.end, deploy, isUpgrade };
+      const repairsWal = mayShareWal(objects.containers);
+      const options = { report: throttledReport(progress), end: noCancellation.end, deploy, repairsWal };
       refuseUnlessAgreed(await verifyCluster(live, options), declared, live.docker);
     });
   };

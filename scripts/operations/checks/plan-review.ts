@@ -26,7 +26,7 @@ import { knownSecrets } from '../../lib/secrets.js';
 import { $ } from '../../lib/shell.js';
 import { findTerraform, refreshesWhatItForgets } from '../../lib/terraform.js';
 import { planDirectory, planStack } from '../../lib/terraform-plan.js';
-import { openDocker } from '../../access/docker.js';
+import { answeringObjects, openDocker } from '../../access/docker.js';
 import { waitForLeader } from '../../status/wait-for-leader.js';
 import { withLive } from '../../access/open.js';
 import { readCluster } from '../../access/read.js';
@@ -39,6 +39,7 @@ import { withoutCredentials } from '../../plan/redact.js';
 import { withHolders, withReleases, withRestarts, type ReviewInput, type Situation } from '../../plan/situation.js';
 import { review, type Review } from '../../plan/review.js';
 import { readPlan, type TerraformPlan } from '../../plan/terraform-plan.js';
+import { mayDiffer } from '../../verify/older-images.js';
 import { withVerification } from '../../verify/record.js';
 import { checkCatalog } from './catalog-checks.js';
 import { checkPlan, findDrift, type Checked } from './plan-checks.js';
@@ -173,7 +174,10 @@ async function readSituation(settings: Pick<ClusterSettings, 'prefix'>): Promise
       // after an unfinished first deploy no leader is elected until the next deploy
       const view = isFirstDeployUnfinished(settings.prefix) ? await look() : await waitForLeader(look, live.clock);
       if (view === undefined) return { kind: 'absent' };
-      if (live.sql !== undefined) return { kind: 'live', view: await withVerification(live, view) };
+      if (live.sql !== undefined) {
+        const { containers } = await answeringObjects(settings.prefix, live.docker);
+        return { kind: 'live', view: await withVerification(live, view), mayDiffer: mayDiffer(containers) };
+      }
       // as before a first deploy: there is no server to have the secrets
       if (view.nodes.every(({ unreachable }) => unreachable === true)) return { kind: 'live', view };
       const problem = 'its secrets are neither in this directory nor given by a server';

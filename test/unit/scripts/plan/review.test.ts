@@ -439,6 +439,23 @@ describe('the review after a failed verification', () => {
   });
 });
 
+describe('the review of servers whose image could leave them different', () => {
+  const roll = { ...deployed, image: 'postgres-pgraft:17-f5e4d3c2b1a0' };
+  const situation = { kind: 'live', view: healthyView(3), mayDiffer: true } as const;
+
+  it('announces the comparison, and does not promise that the roll succeeds', () => {
+    expect(judged({ after: roll, situation })).toMatchObject({
+      level: 'careful',
+      outcome: 'unknown',
+      cares: [expect.stringContaining('The deploy compares them first')],
+    });
+  });
+
+  it('announces none if no server is stopped', () => {
+    expect(judged({ situation }).cares).toEqual([]);
+  });
+});
+
 function golden(title: string): string {
   return join(import.meta.dirname, 'golden', `${title.replaceAll(/[^A-Za-z0-9_]+/g, '-')}.md`);
 }

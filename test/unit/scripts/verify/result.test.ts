@@ -56,7 +56,7 @@ describe('the repair', () => {
       finding('contents', second),
       finding('pages', primary, 'public.other'),
     ];
-    expect(commands(findings).slice(2)).toEqual([`npm run switchover -- ${first}`, reinit(primary)]);
+    expect(commands(findings).slice(1)).toEqual([`npm run switchover -- ${first}`, reinit(primary)]);
   });
 
   it('replaces no server when all are damaged', () => {
@@ -71,9 +71,37 @@ describe('the repair', () => {
   it('of a difference offers both sides, even against a majority', () => {
     expect(commands([{ ...finding('contents', first), row: '(4,1)' }])).toEqual([
       `npm run psql -- ${first} -- -d app -c "select * from only public.account where ctid = '(4,1)'"`,
-      `npm run psql -- ${primary} -- -d app -c "select * from only public.account where ctid = '(4,1)'"`,
+      `npm run psql -- ${second} -- -d app -c "select * from only public.account where ctid = '(4,1)'"`,
       reinit(first),
       `npm run switchover -- ${first}`,
+    ]);
+  });
+
+  it('reads nothing on a primary that is alone in differing', () => {
+    const reads = commands([finding('contents', first), finding('contents', second)]).filter((one) =>
+      one.includes('psql'),
+    );
+    expect(reads).toEqual([`npm run psql -- ${first} -- -d app -c "select * from only public.account"`]);
+  });
+
+  it('of a damaged primary prefers a standby that does not differ, and rebuilds indexes only afterwards', () => {
+    const findings = [finding('index', first, 'public.by_id'), finding('contents', first), finding('pages', primary)];
+    expect(commands(findings).slice(2)).toEqual([
+      `npm run switchover -- ${second}`,
+      reinit(primary),
+      'npm run psql -- -- -d app -c "reindex index public.by_id"',
+    ]);
+  });
+
+  it("of a primary's catalog is a switchover, although that database was read on no server", () => {
+    const gaps = [primary, first, second].map((server) => ({
+      server,
+      database: 'app',
+      problem: 'it is read no further',
+    }));
+    expect(commands([finding('pages', primary, 'pg_catalog.pg_class')], gaps)).toEqual([
+      `npm run switchover -- ${first}`,
+      reinit(primary),
     ]);
   });
 
