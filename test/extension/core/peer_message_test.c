@@ -153,7 +153,7 @@ TEST(what_no_server_would_say_is_not_encoded)
 	message.u.report.n_entries = PGRAFT_REPORT_ENTRIES + 1;
 	CHECK_INT(encode(&message), 0);
 	message = ack(0);
-	message.type = (PgraftPeerMessageType) 8;
+	message.type = (PgraftPeerMessageType) (PGRAFT_PEER_LAST_TYPE + 1);
 	CHECK_INT(encode(&message), 0);
 	message = ack(PGRAFT_REPORT_ENTRIES);
 	CHECK_INT(pgraft_peer_message_encode(&message, frame, 40), 0);
@@ -169,7 +169,7 @@ TEST(the_same_is_refused_when_it_comes_in)
 	bytes[0] = 1; /* version */
 	CHECK(!decode(size, &received));
 	encode(&sent);
-	bytes[1] = 8; /* type */
+	bytes[1] = PGRAFT_PEER_LAST_TYPE + 1; /* type */
 	CHECK(!decode(size, &received));
 	encode(&sent);
 	bytes[2] = 5; /* term: before the promotion that it serves */

@@ -78,6 +78,7 @@ pgraft_peer_membership_in_range(const PgraftPeerMessage *message)
 			return message->seq > 0 && outcome_in_range(&message->u.outcome);
 		case PGRAFT_PEER_HEARTBEAT:
 		case PGRAFT_PEER_ACK:
+		case PGRAFT_PEER_ROWS:
 			break;
 	}
 	return false;

@@ -7,7 +7,9 @@
  *			u8 n_progress, n_progress times (u8 node_id, u64 match_index, i64 heard_ms, i64 lag_bytes)
  *	 ACK	u64 term of the report; unless that is 0: u64 end_lsn, u8 flags, u8 n_entries,
  *			n_entries times a promotion (bytes.h)
- *	 and the others as in peer_membership.c
+ *	 and the others as in peer_membership.c and peer_rows.c
+ *
+ * PRESENT has last_type in the place of sent_at_ms.  Every version accepts any such value there, and the first ignore it.
  */
 #include "core/peer_message.h"
 
@@ -49,7 +51,7 @@ heartbeat_in_range(const PgraftHeartbeat *heartbeat, uint64_t term)
 static bool
 in_range(const PgraftPeerMessage *message)
 {
-	if (message->sent_at_ms < 0)
+	if (message->sent_at_ms < 0 || message->last_type > INT64_MAX)
 		return false;
 	switch (message->type)
 	{
@@ -64,6 +66,8 @@ in_range(const PgraftPeerMessage *message)
 		case PGRAFT_PEER_REQUEST:
 		case PGRAFT_PEER_OUTCOME:
 			return pgraft_peer_membership_in_range(message);
+		case PGRAFT_PEER_ROWS:
+			return message->seq == 0 && pgraft_peer_rows_in_range(&message->u.rows);
 	}
 	return false;
 }
@@ -119,11 +123,13 @@ pgraft_peer_message_encode(const PgraftPeerMessage *message, uint8_t *buf, size_
 	put_u8(&w, (uint8_t) message->type);
 	put_u64(&w, message->term);
 	put_u64(&w, message->seq);
-	put_u64(&w, (uint64_t) message->sent_at_ms);
+	put_u64(&w, message->type == PGRAFT_PEER_PRESENT ? message->last_type : (uint64_t) message->sent_at_ms);
 	if (message->type == PGRAFT_PEER_HEARTBEAT)
 		put_heartbeat(&w, &message->u.heartbeat);
 	else if (message->type == PGRAFT_PEER_ACK)
 		put_report(&w, &message->u.report);
+	else if (message->type == PGRAFT_PEER_ROWS)
+		pgraft_put_peer_rows(&w, &message->u.rows);
 	else
 		pgraft_put_peer_membership(&w, message);
 	if (w.failed)
@@ -191,16 +197,21 @@ pgraft_peer_message_decode(const uint8_t *buf, size_t size, PgraftPeerMessage *m
 		return decode_error(why, "the message is cut off");
 	if (version != MESSAGE_VERSION)
 		return decode_error(why, "the message has an unknown version");
-	if (type < PGRAFT_PEER_HEARTBEAT || type > PGRAFT_PEER_OUTCOME)
+	if (type < PGRAFT_PEER_HEARTBEAT || type > PGRAFT_PEER_LAST_TYPE)
 		return decode_error(why, "the message has an unknown type");
 	message->type = (PgraftPeerMessageType) type;
 	message->term = get_u64(&r);
 	message->seq = get_u64(&r);
-	message->sent_at_ms = (int64_t) get_u64(&r);
+	if (message->type == PGRAFT_PEER_PRESENT)
+		message->last_type = get_u64(&r);
+	else
+		message->sent_at_ms = (int64_t) get_u64(&r);
 	if (message->type == PGRAFT_PEER_HEARTBEAT)
 		get_heartbeat(&r, message->term, &message->u.heartbeat);
 	else if (message->type == PGRAFT_PEER_ACK)
 		get_report(&r, &message->u.report);
+	else if (message->type == PGRAFT_PEER_ROWS)
+		pgraft_get_peer_rows(&r, &message->u.rows);
 	else
 		pgraft_get_peer_membership(&r, message);
 	if (r.failed)
@@ -210,6 +221,18 @@ pgraft_peer_message_decode(const uint8_t *buf, size_t size, PgraftPeerMessage *m
 	if (!in_range(message))
 		return decode_error(why, "a value in the message is out of range");
 	return true;
+}
+
+bool
+pgraft_peer_message_is_later(const uint8_t *buf, size_t size)
+{
+	return size >= 2 && buf[0] == MESSAGE_VERSION && buf[1] > PGRAFT_PEER_LAST_TYPE;
+}
+
+bool
+pgraft_peer_reads(uint64_t last_type, PgraftPeerMessageType type)
+{
+	return type <= PGRAFT_PEER_OUTCOME || type <= last_type;
 }
 
 PgraftFrame

@@ -4,10 +4,14 @@
  *
  * Each message is a frame: a 32-bit little-endian length and that many bytes.  The leader sends heartbeats, and the
  * other servers acknowledge them with a report of their data.  Decoding is as strict as in codec.h.
+ *
+ * A rolling update mixes versions, so the format of a type never changes: add a type instead.  Each server announces
+ * the types that it reads, and is sent no others, because versions that announce nothing disconnect at an unknown type.
  */
 #ifndef PGRAFT_PEER_MESSAGE_H
 #define PGRAFT_PEER_MESSAGE_H
 
+#include "core/reach_rows.h"
 #include "core/request.h"
 #include "core/types.h"
 
@@ -23,8 +27,11 @@ typedef enum PgraftPeerMessageType
 	PGRAFT_PEER_INVITE = 4,	   /* from the leader to a server without Raft state, once its addition is committed */
 	PGRAFT_PEER_REMOVED = 5,   /* from a member to a non-member: its Raft state is obsolete */
 	PGRAFT_PEER_REQUEST = 6,   /* forwards a request to the leader */
-	PGRAFT_PEER_OUTCOME = 7	   /* the leader's reply to a REQUEST */
+	PGRAFT_PEER_OUTCOME = 7,   /* the leader's reply to a REQUEST */
+	PGRAFT_PEER_ROWS = 8	   /* to every member: whom the sender reaches, and what it knows of the others */
 } PgraftPeerMessageType;
+
+#define PGRAFT_PEER_LAST_TYPE PGRAFT_PEER_ROWS
 
 /* A summary of a server's Raft state.  Sent on connecting, on every change, and every second. */
 typedef struct PgraftPresence
@@ -53,6 +60,7 @@ typedef struct PgraftPeerMessage
 	uint64_t term;		/* the sender's term; > 0 in HEARTBEAT and ACK */
 	uint64_t seq;		/* HEARTBEAT: sequence number; REQUEST, OUTCOME: the request's ticket; otherwise 0 */
 	int64_t sent_at_ms; /* HEARTBEAT: the sender's clock; ACK: echoes the heartbeat's, 0 if unsolicited */
+	uint64_t last_type; /* PRESENT: the sender reads the types up to this one; 0: it does not say */
 	union
 	{
 		PgraftHeartbeat heartbeat; /* its term is that of the message */
@@ -61,6 +69,7 @@ typedef struct PgraftPeerMessage
 		PgraftMembershipNotice notice; /* INVITE, REMOVED */
 		PgraftRequest request;
 		PgraftOutcome outcome;
+		PgraftRelayedRows rows;
 	} u;
 } PgraftPeerMessage;
 
@@ -69,6 +78,12 @@ extern size_t pgraft_peer_message_encode(const PgraftPeerMessage *message, uint8
 
 /* Decodes a frame's payload.  Returns false, with a static reason in *why, unless it is exactly one message. */
 extern bool pgraft_peer_message_decode(const uint8_t *buf, size_t size, PgraftPeerMessage *message, const char **why);
+
+/* Is this payload a message of a type that a later version added?  The receiver skips it. */
+extern bool pgraft_peer_message_is_later(const uint8_t *buf, size_t size);
+
+/* May this type be sent to a peer that announced last_type? */
+extern bool pgraft_peer_reads(uint64_t last_type, PgraftPeerMessageType type);
 
 typedef enum PgraftFrame
 {

@@ -59,7 +59,7 @@ static void
 peer_message(int32_t from, const PgraftPeerMessage *message)
 {
 	HOLDS(n_met > 0 && from >= 1 && from <= PGRAFT_MAX_NODES);
-	HOLDS(message->type >= PGRAFT_PEER_HEARTBEAT && message->type <= PGRAFT_PEER_OUTCOME);
+	HOLDS(message->type >= PGRAFT_PEER_HEARTBEAT && message->type <= PGRAFT_PEER_LAST_TYPE);
 	n_messages++;
 }
 

@@ -9,6 +9,7 @@
 
 #include "core/keys.h"
 #include "core/links.h"
+#include "core/reach.h"
 #include "core/types.h"
 
 typedef enum PgraftRaftRole
@@ -75,6 +76,7 @@ typedef struct PgraftRaftStatus
 	int n_keys; /* accepted cluster keys; this server authenticates with the first */
 	uint32_t key_fingerprints[PGRAFT_MAX_KEYS];
 	PgraftLinks links; /* also decides whether WAL is streamed with TLS */
+	PgraftPicture picture;
 } PgraftRaftStatus;
 
 /*

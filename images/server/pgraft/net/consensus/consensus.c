@@ -15,6 +15,7 @@
 #include "net/membership/transfer.h"
 #include "net/peers/detection.h"
 #include "net/peers/heartbeat.h"
+#include "net/peers/picture.h"
 #include "net/peers/presence.h"
 #include "net/raft/group.h"
 #include "net/raft/leadership.h"
@@ -58,6 +59,7 @@ publish_status(void)
 		pgraft_raft_describe(&status);
 		status.barrier_term = pgraft_leadership_term();
 		pgraft_heartbeat_describe(&status);
+		pgraft_picture_draw(&status.picture);
 	}
 	status.counters = *pgraft_raft_counters();
 	pgraft_network_describe(&status);
@@ -180,6 +182,13 @@ void
 pgraft_consensus_report(const PgraftReport *report)
 {
 	pgraft_heartbeat_report(report);
+	pgraft_picture_set_unfit(report->wants_rejoin || report->low_on_disk);
+}
+
+void
+pgraft_consensus_set_hung(bool hung)
+{
+	pgraft_picture_set_hung(hung);
 }
 
 void

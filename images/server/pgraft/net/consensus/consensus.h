@@ -11,7 +11,7 @@
  *   health/      the HTTP endpoints
  *   transport/   authenticated connections between the servers
  *   raft/        libraft, its files, and the replicated log
- *   peers/       pgraft's own messages: heartbeats, leases, failure detection, non-members
+ *   peers/       pgraft's own messages: heartbeats, leases, failure detection, non-members, who reaches whom
  *   membership/  membership changes, leadership transfers, and the requests for them
  *   consensus/   wires the modules together
  */
@@ -68,6 +68,9 @@ extern bool pgraft_consensus_transfer(int32_t node_id);
 
 /* Sets this server's position report. It goes to the leader of its term now and with every acknowledgement. */
 extern void pgraft_consensus_report(const PgraftReport *report);
+
+/* Tells the other servers whether this one hangs, in its row of the picture (core/reach.h). */
+extern void pgraft_consensus_set_hung(bool hung);
 
 /* Reports that the incoming WAL stream ended, which triggers a probe of the leader. */
 extern void pgraft_consensus_stream_ended(void);

@@ -15,6 +15,7 @@
 #include "net/peers/detection.h"
 #include "net/peers/heartbeat.h"
 #include "net/peers/peers.h"
+#include "net/peers/picture.h"
 #include "net/peers/presence.h"
 #include "net/raft/raft_node.h"
 
@@ -127,6 +128,10 @@ on_message(int32_t from, const PgraftPeerMessage *message)
 		case PGRAFT_PEER_REMOVED:
 			pgraft_presence_receive(from, message);
 			break;
+		case PGRAFT_PEER_ROWS:
+			if (pgraft_raft_running() && pgraft_presence_admits(from) && pgraft_raft_server(from) != NULL)
+				pgraft_picture_receive(&message->u.rows);
+			break;
 		default:
 			if (pgraft_raft_running() && pgraft_presence_admits(from))
 				on_member_message(from, message);
@@ -212,6 +217,7 @@ pgraft_network_begin(uv_loop_t *loop)
 	pgraft_peers_init(&peers);
 	pgraft_heartbeat_init(loop);
 	pgraft_detection_init(loop);
+	pgraft_picture_init(loop);
 	pgraft_presence_init(loop, pgraft_requests_removed);
 	return transport;
 }

@@ -14,6 +14,7 @@ static void
 close_incoming(PgraftIncoming *conn)
 {
 	pgraft_stream_close(&conn->stream);
+	conn->last_type = 0;
 	pgraft_peers.config.disconnected(conn->node_id);
 }
 
@@ -33,24 +34,36 @@ close_with_error(PgraftIncoming *conn, const char *why)
 	close_incoming(conn);
 }
 
+static void
+deliver(PgraftIncoming *conn, const uint8_t *payload, size_t size)
+{
+	PgraftPeerMessage message;
+	const char *why;
+
+	if (pgraft_peer_message_is_later(payload, size))
+		return;
+	if (!pgraft_peer_message_decode(payload, size, &message, &why))
+	{
+		close_with_error(conn, why);
+		return;
+	}
+	if (message.type == PGRAFT_PEER_PRESENT)
+		conn->last_type = message.last_type;
+	pgraft_peers.config.message(conn->node_id, &message);
+}
+
 /* Delivers the first message and returns its size, or 0 if it is incomplete. May close the connection. */
 static size_t
 take_message(PgraftIncoming *conn, const uint8_t *bytes, size_t size)
 {
-	PgraftPeersConfig *config = &pgraft_peers.config;
-	PgraftPeerMessage message;
 	size_t message_size;
-	const char *why;
 
 	switch (pgraft_peer_frame(bytes, size, &message_size))
 	{
 		case PGRAFT_FRAME_PARTIAL:
 			return 0;
 		case PGRAFT_FRAME_COMPLETE:
-			if (pgraft_peer_message_decode(bytes + PGRAFT_PEER_HEADER_SIZE, message_size, &message, &why))
-				config->message(conn->node_id, &message);
-			else
-				close_with_error(conn, why);
+			deliver(conn, bytes + PGRAFT_PEER_HEADER_SIZE, message_size);
 			return PGRAFT_PEER_HEADER_SIZE + message_size;
 		case PGRAFT_FRAME_INVALID:
 			close_with_error(conn, "no message has that length");

@@ -37,6 +37,8 @@ static void
 close_outgoing(PgraftOutgoing *conn)
 {
 	pgraft_stream_close(&conn->stream);
+	/* The next connection may lead to another version. */
+	pgraft_peers.from[conn->node_id].last_type = 0;
 	redial_later(conn);
 	pgraft_peers.config.disconnected(conn->node_id);
 }
@@ -130,16 +132,27 @@ sent(uv_write_t *write, int status)
 		close_outgoing(stream->data);
 }
 
+/* Returns the size of the frame, or 0 if the peer cannot be sent this message. */
+static size_t
+encode_for(int32_t node_id, PgraftPeerMessage message, uint8_t *frame)
+{
+	if (pgraft_peers_streams(node_id).to == NULL ||
+		!pgraft_peer_reads(pgraft_peers.from[node_id].last_type, message.type))
+		return 0;
+	message.last_type = PGRAFT_PEER_LAST_TYPE;
+	return pgraft_peer_message_encode(&message, frame, PGRAFT_PEER_FRAME_SIZE);
+}
+
 void
 pgraft_peers_send(int32_t node_id, const PgraftPeerMessage *message)
 {
 	uint8_t frame[PGRAFT_PEER_FRAME_SIZE];
-	size_t size = pgraft_peer_message_encode(message, frame, sizeof frame);
+	size_t size = encode_for(node_id, *message, frame);
 	PgraftOutgoing *conn;
 	Sending *sending;
 	uv_buf_t buf;
 
-	if (size == 0 || !pgraft_peer_id_valid(node_id) || pgraft_peers.to[node_id].stream == NULL)
+	if (size == 0)
 		return;
 	conn = &pgraft_peers.to[node_id];
 	sending = malloc(sizeof *sending + size);

@@ -53,6 +53,7 @@ typedef struct PgraftIncoming
 	uv_stream_t *stream; /* NULL: not connected */
 	uint8_t received[PGRAFT_PEER_FRAME_SIZE];
 	size_t n_received;
+	uint64_t last_type; /* as the peer announced since either connection last closed; 0: it has not */
 } PgraftIncoming;
 
 typedef struct PgraftPeers
@@ -90,7 +91,7 @@ extern void pgraft_peers_init(const PgraftPeersConfig *config);
 /* Keeps a connection to the peer at this address. An empty address disconnects it. */
 extern void pgraft_peers_connect(int32_t node_id, const char *address);
 
-/* Sends a message, or drops it if the peer is not connected. */
+/* Sends a message, or drops it if the peer is not connected or has not announced that it reads this type. */
 extern void pgraft_peers_send(int32_t node_id, const PgraftPeerMessage *message);
 
 /* Takes ownership of an incoming stream. Closes it if the node id is out of range. */

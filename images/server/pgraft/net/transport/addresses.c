@@ -23,6 +23,16 @@ pgraft_cached_address(PgraftTransport *t, const char *address)
 	return address[0] == '\0' ? NULL : find(t, address);
 }
 
+bool
+pgraft_transport_find(PgraftTransport *t, const char *address, struct sockaddr_in *found)
+{
+	const PgraftCachedAddress *known = pgraft_cached_address(t, address);
+
+	if (known != NULL)
+		*found = known->sockaddr;
+	return known != NULL;
+}
+
 void
 pgraft_cache_address(PgraftTransport *t, const char *address, const struct sockaddr_in *sockaddr)
 {

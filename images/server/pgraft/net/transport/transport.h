@@ -71,6 +71,9 @@ extern void pgraft_transport_use_links(PgraftTransport *t, PgraftLinks links);
 /* Gives the kernel what was written to streams with TLS, as far as it has room. Call before the process exits. */
 extern void pgraft_transport_flush(PgraftTransport *t);
 
+/* The last known IP address of the peer with this Raft address. False if there is none. Never asks DNS. */
+extern bool pgraft_transport_find(PgraftTransport *t, const char *address, struct sockaddr_in *found);
+
 /* The address at the other end of a stream that the transport passed on. False if it is not known. */
 extern bool pgraft_stream_remote(const uv_stream_t *stream, struct sockaddr_in *remote);
 

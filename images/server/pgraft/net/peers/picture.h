@@ -1,0 +1,29 @@
+/*
+ * picture.h
+ *	  Measures whom this server reaches, and exchanges that with the other members (core/reach_rows.h).
+ *
+ * Owns: the rows of all servers.
+ * Called by: consensus/.
+ *
+ * The peer connection shows whether the Raft port is reached. PostgreSQL's port is checked with knock.h, and only while
+ * the member's own row says that it runs PostgreSQL: otherwise a refusal would say nothing about the link.
+ */
+#ifndef PGRAFT_PICTURE_H
+#define PGRAFT_PICTURE_H
+
+#include <uv.h>
+
+#include "core/reach_rows.h"
+
+extern void pgraft_picture_init(uv_loop_t *loop);
+
+/* Takes the rows that a member sent. */
+extern void pgraft_picture_receive(const PgraftRelayedRows *received);
+
+/* Set the flags of this server's row. A change of `hung` is sent at once. */
+extern void pgraft_picture_set_hung(bool hung);
+extern void pgraft_picture_set_unfit(bool unfit);
+
+extern void pgraft_picture_draw(PgraftPicture *picture);
+
+#endif
