@@ -11,6 +11,7 @@
 #include "fixtures.h"
 
 static PgraftState state;
+static PgraftPicture picture;
 static PgraftVoter voters[3];
 
 /* Three voters, all reachable and with equal reports for term; self is frozen for it. */
@@ -27,7 +28,8 @@ follower(int32_t self, uint64_t term)
 						.fit = PGRAFT_FIT_FOLLOW,
 						.n_voters = 3,
 						.voters = voters,
-						.state = &state};
+						.state = &state,
+						.picture = &picture};
 }
 
 static inline PgraftView

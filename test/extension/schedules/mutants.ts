@@ -16,27 +16,28 @@ export interface Mutant {
 }
 
 const policy = 'core/policy.c';
+const candidate = 'core/candidate.c';
 const position = 'core/position.c';
 const messages = 'net/raft/io_messages.c';
 
 export const mutants: readonly Mutant[] = [
   {
     name: 'R6: promoted without a majority',
-    file: policy,
+    file: candidate,
     from: 'return count > view->n_voters / 2;',
     to: 'return count > 0;',
     seed: 1,
   },
   {
     name: 'R6: promoted though another server is ahead',
-    file: policy,
+    file: candidate,
     from: 'pgraft_position_compare(position_a, position_b) <= 0',
     to: 'position_a.term == position_a.term',
     seed: 1,
   },
   {
     name: 'S2: reports of older terms count',
-    file: policy,
+    file: candidate,
     from: 'return voter->report.term == view->current_term;',
     to: 'return view != NULL && voter->node_id != 0;',
     seed: 1,
@@ -65,7 +66,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'R1: a server that was promoted by hand is promoted again',
-    file: policy,
+    file: candidate,
     from: '!pgraft_report_by_hand(&voter->report, view->state);',
     to: 'true;',
     seed: 701,

@@ -13,6 +13,9 @@
 
 static PgraftEntry entry;
 
+/* The picture only chooses among transfers.  core/policy_links_test.c simulates that. */
+static const PgraftPicture no_picture;
+
 /* Returns the latest time since which a majority has acknowledged.  The server itself always counts. */
 static int64_t
 heard_by_majority(const Server *s)
@@ -170,6 +173,7 @@ view_of(const Server *s, PgraftVoter *voters)
 		.lease_lost = !role_has_lease(s, 2 * ELECTION_MS),
 		.voters = voters,
 		.state = &s->state,
+		.picture = &no_picture,
 	};
 
 	view.barrier_applied = s->barrier_term == view.current_term;
@@ -180,7 +184,7 @@ view_of(const Server *s, PgraftVoter *voters)
 
 		if (!group_is_voter(s, i + 1))
 			continue;
-		voter->node_id = i + 1;
+		*voter = (PgraftVoter){.node_id = i + 1};
 		voter->reachable = i == s->index || model.now - s->heard_at[i] < ELECTION_MS;
 		voter->report = i == s->index ? s->report : s->heard[i];
 		if (voter->report.term != view.current_term)

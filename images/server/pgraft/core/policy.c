@@ -7,6 +7,8 @@
  */
 #include "core/policy.h"
 
+#include "core/candidate.h"
+
 /* The time after which a stalled leader gives up, and how often failures of any kind may double it. */
 #define STALL_TIMEOUT_MS 3000
 #define MAX_DOUBLINGS	 4
@@ -25,6 +27,9 @@
 /* For how many terms after the last promotion a switchover's candidate is preferred.  It may be unable to win one. */
 #define CANDIDATE_TERMS 4
 
+/* How long a new leader waits for a better candidate, which may have to restart before it reports. */
+#define CANDIDATE_MS 5000
+
 static PgraftDecision
 decision(PgraftAction action, int32_t node_id, uint64_t term)
 {
@@ -35,78 +40,6 @@ static const PgraftPromotion *
 newest_promotion(const PgraftState *state)
 {
 	return state->n_promotions > 0 ? &state->promotions[state->n_promotions - 1] : NULL;
-}
-
-static const PgraftVoter *
-find_voter(const PgraftView *view, int32_t node_id)
-{
-	for (int i = 0; i < view->n_voters; i++)
-		if (view->voters[i].node_id == node_id)
-			return &view->voters[i];
-	return NULL;
-}
-
-static bool
-has_reported(const PgraftView *view, const PgraftVoter *voter)
-{
-	return voter->report.term == view->current_term;
-}
-
-/* Is a not ahead of b?  An unknown position counts as ahead. */
-static bool
-is_not_ahead(const PgraftView *view, const PgraftVoter *a, const PgraftVoter *b)
-{
-	PgraftPosition position_a;
-	PgraftPosition position_b;
-
-	return pgraft_report_position(&a->report, view->state, &position_a) &&
-		   pgraft_report_position(&b->report, view->state, &position_b) &&
-		   pgraft_position_compare(position_a, position_b) <= 0;
-}
-
-/* Excludes incomplete data (R3), and a server promoted by hand, which no standby could follow (R1). */
-static bool
-is_promotable(const PgraftView *view, const PgraftVoter *voter)
-{
-	return has_reported(view, voter) && !voter->report.incomplete &&
-		   !pgraft_report_by_hand(&voter->report, view->state);
-}
-
-/* R6: a majority that includes candidate has reported, and none of them is ahead of it. */
-static bool
-may_be_promoted(const PgraftView *view, const PgraftVoter *candidate)
-{
-	int count = 0;
-
-	if (!is_promotable(view, candidate))
-		return false;
-	for (int i = 0; i < view->n_voters; i++)
-		if (has_reported(view, &view->voters[i]) && is_not_ahead(view, &view->voters[i], candidate))
-			count++;
-	return count > view->n_voters / 2;
-}
-
-/*
- * For a leader that must not promote: returns the most advanced voter that is reachable and promotable, or 0.  If the
- * leader is promotable itself, that voter must be ahead of it.
- */
-static int32_t
-better_candidate(const PgraftView *view, const PgraftVoter *self)
-{
-	const PgraftVoter *best = NULL;
-
-	for (int i = 0; i < view->n_voters; i++)
-	{
-		const PgraftVoter *voter = &view->voters[i];
-
-		if (voter->node_id == view->self || !voter->reachable || !is_promotable(view, voter))
-			continue;
-		if (is_promotable(view, self) && is_not_ahead(view, voter, self))
-			continue;
-		if (best == NULL || !is_not_ahead(view, voter, best))
-			best = voter;
-	}
-	return best == NULL ? 0 : best->node_id;
 }
 
 /* Decides for a server that is out of recovery: it was promoted in this run, or by hand. */
@@ -129,7 +62,7 @@ static int32_t
 lowest_voter(const PgraftView *view)
 {
 	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
-		if (find_voter(view, id) != NULL)
+		if (pgraft_find_voter(view, id) != NULL)
 			return id;
 	return view->self;
 }
@@ -142,7 +75,7 @@ static int32_t
 only_candidate(const PgraftView *view)
 {
 	const PgraftPromotion *last = pgraft_state_last_record(view->state);
-	const PgraftVoter *asked = find_voter(view, view->state->candidate);
+	const PgraftVoter *asked = pgraft_find_voter(view, view->state->candidate);
 
 	if (last == NULL)
 		return lowest_voter(view);
@@ -172,25 +105,104 @@ static int32_t
 interrupted_candidate(const PgraftView *view, const PgraftVoter *self)
 {
 	const PgraftPromotion *last = pgraft_state_last_record(view->state);
-	const PgraftVoter *asked = find_voter(view, view->state->candidate);
+	const PgraftVoter *asked = pgraft_find_voter(view, view->state->candidate);
 
 	/* An aborted switchover names the primary itself. */
 	if (last == NULL || asked == NULL || asked == self || asked->node_id == last->node_id)
 		return 0;
 	if (last != newest_promotion(view->state) || view->current_term > last->term + CANDIDATE_TERMS)
 		return 0;
-	if (!is_bare_majority(view) || !asked->reachable || !is_promotable(view, asked) || !is_not_ahead(view, self, asked))
+	if (!is_bare_majority(view) || !pgraft_is_as_good(view, asked, self))
 		return 0;
 	return asked->node_id;
+}
+
+/* Counts the latest consecutive promotions that have no record, or were given up after it, up to `most`. */
+static int
+failed_promotions(const PgraftState *state, uint64_t term, int most)
+{
+	int failed = 0;
+
+	for (int i = state->n_promotions - 1; i >= 0 && failed < most; i--)
+	{
+		const PgraftPromotion *promotion = &state->promotions[i];
+
+		if (promotion->term >= term)
+			continue;
+		if (promotion->timeline != 0 && !pgraft_leader_gave_up(state, promotion->term))
+			break;
+		failed++;
+	}
+	return failed;
+}
+
+static PgraftDecision
+transfer_or_wait(const PgraftView *view, int32_t node_id)
+{
+	return node_id != 0 ? decision(PGRAFT_TRANSFER, node_id, view->current_term) : decision(PGRAFT_WAIT, 0, 0);
+}
+
+/*
+ * Servers whose pictures disagree could pass leadership back and forth for ever.  So after as many terms without a
+ * promotion as any way to a connected majority takes, R6 decides alone for as many.
+ */
+static bool
+is_steered_term(const PgraftView *view)
+{
+	const uint64_t terms = view->current_term - newest_promotion(view->state)->term;
+
+	return terms / (4 * (uint64_t) view->n_voters) % 2 == 0;
+}
+
+/* Does every reachable voter have a row?  Otherwise waiting would not complete the picture. */
+static bool
+all_have_rows(const PgraftView *view)
+{
+	for (int i = 0; i < view->n_voters; i++)
+		if (view->voters[i].reachable && !view->picture->rows[view->voters[i].node_id].known)
+			return false;
+	return true;
+}
+
+/*
+ * S8: R6 alone leads to the server that is ahead, even if no majority can follow it, such as the primary that has just
+ * given up.  So a leader prefers a connected majority to the step that is due, even if that majority is behind it.
+ *
+ * After a failed promotion, its server and the standbys that got none of its WAL restart, and their pictures begin
+ * empty.  A leader then takes time for a better choice.  An ordinary failover does not wait for the picture.
+ */
+static PgraftDecision
+steer(const PgraftView *view, const PgraftProspects *prospects, PgraftDecision due)
+{
+	const bool early = view->leading_ms < CANDIDATE_MS;
+	const PgraftProspect prospect = prospects->of[due.node_id];
+	const bool doubtful = prospect < PGRAFT_PROSPECT_COMMITS && all_have_rows(view) &&
+						  failed_promotions(view->state, view->current_term, 1) > 0;
+	int32_t other;
+
+	if (!view->state->failover_enabled || pgraft_state_last_record(view->state) == NULL)
+		return due;
+	if (due.action == PGRAFT_WAIT ? early : !is_steered_term(view))
+		return due;
+
+	/* A switchover's candidate is the operator's choice. */
+	if (due.action == PGRAFT_COMMIT_INTENT &&
+		(view->state->candidate == view->self || (prospect >= PGRAFT_PROSPECT_UNKNOWN && !doubtful)))
+		return due;
+	other = pgraft_candidate_connected(view, prospects);
+	if (other != 0 || (early && (doubtful || pgraft_awaits_connected(view, prospects))))
+		return transfer_or_wait(view, other);
+	return due;
 }
 
 /* Decides for a leader that has applied its barrier and is frozen for its own term. */
 static PgraftDecision
 decide_leader(const PgraftView *view)
 {
-	const PgraftVoter *self = find_voter(view, view->self);
+	const PgraftVoter *self = pgraft_find_voter(view, view->self);
 	const PgraftPromotion *newest = newest_promotion(view->state);
 	int32_t candidate = only_candidate(view);
+	PgraftProspects prospects;
 	int32_t other;
 
 	if (newest != NULL && newest->term >= view->current_term)
@@ -204,19 +216,17 @@ decide_leader(const PgraftView *view)
 		return decision(PGRAFT_WAIT, 0, 0);
 	if (candidate != view->self)
 	{
-		const PgraftVoter *voter = find_voter(view, candidate);
+		const PgraftVoter *voter = pgraft_find_voter(view, candidate);
 
 		return voter != NULL && voter->reachable ? decision(PGRAFT_TRANSFER, candidate, view->current_term)
 												 : decision(PGRAFT_WAIT, 0, 0);
 	}
-	if (may_be_promoted(view, self))
-	{
-		other = interrupted_candidate(view, self);
-		return other != 0 ? decision(PGRAFT_TRANSFER, other, view->current_term)
-						  : decision(PGRAFT_COMMIT_INTENT, view->self, view->current_term);
-	}
-	other = better_candidate(view, self);
-	return other != 0 ? decision(PGRAFT_TRANSFER, other, view->current_term) : decision(PGRAFT_WAIT, 0, 0);
+	prospects = pgraft_prospects(view, 0);
+	if (!pgraft_may_be_promoted(view, self))
+		return steer(view, &prospects, transfer_or_wait(view, pgraft_candidate_ahead(view, &prospects)));
+	other = interrupted_candidate(view, self);
+	return other != 0 ? decision(PGRAFT_TRANSFER, other, view->current_term)
+					  : steer(view, &prospects, decision(PGRAFT_COMMIT_INTENT, view->self, view->current_term));
 }
 
 /* R7: follow only the leader of the newest term, and only once its promotion record for that term is committed. */
@@ -244,36 +254,14 @@ pgraft_leader_gave_up(const PgraftState *state, uint64_t term)
 	return false;
 }
 
-/* Counts the latest consecutive promotions that have no record, or were given up after it, up to `most`. */
-static int
-failed_promotions(const PgraftView *view, int most)
-{
-	const PgraftState *state = view->state;
-	int failed = 0;
-
-	for (int i = state->n_promotions - 1; i >= 0 && failed < most; i--)
-	{
-		const PgraftPromotion *promotion = &state->promotions[i];
-
-		if (promotion->term >= view->current_term)
-			continue;
-		if (promotion->timeline != 0 && !pgraft_leader_gave_up(state, promotion->term))
-			break;
-		failed++;
-	}
-	return failed;
-}
-
 /* Counts the promotions since the last record that were given up before they ended. */
 static int
-timed_out_promotions(const PgraftView *view)
+timed_out_promotions(const PgraftState *state, uint64_t term)
 {
-	const PgraftState *state = view->state;
 	int count = 0;
 
 	for (int i = state->n_promotions - 1; i >= 0 && state->promotions[i].timeline == 0 && count < MAX_SHIFT; i--)
-		count +=
-			state->promotions[i].term < view->current_term && pgraft_leader_gave_up(state, state->promotions[i].term);
+		count += state->promotions[i].term < term && pgraft_leader_gave_up(state, state->promotions[i].term);
 	return count;
 }
 
@@ -282,43 +270,13 @@ timed_out_promotions(const PgraftView *view)
  * step of a promotion may take any time without visible progress, so timeouts double it without a limit.  Other failures
  * do not: a few quick crashes must not make a leader wait for days.
  */
-static int64_t
-stall_timeout(const PgraftView *view)
+int64_t
+pgraft_stall_timeout(const PgraftState *state, uint64_t term)
 {
-	const int failed = failed_promotions(view, MAX_DOUBLINGS);
-	const int timed_out = timed_out_promotions(view);
+	const int failed = failed_promotions(state, term, MAX_DOUBLINGS);
+	const int timed_out = timed_out_promotions(state, term);
 
 	return (int64_t) STALL_TIMEOUT_MS << (timed_out > failed ? timed_out : failed);
-}
-
-/* Is a the better next leader?  Promotable data ranks first, then the position. */
-static bool
-is_better(const PgraftView *view, const PgraftVoter *a, const PgraftVoter *b)
-{
-	if (is_promotable(view, a) != is_promotable(view, b))
-		return is_promotable(view, a);
-	return !is_not_ahead(view, a, b);
-}
-
-/*
- * Returns the best reachable replacement for a stalled leader, or 0.  Whether it can be promoted is decided later: the
- * stalled server restarts, which clears the stall, and then reports like any other.
- */
-static int32_t
-replacement(const PgraftView *view)
-{
-	const PgraftVoter *best = NULL;
-
-	for (int i = 0; i < view->n_voters; i++)
-	{
-		const PgraftVoter *voter = &view->voters[i];
-
-		if (voter->node_id == view->self || !voter->reachable || !has_reported(view, voter))
-			continue;
-		if (best == NULL || is_better(view, voter, best))
-			best = voter;
-	}
-	return best == NULL ? 0 : best->node_id;
 }
 
 /* Does the action depend on this server?  Another leader would wait just as long for missing reports. */
@@ -350,63 +308,27 @@ give_up_if_stalled(const PgraftView *view, PgraftDecision due)
 	int32_t other;
 
 	if (!view->leader || !depends_on_self(due.action) || !view->state->failover_enabled ||
-		pgraft_state_last_record(view->state) == NULL || view->stalled_ms < stall_timeout(view))
+		pgraft_state_last_record(view->state) == NULL ||
+		view->stalled_ms < pgraft_stall_timeout(view->state, view->current_term))
 		return due;
-	other = replacement(view);
+	other = pgraft_candidate_after_stall(view);
 	return other != 0 ? decision(PGRAFT_GIVE_UP, other, view->current_term) : due;
 }
 
-/* A report is valid for its whole term, so only a stream shows that incomplete data has been completed. */
-static bool
-is_sound_standby(const PgraftView *view, const PgraftVoter *voter)
-{
-	const PgraftReport *report = &voter->report;
-
-	return voter->node_id != view->self && voter->reachable && has_reported(view, voter) && !report->wants_rejoin &&
-		   !report->low_on_disk && (!report->incomplete || view->confirmations.streamed[voter->node_id]);
-}
-
-static uint64_t
-last_promotion_term(const PgraftState *state, int32_t node_id)
-{
-	for (int i = state->n_promotions - 1; i >= 0; i--)
-		if (state->promotions[i].node_id == node_id)
-			return state->promotions[i].term;
-	return 0;
-}
-
-/* The sound standby whose last promotion is the oldest, so that each one is tried.  0 unless they are a majority. */
-static int32_t
-least_recently_promoted(const PgraftView *view)
-{
-	int32_t next = 0;
-	int sound = 0;
-
-	for (int i = 0; i < view->n_voters; i++)
-	{
-		const int32_t id = view->voters[i].node_id;
-
-		if (!is_sound_standby(view, &view->voters[i]))
-			continue;
-		sound++;
-		if (next == 0 || last_promotion_term(view->state, id) < last_promotion_term(view->state, next))
-			next = id;
-	}
-	return sound > view->n_voters / 2 ? next : 0;
-}
-
-bool
-pgraft_standbys_could_take_over(const PgraftView *view)
-{
-	return least_recently_promoted(view) != 0;
-}
-
+/* A first confirmation is not worth waiting for if the picture rules it out.  It may be wrong, so that timeout doubles. */
 static int64_t
 confirmation_timeout(const PgraftView *view)
 {
+	int failed;
+	int64_t usual;
+	int64_t ruled_out;
+
 	if (view->confirmations.any)
 		return UNCONFIRMED_MS;
-	return failed_promotions(view, view->n_voters) < view->n_voters - 1 ? NEVER_CONFIRMED_MS : UNCONFIRMED_FOR_ALL_MS;
+	failed = failed_promotions(view->state, view->current_term, MAX_SHIFT);
+	usual = failed < view->n_voters - 1 ? NEVER_CONFIRMED_MS : UNCONFIRMED_FOR_ALL_MS;
+	ruled_out = (int64_t) UNCONFIRMED_MS << failed;
+	return ruled_out < usual && pgraft_prospects(view, 0).of[view->self] < PGRAFT_PROSPECT_UNKNOWN ? ruled_out : usual;
 }
 
 /* R28: the lease depends on the Raft port alone, so a primary whose WAL reaches no majority would keep it. */
@@ -418,7 +340,7 @@ give_up_if_unconfirmed(const PgraftView *view, PgraftDecision due)
 	if (due.action != PGRAFT_SERVE || !view->state->failover_enabled ||
 		view->confirmations.missing_ms < confirmation_timeout(view))
 		return due;
-	other = least_recently_promoted(view);
+	other = pgraft_candidate_to_take_over(view);
 	return other != 0 ? decision(PGRAFT_GIVE_UP, other, view->current_term) : due;
 }
 
@@ -458,14 +380,15 @@ pgraft_decide(const PgraftView *view)
 
 /*
  * Returns the first other reachable server that wants to rejoin and matches `incomplete`, or 0.  An incomplete server
- * is rejoining or has rejoined before, so it has no complete data to lose.
+ * is rejoining or has rejoined before, so it has no complete data to lose.  A complete one that is cut off would stop in
+ * vain, and could not take over meanwhile.
  */
 static int32_t
 first_to_rejoin(const PgraftVoter *servers, int n, bool incomplete, int32_t self)
 {
 	for (int i = 0; i < n; i++)
 		if (servers[i].node_id != self && servers[i].reachable && servers[i].report.wants_rejoin &&
-			servers[i].report.incomplete == incomplete)
+			servers[i].report.incomplete == incomplete && (incomplete || !servers[i].cut_off))
 			return servers[i].node_id;
 	return 0;
 }
@@ -486,7 +409,8 @@ can_confirm(const PgraftVoter *voters, int n)
 	int complete = 0;
 
 	for (int i = 0; i < n; i++)
-		complete += voters[i].reachable && !voters[i].report.wants_rejoin && !voters[i].report.incomplete;
+		complete +=
+			voters[i].reachable && !voters[i].cut_off && !voters[i].report.wants_rejoin && !voters[i].report.incomplete;
 	return complete > n / 2;
 }
 

@@ -9,6 +9,7 @@
 #define PGRAFT_POLICY_H
 
 #include "core/position.h"
+#include "core/reach.h"
 #include "core/state_machine.h"
 #include "core/types.h"
 
@@ -16,6 +17,7 @@ typedef struct PgraftVoter
 {
 	int32_t node_id;
 	bool reachable; /* heard from recently; true for the server itself */
+	bool cut_off;	/* the picture shows that it could not follow this server */
 	PgraftReport report;
 } PgraftVoter;
 
@@ -42,11 +44,13 @@ typedef struct PgraftView
 	uint64_t following_term; /* term of the primary that it streams from; 0: none */
 	bool lease_lost;		 /* primary: the lease has been expired for longer than a stall may last */
 	int64_t stalled_ms;		 /* leader that accepts no commits: time without progress (PgraftStall) */
+	int64_t leading_ms;		 /* leader: time since its election */
 	PgraftFit fit;			 /* how its data fits the primary's history; used when frozen and not following */
 	PgraftConfirmations confirmations;
 	int n_voters;
 	const PgraftVoter *voters; /* all voters in the configuration, including this server and its report */
 	const PgraftState *state;  /* the applied state */
+	const PgraftPicture *picture;
 } PgraftView;
 
 typedef enum PgraftAction
@@ -78,9 +82,6 @@ typedef struct PgraftDecision
 /* Returns the next action.  With stalled_ms = 0 that is the regular step, never GIVE_UP. */
 extern PgraftDecision pgraft_decide(const PgraftView *view);
 
-/* R28: are the sound standbys a majority without this primary?  Otherwise no other server would get confirmations. */
-extern bool pgraft_standbys_could_take_over(const PgraftView *view);
-
 /*
  * Returns the node that may rewind or clone its data now, or 0.
  *
@@ -111,6 +112,9 @@ typedef struct PgraftStall
 
 /* Returns the milliseconds without progress.  Pass term 0 if the server does not lead, or accepts commits. */
 extern int64_t pgraft_stall_update(PgraftStall *stall, uint64_t term, int32_t step, uint64_t position, int64_t now_ms);
+
+/* R25: the time without progress after which the leader of term gives up. */
+extern int64_t pgraft_stall_timeout(const PgraftState *state, uint64_t term);
 
 /* Does the log have the event that the leader of term gave up? */
 extern bool pgraft_leader_gave_up(const PgraftState *state, uint64_t term);

@@ -8,6 +8,7 @@
 
 #include "access/xlog.h"
 
+#include "core/candidate.h"
 #include "core/majority.h"
 #include "net/clock.h"
 #include "server/member_stream.h"
@@ -70,7 +71,7 @@ pgraft_watch_confirmations(const PgraftTick *tick, PgraftView *view)
 	majority = flushed_by_majority(tick);
 
 	/* Standbys that have just come back get the whole time to connect. */
-	if (majority != confirmed || majority >= end || !pgraft_standbys_could_take_over(view))
+	if (majority != confirmed || majority >= end || pgraft_candidate_to_take_over(view) == 0)
 		moved_ms = now;
 	confirmed = majority;
 	seen->missing_ms = now - moved_ms;

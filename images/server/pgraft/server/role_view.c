@@ -57,6 +57,7 @@ list_members(PgraftTick *tick)
 
 		member->node_id = peer->node_id;
 		member->reachable = peer->reachable;
+		member->cut_off = pgraft_reach_follows(&tick->raft.picture, peer->node_id, pgraft_node_id) == PGRAFT_REACH_NO;
 		member->report = peer->node_id == pgraft_node_id ? tick->report : peer->report;
 	}
 }
@@ -82,6 +83,15 @@ stalled_ms(const PgraftView *view, PgraftAction due)
 	return hangs < DISK_TIMEOUT_MS ? stalled : Max(stalled, hangs);
 }
 
+static int64_t
+leading_ms(const PgraftTick *tick)
+{
+	static PgraftStall leading;
+
+	return pgraft_stall_update(&leading, tick->raft.role == PGRAFT_RAFT_LEADER ? tick->raft.term : 0, 0, 0,
+							   pgraft_now_ms());
+}
+
 PgraftDecision
 pgraft_role_decide(PgraftTick *tick)
 {
@@ -100,6 +110,8 @@ pgraft_role_decide(PgraftTick *tick)
 		.n_voters = tick->n_voters,
 		.voters = tick->voters,
 		.state = &tick->state,
+		.picture = &tick->raft.picture,
+		.leading_ms = leading_ms(tick),
 	};
 
 	if (view.in_recovery && !view.leader && view.raft_known && view.following_term != view.current_term)

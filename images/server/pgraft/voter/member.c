@@ -176,7 +176,8 @@ voter_is_awaited(void)
 static int32_t
 candidate(void)
 {
-	PgraftVoter voters[PGRAFT_MAX_NODES];
+	static PgraftStall leading;
+	PgraftVoter voters[PGRAFT_MAX_NODES] = {0};
 	const PgraftView view = {
 		.self = self,
 		.raft_known = true,
@@ -189,6 +190,8 @@ candidate(void)
 		.n_voters = list_voters(voters),
 		.voters = voters,
 		.state = &state,
+		.picture = &status.picture,
+		.leading_ms = pgraft_stall_update(&leading, status.term, 0, 0, pgraft_now_ms()),
 	};
 	const PgraftDecision decision = pgraft_decide(&view);
 
