@@ -49,6 +49,16 @@ groups:
             If {{ $labels.instance }} failed now, no other server would take over ({{ $labels.reason }}). npm run status says
             under Failover what is missing. Usually a server is down: bring it back before you do anything else to the cluster.
 
+      - alert: PgraftLinkBroken
+        expr: max by (cluster, from, to, port) (pgraft_link_broken) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.from }} does not reach the {{ $labels.port }} port of {{ $labels.to }} in cluster {{ $labels.cluster }}'
+          description: >-
+            Both servers run, so check the firewalls and routes between them. npm run status names the port, and says whether a
+            failover would still work.
+
       - alert: PgraftRepeatedFailovers
         # each new primary has a new term; switchovers count too
         expr: max by (cluster) (changes(pgraft_raft_term[30m])) >= 3

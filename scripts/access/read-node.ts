@@ -3,7 +3,7 @@ import type { Endpoint } from '../../cluster/endpoints.js';
 import { nodeName } from '../../cluster/topology.js';
 import { messageOf } from '../lib/errors.js';
 import type { Sql, SqlRow } from './sql.js';
-import type { CopyView, MemberView, PostgresView, Promotion, RaftView, StreamView } from './view.js';
+import type { CopyView, MemberView, NetworkView, PostgresView, Promotion, RaftView, StreamView } from './view.js';
 
 export interface SqlAnswer {
   readonly postgres: PostgresView;
@@ -44,7 +44,8 @@ const streamFacts = `
 
 const raftFacts = `
   select state, current_term, leader_id, role, writable, synchronous_in_force, quorum_met, commit_index, failover_enabled,
-         message, promotion_term, promotion_node_id, promotion_timeline
+         message, promotion_term, promotion_node_id, promotion_timeline,
+         current_setting('pgraft.network', true) as network
     from pgraft_get_cluster_status()`;
 
 const memberFacts = `
@@ -149,7 +150,14 @@ function readRaft(row: SqlRow | undefined): RaftView {
     failoverEnabled: row['failover_enabled'] === true,
     promotion: readPromotion(row),
     message: typeof row['message'] === 'string' ? row['message'] : undefined,
+    network: readNetwork(row['network']),
   };
+}
+
+function readNetwork(json: unknown): NetworkView | undefined {
+  if (typeof json !== 'string' || json === '') return undefined;
+  const { broken, unchecked } = JSON.parse(json) as NetworkView;
+  return { broken, unchecked };
 }
 
 function readPromotion(row: SqlRow): Promotion | undefined {

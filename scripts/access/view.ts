@@ -168,7 +168,25 @@ export type RaftView =
       readonly promotion?: Promotion | undefined;
       /** The extension's explanation of what blocks the server's role, if anything. */
       readonly message?: string | undefined;
+      /** Undefined if the server's version does not measure it. */
+      readonly network?: NetworkView | undefined;
     };
+
+/** A server's picture of the network: the setting pgraft.network. The links that it does not list work. */
+export interface NetworkView {
+  /** Both servers run, and yet the port does not answer. */
+  readonly broken: readonly LinkView[];
+  /** One of the two is down, has just started, or is of an older version. */
+  readonly unchecked: readonly LinkView[];
+}
+
+/** One direction between two servers, by node id: `from` dials a port of `to`. */
+export interface LinkView {
+  readonly from: number;
+  readonly to: number;
+  readonly port: 'raft' | 'postgres';
+  readonly number?: number;
+}
 
 /** The server that was promoted in a term, and its new timeline. */
 export interface Promotion {

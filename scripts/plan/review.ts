@@ -9,6 +9,7 @@ import { blockersOf } from './blockers.js';
 import { dataOf, headline, type DataReview } from './summary.js';
 import { list } from './format.js';
 import { machinesSentence, silenceSentences, silentMachines } from './machines.js';
+import { linkRemarks } from './network.js';
 import { procedureOf, type Procedure } from './procedure.js';
 import { withoutCredentials } from './redact.js';
 import { removalOf } from './removal.js';
@@ -75,6 +76,7 @@ export function review(input: ReviewInput): Review {
     remarks: [
       ...remarks,
       ...changes.tls.remarks,
+      ...(stays === undefined ? [] : linkRemarks(input)),
       ...(catalog?.remarks ?? []),
       ...(changes.any ? [] : [...silenceSentences(input), ...idleRemarks(facts)]),
       ...(input.restore?.acts === false ? ['restoreFrom does nothing, because the cluster has data.'] : []),

@@ -2,11 +2,13 @@
 import { commandName, projectNoun } from '../../base/commands.mjs';
 import { majority, toleratedFailures } from '../../cluster/quorum.js';
 import { limitChanges } from '../../cluster/settings/postgres.js';
+import { networkProblems } from '../status/network.js';
 import { disagreementReason, verificationProblems } from '../status/verification-lines.js';
 import { findNode, type ClusterView } from '../access/view.js';
 import { settingChanges } from './causes.js';
 import { isTouched, type ClusterChanges, type NodeChange } from './changes.js';
 import { machineWarnings, silentMachines } from './machines.js';
+import { networkWarnings } from './network.js';
 import type { Procedure } from './procedure.js';
 import { withoutCredentials } from './redact.js';
 import {
@@ -32,6 +34,7 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
     ...restoreWarnings(input),
     ...healthWarnings(input, facts),
     ...verificationWarnings(input),
+    ...networkWarnings(input),
     ...protectWarnings(input, facts),
     ...(procedure.interrupts ? [finding(procedure.writes)] : []),
     ...[
@@ -156,7 +159,8 @@ function healthWarnings({ changes, situation }: ReviewInput, facts: Facts): Find
     ];
   }
   if (stopped) return [stoppedWarning(changes)];
-  if (problems.length === verificationProblems(situation.view).length) return [];
+  if (problems.length === verificationProblems(situation.view).length + networkProblems(situation.view).length)
+    return [];
   if (up !== undefined && up < majority(voters.length) && !coversUnhealthy(changes, facts)) {
     return [
       stopsAt(

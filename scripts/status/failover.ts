@@ -8,6 +8,7 @@ import { positionOf } from '../lib/lsn.js';
 import { problemOf, quorumOf, votersOf } from './health.js';
 import { sizeText } from './format.js';
 import { unaskedLeader } from './machine-advice.js';
+import { apartReason, uncheckedLinks } from './network.js';
 import { synchronousSetOf } from './synchronous-set.js';
 import { disagreementReason } from './verification-lines.js';
 import {
@@ -26,6 +27,8 @@ export interface FailoverSafety {
   readonly reasons: readonly string[];
   /** Estimated write outage while a standby replays its received WAL; undefined if negligible. */
   readonly replaySeconds?: number | undefined;
+  /** What `safe` takes for granted; undefined if everything was checked. */
+  readonly unchecked?: string | undefined;
 }
 
 /** Approximate replay rate of a standby. */
@@ -35,7 +38,14 @@ export function failoverSafety(view: ClusterView): FailoverSafety {
   const primary = primaryOf(view);
   const reasons = primary === undefined ? [whyNoPrimary(view)] : reasonsAgainst(view, primary);
   const seconds = primary === undefined ? 0 : Math.round(longestReplay(view, primary).bytes / replayedBytesPerSecond);
-  return { safe: reasons.length === 0, reasons, ...(seconds > 0 && { replaySeconds: seconds }) };
+  const safe = reasons.length === 0;
+  const unchecked = safe ? uncheckedLinks(view) : undefined;
+  return {
+    safe,
+    reasons,
+    ...(seconds > 0 && { replaySeconds: seconds }),
+    ...(unchecked !== undefined && { unchecked }),
+  };
 }
 
 /** `yes`, `yes, in about <n> s: <cause of the delay>`, or `no: <why, and what to do>`. */
@@ -83,6 +93,10 @@ function reasonsAgainst(view: ClusterView, primary: NodeView): string[] {
     pauseReason(primary),
     settingReason(view, primary),
     confirmationReason(view, primary),
+    apartReason(
+      view,
+      readyStandbys(view, primary).map(({ id }) => id),
+    ),
   ];
   return reasons.filter((reason) => reason !== undefined);
 }
@@ -100,10 +114,7 @@ function sizeReason(view: ClusterView): string | undefined {
 function readinessReason(view: ClusterView, primary: NodeView): string | undefined {
   const voters = votersOf(view).length;
   const standbys = others(view, primary);
-  // What keeps a standby from streaming now, such as a refused login, would keep it from confirming the next primary's
-  // commits too. If commits wait already, confirmationReason() reports it.
-  const commitsWait = confirmationReason(view, primary) !== undefined;
-  const ready = standbys.filter((node) => isReady(node) && (commitsWait || streamOf(primary, node) !== undefined));
+  const ready = readyStandbys(view, primary);
   const needed = majority(voters);
   // If even all standbys are too few, sizeReason() reports it.
   if (ready.length >= needed || voters - 1 < needed) return undefined;
@@ -112,6 +123,15 @@ function readinessReason(view: ClusterView, primary: NodeView): string | undefin
     standbys.filter((node) => !ready.includes(node)),
   );
   return `without ${primary.container} ${ready.length} of ${voters} voters would be ready, and ${needed} must be; ${missing}`;
+}
+
+function readyStandbys(view: ClusterView, primary: NodeView): NodeView[] {
+  // What keeps a standby from streaming now, such as a refused login, would keep it from confirming the next primary's
+  // commits too. If commits wait already, confirmationReason() reports it.
+  const commitsWait = confirmationReason(view, primary) !== undefined;
+  return others(view, primary).filter(
+    (node) => isReady(node) && (commitsWait || streamOf(primary, node) !== undefined),
+  );
 }
 
 /** The server votes, and can be promoted or confirm commits. A Raft message means that its role is blocked. */

@@ -11,6 +11,7 @@ import { archivingProblems } from './pressure-remarks.js';
 import { protectionProblems } from './protection.js';
 import { dockerFor, unaskedLeader, unreachableProblem } from './machine-advice.js';
 import { sizeText } from './format.js';
+import { networkProblems } from './network.js';
 import { slotProblems } from './slot-lines.js';
 import { uncheckedProblems } from './unchecked.js';
 import { verificationProblems } from './verification-lines.js';
@@ -31,6 +32,7 @@ export function problemsOf(view: ClusterView): string[] {
   const found = [
     ...clusterProblems(view),
     ...view.nodes.flatMap((node) => nodeProblems(view, node)),
+    ...networkProblems(view),
     ...missingProblems(view),
     ...verificationProblems(view),
     ...slotProblems(view),

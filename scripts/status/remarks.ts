@@ -8,6 +8,7 @@ import { failoverRemarks } from './recent-failovers.js';
 import { sizeText } from './format.js';
 import { problemsOf } from './health.js';
 import { dockerFor } from './machine-advice.js';
+import { networkRemarks } from './network.js';
 import { logicalSlotRemarks } from './slot-lines.js';
 import { uncheckedRemarks } from './unchecked.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type SettingDifference } from '../access/view.js';
@@ -15,10 +16,11 @@ import { findNode, primaryOf, streamOf, type ClusterView, type SettingDifference
 /** Report a standby that lags by at least this many bytes. */
 const notableLag = 16 * 1024 * 1024;
 
-/** Remarks on unread details, failovers, lag, backlogs, a changed password, a broken exporter and settings. */
+/** Remarks on unread details, links, failovers, lag, backlogs, a changed password, a broken exporter and settings. */
 export function remarksOf(view: ClusterView): string[] {
   return [
     ...uncheckedRemarks(view, problemsOf(view)),
+    ...networkRemarks(view),
     ...failoverRemarks(view),
     ...lagRemarks(view),
     ...pressureRemarks(view),

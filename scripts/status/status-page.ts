@@ -151,13 +151,14 @@ function replicationLines(view: ClusterView, paint: Paint): string[] {
 
 function failoverLines(view: ClusterView, paint: Paint): string[] {
   const promotion = promotionOf(view);
-  const { safe, reasons } = failoverSafety(view);
+  const { safe, reasons, unchecked } = failoverSafety(view);
   const sentence = `Failover safe now: ${failoverSentence(view)}`;
   return [
     `Last promotion: ${promotion === undefined ? 'none' : promotionText(promotion)}`,
     `Commits are confirmed by: ${synchronousSentence(view)}`,
     safe ? paint.good(sentence) : paint.notable(sentence),
     ...reasons.slice(1).map((reason) => paint.notable(`- ${reason}`)),
+    ...(unchecked === undefined ? [] : [paint.notable(`- ${unchecked}`)]),
   ];
 }
 

@@ -49,7 +49,13 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   backups: {
     long: ['cluster/backups', 'cluster/disaster', 'cluster/last-wal', 'cluster/lost-archive', 'faults/backups'],
   },
-  upgrade: { long: [...inside('cluster', 'upgrade-aged upgrade-construct'), 'extension/restore/released'] },
+  upgrade: {
+    long: [
+      ...inside('cluster', 'upgrade-aged upgrade-construct'),
+      'extension/restore/released',
+      'faults/mixed-versions',
+    ],
+  },
   'interrupted-deploys': { long: ['faults/interruption/campaign'] },
   'interrupted-operations': { long: inside('faults/interruption', 'at-once operations docker-operations') },
   'docker-away': { long: ['faults/interruption/docker'] },

@@ -11,6 +11,7 @@ import { generateSecrets, type Secrets } from '../../lib/secrets.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import type { Docker } from '../../access/docker.js';
 import { problemsOf } from '../../status/health.js';
+import { networkProblems } from '../../status/network.js';
 import { askState } from '../../access/node-state.js';
 import { notYetIn } from '../../status/outlook.js';
 import { openWatch } from '../../access/read.js';
@@ -262,7 +263,10 @@ class Bootstrap {
   #describe(view: ClusterView): string {
     const concerned = this.#concerned(view);
     const nodes = view.nodes.filter(({ id }) => concerned.includes(id));
-    return [...this.#absent(view), ...problemsOf({ ...view, nodes })].join('; ');
+    // No hook can repair a link, and the cluster serves meanwhile.
+    const links = networkProblems(view);
+    const problems = problemsOf({ ...view, nodes }).filter((problem) => !links.includes(problem));
+    return [...this.#absent(view), ...problems].join('; ');
   }
 
   /** Records that the group has formed, and its members. */

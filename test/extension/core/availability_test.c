@@ -33,6 +33,29 @@ TEST(each_obstacle_is_found)
 	CHECK_INT(pgraft_failover_obstacle(&view), PGRAFT_FAILOVER_TOO_FEW_CONFIRM);
 }
 
+TEST(a_failover_needs_a_standby_that_the_other_could_follow)
+{
+	view_server(1);
+	view_all_links();
+	view.picture.rows[2].reaches[PGRAFT_PORT_POSTGRES][3] = PGRAFT_REACH_NO;
+	CHECK_INT(pgraft_failover_obstacle(&view), PGRAFT_FAILOVER_SAFE);
+	view.picture.rows[3].reaches[PGRAFT_PORT_POSTGRES][2] = PGRAFT_REACH_NO;
+	CHECK_INT(pgraft_failover_obstacle(&view), PGRAFT_FAILOVER_STANDBYS_APART);
+	view_all_links();
+	view.picture.rows[3].reaches[PGRAFT_PORT_RAFT][2] = PGRAFT_REACH_NO;
+	CHECK_INT(pgraft_failover_obstacle(&view), PGRAFT_FAILOVER_STANDBYS_APART);
+	view.picture.rows[2] = (PgraftReachRow){0};
+	CHECK_INT(pgraft_failover_obstacle(&view), PGRAFT_FAILOVER_SAFE);
+}
+
+TEST(a_standby_that_hangs_is_not_ready)
+{
+	view_server(1);
+	view_all_links();
+	view.picture.rows[2].hung = true;
+	CHECK_INT(pgraft_failover_obstacle(&view), PGRAFT_FAILOVER_TOO_FEW_READY);
+}
+
 TEST(an_outage_lasts_from_the_last_sign_of_the_old_primary_until_the_new_one_accepts_commits)
 {
 	PgraftOutage outage = {0};

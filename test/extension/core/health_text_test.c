@@ -130,6 +130,11 @@ TEST(what_is_largest_fits)
 	memset(view_state.cluster_name, '\x01', sizeof view_state.cluster_name - 1);
 	for (int i = 0; i < view_state.n_events; i++)
 		memset(view_state.events[i].detail, '\x01', PGRAFT_DETAIL_SIZE - 1);
+	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
+	{
+		view.picture.rows[id].known = true;
+		memset(view.picture.rows[id].reaches, PGRAFT_REACH_NO, sizeof view.picture.rows[id].reaches);
+	}
 	for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
 		CHECK_INT(ask(paths[i]), 200);
 }
@@ -178,4 +183,20 @@ TEST(the_reason_why_a_failover_is_not_safe_is_a_label)
 	check_has("\npgraft_failover_unsafe_reason{reason=\"too_few_ready\"} 1\n");
 	check_has("\npgraft_failover_unsafe_reason{reason=\"no_primary\"} 0\n");
 	check_has("\npgraft_failover_unsafe_seconds 5.000\n");
+}
+
+TEST(a_broken_link_is_named_and_an_unknown_one_has_no_sample)
+{
+	view_server(1);
+	view_all_links();
+	view.picture.rows[2].reaches[PGRAFT_PORT_RAFT][3] = PGRAFT_REACH_NO;
+	view.picture.rows[3].reaches[PGRAFT_PORT_POSTGRES][1] = PGRAFT_REACH_UNKNOWN;
+	CHECK_INT(ask("/metrics"), 200);
+	check_has("\npgraft_link_broken{from=\"replica1\",to=\"replica2\",port=\"raft\"} 1\n");
+	check_has("\npgraft_link_broken{from=\"replica2\",to=\"replica1\",port=\"raft\"} 0\n");
+	check_lacks("{from=\"replica2\",to=\"primary\",port=\"postgres\"}");
+	check_has("\npgraft_failover_unsafe_reason{reason=\"standbys_apart\"} 1\n");
+	CHECK_INT(ask("/overview"), 200);
+	check_has("\"network\":{\"broken\":[{\"from\":2,\"to\":3,\"port\":\"raft\",\"number\":7003}],"
+			  "\"unchecked\":[{\"from\":3,\"to\":1,\"port\":\"postgres\",\"number\":5432}],\"hung\":[]}");
 }

@@ -59,6 +59,17 @@ view_server(int32_t node_id)
 	}
 }
 
+/* Every server reaches both ports of every other. */
+static inline void
+view_all_links(void)
+{
+	for (int32_t from = 1; from <= view.n_members; from++)
+	{
+		view.picture.rows[from].known = true;
+		memset(view.picture.rows[from].reaches, PGRAFT_REACH_YES, sizeof view.picture.rows[from].reaches);
+	}
+}
+
 /* The response's status; its body is in response_text. */
 static inline int
 ask_with(const char *method, const char *path)

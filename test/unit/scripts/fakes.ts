@@ -181,6 +181,7 @@ function viewOf(id: number, count: number): NodeView {
       commitIndex: 9,
       failoverEnabled: true,
       promotion: { term: 1, nodeId: 1, timeline: 2 },
+      network: { broken: [], unchecked: [] },
     },
   };
 }

@@ -17,6 +17,7 @@ typedef enum PgraftFailoverObstacle
 	PGRAFT_FAILOVER_PAUSED,
 	PGRAFT_FAILOVER_SETTING_NOT_IN_FORCE, /* synchronous_standby_names: commits may be on the primary only */
 	PGRAFT_FAILOVER_TOO_FEW_CONFIRM,	  /* without the primary, too few standbys would confirm commits */
+	PGRAFT_FAILOVER_STANDBYS_APART,		  /* no standby is reached by enough of the others (R37) */
 	PGRAFT_N_FAILOVER_OBSTACLES
 } PgraftFailoverObstacle;
 

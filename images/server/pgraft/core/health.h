@@ -8,6 +8,7 @@
 #define PGRAFT_HEALTH_H
 
 #include "core/http_request.h"
+#include "core/reach.h"
 #include "core/server_role.h"
 #include "core/state_machine.h"
 #include "core/text_writer.h"
@@ -60,6 +61,7 @@ typedef struct PgraftHealth
 	int n_members;
 	PgraftHealthMember members[PGRAFT_MAX_NODES];
 	const PgraftState *state;
+	PgraftPicture picture;
 
 	/* measured by this server */
 	int64_t now_ms;			 /* Unix time */
@@ -70,6 +72,9 @@ typedef struct PgraftHealth
 
 /* Writes the server's role as one server-sent event, including the empty line that ends it. */
 extern void pgraft_write_role_event(PgraftText *text, const PgraftHealth *health);
+
+/* Writes the broken and unchecked links as JSON.  Uses only the members' ids and addresses, state and picture. */
+extern void pgraft_write_network(PgraftText *text, const PgraftHealth *health);
 
 typedef struct PgraftHttpResponse
 {

@@ -98,6 +98,13 @@ write_failover(PgraftText *text, const PgraftHealth *health)
 }
 
 static void
+write_links(PgraftText *text, const PgraftHealth *health)
+{
+	describe(text, "link_broken", "gauge", "1 if a server does not reach a port of another one that runs.");
+	pgraft_write_link_samples(text, health);
+}
+
+static void
 write_outage(PgraftText *text, const PgraftHealth *health)
 {
 	if (health->outage_began_ms == 0 || health->primary_id != health->node_id)
@@ -115,5 +122,6 @@ pgraft_write_metrics(PgraftText *text, const PgraftHealth *health)
 	write_raft(text, health);
 	write_lags(text, health);
 	write_failover(text, health);
+	write_links(text, health);
 	write_outage(text, health);
 }

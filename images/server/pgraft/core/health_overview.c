@@ -133,6 +133,8 @@ pgraft_write_overview(PgraftText *text, const PgraftHealth *health)
 		write_member(text, health, &health->members[i]);
 	}
 	pgraft_text_add(text, "]");
+	pgraft_text_add(text, ",\"network\":");
+	pgraft_write_network(text, health);
 	write_events(text, health->state);
 	pgraft_text_add(text, "}\n");
 }

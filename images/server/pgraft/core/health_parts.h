@@ -22,6 +22,9 @@ extern void pgraft_write_overview(PgraftText *text, const PgraftHealth *health);
 /* health_metrics.c */
 extern void pgraft_write_metrics(PgraftText *text, const PgraftHealth *health);
 
+/* health_network.c: the samples of pgraft_link_broken.  An unchecked link has none. */
+extern void pgraft_write_link_samples(PgraftText *text, const PgraftHealth *health);
+
 /* health.c */
 extern int pgraft_health_voters(const PgraftHealth *health);
 

@@ -52,6 +52,12 @@ pgraft_reach_follows(const PgraftPicture *picture, int32_t standby, int32_t prim
 }
 
 bool
+pgraft_reach_hung(const PgraftPicture *picture, int32_t node_id)
+{
+	return row_of(picture, node_id)->hung;
+}
+
+bool
 pgraft_reach_unsound(const PgraftPicture *picture, int32_t node_id)
 {
 	const PgraftReachRow *row = row_of(picture, node_id);

@@ -57,6 +57,8 @@ extern PgraftReach pgraft_reach_talks(const PgraftPicture *picture, int32_t a, i
 /* Could `standby` follow `primary`: do they talk, and does it reach the primary's PostgreSQL? */
 extern PgraftReach pgraft_reach_follows(const PgraftPicture *picture, int32_t standby, int32_t primary);
 
+extern bool pgraft_reach_hung(const PgraftPicture *picture, int32_t node_id);
+
 /* Does its own row say that it could neither be the primary nor confirm commits? */
 extern bool pgraft_reach_unsound(const PgraftPicture *picture, int32_t node_id);
 

@@ -18,6 +18,7 @@
 #include "utils/guc_tables.h"
 
 #include "net/consensus/consensus.h"
+#include "server/network_setting.h"
 #include "server/settings.h"
 #include "server/sync_setting.h"
 
@@ -314,6 +315,7 @@ pgraft_define_settings(void)
 	define_string("pgraft.replication_passfile", "Password file of that role.", &pgraft_replication_passfile,
 				  "/var/lib/postgresql/cluster/replication.pgpass", check_path);
 	define_internal();
+	pgraft_define_network_setting();
 	MarkGUCPrefixReserved("pgraft");
 	check_identity();
 	check_times();

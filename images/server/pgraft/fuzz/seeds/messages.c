@@ -82,6 +82,13 @@ write_message_seeds(void)
 	m = (PgraftPeerMessage){.type = PGRAFT_PEER_OUTCOME, .seq = 1};
 	m.u.outcome = (PgraftOutcome){.code = PGRAFT_OUTCOME_STATE, .leader_id = 2, .message = "no", .hint = "wait"};
 	save_message("outcome", &m);
+	m = (PgraftPeerMessage){.type = PGRAFT_PEER_PRESENT, .last_type = PGRAFT_PEER_ROWS};
+	save_message("present-last-type", &m);
+	m = (PgraftPeerMessage){.type = PGRAFT_PEER_ROWS, .u.rows.n = 2};
+	m.u.rows.rows[0] = (PgraftRelayedRow){.node_id = 1, .serial = 7, .row = {.known = true, .hung = true}};
+	m.u.rows.rows[1] = (PgraftRelayedRow){.node_id = 2, .serial = 9, .age_ms = 500, .row.known = true};
+	m.u.rows.rows[1].row.reaches[PGRAFT_PORT_POSTGRES][1] = PGRAFT_REACH_NO;
+	save_message("rows", &m);
 }
 
 static PgraftIdentity

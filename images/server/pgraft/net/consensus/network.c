@@ -143,6 +143,7 @@ on_connected(int32_t node_id)
 {
 	pgraft_presence_connected(node_id);
 	pgraft_heartbeat_connected(node_id);
+	pgraft_picture_connected(node_id);
 }
 
 static void

@@ -79,6 +79,7 @@ describe_raft(void)
 	health.quorum = raft->quorum;
 	health.elections = raft->counters.elections;
 	health.lease_ms = lease_ms > 0 ? lease_ms : 0;
+	health.picture = raft->picture;
 	health.n_members = raft->n_peers;
 	for (int i = 0; i < raft->n_peers; i++)
 		describe_member(&raft->peers[i], &health.members[i]);

@@ -23,9 +23,25 @@ is_other_member(int32_t node_id)
 }
 
 static void
+share(void)
+{
+	PgraftPeerMessage message = {.type = PGRAFT_PEER_ROWS};
+
+	pgraft_rows_share(&rows, pgraft_now_ms(), &message.u.rows);
+	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
+		if (is_other_member(id))
+			pgraft_peers_send(id, &message);
+}
+
+/* A link that works again is shared at once, so that the status does not outlast the fault. */
+static void
 record(int32_t node_id, PgraftPort port, bool reached)
 {
+	const bool news = reached && rows.measured.reaches[port][node_id] != PGRAFT_REACH_YES;
+
 	pgraft_rows_measure(&rows, node_id, port, reached ? PGRAFT_REACH_YES : PGRAFT_REACH_NO, pgraft_now_ms());
+	if (news)
+		share();
 }
 
 static void
@@ -70,17 +86,6 @@ measure(int32_t node_id)
 }
 
 static void
-share(void)
-{
-	PgraftPeerMessage message = {.type = PGRAFT_PEER_ROWS};
-
-	pgraft_rows_share(&rows, pgraft_now_ms(), &message.u.rows);
-	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
-		if (is_other_member(id))
-			pgraft_peers_send(id, &message);
-}
-
-static void
 round_due(uv_timer_t *unused)
 {
 	if (!pgraft_raft_running())
@@ -88,6 +93,13 @@ round_due(uv_timer_t *unused)
 	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
 		measure(id);
 	share();
+}
+
+void
+pgraft_picture_connected(int32_t node_id)
+{
+	if (pgraft_raft_running())
+		measure(node_id);
 }
 
 void

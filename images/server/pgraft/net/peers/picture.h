@@ -17,6 +17,9 @@
 
 extern void pgraft_picture_init(uv_loop_t *loop);
 
+/* A dial succeeded. */
+extern void pgraft_picture_connected(int32_t node_id);
+
 /* Takes the rows that a member sent. */
 extern void pgraft_picture_receive(const PgraftRelayedRows *received);
 
