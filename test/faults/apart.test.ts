@@ -44,7 +44,7 @@ const reasons = async () => failoverSafety(await scripts.view()).reasons.join('\
 
 it('two standbys that do not reach each other are named, and failover is not safe', async () => {
   const cut = partition(cluster, one, 'from', other);
-  onTestFinished(cut.heal);
+  onTestFinished(async () => cut.heal());
   await cut.inject();
   const pair = `${other.container} does not reach Raft port ${one.node.raftPort} of ${one.container}`;
   await eventually('the pair to be named', reasons, (seen) => seen.includes(pair), deadline);
@@ -64,7 +64,7 @@ it('two standbys that do not reach each other are named, and failover is not saf
 
 it("a standby that is kept from PostgreSQL's port is a remark while it could take over itself", async () => {
   const blocked = blockStreaming(one);
-  onTestFinished(blocked.heal);
+  onTestFinished(async () => blocked.heal());
   await blocked.inject();
   const pair = `${one.container} does not reach PostgreSQL port 5432 of ${other.container}`;
   const isNamed = (view: Awaited<ReturnType<Scripts['view']>>) => remarksOf(view).some((line) => line.includes(pair));

@@ -26,7 +26,7 @@ rows(int n)
 		relayed->node_id = i + 1;
 		relayed->serial = UINT64_MAX - (uint64_t) i;
 		relayed->age_ms = 1000u * (uint32_t) i;
-		relayed->row = (PgraftReachRow){.known = true, .hung = i & 1, .voter_only = i & 2, .unfit = i & 4};
+		relayed->row = (PgraftReachRow){.known = true, .hung = i & 1, .voter_only = i & 2};
 		relayed->row.reaches[PGRAFT_PORT_RAFT][i + 1] = PGRAFT_REACH_YES;
 		relayed->row.reaches[PGRAFT_PORT_POSTGRES][PGRAFT_MAX_NODES - i] = PGRAFT_REACH_NO;
 	}
@@ -54,7 +54,7 @@ TEST(a_value_that_no_server_would_send_is_refused)
 		{N_ROWS, PGRAFT_MAX_NODES + 1},
 		{FIRST_ROW, 0},
 		{FIRST_ROW, PGRAFT_MAX_NODES + 1},
-		{FIRST_ROW + 13, 8},
+		{FIRST_ROW + 13, 4},
 		{FIRST_ROW + 14, 3},
 		{FIRST_ROW + 31, 3},
 	};

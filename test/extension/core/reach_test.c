@@ -193,19 +193,16 @@ TEST(a_stopped_postgresql_is_no_broken_link)
 	CHECK_INT(pass(20000), 0);
 }
 
-TEST(a_candidate_could_commit_if_enough_sound_standbys_could_follow_it)
+TEST(a_standby_follows_if_raft_works_both_ways_and_it_reaches_postgresql)
 {
-	const PgraftNodeSet standbys = PGRAFT_NODE(2) | PGRAFT_NODE(3);
 	PgraftPicture picture = {0};
 
-	CHECK_INT(pgraft_reach_could_commit(&picture, 2, standbys, 3), PGRAFT_REACH_UNKNOWN);
+	CHECK_INT(pgraft_reach_follows(&picture, 3, 2), PGRAFT_REACH_UNKNOWN);
 	begin();
 	picture = picture_at(1);
-	CHECK_INT(pgraft_reach_could_commit(&picture, 2, standbys, 3), PGRAFT_REACH_YES);
-	CHECK_INT(pgraft_reach_could_commit(&picture, 2, standbys, 5), PGRAFT_REACH_NO);
 	picture.rows[3].reaches[PGRAFT_PORT_POSTGRES][2] = PGRAFT_REACH_NO;
-	CHECK_INT(pgraft_reach_could_commit(&picture, 2, standbys, 3), PGRAFT_REACH_NO);
-	CHECK_INT(pgraft_reach_could_commit(&picture, 3, standbys, 3), PGRAFT_REACH_YES);
-	picture.rows[2].unfit = true;
-	CHECK_INT(pgraft_reach_could_commit(&picture, 3, standbys, 3), PGRAFT_REACH_NO);
+	CHECK_INT(pgraft_reach_follows(&picture, 3, 2), PGRAFT_REACH_NO);
+	CHECK_INT(pgraft_reach_follows(&picture, 2, 3), PGRAFT_REACH_YES);
+	picture.rows[3].reaches[PGRAFT_PORT_RAFT][2] = PGRAFT_REACH_NO;
+	CHECK_INT(pgraft_reach_follows(&picture, 2, 3), PGRAFT_REACH_NO);
 }

@@ -9,8 +9,7 @@
 
 #define FLAG_HUNG		1
 #define FLAG_VOTER_ONLY 2
-#define FLAG_UNFIT		4
-#define ALL_FLAGS		7
+#define ALL_FLAGS		3
 
 static bool
 row_in_range(const PgraftRelayedRow *relayed)
@@ -44,8 +43,7 @@ pgraft_put_peer_rows(ByteWriter *w, const PgraftRelayedRows *rows)
 		put_u8(w, (uint8_t) rows->rows[i].node_id);
 		put_u64(w, rows->rows[i].serial);
 		put_u32(w, rows->rows[i].age_ms);
-		put_u8(w, (uint8_t) ((row->hung ? FLAG_HUNG : 0) | (row->voter_only ? FLAG_VOTER_ONLY : 0) |
-							 (row->unfit ? FLAG_UNFIT : 0)));
+		put_u8(w, (uint8_t) ((row->hung ? FLAG_HUNG : 0) | (row->voter_only ? FLAG_VOTER_ONLY : 0)));
 		for (PgraftPort port = 0; port < PGRAFT_N_PORTS; port++)
 			put_bytes(w, &row->reaches[port][1], PGRAFT_MAX_NODES);
 	}
@@ -65,7 +63,6 @@ get_row(ByteReader *r, PgraftRelayedRow *relayed)
 	relayed->row.known = true;
 	relayed->row.hung = (flags & FLAG_HUNG) != 0;
 	relayed->row.voter_only = (flags & FLAG_VOTER_ONLY) != 0;
-	relayed->row.unfit = (flags & FLAG_UNFIT) != 0;
 	for (PgraftPort port = 0; port < PGRAFT_N_PORTS; port++)
 		for (int32_t to = 1; to <= PGRAFT_MAX_NODES; to++)
 			relayed->row.reaches[port][to] = get_u8(r);

@@ -56,34 +56,3 @@ pgraft_reach_hung(const PgraftPicture *picture, int32_t node_id)
 {
 	return row_of(picture, node_id)->hung;
 }
-
-bool
-pgraft_reach_unsound(const PgraftPicture *picture, int32_t node_id)
-{
-	const PgraftReachRow *row = row_of(picture, node_id);
-
-	return row->hung || row->voter_only || row->unfit;
-}
-
-/* The standbys that a commit needs are a majority with the candidate, so they can also elect it. */
-PgraftReach
-pgraft_reach_could_commit(const PgraftPicture *picture, int32_t candidate, PgraftNodeSet standbys, int n_voters)
-{
-	int certain = 0;
-	int possible = 0;
-
-	if (pgraft_reach_unsound(picture, candidate))
-		return PGRAFT_REACH_NO;
-	for (int32_t id = 1; id <= PGRAFT_MAX_NODES; id++)
-	{
-		const PgraftReach follows = pgraft_reach_follows(picture, id, candidate);
-
-		if (id == candidate || (standbys & PGRAFT_NODE(id)) == 0 || pgraft_reach_unsound(picture, id))
-			continue;
-		certain += follows == PGRAFT_REACH_YES;
-		possible += follows != PGRAFT_REACH_NO;
-	}
-	if (certain >= n_voters / 2)
-		return PGRAFT_REACH_YES;
-	return possible >= n_voters / 2 ? PGRAFT_REACH_UNKNOWN : PGRAFT_REACH_NO;
-}

@@ -36,7 +36,6 @@ typedef struct PgraftReachRow
 	bool known;		 /* false: no recent row, and the other fields are zero */
 	bool hung;		 /* a process that a login, a commit or a promotion needs makes no progress */
 	bool voter_only; /* pgraft-voter runs instead of PostgreSQL */
-	bool unfit;		 /* it confirms no commits: it must rejoin, or is low on disk */
 	uint8_t reaches[PGRAFT_N_PORTS][PGRAFT_MAX_NODES + 1]; /* PgraftReach, by port and the node id that it dials */
 } PgraftReachRow;
 
@@ -58,15 +57,5 @@ extern PgraftReach pgraft_reach_talks(const PgraftPicture *picture, int32_t a, i
 extern PgraftReach pgraft_reach_follows(const PgraftPicture *picture, int32_t standby, int32_t primary);
 
 extern bool pgraft_reach_hung(const PgraftPicture *picture, int32_t node_id);
-
-/* Does its own row say that it could neither be the primary nor confirm commits? */
-extern bool pgraft_reach_unsound(const PgraftPicture *picture, int32_t node_id);
-
-/*
- * Could `candidate` commit as the primary of n_voters, with the servers of `standbys` to elect it and stream from it?
- * UNKNOWN if that depends on a link that is unknown.  Servers that are unsound by their own rows do not count.
- */
-extern PgraftReach pgraft_reach_could_commit(const PgraftPicture *picture, int32_t candidate, PgraftNodeSet standbys,
-											 int n_voters);
 
 #endif

@@ -182,7 +182,6 @@ void
 pgraft_consensus_report(const PgraftReport *report)
 {
 	pgraft_heartbeat_report(report);
-	pgraft_picture_set_unfit(report->wants_rejoin || report->low_on_disk);
 }
 
 void

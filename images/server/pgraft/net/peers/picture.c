@@ -119,12 +119,6 @@ pgraft_picture_set_hung(bool hung)
 }
 
 void
-pgraft_picture_set_unfit(bool unfit)
-{
-	rows.measured.unfit = unfit;
-}
-
-void
 pgraft_picture_draw(PgraftPicture *picture)
 {
 	pgraft_rows_draw(&rows, pgraft_now_ms(), picture);

@@ -23,9 +23,8 @@ extern void pgraft_picture_connected(int32_t node_id);
 /* Takes the rows that a member sent. */
 extern void pgraft_picture_receive(const PgraftRelayedRows *received);
 
-/* Set the flags of this server's row. A change of `hung` is sent at once. */
+/* Sets the flag in this server's row. A change is sent at once. */
 extern void pgraft_picture_set_hung(bool hung);
-extern void pgraft_picture_set_unfit(bool unfit);
 
 extern void pgraft_picture_draw(PgraftPicture *picture);
 
