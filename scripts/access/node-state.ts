@@ -13,6 +13,8 @@ const schema = z.object({
   formation: z.enum(['none', 'token', 'consumed']),
   /** It lost its data or its Raft state, and was not added again yet. */
   lost: z.enum(['yes', 'no']).default('no'),
+  /** A recovery has replaced its group. It counts as lost, and nothing adds it before `pgraft-node forget` (R38). */
+  superseded: z.literal('yes').optional(),
   phase: z.enum(['waiting', 'initializing', 'cloning', 'rejoining', 'starting', 'running', 'stopping', 'refused']),
   /** Why the node is in this phase. Only reasons that affect waiting are listed; others are empty. */
   reason: z.enum(['', 'crashing', 'searching', 'copying', 'replaying', 'no-primary']).optional().catch(''),

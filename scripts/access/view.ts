@@ -4,6 +4,7 @@ import type { Endpoint } from '../../cluster/endpoints.js';
 import type { BackupsView } from '../status/backups.js';
 import type { MachineView } from './docker.js';
 import type { TlsView } from '../status/certificates.js';
+import type { LostServer } from '../status/lost-servers.js';
 import type { NodeAnswer } from './node-state.js';
 import type { ExporterView, PoolerView } from '../status/sidecars.js';
 import type { PendingSettings } from '../status/pending-settings.js';
@@ -28,6 +29,8 @@ export interface ClusterView {
   readonly nodes: readonly NodeView[];
   /** Those of `hosts`, in all states. @default - the cluster runs on the local engine */
   readonly machines?: readonly MachineView[] | undefined;
+  /** Those that still answer on machines that are marked lost. @default - none is known */
+  readonly lostServers?: readonly LostServer[];
   /** The Raft members as reported by the leader, or else by another member; empty if none answers. */
   readonly members: readonly MemberView[];
   /** Settings that differ unexpectedly between servers; undefined if not read. */

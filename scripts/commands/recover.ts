@@ -59,7 +59,7 @@ export async function run(): Promise<number> {
     const lost = view.machines?.filter(({ state }) => state === 'lost').map(machineName) ?? [];
     if (lost.length > 0)
       report.note(
-        `warning: keep ${lost.join(', ')} off the network until wiped: a majority of the old group would accept writes again`,
+        `warning: keep ${lost.join(', ')} off the network until wiped: a majority of the old group would accept writes again, until it reaches a recovered server`,
       );
     // an emptied server needs it to reach the others
     await copyTls(live.prefix, live.docker);

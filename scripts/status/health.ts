@@ -9,6 +9,7 @@ import { tlsProblems } from './certificates.js';
 import { poolerProblems } from './sidecars.js';
 import { archivingProblems } from './pressure-remarks.js';
 import { protectionProblems } from './protection.js';
+import { lostServerProblems } from './lost-servers.js';
 import { dockerFor, unaskedLeader, unreachableProblem } from './machine-advice.js';
 import { sizeText } from './format.js';
 import { networkProblems } from './network.js';
@@ -30,6 +31,7 @@ import prettyMs from 'pretty-ms';
 /** All problems, most severe first; empty when the cluster is healthy. */
 export function problemsOf(view: ClusterView): string[] {
   const found = [
+    ...lostServerProblems(view),
     ...clusterProblems(view),
     ...view.nodes.flatMap((node) => nodeProblems(view, node)),
     ...networkProblems(view),
@@ -151,6 +153,7 @@ function whyNoRaft({ raft, entryPoint }: NodeView): string {
 }
 
 function lostProblem(view: ClusterView, { id, entryPoint }: NodeView): string {
+  if (entryPoint?.asked === true && entryPoint.state.superseded === 'yes') return entryPoint.state.message;
   const why = entryPoint?.asked === true && entryPoint.state.message !== '' ? ` (${entryPoint.state.message})` : '';
   const leader = leaderOf(view);
   if (leader === undefined) return `lost its Raft state${why}; a leader would add it again, and there is none`;

@@ -36,6 +36,10 @@ export function machineLines(view: ClusterView, paint: Paint): string[] {
 
   function stateOf({ id, address, state, problem }: MachineView): string {
     const node = findNode(view, id);
+    const returned = view.lostServers?.find((server) => server.id === id);
+    if (returned?.writable === true) return paint.bad(`marked lost, but its server at ${address} accepts writes`);
+    if (returned !== undefined)
+      return paint.notable(`marked lost, but its server at ${address} still answers; save what you need, and wipe it`);
     if (state !== 'active' && node === undefined) {
       // its server and volume are listed unless the machine does not answer
       const isDone = problem === undefined || view.members.length > 0;

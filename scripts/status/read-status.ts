@@ -7,6 +7,7 @@ import { problemsOf } from './health.js';
 import { readProtection, type Protection } from '../lib/protection.js';
 import { answering, answeringObjects, type ClusterObjects, type Docker } from '../access/docker.js';
 import type { Live } from '../access/open.js';
+import { readLostServers } from './lost-servers.js';
 import { readPendingSettings } from './pending-settings.js';
 import { readPreloadProblems } from './preloads.js';
 import { readPressures } from './pressure.js';
@@ -39,7 +40,7 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
   const view = { ...cluster, poolers };
   const { read, unchecked } = openDetailReader(problemsOf(view).length === 0);
   const primary = primaryOf(view);
-  const [missing, exporters, details] = await Promise.all([
+  const [missing, exporters, lostServers, details] = await Promise.all([
     primary &&
       read('missing', async (deadline, onUnknown) =>
         readMissing(docker, primary.container, deadline, (problem) => {
@@ -47,11 +48,12 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
         }),
       ),
     readExporters(docker, objects, view),
+    readLostServers(docker, objects, view),
     readDetails({ docker, sql, read }, view, { ...objects, holders }),
   ]);
   // last, because its connections would count among those of the clients
   const tls = await readTlsView(docker, objects, view);
-  return { ...view, ...exporters, missing, ...details, tls, unchecked };
+  return { ...view, ...exporters, ...(lostServers.length > 0 && { lostServers }), missing, ...details, tls, unchecked };
 }
 
 async function readEngines(prefix: string, docker: Docker): Promise<[ClusterObjects, Protection]> {

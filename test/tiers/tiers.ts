@@ -23,8 +23,8 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     long: [
       ...inside('extension/node', 'image lifecycle packages refusal rejoin try-settings try-tls'),
       ...inside('extension/server', 'bad-input bare-majority disk-space health held-up logical-slots subscription tls'),
-      ...inside('extension/net', 'dial membership presence snapshots truncation'),
-      ...inside('faults', 'held-wal partial-majority removed-server short-history worker-slots'),
+      ...inside('extension/net', 'dial membership past presence snapshots truncation'),
+      ...inside('faults', 'held-wal partial-majority past removed-server short-history worker-slots'),
     ],
   },
   deploys: {
@@ -62,7 +62,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'killed-deploys': { long: ['faults/kills'] },
   damage: { long: inside('faults', 'damage standby') },
   disk: { long: ['faults/disk'] },
-  hosts: { long: inside('hosts', 'encryption move operate rig roles') },
+  hosts: { long: inside('hosts', 'encryption move operate returned rig roles') },
   large: { long: ['faults/large'] },
   'crash-steps': { deeper: inside('unit/node', 'rejoin loss last-resort') },
   repeats: { deeper: ['extension/schedules', 'faults/membership', 'faults/strangers', 'extension/restore/damage'] },

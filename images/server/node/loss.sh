@@ -98,7 +98,7 @@ forget_raft_state() {
   stop_voter
   durable_remove "$incarnation_file"
   remove_directory "$raft_dir/raft"
-  durable_remove "$formed_file" "$established_file" "$promised_file" "$lost_file"
+  durable_remove "$formed_file" "$established_file" "$promised_file" "$marks_file" "$lost_file" "$superseded_file"
   consume_token
   durable_write "$renewed_file" "$1"$'\n'
 }

@@ -45,6 +45,8 @@ removed_file="$raft_dir/removed"
 promised_file="$raft_dir/promised"
 lost_file="$raft_dir/lost"
 recover_file="$raft_dir/recover"
+marks_file="$raft_dir/marks"
+superseded_file="$raft_dir/superseded"
 renewed_file="$raft_dir/renewed"
 
 configuration_dir="$node_root/etc/postgresql/17/main"

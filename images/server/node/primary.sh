@@ -26,6 +26,7 @@ find_primary() {
       obstacles+="$line"$'\n'
     fi
   done <<<"$(ask_members | sort -n)"
+  ! is_superseded || return 1 # R38. After the question, because pgraft-voter may have got the proof meanwhile
   if [[ "$newest" =~ $answer_pattern ]]; then
     primary_term="${BASH_REMATCH[1]}"
     primary_node="${BASH_REMATCH[2]}"

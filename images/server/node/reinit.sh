@@ -92,6 +92,7 @@ finish_reinit() {
 command_reinit() {
   local foreign lack
   has_intact_secrets || fail "this node has no secrets, or damaged ones; run npm start, which sends them again"
+  ! is_superseded || fail "$superseded_advice"
   has_data || fail "there is no data in $data_dir: it is copied by itself, once a primary answers"
   foreign="$(foreign_data)"
   [[ -z "$foreign" ]] || fail "the data in $data_dir is of another cluster (system identifier $foreign); put the own data back, or move it away"

@@ -14,7 +14,7 @@ readonly status_foreign=3
 
 # rejoin_cluster: called by the main loop.
 rejoin_cluster() {
-  while ((!stopping)) && rejoin_pending && [[ ! -s "$last_resort_file" ]]; do
+  while ((!stopping)) && rejoin_pending && [[ ! -s "$last_resort_file" ]] && ! is_superseded; do
     set_phase rejoining "begins to $(rejoin_intent)"
     start_voter
     run_step rejoin_step
@@ -105,6 +105,7 @@ await_primary() {
   local until=$((now + primary_search_ms))
   until find_primary; do
     [[ ! -s "$last_resort_file" ]] || exit 0 # the last resort takes precedence
+    ! is_superseded || exit 0
     if [[ "${rejoin[state]}" == requested ]]; then
       set_phase rejoining "looks for the confirmed primary of term ${rejoin[term]} or newer" searching
       clock

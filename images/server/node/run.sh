@@ -66,6 +66,8 @@ run_iteration() {
     wait_refused "$reason"
   elif [[ -s "$last_resort_file" ]]; then
     handle_last_resort
+  elif is_superseded; then
+    keep_superseded_data
   elif [[ "$loss" == renew ]]; then
     renew_state "$loss_reason"
   elif [[ "$loss" == clone ]]; then

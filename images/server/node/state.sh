@@ -22,6 +22,8 @@ command_state() {
       message="${replaying:+$replaying${message:+: }}$message"
       [[ -z "$replaying" ]] || reason=replaying
     fi
+  elif is_superseded; then
+    message="$superseded_advice"
   elif [[ "$lost" == yes ]]; then
     message="waits to be added again: $(read_line "$renewed_file")"
   else
@@ -39,6 +41,9 @@ command_state() {
     reason "$reason" \
     system_identifier "$(system_identifier "$data_dir")" \
     message "$message"
+  if is_superseded; then
+    printf 'superseded=yes\n'
+  fi
   if [[ -n "$searching" && -n "$(search_obstacle)" ]]; then
     printf 'obstacle=%s\n' "$(search_obstacle)"
   fi
@@ -47,7 +52,8 @@ command_state() {
 # lost_state: whether this server has lost what made it a member, and was not added again yet.
 lost_state() {
   find_loss
-  if [[ -e "$renewed_file" && ! -e "$formed_file" ]] || [[ -n "$loss" && (-s "$incarnation_file" || -f "$consumed_token_file") ]]; then
+  if is_superseded || [[ -e "$renewed_file" && ! -e "$formed_file" ]] ||
+    [[ -n "$loss" && (-s "$incarnation_file" || -f "$consumed_token_file") ]]; then
     printf 'yes'
   else
     printf 'no'

@@ -129,7 +129,8 @@ function planAdding(survey: Survey, { id, writable }: Leader, given: Surveyed | 
   );
 }
 
-const isWaiting = ({ found }: Surveyed) => found !== undefined && hasLostState(found.state);
+const isWaiting = ({ found }: Surveyed) =>
+  found !== undefined && hasLostState(found.state) && found.state.superseded === undefined;
 
 /** The error, with its fix, when a server that we could not inspect may have the newest data. */
 function obstacleOf({ servers, machines = [], followed }: Survey): string | undefined {

@@ -18,6 +18,7 @@
  *	  cut <id>					end the peer connections with it, at this end, while both live
  *	  misjudge <id>				take it, the leader, for dead
  *	  keys <letter> [letter]	prove and accept the key, or two, of these letters from now on
+ *	  displace <id>				dial that id at the address of node 9
  *	  links <word>				write the links file, and reload it
  *
  * Node i listens on port 7000 + i of the loopback address.  Without an initial cluster (0 members) it waits to be added.  It begins with the keys
@@ -322,6 +323,8 @@ deal_with(const char *what, int32_t node_id)
 	snprintf(address, sizeof address, "127.0.0.1:%d", 7000 + node_id);
 	if (strcmp(what, "meet") == 0)
 		pgraft_presence_contact(node_id, address);
+	else if (strcmp(what, "displace") == 0)
+		pgraft_presence_contact(node_id, "127.0.0.1:7009");
 	else if (strcmp(what, "forget") == 0)
 		pgraft_presence_forget(node_id);
 	else if (strcmp(what, "misjudge") == 0)

@@ -266,7 +266,7 @@ describe('a server whose group cannot come back', () => {
     if (task.result?.state === 'fail') tellWhy(group);
   });
 
-  it('forms a group of its own in a higher term, with the history of its data, and hears no other', async () => {
+  it('forms a group of its own in a higher term, with the history of its data', async () => {
     group = await MemberGroup.create(3);
     const leader = await leaderAmong([group.member(1)]);
     const { group: old } = await leader.shows('the name of the group', ({ group: name }) => name !== '');
@@ -279,17 +279,6 @@ describe('a server whose group cannot come back', () => {
     expect(ids(status)).toEqual([2]);
     expect(status.group).not.toBe(old);
     expect(group.files(2)).not.toContain('recover');
-
-    await group.start(1);
-    await group.start(3);
-    await leaderAmong([group.member(1), group.member(3)]);
-    await member.shows(
-      'the servers of the old group',
-      (s) => present(s, 1)?.group === old && present(s, 3) !== undefined,
-    );
-    await group.member(1).shows('the new group', (s) => present(s, 2)?.group === status.group);
-    expect(await member.status()).toMatchObject({ role: leading, term: 41, group: status.group });
-    expect((await group.member(1).status()).group).toBe(old);
   });
 
   it('goes on above that term after the next start', async () => {

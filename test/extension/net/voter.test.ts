@@ -178,7 +178,7 @@ describe('pgraft-voter', () => {
     await eventually('the keys', log, (text) => /the key \w+ is in use, and \w+ is accepted as well/.test(text), 5_000);
   });
 
-  it.each(['lost', 'removed', 'recover'])('does not vote with state that is %s', async (mark) => {
+  it.each(['lost', 'removed', 'recover', 'superseded'])('does not vote with state that is %s', async (mark) => {
     await otherLeader();
     const member = group.member(id);
     group.signal('KILL', [member]);

@@ -43,6 +43,21 @@ it('servers that all lose their power keep every acknowledged row', async () => 
   expect(await rowsLeft()).toBe(rows);
 });
 
+it('R39: no server is taken for a restored volume after its power was cut', async () => {
+  const cluster = await FaultCluster.form(2, { disk: 1_024 });
+  formed.push(cluster);
+  const incarnations = async () =>
+    Promise.all(cluster.servers.map(async (one) => one.exec('cat', 'pgraft/incarnation')));
+  await whole(cluster, deadline);
+  const before = await incarnations();
+  // the other server keeps running, so it recalls the very last mark
+  for (const server of cluster.servers) {
+    await during(powerCut(cluster, [server]), async () => Promise.resolve());
+    await whole(cluster, deadline);
+  }
+  expect(await incarnations()).toEqual(before);
+});
+
 it('servers that do not sync lose acknowledged rows', async () => {
   expect(await rowsLeft(await mutantImage('no-sync'))).toBeLessThan(rows);
 });

@@ -79,6 +79,9 @@ pgraft_peer_membership_in_range(const PgraftPeerMessage *message)
 		case PGRAFT_PEER_HEARTBEAT:
 		case PGRAFT_PEER_ACK:
 		case PGRAFT_PEER_ROWS:
+		case PGRAFT_PEER_MARK:
+		case PGRAFT_PEER_RECALL:
+		case PGRAFT_PEER_LINEAGE:
 			break;
 	}
 	return false;

@@ -7,7 +7,7 @@
  *			u8 n_progress, n_progress times (u8 node_id, u64 match_index, i64 heard_ms, i64 lag_bytes)
  *	 ACK	u64 term of the report; unless that is 0: u64 end_lsn, u8 flags, u8 n_entries,
  *			n_entries times a promotion (bytes.h)
- *	 and the others as in peer_membership.c and peer_rows.c
+ *	 and the others as in peer_membership.c, peer_rows.c and peer_past.c
  *
  * PRESENT has last_type in the place of sent_at_ms.  Every version accepts any such value there, and the first ignore it.
  */
@@ -68,8 +68,18 @@ in_range(const PgraftPeerMessage *message)
 			return pgraft_peer_membership_in_range(message);
 		case PGRAFT_PEER_ROWS:
 			return message->seq == 0 && pgraft_peer_rows_in_range(&message->u.rows);
+		case PGRAFT_PEER_MARK:
+		case PGRAFT_PEER_RECALL:
+		case PGRAFT_PEER_LINEAGE:
+			return message->seq == 0 && pgraft_peer_past_in_range(message);
 	}
 	return false;
+}
+
+static bool
+is_of_the_past(PgraftPeerMessageType type)
+{
+	return type >= PGRAFT_PEER_MARK && type <= PGRAFT_PEER_LINEAGE;
 }
 
 static uint8_t
@@ -130,6 +140,8 @@ pgraft_peer_message_encode(const PgraftPeerMessage *message, uint8_t *buf, size_
 		put_report(&w, &message->u.report);
 	else if (message->type == PGRAFT_PEER_ROWS)
 		pgraft_put_peer_rows(&w, &message->u.rows);
+	else if (is_of_the_past(message->type))
+		pgraft_put_peer_past(&w, message);
 	else
 		pgraft_put_peer_membership(&w, message);
 	if (w.failed)
@@ -212,6 +224,8 @@ pgraft_peer_message_decode(const uint8_t *buf, size_t size, PgraftPeerMessage *m
 		get_report(&r, &message->u.report);
 	else if (message->type == PGRAFT_PEER_ROWS)
 		pgraft_get_peer_rows(&r, &message->u.rows);
+	else if (is_of_the_past(message->type))
+		pgraft_get_peer_past(&r, message);
 	else
 		pgraft_get_peer_membership(&r, message);
 	if (r.failed)

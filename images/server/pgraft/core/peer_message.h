@@ -11,6 +11,8 @@
 #ifndef PGRAFT_PEER_MESSAGE_H
 #define PGRAFT_PEER_MESSAGE_H
 
+#include "core/lineage.h"
+#include "core/marks.h"
 #include "core/reach_rows.h"
 #include "core/request.h"
 #include "core/types.h"
@@ -28,10 +30,13 @@ typedef enum PgraftPeerMessageType
 	PGRAFT_PEER_REMOVED = 5,   /* from a member to a non-member: its Raft state is obsolete */
 	PGRAFT_PEER_REQUEST = 6,   /* forwards a request to the leader */
 	PGRAFT_PEER_OUTCOME = 7,   /* the leader's reply to a REQUEST */
-	PGRAFT_PEER_ROWS = 8	   /* to every member: whom the sender reaches, and what it knows of the others */
+	PGRAFT_PEER_ROWS = 8,	   /* to every member: whom the sender reaches, and what it knows of the others */
+	PGRAFT_PEER_MARK = 9,	   /* after a RECALL that the sender's disk bears out: its newest mark */
+	PGRAFT_PEER_RECALL = 10,   /* the reply to a PRESENT of the same group: the newest mark heard of its sender */
+	PGRAFT_PEER_LINEAGE = 11   /* the reply to a PRESENT of a recovered group, or of one that it replaced */
 } PgraftPeerMessageType;
 
-#define PGRAFT_PEER_LAST_TYPE PGRAFT_PEER_ROWS
+#define PGRAFT_PEER_LAST_TYPE PGRAFT_PEER_LINEAGE
 
 /* A summary of a server's Raft state.  Sent on connecting, on every change, and every second. */
 typedef struct PgraftPresence
@@ -54,6 +59,12 @@ typedef struct PgraftMembershipNotice
 	char incarnation[PGRAFT_INCARNATION_SIZE]; /* INVITE: of the added server; REMOVED: "" */
 } PgraftMembershipNotice;
 
+typedef struct PgraftGroupMark
+{
+	char group_id[PGRAFT_GROUP_SIZE];
+	PgraftMark mark;
+} PgraftGroupMark;
+
 typedef struct PgraftPeerMessage
 {
 	PgraftPeerMessageType type;
@@ -70,6 +81,8 @@ typedef struct PgraftPeerMessage
 		PgraftRequest request;
 		PgraftOutcome outcome;
 		PgraftRelayedRows rows;
+		PgraftGroupMark marked; /* MARK, RECALL */
+		PgraftLineage lineage;
 	} u;
 } PgraftPeerMessage;
 

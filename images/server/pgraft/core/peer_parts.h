@@ -18,4 +18,9 @@ extern bool pgraft_peer_rows_in_range(const PgraftRelayedRows *rows);
 extern void pgraft_put_peer_rows(ByteWriter *w, const PgraftRelayedRows *rows);
 extern void pgraft_get_peer_rows(ByteReader *r, PgraftRelayedRows *rows);
 
+/* peer_past.c */
+extern bool pgraft_peer_past_in_range(const PgraftPeerMessage *message);
+extern void pgraft_put_peer_past(ByteWriter *w, const PgraftPeerMessage *message);
+extern void pgraft_get_peer_past(ByteReader *r, PgraftPeerMessage *message);
+
 #endif

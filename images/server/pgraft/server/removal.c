@@ -16,6 +16,7 @@
 #include "utils/acl.h"
 
 #include "net/clock.h"
+#include "net/files.h"
 #include "net/raft/formation.h"
 #include "server/removal.h"
 #include "server/settings.h"
@@ -42,6 +43,14 @@ pgraft_is_removed(void)
 	PgraftFormation files;
 
 	return !raft_runs() && pgraft_formation_init(&files, pgraft_data_dir) && pgraft_formation_is_former_member(&files);
+}
+
+static bool
+is_superseded(void)
+{
+	PgraftFormation files;
+
+	return !raft_runs() && pgraft_formation_init(&files, pgraft_data_dir) && pgraft_file_exists(files.superseded_path);
 }
 
 bool
@@ -81,6 +90,10 @@ pgraft_removal_admit(const Port *port)
 	pg_atomic_exchange_u32(&pgraft_shared->processes[MyProcNumber].application, (uint32) MyProcPid);
 
 	/* With this code, libpq goes on to the next host of its list. */
+	if (is_superseded())
+		ereport(FATAL, errcode(ERRCODE_CANNOT_CONNECT_NOW), errmsg(PGRAFT_REMOVED_MESSAGE),
+				errdetail("The cluster was recovered without it."),
+				errhint("Connect to another server. The log of this one tells how to read its data."));
 	if (pgraft_is_removed())
 		ereport(FATAL, errcode(ERRCODE_CANNOT_CONNECT_NOW), errmsg(PGRAFT_REMOVED_MESSAGE),
 				errdetail("It was removed or has lost its Raft state, so its data is not kept up to date."),

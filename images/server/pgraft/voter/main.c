@@ -101,7 +101,7 @@ read_keys(PgraftKeys *keys)
 static bool
 may_vote(void)
 {
-	static const char *const markers[] = {"removed", "recover", "lost"};
+	static const char *const markers[] = {"removed", "recover", "lost", "superseded"};
 	char path[PATH_SIZE];
 
 	for (size_t i = 0; i < sizeof markers / sizeof markers[0]; i++)

@@ -118,7 +118,7 @@ pgraft_consensus_start(uv_loop_t *loop, const PgraftConsensusConfig *config)
 {
 	static const PgraftRaftListener listener = {
 		.starts = pgraft_detection_set_timeout,
-		.admits = pgraft_presence_admits,
+		.admits = pgraft_presence_counts,
 		.leader_heard = pgraft_detection_heard,
 	};
 	PgraftTransport *transport;

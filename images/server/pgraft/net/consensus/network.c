@@ -17,6 +17,7 @@
 #include "net/peers/peers.h"
 #include "net/peers/picture.h"
 #include "net/peers/presence.h"
+#include "net/peers/recall.h"
 #include "net/raft/raft_node.h"
 
 static PgraftKeys keys;
@@ -126,7 +127,18 @@ on_message(int32_t from, const PgraftPeerMessage *message)
 		case PGRAFT_PEER_PRESENT:
 		case PGRAFT_PEER_INVITE:
 		case PGRAFT_PEER_REMOVED:
+		case PGRAFT_PEER_LINEAGE:
 			pgraft_presence_receive(from, message);
+			break;
+		case PGRAFT_PEER_RECALL:
+			pgraft_recall_compare(from, &message->u.marked);
+			break;
+		case PGRAFT_PEER_MARK:
+			pgraft_recall_marked(from, &message->u.marked);
+			break;
+		case PGRAFT_PEER_ACK:
+			if (pgraft_raft_running() && pgraft_presence_counts(from))
+				on_member_message(from, message);
 			break;
 		case PGRAFT_PEER_ROWS:
 			if (pgraft_raft_running() && pgraft_presence_admits(from) && pgraft_raft_server(from) != NULL)
@@ -158,7 +170,15 @@ on_peer_stream(int32_t node_id, uv_stream_t *stream)
 {
 	if (pgraft_peer_id_valid(node_id))
 		pgraft_presence_pending(node_id, pgraft_members_identity(node_id)->address);
+	pgraft_recall_doubt(node_id);
 	pgraft_peers_accept(node_id, stream);
+}
+
+static void
+on_greeting(const PgraftIdentity *peer)
+{
+	pgraft_members_set_identity(peer);
+	pgraft_presence_greeted(peer);
 }
 
 /* Connects to the members and to the servers that presence.h names. */
@@ -185,7 +205,7 @@ listen_for_servers(uv_loop_t *loop)
 		.silence_ms = pgraft_config->election_timeout_ms,
 		.crypto = pgraft_config->crypto,
 		.log = pgraft_config->hooks.log,
-		.peer_authenticated = pgraft_members_set_identity,
+		.peer_authenticated = on_greeting,
 		.peer_stream = on_peer_stream,
 		.raft_message = pgraft_raft_receive,
 		.refusals = &pgraft_raft_counters()->greetings_refused,

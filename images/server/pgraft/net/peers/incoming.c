@@ -6,12 +6,12 @@
 #include <string.h>
 
 #include "net/clock.h"
-#include "net/peers/peers.h"
+#include "net/peers/peers_private.h"
 
 #define ERROR_LOG_INTERVAL_MS 10000
 
-static void
-close_incoming(PgraftIncoming *conn)
+void
+pgraft_peers_close_incoming(PgraftIncoming *conn)
 {
 	pgraft_stream_close(&conn->stream);
 	conn->last_type = 0;
@@ -31,7 +31,7 @@ close_with_error(PgraftIncoming *conn, const char *why)
 		pgraft_peers.config.log(message);
 		pgraft_peers.last_error_log_ms = now;
 	}
-	close_incoming(conn);
+	pgraft_peers_close_incoming(conn);
 }
 
 static void
@@ -106,7 +106,7 @@ on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 
 	if (nread < 0)
 	{
-		close_incoming(conn);
+		pgraft_peers_close_incoming(conn);
 		return;
 	}
 	conn->n_received += (size_t) nread;
@@ -126,10 +126,10 @@ pgraft_peers_accept(int32_t node_id, uv_stream_t *stream)
 	}
 	conn = &pgraft_peers.from[node_id];
 	if (conn->stream != NULL)
-		close_incoming(conn);
+		pgraft_peers_close_incoming(conn);
 	conn->n_received = 0;
 	conn->stream = stream;
 	stream->data = conn;
 	if (uv_read_start(stream, alloc_buffer, on_read) != 0)
-		close_incoming(conn);
+		pgraft_peers_close_incoming(conn);
 }

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "net/peers/peers_private.h"
+
 #define REDIAL_MS		 100
 #define MAX_UNSENT_BYTES (64 * 1024)
 
@@ -48,15 +50,19 @@ alloc_buffer(uv_handle_t *handle, size_t suggested_size, uv_buf_t *buf)
 {
 	PgraftOutgoing *conn = handle->data;
 
-	*buf = uv_buf_init((char *) conn->unexpected, sizeof conn->unexpected);
+	*buf =
+		uv_buf_init((char *) conn->received + conn->n_received, (unsigned) (sizeof conn->received - conn->n_received));
 }
 
-/* The peer never writes on this connection, so EOF, an error and data all close it. */
 static void
 on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 {
-	if (nread != 0)
-		close_outgoing(stream->data);
+	PgraftOutgoing *conn = stream->data;
+
+	if (nread > 0)
+		conn->n_received += (size_t) nread;
+	if (nread < 0 || !pgraft_peers_take_replies(conn))
+		close_outgoing(conn);
 }
 
 static void
@@ -81,6 +87,8 @@ dialled(void *arg, uv_stream_t *stream, int status, const char *why)
 		return;
 	}
 	conn->stream = stream;
+	conn->n_received = 0;
+	conn->last_type = 0;
 	stream->data = conn;
 	record_address(conn);
 	if (strcmp(conn->address, conn->dialled) != 0 || uv_read_start(stream, alloc_buffer, on_read) != 0)
@@ -137,7 +145,8 @@ static size_t
 encode_for(int32_t node_id, PgraftPeerMessage message, uint8_t *frame)
 {
 	if (pgraft_peers_streams(node_id).to == NULL ||
-		!pgraft_peer_reads(pgraft_peers.from[node_id].last_type, message.type))
+		!(pgraft_peer_reads(pgraft_peers.from[node_id].last_type, message.type) ||
+		  pgraft_peer_reads(pgraft_peers.to[node_id].last_type, message.type)))
 		return 0;
 	message.last_type = PGRAFT_PEER_LAST_TYPE;
 	return pgraft_peer_message_encode(&message, frame, PGRAFT_PEER_FRAME_SIZE);

@@ -6,7 +6,7 @@
  * Called by: this folder and net/membership, to send. consensus/network.c sets the callbacks.
  *
  * This server dials every other member and the servers that presence.h names. It sends on outgoing connections and
- * receives on incoming ones. A lost connection is redialled as long as it is wanted. Both ends read, so that a peer's
+ * receives on incoming ones, except for replies. A lost connection is redialled as long as it is wanted. Both ends read, so that a peer's
  * death shows immediately as EOF.
  *
  * Nothing is queued while a connection is down, and a peer that stops reading is disconnected. That is safe because
@@ -43,7 +43,9 @@ typedef struct PgraftOutgoing
 	struct sockaddr_in reached; /* its address when last connected; sin_family 0: never */
 	const char *failure;		/* why the last dial failed, or "" */
 	uv_timer_t redial;
-	uint8_t unexpected[8]; /* read buffer; the peer never writes here */
+	uint8_t received[PGRAFT_PEER_FRAME_SIZE]; /* replies */
+	size_t n_received;
+	uint64_t last_type; /* of the last reply: the peer reads the types up to that one */
 } PgraftOutgoing;
 
 /* The connection on which this server receives from a peer. */
@@ -93,6 +95,12 @@ extern void pgraft_peers_connect(int32_t node_id, const char *address);
 
 /* Sends a message, or drops it if the peer is not connected or has not announced that it reads this type. */
 extern void pgraft_peers_send(int32_t node_id, const PgraftPeerMessage *message);
+
+/*
+ * Replies on the connection on which the peer's message has just arrived. That reaches the very sender, also if another
+ * server has taken over its node id, or if it cannot be dialled. Dropped like any message.
+ */
+extern void pgraft_peers_reply(int32_t node_id, const PgraftPeerMessage *message);
 
 /* Takes ownership of an incoming stream. Closes it if the node id is out of range. */
 extern void pgraft_peers_accept(int32_t node_id, uv_stream_t *stream);

@@ -10,8 +10,10 @@
 #include "net/clock.h"
 #include "net/config.h"
 #include "net/peers/peers.h"
+#include "net/peers/recall.h"
 #include "net/raft/group.h"
 #include "net/raft/raft_node.h"
+#include "net/raft/succession.h"
 
 #define REPEAT_MS 1000
 
@@ -45,12 +47,13 @@ pgraft_presence_disconnected(int32_t node_id)
 
 /*
  * Two servers must not stay connected only because each dials the other back. So a member does not dial back a pending
- * peer that has no Raft state, whereas a server without Raft state always dials back.
+ * peer that has no Raft state, whereas a server without Raft state always dials back. A superseded server dials nobody,
+ * because its id may be another server's by now.
  */
 static bool
 should_dial_back(int32_t node_id)
 {
-	if (pgraft_peers.from[node_id].stream == NULL)
+	if (pgraft_peers.from[node_id].stream == NULL || pgraft_is_superseded())
 		return false;
 	return !pgraft_raft_running() || presences.heard_ms[node_id] == 0 || presences.heard[node_id].formed;
 }
@@ -172,6 +175,15 @@ handle_presence(int32_t from, const PgraftPresence *presence)
 		notify(PGRAFT_PEER_REMOVED, from, pgraft_raft_configuration_index(), "");
 }
 
+static void
+reply_with_lineage(int32_t from, const PgraftPresence *presence)
+{
+	const PgraftLineage *news = pgraft_succession_news(pgraft_group_id(), presence->group_id);
+
+	if (news != NULL)
+		pgraft_peers_reply(from, &(PgraftPeerMessage){.type = PGRAFT_PEER_LINEAGE, .u.lineage = *news});
+}
+
 /* Does not return. The next start finds the marker, clears the state and waits to be added. */
 static void
 discard_state(const char *why)
@@ -185,7 +197,8 @@ discard_state(const char *why)
 static void
 invited(const PgraftMembershipNotice *invitation)
 {
-	if (!pgraft_raft_running() && strcmp(invitation->incarnation, pgraft_config->self.incarnation) == 0)
+	if (!pgraft_raft_running() && !pgraft_is_superseded() &&
+		strcmp(invitation->incarnation, pgraft_config->self.incarnation) == 0)
 		pgraft_group_join(invitation);
 }
 
@@ -201,7 +214,13 @@ void
 pgraft_presence_receive(int32_t from, const PgraftPeerMessage *message)
 {
 	if (message->type == PGRAFT_PEER_PRESENT)
+	{
 		handle_presence(from, &message->u.presence);
+		reply_with_lineage(from, &message->u.presence);
+		pgraft_recall_ask(from, message);
+	}
+	else if (message->type == PGRAFT_PEER_LINEAGE)
+		pgraft_succession_learn(pgraft_group_id(), from, &message->u.lineage);
 	else if (message->type == PGRAFT_PEER_INVITE)
 		invited(&message->u.notice);
 	else
@@ -229,6 +248,22 @@ pgraft_presence_admits(int32_t node_id)
 	if (presence->group_id[0] == '\0')
 		return own[0] == '\0' || pgraft_raft_server(node_id) != NULL;
 	return own[0] == '\0' || strcmp(presence->group_id, own) == 0;
+}
+
+bool
+pgraft_presence_counts(int32_t node_id)
+{
+	return pgraft_presence_admits(node_id) && pgraft_recall_admits(node_id);
+}
+
+void
+pgraft_presence_greeted(const PgraftIdentity *peer)
+{
+	int64_t age_ms;
+	const PgraftPresence *presence = pgraft_presence_of(peer->node_id, &age_ms);
+
+	if (presence == NULL || strcmp(presence->incarnation, peer->incarnation) != 0)
+		pgraft_recall_doubt(peer->node_id);
 }
 
 /* ---- each iteration of the loop ---- */

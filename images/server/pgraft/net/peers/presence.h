@@ -1,6 +1,6 @@
 /*
  * presence.h
- *	  Tracks non-members and each server's Raft state: PRESENT, INVITE and REMOVED of core/peer_message.h.
+ *	  Tracks non-members and each server's Raft state: PRESENT, INVITE, REMOVED and LINEAGE of core/peer_message.h.
  *
  * Owns: the last presence announced by each server, and the addresses of non-members.
  * Called by: consensus/, on messages and in each loop iteration; net/membership, to find and invite servers.
@@ -10,13 +10,14 @@
  * announces its Raft state to each peer on connecting, on every change, and once a second.
  *
  * A server without Raft state joins when it is invited. A removed server that missed its removal in the log learns of
- * it here, and clears its state.
+ * it here, and clears its state. One whose group a recovery has replaced learns that here too (net/raft/succession.h).
  */
 #ifndef PGRAFT_PRESENCE_H
 #define PGRAFT_PRESENCE_H
 
 #include <uv.h>
 
+#include "core/greeting.h"
 #include "core/peer_message.h"
 
 /* `removed` is called just before the process exits because the group removed this server. */
@@ -30,6 +31,12 @@ extern const PgraftPresence *pgraft_presence_of(int32_t node_id, int64_t *age_ms
 
 /* Are this server's messages accepted? Not from another group, nor from a non-member whose group is unknown. */
 extern bool pgraft_presence_admits(int32_t node_id);
+
+/* Do its Raft messages and its reports count too? Not before its volume has been checked (recall.h). */
+extern bool pgraft_presence_counts(int32_t node_id);
+
+/* Call for each greeting. libraft's stream from a new process may come before its peer connection. */
+extern void pgraft_presence_greeted(const PgraftIdentity *peer);
 
 /* Adds or forgets a known peer. Once it is a member, its address in the configuration takes precedence. */
 extern void pgraft_presence_contact(int32_t node_id, const char *address);

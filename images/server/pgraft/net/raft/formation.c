@@ -27,6 +27,9 @@ pgraft_formation_init(PgraftFormation *f, const char *data_dir)
 	snprintf(f->removed_path, sizeof f->removed_path, "%s/removed", data_dir);
 	snprintf(f->recover_path, sizeof f->recover_path, "%s/recover", data_dir);
 	snprintf(f->promised_path, sizeof f->promised_path, "%s/promised", data_dir);
+	snprintf(f->superseded_path, sizeof f->superseded_path, "%s/superseded", data_dir);
+	snprintf(f->lineage_path, sizeof f->lineage_path, "%s/lineage", data_dir);
+	snprintf(f->marks_path, sizeof f->marks_path, "%s/marks", data_dir);
 	return true;
 }
 
@@ -208,7 +211,7 @@ pgraft_formation_discard(const PgraftFormation *f)
 int
 pgraft_formation_clear(const PgraftFormation *f)
 {
-	static const char *const group_files[] = {"formed", "established", "members", "promised"};
+	static const char *const group_files[] = {"formed", "established", "members", "promised", "lineage", "marks"};
 	char path[sizeof f->data_dir + 16];
 	int rc;
 
@@ -229,7 +232,8 @@ pgraft_formation_clear(const PgraftFormation *f)
 bool
 pgraft_formation_is_former_member(const PgraftFormation *f)
 {
-	return pgraft_file_exists(f->removed_path) || (!pgraft_file_exists(f->formed_path) && pgraft_formation_consumed(f));
+	return pgraft_file_exists(f->removed_path) || pgraft_file_exists(f->superseded_path) ||
+		   (!pgraft_file_exists(f->formed_path) && pgraft_formation_consumed(f));
 }
 
 bool

@@ -8,6 +8,9 @@
  *   formation.token     provisioned by the bootstrap; allows one formation from pgraft.initial_cluster
  *   formation.consumed  this server has formed or joined a group, and never forms one on its own again
  *   removed             the group removed this server, and its state is being cleared
+ *   superseded          a recovery replaced this server's group; only an operator removes the file (succession.h)
+ *   lineage             the last group of this server, and those that it replaced (succession.h)
+ *   marks               a count that the peers remember, and theirs (mark_file.h)
  *   recover             the group is beyond repair; form a single-member group above the term in this file
  */
 #ifndef PGRAFT_FORMATION_H
@@ -25,6 +28,9 @@ typedef struct PgraftFormation
 	char removed_path[1024];
 	char recover_path[1024];
 	char promised_path[1024];
+	char superseded_path[1024];
+	char lineage_path[1024];
+	char marks_path[1024];
 } PgraftFormation;
 
 /* The contents of `formed`. */

@@ -10,7 +10,9 @@
 #include "net/config.h"
 #include "net/raft/formation.h"
 #include "net/raft/log.h"
+#include "net/raft/mark_file.h"
 #include "net/raft/raft_node.h"
+#include "net/raft/succession.h"
 #include "net/raft/truncation.h"
 
 #define WAS_FORMED \
@@ -35,9 +37,8 @@ stuck_joining(void)
 		"this server was stopped while it joined its cluster: it starts over, and waits to be added");
 }
 
-/* The server does not vote until it has been added again. */
-static void
-untrusted(const char *why)
+void
+pgraft_group_distrust(const char *why)
 {
 	pgraft_config->hooks.lost(why);
 	pgraft_fatal("trust the Raft state", why);
@@ -50,7 +51,7 @@ init_raft(void)
 
 	layer->joining = formed.joining;
 	layer->stuck_joining = stuck_joining;
-	layer->untrusted = untrusted;
+	layer->untrusted = pgraft_group_distrust;
 	pgraft_raft_init(loop, files.raft_dir, transport, fsm);
 }
 
@@ -127,6 +128,7 @@ recover(uint64_t term)
 void
 pgraft_group_recovered(void)
 {
+	pgraft_succession_recovered(formed.group_id);
 	pgraft_expect("note that the Raft group is recovered", pgraft_formation_recovered(&files));
 	recovering = false;
 }
@@ -177,7 +179,9 @@ static void
 wait_to_be_added(void)
 {
 	pgraft_config->hooks.publish_state(pgraft_log_state());
-	if (pgraft_formation_consumed(&files))
+	if (pgraft_is_superseded())
+		pgraft_logf("a recovery has replaced this server's Raft group: it takes part in none, and cannot be added");
+	else if (pgraft_formation_consumed(&files))
 		pgraft_logf(WAS_FORMED);
 	else
 		pgraft_logf("no Raft state and no formation token: waiting for pgraft_init() or to be added to a cluster");
@@ -219,6 +223,9 @@ pgraft_group_read(void)
 		pgraft_fatal("use pgraft.data_dir", "its path is too long");
 	fsm = pgraft_log_init();
 	pgraft_expect("clear the Raft state of a removed server", pgraft_formation_clear(&files));
+	pgraft_succession_read(&files);
+	if (pgraft_is_superseded())
+		return true;
 	if (!pgraft_formation_recovery(&files, &recovery_term, why, sizeof why))
 		pgraft_fatal("recover from this server's data", why);
 	found = pgraft_formation_read(&files, &formed, why, sizeof why);
@@ -276,6 +283,12 @@ const char *
 pgraft_group_id(void)
 {
 	return pgraft_raft_running() ? formed.group_id : "";
+}
+
+uint64_t
+pgraft_group_joined_at(void)
+{
+	return formed.joined_at;
 }
 
 uint64_t
@@ -341,4 +354,8 @@ pgraft_group_tick(void)
 		strcpy(formed.group_id, group_id);
 		record();
 	}
+	if (formed.group_id[0] == '\0' || recovering)
+		return;
+	pgraft_succession_belong(formed.group_id);
+	pgraft_mark_file_begin(loop, files.marks_path, formed.group_id);
 }

@@ -33,6 +33,12 @@ extern void pgraft_group_tick(void);
 /* Marks this server's Raft state as void. The next start clears it (safety.md R4). */
 extern void pgraft_group_discard(void);
 
+/* Reports the Raft state as lost, and does not return. The server does not vote until it has been added again. */
+extern void pgraft_group_distrust(const char *why);
+
+/* The log index that added this server; 0: a founding member. */
+extern uint64_t pgraft_group_joined_at(void);
+
 /* "": unknown, or no group. */
 extern const char *pgraft_group_id(void);
 
