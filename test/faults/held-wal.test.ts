@@ -58,7 +58,7 @@ it('a switchover is given up although a login waits behind a process that waits 
   expect(await cluster.primary()).toBe(primary);
 });
 
-it('R28: writes are back within 15 s when the role worker hangs in a switchover', async () => {
+it('R36: writes are back within 15 s when the role worker hangs in a switchover', async () => {
   const { cluster, primary } = servers();
   const observer = await sessionOn(primary);
   const { heal } = await holdWal(observer);

@@ -1,12 +1,15 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../support/eventually.js';
 import { application, FaultCluster, type FaultServer } from './fault-cluster.js';
+import { during } from './fault.js';
 import { saveLogsOfFailed } from './saved-logs.js';
 import { kill, start } from './verbs/containers.js';
 import { blockPostgres, loseLargePackets } from './verbs/network.js';
+import { stopProcess } from './verbs/processes.js';
 import { whole } from './verify.js';
 
 const writesBackWithin = 15_000;
+const hangOverWithin = 30_000;
 const threshold = 100;
 
 describe('a cluster of three gets its writes back by itself', () => {
@@ -85,5 +88,31 @@ describe('a cluster of three gets its writes back by itself', () => {
     await away.query('SELECT pgraft_transfer_leadership($1)', [first.id], undefined, 30_000);
     await whole(cluster, 60_000);
     expect(await cluster.primary()).toBe(first);
+  });
+
+  async function takenOverFrom(hung: FaultServer): Promise<string[]> {
+    await eventually('a write elsewhere', async () => anyWrites(cluster.others(hung)), Boolean, hangOverWithin);
+    const causes = "SELECT detail FROM pgraft_get_events() WHERE event_type = 'gave_up' AND node_id = $1";
+    const events = await (await cluster.primary()).query<{ detail: string }>(causes, [hung.id]);
+    return events.map(({ detail }) => detail);
+  }
+
+  it('R36: when the role worker of the elected standby hangs', async () => {
+    const primary = await cluster.primary();
+    const [hung] = cluster.others(primary) as [FaultServer];
+    await during(stopProcess(hung, 'role worker'), async () => {
+      await primary.query('SELECT pgraft_transfer_leadership($1)', [hung.id], undefined, 30_000);
+      expect(await takenOverFrom(hung)).toContainEqual(expect.stringContaining('its role worker hangs'));
+      expect((await hung.status()).message).toContain('its role worker hangs');
+    });
+    await whole(cluster, 60_000);
+  });
+
+  it('R36: when the postmaster of the primary hangs, which comes back as a standby', async () => {
+    const hung = await cluster.primary();
+    await during(stopProcess(hung, 'postmaster'), async () => {
+      expect(await takenOverFrom(hung)).toContainEqual(expect.stringContaining('its postmaster hangs'));
+      await whole(cluster, 60_000);
+    });
   });
 });

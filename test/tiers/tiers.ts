@@ -62,6 +62,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'killed-deploys': { long: ['faults/kills'] },
   damage: { long: inside('faults', 'damage standby') },
   disk: { long: ['faults/disk'] },
+  hangs: { long: ['faults/hung-processes'] },
   hosts: { long: inside('hosts', 'encryption move operate returned rig roles') },
   large: { long: ['faults/large'] },
   'crash-steps': { deeper: inside('unit/node', 'rejoin loss last-resort') },

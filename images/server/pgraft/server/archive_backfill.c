@@ -106,7 +106,10 @@ pgraft_backfill_archive(TimeLineID current)
 	history = readTimeLineHistory(current);
 	dir = AllocateDir(XLOGDIR);
 	while ((entry = ReadDirExtended(dir, XLOGDIR, LOG)) != NULL)
+	{
 		settle_file(entry->d_name, history, current);
+		pgraft_note_progress();
+	}
 	FreeDir(dir);
 	list_free_deep(history);
 	PgArchForceDirScan();

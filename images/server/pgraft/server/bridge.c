@@ -21,7 +21,6 @@
 #include "server/mailbox.h"
 #include "server/settings.h"
 #include "server/shared.h"
-#include "server/switchover_watch.h"
 
 static uint64 proposal_taken;
 static uint64 barrier_reported;
@@ -95,7 +94,6 @@ publish_status(const PgraftRaftStatus *status)
 		pgraft_note_leadership(&before, status);
 	pgraft_log_leadership(&before, status);
 	pgraft_mailboxes_applied(status);
-	pgraft_watch_switchover();
 	if (wake)
 		wake_role_worker();
 }
@@ -326,6 +324,7 @@ pgraft_bridge_end(void)
 	pgraft_shared->raft.quorum = false;
 	pgraft_shared->raft.lease_until_ms = 0;
 	pgraft_shared->raft.n_keys = 0;
+	pgraft_shared->hung_part = PGRAFT_PART_NONE;
 	pgraft_shared->barrier.ticket = 0;
 	pgraft_shared->switchover_to = 0;
 	pgraft_shared->switchover_serial++;

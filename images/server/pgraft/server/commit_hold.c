@@ -10,7 +10,6 @@
 #include "storage/proc.h"
 #include "utils/wait_event.h"
 
-#include "net/clock.h"
 #include "server/commit_hold.h"
 #include "server/gate.h"
 #include "server/shared.h"
@@ -24,10 +23,10 @@ enter(PgraftCommitStage stage)
 	pg_atomic_exchange_u32(&pgraft_shared->processes[MyProcNumber].commit, stage);
 }
 
-static bool
-are_held(void)
+bool
+pgraft_commits_are_held(void)
 {
-	return pg_atomic_read_u64(&pgraft_shared->commits_held_ms) != 0;
+	return pg_atomic_read_u32(&pgraft_shared->commits_held) != 0;
 }
 
 static void
@@ -38,7 +37,7 @@ await_release(void)
 	if (wait_event == 0)
 		wait_event = WaitEventExtensionNew("PgraftHandOver");
 	ConditionVariablePrepareToSleep(&pgraft_shared->commits_released);
-	while (are_held())
+	while (pgraft_commits_are_held())
 		ConditionVariableSleep(&pgraft_shared->commits_released, wait_event);
 	ConditionVariableCancelSleep();
 }
@@ -47,7 +46,7 @@ void
 pgraft_commit_begin(void)
 {
 	enter(PGRAFT_COMMIT_UNDER_WAY);
-	while (are_held())
+	while (pgraft_commits_are_held())
 	{
 		enter(PGRAFT_COMMIT_WAITS);
 		await_release();
@@ -69,21 +68,13 @@ pgraft_commit_end(void)
 void
 pgraft_commits_hold(void)
 {
-	pg_atomic_exchange_u64(&pgraft_shared->commits_held_ms, (uint64) pgraft_now_ms());
-}
-
-int64_t
-pgraft_commits_held_ms(void)
-{
-	const int64_t since = (int64_t) pg_atomic_read_u64(&pgraft_shared->commits_held_ms);
-
-	return since == 0 ? 0 : pgraft_now_ms() - since;
+	pg_atomic_exchange_u32(&pgraft_shared->commits_held, 1);
 }
 
 void
 pgraft_commits_release(void)
 {
-	if (pg_atomic_exchange_u64(&pgraft_shared->commits_held_ms, 0) != 0)
+	if (pg_atomic_exchange_u32(&pgraft_shared->commits_held, 0) != 0)
 		ConditionVariableBroadcast(&pgraft_shared->commits_released);
 }
 

@@ -22,8 +22,8 @@ extern void pgraft_commit_end(void);
 extern void pgraft_commits_hold(void);
 extern void pgraft_commits_release(void);
 
-/* For how long commits have been held; 0 if they are not. */
-extern int64_t pgraft_commits_held_ms(void);
+/* From any process. */
+extern bool pgraft_commits_are_held(void);
 
 /* Is any process between pgraft_commit_begin() and pgraft_commit_end(), past the wait? */
 extern bool pgraft_commits_under_way(void);

@@ -25,6 +25,7 @@
 #include "net/files.h"
 #include "server/bridge.h"
 #include "server/crypto.h"
+#include "server/hang_watch.h"
 #include "server/history.h"
 #include "server/identity.h"
 #include "server/settings.h"
@@ -221,6 +222,7 @@ pgraft_consensus_main(Datum arg)
 	uv_poll_init(&loop, &death, postmaster_alive_fds[POSTMASTER_FD_WATCH]);
 	uv_poll_start(&death, UV_READABLE, postmaster_died);
 	pgraft_consensus_start(&loop, &config);
+	pgraft_hang_watch_begin(&loop);
 	pgraft_wake_consensus();
 	uv_run(&loop, UV_RUN_DEFAULT);
 	pgraft_consensus_flush();

@@ -10,6 +10,7 @@
 #include "replication/walreceiver.h"
 #include "utils/timestamp.h"
 
+#include "server/commit_hold.h"
 #include "server/describe_server.h"
 #include "server/gate.h"
 #include "server/removal.h"
@@ -34,6 +35,17 @@ describe_recovery(PgraftServerFacts *server)
 	server->replay_paused = GetRecoveryPauseState() != RECOVERY_NOT_PAUSED;
 }
 
+/* R36: load balancers and poolers must not send clients to a server that would keep them waiting. */
+static void
+describe_hang(PgraftServerFacts *server, PgraftPart part)
+{
+	/* Without its role worker, a standby does not even learn that its primary has changed. */
+	if (part != PGRAFT_PART_NONE && server->role == PGRAFT_ROLE_STANDBY)
+		server->role = PGRAFT_ROLE_WAITING;
+	if (pgraft_hang_blocks_clients(part, pgraft_commits_are_held()))
+		server->running = server->writable = false;
+}
+
 void
 pgraft_describe_server(PgraftServerFacts *server)
 {
@@ -55,4 +67,5 @@ pgraft_describe_server(PgraftServerFacts *server)
 		server->running = true;
 		server->written_lsn = server->replayed_lsn = GetFlushRecPtr(NULL);
 	}
+	describe_hang(server, pgraft_shared->hung_part);
 }

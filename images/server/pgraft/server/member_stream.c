@@ -22,7 +22,12 @@
 uint64
 pgraft_stream_hash(const char *name)
 {
-	return pgraft_value_hash(asc_tolower(name, strlen(name)));
+	char *lower = asc_tolower(name, strlen(name));
+	const uint64 hash = pgraft_value_hash(lower);
+
+	/* The consensus worker resets no memory context. */
+	pfree(lower);
+	return hash;
 }
 
 bool

@@ -20,6 +20,7 @@
 
 #include "server/consumer_gate.h"
 #include "server/gate.h"
+#include "server/postmaster_probe.h"
 #include "server/refused_statements.h"
 #include "server/replay_waits.h"
 #include "server/role_settings.h"
@@ -111,6 +112,7 @@ _PG_init(void)
 	pgraft_refuse_statements();
 	pgraft_subscriptions_guard();
 	pgraft_wal_receiver_preload();
+	pgraft_postmaster_probe_install();
 	register_worker("pgraft consensus", "pgraft_consensus_main");
 	register_worker("pgraft role", "pgraft_role_main");
 	pgraft_way_in_install();

@@ -89,6 +89,9 @@ typedef struct PgraftTick
 	bool reads_all_wal;					/* its position will be stored for a clone, so no segment is skipped */
 } PgraftTick;
 
+/* role_worker.c: a step whose work grows with the data calls it in each round, or this worker seems to hang (R36). */
+extern void pgraft_note_progress(void);
+
 /* role_view.c */
 extern void pgraft_role_refresh(PgraftTick *tick);
 extern PgraftDecision pgraft_role_decide(PgraftTick *tick);

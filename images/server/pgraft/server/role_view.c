@@ -11,10 +11,6 @@
 #include "net/clock.h"
 #include "server/role_steps.h"
 #include "server/settings.h"
-#include "server/wal_disk.h"
-
-/* Longer than the stalls of a merely busy disk: a failover ends all sessions, and other disks may be just as busy. */
-#define DISK_TIMEOUT_MS 10000
 
 static void
 read_shared(PgraftTick *tick)
@@ -73,14 +69,11 @@ pgraft_role_refresh(PgraftTick *tick)
 static int64_t
 stalled_ms(const PgraftView *view, PgraftAction due)
 {
-	const int64_t now = pgraft_now_ms();
 	bool waited_for = view->leader && due != PGRAFT_WAIT && due != PGRAFT_TRANSFER &&
 					  pg_atomic_read_u32(&pgraft_shared->commits_open) == 0;
-	int64_t stalled = pgraft_stall_update(&pgraft_shared->stall, waited_for ? view->current_term : 0, due,
-										  view->in_recovery ? GetXLogReplayRecPtr(NULL) : 0, now);
-	int64_t hangs = view->in_recovery ? 0 : pgraft_wal_disk_hangs_ms(now);
 
-	return hangs < DISK_TIMEOUT_MS ? stalled : Max(stalled, hangs);
+	return pgraft_stall_update(&pgraft_shared->stall, waited_for ? view->current_term : 0, due,
+							   view->in_recovery ? GetXLogReplayRecPtr(NULL) : 0, pgraft_now_ms());
 }
 
 static int64_t

@@ -240,6 +240,12 @@ load_files(PgraftTick *tick)
 }
 
 void
+pgraft_note_progress(void)
+{
+	pg_atomic_fetch_add_u32(&pgraft_shared->role_progress, 1);
+}
+
+void
 pgraft_role_main(Datum arg)
 {
 	static PgraftTick tick;
@@ -274,6 +280,7 @@ pgraft_role_main(Datum arg)
 
 		/* Last, because it writes files, and fencing a deposed primary must not wait for that. */
 		pgraft_events_tick(tick.raft.leader_id, &tick.state);
+		pgraft_note_progress();
 		WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, sleep_ms(&tick, decision), wait_event);
 		ResetLatch(MyLatch);
 	}

@@ -66,7 +66,8 @@ startup_shared(void)
 		ConditionVariableInit(&pgraft_shared->state_changed);
 		pg_atomic_init_u32(&pgraft_shared->commits_open, 0);
 		pg_atomic_init_u32(&pgraft_shared->consumers_admitted, 0);
-		pg_atomic_init_u64(&pgraft_shared->commits_held_ms, 0);
+		pg_atomic_init_u32(&pgraft_shared->commits_held, 0);
+		pg_atomic_init_u32(&pgraft_shared->role_progress, 0);
 		pg_atomic_init_u64(&pgraft_shared->logins_held_until_ms, 0);
 		pg_atomic_init_u64(&pgraft_shared->only_stream, 0);
 		pg_atomic_init_u64(&pgraft_shared->lease_until_ms, 0);

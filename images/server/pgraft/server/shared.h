@@ -13,6 +13,7 @@
 #include "storage/latch.h"
 #include "storage/lwlock.h"
 
+#include "core/hang.h"
 #include "core/policy.h"
 #include "core/request.h"
 #include "core/state_machine.h"
@@ -123,6 +124,7 @@ typedef struct PgraftShared
 	PgraftBarrier barrier;	  /* ticket 0: none is wanted */
 	uint64 switchover_serial; /* counts the changes of switchover_to */
 	int32_t switchover_to;	  /* candidate to prepare for, before setting transfer_to; 0: none */
+	PgraftPart hung_part;	  /* why this server hangs (hang_watch.h) */
 
 	/* written by the role worker */
 	pid_t role_pid;
@@ -156,12 +158,13 @@ typedef struct PgraftShared
 
 	/* written by the role worker, read without the lock */
 	pg_atomic_uint64 wanted[PGRAFT_N_GUARDED]; /* hashes of the values */
+	pg_atomic_uint32 role_progress;			   /* counts its ticks, and the rounds of long work within one */
 
 	/* without the lock */
 	ConditionVariable request_settled;
 	pg_atomic_uint32 commits_open;
 	pg_atomic_uint32 consumers_admitted; /* consumer_gate.h */
-	pg_atomic_uint64 commits_held_ms;	 /* since when new commits wait for a switchover; 0: they do not */
+	pg_atomic_uint32 commits_held;		 /* new commits wait for a switchover */
 	ConditionVariable commits_released;
 	ConditionVariable state_changed;	   /* state or role changed (stream.c, wal_receiver.c) */
 	pg_atomic_uint64 logins_held_until_ms; /* CLOCK_BOOTTIME (login_hold.h) */

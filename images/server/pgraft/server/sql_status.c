@@ -33,6 +33,7 @@ typedef struct Summary
 	bool failover_enabled;
 	bool promoted;
 	PgraftPromotion last; /* valid if promoted */
+	PgraftPart hung_part;
 } Summary;
 
 static PgraftRaftStatus
@@ -56,6 +57,7 @@ copy_summary(Summary *summary)
 	strlcpy(summary->cluster_name, state->cluster_name, sizeof summary->cluster_name);
 	summary->failover_enabled = state->failover_enabled;
 	last = pgraft_state_last_record(state);
+	summary->hung_part = pgraft_shared->hung_part;
 	summary->promoted = last != NULL;
 	if (last != NULL)
 		summary->last = *last;
@@ -166,6 +168,8 @@ pgraft_get_cluster_status(PG_FUNCTION_ARGS)
 		elog(ERROR, "return type must be a row type");
 	copy_summary(&summary);
 	pgraft_copy_role(&role);
+	if (summary.hung_part != PGRAFT_PART_NONE)
+		strlcpy(role.message, pgraft_hang_cause(summary.hung_part), sizeof role.message);
 	fill_status(values, nulls, &raft, &summary, &role);
 	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(description), values, nulls)));
 }

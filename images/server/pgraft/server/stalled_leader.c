@@ -19,7 +19,6 @@
 #include "server/role_steps.h"
 #include "server/settings.h"
 #include "server/sync_setting.h"
-#include "server/wal_disk.h"
 
 /*
  * When the cause is first reported (commits wait just as long, see gate.c), how often it is refreshed, and how long the
@@ -75,8 +74,6 @@ describe_cause(const PgraftTick *tick, char *buf, size_t size)
 
 	if (RecoveryInProgress() && due != PGRAFT_COMMIT_INTENT)
 		describe_replay(buf, size);
-	else if (!RecoveryInProgress() && pgraft_wal_disk_hangs_ms(pgraft_now_ms()) > REPORT_AFTER_MS)
-		strlcpy(buf, "the disk of pg_wal hangs: no write to it completes", size);
 	else if (due == PGRAFT_SERVE && tick->unconfirmed_ms > Max(tick->stalled_ms + POLL_MS, REPORT_AFTER_MS))
 		snprintf(buf, size, "its WAL reaches no majority: check port %d and the MTU between the servers",
 				 PostPortNumber);

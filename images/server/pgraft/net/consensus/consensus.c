@@ -179,6 +179,12 @@ pgraft_consensus_transfer(int32_t node_id)
 }
 
 void
+pgraft_consensus_give_up(int32_t node_id, const char *cause)
+{
+	pgraft_transfer_give_up(node_id, cause);
+}
+
+void
 pgraft_consensus_report(const PgraftReport *report)
 {
 	pgraft_heartbeat_report(report);

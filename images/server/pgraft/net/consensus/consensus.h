@@ -66,6 +66,9 @@ extern void pgraft_consensus_switchover_failed(const char *why);
  */
 extern bool pgraft_consensus_transfer(int32_t node_id);
 
+/* The same, after the event gave_up with that cause. Call it again for as long as this server leads. */
+extern void pgraft_consensus_give_up(int32_t node_id, const char *cause);
+
 /* Sets this server's position report. It goes to the leader of its term now and with every acknowledgement. */
 extern void pgraft_consensus_report(const PgraftReport *report);
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/request_checks.h"
+#include "core/state_parts.h"
 #include "net/clock.h"
 #include "net/config.h"
 #include "net/membership/transitions.h"
@@ -192,6 +193,28 @@ pgraft_transfer_to(int32_t node_id)
 		return false;
 	transferring = raft_transfer(pgraft_raft(), &transfer, (raft_id) candidate, transfer_done) == 0;
 	return transferring;
+}
+
+/* The event needs no wait: libraft lets the candidate catch up with the log first. */
+void
+pgraft_transfer_give_up(int32_t node_id, const char *cause)
+{
+	static PgraftEntry entry; /* the last one that was proposed */
+
+	/* libraft takes no entry during a transfer. */
+	if (transferring || !pgraft_raft_leads())
+		return;
+	if (entry.term != pgraft_raft_term())
+	{
+		entry.type = PGRAFT_ENTRY_EVENT;
+		entry.term = pgraft_raft_term();
+		entry.node_id = pgraft_config->self.node_id;
+		entry.at_ms = pgraft_wall_ms();
+		entry.u.event.type = PGRAFT_EVENT_GAVE_UP;
+		pgraft_copy_text(entry.u.event.detail, sizeof entry.u.event.detail, cause);
+		pgraft_log_propose(&entry, NULL, 0);
+	}
+	pgraft_transfer_to(node_id);
 }
 
 static void

@@ -1,6 +1,6 @@
 /*
  * transfer.h
- *	  Transfers leadership, on request or before a leader shuts down.
+ *	  Transfers leadership, on request, when a leader hangs, or before it shuts down.
  *
  * Owns: the transfer in progress. There is one at a time.
  * Called by: leader_requests.c, to begin one; consensus/, for the host process and in each loop iteration.
@@ -27,8 +27,9 @@ extern void pgraft_transfer_begin(int32_t to);
 /* The primary could not be prepared for the transfer. */
 extern void pgraft_transfer_fail(const char *why);
 
-/* See pgraft_consensus_transfer() and pgraft_consensus_stop(). */
+/* See pgraft_consensus_transfer(), pgraft_consensus_give_up() and pgraft_consensus_stop(). */
 extern bool pgraft_transfer_to(int32_t node_id);
+extern void pgraft_transfer_give_up(int32_t node_id, const char *cause);
 extern void pgraft_transfer_and_stop(void);
 
 /* A transfer in progress blocks membership changes, and so does a shutdown. */
