@@ -4,6 +4,7 @@ import type { Endpoint } from '../../cluster/endpoints.js';
 import type { BackupsView } from '../status/backups.js';
 import type { MachineView } from './docker.js';
 import type { TlsView } from '../status/certificates.js';
+import type { LostServer } from '../status/lost-servers.js';
 import type { NodeAnswer } from './node-state.js';
 import type { ExporterView, PoolerView } from '../status/sidecars.js';
 import type { PendingSettings } from '../status/pending-settings.js';
@@ -28,6 +29,8 @@ export interface ClusterView {
   readonly nodes: readonly NodeView[];
   /** Those of `hosts`, in all states. @default - the cluster runs on the local engine */
   readonly machines?: readonly MachineView[] | undefined;
+  /** Those that still answer on machines that are marked lost. @default - none is known */
+  readonly lostServers?: readonly LostServer[];
   /** The Raft members as reported by the leader, or else by another member; empty if none answers. */
   readonly members: readonly MemberView[];
   /** Settings that differ unexpectedly between servers; undefined if not read. */
@@ -168,7 +171,25 @@ export type RaftView =
       readonly promotion?: Promotion | undefined;
       /** The extension's explanation of what blocks the server's role, if anything. */
       readonly message?: string | undefined;
+      /** Undefined if the server's version does not measure it. */
+      readonly network?: NetworkView | undefined;
     };
+
+/** A server's picture of the network: the setting pgraft.network. The links that it does not list work. */
+export interface NetworkView {
+  /** Both servers run, and yet the port does not answer. */
+  readonly broken: readonly LinkView[];
+  /** One of the two is down, has just started, or is of an older version. */
+  readonly unchecked: readonly LinkView[];
+}
+
+/** One direction between two servers, by node id: `from` dials a port of `to`. */
+export interface LinkView {
+  readonly from: number;
+  readonly to: number;
+  readonly port: 'raft' | 'postgres';
+  readonly number?: number;
+}
 
 /** The server that was promoted in a term, and its new timeline. */
 export interface Promotion {

@@ -26,8 +26,8 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
         'extension/server',
         'bad-input bare-majority disk-space health held-up logical-slots slot-copies subscription tls',
       ),
-      ...inside('extension/net', 'dial membership presence snapshots truncation'),
-      ...inside('faults', 'held-wal partial-majority removed-server short-history worker-slots'),
+      ...inside('extension/net', 'dial membership past presence snapshots truncation'),
+      ...inside('faults', 'held-wal partial-majority past removed-server short-history worker-slots'),
     ],
   },
   deploys: {
@@ -53,7 +53,11 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     long: ['cluster/backups', 'cluster/disaster', 'cluster/last-wal', 'cluster/lost-archive', 'faults/backups'],
   },
   upgrade: {
-    long: [...inside('cluster', 'upgrade-aged upgrade-construct upgrade-hints'), 'extension/restore/released'],
+    long: [
+      ...inside('cluster', 'upgrade-aged upgrade-construct upgrade-hints'),
+      'extension/restore/released',
+      'faults/mixed-versions',
+    ],
   },
   'interrupted-deploys': { long: ['faults/interruption/campaign'] },
   'interrupted-operations': { long: inside('faults/interruption', 'at-once operations docker-operations') },
@@ -61,7 +65,8 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'killed-deploys': { long: ['faults/kills'] },
   damage: { long: inside('faults', 'damage standby') },
   disk: { long: ['faults/disk'] },
-  hosts: { long: inside('hosts', 'encryption move operate rig roles') },
+  hangs: { long: ['faults/hung-processes'] },
+  hosts: { long: inside('hosts', 'encryption move operate returned rig roles') },
   large: { long: ['faults/large'] },
   'crash-steps': { deeper: inside('unit/node', 'rejoin loss last-resort') },
   repeats: { deeper: ['extension/schedules', 'faults/membership', 'faults/strangers', 'extension/restore/damage'] },

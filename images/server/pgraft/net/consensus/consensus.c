@@ -15,6 +15,7 @@
 #include "net/membership/transfer.h"
 #include "net/peers/detection.h"
 #include "net/peers/heartbeat.h"
+#include "net/peers/picture.h"
 #include "net/peers/presence.h"
 #include "net/raft/group.h"
 #include "net/raft/leadership.h"
@@ -58,6 +59,7 @@ publish_status(void)
 		pgraft_raft_describe(&status);
 		status.barrier_term = pgraft_leadership_term();
 		pgraft_heartbeat_describe(&status);
+		pgraft_picture_draw(&status.picture);
 	}
 	status.counters = *pgraft_raft_counters();
 	pgraft_network_describe(&status);
@@ -116,7 +118,7 @@ pgraft_consensus_start(uv_loop_t *loop, const PgraftConsensusConfig *config)
 {
 	static const PgraftRaftListener listener = {
 		.starts = pgraft_detection_set_timeout,
-		.admits = pgraft_presence_admits,
+		.admits = pgraft_presence_counts,
 		.leader_heard = pgraft_detection_heard,
 	};
 	PgraftTransport *transport;
@@ -177,9 +179,21 @@ pgraft_consensus_transfer(int32_t node_id)
 }
 
 void
+pgraft_consensus_give_up(int32_t node_id, const char *cause)
+{
+	pgraft_transfer_give_up(node_id, cause);
+}
+
+void
 pgraft_consensus_report(const PgraftReport *report)
 {
 	pgraft_heartbeat_report(report);
+}
+
+void
+pgraft_consensus_set_hung(bool hung)
+{
+	pgraft_picture_set_hung(hung);
 }
 
 void

@@ -15,7 +15,9 @@
 #include "net/peers/detection.h"
 #include "net/peers/heartbeat.h"
 #include "net/peers/peers.h"
+#include "net/peers/picture.h"
 #include "net/peers/presence.h"
+#include "net/peers/recall.h"
 #include "net/raft/raft_node.h"
 
 static PgraftKeys keys;
@@ -125,7 +127,22 @@ on_message(int32_t from, const PgraftPeerMessage *message)
 		case PGRAFT_PEER_PRESENT:
 		case PGRAFT_PEER_INVITE:
 		case PGRAFT_PEER_REMOVED:
+		case PGRAFT_PEER_LINEAGE:
 			pgraft_presence_receive(from, message);
+			break;
+		case PGRAFT_PEER_RECALL:
+			pgraft_recall_compare(from, &message->u.marked);
+			break;
+		case PGRAFT_PEER_MARK:
+			pgraft_recall_marked(from, &message->u.marked);
+			break;
+		case PGRAFT_PEER_ACK:
+			if (pgraft_raft_running() && pgraft_presence_counts(from))
+				on_member_message(from, message);
+			break;
+		case PGRAFT_PEER_ROWS:
+			if (pgraft_raft_running() && pgraft_presence_admits(from) && pgraft_raft_server(from) != NULL)
+				pgraft_picture_receive(&message->u.rows);
 			break;
 		default:
 			if (pgraft_raft_running() && pgraft_presence_admits(from))
@@ -138,6 +155,7 @@ on_connected(int32_t node_id)
 {
 	pgraft_presence_connected(node_id);
 	pgraft_heartbeat_connected(node_id);
+	pgraft_picture_connected(node_id);
 }
 
 static void
@@ -152,7 +170,15 @@ on_peer_stream(int32_t node_id, uv_stream_t *stream)
 {
 	if (pgraft_peer_id_valid(node_id))
 		pgraft_presence_pending(node_id, pgraft_members_identity(node_id)->address);
+	pgraft_recall_doubt(node_id);
 	pgraft_peers_accept(node_id, stream);
+}
+
+static void
+on_greeting(const PgraftIdentity *peer)
+{
+	pgraft_members_set_identity(peer);
+	pgraft_presence_greeted(peer);
 }
 
 /* Connects to the members and to the servers that presence.h names. */
@@ -179,7 +205,7 @@ listen_for_servers(uv_loop_t *loop)
 		.silence_ms = pgraft_config->election_timeout_ms,
 		.crypto = pgraft_config->crypto,
 		.log = pgraft_config->hooks.log,
-		.peer_authenticated = pgraft_members_set_identity,
+		.peer_authenticated = on_greeting,
 		.peer_stream = on_peer_stream,
 		.raft_message = pgraft_raft_receive,
 		.refusals = &pgraft_raft_counters()->greetings_refused,
@@ -212,6 +238,7 @@ pgraft_network_begin(uv_loop_t *loop)
 	pgraft_peers_init(&peers);
 	pgraft_heartbeat_init(loop);
 	pgraft_detection_init(loop);
+	pgraft_picture_init(loop);
 	pgraft_presence_init(loop, pgraft_requests_removed);
 	return transport;
 }

@@ -6,14 +6,15 @@
 #include <string.h>
 
 #include "net/clock.h"
-#include "net/peers/peers.h"
+#include "net/peers/peers_private.h"
 
 #define ERROR_LOG_INTERVAL_MS 10000
 
-static void
-close_incoming(PgraftIncoming *conn)
+void
+pgraft_peers_close_incoming(PgraftIncoming *conn)
 {
 	pgraft_stream_close(&conn->stream);
+	conn->last_type = 0;
 	pgraft_peers.config.disconnected(conn->node_id);
 }
 
@@ -30,27 +31,39 @@ close_with_error(PgraftIncoming *conn, const char *why)
 		pgraft_peers.config.log(message);
 		pgraft_peers.last_error_log_ms = now;
 	}
-	close_incoming(conn);
+	pgraft_peers_close_incoming(conn);
+}
+
+static void
+deliver(PgraftIncoming *conn, const uint8_t *payload, size_t size)
+{
+	PgraftPeerMessage message;
+	const char *why;
+
+	if (pgraft_peer_message_is_later(payload, size))
+		return;
+	if (!pgraft_peer_message_decode(payload, size, &message, &why))
+	{
+		close_with_error(conn, why);
+		return;
+	}
+	if (message.type == PGRAFT_PEER_PRESENT)
+		conn->last_type = message.last_type;
+	pgraft_peers.config.message(conn->node_id, &message);
 }
 
 /* Delivers the first message and returns its size, or 0 if it is incomplete. May close the connection. */
 static size_t
 take_message(PgraftIncoming *conn, const uint8_t *bytes, size_t size)
 {
-	PgraftPeersConfig *config = &pgraft_peers.config;
-	PgraftPeerMessage message;
 	size_t message_size;
-	const char *why;
 
 	switch (pgraft_peer_frame(bytes, size, &message_size))
 	{
 		case PGRAFT_FRAME_PARTIAL:
 			return 0;
 		case PGRAFT_FRAME_COMPLETE:
-			if (pgraft_peer_message_decode(bytes + PGRAFT_PEER_HEADER_SIZE, message_size, &message, &why))
-				config->message(conn->node_id, &message);
-			else
-				close_with_error(conn, why);
+			deliver(conn, bytes + PGRAFT_PEER_HEADER_SIZE, message_size);
 			return PGRAFT_PEER_HEADER_SIZE + message_size;
 		case PGRAFT_FRAME_INVALID:
 			close_with_error(conn, "no message has that length");
@@ -93,7 +106,7 @@ on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 
 	if (nread < 0)
 	{
-		close_incoming(conn);
+		pgraft_peers_close_incoming(conn);
 		return;
 	}
 	conn->n_received += (size_t) nread;
@@ -113,10 +126,10 @@ pgraft_peers_accept(int32_t node_id, uv_stream_t *stream)
 	}
 	conn = &pgraft_peers.from[node_id];
 	if (conn->stream != NULL)
-		close_incoming(conn);
+		pgraft_peers_close_incoming(conn);
 	conn->n_received = 0;
 	conn->stream = stream;
 	stream->data = conn;
 	if (uv_read_start(stream, alloc_buffer, on_read) != 0)
-		close_incoming(conn);
+		pgraft_peers_close_incoming(conn);
 }
