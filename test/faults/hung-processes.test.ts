@@ -16,18 +16,13 @@ const promised = 30_000;
 const watched = 14_000;
 const deadline = 120_000;
 const eachProcess = { timeout: 30 * 60_000 };
-const settings = [
-  "shared_buffers = '32MB'",
-  'max_connections = 40',
-  'wal_level = logical',
-  'pgraft.logical_replication = on',
-].join('\n');
+const settings = "shared_buffers = '32MB'\nmax_connections = '40'";
 
 let cluster: FaultCluster;
 let load: WriteLoad;
 
 beforeAll(async () => {
-  cluster = await FaultCluster.form(5, { settings });
+  cluster = await FaultCluster.form(5, { settings, logicalReplication: true });
   await whole(cluster, deadline);
   await Store.open(cluster);
   await (await cluster.primary()).query('CREATE TABLE note (id int)', [], application);
@@ -101,13 +96,13 @@ async function freshPrimary(): Promise<FaultServer> {
 
 describe('another server takes over when', () => {
   it('the postmaster cannot fork', async () => {
-    const primary = await freshPrimary();
+    const primary = await cluster.primary();
     await primary.exec('prlimit', '--nproc=1', '--pid', (await processesOf(primary)).get('postmaster') ?? '');
     expect(await takenOverFrom(primary)).toContain('its postmaster hangs');
   });
 
   it('nothing reads the log, and it is full', async () => {
-    const primary = await freshPrimary();
+    const primary = await cluster.primary();
     const session = await sessionOn(primary);
     // commits that go on show that the server is of use
     load.rest();
@@ -122,7 +117,7 @@ describe('another server takes over when', () => {
   });
 
   it('a session is stopped while it holds a lock of the WAL', async () => {
-    const primary = await freshPrimary();
+    const primary = await cluster.primary();
     const [holder, observer] = [await sessionOn(primary), await sessionOn(primary)];
     const pid = (await holder.query<{ pid: number }>('SELECT pg_backend_pid() AS pid')).rows[0]?.pid ?? 0;
     const writes =
