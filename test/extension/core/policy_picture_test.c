@@ -98,6 +98,16 @@ TEST(R23_a_standby_that_cannot_reach_the_primary_keeps_its_data_and_can_take_ove
 	CHECK_INT(pgraft_candidate_to_take_over(&view), 2);
 }
 
+TEST(R23_a_standby_counts_as_cut_off_until_the_picture_shows_a_link_unless_it_has_no_row)
+{
+	all_connected();
+	CHECK(!pgraft_is_cut_off(&picture, 2, 1));
+	picture.rows[2].reaches[PGRAFT_PORT_POSTGRES][1] = PGRAFT_REACH_UNKNOWN;
+	CHECK(pgraft_is_cut_off(&picture, 2, 1));
+	picture.rows[2] = (PgraftReachRow){0};
+	CHECK(!pgraft_is_cut_off(&picture, 2, 1));
+}
+
 TEST(a_hung_server_is_no_candidate_and_counts_for_no_majority)
 {
 	PgraftView view = leader(1, 2);

@@ -378,6 +378,13 @@ pgraft_decide(const PgraftView *view)
 	return view->stalled_ms < STALL_TIMEOUT_MS ? due : give_up_if_stalled(view, due);
 }
 
+bool
+pgraft_is_cut_off(const PgraftPicture *picture, int32_t standby, int32_t primary)
+{
+	return picture->rows[standby].known && picture->rows[primary].known &&
+		   pgraft_reach_follows(picture, standby, primary) != PGRAFT_REACH_YES;
+}
+
 /*
  * Returns the first other reachable server that wants to rejoin and matches `incomplete`, or 0.  An incomplete server
  * is rejoining or has rejoined before, so it has no complete data to lose.  A complete one that is cut off would stop in

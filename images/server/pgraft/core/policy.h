@@ -17,7 +17,7 @@ typedef struct PgraftVoter
 {
 	int32_t node_id;
 	bool reachable; /* heard from recently; true for the server itself */
-	bool cut_off;	/* the picture shows that it could not follow this server */
+	bool cut_off;	/* pgraft_is_cut_off() from this server */
 	PgraftReport report;
 } PgraftVoter;
 
@@ -81,6 +81,12 @@ typedef struct PgraftDecision
 
 /* Returns the next action.  With stalled_ms = 0 that is the regular step, never GIVE_UP. */
 extern PgraftDecision pgraft_decide(const PgraftView *view);
+
+/*
+ * Has the picture yet to show that standby can follow primary?  A broken link reads as unknown for some seconds after a
+ * restart, which is just when a standby asks to rejoin.  False if one of the two has no row.
+ */
+extern bool pgraft_is_cut_off(const PgraftPicture *picture, int32_t standby, int32_t primary);
 
 /*
  * Returns the node that may rewind or clone its data now, or 0.

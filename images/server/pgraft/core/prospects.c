@@ -43,6 +43,9 @@ links_of(const PgraftView *view, int32_t node_id)
 		const PgraftReach talks = pgraft_reach_talks(view->picture, other, node_id);
 		const PgraftReach follows = pgraft_reach_follows(view->picture, other, node_id);
 
+		/* A server that can dial nobody has no row, but a primary has led for long enough to miss it. */
+		if (node_id == view->self && !view->in_recovery && !view->voters[i].reachable)
+			continue;
 		if (view->picture->rows[other].hung || talks == PGRAFT_REACH_NO)
 			continue;
 		links.may_talk |= PGRAFT_NODE(other);

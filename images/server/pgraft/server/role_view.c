@@ -53,7 +53,7 @@ list_members(PgraftTick *tick)
 
 		member->node_id = peer->node_id;
 		member->reachable = peer->reachable;
-		member->cut_off = pgraft_reach_follows(&tick->raft.picture, peer->node_id, pgraft_node_id) == PGRAFT_REACH_NO;
+		member->cut_off = pgraft_is_cut_off(&tick->raft.picture, peer->node_id, pgraft_node_id);
 		member->report = peer->node_id == pgraft_node_id ? tick->report : peer->report;
 	}
 }
