@@ -41,14 +41,21 @@ it('R6: none is promoted while the only copy of a write is on a server that cann
   await primary.query('INSERT INTO kept VALUES (1)', [], application);
   const cut = partition(cluster, ahead, 'to and from', far);
   await cut.inject();
-  const { current_term: before, promotion_term: promotion } = await middle.status();
+  const { promotion_term: promotion } = await middle.status();
   const down = kill(primary, other);
   await down.inject();
   await blockStreaming(middle, far).heal();
 
-  const status = async () => middle.status();
-  const seen = await eventually('several elections', status, (now) => now.current_term > before + 4, deadline);
-  expect(seen).toMatchObject({ promotion_term: promotion, writable: false });
+  // Elections end once the picture shows that a transfer would fail.
+  const firstSeen = new Map<number, number>();
+  const status = async () => {
+    const now = await middle.status();
+    const since = firstSeen.get(now.current_term) ?? performance.now();
+    firstSeen.set(now.current_term, since);
+    return { ...now, lasted: performance.now() - since };
+  };
+  const seen = await eventually('a lasting term', status, ({ lasted }) => lasted > 8_000, deadline);
+  expect(seen).toMatchObject({ state: 'leader', promotion_term: promotion, writable: false });
 
   await cut.heal();
   expect(await rowsOn(await cluster.primary(deadline), 1)).toEqual([{ id: 1 }]);

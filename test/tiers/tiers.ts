@@ -67,6 +67,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   disk: { long: ['faults/disk'] },
   hangs: { long: ['faults/hung-processes'] },
   hosts: { long: inside('hosts', 'encryption move operate returned rig roles') },
+  'broken-links': { long: ['faults/broken-links'] },
   large: { long: ['faults/large'] },
   'crash-steps': { deeper: inside('unit/node', 'rejoin loss last-resort') },
   repeats: { deeper: ['extension/schedules', 'faults/membership', 'faults/strangers', 'extension/restore/damage'] },

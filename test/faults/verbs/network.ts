@@ -163,7 +163,7 @@ function toOthers(
   };
 }
 
-async function removeRules(server: FaultServer): Promise<void> {
+export async function removeRules(server: FaultServer): Promise<void> {
   // with its container the rules went, too; a paused one has them still, and so has a test host
   const isUp = async () => server.host !== undefined || ['running', 'paused'].includes(await server.containerState());
   if (!(await isUp())) return;
@@ -201,7 +201,7 @@ async function othersOn({ network }: FaultCluster, { host }: FaultServer): Promi
 }
 
 /** @throws NoSuchProcessError when it is down or disconnected */
-async function addressOf(cluster: FaultCluster, { name, container, host }: FaultServer): Promise<string> {
+export async function addressOf(cluster: FaultCluster, { name, container, host }: FaultServer): Promise<string> {
   if (host !== undefined) return host.address;
   const format = `{{with index .NetworkSettings.Networks "${cluster.network}"}}{{.IPAddress}}{{end}}`;
   const address = await docker('inspect', '--format', format, container);
@@ -210,7 +210,7 @@ async function addressOf(cluster: FaultCluster, { name, container, host }: Fault
 }
 
 /** In the container's network; the image needs no iptables, this machine does. */
-async function iptables({ name, container, host }: FaultServer, rule: readonly string[]): Promise<void> {
+export async function iptables({ name, container, host }: FaultServer, rule: readonly string[]): Promise<void> {
   if (host !== undefined) {
     await host.run(['iptables', '--wait', ...rule]);
     return;
