@@ -74,7 +74,8 @@ describe.each([
     return { id: last?.server, lasted: (last?.acknowledged ?? 0) - (first?.acknowledged ?? 0) };
   }
 
-  it.each(patterns)('when $what', { timeout: 3 * deadline }, async ({ links, next }) => {
+  const cases = patterns.map((pattern) => [pattern.what, pattern] as const);
+  it.each(cases)('when %s', { timeout: 3 * deadline }, async (_, { links, next }) => {
     const primary = await cluster.primary();
     const servers = [primary, ...cluster.others(primary)];
     const { id } = await during(breakLinks(cluster, links, servers), async () => {

@@ -45,7 +45,8 @@ typedef struct Process
 	uint64_t following_term;
 	uint64_t promoting_term;
 	bool promoted;
-	uint64_t flushed[MAX_SERVERS + 1]; /* primary: by standby */
+	PgraftReport reports[MAX_SERVERS + 1]; /* leader: the last of each server */
+	uint64_t flushed[MAX_SERVERS + 1];	   /* primary: by standby */
 	uint64_t confirmed;
 	int64_t confirmed_ms;
 	int32_t granted;

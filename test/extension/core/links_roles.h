@@ -263,18 +263,20 @@ act(Server *s, const PgraftView *view, PgraftDecision decision)
 	}
 }
 
-/* A leader has the reports of the servers that it talks to, and no others. */
+/* A server that does not hear the leader sends no new report, but is still heard. */
 static inline void
-list_voters(const Server *s, const PgraftPicture *picture, PgraftVoter *voters)
+list_voters(Server *s, const PgraftPicture *picture, PgraftVoter *voters)
 {
 	EACH_SERVER(other)
 	{
 		PgraftVoter *voter = &voters[other->id - 1];
 
+		if (talk(s, other) && other->process.report.term == s->term)
+			s->process.reports[other->id] = other->process.report;
 		voter->node_id = other->id;
-		voter->reachable = talk(s, other) && other->term == s->term;
+		voter->reachable = reaches(other, s, PGRAFT_PORT_RAFT);
 		voter->cut_off = pgraft_is_cut_off(picture, other->id, s->id);
-		voter->report = voter->reachable ? other->process.report : (PgraftReport){0};
+		voter->report = s->process.reports[other->id];
 	}
 }
 
@@ -372,6 +374,7 @@ begin(const Pattern *pattern, int32_t first_primary, uint64_t seed)
 	EACH_SERVER(s)
 	{
 		primary->process.flushed[s->id] = 1000;
+		primary->process.reports[s->id] = s->process.report;
 	}
 	primary->process.confirmed = 1000;
 }

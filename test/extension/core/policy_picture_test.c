@@ -55,6 +55,13 @@ TEST(R28_a_primary_gives_up_for_a_majority_of_which_it_reaches_only_one)
 	CHECK_DECISION(view, PGRAFT_SERVE, 1, 1);
 }
 
+TEST(R28_a_standby_that_is_heard_but_cannot_be_sent_to_is_no_candidate)
+{
+	all_connected();
+	cut(1, 2, PGRAFT_PORT_RAFT);
+	CHECK_DECISION(unconfirmed(1, 1, 10000, true), PGRAFT_GIVE_UP, 3, 1);
+}
+
 TEST(R28_a_standby_without_a_row_is_not_apart)
 {
 	all_connected();

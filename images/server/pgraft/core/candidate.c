@@ -52,12 +52,16 @@ pgraft_may_be_promoted(const PgraftView *view, const PgraftVoter *candidate)
 	return count > view->n_voters / 2;
 }
 
-/* A hung server would only give leadership up again. */
+/*
+ * A hung server would only give leadership up again.  One that this server cannot send to may still be
+ * heard, but a transfer never arrives.
+ */
 static bool
 can_lead(const PgraftView *view, const PgraftVoter *voter)
 {
 	return voter->node_id != view->self && voter->reachable && has_reported(view, voter) &&
-		   !view->picture->rows[voter->node_id].hung;
+		   !view->picture->rows[voter->node_id].hung &&
+		   pgraft_reach_talks(view->picture, view->self, voter->node_id) != PGRAFT_REACH_NO;
 }
 
 bool

@@ -100,6 +100,9 @@ best_candidate(const PgraftTick *tick)
 		others += voter->node_id != pgraft_node_id && voter->reachable;
 		if (voter->node_id == pgraft_node_id || !voter->reachable || voter->report.low_on_disk || lag < 0)
 			continue;
+		if (tick->raft.picture.rows[voter->node_id].hung ||
+			pgraft_reach_talks(&tick->raft.picture, pgraft_node_id, voter->node_id) == PGRAFT_REACH_NO)
+			continue;
 		if (best == 0 || lag < least)
 		{
 			best = voter->node_id;
