@@ -49,7 +49,7 @@ pgraft_hang_candidate(const PgraftRaftStatus *raft, const PgraftState *state)
 			voters[view.n_voters++] = (PgraftVoter){
 				.node_id = peer->node_id,
 				.reachable = peer->reachable,
-				.cut_off = pgraft_reach_follows(&raft->picture, peer->node_id, pgraft_node_id) == PGRAFT_REACH_NO,
+				.cut_off = pgraft_is_cut_off(&raft->picture, peer->node_id, pgraft_node_id),
 				.report = peer->report,
 			};
 	}
