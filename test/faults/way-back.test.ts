@@ -172,8 +172,9 @@ describe('after a failover', () => {
       first,
       // the checkpoint after the promotion takes minutes for these pages, and writes them first
       "CREATE TABLE ballast AS SELECT repeat('x', 1000) FROM generate_series(1, 10000)",
-      'CREATE TABLE account WITH (autovacuum_enabled = off) AS SELECT generate_series(1, 1000) AS id',
-      "BEGIN; DELETE FROM account WHERE id <= 500; PREPARE TRANSACTION 'half'",
+      // a reader would prune a full page, and log that
+      'CREATE TABLE account WITH (autovacuum_enabled = off) AS SELECT generate_series(1, 100) AS id',
+      "BEGIN; DELETE FROM account WHERE id <= 50; PREPARE TRANSACTION 'half'",
     );
     await shareCheckpoint(first);
     await first.query('SELECT pgraft_transfer_leadership($1)', [promoted.id], undefined, 30_000);
@@ -181,12 +182,12 @@ describe('after a failover', () => {
     const senders = await asSuperuser(promoted, "SELECT string_agg(pid::text, ' ') FROM pg_stat_replication");
     const count = 'SELECT count(*) FROM account';
     const alone = [`\\! kill -STOP ${senders}`, 'SET synchronous_commit = local', "COMMIT PREPARED 'half'"];
-    expect(await asSuperuser(promoted, ...alone, count, 'CHECKPOINT')).toBe('500');
+    expect(await asSuperuser(promoted, ...alone, count, 'CHECKPOINT')).toBe('50');
     await kill(promoted).inject();
     await asSuperuser(await cluster.primary(), "ROLLBACK PREPARED 'half'", 'CHECKPOINT');
     await start(promoted);
     await whole(cluster, 60_000);
-    expect(await asSuperuser(promoted, count)).toBe('1000');
+    expect(await asSuperuser(promoted, count)).toBe('100');
   });
 
   it('a standby writes the new timeline to the segments that it had ready', async () => {
