@@ -12,8 +12,8 @@ const login: Login = { user: 'postgres', password: '', database: 'postgres' };
 const inApplication: Login = { ...superuser, database: 'app' };
 const patience = { connect: 5_000, statement: 20_000 };
 const startDeadline = 60_000;
-/** Milliseconds between two rows. */
-const pace = 50;
+/** Milliseconds between two rows. The subscription commits one after the other, which a busy machine makes slow. */
+const pace = 100;
 
 const settings = `
 listen_addresses = '*'
@@ -41,6 +41,8 @@ interface Found {
 
 export class Publisher {
   #rows = 0;
+  /** While the subscription catches up. One that is slower than the writes would otherwise lag more after each round. */
+  #isResting = false;
   #writes: SessionLoop | undefined;
 
   private constructor(
@@ -77,12 +79,13 @@ export class Publisher {
       ).query<Found & Record<string, unknown>>(found, [newest], inApplication);
       return row;
     };
+    this.#isResting = true;
     const seen = await eventually(
       'the newest row of the subscription',
       look,
       (row) => row?.newest === newest,
       deadline,
-    );
+    ).finally(() => (this.#isResting = false));
     if (seen === undefined) throw new UserError('the subscription shows no rows');
     return [
       ...(seen.ids === newest ? [] : [`the subscription lacks ${newest - seen.ids} of ${newest} rows`]),
@@ -124,6 +127,7 @@ export class Publisher {
     this.#writes = new SessionLoop({
       open,
       work: async ({ client }) => {
+        if (this.#isResting) return;
         await client.query('INSERT INTO published VALUES ($1)', [this.#rows + 1]);
         this.#rows += 1;
       },
