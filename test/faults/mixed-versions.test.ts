@@ -52,7 +52,7 @@ async function upgrade(server: FaultServer): Promise<void> {
   const place = { prefix: cluster.network.replace(/-network$/, ''), network: cluster.network, image: current };
   await stop(server).inject();
   server.node.removeContainer();
-  FaultServer.declare(place, server.id, server.port, false).node.create();
+  FaultServer.declare(place, server.id, server.port, {}).node.create();
   await whole(cluster, deadline);
 }
 
