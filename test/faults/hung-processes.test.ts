@@ -6,6 +6,7 @@ import { WriteLoad } from '../support/write-load.js';
 import { application, FaultCluster, superuser, type FaultServer } from './fault-cluster.js';
 import { during } from './fault.js';
 import { saveLogsOfFailed } from './saved-logs.js';
+import { setOn } from './standby/own-cluster.js';
 import { Store } from './store.js';
 import { kill } from './verbs/containers.js';
 import { processesOf, stopListed } from './verbs/process-list.js';
@@ -101,19 +102,17 @@ describe('another server takes over when', () => {
     expect(await takenOverFrom(primary)).toContain('its postmaster hangs');
   });
 
-  it('nothing reads the log, and it is full', async () => {
+  it('every statement is logged, and nothing reads the log', async () => {
     const primary = await cluster.primary();
     const session = await sessionOn(primary);
-    // commits that go on show that the server is of use
-    load.rest();
-    try {
-      await during(stopListed(primary, 'tee'), async () => {
-        void session.query("DO $$ BEGIN LOOP RAISE LOG '%', repeat('x', 1000); END LOOP; END $$").catch(String);
-        expect(await takenOverFrom(primary)).toContain('its log hangs');
-      });
-    } finally {
-      load.resume();
-    }
+    await setOn(primary, 'log_statement', 'all');
+    await during(stopListed(primary, 'tee'), async () => {
+      // more than the pipe holds
+      void session.query(`SELECT '${'x'.repeat(1 << 18)}'`).catch(String);
+      expect(await takenOverFrom(primary)).toContain('its log hangs');
+    });
+    await whole(cluster, deadline, 500);
+    await setOn(primary, 'log_statement', 'none');
   });
 
   it('a session is stopped while it holds a lock of the WAL', async () => {
@@ -143,7 +142,7 @@ describe('leadership stays', () => {
     const primary = await cluster.primary();
     const [observer, sleeper] = [await sessionOn(primary), await sessionOn(primary)];
     const before = await statusIn(observer);
-    const slept = sleeper.query('BEGIN; LOCK note; SELECT pg_sleep(20); COMMIT');
+    const slept = sleeper.query('SELECT pg_current_xact_id(), pg_sleep(20)');
     const more: pg.Client[] = [];
     const fill = async () => sessionOn(primary).then((session) => String(more.push(session)), String);
     await eventually('no connection to be left', fill, (answer) => answer.includes('too many clients'), deadline, 1);
