@@ -91,7 +91,7 @@ export function planRecovery(survey: Survey, given: Surveyed | undefined): Recov
   if (given === undefined || ![...newest, ...next].includes(given)) {
     return stop(choice(given, { newest, stuck, next, servers }));
   }
-  const others = servers.filter((server) => server !== given && server.found !== undefined);
+  const others = servers.filter((server) => server !== given && server.found !== undefined && !isSuperseded(server));
   const term = Math.max(0, ...servers.map(({ found }) => found?.position.raftTerm ?? 0));
   return { kind: 'recover', chosen: given, others, stuck, term };
 }
@@ -129,8 +129,11 @@ function planAdding(survey: Survey, { id, writable }: Leader, given: Surveyed | 
   );
 }
 
-const isWaiting = ({ found }: Surveyed) =>
-  found !== undefined && hasLostState(found.state) && found.state.superseded === undefined;
+const isWaiting = (server: Surveyed) =>
+  server.found !== undefined && hasLostState(server.found.state) && !isSuperseded(server);
+
+/** An earlier recovery replaced its group. Only an operator gives up its data (R38). */
+const isSuperseded = ({ found }: Pick<Surveyed, 'found'>) => found?.state.superseded === 'yes';
 
 /** The error, with its fix, when a server that we could not inspect may have the newest data. */
 function obstacleOf({ servers, machines = [], followed }: Survey): string | undefined {
@@ -207,7 +210,8 @@ function describe({ status, found }: Surveyed): string {
   if (found === undefined) return status === 'running' ? 'does not say how far its data goes' : status;
   const { state, position } = found;
   if (position.data === 'none') return 'no data';
-  const raft = hasLostState(state) ? 'Raft state lost' : 'Raft state intact';
+  const ofState = hasLostState(state) ? 'Raft state lost' : 'Raft state intact';
+  const raft = isSuperseded({ found }) ? 'left behind by an earlier recovery' : ofState;
   if (position.data === 'doubtful') return `data that must not be started, ${raft}`;
   const words = `data up to ${position.lsn} after the promotion of term ${position.term}`;
   if (position.data === 'whole') return `${words}, ${raft}`;
@@ -227,10 +231,12 @@ function isIntact({ state, position }: NonNullable<Surveyed['found']>): boolean 
 
 /**
  * The servers with the newest data, by the term of the last promotion and then by LSN (R1). An incomplete standby may
- * lack acknowledged WAL or never reach consistency alone, so it counts only if no server has complete data.
+ * lack acknowledged WAL or never reach consistency alone, so it counts only if no server has complete data. The terms
+ * of a superseded server are those of another group, so it counts only if no other server has data.
  */
 function newestOf(servers: readonly Surveyed[]): Surveyed[] {
-  const known = servers.filter(({ found }) => found !== undefined && found.position.lsn !== '');
+  const withData = servers.filter(({ found }) => found !== undefined && found.position.lsn !== '');
+  const known = withData.every(isSuperseded) ? withData : withData.filter((server) => !isSuperseded(server));
   const whole = known.filter(({ found }) => found?.position.data === 'whole');
   const usable = whole.length > 0 ? whole : known.filter(isIncomplete);
   return usable.filter((one) => usable.every((other) => compare(one, other) >= 0));

@@ -47,6 +47,14 @@ describe('planRecovery', () => {
     expect(plan([server(1, lost, { raftTerm: 4 })], 1)).toMatchObject({ kind: 'recover', others: [], term: 4 });
   });
 
+  it('R38: neither prefers nor replaces the data that an earlier recovery left behind, unless no other is left', () => {
+    const superseded = server(1, { ...lost, superseded: 'yes' }, { term: 9 });
+    const servers = [superseded, server(2, lost, { term: 5 })];
+    expect(plan(servers, 2)).toMatchObject({ kind: 'recover', others: [] });
+    expect(plan(servers, 1).kind).toBe('stop');
+    expect(plan([superseded], 1).kind).toBe('recover');
+  });
+
   it('recovers from the survivor of three, in a term above all that any server knows', () => {
     const servers = [
       server(1, member, { raftTerm: 5 }),
