@@ -5,7 +5,7 @@
  * page and overwrites it on every standby. That would hide a standby's damage, or destroy the last good copy.
  */
 import type { Sql } from '../access/sql.js';
-import { filesOn, piecesAtOnce, piecesOf, type Piece } from './files.js';
+import { filesOn, piecesOf, type Piece } from './files.js';
 import type { Inspection, Subject } from './inspection.js';
 import { ownersOf, type Owner } from './owners.js';
 import { readStates } from './page-reading.js';
@@ -13,6 +13,8 @@ import { blamedOf, hintedOn, isSuspect, surplusOf, type PieceState, type Rounds,
 import type { Server } from './replay.js';
 
 const subject = { check: 'pages' } as const;
+/** Every row is looked at, so a statement of narrow rows is bound by the CPU, and must still end within its deadline. */
+const piecesAtOnce = 16;
 
 interface Suspect {
   readonly piece: Piece;
