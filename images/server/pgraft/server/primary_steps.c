@@ -36,6 +36,9 @@
 #define TRANSFER_RETRY_MS 500
 #define SLOTS_RETRY_MS	  1000
 
+/* A standby lists pg_wal to move its slots, and one that catches up ticks twenty times a second. */
+#define KEEP_WAL_MS 500
+
 /* How long one server's rejoin may delay another's, if writes are impossible without the second. */
 #define REJOIN_GRANT_MS 10000
 
@@ -100,7 +103,7 @@ pgraft_make_slots(PgraftTick *tick)
 }
 
 void
-pgraft_keep_wal_like_primary(const PgraftTick *tick)
+pgraft_keep_wal_like_primary(PgraftTick *tick)
 {
 	const PgraftHeartbeat *heartbeat = &tick->raft.heartbeat;
 	int32_t ids[PGRAFT_MAX_NODES];
@@ -110,8 +113,10 @@ pgraft_keep_wal_like_primary(const PgraftTick *tick)
 	/* Free the retained WAL: a primary whose disk is full of it needs a candidate with space. */
 	if (tick->role.low_on_disk)
 		from = GetRedoRecPtr();
-	if (!XLogRecPtrIsInvalid(from))
-		pgraft_slots_keep(ids, other_members(&tick->raft, ids), from);
+	if (XLogRecPtrIsInvalid(from) || pgraft_now_ms() - tick->kept_wal_ms < KEEP_WAL_MS)
+		return;
+	tick->kept_wal_ms = pgraft_now_ms();
+	pgraft_slots_keep(ids, other_members(&tick->raft, ids), from);
 }
 
 static PgraftPromotion *

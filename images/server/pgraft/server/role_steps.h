@@ -74,6 +74,7 @@ typedef struct PgraftTick
 	PgraftSwitchover switchover;
 	int64_t disk_switchover_ms;	   /* last switchover request for lack of disk space */
 	bool slow_retry;			   /* disk nearly full: a restarted stream would fail again */
+	int64_t kept_wal_ms;		   /* a standby last moved its members' slots */
 	int64_t slot_failed_ms;		   /* last failure to create a slot; 0: none */
 	uint64 kept_wal_term;		   /* promotion for which WAL was reserved for absent members */
 	PgraftAction due;			   /* the policy's action, ignoring any stall */
@@ -145,7 +146,7 @@ extern void pgraft_step_commit_record(PgraftTick *tick, uint64_t term);
 /* Creates the other members' replication slots ahead of need (safety.md R10). */
 extern void pgraft_make_slots(PgraftTick *tick);
 /* On a standby: retains the WAL that the primary retains for absent members. */
-extern void pgraft_keep_wal_like_primary(const PgraftTick *tick);
+extern void pgraft_keep_wal_like_primary(PgraftTick *tick);
 extern void pgraft_step_serve(PgraftTick *tick, uint64_t term);
 
 /* archive_backfill.c: on a new primary, queues the WAL of earlier timelines for archiving. */
