@@ -163,6 +163,15 @@ TEST(R36_it_stays_without_a_sound_server_while_failover_is_paused_and_before_the
 	CHECK_INT(pgraft_hang_decide(&view), PGRAFT_HANG_STAY);
 }
 
+TEST(R36_an_elected_standby_gives_up_also_while_failover_is_paused)
+{
+	PgraftHangView view = hung_primary();
+
+	state.failover_enabled = false;
+	view.promoting_term = 0;
+	CHECK_INT(pgraft_hang_decide(&view), PGRAFT_HANG_GIVE_UP);
+}
+
 TEST(R36_a_deposed_primary_stops_also_if_it_is_elected_again_and_a_standby_does_not)
 {
 	PgraftHangView view = hung_primary();

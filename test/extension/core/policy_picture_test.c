@@ -227,3 +227,27 @@ TEST(only_after_a_failed_promotion_and_with_all_rows_does_a_leader_wait_for_the_
 	picture.rows[3].known = false;
 	CHECK_DECISION(view, PGRAFT_COMMIT_INTENT, 1, 2);
 }
+
+TEST(R36_a_hung_primary_that_can_restart_gives_up_to_the_only_sound_standby)
+{
+	PgraftView view = unconfirmed(1, 1, 0, true);
+
+	all_connected();
+	picture.rows[1].hung = true;
+	picture.rows[2].voter_only = true;
+	CHECK_INT(pgraft_candidate_after_hang(&view, true), 3);
+	CHECK_INT(pgraft_candidate_after_hang(&view, false), 0);
+	picture.rows[3].hung = true;
+	CHECK_INT(pgraft_candidate_after_hang(&view, true), 0);
+}
+
+TEST(R36_while_failover_is_paused_a_hung_leader_gives_up_only_to_the_last_primary)
+{
+	PgraftView view = leader(3, 2);
+
+	all_connected();
+	state.failover_enabled = false;
+	CHECK_INT(pgraft_candidate_after_hang(&view, true), 1);
+	voters[0].reachable = false;
+	CHECK_INT(pgraft_candidate_after_hang(&view, true), 0);
+}

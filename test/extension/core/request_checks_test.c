@@ -144,6 +144,9 @@ TEST(leadership_goes_only_to_a_voter_that_is_there_streams_and_has_caught_up)
 	view.servers[1].reachable = false;
 	CHECK_INT(check_of(PGRAFT_REQUEST_TRANSFER, 2), PGRAFT_OUTCOME_STATE);
 	cluster_of(3);
+	view.servers[1].hung = true;
+	CHECK_INT(check_of(PGRAFT_REQUEST_TRANSFER, 2), PGRAFT_OUTCOME_STATE);
+	cluster_of(3);
 	view.servers[1].wants_rejoin = true;
 	CHECK_INT(check_of(PGRAFT_REQUEST_TRANSFER, 2), PGRAFT_OUTCOME_STATE);
 	cluster_of(3);

@@ -178,3 +178,23 @@ pgraft_candidate_to_take_over(const PgraftView *view)
 		return sound > view->n_voters / 2 ? next : 0;
 	return prospects.of[next] > PGRAFT_PROSPECT_UNKNOWN ? next : 0;
 }
+
+int32_t
+pgraft_candidate_after_hang(const PgraftView *view, bool can_restart)
+{
+	const PgraftPromotion *last = pgraft_state_last_record(view->state);
+	const bool paused = !view->state->failover_enabled;
+	const int32_t independent = paused ? 0 : pgraft_candidate_to_take_over(view);
+
+	if (independent != 0)
+		return independent;
+	for (int i = 0; i < view->n_voters; i++)
+	{
+		const PgraftVoter *voter = &view->voters[i];
+		const bool is_allowed = paused ? last != NULL && last->node_id == voter->node_id : can_restart;
+
+		if (is_allowed && can_lead(view, voter) && pgraft_seems_sound(view, voter))
+			return voter->node_id;
+	}
+	return 0;
+}

@@ -43,4 +43,10 @@ extern int32_t pgraft_candidate_after_stall(const PgraftView *view);
  */
 extern int32_t pgraft_candidate_to_take_over(const PgraftView *view);
 
+/*
+ * R36: like pgraft_candidate_to_take_over().  A hung leader that can restart reports afterwards, so then any sound
+ * standby will do.  While failover is paused, only the last primary will (R18).
+ */
+extern int32_t pgraft_candidate_after_hang(const PgraftView *view, bool can_restart);
+
 #endif

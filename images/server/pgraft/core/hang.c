@@ -106,8 +106,8 @@ pgraft_hang_decide(const PgraftHangView *view)
 	if (view->promoting_term != 0 && (!view->leader || view->current_term != view->promoting_term))
 		return PGRAFT_HANG_STOP;
 
-	/* The first promotion is the lowest voter's. */
-	if (view->leader && view->candidate != 0 && view->state->failover_enabled &&
+	/* The first promotion is the lowest voter's.  A standby that returns leadership in a pause makes no failover. */
+	if (view->leader && view->candidate != 0 && (view->state->failover_enabled || view->promoting_term == 0) &&
 		pgraft_state_last_record(view->state) != NULL)
 		return PGRAFT_HANG_GIVE_UP;
 

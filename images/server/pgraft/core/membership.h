@@ -30,6 +30,7 @@ typedef struct PgraftServer
 	uint64_t match_index; /* end of its Raft log, as far as this leader knows */
 	int64_t lag_bytes;	  /* WAL of the primary that it has not flushed yet; -1: it does not stream */
 	bool wants_rejoin;	  /* its data has to be rewound or cloned first */
+	bool hung;			  /* it says so itself (safety.md R36) */
 } PgraftServer;
 
 /* The leader's observations of a server, which need not be a member. */

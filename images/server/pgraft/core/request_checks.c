@@ -188,6 +188,9 @@ can_take_over(const PgraftMembershipView *view, const PgraftServer *server, Pgra
 	if (!server->reachable)
 		return request_refuse(outcome,
 							  pgraft_outcome(PGRAFT_OUTCOME_STATE, "", "node %" PRId32 " does not answer", id));
+	if (server->hung)
+		return request_refuse(outcome, pgraft_outcome(PGRAFT_OUTCOME_STATE, "Restart its container.",
+													  "a process of node %" PRId32 " hangs", id));
 	if (server->wants_rejoin)
 		return request_refuse(outcome, pgraft_outcome(PGRAFT_OUTCOME_STATE, "Wait until it streams again.",
 													  "the data of node %" PRId32 " is being rewound or cloned", id));

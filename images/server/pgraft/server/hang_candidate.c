@@ -29,7 +29,7 @@ pgraft_hang_note_streams(const PgraftRaftStatus *raft, const PgraftState *state)
 }
 
 int32_t
-pgraft_hang_candidate(const PgraftRaftStatus *raft, const PgraftState *state)
+pgraft_hang_candidate(const PgraftRaftStatus *raft, const PgraftState *state, PgraftPart part)
 {
 	PgraftVoter voters[PGRAFT_MAX_NODES];
 	PgraftView view = {
@@ -53,5 +53,7 @@ pgraft_hang_candidate(const PgraftRaftStatus *raft, const PgraftState *state)
 				.report = peer->report,
 			};
 	}
-	return pgraft_candidate_to_take_over(&view);
+
+	/* The entry point writes to the same log, so it would hang before the next start. */
+	return pgraft_candidate_after_hang(&view, part != PGRAFT_PART_LOG);
 }

@@ -93,7 +93,7 @@ view_of(PgraftPart part, const PgraftRaftStatus *raft, const PgraftState *state)
 		.current_term = raft->term,
 		.promoting_term = role.promoting_term,
 		.holds_commits = pgraft_commits_are_held(),
-		.candidate = raft->role == PGRAFT_RAFT_LEADER ? pgraft_hang_candidate(raft, state) : 0,
+		.candidate = raft->role == PGRAFT_RAFT_LEADER ? pgraft_hang_candidate(raft, state, part) : 0,
 		.state = state,
 	};
 }

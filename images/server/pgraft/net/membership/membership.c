@@ -12,6 +12,7 @@
 #include "net/membership/transfer.h"
 #include "net/peers/heartbeat.h"
 #include "net/peers/peers.h"
+#include "net/peers/picture.h"
 #include "net/peers/presence.h"
 #include "net/raft/group.h"
 #include "net/raft/leadership.h"
@@ -85,6 +86,7 @@ view_server(const struct raft_server *from, PgraftServer *server)
 	server->match_index = pgraft_raft_match_index(id);
 	server->lag_bytes = member_lag(id);
 	server->wants_rejoin = pgraft_heartbeat_report_of(id)->wants_rejoin;
+	server->hung = pgraft_picture_is_hung(id);
 }
 
 static void

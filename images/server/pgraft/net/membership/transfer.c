@@ -12,6 +12,7 @@
 #include "net/config.h"
 #include "net/membership/transitions.h"
 #include "net/peers/heartbeat.h"
+#include "net/peers/picture.h"
 #include "net/raft/log.h"
 #include "net/raft/raft_node.h"
 
@@ -175,7 +176,7 @@ furthest_voter(void)
 		int32_t id = (int32_t) configuration->servers[i].id;
 
 		if (configuration->servers[i].role == RAFT_VOTER && id != pgraft_config->self.node_id &&
-			pgraft_raft_heard_lately(id) && is_better_voter(id, best))
+			pgraft_raft_heard_lately(id) && !pgraft_picture_is_hung(id) && is_better_voter(id, best))
 			best = id;
 	}
 	return best;

@@ -132,3 +132,9 @@ pgraft_picture_init(uv_loop_t *loop)
 	uv_timer_init(loop, &timer);
 	uv_timer_start(&timer, round_due, INTERVAL_MS, INTERVAL_MS);
 }
+
+bool
+pgraft_picture_is_hung(int32_t node_id)
+{
+	return pgraft_peer_id_valid(node_id) && rows.reported.rows[node_id].hung;
+}

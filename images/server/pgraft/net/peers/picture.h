@@ -26,6 +26,9 @@ extern void pgraft_picture_receive(const PgraftRelayedRows *received);
 /* Sets the flag in this server's row. A change is sent at once. */
 extern void pgraft_picture_set_hung(bool hung);
 
+/* Does that server's row say so? */
+extern bool pgraft_picture_is_hung(int32_t node_id);
+
 extern void pgraft_picture_draw(PgraftPicture *picture);
 
 #endif
