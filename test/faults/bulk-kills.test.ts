@@ -12,6 +12,7 @@ it('a primary that is killed under bulk writes is followed at once, and comes ba
     rounds: roundsOf(seed, kills, 'single'),
     gigabytes: 0.05,
     manner,
+    checkpointed: true,
     signal: new AbortController().signal,
     tell: (line) => {
       console.info(line);

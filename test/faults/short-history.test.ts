@@ -11,6 +11,7 @@ import { saveLogsOfFailed } from './saved-logs.js';
 import { kill, restart, start } from './verbs/containers.js';
 import { partition } from './verbs/network.js';
 import { whole } from './verify.js';
+import { shareCheckpoint } from './write-alone.js';
 
 const kept = 10;
 const deadline = 60_000;
@@ -88,7 +89,7 @@ it('a server returns after a few promotions', async () => {
 
 it('a primary with WAL of its own is rewound', async () => {
   const old = await cluster.primary();
-  await old.query('CHECKPOINT');
+  await shareCheckpoint(old);
   const since = new Date();
   const cut = partition(cluster, old, 'to and from');
   await cut.inject();

@@ -9,6 +9,7 @@ import { WriteLoad } from '../../support/write-load.js';
 import { isAcknowledged, longestGap } from '../../support/write-record.js';
 import { application, FaultCluster } from '../fault-cluster.js';
 import { verify, whole } from '../verify.js';
+import { shareCheckpoint } from '../write-alone.js';
 import { describeKill } from './report.js';
 import type { Round } from './schedule.js';
 import { strikeAll } from './strikes.js';
@@ -20,6 +21,8 @@ export interface BulkKillsOptions {
   readonly gigabytes: number;
   /** How the bulk writer writes. @default - as fast as the primary takes it */
   readonly manner?: Pick<BulkLoadOptions, 'rows' | 'pause' | 'rate'>;
+  /** Each round's primary first finishes a checkpoint, without which it is cloned (safety.md R19). @default false */
+  readonly checkpointed?: boolean;
   readonly signal: AbortSignal;
   readonly tell: (line: string) => void;
 }
@@ -97,6 +100,7 @@ export async function killUnderBulkWrites(options: BulkKillsOptions): Promise<Bu
     for (const [index, round] of rounds.entries()) {
       if (isInterrupted()) break;
       stage ??= await open(options);
+      if (options.checkpointed === true) await shareCheckpoint(await stage.cluster.primary());
       const { failure, ...result } = await playRound(stage, round, signal);
       if (isInterrupted()) break;
       kills.push(result);
