@@ -1,13 +1,10 @@
 /** R37: servers that exchange rows of the picture, beside released ones that disconnect at such a message. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { failoverSafety } from '../../scripts/status/failover.js';
 import { problemsOf } from '../../scripts/status/health.js';
 import { eventually } from '../support/eventually.js';
-import { buildImageOf, ensureImage } from '../support/image.js';
-import { mustRun } from '../support/shell.js';
+import { ensureImage } from '../support/image.js';
+import { releasedImage } from '../support/released-image.js';
 import { FaultCluster, FaultServer } from './fault-cluster.js';
 import { pictureIsComplete, pictureOf } from './picture.js';
 import { saveLogsOfFailed } from './saved-logs.js';
@@ -23,22 +20,9 @@ let cluster: FaultCluster;
 let scripts: Scripts;
 let current: string;
 
-async function releasedImage(): Promise<string> {
-  const directory = mkdtempSync(join(tmpdir(), 'pgraft-released-'));
-  try {
-    const archive = join(directory, 'image.tar');
-    const cwd = join(import.meta.dirname, '../..');
-    await mustRun('git', ['archive', '--output', archive, released, 'images/server'], { cwd });
-    await mustRun('tar', ['--extract', '--file', archive, '--directory', directory]);
-    return buildImageOf(directory);
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
-}
-
 beforeAll(async () => {
   current = ensureImage();
-  cluster = await FaultCluster.form(3, { image: await releasedImage() });
+  cluster = await FaultCluster.form(3, { image: await releasedImage(released) });
   scripts = openScripts(cluster);
   await whole(cluster, deadline);
 }, 20 * 60_000);

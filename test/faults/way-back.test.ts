@@ -1,4 +1,3 @@
-import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../support/eventually.js';
 import { docker } from '../support/shell.js';
@@ -6,6 +5,7 @@ import { application, FaultCluster, type FaultServer } from './fault-cluster.js'
 import { saveLogsOfFailed } from './saved-logs.js';
 import { kill, start } from './verbs/containers.js';
 import { makeSegmentsReady } from './verbs/segments.js';
+import { leaveUnloggedFile } from './unlogged-file.js';
 import { whole } from './verify.js';
 import { asSuperuser, shareCheckpoint, writeAlone } from './write-alone.js';
 
@@ -83,36 +83,8 @@ describe('after a failover', () => {
   });
 
   it('R26: a table gets no rows from a file that a primary wrote with its first number, and without WAL', async () => {
-    const first = await cluster.primary();
-    await first.query(
-      'CREATE TABLE sorted (id int PRIMARY KEY, v int); INSERT INTO sorted SELECT g, g FROM generate_series(1, 5000) g',
-      [],
-      application,
-    );
-    await first.query('SELECT pgraft_transfer_leadership()');
-    await whole(cluster, 30_000);
-    const primary = await cluster.primary();
-    expect(primary).not.toBe(first);
-
-    // Without its WAL writer and background writer nothing flushes the WAL of an open transaction.
-    await primary.exec('pkill', '-STOP', '--full', '^postgres: .*(walwriter|background writer)');
-    const session = new pg.Client({ ...primary.endpoint, ...application }).on('error', () => undefined);
-    await session.connect();
-    try {
-      await session.query('BEGIN; CLUSTER sorted USING sorted_pkey');
-      await kill(primary).inject();
-    } finally {
-      await session.end();
-    }
-    const successor = await cluster.primary();
-    await start(primary);
-    await whole(cluster, 30_000);
-
-    await successor.query('CREATE TABLE single (id int, v int); INSERT INTO single VALUES (-1, -1)', [], application);
-    const rows = async () => primary.query('SELECT id FROM single LIMIT 2', [], application).catch(() => []);
-    expect(await eventually('the table on the former primary', rows, (seen) => seen.length > 0, 10_000)).toEqual([
-      { id: -1 },
-    ]);
+    const former = await leaveUnloggedFile(cluster);
+    expect(await former.query('SELECT id FROM single LIMIT 2', [], application)).toEqual([{ id: -1 }]);
   });
 
   it('the new primary has the WAL that a server needs which was away before', async () => {

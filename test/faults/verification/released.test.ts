@@ -1,0 +1,48 @@
+/** The damage comes from the faults themselves, on servers of the release that has them. */
+import { afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { releasedImage } from '../../support/released-image.js';
+import { readAbandonedCommit } from '../abandoned-commit.js';
+import { FaultCluster } from '../fault-cluster.js';
+import { leaveUnloggedFile } from '../unlogged-file.js';
+import { whole } from '../verify.js';
+import { openCheckout, runVerify } from './run-verify.js';
+
+const deadline = 120_000;
+
+describe('npm run verify, on servers of 7b03924, names', () => {
+  let image: string;
+  let cluster: FaultCluster;
+
+  const form = async (servers: number) => {
+    cluster = await FaultCluster.form(servers, { image, settings: 'autovacuum = off' });
+    await whole(cluster, deadline);
+  };
+  const expectFinding = async (server: string, relation: string) => {
+    await whole(cluster, deadline);
+    const scripts = openCheckout(cluster);
+    try {
+      const { status, findings } = await runVerify(scripts);
+      expect(findings).toContainEqual(expect.objectContaining({ server, relation }));
+      expect(status).toBe(1);
+    } finally {
+      scripts.close();
+    }
+  };
+
+  beforeAll(async () => {
+    image = await releasedImage('7b03924');
+  }, 20 * 60_000);
+  afterEach(() => {
+    cluster.remove();
+  });
+
+  it('a standby that was rewound after it had read an abandoned commit', async () => {
+    await form(5);
+    await expectFinding(await readAbandonedCommit(cluster.names), 'public.undeleted');
+  });
+
+  it("a former primary whose file has got the number of its successor's table", async () => {
+    await form(3);
+    await expectFinding((await leaveUnloggedFile(cluster)).container, 'public.single');
+  });
+});
