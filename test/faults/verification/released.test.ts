@@ -1,8 +1,9 @@
 /** The damage comes from the faults themselves, on servers of the release that has them. */
-import { afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { releasedImage } from '../../support/released-image.js';
 import { readAbandonedCommit } from '../abandoned-commit.js';
-import { FaultCluster } from '../fault-cluster.js';
+import { application, FaultCluster } from '../fault-cluster.js';
+import { saveLogsOfFailed } from '../saved-logs.js';
 import { leaveUnloggedFile } from '../unlogged-file.js';
 import { whole } from '../verify.js';
 import { openCheckout, runVerify } from './run-verify.js';
@@ -12,9 +13,12 @@ const deadline = 120_000;
 describe('npm run verify, on servers of 7b03924, names', () => {
   let image: string;
   let cluster: FaultCluster;
+  let formed: FaultCluster | undefined;
 
   const form = async (servers: number) => {
-    cluster = await FaultCluster.form(servers, { image, settings: 'autovacuum = off' });
+    // not after each test, which would come before the logs are saved
+    formed?.remove();
+    cluster = formed = await FaultCluster.form(servers, { image, settings: 'autovacuum = off' });
     await whole(cluster, deadline);
   };
   const expectFinding = async (server: string, relation: string) => {
@@ -32,7 +36,8 @@ describe('npm run verify, on servers of 7b03924, names', () => {
   beforeAll(async () => {
     image = await releasedImage('7b03924');
   }, 20 * 60_000);
-  afterEach(() => {
+  saveLogsOfFailed('released', () => cluster);
+  afterAll(() => {
     cluster.remove();
   });
 
@@ -43,6 +48,8 @@ describe('npm run verify, on servers of 7b03924, names', () => {
 
   it("a former primary whose file has got the number of its successor's table", async () => {
     await form(3);
-    await expectFinding((await leaveUnloggedFile(cluster)).container, 'public.single');
+    const former = await leaveUnloggedFile(cluster);
+    expect(await former.query('SELECT id FROM single LIMIT 2', [], application)).toHaveLength(2);
+    await expectFinding(former.container, 'public.single');
   });
 });
