@@ -1,4 +1,4 @@
-# Connections to a Raft port with bytes that are random, or nearly a greeting.
+# Connections to a Raft port with bytes that are random, nearly a greeting, or nearly a TLS handshake.
 #
 #   perl flood.pl <host> <port> <connections> <seed>
 #
@@ -24,6 +24,13 @@ sub changed {
     return $greeting;
 }
 
+# A whole TLS record with a ClientHello of random bytes. The worker sets OpenSSL up at the first one, which costs memory once. So
+# every flood has many, also the one that warms the worker up.
+sub client_hello {
+    my $body = bytes(1 + int rand 500);
+    return pack 'C n n/a*', 22, 0x0301, pack('C x n/a*', 1, $body);
+}
+
 my @manners = (
     sub { '' },
     sub { bytes(1 + int rand 2000) },
@@ -32,6 +39,7 @@ my @manners = (
     sub { greeting() . bytes(int rand 2000) },
     sub { "GET / HTTP/1.1\r\nHost: $host\r\n\r\n" },
     sub { pack('NN', 8, 80877103) },    # PostgreSQL's request for TLS
+    sub { client_hello() },
 );
 my ($made, $failed, @open) = (0, 0);
 while ($made < $connections) {

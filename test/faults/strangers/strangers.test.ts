@@ -12,7 +12,7 @@ import { verify, whole } from '../verify.js';
 
 const connections = byDepth({ small: 3_000, full: 100_000 });
 const deadline = 60_000;
-/** Before memory is looked at: buffers and pools have their size then. */
+/** Before memory is looked at: buffers and pools have their size then, and OpenSSL is set up. */
 const warm = 1_000;
 const script = fileURLToPath(new URL('flood.pl', import.meta.url));
 /** Kilobytes that the worker may grow by, whatever the number of connections. */
