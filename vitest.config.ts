@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { configDefaults, defineConfig, type Plugin } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { seed } from './test/support/seed.js';
+import { SlowestFiles } from './test/tiers/slowest-files.js';
 import { Tally } from './test/tiers/tally.js';
 import { inside, matching } from './test/tiers/tiers.js';
 
@@ -76,7 +77,7 @@ export default defineConfig({
   test: {
     // a commit during the run changes nothing
     env: { PGRAFT_TEST_SEED: String(seed) },
-    reporters: ['default', new Tally()],
+    reporters: ['default', new SlowestFiles(), new Tally()],
     sequence: { sequencer: LongestFirst },
     projects: [
       { test: { ...level('unit'), ...functions } },
