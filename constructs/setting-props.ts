@@ -24,14 +24,15 @@ export interface PgraftSettings {
    */
   readonly postgresPort?: number | undefined;
   /**
-   * Raft port of node 1, in the container and on the host; further nodes use the following ports. Cannot be changed in
-   * a running cluster.
+   * Raft port of node 1, in the container and on the host; further nodes use the following ports, or with `hosts` the
+   * same. Cannot be changed in a running cluster.
    * @default 7001
    */
   readonly raftPort?: number | undefined;
   /**
-   * Host port of node 1's health checks, metrics and status page; further nodes use the following ports. Without it
-   * they are reached on the cluster's network only, at port 8008.
+   * Host port of node 1's health checks, metrics and status page; further nodes use the following ports, or with
+   * `hosts` the same. Without it they are at port 8008: on the cluster's network only, or with `hosts` on each
+   * machine's address.
    * @default - none
    */
   readonly healthPort?: number | undefined;

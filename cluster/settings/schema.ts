@@ -92,14 +92,14 @@ const entries = {
     schema: port.default(defaultPorts.raft),
     form: asNumber,
     description:
-      'Raft port of node 1, in the container and on the host; further nodes use the following ports. Cannot be changed in a running cluster',
+      'Raft port of node 1, in the container and on the host; further nodes use the following ports, or with `hosts` the same. Cannot be changed in a running cluster',
     review: inPort('raft', 'external'),
   },
   healthPort: {
     variable: 'PGRAFT_HEALTH_PORT',
     schema: port.optional(),
     form: asNumber,
-    description: `Host port of node 1's health checks, metrics and status page; further nodes use the following ports. Without it they are reached on the cluster's network only, at port ${portsInside.health}`,
+    description: `Host port of node 1's health checks, metrics and status page; further nodes use the following ports, or with \`hosts\` the same. Without it they are at port ${portsInside.health}: on the cluster's network only, or with \`hosts\` on each machine's address`,
     see: 'health.md',
     review: inPort('health', 'external', 'unset'),
   },
