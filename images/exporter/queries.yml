@@ -28,7 +28,7 @@ pgraft_backup:
         description: 1 if the last attempt at a backup failed.
     - damaged:
         usage: GAUGE
-        description: 1 if the archive is missing, or a hole, a damaged file or a failed rehearsal has no sound backup after it.
+        description: 1 if the archive is missing, or a hole, a damaged file or a failed rehearsal has no intact backup after it.
     - verified_timestamp_seconds:
         usage: GAUGE
         description: When the last complete verification of the archive began, in Unix time; 0 when there is none.

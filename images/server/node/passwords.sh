@@ -20,7 +20,7 @@ store_passwords() {
   local files key password name output
   files="$(pgbackrest repo-ls 2>&1 </dev/null)" || fail "the passwords were not stored: $(store_problem "$files")"
   # otherwise they would go to the mount point of a disk that is missing
-  grep -qx archive <<<"$files" || fail "the passwords were not stored: the store does not have the archive"
+  grep -qx archive <<<"$files" || fail "the passwords were not stored: the backup store does not have the archive"
   key="$(store_option "$store_dir" cipher-pass)"
   for password in "$@" "$(read_line "${secret_files[application_password]}")" "$(read_line "${secret_files[superuser_password]}")"; do
     name="password-$(printf '%s\n' "$key" "$password" | sha512sum | cut -c 1-32)"
@@ -55,7 +55,7 @@ command_list_store() {
   local path names
   open_given_store
   path="$(store_option "$restore_dir/store" path)"
-  names="$(given_store_command --repo1-path="$(dirname "$path")" repo-ls 2>&1)" || fail "the store cannot be listed: $(store_problem "$names")"
+  names="$(given_store_command --repo1-path="$(dirname "$path")" repo-ls 2>&1)" || fail "the backup store cannot be listed: $(store_problem "$names")"
   printf '%s\n' "$names"
 }
 

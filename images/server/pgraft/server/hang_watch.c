@@ -50,7 +50,7 @@ publish(PgraftPart part)
 	if (part == PGRAFT_PART_NONE)
 		ereport(LOG, errmsg("pgraft: this server makes progress again"));
 	else
-		ereport(LOG, errmsg("pgraft: this server is not sound: %s", pgraft_hang_cause(part)),
+		ereport(LOG, errmsg("pgraft: this server makes no progress: %s", pgraft_hang_cause(part)),
 				errhint("Restart its container if that lasts."));
 }
 
