@@ -208,7 +208,7 @@ backup_problem() {
 # first checkpoint after a promotion has ended. That one is spread over minutes.
 checkpoint_after_promotion() {
   local behind="SELECT timeline_id <> ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int FROM pg_control_checkpoint()"
-  if [[ "$(local_query "$behind")" == t ]]; then
+  if [[ "$(local_query "$behind")" != f ]]; then # also without an answer: a needless checkpoint only takes time
     local_query 'SET statement_timeout = 0; CHECKPOINT' >/dev/null || fail "the backup failed: no checkpoint could be made; see the log"
   fi
 }

@@ -46,12 +46,7 @@ command_restore() {
 
 # command_list_archive: like command_backups, but for the store on standard input, so it needs no cluster.
 command_list_archive() {
-  local store certificate
-  local -a others
-  read_store
-  expect_known
-  make_private_directory "$restore_dir/store"
-  write_store "$restore_dir/store/store.conf" "$restore_dir/certificate"
+  open_given_store
   expect_store "$restore_dir/store"
   archive_info --config-include-path="$restore_dir/store"
 }

@@ -193,3 +193,15 @@ describe('reading an archive', () => {
     });
   });
 });
+
+describe('the checkpoint before a backup', () => {
+  it.each([
+    ['is made after a promotion', 'echo t', true],
+    ['is made when the server does not say whether it is needed', 'return 1', true],
+    ['is not made on the timeline of the last one', 'echo f', false],
+  ])('%s', (_, answer, isMade) => {
+    const server = `local_query() { if [[ "$1" == *CHECKPOINT ]]; then touch "$PGRAFT_ROOT/made"; else ${answer}; fi; }`;
+    succeeds(node.call(`${server}; checkpoint_after_promotion`));
+    expect(node.has('made')).toBe(isMade);
+  });
+});
