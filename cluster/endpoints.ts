@@ -94,10 +94,10 @@ export function withOptions(url: string, options: string): string {
 export function serversUrl(
   user: string,
   endpoints: readonly Endpoint[],
-  session: TargetSession,
-  database = 'app',
+  session: TargetSession | 'primary',
+  { database = 'app', timesOut = true } = {},
 ): string {
-  const query = `target_session_attrs=${session}&connect_timeout=${connectTimeoutSeconds}`;
+  const query = `target_session_attrs=${session}${timesOut ? `&connect_timeout=${connectTimeoutSeconds}` : ''}`;
   return `postgresql://${user}@${endpoints.map(addressOf).join(',')}/${database}?${query}`;
 }
 

@@ -58,7 +58,8 @@ export const command = openCommand('url')
   .addHelpText('after', '\nWhat each driver does at a failover: docs/guide/clients.md');
 
 export async function run(): Promise<number> {
-  const { readOnly, driver, pooled, wantsSession } = options();
+  const wanted = readOptions();
+  const { readOnly, driver, pooled, wantsSession, role, database } = wanted;
   if (wantsSession && pooled) command.error('error: --session and --pooler are two addresses; choose one of them');
   if (wantsSession && readOnly)
     command.error(
@@ -73,15 +74,14 @@ export async function run(): Promise<number> {
       throw new UserError(`there is no cluster ${prefix}; ${commandName('start')} makes one`);
     if (secrets === undefined)
       throw new UserError(`cluster ${prefix} has no secrets yet; ${commandName('start')} finishes it`);
-    const address = chooseAddress(poolers);
+    const address = chooseAddress(poolers, wanted);
     const endpoints =
       address === 'servers'
-        ? await serverEndpoints(objects, live)
-        : [poolerEndpoint(address, poolerAmong(poolers), prefix)];
+        ? await serverEndpoints(objects, live, wanted)
+        : [poolerEndpoint(address, poolerAmong(poolers, wanted), prefix, wanted)];
     const session = readOnly ? 'prefer-standby' : 'read-write';
     const published = containers.flatMap(({ postgres }) => postgres ?? []);
-    const authority = await authorityForClient(containers, live);
-    const { role = 'app', database } = command.opts<Options>();
+    const authority = await authorityForClient(containers, live, wanted);
     const login = role === 'app' && (database ?? 'app') === 'app' ? undefined : await roleLogin(role, database, live);
     const password =
       role === 'app' ? await applicationPassword(secrets, published, live, authority !== undefined) : login?.password;
@@ -106,8 +106,11 @@ async function roleLogin(role: string, wanted: string | undefined, live: Live) {
 }
 
 /** The path by which the client finds the CA; undefined without TLS. Writes this machine's copy if it is missing. */
-async function authorityForClient(containers: readonly Container[], { prefix, docker }: Live) {
-  const { inside, driver, ca } = options();
+async function authorityForClient(
+  containers: readonly Container[],
+  { prefix, docker }: Live,
+  { inside, driver, ca }: Wanted,
+) {
   const servers = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
   const endpoints = containers.flatMap(({ postgres }) => postgres ?? []);
   const asks = await mayHaveTls(prefix, docker, endpoints);
@@ -125,20 +128,23 @@ async function authorityForClient(containers: readonly Container[], { prefix, do
   return path;
 }
 
-function options() {
+type Wanted = ReturnType<typeof readOptions>;
+
+function readOptions() {
   const {
     readOnly = false,
     driver = 'libpq',
     container = false,
     pooler = false,
     session = false,
+    role = 'app',
+    database,
     ca,
   } = command.opts<Options>();
-  return { readOnly, driver, inside: container, pooled: pooler, wantsSession: session, ca };
+  return { readOnly, driver, inside: container, pooled: pooler, wantsSession: session, role, database, ca };
 }
 
-function chooseAddress(poolers: readonly Pooler[]): Address {
-  const { readOnly, driver, pooled, wantsSession } = options();
+function chooseAddress(poolers: readonly Pooler[], { readOnly, driver, pooled, wantsSession }: Wanted): Address {
   if (pooled) return 'pool';
   if (wantsSession) return 'session';
   // a single server would be the wrong one after the next change of the primary
@@ -147,19 +153,22 @@ function chooseAddress(poolers: readonly Pooler[]): Address {
 }
 
 /** With `hosts`, a machine that is down now is listed too, and one that is leaving is not. */
-async function serverEndpoints({ containers, machines }: ClusterObjects, live: Live): Promise<Endpoint[]> {
-  const { driver, inside } = options();
+async function serverEndpoints(
+  { containers, machines }: ClusterObjects,
+  live: Live,
+  wanted: Wanted,
+): Promise<Endpoint[]> {
+  const { driver, inside } = wanted;
   const port = containers[0]?.postgres?.port;
   if (machines !== undefined && port !== undefined && takesSeveralHosts(driver))
     return machines.filter(isActive).map(({ address: host }) => ({ host, port }));
-  const servers = takesSeveralHosts(driver) ? containers : [await serverNow(containers, live)];
+  const servers = takesSeveralHosts(driver) ? containers : [await serverNow(containers, live, wanted)];
   return servers.flatMap(({ container, postgres }) =>
     inside && machines === undefined ? insideEndpoint('postgres', container) : (postgres ?? []),
   );
 }
 
-function poolerAmong(poolers: readonly Pooler[]): Pooler {
-  const { readOnly } = options();
+function poolerAmong(poolers: readonly Pooler[], { readOnly }: Wanted): Pooler {
   const pooler = poolers.find(({ leads }) => leads === (readOnly ? 'standby' : 'primary'));
   if (pooler === undefined)
     throw new UserError(
@@ -169,14 +178,14 @@ function poolerAmong(poolers: readonly Pooler[]): Pooler {
 }
 
 /** With `hosts`, the same address leads to the pooler of whichever machine the client runs on. */
-function poolerEndpoint(service: 'session' | 'pool', pooler: Pooler, prefix: string): Endpoint {
+function poolerEndpoint(service: 'session' | 'pool', pooler: Pooler, prefix: string, { inside }: Wanted): Endpoint {
   const { container, leads, machine } = pooler;
   const published = service === 'session' ? pooler.session : pooler.postgres;
   if (published === undefined) {
     const lack = service === 'session' ? 'is of a version without the session address' : 'publishes no port';
     throw new UserError(`${container} ${lack}; ${commandName('start')} replaces it`);
   }
-  if (options().inside) return insideEndpoint(service, `${prefix}-${leads === 'primary' ? 'rw' : 'ro'}`);
+  if (inside) return insideEndpoint(service, `${prefix}-${leads === 'primary' ? 'rw' : 'ro'}`);
   if (machine !== undefined)
     console.error("this URL is for clients on the cluster's machines: each reaches its own machine's pooler by it");
   return published;
@@ -199,20 +208,18 @@ function driverName(text: string): Driver {
 }
 
 /** The server that currently has the wanted role, for a driver that takes only one host. */
-async function serverNow(containers: readonly Container[], live: Live): Promise<Container> {
-  const { readOnly } = options();
+async function serverNow(containers: readonly Container[], live: Live, wanted: Wanted): Promise<Container> {
   const view = await readExistingCluster(live, { askEntryPoint: false });
   const primary = primaryOf(view)?.id;
   const standby = view.nodes.find(({ id, postgres }) => id !== primary && postgres.accepting)?.id;
-  const wanted = readOnly ? (standby ?? primary) : primary;
-  const server = containers.find(({ node }) => node === wanted);
+  const id = wanted.readOnly ? (standby ?? primary) : primary;
+  const server = containers.find(({ node }) => node === id);
   if (server === undefined) throw new UserError(`no server accepts writes now; ${commandName('status')} tells why`);
-  if (containers.length > 1) console.error(noFailover(server));
+  if (containers.length > 1) console.error(noFailover(server, wanted));
   return server;
 }
 
-function noFailover({ container }: Container): string {
-  const { readOnly, driver } = options();
+function noFailover({ container }: Container, { readOnly, driver }: Wanted): string {
   const follows = commandName('url', `--driver ${driver}`, readOnly ? '--pooler --read-only' : '--session');
   return (
     `${driver} takes only one host: this URL stays with ${container} after a failover or switchover. ` +

@@ -29,6 +29,12 @@ export interface Target {
   readonly authority?: string | undefined;
 }
 
+/** Where a driver differs from libpq. */
+interface Dialect {
+  readonly forWrites?: 'read-write' | 'primary';
+  readonly timesOut?: boolean;
+}
+
 /** encodeURIComponent() leaves characters that end a word in a shell. */
 const escaped = (name: string) =>
   encodeURIComponent(name).replaceAll(/[!'()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`);
@@ -40,7 +46,10 @@ const userInfo = ({ role = 'app', password }: Target) =>
 const pathOf = ({ database = 'app' }: Target) =>
   escaped(database).replaceAll(/%(2[46BCF]|3[ABD]|40)/g, decodeURIComponent);
 
-const libpqUrl = (target: Target) => serversUrl(userInfo(target), target.endpoints, target.session, pathOf(target));
+function libpqUrl(target: Target, { forWrites = 'read-write', timesOut = true }: Dialect = {}): string {
+  const session = target.session === 'read-write' ? forWrites : target.session;
+  return serversUrl(userInfo(target), target.endpoints, session, { database: pathOf(target), timesOut });
+}
 
 const connectTimeout = `connect_timeout=${connectTimeoutSeconds}`;
 
@@ -103,11 +112,11 @@ const forms = {
   psycopg: { servers: libpqUrl },
   pgx: { servers: libpqUrl },
   // asyncpg mistakes connect_timeout for a server setting.
-  asyncpg: { servers: (target) => libpqUrl(target).replace(/&connect_timeout=\d+/, '') },
+  asyncpg: { servers: (target) => libpqUrl(target, { timesOut: false }) },
   'lib/pq': { servers: (target) => `${hostsInQuery(target)}&${connectTimeout}`, withoutTls: sslMode },
   postgres: {
     // For read-write, this driver checks a setting that standbys do not have.
-    servers: (target) => libpqUrl(target).replace('=read-write', '=primary'),
+    servers: (target) => libpqUrl(target, { forWrites: 'primary' }),
     // It would send sslrootcert to the server as a setting.
     verifying: (url) => withOptions(url, 'sslmode=verify-full'),
     authorityVariable: 'NODE_EXTRA_CA_CERTS',
