@@ -159,8 +159,9 @@ function healthWarnings({ changes, situation }: ReviewInput, facts: Facts): Find
     ];
   }
   if (stopped) return [stoppedWarning(changes)];
-  if (problems.length === verificationProblems(situation.view).length + networkProblems(situation.view).length)
-    return [];
+  // these have warnings of their own
+  const named = [...verificationProblems(situation.view), ...networkProblems(situation.view)];
+  if (problems.every((problem) => named.includes(problem))) return [];
   if (up !== undefined && up < majority(voters.length) && !coversUnhealthy(changes, facts)) {
     return [
       stopsAt(

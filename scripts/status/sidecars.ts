@@ -120,12 +120,16 @@ export function poolerLines(poolers: readonly PoolerView[]): string[] {
 
 /** Problems that keep clients from connecting. Without a primary, it is no pooler's fault that they wait. Pure. */
 export function poolerProblems(view: ClusterView): string[] {
+  return problemsOfPoolers(view).map(({ container, why }) => `${container}: ${why}`);
+}
+
+function problemsOfPoolers(view: ClusterView): { container: string; why: string }[] {
   const hasPrimary = primaryOf(view) !== undefined;
   return (view.poolers ?? []).flatMap(({ container, to, problem, session }) => {
     const docker = dockerFor(view, machineIdOf(view.prefix, container));
     const why =
       problem ?? (to.length === 0 && hasPrimary ? brokenProblem(container, 'it finds no server', docker) : undefined);
-    return [...new Set([why, session?.problem])].flatMap((one) => (one === undefined ? [] : [`${container}: ${one}`]));
+    return [...new Set([why, session?.problem])].flatMap((one) => (one === undefined ? [] : [{ container, why: one }]));
   });
 }
 
@@ -187,7 +191,7 @@ export function exporterRemarks(view: Pick<ClusterView, 'exporter' | 'exporters'
 
 /** The companions that the status page names as not working. A full server is not their fault. Pure. */
 export function brokenCompanions(view: ClusterView): Companion[] {
-  const pooler = poolerProblems(view).filter((problem) => !problem.endsWith(fullProblem));
+  const pooler = problemsOfPoolers(view).filter(({ why }) => why !== fullProblem);
   const named = { pooler, exporter: exporterRemarks(view) };
   return (['pooler', 'exporter'] as const).filter((companion) => named[companion].length > 0);
 }
