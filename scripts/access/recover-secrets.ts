@@ -119,14 +119,17 @@ export async function restoreSecrets(docker: Docker, prefix: string): Promise<vo
 /**
  * Call before a server of `hosts` gets the secrets: another operator may have rotated the Raft key.
  *
+ * @returns the secrets as they are stored now
  * @throws UserError when running servers do not give it
  */
-export async function refreshRaftKey(docker: Docker, prefix: string): Promise<void> {
+export async function refreshRaftKey(docker: Docker, prefix: string): Promise<Secrets | undefined> {
   const path = secretsPath(prefix);
   const known = readSecrets(path);
-  if (docker.machines === undefined || known?.formed !== true) return;
+  if (docker.machines === undefined || known?.formed !== true) return known;
   const inUse = await recoverFromServers(docker, prefix);
-  if (inUse?.formed !== true || raftKeys(known).includes(inUse.raft_key)) return;
+  if (inUse?.formed !== true || raftKeys(known).includes(inUse.raft_key)) return known;
   const { raft_key, former_raft_key } = inUse;
-  writeSecrets(path, { ...known, raft_key, former_raft_key, next_raft_key: undefined });
+  const refreshed = { ...known, raft_key, former_raft_key, next_raft_key: undefined };
+  writeSecrets(path, refreshed);
+  return refreshed;
 }

@@ -20,7 +20,6 @@ import { findObstacles, findUnmanaged, listObjects } from '../../lib/guards.js';
 import { refuseDuringDeploy, refuseDuringOperation, withOperation } from '../../lib/operation.js';
 import { programDirectory } from '../../lib/paths.js';
 import { nestedReport, type Report } from '../../lib/report.js';
-import { readSecrets, secretsPath } from '../../lib/secrets.js';
 import { $, required } from '../../lib/shell.js';
 import { findTerraform, runStacks } from '../../lib/terraform.js';
 import { containersOf, openDocker, type ClusterObjects, type Docker } from '../../access/docker.js';
@@ -231,8 +230,7 @@ async function resendSecrets(settings: ClusterSettings, { docker, secrets }: Liv
   const unconfigured = answers.filter(({ answer }) => answer.asked && answer.state.configured === 'no');
   if (unconfigured.length === 0) return;
   await copyTls(settings.prefix, docker);
-  await refreshRaftKey(docker, settings.prefix);
-  const current = readSecrets(secretsPath(settings.prefix)) ?? secrets;
+  const current = (await refreshRaftKey(docker, settings.prefix)) ?? secrets;
   for (const { container } of unconfigured) {
     await report.step(`${container} gets the secrets again`, async () =>
       sendSecrets(container, { docker, secrets: current, nodes }),
