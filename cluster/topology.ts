@@ -48,6 +48,11 @@ export const releaseLabel = 'pgraft.postgres';
 /** Docker label that a node's container inherits from its image; its value tells how that rewinds (images/server/Dockerfile). */
 export const rewindLabel = 'pgraft.rewind';
 
+/** Tells a node's declared variables from those of its image, with which Docker mixes them. @param variable `name=value` */
+export function isDeclaredVariable(variable: string): boolean {
+  return /^(PGRAFT_|PGPORT=)/.test(variable);
+}
+
 /** What the topology is computed from; `ClusterSettings` has these fields. */
 export interface TopologyProps {
   /** Number of servers, 1 to 9. */
