@@ -21,7 +21,7 @@ const holdSeconds = 15;
 /** How long a standby that is about to stop gets no new transactions. */
 const spareSeconds = 120;
 /** Held clients wait this long for the transactions of others: drain_limit in images/pooler/pgraft-pooler. */
-const longTransactionSeconds = 5;
+export const longTransactionSeconds = 5;
 /** The second is for a long transaction that began just before the first. */
 const mostHolds = 2;
 

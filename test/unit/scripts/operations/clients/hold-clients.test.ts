@@ -1,8 +1,13 @@
+import { readFileSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { Pooler } from '../../../../../scripts/access/docker.js';
 import type { Live } from '../../../../../scripts/access/open.js';
-import { spareStandby, withClientsHeld } from '../../../../../scripts/operations/clients/hold-clients.js';
+import {
+  longTransactionSeconds,
+  spareStandby,
+  withClientsHeld,
+} from '../../../../../scripts/operations/clients/hold-clients.js';
 import { container, failed, fakeClock, fakeDocker, healthyView, ok, silentReport } from '../../fakes.js';
 
 const pooler = (leads: Pooler['leads']): Pooler => ({
@@ -216,4 +221,9 @@ describe('a standby that is about to stop', () => {
     expect(done).toEqual(['spare pgraft-primary 120']);
     expect(second()).toBeCloseTo(2, 0);
   });
+});
+
+it('calls a transaction long when the pooler gives up waiting for it', () => {
+  const pooler = readFileSync(new URL('../../../../../images/pooler/pgraft-pooler', import.meta.url), 'utf8');
+  expect(/^readonly drain_limit=(\d+)/m.exec(pooler)?.[1]).toBe(String(longTransactionSeconds));
 });
