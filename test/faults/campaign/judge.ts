@@ -39,7 +39,7 @@ export async function judgeServers(stage: Stage, deadline = recoveryDeadline): P
   // it was whole in time, and then a query failed
   const isUnread = first.stuck !== undefined && first.took < deadline && first.lost.length === 0;
   const { lost, stale, stuck } = isUnread ? await verify(cluster, load, deadline, unhurried) : first;
-  const outdated = stale.map((one) => JSON.stringify(one));
+  const outdated = [...new Set([...first.stale, ...stale].map((one) => JSON.stringify(one)))];
   const found = [...findings('lost', lost), ...findings('stale', outdated)];
   if (stuck !== undefined) return [...findings('stuck', [stuck]), ...found];
   return [...found, ...(await judgeLedgers(stage, tablesOf(stage, false), deadline))];
