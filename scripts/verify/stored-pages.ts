@@ -14,7 +14,7 @@ import type { Server } from './replay.js';
 
 const subject = { check: 'pages' } as const;
 /** Every row is looked at, so a statement of narrow rows is bound by the CPU, and must still end within its deadline. */
-const piecesAtOnce = 16;
+const piecesPerStatement = 16;
 
 interface Suspect {
   readonly piece: Piece;
@@ -81,9 +81,9 @@ class Scan {
   async suspects(progress: (line: string) => void): Promise<Suspect[]> {
     const pieces = await this.#list();
     const suspects: Suspect[] = [];
-    for (let done = 0; done < pieces.length; done += piecesAtOnce) {
+    for (let done = 0; done < pieces.length; done += piecesPerStatement) {
       progress(`${Math.floor((100 * done) / pieces.length)}%`);
-      const some = pieces.slice(done, done + piecesAtOnce);
+      const some = pieces.slice(done, done + piecesPerStatement);
       const statesOf = await this.#read(some);
       suspects.push(
         ...some.map((piece) => ({ piece, first: statesOf(piece) })).filter(({ first }) => isSuspect(first)),
@@ -96,8 +96,8 @@ class Scan {
     const flushed = await this.inspection.checkpoint();
     this.#servers = this.#servers.filter((server) => flushed.includes(server));
     const examined: Examined[] = [];
-    for (let done = 0; done < suspects.length; done += piecesAtOnce) {
-      const some = suspects.slice(done, done + piecesAtOnce);
+    for (let done = 0; done < suspects.length; done += piecesPerStatement) {
+      const some = suspects.slice(done, done + piecesPerStatement);
       const pieces = some.map(({ piece }) => piece);
       const second = await this.#read(pieces);
       await this.inspection.catchUp();
