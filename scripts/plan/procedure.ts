@@ -15,16 +15,16 @@ export interface Procedure {
   readonly leadership: string;
   readonly leadershipMoves: 'no' | 'yes' | 'perhaps';
   readonly writes: string;
-  /** The promised maximum wait for a write, in milliseconds; null if there is no promise. */
+  /** The upper end of the typical wait for a write, in milliseconds; null if there is no estimate. */
   readonly longestWait: number | null;
   /** Writes stop for longer than a switchover takes. */
   readonly interrupts: boolean;
 }
 
-/** Promised write gaps, measured by bench/outage; see docs/reference/performance.md. */
+/** Typical write gaps on a fast network, which promise nothing; see docs/reference/performance.md. */
 const gaps = {
-  switchover: { words: '0.15 s expected, 0.4 s at most in 99 of 100', longest: 400 },
-  standby: { words: 'some 50 ms expected, 0.2 s at most in 99 of 100', longest: 200 },
+  switchover: { words: 'typically less than 0.4 s', longest: 400 },
+  standby: { words: 'typically less than 0.2 s', longest: 200 },
   // With two servers, neither can be promoted without the other.
   switchoverOfTwo: { words: 'a second or so, until the old primary is back as a standby', longest: 2_000 },
 };
