@@ -12,7 +12,7 @@ export const commands = {
   plan: 'what start would change, changing nothing',
   switchover: 'make another server the primary',
   maintain: 'take one server out of service while a command runs',
-  verify: 'check that all servers hold the same, sound data',
+  verify: 'check that all servers hold the same, intact data',
   drill: 'rehearse a failover',
   backup: 'make a backup now, or rehearse a restore',
   backups: 'the backups that there are, and the moments that can be restored',

@@ -149,8 +149,8 @@ export interface PgraftBackup {
    */
   readonly days?: number | undefined;
   /**
-   * MiB of WAL that may queue while the store is unavailable. Beyond that WAL is dropped, which leaves a gap in the
-   * archive until the next backup.
+   * Limit of the WAL queue while the backup store is unavailable, in MiB. Beyond it WAL is dropped, which leaves a gap
+   * in the archive until the next backup.
    * @default 3072
    */
   readonly waiting?: number | undefined;

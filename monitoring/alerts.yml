@@ -144,7 +144,7 @@ groups:
           summary: The newest commits of cluster {{ $labels.cluster }} cannot be restored
           description: >-
             The archive is missing, lacks WAL or a file of a backup, or a rehearsal has failed. npm run status names the fault and
-            what can still be restored. Find out what removes or changes files in the store; npm run backup makes a sound backup.
+            what can still be restored. Find out what removes or changes files in the backup store; npm run backup makes an intact backup.
 
       - alert: PgraftBackupMissing
         # for a schedule of one a day at least; remove this rule where backups are made by hand. Clusters without the setting `backup` have no such metric

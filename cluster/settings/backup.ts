@@ -60,10 +60,10 @@ const settings = objectLike('{"schedule": "02:00"}, or true', {
   days: numberBetween(1, 3650, 'the retention in days')
     .default(14)
     .describe('Retention: how many days back the cluster can be restored'),
-  waiting: numberBetween(64, 3072, 'the MiB of WAL that may wait for the store')
+  waiting: numberBetween(64, 3072, 'the limit of the WAL queue in MiB')
     .default(3072)
     .describe(
-      'MiB of WAL that may queue while the store is unavailable. Beyond that WAL is dropped, which leaves a gap in the archive until the next backup',
+      'Limit of the WAL queue while the backup store is unavailable, in MiB. Beyond it WAL is dropped, which leaves a gap in the archive until the next backup',
     ),
   s3: s3.optional().meta({ propDefault: 'a Docker volume on this machine' }),
 });

@@ -1,4 +1,4 @@
-/** npm run verify: checks that all servers hold the same, sound data. */
+/** npm run verify: checks that all servers hold the same, intact data. */
 import { commandName } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
 import { withCancellation } from '../lib/cancellation.js';
@@ -22,7 +22,7 @@ interface Options {
 }
 
 export const command = openCommand('verify')
-  .description('Check that all servers hold the same, sound data: rows, indexes, page checksums and retained WAL.')
+  .description('Check that all servers hold the same, intact data: rows, indexes, page checksums and retained WAL.')
   .option('--json', 'print the result as one JSON value')
   .addHelpText(
     'after',

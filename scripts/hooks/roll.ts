@@ -9,7 +9,7 @@ import { prepareReplacement } from '../operations/members/roll.js';
 await main(async () => {
   const { input, cluster } = readHookCall('roll', process.env);
   if (input.containerId === '') {
-    console.log(`nothing to do: slot ${input.node} was empty`);
+    console.log(`nothing to do: no server had the id ${input.node}`);
     return 0;
   }
   await expectTried(cluster);

@@ -69,12 +69,12 @@ export function lessBackup({ before, after }: BackupChange): string[] {
       'backup.waiting',
       `${before.waiting} MiB`,
       `${after.waiting} MiB`,
-      'WAL is dropped sooner while the store is away',
+      'the WAL queue is dropped sooner while the backup store is unavailable',
     );
   }
   if (placeText(before) !== placeText(after)) {
     note(
-      'The store',
+      'The backup store',
       placeText(before),
       placeText(after),
       'new writes cannot be restored until its first backup is made',

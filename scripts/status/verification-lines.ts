@@ -17,7 +17,7 @@ export function verificationProblems({ verification }: ClusterView): string[] {
   if (first === undefined) return [];
   const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
   return [
-    `the last verification failed: ${sentenceOf(first)}${more}; ${commandName('verify')} checks again and says how to repair it`,
+    `the last verification of the data failed: ${sentenceOf(first)}${more}; ${commandName('verify')} checks again and says how to repair it`,
   ];
 }
 

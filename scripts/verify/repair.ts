@@ -95,11 +95,11 @@ function damageLines(damaged: readonly string[], { primary, sound, differing }: 
   const [candidate] = sound;
   if (candidate === undefined) {
     return [
-      `No server is known to be sound, so replace none. Save what can be read with pg_dump on a standby, and take the rest from a backup (${commandName('restore')}).`,
+      `No server is known to be intact, so replace none. Save what can be read with pg_dump on a standby, and take the rest from a backup (${commandName('restore')}).`,
     ];
   }
   return [
-    'Make a sound server the primary at once, since clients can spread the damage. Then replace the damaged data with a copy of it:',
+    'Make an intact server the primary at once, since clients can spread the damage. Then replace the damaged data with a copy of it:',
     `  ${commandName('switchover', candidate)}`,
     ...damaged.map(reinit),
   ];

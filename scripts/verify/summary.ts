@@ -21,13 +21,13 @@ export function detailLines(result: Verification, docker?: Engines): string[] {
   ];
 }
 
-/** `passed: 3 servers hold the same, sound data (1.2 GiB)`. */
+/** `passed: 3 servers hold the same, intact data (1.2 GiB)`. */
 export function verdictOf(result: Verification): string {
   const { findings, gaps, servers, bytes } = result;
   const named = (some: readonly { readonly server: string }[]) =>
     [...new Set(some.map(({ server }) => server))].join(', ');
   const holds =
-    servers.length === 1 ? 'the only server holds sound data' : `${servers.length} servers hold the same, sound data`;
+    servers.length === 1 ? 'the only server holds intact data' : `${servers.length} servers hold the same, intact data`;
   return {
     passed: `passed: ${holds} (${sizeText(bytes)})`,
     failed: `failed: ${findings.length} ${findings.length === 1 ? 'finding' : 'findings'} on ${named(findings)}`,

@@ -1,4 +1,4 @@
-/** Checks that all servers hold the same, sound data while clients keep writing, and records the result. */
+/** Checks that all servers hold the same, intact data while clients keep writing, and records the result. */
 import * as z from 'zod';
 import { commandName } from '../../base/commands.mjs';
 import { stoppableClock } from '../lib/cancellation.js';
@@ -112,7 +112,8 @@ function beginInspection(live: Live, view: ClusterView, end: AbortSignal): Inspe
 async function excludeOtherRuns(sql: Sql, { primary }: Inspection): Promise<void> {
   const text = "select pg_try_advisory_lock(hashtextextended('pgraft-cluster verify', 0)) as taken";
   const [row] = await sql.query(primary.endpoint, text, { deadline: deadlineFor() });
-  if (row?.['taken'] !== true) throw new AbandonedError('another verification is running; wait until it has ended');
+  if (row?.['taken'] !== true)
+    throw new AbandonedError('another verification of the data is running; wait until it has ended');
 }
 
 /** @returns the size of the databases, and the names of those that allow no connections */

@@ -61,7 +61,7 @@ export async function verifyArchive(live: Live, { report, end }: Required<Omit<M
     const reading = live.docker.exec(container, ['pgraft-node', 'verify-archive'], { deadline: deadlines.backup });
     await unlessAborted(end, reading);
     const outcome = await reading;
-    if (!outcome.ok) throw failureOf(container, outcome, 'verification');
+    if (!outcome.ok) throw failureOf(container, outcome, 'verification of the archive');
   });
 }
 

@@ -121,7 +121,10 @@ async function checkRestore(cluster: HookCluster, docker: Docker): Promise<Parti
   }
   const asRequested = { acts: true, source: `its backups, up to ${request.to}` } as const;
   if (!(await hasImage(cluster.server.image, docker)))
-    return { restore: asRequested, unchecked: ['Whether the store has that backup: the image is not built yet.'] };
+    return {
+      restore: asRequested,
+      unchecked: ['Whether the backup store has that backup: the image is not built yet.'],
+    };
   try {
     const source = await findSource(cluster, request, docker);
     return { restore: { acts: true, source: sourceText(source), warning: staleWarning(cluster, source) } };

@@ -18,7 +18,7 @@ export function whyLeavingIsDone(
   { present, node, container }: InputOf<'leave'>,
   { member }: Omit<Situation, 'containerExists'>,
 ): string | undefined {
-  if (present === 'no') return `slot ${node} was empty`;
+  if (present === 'no') return `no server had the id ${node}`;
   return member ? undefined : `${container} is no member of the Raft group`;
 }
 
@@ -27,7 +27,7 @@ export function whyRollingIsDone(
   { containerId, node, container }: InputOf<'roll'>,
   { member, containerExists }: Situation,
 ): string | undefined {
-  if (containerId === '') return `slot ${node} was empty`;
+  if (containerId === '') return `no server had the id ${node}`;
   if (!containerExists) return `${container} is gone already and is recreated`;
   return member ? undefined : `${container} is no member of the Raft group`;
 }

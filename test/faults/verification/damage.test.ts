@@ -117,7 +117,7 @@ describe('npm run verify, after the files of one standby were changed,', () => {
     const { status, stdout } = await scripts.npm('status');
     expect(status).toBe(1);
     expect(stdout).toMatch(new RegExp(`^Last verification: .* UTC, failed: 8 findings on ${damaged.container}$`, 'm'));
-    expect(stdout).toContain(`- the last verification failed: ${damaged.container}: public.`);
+    expect(stdout).toContain(`- the last verification of the data failed: ${damaged.container}: public.`);
     expect(stdout).toContain('Failover safe now: no: the servers do not hold the same data');
   });
 
@@ -183,7 +183,7 @@ describe('npm run verify, after the files of one standby were changed,', () => {
     expect((await scripts.npm('status')).status).toBe(1);
     expect(await runVerify(scripts)).toMatchObject({ status: 0, findings: [], gaps: [] });
     const { status, stdout } = await scripts.npm('status');
-    expect(stdout).toMatch(/^Last verification: .* UTC, passed: 3 servers hold the same, sound data/m);
+    expect(stdout).toMatch(/^Last verification: .* UTC, passed: 3 servers hold the same, intact data/m);
     expect(status, stdout).toBe(0);
   });
 

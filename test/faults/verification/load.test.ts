@@ -115,7 +115,10 @@ describe('npm run verify, on sound servers,', () => {
         const waiting = async () => primary.query('SELECT FROM pg_locks WHERE NOT granted');
         await eventually('the check to wait for the lock', waiting, (rows) => rows.length > 0, 120_000);
         const second = await scripts.npm('verify');
-        expect([second.status, second.stderr]).toEqual([3, expect.stringContaining('another verification is running')]);
+        expect([second.status, second.stderr]).toEqual([
+          3,
+          expect.stringContaining('another verification of the data is running'),
+        ]);
         const { status, findings, gaps } = await running;
         expect({ status, findings }).toEqual({ status: 3, findings: [] });
         expect(gaps.map(({ server, relation, problem }) => [server, relation, problem])).toEqual([

@@ -47,7 +47,7 @@ describe('the setting backup', () => {
     [{ schedule: '25:00' }, 'backup "schedule" = "25:00" (context of cdktf.json): not a list of times; write 02:00'],
     [{ schedule: 'daily' }, 'not a list of times'],
     [{ days: 0 }, 'choose the retention in days, a whole number from 1 to 3650'],
-    [{ waiting: 9000 }, 'choose the MiB of WAL that may wait for the store, a whole number from 64 to 3072'],
+    [{ waiting: 9000 }, 'choose the limit of the WAL queue in MiB, a whole number from 64 to 3072'],
     [{ s3: { endpoint: 'a.b' } }, 'write the name of the bucket'],
     [
       { s3: { bucket: 'b', endpoint: 'http://a.b' } },

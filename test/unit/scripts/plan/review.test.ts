@@ -434,7 +434,9 @@ describe('the review after a failed verification', () => {
   it('only warns of damaged WAL, which does not stop a roll', () => {
     const { level, cares, verdict } = after('wal');
     expect(level).toBe('careful');
-    expect(cares).toEqual([expect.stringContaining('The cluster is not healthy: the last verification failed')]);
+    expect(cares).toEqual([
+      expect.stringContaining('The cluster is not healthy: the last verification of the data failed'),
+    ]);
     expect(verdict).not.toContain('cannot finish');
   });
 });

@@ -22,7 +22,7 @@ const judged = [
   ['WAL archiving and backlogs', 'pg_ls_waldir'],
   ['the backups', 'has_gaps'],
   ['data protection', 'as marked'],
-  ['the last verification', 'as text'],
+  ['the last verification of the data', 'as text'],
 ];
 
 interface Trouble {
@@ -86,7 +86,7 @@ describe('the status', () => {
 
   it('takes a damaged record for unknown', async () => {
     const { problems } = await statusWith({ rows: { 'as text': [{ text: '{' }] } });
-    expect(problems).toContainEqual(unchecked('the last verification'));
+    expect(problems).toContainEqual(unchecked('the last verification of the data'));
   });
 
   it.each([

@@ -15,7 +15,7 @@ describe('a server that leaves', () => {
   });
 
   it('just goes when it never was there, or is no member', () => {
-    expect(whyLeavingIsDone({ ...leave, present: 'no' }, serving)).toBe('slot 3 was empty');
+    expect(whyLeavingIsDone({ ...leave, present: 'no' }, serving)).toBe('no server had the id 3');
     expect(whyLeavingIsDone(leave, { ...serving, member: false })).toBe(
       'pgraft-replica2 is no member of the Raft group',
     );
@@ -33,7 +33,7 @@ describe('a server that is replaced', () => {
     expect(whyRollingIsDone(roll, { ...serving, containerExists: false })).toBe(
       'pgraft-replica2 is gone already and is recreated',
     );
-    expect(whyRollingIsDone({ ...roll, present: 'no', containerId: '' }, serving)).toBe('slot 3 was empty');
+    expect(whyRollingIsDone({ ...roll, present: 'no', containerId: '' }, serving)).toBe('no server had the id 3');
     expect(whyRollingIsDone(roll, { ...serving, member: false })).toContain('is no member');
   });
 });
