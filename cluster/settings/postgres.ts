@@ -151,18 +151,18 @@ export function reloadableLines({
 }
 
 /**
- * The settings that must be at least as high on a standby as on the primary (safety.md R20), with PostgreSQL's
- * defaults. `max_wal_senders` is another, but never changes here.
+ * The settings that must be at least as high on a standby as on the primary (safety.md R20), with the defaults of
+ * images/server/node/limits.sh. `max_wal_senders` is another, but never changes here.
  */
 const limitDefaults: Readonly<Record<string, number>> = {
   max_connections: 100,
-  max_worker_processes: 8,
+  max_worker_processes: 9,
   max_prepared_transactions: 0,
   max_locks_per_transaction: 64,
 };
 export const standbyLimits: readonly string[] = Object.keys(limitDefaults);
 
-/** The standby limits among `settings`. A missing one has PostgreSQL's default. */
+/** The standby limits among `settings`. A missing one has its default. */
 export function declaredLimits(settings: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(Object.entries(settings).filter(([name]) => standbyLimits.includes(name)));
 }
@@ -174,7 +174,7 @@ export interface LimitChange {
 }
 
 /**
- * The standby limits that `changes` lower and raise. Undefined means PostgreSQL's default. A value that is not a number
+ * The standby limits that `changes` lower and raise. Undefined means the default. A value that is not a number
  * is left for PostgreSQL to reject.
  */
 export function limitChanges(

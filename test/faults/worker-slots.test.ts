@@ -17,7 +17,7 @@ afterAll(() => {
   cluster.remove();
 });
 
-it('the password of the replication role is repaired while no worker slot is free', async () => {
+it('users get five worker slots, and the password of the replication role is repaired while none is free', async () => {
   const primary = await cluster.primary();
   const busy = await openSession(primary.endpoint, superuser, { patience: { connect: 5_000, statement: 90_000 } });
   await busy.client.query('CREATE TABLE wide WITH (parallel_workers = 8) AS SELECT generate_series(1, 10000) AS id');
@@ -25,13 +25,13 @@ it('the password of the replication role is repaired while no worker slot is fre
   await busy.client.query('SET parallel_tuple_cost = 0');
   busy.client.query('SELECT count(*) FROM wide WHERE pg_sleep(80 + id - id) IS NULL').catch(() => undefined);
   const workers = async () => primary.query("SELECT FROM pg_stat_activity WHERE backend_type = 'parallel worker'");
-  // of eight slots, pgraft has three and PostgreSQL's logical replication launcher one
-  await eventually('the free slots to be taken', workers, (rows) => rows.length >= 4, deadline);
+  // of nine slots, pgraft has three and PostgreSQL's logical replication launcher one
+  await eventually('the free slots to be taken', workers, (rows) => rows.length >= 5, deadline);
 
   await primary.query("ALTER ROLE pgraft_replication PASSWORD 'other'");
   const logsIn = async () => primary.query('SELECT 1', [], peer).then(Boolean, () => false);
   await eventually('its password to be back', logsIn, Boolean, deadline);
-  expect(await workers()).toHaveLength(4);
+  expect(await workers()).toHaveLength(5);
   busy.destroy();
   expect(await primary.log()).toContain("restoring the cluster's password");
   expect(await primary.log()).not.toMatch(/way in.* exited/);

@@ -105,6 +105,7 @@ replication_settings() {
   setting restart_after_crash off # R8: every start goes through the entry point, in recovery
   setting max_wal_senders "$wal_senders"
   setting max_replication_slots 20
+  setting max_worker_processes "${limit_defaults[max_worker_processes]}"
   setting recovery_init_sync_method syncfs # after a crash: one call instead of thousands of fsyncs
   setting wal_sender_timeout 10s # as long as a disk may stall (R25): a standby does not answer during an fsync
   setting wal_receiver_timeout 10s

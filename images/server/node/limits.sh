@@ -5,10 +5,11 @@
 # until the primary's WAL lowers that. The primary itself takes the lower value at the start after `pgraft-node lower`:
 # with hot_standby off, PostgreSQL skips the check.
 
-# The names in postgresql.conf, PostgreSQL's defaults, and the labels in pg_controldata.
+# The names in postgresql.conf, the defaults, and the labels in pg_controldata. The defaults are PostgreSQL's, with one
+# more worker for `pgraft way in`, which keeps its slot. cluster/settings/postgres.ts has the same.
 readonly limit_names=(max_connections max_worker_processes max_prepared_transactions max_locks_per_transaction)
 declare -rA limit_defaults=(
-  [max_connections]=100 [max_worker_processes]=8 [max_prepared_transactions]=0 [max_locks_per_transaction]=64
+  [max_connections]=100 [max_worker_processes]=9 [max_prepared_transactions]=0 [max_locks_per_transaction]=64
   [superuser_reserved_connections]=3
 )
 declare -rA limit_labels=(
@@ -50,7 +51,7 @@ limit_settings() {
   done
 }
 
-# set_configured_limit <variable> <name>: takes the last value in the cluster settings, or else PostgreSQL's default. A
+# set_configured_limit <variable> <name>: takes the last value in the cluster settings, or else the default. A
 # value that is not a number gives unparsed_limit, and is left for PostgreSQL to reject.
 set_configured_limit() {
   local line found='' other=''

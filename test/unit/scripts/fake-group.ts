@@ -26,7 +26,7 @@ export class FakeGroup {
   failoverEnabled = true;
   /** The result of pgraft_add_node: a learner if its caller did not wait until the end. */
   addedAs: 'voter' | 'spare' = 'voter';
-  limits: Record<string, number> = { max_connections: 100, max_worker_processes: 8 };
+  limits: Record<string, number> = { max_connections: 100, max_worker_processes: 9 };
   /** What was done, in order: "remove 4", "transfer 1 -> 2", "add 4", "failover false", "replica1 lower". */
   readonly done: string[] = [];
   /** The next call of that name fails with this. */

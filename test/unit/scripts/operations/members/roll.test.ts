@@ -22,13 +22,13 @@ describe('limitChanges', () => {
   const change = (name: string, from?: string, to?: string) => ({ name, from, to });
 
   it("are those of a standby's limits; what is not given has PostgreSQL's default", () => {
-    const same = [change('max_connections', '100'), change('max_worker_processes', undefined, '8')];
+    const same = [change('max_connections', '100'), change('max_worker_processes', undefined, '9')];
     expect(limitChanges([...same, change('work_mem', '1', '2')])).toMatchObject({ lowered: [], raised: [] });
     expect(
       limitChanges([change('max_connections', '100', '50'), change('max_worker_processes', '16')]).lowered,
     ).toEqual([
       { name: 'max_connections', from: 100, to: 50 },
-      { name: 'max_worker_processes', from: 16, to: 8 },
+      { name: 'max_worker_processes', from: 16, to: 9 },
     ]);
     expect(limitChanges([change('max_connections', '100', 'many')])).toMatchObject({ lowered: [], raised: [] });
   });
