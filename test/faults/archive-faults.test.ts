@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { messageOf } from '../../scripts/lib/errors.js';
 import { restorableRanges } from '../../scripts/status/backups.js';
+import { sample } from '../support/sample.js';
 import { docker } from '../support/shell.js';
 import { FaultCluster, type FaultServer } from './fault-cluster.js';
 import { saveLogsOfFailed } from './saved-logs.js';
@@ -73,11 +74,13 @@ describe('an archive that loses files', () => {
     expect(status.faults?.[0]?.reaches).toBeLessThanOrEqual(later.to);
   });
 
-  it.each([
-    ['a cut segment', 'truncate --size 100', () => `${wal}/*/${later.segment}-*`, /WAL file \w{24} is damaged/],
-    ['a cut file', 'truncate --size 100', () => `${full}/pg_data/${table}.lz4`, /lz4 is damaged/],
-    ['a backup that is gone', 'rm -r', () => `${full}_*`, /its manifest is missing/],
-  ])('is unhealthy with %s', async (_, damage, path, problem) => {
+  it.each(
+    sample<[string, string, () => string, RegExp]>('damages', [
+      ['a cut segment', 'truncate --size 100', () => `${wal}/*/${later.segment}-*`, /WAL file \w{24} is damaged/],
+      ['a cut file', 'truncate --size 100', () => `${full}/pg_data/${table}.lz4`, /lz4 is damaged/],
+      ['a backup that is gone', 'rm -r', () => `${full}_*`, /its manifest is missing/],
+    ]),
+  )('is unhealthy with %s', async (_, damage, path, problem) => {
     const { error, problems } = await verifyWith(damage, path());
     expect(error).toMatch(problem);
     expect(problems).toEqual([expect.stringMatching(problem)]);
@@ -126,15 +129,17 @@ describe('an archive that loses files', () => {
     expect(await store.status()).toMatchObject({ problems: [], faults: [], verifiedAt: expect.any(Number) as number });
   });
 
-  it.each([
-    ['its folder is empty', 'archive', ''],
-    ['archive.info is gone', 'archive/archive/pgraft/archive.info*', ''],
-    [
-      'its folder is empty after an upgrade',
-      'archive',
-      "rm ~/cluster/backup.new; psql -qc 'DROP TABLE pgraft_archives, pgraft_archive_faults'",
-    ],
-  ])('is not begun again when %s', async (_, path, before) => {
+  it.each(
+    sample<[string, string, string]>('absences', [
+      ['its folder is empty', 'archive', ''],
+      ['archive.info is gone', 'archive/archive/pgraft/archive.info*', ''],
+      [
+        'its folder is empty after an upgrade',
+        'archive',
+        "rm ~/cluster/backup.new; psql -qc 'DROP TABLE pgraft_archives, pgraft_archive_faults'",
+      ],
+    ]),
+  )('is not begun again when %s', async (_, path, before) => {
     await store.change(`mkdir away; mv ${path} away\n${before}`);
     try {
       expect(await store.attempt('backup')).toContain('npm run backup -- --new-archive');

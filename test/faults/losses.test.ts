@@ -1,6 +1,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { problemsOf } from '../../scripts/status/health.js';
+import { byDepth } from '../support/depth.js';
 import { eventually } from '../support/eventually.js';
+import { sample } from '../support/sample.js';
 import { WriteLoad } from '../support/write-load.js';
 import { application, FaultCluster, type FaultServer } from './fault-cluster.js';
 import { saveLogsOfFailed } from './saved-logs.js';
@@ -10,6 +12,9 @@ import { verify, whole } from './verify.js';
 
 const pace = 25;
 const recovery = 60_000;
+/** At the small depth each loss happens once: to a standby or to the primary. */
+const ofStandby = sample('losses', losses, 2);
+const ofPrimary = byDepth({ small: losses.filter((loss) => !ofStandby.includes(loss)), full: losses });
 
 const incarnation = async (server: FaultServer) => server.exec('cat', '/var/lib/postgresql/pgraft/incarnation');
 const happen = async (server: FaultServer, cluster: FaultCluster, loss: Loss) => {
@@ -36,7 +41,7 @@ describe('R4: in a cluster of three that is written to,', () => {
     cluster.remove();
   });
 
-  it.each(losses)("a standby's lost %s is mended without a hand, under another incarnation", async (loss) => {
+  it.each(ofStandby)("a standby's lost %s is mended without a hand, under another incarnation", async (loss) => {
     const [standby] = cluster.others(await cluster.primary());
     if (standby === undefined) throw new Error('there are two standbys');
     const before = await incarnation(standby);
@@ -45,7 +50,7 @@ describe('R4: in a cluster of three that is written to,', () => {
     expect(await incarnation(standby)).not.toBe(before);
   });
 
-  it.each(losses)("the primary's lost %s costs no acknowledged row", async (loss) => {
+  it.each(ofPrimary)("the primary's lost %s costs no acknowledged row", async (loss) => {
     const primary = await cluster.primary();
     const before = await incarnation(primary);
     await happen(primary, cluster, loss);

@@ -69,8 +69,12 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   hosts: { long: inside('hosts', 'encryption move operate returned rig roles') },
   'broken-links': { long: ['faults/broken-links'] },
   large: { long: ['faults/large'] },
+  provider: { long: ['provider'] },
   'crash-steps': { deeper: inside('unit/node', 'rejoin loss last-resort') },
   repeats: { deeper: ['extension/schedules', 'faults/membership', 'faults/strangers', 'extension/restore/damage'] },
+  variants: {
+    deeper: ['faults/losses', 'faults/archive-faults', 'extension/server/three-servers'],
+  },
   review: { deeper: ['cluster/review'] },
   'random-faults': campaign('--backups'),
   'three-servers': campaign('--servers 3 --backups'),

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { againstCheckpoints } from '../../support/checkpoints.js';
 import { eventually } from '../../support/eventually.js';
 import { docker } from '../../support/node-container.js';
+import { sample } from '../../support/sample.js';
 import { data, type Server, type ServerGroup } from './server-group.js';
 import { healthy, links, type Serving } from './serving.js';
 
@@ -86,13 +87,19 @@ export function survival(group: () => ServerGroup): void {
   });
 
   describe('a server whose process is killed starts once more, in recovery; if it was the primary, one is promoted again', () => {
-    it.each<[string, Place, Victim]>([
-      ['the consensus worker of a standby', 'first standby', (standby) => standby.workerPid('consensus')],
-      ['the role worker of a standby', 'second standby', (standby) => standby.workerPid('role')],
-      ['a session of the primary', 'primary', (primary) => sleepingSession(primary)],
-      ['the consensus worker of the primary', 'primary', (primary) => primary.workerPid('consensus')],
-      ['the postmaster of the primary', 'primary', (primary) => primary.postmasterPid()],
-    ])('R8: %s', async (_, place, victim) => {
+    it.each(
+      sample<[string, Place, Victim]>(
+        'victims',
+        [
+          ['the consensus worker of a standby', 'first standby', (standby) => standby.workerPid('consensus')],
+          ['the role worker of a standby', 'second standby', (standby) => standby.workerPid('role')],
+          ['a session of the primary', 'primary', (primary) => sleepingSession(primary)],
+          ['the consensus worker of the primary', 'primary', (primary) => primary.workerPid('consensus')],
+          ['the postmaster of the primary', 'primary', (primary) => primary.postmasterPid()],
+        ],
+        2,
+      ),
+    )('R8: %s', async (_, place, victim) => {
       const before = await healthy(group(), recovery);
       await group().write(before.primary);
       const target = server(before, place);
