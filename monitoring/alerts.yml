@@ -1,6 +1,7 @@
 # Alerts for Prometheus, each with what it means and what to do. They need the labels `cluster` and `instance` as prometheus.yml gives them.
 #
 # severity: critical is for now, warning for today.
+# For what replaces npm start in an app of yours, see docs/guide/troubleshooting.md#in-a-stack-of-your-own.
 groups:
   - name: pgraft
     rules:
@@ -162,9 +163,9 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: The disk of cluster {{ $labels.cluster }} has {{ $value | humanizePercentage }} left
+          summary: The disk of {{ $labels.instance }} in cluster {{ $labels.cluster }} has {{ $value | humanizePercentage }} left
           description: >-
-            All servers are on it, and PostgreSQL stops when it is full. docker system df shows what Docker has there, and
+            Every server on that machine stops when it is full. docker system df shows what Docker has there, and
             docker image prune frees the room of old images. Never delete files in pg_wal.
 
       - alert: PgraftDiskFills
@@ -174,7 +175,7 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: The disk of cluster {{ $labels.cluster }} will be full within a day
+          summary: The disk of {{ $labels.instance }} in cluster {{ $labels.cluster }} will be full within a day
           description: >-
             At the pace of the last hours. See which database grows (pg_database_size_bytes), and whether WAL waits for the archive.
 
@@ -201,4 +202,4 @@ groups:
           summary: PostgreSQL's metrics of {{ $labels.instance }} are missing
           description: >-
             The server serves, but alerts about archiving, backups, disk and connections are blind. npm start starts the exporter,
-            or configures it again with a new password; docker logs {{ $labels.cluster }}-exporter has its error.
+            or configures it again with a new password; the log of its container has the error.

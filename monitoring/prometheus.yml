@@ -1,4 +1,5 @@
-# Scrape configuration of Prometheus for a cluster named pgraft with three servers; docs/guide/monitoring.md says how to use it.
+# Scrape configuration of Prometheus for a cluster named pgraft with three servers on one machine; docs/guide/monitoring.md says how to use it.
+# With `hosts`, use prometheus-hosts.yml.
 #
 # The addresses are those of the cluster's network (pgraft-network), on which Prometheus runs. Elsewhere on this machine write 127.0.0.1:8008, 127.0.0.1:8009
 # and 127.0.0.1:8010 for those of the servers (healthPort: 8008), and 127.0.0.1:9187 for pgraft-exporter:9187. Names without a port stay: the alerts match

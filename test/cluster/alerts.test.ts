@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { portsInside } from '../../cluster/endpoints.js';
 import { monitoringDirectory } from '../support/monitoring-files.js';
 import { promtool } from '../support/promtool.js';
 
@@ -58,4 +59,22 @@ describe('the targets of prometheus.yml, as Prometheus labels them,', () => {
       }
     },
   );
+});
+
+it('prometheus-hosts.yml asks each machine for its own server, under the name of that server', async () => {
+  const targetsOf = async (job: string) => {
+    const check = `promtool check service-discovery --timeout=7s /monitoring/prometheus-hosts.yml ${job}`;
+    const targets = JSON.parse(await promtool(`${check} 2>/dev/null`)) as readonly { labels: Record<string, string> }[];
+    return targets.map(({ labels }) => [labels['instance'], labels['__address__'], labels['__param_target']]).sort();
+  };
+  const machines = Object.entries({
+    'pgraft-primary': '10.0.0.1',
+    'pgraft-replica1': '10.0.0.2',
+    'pgraft-replica2': '10.0.0.3',
+  });
+  expect(await Promise.all(['pgraft', 'pgraft-postgres', 'pgraft-disk'].map(targetsOf))).toEqual([
+    machines.map(([name, address]) => [name, `${address}:${portsInside.health}`, undefined]),
+    machines.map(([name, address]) => [name, `${address}:${portsInside.exporter}`, address]),
+    machines.map(([name, address]) => [name, `${address}:${portsInside.exporter}`, undefined]),
+  ]);
 });
