@@ -1,4 +1,4 @@
-/** Every benchmark, in the order in which they run. The limits are the project's own promises. */
+/** Every benchmark, in the order in which they run. The limits are the project's own aims. */
 import type { Benchmark } from '../kit.js';
 import { backups } from './backups.js';
 import { changing } from './changes.js';
