@@ -36,7 +36,7 @@ describe('the tiers', () => {
       'cluster/pooler-logins',
       'hosts/lifecycle',
     ];
-    const released = ['cluster/upgrade', 'cluster/upgrade-damaged'];
+    const released = ['cluster/upgrade', 'cluster/upgrade-damaged', 'cluster/upgrade-declared'];
     expect(acceptanceFiles()).toEqual(expect.arrayContaining(matching([...kept, ...released])));
   });
 
