@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { nodeName } from '../../cluster/topology.js';
-import { acknowledged, rewindUnreplayedWal, sqlIn } from '../faults/unreplayed-wal.js';
+import { rewindUnreplayedWal, sqlIn } from '../faults/unreplayed-wal.js';
 import { ClusterProject } from '../support/cluster-project.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
@@ -12,6 +12,7 @@ const nodes = 5;
 /** Autovacuum would bring the standby's pages up to date by chance. */
 const postgresSettings = { autovacuum: 'off' };
 const minutes = 60_000;
+const accounts = { query: 'SELECT count(*), sum(balance) FROM account', expected: '1000|1000' };
 
 describe(`a cluster of ${released} in which a rewound standby lacks acknowledged changes`, () => {
   let project: ClusterProject;
@@ -19,7 +20,7 @@ describe(`a cluster of ${released} in which a rewound standby lacks acknowledged
   let damaged: string;
   let refusal: string;
 
-  const answers = async () => Promise.all(containers.map(async (name) => sqlIn(name, acknowledged.query)));
+  const answers = async () => Promise.all(containers.map(async (name) => sqlIn(name, accounts.query)));
   const identity = async () => ({
     ids: await docker('inspect', '--format', '{{.Id}}', ...containers),
     primary: await project.primary(),
@@ -44,7 +45,9 @@ describe(`a cluster of ${released} in which a rewound standby lacks acknowledged
     containers = Array.from({ length: nodes }, (_, index) => project.container(nodeName(index + 1)));
     damaged = await rewindUnreplayedWal(containers);
     await streams();
-    expect(await sqlIn(damaged, acknowledged.query)).not.toBe(acknowledged.expected);
+    // It has kept the replay busy, and would take most of the time of both comparisons.
+    await project.sqlAtPrimary('DROP TABLE filler');
+    expect(await sqlIn(damaged, accounts.query)).not.toBe(accounts.expected);
     project.checkOutThis();
   }, 15 * minutes);
   showLogsOfFailed(() => project);
@@ -85,7 +88,7 @@ describe(`a cluster of ${released} in which a rewound standby lacks acknowledged
       const { status, stdout, output } = await project.start({}, { deadline: 10 * minutes });
       expect(status, output).toBe(0);
       expect(stdout).toContain('Cluster is healthy: 6 of 6 servers up');
-      expect(await answers()).toEqual(containers.map(() => acknowledged.expected));
+      expect(await answers()).toEqual(containers.map(() => accounts.expected));
     },
     15 * minutes,
   );

@@ -1,4 +1,4 @@
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../scripts/lib/clock.js';
@@ -8,28 +8,41 @@ import { Replay } from '../../scripts/verify/replay.js';
 import { goesOn } from '../faults/verify.js';
 import { ClusterProject } from '../support/cluster-project.js';
 import { readUrl } from '../support/primary-connection.js';
-import { docker } from '../support/shell.js';
+import { docker, mustRun } from '../support/shell.js';
+import { expectEmptyPlan } from '../support/taken-over.js';
 import { WriteLoad } from '../support/write-load.js';
 import { longestGap } from '../support/write-record.js';
 
 /** Whoever has a cluster of this version takes it over with any later one. */
 const released = '19e392f';
-const nodes = 3;
+const names = ['primary', 'replica1', 'replica2'];
 const minutes = 60_000;
 /** Milliseconds that writes wait in any roll, on a machine with much to do. */
 const ordinaryGap = 3_000;
+
+/**
+ * The later releases share their layers of Debian's packages, which have all that this one installs. Its own would be
+ * another 1.5 GB to unpack. Its extension, entry point and labels stay.
+ */
+async function sharePackages(dockerfile: string): Promise<void> {
+  const later = (await mustRun('git', ['show', '1c339b6:image/Dockerfile'], { cwd: import.meta.dirname })).stdout;
+  const own = readFileSync(dockerfile, 'utf8');
+  const afterPackages = 'ENV LANG=';
+  writeFileSync(dockerfile, later.slice(0, later.indexOf(afterPackages)) + own.slice(own.indexOf(afterPackages)));
+}
 
 describe(`a cluster that ${released} has made with the embedded provider:`, () => {
   let project: ClusterProject;
 
   const images = async () => {
-    const names = ['primary', 'replica1', 'replica2'].map((name) => project.container(name));
-    return new Set((await docker('inspect', '--format', '{{.Config.Image}}', ...names)).split('\n'));
+    const containers = names.map((name) => project.container(name));
+    return new Set((await docker('inspect', '--format', '{{.Config.Image}}', ...containers)).split('\n'));
   };
 
   beforeAll(async () => {
-    project = await ClusterProject.open({ nodes });
+    project = await ClusterProject.open({ nodes: names.length });
     await project.checkOut(released);
+    await sharePackages(join(project.directory, 'image', 'Dockerfile'));
     await project.useEmbeddedProvider();
     const started = await project.start({}, { deadline: 10 * minutes });
     expect(started.status, started.output).toBe(0);
@@ -88,12 +101,8 @@ describe(`a cluster that ${released} has made with the embedded provider:`, () =
     10 * minutes,
   );
 
-  it('is left alone by a second npm start, and can be removed', async () => {
-    const ids = async () => docker('inspect', '--format', '{{.Id}}', project.container('primary'));
-    const before = await ids();
-    const again = await project.start();
-    expect(again.status, again.output).toBe(0);
-    expect(await ids()).toBe(before);
+  it('then has an empty plan, and can be removed', async () => {
+    await expectEmptyPlan(project);
     const destroyed = await project.npm('destroy', '--yes');
     expect(destroyed.status, destroyed.output).toBe(0);
     expect(await project.objects()).toEqual([]);
