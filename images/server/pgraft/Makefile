@@ -1,7 +1,7 @@
 # Builds the extension with PGXS against libraft and libuv, and the programs that run while PostgreSQL does not.
 MODULE_big = pgraft
 EXTENSION = pgraft
-DATA = pgraft--1.0.sql pgraft-way-in.sql
+DATA = $(wildcard pgraft--*.sql) pgraft-way-in.sql
 
 MEMBER_OBJS = $(patsubst %.c,%.o,$(sort $(wildcard core/*.c net/*.c net/*/*.c)))
 OBJS = $(MEMBER_OBJS) $(patsubst %.c,%.o,$(sort $(wildcard server/*.c)))
@@ -9,7 +9,8 @@ VOTER_OBJS = $(patsubst %.c,%.o,$(sort $(wildcard voter/*.c))) voter/crypto.o
 TOOLS_OBJS = $(patsubst %.c,%.o,$(sort $(wildcard tools/*.c)))
 DATA_OBJS = $(filter-out tools/layout.o,$(TOOLS_OBJS)) $(filter core/%,$(MEMBER_OBJS)) net/files.o
 
-PGRAFT_VERSION := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" pgraft.control)
+# What pgraft_get_version() returns. That function is IMMUTABLE, so this does not follow the update scripts.
+PGRAFT_VERSION = 1.0
 
 # Declarations after statements are C99; PostgreSQL's own style warns of them.
 PG_CPPFLAGS = -I. -DPGRAFT_VERSION='"$(PGRAFT_VERSION)"' $(shell pkg-config --cflags raft libuv openssl)

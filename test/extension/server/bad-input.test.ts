@@ -195,7 +195,7 @@ describe('bad input', () => {
         "SELECT p.oid::regproc FROM pg_proc p WHERE p.proname LIKE 'pgraft\\_%' AND p.proname <> 'pgraft_get_version'",
       )
       .split('\n');
-    expect(functions).toHaveLength(15);
+    expect(functions).toHaveLength(16);
     const calls = functions.map((name) => {
       if (name === 'pgraft_add_node') return `${name}(4, 'nobody', 7004)`;
       if (name === 'pgraft_remove_node') return `${name}(4)`;

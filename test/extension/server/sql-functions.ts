@@ -89,10 +89,24 @@ export function sqlFunctions(group: () => ServerGroup): void {
       ['pgraft_quorum_met()', 'pgraft_quorum_met boolean', true],
       ['pgraft_get_worker_state()', 'pgraft_get_worker_state text', 'running'],
       ['pgraft_get_version()', 'pgraft_get_version text', '1.0'],
+      ['pgraft_get_cluster_version()', 'pgraft_get_cluster_version text', null],
     ])('%s is %s, %s', async (call, column, value) => {
       const { rows, columns } = await asVisitor(server(), call);
       expect(columns).toEqual([column]);
       expect(rows).toEqual([{ [call.slice(0, -2)]: value }]);
+    });
+
+    it('pgraft_get_cluster_version() follows the file that a deploy writes, and refuses a damaged one', async () => {
+      const file = '/var/lib/postgresql/cluster/version';
+      const ask = async () => (await asVisitor(server(), 'pgraft_get_cluster_version()')).rows;
+      try {
+        server().exec(['tee', file], '0.10.0-rc.1\n');
+        expect(await ask()).toEqual([{ pgraft_get_cluster_version: '0.10.0-rc.1' }]);
+        server().exec(['tee', file], '0.ü\n');
+        await expect(ask()).rejects.toThrow(`file "${file}" holds no version`);
+      } finally {
+        server().exec(['rm', '--force', file]);
+      }
     });
 
     it('pgraft_get_cluster_status() has one row', async () => {
@@ -183,7 +197,7 @@ export function sqlFunctions(group: () => ServerGroup): void {
           ...['pgraft_get_events()', 'pgraft_get_leader()', 'pgraft_get_nodes()', 'pgraft_get_term()'],
           ...['pgraft_get_version()', 'pgraft_get_worker_state()', 'pgraft_init()', 'pgraft_is_leader()'],
           ...['pgraft_log_get_stats()', 'pgraft_quorum_met()', 'pgraft_remove_node(integer)'],
-          ...['pgraft_set_config(text,text)', 'pgraft_transfer_leadership(integer)'],
+          ...['pgraft_set_config(text,text)', 'pgraft_transfer_leadership(integer)', 'pgraft_get_cluster_version()'],
         ].toSorted(),
       );
       for (const { name, comment } of rows) expect(comment, name).not.toBe('');

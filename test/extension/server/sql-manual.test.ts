@@ -1,5 +1,5 @@
 /** Every example of docs/reference/sql.md, in its order, on three servers: the output is the one that is printed there. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
@@ -23,6 +23,8 @@ describe('docs/reference/sql.md', () => {
   beforeAll(async () => {
     group = await ServerGroup.create(['primary', 'replica1', 'replica2']);
     await group.form();
+    // as a deploy does
+    for (const server of group.servers) server.exec(['tee', '/var/lib/postgresql/cluster/version'], '0.2.0\n');
   });
   beforeEach(() => {
     group.showLogsOnFailure();
@@ -48,7 +50,9 @@ describe('docs/reference/sql.md', () => {
   }
 
   it('has an example for each function', () => {
-    const declared = readFileSync(join(import.meta.dirname, '../../../images/server/pgraft/pgraft--1.0.sql'), 'utf8');
+    const directory = join(import.meta.dirname, '../../../images/server/pgraft');
+    const scripts = readdirSync(directory).filter((name) => name.startsWith('pgraft--'));
+    const declared = scripts.map((name) => readFileSync(join(directory, name), 'utf8')).join('\n');
     const names = [...declared.matchAll(/^CREATE FUNCTION (\w+)/gm)].map(([, name = '']) => name);
     expect(names.length).toBeGreaterThan(10);
     const shown = examples.map(({ sql }) => sql).join('\n');

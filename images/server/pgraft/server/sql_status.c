@@ -11,6 +11,7 @@
 #include "utils/builtins.h"
 
 #include "core/server_role.h"
+#include "net/files.h"
 #include "server/gate.h"
 #include "server/settings.h"
 #include "server/shared.h"
@@ -22,9 +23,13 @@ PG_FUNCTION_INFO_V1(pgraft_get_term);
 PG_FUNCTION_INFO_V1(pgraft_quorum_met);
 PG_FUNCTION_INFO_V1(pgraft_get_worker_state);
 PG_FUNCTION_INFO_V1(pgraft_get_version);
+PG_FUNCTION_INFO_V1(pgraft_get_cluster_version);
 PG_FUNCTION_INFO_V1(pgraft_get_cluster_status);
 
 #define STATUS_COLUMNS 21
+
+/* A deploy writes it.  A version in the image or in a setting would replace every server at each release. */
+#define CLUSTER_VERSION_FILE "/var/lib/postgresql/cluster/version"
 
 /* The part of the replicated state that we report.  Copying all of it would hold the lock too long. */
 typedef struct Summary
@@ -110,6 +115,27 @@ Datum
 pgraft_get_version(PG_FUNCTION_ARGS)
 {
 	PG_RETURN_TEXT_P(cstring_to_text(PGRAFT_VERSION));
+}
+
+Datum
+pgraft_get_cluster_version(PG_FUNCTION_ARGS)
+{
+	char line[128];
+	size_t length;
+
+	pgraft_require_shared();
+	errno = pgraft_read_file(CLUSTER_VERSION_FILE, line, sizeof(line));
+	if (errno == ENOENT)
+		PG_RETURN_NULL();
+	if (errno != 0)
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not read file \"%s\": %m", CLUSTER_VERSION_FILE));
+
+	/* ASCII is valid in every encoding of a database. */
+	length = strspn(line, "0123456789.+-abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ");
+	if (length == 0 || strcmp(line + length, "\n") != 0)
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED), errmsg("file \"%s\" holds no version", CLUSTER_VERSION_FILE),
+				errhint("Remove the file. The next deploy that changes a server writes it again."));
+	PG_RETURN_TEXT_P(cstring_to_text_with_len(line, (int) length));
 }
 
 static uint64
