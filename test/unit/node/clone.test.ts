@@ -73,7 +73,10 @@ describe('a clone of 1000 MB on a disk of 100 GB', () => {
       node.request('rewind');
       node.remove(ownCheckpointFile);
       node.program('du', `echo ${900 * megabyte}`);
-      before('rm', `[[ "$*" != "-rf $PGRAFT_ROOT/${data}" ]] || echo 1612 >"$PGRAFT_ROOT/free"`);
+      node.program(
+        'rm',
+        `[[ "$*" != "-rf $PGRAFT_ROOT/${data}" ]] || echo 1612 >"$PGRAFT_ROOT/free"; exec /usr/bin/rm "$@"`,
+      );
     });
 
     it('leaves the old data intact during the copy if there is room for both', () => {

@@ -2,7 +2,6 @@
  * A node whose role worker has asked for a rejoin. Fake PostgreSQL programs keep one file `rows` in the data directory:
  * `old` is this server's forked data, `new` the primary's; a directory with a file `half` is not whole.
  */
-import { dataProgram } from './data-program.js';
 import { NodeShell, type Result, secrets, volume } from './node-shell.js';
 import { controlFile, megabyte } from './wal.js';
 
@@ -25,13 +24,19 @@ step() {
   local count
   read -r count <"$PGRAFT_ROOT/steps"
   count=$((count + 1))
-  echo "$count" >"$PGRAFT_ROOT/steps"
+  echo "$count" 1<>"$PGRAFT_ROOT/steps" # ext4 would flush a file that was truncated
   [[ "$count" != "$CRASH_AT" ]] || kill -KILL 0
 }`;
 
 /** Runs the main loop in its own process group until PostgreSQL starts or the message matches `$1`; prints that. */
 const loop = `
-CRASH_AT= open_idle_pipe # removes a file, which is no step of the loop
+open_idle_pipe # removes a file, which is no step of the loop
+${step}
+# functions, because a fake program costs the start of a shell; a kill loses nothing that sync would save
+rm() { step; command rm "$@"; }
+mv() { step; command mv "$@"; }
+pgraft-data() { step; command pgraft-data "$@"; }
+sync() { step; local path; for path; do [[ -e "$path" ]] || return; done; }
 echo 0 >"$PGRAFT_ROOT/steps"
 exec {volume_lock}<"$volume_dir"
 : >>"$log_file"
@@ -141,8 +146,6 @@ export class RejoiningNode extends NodeShell {
   }
 
   #programs(): void {
-    for (const name of ['mv', 'sync', 'rm']) this.program(name, `${step}\nstep\nexec /usr/bin/${name} "$@"`);
-    this.program('pgraft-data', `${step}\nstep\nexec ${dataProgram} "$@"`);
     this.program(
       'psql',
       `if [[ "$*" == *pgraft.chain* ]]; then cat "$PGRAFT_ROOT/primary.chain"; exit; fi
