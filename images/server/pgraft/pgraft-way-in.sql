@@ -43,4 +43,15 @@ BEGIN
   LOOP
     EXECUTE lacking;
   END LOOP;
+  -- pg_dump omits the slot tables (server/slot_record.c), yet dumps their grants, on which pg_upgrade and every restore
+  -- would fail. It omits the grants that are recorded as initial, as initdb does for the other tables of pg_catalog.
+  DELETE FROM pg_init_privs i USING pg_class c
+    WHERE relnamespace = 'pg_catalog'::regnamespace AND relname IN ('pgraft_known_slots', 'pgraft_lost_slots')
+      AND classoid = c.tableoid AND objoid = c.oid AND initprivs::text IS DISTINCT FROM
+        (CASE objsubid WHEN 0 THEN relacl ELSE (SELECT attacl FROM pg_attribute WHERE attrelid = c.oid AND attnum = objsubid) END)::text;
+  INSERT INTO pg_init_privs
+    SELECT c.oid, c.tableoid, part, 'i', acl FROM pg_class c,
+      LATERAL (SELECT 0, relacl UNION ALL SELECT attnum, attacl FROM pg_attribute WHERE attrelid = c.oid) parts(part, acl)
+    WHERE relnamespace = 'pg_catalog'::regnamespace AND relname IN ('pgraft_known_slots', 'pgraft_lost_slots') AND acl IS NOT NULL
+      AND NOT EXISTS (SELECT FROM pg_init_privs WHERE objoid = c.oid AND classoid = c.tableoid AND objsubid = part);
 END $way_in$;
