@@ -45,6 +45,8 @@ make_first_data() {
     --locale-provider builtin --locale C.UTF-8 --username postgres --pwfile "${secret_files[superuser_password]}" \
     --auth-local peer --auth-host scram-sha-256 >/dev/null ||
     fail "initdb failed; see the lines above it in the log"
+  # Single-user mode would go on with initdb's OIDs. pg_dump takes an extension with such an OID for built in, and omits it.
+  pg_resetwal --next-oid 16384 --pgdata "$new_data_dir" >/dev/null || fail "pg_resetwal failed; see the line above it in the log"
   # template1 first: the role pgraft_replication is made there
   single_user template1 -c fsync=off < <(first_statements) || fail "making the roles and the database app failed; see the log"
   single_user postgres -c fsync=off < <(postgres_statements) ||
