@@ -1,6 +1,7 @@
 /** The cluster-wide hooks: `Join` makes the declared servers members, and `Teardown` announces a full destroy. */
 import type { Postcondition, TerraformResource, TerraformResourceLifecycle } from 'cdktf';
 import { Construct } from 'constructs';
+import { extensionVersion } from '../cluster/extension.js';
 import { postgresConfLines, restartSettingsIn } from '../cluster/settings/postgres.js';
 import { tlsTrigger } from '../cluster/tls.js';
 import { declareHook, type HookContext } from './hook.js';
@@ -39,6 +40,8 @@ export class Membership extends Construct {
         nodes: nodes.map((node) => node.id).join(','),
         // if a shrink is interrupted after one removal and then reverted, Join must add that member again
         leaves: leaves.map((leave) => leave.getStringAttribute('id')).join(','),
+        // Join updates the extension, after the last server has got the new library
+        extension: extensionVersion,
         // Join sends reloadable settings to the running servers
         settings: terraformLiteral(reloadable),
         // and checks that these have come into force, which a lowered limit may fail to

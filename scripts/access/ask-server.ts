@@ -13,6 +13,22 @@ const options = `${sessionOptions} -c search_path=pg_catalog -c lock_timeout=5s`
 /** Begins a command that runs psql. */
 export const withSession = ['env', `PGOPTIONS=${options}`, 'PGCLIENTENCODING=UTF8'];
 
+/**
+ * The bash function `ask <database> <statement> [option of psql]`. PGDATABASE, because psql would take a name with = for a
+ * connection string. It tries again on a full server, where other clients occupy even the superuser's reserved slots while
+ * they log in.
+ */
+export const askFunction = String.raw`
+  ask() {
+    for _ in {1..40}; do
+      { error=$(PGDATABASE=$1 psql -XAtq --username postgres --command "$2" $3 </dev/null 2>&1 >&3); } 3>&1 && return
+      [[ $error == *'too many clients'* ]] || break
+      sleep 0.05
+    done
+    printf '%s\n' "$error" >&2
+    return 1
+  }`;
+
 /** Milliseconds; on a busy machine `docker exec` alone takes seconds. */
 const deadline = 60_000;
 

@@ -3,6 +3,7 @@ import { commandName } from '../../base/commands.mjs';
 import type { Endpoint } from '../../cluster/endpoints.js';
 import type { BackupsView } from '../status/backups.js';
 import type { MachineView } from './docker.js';
+import type { OutdatedExtension } from './outdated-extensions.js';
 import type { TlsView } from '../status/certificates.js';
 import type { LostServer } from '../status/lost-servers.js';
 import type { NodeAnswer } from './node-state.js';
@@ -39,6 +40,8 @@ export interface ClusterView {
   readonly pendingSettings?: readonly PendingSettings[];
   /** What the data needs and the primary's image lacks; undefined if not read. */
   readonly missing?: readonly string[] | undefined;
+  /** The extensions that a deploy has yet to update or to create again; undefined if not read. */
+  readonly extensions?: readonly OutdatedExtension[] | undefined;
   /** Backlogs on the servers that answer; undefined if not read. */
   readonly pressures?: readonly Pressure[];
   /** Undefined without `logicalReplication`, or if they were not read. */

@@ -8,6 +8,7 @@ import { openReport } from '../lib/report.js';
 import { readSecrets, secretsPath, writeSecrets } from '../lib/secrets.js';
 import { backUpState, forgetFormerState } from '../lib/terraform-state.js';
 import { sendBackupSettings } from '../operations/backups/backup-settings.js';
+import { updateExtensions } from '../operations/extensions/update-extensions.js';
 import { bootstrap } from '../operations/members/bootstrap.js';
 import { enforceSettings } from '../operations/settings/enforce-settings.js';
 import { expectTried } from '../operations/checks/expect-tried.js';
@@ -65,6 +66,7 @@ await main(async () => {
   await withLive(cluster, async (live) => applyTls(cluster, { ...live, report, look: openWatch(live, live.clock) }));
   await storePasswords(prefix, docker, report);
   await withLive(cluster, async (live) => enforceSettings(cluster, { live, report, pause: openPauseNote(prefix) }));
+  await withLive(cluster, async (live) => updateExtensions(live, report));
   recordSource(cluster);
   recordMachines(cluster, { settled: true });
   return 0;

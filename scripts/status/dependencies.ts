@@ -1,5 +1,5 @@
 /** Reads which files and locales of the image the data depends on, and whether an image has them. */
-import { withSession, type Answer } from '../access/ask-server.js';
+import { askFunction, withSession, type Answer } from '../access/ask-server.js';
 import type { Docker } from '../access/docker.js';
 import { volumeDirectory } from '../access/server-facts.js';
 import type { ClusterView } from '../access/view.js';
@@ -81,19 +81,9 @@ export const markScript = String.raw`
     printf '%s\t%s\t%s\t%s\n' "$state" "$kind" "$target" "$rest"
   done`;
 
-// PGDATABASE, because psql would take a name with = for a connection string. It tries again on a full server, where
-// other clients occupy even the superuser's reserved slots while they log in.
 const readScript = String.raw`
   set -o pipefail
-  ask() {
-    for _ in {1..40}; do
-      { error=$(PGDATABASE=$1 psql -XAtq --username postgres --command "$2" $3 </dev/null 2>&1 >&3); } 3>&1 && return
-      [[ $error == *'too many clients'* ]] || break
-      sleep 0.05
-    done
-    printf '%s\n' "$error" >&2
-    return 1
-  }
+  ${askFunction}
   {
     ask postgres "$1" &&
       ask postgres "$2" --record-separator-zero | while IFS= read -r -d '' database; do

@@ -3,6 +3,7 @@ import { readVerification } from '../verify/record.js';
 import { readBackups } from './backups.js';
 import { readTlsView } from './certificates.js';
 import { readMissing } from './dependencies.js';
+import { readExtensions } from './extensions.js';
 import { problemsOf } from './health.js';
 import { readProtection, type Protection } from '../lib/protection.js';
 import { answering, answeringObjects, type ClusterObjects, type Docker } from '../access/docker.js';
@@ -40,20 +41,30 @@ export async function readStatus(live: Live): Promise<ClusterView | undefined> {
   const view = { ...cluster, poolers };
   const { read, unchecked } = openDetailReader(problemsOf(view).length === 0);
   const primary = primaryOf(view);
-  const [missing, exporters, lostServers, details] = await Promise.all([
+  const [missing, extensions, exporters, lostServers, details] = await Promise.all([
     primary &&
       read('missing', async (deadline, onUnknown) =>
         readMissing(docker, primary.container, deadline, (problem) => {
           onUnknown(primary.id, problem);
         }),
       ),
+    primary && read('extensions', async (...asking) => readExtensions(docker, primary, ...asking)),
     readExporters(docker, objects, view),
     readLostServers(docker, objects, view),
     readDetails({ docker, sql, read }, view, { ...objects, holders }),
   ]);
   // last, because its connections would count among those of the clients
   const tls = await readTlsView(docker, objects, view);
-  return { ...view, ...exporters, ...(lostServers.length > 0 && { lostServers }), missing, ...details, tls, unchecked };
+  return {
+    ...view,
+    ...exporters,
+    ...(lostServers.length > 0 && { lostServers }),
+    missing,
+    extensions,
+    ...details,
+    tls,
+    unchecked,
+  };
 }
 
 async function readEngines(prefix: string, docker: Docker): Promise<[ClusterObjects, Protection]> {

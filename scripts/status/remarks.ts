@@ -1,6 +1,7 @@
 /** Conditions that an operator should know about but that do not make the cluster unhealthy. Pure. */
 import { commandName } from '../../base/commands.mjs';
 import { tlsRemarks } from './certificates.js';
+import { extensionRemarks } from './extensions.js';
 import { exporterRemarks } from './sidecars.js';
 import { pendingRemarks } from './pending-settings.js';
 import { pressureRemarks } from './pressure-remarks.js';
@@ -29,6 +30,7 @@ export function remarksOf(view: ClusterView): string[] {
     ...exporterRemarks(view),
     ...tlsRemarks(view),
     ...pendingRemarks(view),
+    ...extensionRemarks(view),
     ...(view.differences ?? []).map((difference) => settingRemark(view, difference)),
   ];
 }

@@ -13,6 +13,7 @@ const details = {
   verification: { subject: 'the last verification of the data', judged: true, deadline: 5_000 },
   // a command that connects to each database
   missing: { subject: 'whether the image has what the data needs', judged: true, deadline: 10_000 },
+  extensions: { subject: 'the extensions', judged: false, deadline: 10_000 },
   differences: { subject: 'differences of settings', judged: false, deadline: 2_000 },
   pendingSettings: { subject: 'settings that wait for a restart', judged: false, deadline: 2_000 },
   failovers: { subject: 'recent failovers', judged: false, deadline: 2_000 },

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { extensionVersion } from '../../cluster/extension.js';
 import { readHookCall } from '../../cluster/hook-input.js';
 import type { HookName } from '../../cluster/hooks.js';
 import { parseSettings } from '../../cluster/settings/sources.js';
@@ -128,6 +129,7 @@ describe('the hooks of three servers', () => {
       leaves: numbers(9)
         .map((i) => `\${terraform_data.leave${i}.id}`)
         .join(','),
+      extension: extensionVersion,
       settings: '',
     });
     expect(hook(hooks, 'teardown').triggers_replace).toBeUndefined();

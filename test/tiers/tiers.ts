@@ -55,6 +55,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   upgrade: {
     long: [
       ...inside('cluster', 'upgrade-aged upgrade-construct upgrade-hints'),
+      'extension/node/pg-upgrade',
       'extension/restore/released',
       'faults/mixed-versions',
     ],

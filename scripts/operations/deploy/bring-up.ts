@@ -34,6 +34,7 @@ import type { ClusterView } from '../../access/view.js';
 import { sendBackupSettings } from '../backups/backup-settings.js';
 import { rebuildDeployedImage } from './build-image.js';
 import { configureExporter, configurePoolers } from '../clients/companions.js';
+import { updateExtensions } from '../extensions/update-extensions.js';
 import { enforceSettings } from '../settings/enforce-settings.js';
 import { offerSettings, sendSecrets } from '../node-commands.js';
 import { endPause } from '../leader/pause.js';
@@ -168,12 +169,14 @@ async function bringUpLocked(
     if (tls !== undefined) await updateCredentialsAuthority({ prefix, image: cluster.server.image }, tls, live.docker);
     const healthy = await awaitHealth(settings, cluster, tools);
     await storePasswords(prefix, live.docker, report);
+    // the hook Join may have had to wait, or what depended on an extension may be gone
+    const hasUpdated = await updateExtensions(live, report);
     // repairs what was changed by hand, for which no hook runs. Only the hook drops, since only that is reviewed
     const declared = catalogOf(settings);
     if (declared !== undefined) await applyCatalog({ ...declared, drop: [] }, live, report);
     // the hook Join has done this only if the declaration has changed
     const hasRestarted = await enforceSettings(cluster, { live, report, pause: openPauseNote(prefix) });
-    return hasRestarted ? awaitHealth(settings, cluster, tools) : healthy;
+    return hasRestarted || hasUpdated ? awaitHealth(settings, cluster, tools) : healthy;
   });
 }
 

@@ -229,7 +229,14 @@ function resourcesOf(world: World): Resources {
     'terraform_data.join',
     hook(
       { hook: 'join', prefix },
-      { nodes: ids.join(','), leaves: ids.length, settings, ...backup, ...(restart !== '' && { restart }) },
+      {
+        nodes: ids.join(','),
+        leaves: ids.length,
+        extension: '1.1',
+        settings,
+        ...backup,
+        ...(restart !== '' && { restart }),
+      },
     ),
   );
   const wanted = { protected: world.protectData === true ? 'yes' : 'no' };

@@ -1,0 +1,56 @@
+/** Warns of extensions that a deploy has yet to update, or to create again. The cluster works without that. */
+import { commandName } from '../../base/commands.mjs';
+import type { Docker } from '../access/docker.js';
+import { surveyExtensions, type OutdatedExtension } from '../access/outdated-extensions.js';
+import type { OnUnknown } from '../access/sql.js';
+import type { ClusterView, NodeView } from '../access/view.js';
+
+/** Status connects to this many databases at most. */
+const databases = 100;
+
+export async function readExtensions(
+  docker: Docker,
+  { id, container }: NodeView,
+  deadline: number,
+  onUnknown: OnUnknown,
+): Promise<readonly OutdatedExtension[] | undefined> {
+  const answer = await surveyExtensions(docker, container, { deadline, databases });
+  for (const problem of answer.ok ? answer.value.unread.map((error) => `database ${error}`) : [answer.problem])
+    onUnknown(id, problem);
+  return answer.ok ? answer.value.outdated : undefined;
+}
+
+/** What runs the step again. Terraform does not know the extensions, so a plain deploy may see nothing to do. */
+export function updateCommand(prefix: string): string {
+  return `${commandName('start')} (in a stack of your own: TF_CLI_ARGS_apply=-replace=terraform_data.${prefix}-join npx cdktf deploy)`;
+}
+
+/** Why an extension with dependents stays as it is, and the way out. Pure. */
+export function dependentsSentence({ name, database, dependents }: OutdatedExtension, prefix: string): string {
+  return (
+    `extension ${name} in database ${database} must be created again before a pg_upgrade, which ${dependents.join(', ')} ` +
+    `${dependents.length === 1 ? 'prevents. Drop that object' : 'prevent. Drop those objects'} or the dependency, ` +
+    `run ${updateCommand(prefix)}, then restore what you dropped`
+  );
+}
+
+/** Pure. */
+export function extensionRemarks({ prefix, extensions = [] }: ClusterView): string[] {
+  const old = extensions.filter(({ update }) => update !== null);
+  const free = extensions.filter(({ hasSystemOid, dependents }) => hasSystemOid && dependents.length === 0);
+  const work = [
+    ...(old.length > 0 ? [`updated (${placesOf(old)})`] : []),
+    ...(free.length > 0 ? [`created again before a pg_upgrade (${placesOf(free)})`] : []),
+  ];
+  const how = `once every server runs with the new image, ${updateCommand(prefix)} does that, or says why it cannot`;
+  return [
+    ...extensions.filter(({ dependents }) => dependents.length > 0).map((one) => dependentsSentence(one, prefix)),
+    ...(work.length > 0 ? [`extensions must be ${work.join(' and ')}: ${how}`] : []),
+  ];
+}
+
+/** `pgraft in postgres, pgraft in app, pgraft in shop and 2 more`. */
+function placesOf(extensions: readonly OutdatedExtension[]): string {
+  const shown = extensions.slice(0, 3).map(({ name, database }) => `${name} in ${database}`);
+  return `${shown.join(', ')}${extensions.length > shown.length ? ` and ${extensions.length - shown.length} more` : ''}`;
+}
