@@ -1,13 +1,9 @@
-# A node image with sanitizers, for the server tests. It uses the main image's build context. The file is separate
+# A node image with sanitizers, for the server tests. OBJECTS has the compiled extension. The file is separate
 # because the legacy builder builds every stage before the target, and real clusters must not include any of this.
-ARG COMPILERS
+ARG OBJECTS
 ARG NODE
-FROM ${COMPILERS} AS build
-COPY pgraft /src/pgraft
-# With instrumentation, PG_TRY() causes false -Wclobbered warnings.
-RUN make --silent -C /src/pgraft -j"$(nproc)" with_llvm=no DESTDIR=/out install \
-      COPT='-O1 -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=all -Wno-clobbered' \
- && install -D -t /out/usr/local/lib/sanitized "$(gcc -print-file-name=libasan.so.8)" "$(gcc -print-file-name=libubsan.so.1)"
+FROM ${OBJECTS} AS build
+RUN install -D -t /out/usr/local/lib/sanitized "$(gcc -print-file-name=libasan.so.8)" "$(gcc -print-file-name=libubsan.so.1)"
 # A wrapper preloads the sanitizers into the server only. Shells and clients would map shadow memory for nothing.
 RUN mkdir -p /out/usr/lib/postgresql/17/plain \
  && for program in pgraft-voter pgraft-data; do \
