@@ -33,14 +33,18 @@ const mocking = matching(['unit'])
 
 /** Begun in this order before the other files of their group, so that none is left for the end: a fresh clone has no timings. */
 const longest = matching([
-  ...inside('unit', 'node/rejoin node/loss scripts/command-line node/last-resort'),
+  ...inside('unit', 'node/rejoin node/loss node/own-checkpoint pooler/pgraft-pooler node/clone'),
+  ...inside('unit', 'scripts/command-line node/last-resort node/reinit'),
   'provider/go',
   // the first needs only the compilers, and the second has the image built meanwhile
   ...inside('extension', 'schedules node/rejoin server/three-servers server/rules server/held-up node/refusal'),
+  ...inside('extension', 'fuzz server/switchover server/guards restore/damage'),
   ...inside('cluster', 'changes shared-cluster examples pooler upgrade upgrade-damaged page'),
   ...inside('faults', 'verification losses'),
   'cluster/start',
   ...inside('hosts', 'operate move'),
+  ...inside('cluster', 'pooler-logins review identity'),
+  ...inside('faults', 'archive-faults linked-wal aged bulk-kills unreplayed-wal'),
 ]);
 
 class LongestFirst extends BaseSequencer {
@@ -71,7 +75,12 @@ const functions = { sequence: { groupOrder: 1 }, maxWorkers: forFunctions, isola
 const provider = { sequence: { groupOrder: 2 }, maxWorkers: 2, ...within(3 * minutes) };
 const servers = { sequence: { groupOrder: 3 }, maxWorkers: forServers, ...within(3 * minutes) };
 const clusters = { sequence: { groupOrder: 4 }, maxWorkers: forClusters, ...within(5 * minutes) };
-const oneCluster = { ...clusters, sequence: { groupOrder: 5 }, maxWorkers: 1 };
+const oneCluster = {
+  ...clusters,
+  sequence: { groupOrder: 5 },
+  maxWorkers: 1,
+  globalSetup: 'test/support/image-ahead.ts',
+};
 
 export default defineConfig({
   test: {

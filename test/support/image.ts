@@ -1,5 +1,5 @@
 /** The image of a node, built once and shared by all tests that run containers. */
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -27,6 +27,16 @@ export function ensureImage(): string {
   return buildImage(imageTag(root), () => [imageContext(root)]);
 }
 
+/** Begins the build that ensureImage() waits for. If it fails, that one builds again and reports why. */
+export function beginImage(): void {
+  const tag = imageTag(root);
+  if (process.env['PGRAFT_TEST_IMAGE'] !== undefined || isBuilt(tag)) return;
+  const [program, ...args] = [...oneAtATime, 'docker', 'build', '--tag', tag, imageContext(root)];
+  spawn(program, args, { stdio: 'ignore' })
+    .on('error', () => undefined)
+    .unref();
+}
+
 /** The server's image from the sources of any version. The released ones have it in `image`. */
 export function buildImageOf(sources: string): string {
   const context = existsSync(imageContext(sources)) ? imageContext(sources) : join(sources, 'image');
@@ -35,13 +45,17 @@ export function buildImageOf(sources: string): string {
 
 /** @param args of `docker build`, asked for unless the image is there */
 export function buildImage(tag: string, args: () => readonly string[]): string {
-  if (run(['docker', 'image', 'inspect', tag]).status !== 0) build(tag, ['--tag', tag, ...args()]);
+  if (!isBuilt(tag)) build(tag, ['--tag', tag, ...args()]);
   return tag;
 }
 
 /** @returns the id of that stage of the image, which is made when it is not there yet */
 export function buildStage(stage: string): string {
   return build(stage, ['--quiet', '--target', stage, imageContext(root)]).trim();
+}
+
+function isBuilt(tag: string): boolean {
+  return run(['docker', 'image', 'inspect', tag]).status === 0;
 }
 
 function build(what: string, args: readonly string[]): string {
