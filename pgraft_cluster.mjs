@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { expectCommand } from './base/commands.mjs';
 import { isInstalled, programDirectory, projectDirectory } from './base/directories.mjs';
 import { withLock } from './base/lock.mjs';
+import { programVersion } from './base/version.mjs';
 import { readClusterFlags, usage } from './scripts/lib/cluster-flags.mjs';
 import { launch, reportingMistakes } from './scripts/lib/launch.mjs';
 import { readStartFlags, startUsage } from './scripts/lib/start-flags.mjs';
@@ -38,6 +39,7 @@ async function prepareFor(command) {
 async function prepareForFlags() {
   const { action } = readClusterFlags(args);
   if (action === 'help') return help(usage);
+  if (action === 'version') return help(programVersion());
   // A new cluster may need anything. Setup prints to standard error, so that standard output matches the documented page.
   if (action === 'init') return runSetup(2);
   if (!isInstalled) await installPackages();

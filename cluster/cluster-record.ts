@@ -7,6 +7,7 @@ import { dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
 import { commandName } from '../base/commands.mjs';
 import { readTextFile } from '../base/text-file.mjs';
+import { compareVersions, isVersion, programVersion } from '../base/version.mjs';
 import { hostsSettings } from './settings/hosts.js';
 import { restoreRequest } from './settings/restore.js';
 import { SettingsError } from './settings/checks.js';
@@ -29,6 +30,8 @@ const tried = z.strictObject({
 });
 
 const schema = z.strictObject({
+  /** The version that the last deploy from here has recorded on the servers. */
+  version: z.string().refine(isVersion).optional(),
   /** Begun by the hook Guard before anything is created, finished by Join. */
   firstDeploy: firstDeploy.optional(),
   /** A deploy by npm start has begun and not succeeded, so unmanaged objects are its leftovers. */
@@ -58,7 +61,11 @@ export function recordPath(root: string, prefix: string): string {
 
 /** Read the record, or the legacy files until it is first written. @throws SettingsError when a file is damaged */
 export function readRecord(path: string): ClusterRecord {
-  const record = parsed(path, schema, rewriteFix('{"firstDeploy": {"attempt": 1, "finished": true}}'));
+  const record = parsed(
+    path,
+    z.preprocess(withoutNewerFields, schema),
+    rewriteFix('{"firstDeploy": {"attempt": 1, "finished": true}}'),
+  );
   if (record !== undefined) return record;
   const [first = '', unfinished = '', unmanaged = '', paused = ''] = legacyFiles.map((name) =>
     join(dirname(path), name),
@@ -76,6 +83,16 @@ export function readRecord(path: string): ClusterRecord {
 export function currentAttempt(last: ClusterRecord['firstDeploy']): number {
   if (last === undefined) return 1;
   return last.finished ? last.attempt : last.attempt + 1;
+}
+
+/** A newer version's record is not damaged: commands must get far enough to read the cluster, or to name that version. */
+function withoutNewerFields(record: unknown): unknown {
+  const version = z.object({ version: schema.shape.version }).safeParse(record).data?.version;
+  if (version === undefined || compareVersions(version, programVersion()) <= 0) return record;
+  const fields: Partial<Record<string, z.ZodType>> = schema.shape;
+  return Object.fromEntries(
+    Object.entries(record as object).filter(([key, value]) => fields[key]?.safeParse(value).success),
+  );
 }
 
 function rewriteFix(text: string): string {

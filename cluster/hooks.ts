@@ -73,6 +73,8 @@ const entries = {
   'exporter-image': { when: 'create' },
   exporter: { when: 'create' },
   protect: { when: 'create', input: { protected: yesOrNo } },
+  // destroyed before the servers and their companions
+  version: { when: 'create', onDestroy: 'refuse-newer', idleInTeardown: true, alone: 'unfinished' },
   veto: { when: 'destroy' },
   // the input tells for good whether the cluster has hosts
   teardown: { when: 'destroy', input: { hosts: z.literal('yes').optional() } },

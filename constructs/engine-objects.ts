@@ -34,8 +34,8 @@ export function declareImage(
   { cluster, named }: HookContext,
   join: TerraformResource,
   machine?: number,
-): void {
-  declareResource(scope, onMachine('image', machine), {
+): TerraformResource {
+  return declareResource(scope, onMachine('image', machine), {
     type: 'docker_image',
     name: named(onMachine('node', machine)),
     attributes: {

@@ -40,6 +40,7 @@ import type { PgraftClusterProps, PgraftProvider } from './props.js';
 import { Protection } from './protection.js';
 import { useProvider } from './provider.js';
 import { loginMistake, RoleCredentials } from './role-credentials.js';
+import { declareVersion } from './version.js';
 
 /** The CDK context key under which main.ts and tests override the defaults of Place. */
 export const placeKey = 'pgraft-cluster';
@@ -170,7 +171,7 @@ export class PgraftCluster extends Construct {
       networks: ofMachines.map(([, own]) => own),
     });
     limitDependencies(settings.prefix, guard, join);
-    for (const machine of placesOf(this.#topology)) declareImage(this, context, join, machine);
+    const images = placesOf(this.#topology).map((machine) => declareImage(this, context, join, machine));
     const networks = new Map<number | undefined, TerraformResource>(
       network === undefined ? ofMachines : [[undefined, network]],
     );
@@ -178,9 +179,11 @@ export class PgraftCluster extends Construct {
     const poolers = settings.pooler && new Poolers(this, 'poolers', site, settings.pooler);
     const exporter = settings.exporter && new Exporter(this, 'exporter', site);
     const catalog = this.#declared && declareCatalog(this, context, this.#declared, join);
-    const shielded = [teardown, ...[poolers?.ready, exporter?.ready, catalog].flatMap((hook) => hook ?? [])];
+    const serving = [poolers?.ready, exporter?.ready, catalog].flatMap((hook) => hook ?? []);
     const containers = nodes.map(({ container }) => container);
     const dropping = this.#declared?.drop.length === 0 ? undefined : catalog;
+    const version = declareVersion(this, context, containers, [join, ...images, ...serving]);
+    const shielded = [teardown, ...serving, version];
     new Protection(this, 'protection', { context, join, dropping, containers, shielded });
     this.#declareCredentials = () => new Credentials(this, 'credentials', { context, join, poolers: poolers?.ready });
     this.#declareRoleCredentials =

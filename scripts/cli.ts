@@ -1,6 +1,7 @@
 /** The command line: one program, which loads only the module of the command that runs. */
 import { Command } from 'commander';
 import { expectCommand, type commands } from '../base/commands.mjs';
+import { programVersion } from '../base/version.mjs';
 import { readClusterFlags, usage } from './lib/cluster-flags.mjs';
 import { optionsKeptByNpm } from './lib/command-line.js';
 import { main } from './lib/command.js';
@@ -43,6 +44,7 @@ if (name === '' || name.startsWith('-')) {
   // not commander's: the launcher reads these flags the same way before any package is installed
   const call = readClusterFlags(process.argv.slice(2));
   if (call.action === 'help') console.log(usage);
+  else if (call.action === 'version') console.log(programVersion());
   else await main(async () => (await import('./commands/pgraft-cluster.js')).run(call));
 } else {
   if (name !== 'stacks') expectCommand(name);

@@ -14,6 +14,7 @@ import type { ProtectionView } from '../status/protection.js';
 import type { Failover } from '../status/recent-failovers.js';
 import type { SlotsView } from '../status/slots.js';
 import type { Unchecked } from '../status/unchecked.js';
+import type { VersionView } from '../status/version.js';
 import type { Verification } from '../verify/result.js';
 import { cut } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
@@ -26,6 +27,8 @@ export interface ClusterView {
   readonly takenAt: string;
   /** Where Terraform's Docker provider comes from; only the status page shows it. */
   readonly provider?: 'registry' | 'embedded' | undefined;
+  /** Of pgraft-cluster; undefined if not read. */
+  readonly version?: VersionView;
   /** Every server that Docker or the Raft group knows, by id. */
   readonly nodes: readonly NodeView[];
   /** Those of `hosts`, in all states. @default - the cluster runs on the local engine */

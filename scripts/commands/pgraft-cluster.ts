@@ -13,7 +13,7 @@ import { objectsOf, takeDown } from '../operations/deploy/take-down.js';
 import { printStatus } from '../status/show-status.js';
 
 /** Do what the flags ask for. @returns the exit status */
-export async function run(call: Exclude<ClusterCall, { action: 'help' }>): Promise<number> {
+export async function run(call: Exclude<ClusterCall, { action: 'help' | 'version' }>): Promise<number> {
   if (call.action === 'status') return printStatus(loadSettings(projectDirectory));
   const progress = openProgress(process.stdout, process.stderr);
   try {

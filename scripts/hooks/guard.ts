@@ -18,6 +18,7 @@ import { expectTried } from '../operations/checks/expect-tried.js';
 import { requestedRestore } from '../operations/backups/pending-restore.js';
 import { sweepFirstDeploy } from '../operations/deploy/sweep.js';
 import { openDocker } from '../access/docker.js';
+import { refuseNewerCluster } from '../operations/version.js';
 
 await main(async () => {
   const { cluster } = readHookCall('guard', process.env);
@@ -25,6 +26,7 @@ await main(async () => {
   if (remote !== undefined) throw new UserError(`nothing was created: ${remote}`);
   const docker = openDocker();
   await expectFitMachines(cluster, docker);
+  await refuseNewerCluster(cluster.prefix, docker);
   await backUpState(cluster.prefix);
   await sweepFirstDeploy(cluster.prefix, ['container', 'network'], docker);
   const deleted = await findDeletedClusters(cluster, docker);

@@ -24,6 +24,7 @@ import { openDocker } from '../access/docker.js';
 import { openClusterSql, withLive } from '../access/open.js';
 import { openWatch } from '../access/read.js';
 import { recoverFromServers } from '../access/recover-secrets.js';
+import { recordVersion } from '../operations/version.js';
 
 await main(async () => {
   const { cluster } = readHookCall('join', process.env);
@@ -62,6 +63,8 @@ await main(async () => {
       return restoreFirstData(cluster, { source, secrets }, { docker, report });
     },
   });
+  // the servers have data now, and the deploy may fail before the hook Version
+  await recordVersion(cluster, { docker, report });
   await sendBackupSettings(cluster, { docker, report });
   await withLive(cluster, async (live) => applyTls(cluster, { ...live, report, look: openWatch(live, live.clock) }));
   await storePasswords(prefix, docker, report);

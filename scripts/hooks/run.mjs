@@ -9,7 +9,20 @@ import { isTearingDown, runsUnder, terraformOfRun } from '../lib/processes.mjs';
 
 const [hook = '', caller] = process.argv.slice(2);
 // `idleInTeardown` of cluster/hooks.ts
-const ofRunningCluster = ['leave', 'roll', 'pooler-check'];
+const ofRunningCluster = ['leave', 'roll', 'pooler-check', 'refuse-newer'];
+// These refuse a newer cluster by themselves, most through expectTried(). Archive and Sweep have no work in a deploy.
+const checkingVersion = [
+  'guard',
+  'trial',
+  'leave',
+  'roll',
+  'join',
+  'version',
+  'refuse-newer',
+  'veto',
+  'archive',
+  'sweep',
+];
 // do this before anything slow: later the hook could no longer detect that its Terraform has ended
 const terraform = terraformOfRun();
 
@@ -23,5 +36,7 @@ if (caller !== undefined && !runsUnder(Number(caller))) {
 } else {
   Object.assign(process.env, providerVariables(process.env[hookEngineVariable]));
   const { launch } = await import('../lib/launch.mjs');
-  await launch('cli', `hook-${hook}`);
+  // in a teardown Veto has checked, and the volumes are being removed
+  if (!checkingVersion.includes(hook) && !isTearingDown(terraform)) await launch('cli', 'hook-refuse-newer');
+  if (!process.exitCode) await launch('cli', `hook-${hook}`);
 }

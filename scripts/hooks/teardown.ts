@@ -29,7 +29,13 @@ await main(async () => {
   await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], docker);
   await sweepBeforeTeardown(prefix, docker);
   forgetFormerState(prefix);
-  changeRecord(prefix, { firstDeploy: undefined, failoverPaused: undefined, tried: undefined, restore: undefined });
+  changeRecord(prefix, {
+    firstDeploy: undefined,
+    failoverPaused: undefined,
+    tried: undefined,
+    restore: undefined,
+    version: undefined,
+  });
   // if the destroy is interrupted, the secrets can be read back from a remaining server
   removeSecrets(secretsPath(prefix));
   closeArchives(prefix);

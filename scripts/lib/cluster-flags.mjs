@@ -10,7 +10,7 @@ import { SetupError } from '../../base/setup-error.mjs';
 export const mostNodes = 9;
 
 /**
- * @typedef {{ action: 'init', nodes: number | undefined } | { action: 'status' } | { action: 'destroy' } | { action: 'help' }} ClusterCall
+ * @typedef {{ action: 'init', nodes: number | undefined } | { action: 'status' } | { action: 'destroy' } | { action: 'help' } | { action: 'version' }} ClusterCall
  */
 
 const actions = /** @type {const} */ (['init', 'status', 'destroy']);
@@ -24,6 +24,7 @@ export const usage = `Usage: npx pgraft_cluster --docker (--init [--nodes N] | -
   --status    show the cluster; exit status 0 healthy, 1 not healthy, 2 no cluster
   --destroy   remove containers, network and volumes with all data, without asking
   --help      print this; after a command, its arguments
+  --version   print the version of this program
 
 Commands:
 ${commandList}
@@ -40,6 +41,7 @@ Settings (prefix, ports ...) are the context of cdktf.json in the current direct
 export function readClusterFlags(args) {
   const values = parse(args);
   if (values.help) return { action: 'help' };
+  if (values.version) return { action: 'version' };
   const asked = actions.filter((action) => values[action]);
   const [action] = asked;
   if (action === undefined)
@@ -66,7 +68,15 @@ function parse(args) {
   try {
     return parseArgs({
       args: [...args],
-      options: { docker: flag, init: flag, status: flag, destroy: flag, help: flag, nodes: { type: 'string' } },
+      options: {
+        docker: flag,
+        init: flag,
+        status: flag,
+        destroy: flag,
+        help: flag,
+        version: flag,
+        nodes: { type: 'string' },
+      },
     }).values;
   } catch (error) {
     // only the first sentence is about the mistake, the others are Node's advice

@@ -14,6 +14,7 @@ import { rememberedSettingsPath } from '../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { readTextFile } from '../../base/text-file.mjs';
 import { projectDirectory, removePrivateFile, writePrivateFile } from './paths.js';
+import { ownerOfRun } from './rolling-update-lock.js';
 
 /**
  * Merge `changes` into the record; an undefined value removes its field.
@@ -48,6 +49,13 @@ function removeLegacyFiles(path: string): void {
 export function isDeployUnfinished(prefix: string, root = projectDirectory): boolean {
   const { unfinished, firstDeploy } = readRecord(recordPath(root, prefix));
   return unfinished === true || firstDeploy?.finished === false;
+}
+
+/** Whether expectTried() has passed in this run of Terraform. */
+export function hasPassedInThisRun(prefix: string): boolean {
+  const { tried } = readRecord(recordPath(projectDirectory, prefix));
+  const { pid, started } = ownerOfRun();
+  return tried?.run?.pid === pid && tried.run.started === started && tried.problem === undefined;
 }
 
 /** One field of the record, for code that needs no other. */

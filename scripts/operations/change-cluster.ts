@@ -7,6 +7,7 @@ import { openReport, type Report } from '../lib/report.js';
 import { noCancellation, withCancellation, type Cancellation } from '../lib/cancellation.js';
 import { withLive, type Live } from '../access/open.js';
 import { withMachines } from './machines/lock.js';
+import { refuseNewerCluster } from './version.js';
 
 export interface ChangeTools {
   readonly settings: ClusterSettings;
@@ -20,7 +21,7 @@ export interface ChangeTools {
  *
  * @param what the command line, shown by commands that find the lock taken
  * @param stoppable whether `work` handles Ctrl-C; otherwise Ctrl-C ends the process. @default true
- * @throws UserError naming the operation in progress; nothing was changed
+ * @throws UserError naming the operation in progress, or the cluster's newer version; nothing was changed
  */
 export async function changeCluster<T>(
   what: string,
@@ -29,7 +30,10 @@ export async function changeCluster<T>(
 ): Promise<T> {
   const settings = loadSettings(projectDirectory);
   const opened = async (cancellation: Cancellation) =>
-    withLive(settings, async (live) => work(live, { settings, report: openReport(), cancellation }));
+    withLive(settings, async (live) => {
+      await refuseNewerCluster(settings.prefix, live.docker);
+      return work(live, { settings, report: openReport(), cancellation });
+    });
   return withOperation(settings.prefix, what, async () => {
     refuseDuringDeploy(settings.prefix);
     refuseDuringRollingUpdate(settings.prefix);

@@ -10,6 +10,7 @@ import { containers, count, list } from './format.js';
 export function blockersOf(input: ReviewInput, facts: Facts): Finding[] {
   const ofMachines = machineBlockers(input, facts);
   return [
+    ...(input.newer === undefined || !input.changes.any ? [] : [refused(input.newer)]),
     ...inheritedHooks(input),
     ...stalledRoll(input),
     ...replacedVolumes(input.changes.nodes),

@@ -62,6 +62,8 @@ export interface ClusterChanges {
   /** Undefined where nothing changes for Prometheus. */
   readonly exporter: string | undefined;
   readonly tls: TlsChanges;
+  /** Of pgraft-cluster, in the state and in the code; undefined where that side lacks the hook Version. */
+  readonly version: { readonly before: string | undefined; readonly after: string | undefined };
   /** Create hooks that run although no server changes, because an earlier deploy was interrupted. */
   readonly unfinished: readonly string[];
   readonly hooks: PlannedHooks;
@@ -95,6 +97,7 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
   const poolers = poolersSentence(companions);
   const exporter = exporterSentence(companions);
   const tls = tlsChanges(plan, sentInState(plan) !== undefined);
+  const version = versionsOf(plan);
   // If hooks run without one of these changes, they belong to an interrupted deploy.
   const explained =
     deployed.length === 0 ||
@@ -104,6 +107,7 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
     exporter !== undefined ||
     tls.clause !== undefined ||
     togglesRestore(plan) ||
+    changesVersion({ version }) ||
     nodes.some(({ action }) => action !== 'none');
   return {
     any: changed,
@@ -124,10 +128,24 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
     poolers,
     exporter,
     tls,
+    version,
     unfinished: explained ? [] : createHooks(plan),
     hooks: hooksOf(plan),
     addresses: addressesOf(plan),
   };
+}
+
+function versionsOf({ resources }: TerraformPlan): ClusterChanges['version'] {
+  const hook = resources.get(hookAddress('version'));
+  const [before, after] = [hook?.before, hook?.after].map((side) => {
+    const version = field(side, 'version', 'triggers_replace');
+    return typeof version === 'string' ? version : undefined;
+  });
+  return { before, after };
+}
+
+export function changesVersion({ version: { before, after } }: Pick<ClusterChanges, 'version'>): boolean {
+  return before !== undefined && after !== undefined && before !== after;
 }
 
 function meaningAlone(address: string): Hook['alone'] {

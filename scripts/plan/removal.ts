@@ -13,12 +13,12 @@ const savedDestroy =
 
 /** Undefined if the cluster stays. */
 export function removalOf(input: ReviewInput, facts: Facts): Judgement | undefined {
-  const { prefix, changes, mishap, destroys = false, held } = input;
+  const { changes, mishap, destroys = false, held, newer } = input;
   if (changes.declared.length > 0 && mishap !== 'readdressed') return undefined;
   const deployed = changes.nodes.filter(({ action }) => action !== 'added');
   const isHeld = ({ volume, data }: NodeChange) =>
     data !== 'lost' && (held?.includes(volume) ?? changes.protection.before);
-  const isRefused = destroys && changes.hooks.vetoes && deployed.some(isHeld);
+  const isRefused = destroys && changes.hooks.vetoes && (newer !== undefined || deployed.some(isHeld));
   const causes = [{ setting: destroys ? 'a destroy' : 'the code no longer has it at this address' }];
   const nodes = deployed.map((node): NodeChange => {
     const data = node.data === 'lost' ? 'lost' : isRefused || isHeld(node) ? 'kept' : 'removed';
@@ -27,7 +27,7 @@ export function removalOf(input: ReviewInput, facts: Facts): Judgement | undefin
   const stops = nodes.length > 0 && !isRefused;
   return {
     level: nodes.length === 0 ? 'safe' : 'dangerous',
-    ...(isRefused ? refusedDestroy(prefix) : verdictOf(input, nodes)),
+    ...(isRefused ? refusedDestroy(input) : verdictOf(input, nodes)),
     nodes,
     procedure: procedureOf(stops ? nodes.length : 0, facts),
     backups: stops ? backupsLeft(changes.backups?.before) : undefined,
@@ -67,11 +67,11 @@ function verdictOf(input: ReviewInput, nodes: readonly NodeChange[]): Verdict {
   return { outcome: 'succeeds', verdict, dangers };
 }
 
-function refusedDestroy(prefix: string): Verdict {
+function refusedDestroy({ prefix, newer }: ReviewInput): Verdict {
   return {
     outcome: 'refused',
     verdict: `would remove cluster ${prefix} and all its data. The destroy is refused, and the servers stay as they are.`,
-    dangers: ['protectData holds the volumes. To delete them, deploy protectData: false first.'],
+    dangers: [newer ?? 'protectData holds the volumes. To delete them, deploy protectData: false first.'],
   };
 }
 

@@ -4,7 +4,7 @@ import { majority, synchronousCount, toleratedFailures } from '../../cluster/quo
 import { backupSentence } from './backups.js';
 import type { Cause } from './causes.js';
 import { warningsOf } from './warnings.js';
-import type { NodeChange } from './changes.js';
+import { changesVersion, type NodeChange } from './changes.js';
 import { blockersOf } from './blockers.js';
 import { dataOf, headline, type DataReview } from './summary.js';
 import { list } from './format.js';
@@ -75,6 +75,7 @@ export function review(input: ReviewInput): Review {
     cares,
     remarks: [
       ...remarks,
+      ...(changes.any ? [] : [input.newer ?? []].flat()),
       ...changes.tls.remarks,
       ...(stays === undefined ? [] : linkRemarks(input)),
       ...(catalog?.remarks ?? []),
@@ -133,12 +134,14 @@ function changeOf(input: ReviewInput, facts: Facts): Judgement {
 /** A hook that fails stops only what depends on it. Terraform goes on with the rest of the plan. */
 function endingOf(
   decisive: Finding | undefined,
-  { changes, removed = [], keepsPoolers = false, situation }: ReviewInput,
+  { changes, removed = [], keepsPoolers = false, situation, newer }: ReviewInput,
   { first }: Facts,
 ): string | undefined {
   if (decisive?.ending === undefined) return undefined;
   if (first && removed.length > 0 && decisive.outcome === 'refused')
     return `As things stand, the deploy refuses to create it, and still removes ${list(removed)}.`;
+  // the hook Version is destroyed before them, and refuses
+  if (newer !== undefined && changesVersion(changes)) return decisive.ending;
   const displaced = changes.displaced.filter((who) => !keepsPoolers || who !== 'the poolers');
   // without a machine, Terraform stops before it applies anything
   if (displaced.length === 0 || silentMachines(situation).length > 0) return decisive.ending;

@@ -47,6 +47,8 @@ export interface ReviewInput {
   readonly obstacles: readonly string[];
   /** What the hooks would refuse the declared cluster for, in their own words. @default - nothing */
   readonly refusals?: readonly string[];
+  /** Says that the cluster is newer than the program that has made the plan. @default - it is not */
+  readonly newer?: string | undefined;
   /** A refusal comes before the poolers are replaced. @default false */
   readonly keepsPoolers?: boolean;
   /** What could make the deploy fail and was not checked; one sentence each. @default - everything was checked */

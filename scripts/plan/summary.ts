@@ -1,6 +1,6 @@
 /** The review's one-sentence summaries: the verdict, and what happens to the volumes. Pure. */
 import { toleratedFailures } from '../../cluster/quorum.js';
-import { byAction, logicalChange, type ClusterChanges, type DataAction } from './changes.js';
+import { byAction, changesVersion, logicalChange, type ClusterChanges, type DataAction } from './changes.js';
 import type { Procedure } from './procedure.js';
 import type { Level } from './review.js';
 import type { Facts, ReviewInput } from './situation.js';
@@ -83,6 +83,8 @@ function changeClause({ changes, catalog }: ReviewInput, { voters }: Facts, { re
   if (parts.length === 0 && emptied.length > 0) parts.push(`recreates ${list(emptied)}`);
   if (parts.length === 0 && image !== undefined) parts.push(`builds the image ${image}`);
   if (parts.length === 0 && unfinished.length > 0) parts.push('resumes an unfinished deploy');
+  if (changesVersion(changes))
+    parts.push(`records version ${String(changes.version.after)} in place of ${String(changes.version.before)}`);
   return parts.length === 0 ? 'changes nothing that the servers notice' : parts.join(', and ');
 }
 

@@ -20,6 +20,7 @@ import { readExporters, readPoolers } from './sidecars.js';
 import { readSlots } from './slots.js';
 import { openDetailReader, type DetailReader } from './unchecked.js';
 import { answeringServers, primaryOf, type ClusterView } from '../access/view.js';
+import { readVersionView } from './version.js';
 
 /** Milliseconds for each step. */
 const poolersDeadline = 2_000;
@@ -82,11 +83,13 @@ async function readDetails(
   const protection = await read('protection', async (deadline, onUnknown) =>
     readProtectionView(view, { holders, sql, volumes, deadline }, onUnknown),
   );
-  if (sql === undefined) return { protection };
+  const version = await read('version', async (...asking) => readVersionView(sql, view, ...asking));
+  if (sql === undefined) return { protection, version };
   const servers = answeringServers(view);
   const { id = 0, endpoint } = primaryOf(view) ?? {};
   return {
     protection,
+    version,
     pressures: await read('pressures', async (...asking) => readPressures(sql, servers, ...asking)),
     backups:
       endpoint &&

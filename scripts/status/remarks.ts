@@ -13,6 +13,7 @@ import { networkRemarks } from './network.js';
 import { logicalSlotRemarks } from './slot-lines.js';
 import { uncheckedRemarks } from './unchecked.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type SettingDifference } from '../access/view.js';
+import { versionRemarks } from './version.js';
 
 /** Report a standby that lags by at least this many bytes. */
 const notableLag = 16 * 1024 * 1024;
@@ -21,6 +22,7 @@ const notableLag = 16 * 1024 * 1024;
 export function remarksOf(view: ClusterView): string[] {
   return [
     ...uncheckedRemarks(view, problemsOf(view)),
+    ...versionRemarks(view),
     ...networkRemarks(view),
     ...failoverRemarks(view),
     ...lagRemarks(view),

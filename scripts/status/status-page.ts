@@ -20,6 +20,7 @@ import {
   type NodeView,
   type Promotion,
 } from '../access/view.js';
+import { versionLines } from './version.js';
 
 /**
  * The page as text, without a final line feed.
@@ -179,6 +180,7 @@ function summaryLines(view: ClusterView, paint: Paint): string[] {
   return [
     `Quorum: ${up} of ${voters} voters answer, ${needed} needed`,
     `Provider: ${view.provider}`,
+    ...versionLines(view),
     ...protectionLines(view),
     ...verificationLines(view),
     problems.length === 0 ? paint.good(sentence) : paint.bad(sentence),

@@ -16,6 +16,7 @@ const details = {
   extensions: { subject: 'the extensions', judged: false, deadline: 10_000 },
   differences: { subject: 'differences of settings', judged: false, deadline: 2_000 },
   pendingSettings: { subject: 'settings that wait for a restart', judged: false, deadline: 2_000 },
+  version: { subject: 'its version', judged: false, deadline: 2_000 },
   failovers: { subject: 'recent failovers', judged: false, deadline: 2_000 },
 } as const;
 

@@ -1,7 +1,8 @@
 /** A cluster in a user's stack is known by its prefix, and lives on the engine of its provider. */
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { programVersion } from '../../base/version.mjs';
 import { objectsWith } from '../support/docker-objects.js';
 import { eventually } from '../support/eventually.js';
 import { OwnApp } from '../support/own-app.js';
@@ -68,6 +69,49 @@ it('keeps its server when the memory limit grows and a dependency is replaced', 
     String(1536 * 2 ** 20),
   );
   await expectEmptyPlan();
+});
+
+function install(version: string): void {
+  const file = join(app.directory, 'node_modules', 'pgraft-cluster', 'package.json');
+  writeFileSync(file, JSON.stringify({ ...(JSON.parse(readFileSync(file, 'utf8')) as object), version }));
+}
+
+it('keeps its server when a newer version deploys it', async () => {
+  const before = await app.servers();
+  install('99.0.0');
+  expect((await app.command(['--version'])).stdout).toBe('99.0.0\n');
+  expect((await app.review()).stdout).toContain(`records version 99.0.0 in place of ${programVersion()}`);
+  await app.mustDeploy();
+  expect(await app.servers()).toEqual(before);
+  expect(await app.sql('select pgraft_get_cluster_version()')).toBe('99.0.0');
+  await expectEmptyPlan();
+});
+
+it('is then changed by no older one, also from a fresh runner and after a failed deploy', async () => {
+  const before = await app.servers();
+  const expectRefused = ({ status, output }: { status: number | null; output: string }) => {
+    expect(output).toContain('get pgraft-cluster 99.0.0 or newer');
+    expect(status).toBe(1);
+  };
+  install(programVersion());
+  try {
+    rmSync(join(app.directory, '.pgraft'), { recursive: true });
+    declare('stack', 'db', { memory: 1536, sharedMemory: 128, roles: { shop: {} } }, { disk: 'b' });
+    expect((await app.review()).stdout).toContain('Get pgraft-cluster 99.0.0 or newer');
+    expectRefused(await app.deploy());
+    expectRefused(await app.destroy());
+    // as a failed deploy leaves the state
+    expect((await app.terraform('state', 'rm', `terraform_data.${app.prefix}-version`)).status).toBe(0);
+    expectRefused(await app.deploy());
+    declare('stack', 'db', { memory: 1536, roles: { shop: {} } }, { disk: 'b' });
+    expectRefused(await app.deploy());
+    expect(await app.servers()).toEqual(before);
+    expect(await app.sql("select count(*) from pg_roles where rolname = 'shop'")).toBe('0');
+  } finally {
+    install('99.0.0');
+    declare('stack', 'db', { memory: 1536 }, { disk: 'b' });
+  }
+  await app.mustDeploy();
 });
 
 it('refuses a renamed stack, and says how to get back', async () => {

@@ -1,6 +1,9 @@
+import { readFileSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { programVersion } from '../../base/version.mjs';
+import { versionFile } from '../../scripts/access/server-versions.js';
 import { ClusterProject } from '../support/cluster-project.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { docker, dockerLines, type Ended } from '../support/shell.js';
@@ -235,6 +238,45 @@ describe('npm start makes a cluster of three, and', () => {
       expect(await connect(decodeURIComponent(password))).toEqual([{ user: 'app' }]);
       await expect(connect('guess')).rejects.toThrow('password authentication failed');
     });
+  });
+
+  it('the launcher, the status, cluster.json and every server say the version', async () => {
+    const version = programVersion();
+    expect((await project.run('node', ['pgraft_cluster.mjs', '--version'])).stdout).toBe(`${version}\n`);
+    expect((await project.npm('status')).stdout).toContain(`\nVersion: ${version}\n`);
+    expect(JSON.parse(readFileSync(project.file('cluster.json'), 'utf8'))).toMatchObject({ version });
+    for (const name of names) expect(await project.sql(name, 'select pgraft_get_cluster_version()')).toBe(version);
+  });
+
+  it('once a server has a newer version, nothing changes it, and the status goes on', async () => {
+    const containers = names.map((name) => project.container(name));
+    const servers = async () => docker('inspect', '--format', '{{.Id}} {{.State.StartedAt}}', ...containers);
+    const record = async (version: string) =>
+      docker('exec', project.container('replica2'), 'sh', '-c', `echo ${version} >${versionFile}`);
+    const before = await servers();
+    await record('99.0.0');
+    try {
+      const changes = [
+        async () => project.start({ PGRAFT_SHARED_MEMORY: '128' }),
+        async () => project.cdktf('destroy', '--auto-approve'),
+        async () => project.npm('destroy', '--yes'),
+        async () => project.npm('switchover'),
+      ];
+      for (const change of changes) {
+        const { status, output } = await change();
+        expect(output).toContain('get pgraft-cluster 99.0.0 or newer');
+        expect(status).toBe(1);
+      }
+      const { status, stdout } = await project.npm('status', '--json');
+      expect(JSON.parse(stdout)).toMatchObject({
+        version: { program: programVersion(), cluster: '99.0.0' },
+        remarks: expect.arrayContaining([expect.stringContaining('newer than this program')]) as unknown,
+      });
+      expect(status).toBe(0);
+      expect(await servers()).toBe(before);
+    } finally {
+      await record(programVersion());
+    }
   });
 
   it('npm run destroy leaves nothing, and status then ends with 2', async () => {

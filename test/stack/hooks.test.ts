@@ -6,6 +6,7 @@ import { parseSettings } from '../../cluster/settings/sources.js';
 import { clusterTopology } from '../../cluster/topology.js';
 import { beginFirstDeploy, finishFirstDeploy } from '../../scripts/lib/deploy-record.js';
 import { type Block, resources, synthesize } from './synthesize.js';
+import { programVersion } from '../../base/version.mjs';
 
 interface Hook {
   readonly input: Block;
@@ -39,7 +40,7 @@ describe('the hooks of three servers', () => {
   it('are all nine slots of leave and roll, a trial and a check for each server, and those of the whole cluster', () => {
     const slots = numbers(9).flatMap((i) => [`leave${i}`, `roll${i}`]);
     const servers = numbers(3).flatMap((i) => [`trial${i}`, `check${i}`]);
-    const expected = [...slots, ...servers, 'guard', 'join', 'protect', 'veto', 'teardown'];
+    const expected = [...slots, ...servers, 'guard', 'join', 'protect', 'version', 'veto', 'teardown'];
     expect(Object.keys(hooks).sort()).toEqual(expected.sort());
   });
 
@@ -88,6 +89,24 @@ describe('the hooks of three servers', () => {
       {},
       { 'local-exec': { when: 'destroy', command: 'node scripts/hooks/run.mjs pooler-check $PPID' } },
     ]);
+  });
+
+  it('refuse a newer cluster before anything that serves clients goes, and alone have the version', () => {
+    const stack = synthesize({ nodes: 2, pooler: true, exporter: true, roles: { shop: {} } });
+    const { version, ...others } = resources(stack, 'terraform_data');
+    expect(version).toMatchObject({
+      triggers_replace: {
+        version: programVersion(),
+        containers: '${docker_container.primary.id},${docker_container.replica1.id}',
+      },
+      provisioner: [
+        {},
+        { 'local-exec': { when: 'destroy', command: 'node scripts/hooks/run.mjs refuse-newer $PPID' } },
+      ],
+    });
+    const before = ['pooler', 'exporter', 'catalog'].map((name) => `terraform_data.${name}`);
+    expect(version?.['depends_on']).toEqual(['terraform_data.join', 'docker_image.node', ...before]);
+    expect(JSON.stringify({ ...stack.resource, terraform_data: others })).not.toContain(programVersion());
   });
 
   it('refer in destroy provisioners to nothing but self', () => {

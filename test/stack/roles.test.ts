@@ -9,10 +9,12 @@ import { resources, synthesize } from './synthesize.js';
 describe('declared roles and databases', () => {
   it('add one hook after Join, and change no other resource', () => {
     const [before, after] = [synthesize(), synthesize(example)];
-    const { catalog, veto, ...others } = resources(after, 'terraform_data');
+    const { catalog, veto, version, ...others } = resources(after, 'terraform_data');
     expect(catalog?.['depends_on']).toEqual(['terraform_data.join']);
     expect(veto?.['depends_on']).toContain('terraform_data.catalog');
-    const unchanged = { ...others, veto: resources(before, 'terraform_data')['veto'] };
+    expect(version?.['depends_on']).toContain('terraform_data.catalog');
+    const former = resources(before, 'terraform_data');
+    const unchanged = { ...others, veto: former['veto'], version: former['version'] };
     expect({ ...after.resource, terraform_data: unchanged }).toEqual(before.resource);
   });
 

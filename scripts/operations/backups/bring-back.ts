@@ -19,6 +19,7 @@ import { findData } from './find-data.js';
 import { forgetLostCluster } from './pending-restore.js';
 import { findSource } from './restore-source.js';
 import { buildServer, expectRestorable } from './restore.js';
+import { refuseNewerCluster } from '../version.js';
 
 /** @throws UserError, before anything is created if the cluster has data or the backup is not there; InterruptedError */
 export async function bringBack(
@@ -34,6 +35,7 @@ export async function bringBack(
   const report = progressReport(progress);
   const docker = openDocker();
   expectRestorable(moment, Date.now());
+  await refuseNewerCluster(prefix, docker);
   // a resumed restore must have the same target, also after "10 minutes ago"
   const to = moment.kind === 'time' ? recoveryTargetLine(moment).replace('to=time ', '') : given.to;
   const request = { ...given, to };

@@ -32,6 +32,7 @@ import { recordGivenUp } from '../machines/leftovers.js';
 import { holdMachinesForRun } from '../machines/lock.js';
 import { checkMachines } from '../machines/preflight.js';
 import { endsOf, tryPorts } from '../machines/try-ports.js';
+import { recordVersion, refuseNewerCluster } from '../version.js';
 
 const quiet = () => undefined;
 /** Seconds to wait for the first caller to build and try the image. */
@@ -53,6 +54,8 @@ export async function expectTried(
         if (tried.problem !== undefined) throw new UserError(tried.problem);
         return;
       }
+      // not noted in the record, which a newer version may have written
+      await refuseNewerCluster(prefix, tools.docker);
       try {
         await applyRules(cluster, tools);
         recordMachines(cluster);
@@ -115,4 +118,6 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
   expectNone(await checkData(cluster, await docker.objects(cluster.prefix), true, tools));
   // the hooks that follow would wait for the lost cluster's leader
   if ((await pendingRestore(cluster, docker, isRestoreDue)) !== undefined) forgetLostCluster(cluster.prefix);
+  // after all rules, so that a refused deploy does not lock the former version out
+  await recordVersion(cluster, tools);
 }

@@ -45,6 +45,7 @@ import { checkCatalog } from './catalog-checks.js';
 import { checkPlan, findDrift, type Checked } from './plan-checks.js';
 import { readSentSettings } from '../settings/sent-settings.js';
 import { whyUnreachable } from '../../access/engines.js';
+import { checkVersion } from './version-check.js';
 
 /** @throws UserError when no plan can be made */
 export async function planReview(settings: ClusterSettings): Promise<{ review: Review; raw: string }> {
@@ -146,7 +147,8 @@ async function gather(prefix: string, situation: Situation, checked: Omit<Checke
     ...findings,
   };
   const { catalog, unchecked } = await checkCatalog(found, { ...checked, withDocker });
-  return { ...found, catalog, unchecked: [...found.unchecked, ...unchecked] };
+  const { newer, unknown = [] } = withDocker ? await checkVersion(prefix, changes) : {};
+  return { ...found, catalog, newer, unchecked: [...found.unchecked, ...unchecked, ...unknown] };
 }
 
 async function sentTo(situation: Situation, plan: TerraformPlan): Promise<SentSettings | undefined> {

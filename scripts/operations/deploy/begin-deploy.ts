@@ -21,6 +21,8 @@ export async function beginDeploy(settings: ClusterSettings, outdir: string, roo
   const docker = openDocker();
   const { expectAnswering, expectMarkedMayGo } = await import('./expect-machines.js');
   await expectAnswering(prefix, docker);
+  const { refuseNewerCluster } = await import('../version.js');
+  await refuseNewerCluster(prefix, docker);
   if (begun === 'deploy') await expectMarkedMayGo(settings, docker);
   // What another operator's deploy is creating looks like a leftover. The first hook takes the lock again, for as long
   // as Terraform runs, which can outlive cdktf.

@@ -52,6 +52,7 @@ import { sweepKilledDeploy } from './sweep-killed.js';
 import { removeLeftovers } from './sweep.js';
 import { onTheirEngines, whyUnreachable } from '../../access/engines.js';
 import { engineFix } from '../../access/docker-errors.js';
+import { recordVersion, refuseNewerCluster } from '../version.js';
 
 export interface BringUpOptions {
   readonly report: Report;
@@ -80,6 +81,7 @@ export async function bringUp(settings: ClusterSettings, options: BringUpOptions
     });
   }
   return withMachines(prefix, commandName('start'), async () => {
+    await refuseNewerCluster(prefix, openDocker());
     // Leftovers of a killed deploy would fail the preflight checks. Before the first deploy there are none, and the
     // directory for the record does not exist yet.
     const hasDeployed = openDeployRecord(prefix).read() !== undefined;
@@ -168,6 +170,8 @@ async function bringUpLocked(
     // that may have finished an interrupted change of the CA
     if (tls !== undefined) await updateCredentialsAuthority({ prefix, image: cluster.server.image }, tls, live.docker);
     const healthy = await awaitHealth(settings, cluster, tools);
+    // a volume may have been emptied while its container stayed
+    await recordVersion(cluster, { docker: live.docker, report });
     await storePasswords(prefix, live.docker, report);
     // the hook Join may have had to wait, or what depended on an extension may be gone
     const hasUpdated = await updateExtensions(live, report);

@@ -19,6 +19,7 @@ import { noteIn, progressIn } from './deploy-lines.js';
 import { expectAnswering } from './expect-machines.js';
 import { removeLeftovers } from './sweep.js';
 import { whyUnreachable } from '../../access/engines.js';
+import { refuseNewerCluster } from '../version.js';
 
 export type RemovedObject = Omit<NamedObject, 'id' | 'cluster'>;
 
@@ -40,6 +41,7 @@ export async function takeDown(
   const docker = openDocker();
   await expectAnswering(settings.prefix, docker);
   const before = await objectsOf(settings.prefix, docker);
+  await refuseNewerCluster(settings.prefix, docker);
   await refuseWhileProtected(settings, docker);
   await refuseWhileAttached(settings.prefix, docker);
   if (confirmed !== undefined && !(await confirmed(before))) return undefined;

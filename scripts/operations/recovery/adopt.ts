@@ -36,6 +36,7 @@ import { openDocker } from '../../access/docker.js';
 import { rebuildState, type Present } from './rebuilt-state.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
+import { readClusterVersion, refuseNewerCluster } from '../version.js';
 
 /**
  * Changes nothing in Docker. A failed attempt leaves no Terraform state behind.
@@ -49,6 +50,7 @@ export async function adopt(
   report: Report,
 ): Promise<Review> {
   await refuseKnown(prefix);
+  await refuseNewerCluster(prefix, openDocker(docker));
   const found = await withLive({ prefix, dockerProvider }, inspectCluster);
   const { containers, secrets, members } = found;
   await adoptTls(loadSettings(projectDirectory), openDocker(docker));
@@ -213,5 +215,6 @@ async function findPresent(prefix: string, containers: readonly Container[], doc
     );
   }
   const { held } = await readProtection(prefix, docker);
-  return { objects: [...objects, ...images], containers, isProtected: held.length > 0 };
+  const version = await readClusterVersion(prefix, openDocker(docker));
+  return { objects: [...objects, ...images], containers, isProtected: held.length > 0, version };
 }

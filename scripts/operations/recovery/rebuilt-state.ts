@@ -61,6 +61,8 @@ export interface Present {
   readonly containers: readonly Container[];
   /** Its volumes have holders. @default false */
   readonly isProtected?: boolean;
+  /** @default - the servers have none */
+  readonly version?: string | undefined;
 }
 
 /** @param planJson the plan of a stack without state @returns the state file's text, with existing objects only */
@@ -176,6 +178,8 @@ const rebuilds: Readonly<Record<HookName, Rebuild>> = {
     const actual = { protected: isProtected === true ? 'yes' : 'no' };
     return { input: actual, triggers: actual };
   },
+  version: (_declared, { version, containers }) =>
+    version === undefined ? undefined : { triggers: { version, containers: containers.map(({ id }) => id).join(',') } },
   veto: asDeclared,
   teardown: asDeclared,
 };

@@ -52,6 +52,7 @@ describe('Terraform calls the hooks in the order that membership needs:', () => 
       'trial1',
       'trial2',
       'trial3',
+      'version',
     ]);
     expect(run(outcome, 'guard')).toEqual({ hook: 'guard', running: [], declared: 3, tearingDown: false });
     expect(run(outcome, 'join')).toEqual({ hook: 'join', running: three, declared: 3, tearingDown: false });
@@ -64,13 +65,20 @@ describe('Terraform calls the hooks in the order that membership needs:', () => 
     expect(outcome.output).toContain('No changes.');
   });
 
+  it('a newer cluster is refused before any other hook, and keeps its containers', async () => {
+    const outcome = await project.deploy({ nodes: 3, sharedMemory: 128 }, ['refuse-newer']);
+    expect(outcome.succeeded).toBe(false);
+    expect(outcome.hooks).toMatchObject([{ hook: 'refuse-newer', running: three }]);
+    expect((await project.deploy({ nodes: 3 })).output).toContain('No changes.');
+  });
+
   it('a failed check is run again by the next deploy, and the join only then', async () => {
     const failed = await project.deploy({ nodes: 4 }, ['check4']);
     expect(failed.succeeded).toBe(false);
-    expect(names(failed.hooks)).toEqual(['trial4', 'check4']);
+    expect(sorted(failed.hooks)).toEqual(['check4', 'refuse-newer', 'trial4']);
     const again = await project.deploy({ nodes: 4 });
     expect(again.succeeded, again.output).toBe(true);
-    expect(names(again.hooks)).toEqual(['check4', 'join']);
+    expect(names(again.hooks)).toEqual(['check4', 'join', 'version']);
     expect(run(again, 'join').running).toEqual(four);
   });
 
@@ -89,14 +97,14 @@ describe('Terraform calls the hooks in the order that membership needs:', () => 
   it('set back after one server has left, that one is added again', async () => {
     const outcome = await project.deploy({ nodes: 4 });
     expect(outcome.succeeded, outcome.output).toBe(true);
-    expect(sorted(outcome.hooks)).toEqual(['check3', 'check4', 'join', 'trial3']);
+    expect(sorted(outcome.hooks)).toEqual(['check3', 'check4', 'join', 'trial3', 'version']);
     expect(run(outcome, 'join')).toEqual({ hook: 'join', running: four, declared: 4, tearingDown: false });
   });
 
   it('members leave while their containers run, then roll, then the containers go', async () => {
     const outcome = await project.deploy({ nodes: 2 });
     expect(outcome.succeeded, outcome.output).toBe(true);
-    expect(sorted(outcome.hooks)).toEqual(['join', 'leave3', 'leave4', 'roll3', 'roll4']);
+    expect(sorted(outcome.hooks)).toEqual(['join', 'leave3', 'leave4', 'refuse-newer', 'roll3', 'roll4', 'version']);
     expect(run(outcome, 'leave3').running).toContain('replica2');
     expect(run(outcome, 'leave4').running).toContain('replica3');
     expect(run(outcome, 'roll3').running).toContain('replica2');
@@ -107,7 +115,17 @@ describe('Terraform calls the hooks in the order that membership needs:', () => 
   it('a changed container is rolled before it goes and checked after it came; nobody leaves', async () => {
     const outcome = await project.deploy({ nodes: 2, postgresSettings: { shared_buffers: '64MB' } });
     expect(outcome.succeeded, outcome.output).toBe(true);
-    expect(sorted(outcome.hooks)).toEqual(['check1', 'check2', 'join', 'roll1', 'roll2', 'trial1', 'trial2']);
+    expect(sorted(outcome.hooks)).toEqual([
+      'check1',
+      'check2',
+      'join',
+      'refuse-newer',
+      'roll1',
+      'roll2',
+      'trial1',
+      'trial2',
+      'version',
+    ]);
     expect(run(outcome, 'roll1').running).toContain('primary');
     expect(run(outcome, 'check2').running).toContain('replica1');
     for (const slot of [1, 2]) expect(inOrder(outcome, [`roll${slot}`], [`check${slot}`])).toBe(true);
@@ -116,17 +134,17 @@ describe('Terraform calls the hooks in the order that membership needs:', () => 
   it('a server whose roll fails keeps its container, and the next deploy goes on from there', async () => {
     const failed = await project.deploy({ nodes: 2 }, ['roll2']);
     expect(failed.succeeded).toBe(false);
-    expect(sorted(failed.hooks)).toEqual(['check1', 'roll1', 'roll2', 'trial1']);
+    expect(sorted(failed.hooks)).toEqual(['check1', 'refuse-newer', 'roll1', 'roll2', 'trial1']);
     const again = await project.deploy({ nodes: 2 });
     expect(again.succeeded, again.output).toBe(true);
-    expect(names(again.hooks)).toEqual(['roll2', 'trial2', 'check2', 'join']);
+    expect(names(again.hooks)).toEqual(['roll2', 'trial2', 'check2', 'join', 'version']);
   });
 
   it('a lost container is rolled while it is gone, made anew and checked', async () => {
     await project.removeContainer('replica1');
     const outcome = await project.deploy({ nodes: 2 });
     expect(outcome.succeeded, outcome.output).toBe(true);
-    expect(names(outcome.hooks)).toEqual(['roll2', 'check2']);
+    expect(names(outcome.hooks)).toEqual(['refuse-newer', 'roll2', 'check2', 'version']);
     expect(run(outcome, 'roll2').running).toEqual(['primary']);
     expect(run(outcome, 'check2').running).toEqual(['primary', 'replica1']);
   });
@@ -134,11 +152,11 @@ describe('Terraform calls the hooks in the order that membership needs:', () => 
   it('with new ports, a server whose roll fails holds up no other: each comes back before all have gone', async () => {
     const failed = await project.deploy({ nodes: 2, postgresPort: 17565 }, ['roll1']);
     expect(failed.succeeded).toBe(false);
-    expect(sorted(failed.hooks)).toEqual(['check2', 'roll1', 'roll2']);
+    expect(sorted(failed.hooks)).toEqual(['check2', 'refuse-newer', 'roll1', 'roll2']);
     expect(run(failed, 'check2').running).toEqual(['primary', 'replica1']);
     const again = await project.deploy({ nodes: 2, postgresPort: 17565 });
     expect(again.succeeded, again.output).toBe(true);
-    expect(names(again.hooks)).toEqual(['roll1', 'check1']);
+    expect(names(again.hooks)).toEqual(['roll1', 'check1', 'version']);
   });
 
   it('a veto that fails ends a destroy before any other hook', async () => {

@@ -52,7 +52,9 @@ import { ancestorTerraform, isTearingDown } from '${repository}/scripts/lib/proc
 register();
 const { readHookCall } = await import('${repository}/cluster/hook-input.ts');
 const name = process.argv[2];
-const { input, cluster } = readHookCall(name === 'sweep' ? 'guard' : name, process.env);
+const { input, cluster } = readHookCall({ sweep: 'guard', 'refuse-newer': 'version' }[name] ?? name, process.env);
+// as the real run.mjs
+if (name === 'refuse-newer' && isTearingDown(ancestorTerraform())) process.exit(0);
 const hook = name + (input.node ?? '');
 const filter = ['--filter', 'label=pgraft.cluster=' + input.prefix, '--format', '{{.Names}}'];
 const names = execFileSync('docker', ['ps', ...filter], { encoding: 'utf8' }).trim().split('\\n').filter(Boolean);

@@ -12,6 +12,7 @@ describe('the flags of npx pgraft_cluster', () => {
     ['--docker --init', { action: 'init', nodes: undefined }],
     ['--docker --status', { action: 'status' }],
     ['--destroy', { action: 'destroy' }],
+    ['--destroy --version', { action: 'version' }],
     ['--destroy --help', { action: 'help' }],
   ])('%s', (line, expected) => {
     expect(read(line)).toEqual(expected);

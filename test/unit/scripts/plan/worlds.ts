@@ -24,6 +24,8 @@ export interface World {
   readonly preloadLibraries: string;
   readonly packages: string;
   readonly postgresSettings: Readonly<Record<string, string>>;
+  /** Of pgraft-cluster. @default 0.2.0 */
+  readonly version?: string;
   readonly protectData?: boolean;
   readonly logicalReplication?: boolean;
   readonly backup?: BackupSettings;
@@ -108,6 +110,8 @@ function isReplaced(
   const [, hook = '', slot = ''] = /^terraform_data\.(roll|check)(\d)$/.exec(address) ?? [];
   const container = `docker_container.${nodeName(Number(slot))}`;
   if (hook !== '' && (replaced.has(container) || gone.includes(container))) return true;
+  const isOfServers = (other: string) => /^docker_container\.(primary|replica\d)$/.test(other);
+  if (address === 'terraform_data.version' && [...replaced, ...gone].some(isOfServers)) return true;
   return Object.keys(to).some((key) => !inPlace.includes(key) && differs(from[key], to[key]));
 }
 
@@ -241,6 +245,8 @@ function resourcesOf(world: World): Resources {
   );
   const wanted = { protected: world.protectData === true ? 'yes' : 'no' };
   resources.set('terraform_data.protect', hook({ hook: 'protect', prefix, ...wanted }, wanted));
+  const versioned = { version: world.version ?? '0.2.0', containers: ids.map((id) => `c0ffee0${id}`).join(',') };
+  resources.set('terraform_data.version', hook({ hook: 'version', prefix }, versioned));
   return resources;
 }
 

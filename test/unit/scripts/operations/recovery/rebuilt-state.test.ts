@@ -33,6 +33,7 @@ const plan = JSON.stringify({
     hook('leave1', { hook: 'leave', container: 'pgraft-primary', node: 1 }, { present: 'yes' }),
     hook('join', { hook: 'join' }, { nodes: '1,2' }),
     hook('protect', { hook: 'protect', protected: 'no' }, { protected: 'no' }),
+    hook('version', { hook: 'version' }, { version: '0.3.0' }),
     hook('teardown', { hook: 'teardown' }, undefined),
   ],
   configuration: {
@@ -179,4 +180,11 @@ describe('a rebuilt Terraform state', () => {
       ],
     });
   });
+});
+
+it('has the version of the servers, so that the next deploy records its own', () => {
+  expect(rebuilt({ version: '0.2.0' }).attributes('terraform_data.version')).toMatchObject({
+    triggers_replace: { value: { version: '0.2.0', containers: 'id-1' } },
+  });
+  expect(rebuilt().attributes('terraform_data.version')).toBeUndefined();
 });

@@ -1,0 +1,28 @@
+/** The hook `Version`. No server depends on it, so a new version replaces no container. */
+import type { TerraformResource } from 'cdktf';
+import type { Construct } from 'constructs';
+import { programVersion } from '../base/version.mjs';
+import { declareHook, type HookContext } from './hook.js';
+
+/**
+ * Terraform destroys it before it changes anything that it depends on. Its script for that refuses a newer cluster.
+ *
+ * @param containers the servers'; a new one may have a new volume
+ * @param shielded what an older program must leave alone
+ */
+export function declareVersion(
+  scope: Construct,
+  context: HookContext,
+  containers: readonly TerraformResource[],
+  shielded: readonly TerraformResource[],
+): TerraformResource {
+  return declareHook(scope, {
+    context,
+    input: { hook: 'version', prefix: context.cluster.prefix },
+    triggers: {
+      version: programVersion(),
+      containers: containers.map((container) => container.getStringAttribute('id')).join(','),
+    },
+    dependsOn: shielded,
+  });
+}

@@ -1,0 +1,22 @@
+/** Finds out for plan review whether the cluster is newer than the program that has made the plan. Read-only. */
+import { compareVersions, programVersion } from '../../../base/version.mjs';
+import { openDocker } from '../../access/docker.js';
+import { UserError } from '../../lib/errors.js';
+import type { ClusterChanges } from '../../plan/changes.js';
+import { readClusterVersion } from '../version.js';
+
+export async function checkVersion(
+  prefix: string,
+  { version: { after: program = programVersion() } }: ClusterChanges,
+): Promise<{ newer?: string; unknown?: string[] }> {
+  try {
+    const cluster = await readClusterVersion(prefix, openDocker());
+    if (cluster === undefined || compareVersions(cluster, program) <= 0) return {};
+    return {
+      newer: `Cluster ${prefix} has version ${cluster}, which ${program} refuses to change. Get pgraft-cluster ${cluster} or newer.`,
+    };
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    return { unknown: [`Whether the cluster is newer than version ${program}: ${error.message}.`] };
+  }
+}
