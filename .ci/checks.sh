@@ -1,16 +1,23 @@
 # shellcheck shell=bash
-# What .ci/run and .ci/nightly share: the setup, the count of checks, and the summary.
+# What the scripts of .ci/ share: the setup, the count of checks, and the summary.
 
 readonly pidfile=.pgraft/dockerd.pid
 
 passed=0
 failed=0
 failures=()
+# the lines of test/tiers/changed/run.ts; without them, every check runs
+plan=
 
-# check <name> <command...>: run one check, and go on whatever it says
+is_chosen() {
+    [[ -z $plan ]] || grep -qxF -- "check $1" <<<"$plan"
+}
+
+# check <name> <command...>: run one check if it is chosen, and go on whatever it says
 check() {
     local name=$1
     shift
+    is_chosen "$name" || return 0
     printf '\n== %s\n' "$name"
     if "$@"; then
         passed=$((passed + 1))
@@ -57,6 +64,10 @@ need_test_hosts() {
     while read -r program package; do
         need "$program" "$package" </dev/null || return
     done <test/hosts/rig/programs.txt
+}
+
+need_java() {
+    need javac default-jdk-headless && need mvn maven
 }
 
 # owner_of_engine: what setup.mjs noted about the engine that it started, if it ever did

@@ -1,0 +1,110 @@
+/** From changed paths to checks and tests. Test files are relative to test/, as in tiers.ts. */
+import { posix } from 'node:path';
+import manifest from '../../../package.json' with { type: 'json' };
+import { acceptanceFiles, filesOf, nightly, quickFiles, testFiles, type NightlyPart } from '../tiers.js';
+import { always, rowOf, staticChecks, type StaticCheck } from './table.js';
+import { isModule, Users } from './users.js';
+
+/** Why a path runs everything, or which tests of `.ci/run` it runs and why. */
+export type Reason =
+  | { readonly path: string; readonly everything: string }
+  | { readonly path: string; readonly byTable: readonly string[]; readonly byUse: readonly string[] };
+
+export interface Selection {
+  readonly reasons: readonly Reason[];
+  readonly checks: readonly StaticCheck[];
+  readonly tests: readonly string[];
+  /** Whether one of the tests runs the servers' image. */
+  readonly needsImage: boolean;
+  /** Tests of `.ci/run` that the table leaves to the whole run. */
+  readonly left: readonly string[];
+  readonly nightlyParts: readonly string[];
+}
+
+export class Selector {
+  readonly #users: Users;
+  readonly #gate = new Set([...quickFiles(), ...acceptanceFiles()]);
+
+  /** @param files all of the repository */
+  constructor(
+    root: string,
+    private readonly files: readonly string[],
+  ) {
+    this.#users = new Users(root, files);
+  }
+
+  select(paths: readonly string[]): Selection {
+    const effects = paths.map((path) => this.#effectOf(path));
+    const reached = new Set([...this.#usersOf(always.tests), ...effects.flatMap((effect) => [...effect.reached])]);
+    // these run whatever their tier
+    const own = new Set([...paths, ...effects.flatMap((effect) => effect.own)]);
+    const tests = testFiles.filter(
+      (file) => reached.has(`test/${file}`) && (this.#gate.has(file) || own.has(`test/${file}`)),
+    );
+    const checks = [...always.checks, ...effects.flatMap((effect) => effect.checks)];
+    const building = this.#users.of(['test/support/image.ts']);
+    return {
+      reasons: effects.map(({ reason }) => reason),
+      checks: staticChecks.filter((check) => checks.includes(check)),
+      tests,
+      needsImage: tests.some((file) => !/^(unit|stack)\//.test(file) && building.has(`test/${file}`)),
+      left: this.#inGate(this.#usersOf(effects.flatMap(({ left }) => left))).filter((file) => !tests.includes(file)),
+      nightlyParts: Object.entries(nightly).flatMap(([name, part]) =>
+        entriesOf(part).some((entry) => reached.has(entry)) ? name : [],
+      ),
+    };
+  }
+
+  #effectOf(path: string) {
+    const row = rowOf(path) ?? { everything: 'the table does not know it' };
+    const own = [...this.#usersOf('own' in row ? row.own : [])];
+    const everything = (why: string) => ({
+      reason: { path, everything: why },
+      checks: staticChecks,
+      reached: new Set(this.files),
+      left: [],
+      own,
+    });
+    if ('everything' in row) return everything(row.everything);
+    if (this.#users.of([path]).has('vitest.config.ts')) return everything('vitest.config.ts uses it');
+    const used = this.#users.of([path, ...this.#neighboursOf(path)], row.notThrough);
+    const listed = this.#usersOf(row.tests ?? []);
+    const byUse = this.#inGate(used).filter((file) => !listed.has(`test/${file}`));
+    const reason = { path, byTable: this.#inGate(listed), byUse };
+    return { reason, checks: row.checks, reached: new Set([...listed, ...used, ...own]), left: row.left ?? [], own };
+  }
+
+  /** Tests mount and compile whole folders, so a fixture belongs to the nearest folder that has TypeScript. */
+  #neighboursOf(path: string): string[] {
+    if (!path.startsWith('test/') || isModule(path) || testFiles.includes(path.slice('test/'.length))) return [];
+    for (let folder = posix.dirname(path); ; folder = posix.dirname(folder)) {
+      const sources = this.files.filter((file) => file.startsWith(`${folder}/`));
+      if (sources.some((file) => file.endsWith('.ts'))) return sources;
+    }
+  }
+
+  /** @throws Error when a pattern matches nothing: its tests were moved, and would silently not run */
+  #usersOf(patterns: readonly string[]): Set<string> {
+    const modules = patterns.flatMap((pattern) => {
+      const path = `test/${pattern}`;
+      const names = [path, `${path}.ts`, `${path}.test.ts`];
+      const found = this.files.filter((file) => names.includes(file) || file.startsWith(`${path}/`));
+      if (found.length === 0) throw new Error(`nothing matches ${path}; correct test/tiers/changed/table.ts`);
+      // a folder stands for its tests, not for other folders' users of its support
+      return found.filter((file) => names.includes(file) || file.endsWith('.test.ts'));
+    });
+    const support = modules.filter((file) => !file.endsWith('.test.ts'));
+    return new Set([...modules, ...this.#users.of(support)]);
+  }
+
+  #inGate(files: ReadonlySet<string>): string[] {
+    return testFiles.filter((file) => this.#gate.has(file) && files.has(`test/${file}`));
+  }
+}
+
+/** The files with which a part begins: its tests, or the program of its npm script. */
+function entriesOf(part: NightlyPart): string[] {
+  if (!('script' in part)) return filesOf(part).map((file) => `test/${file}`);
+  const scripts: Readonly<Record<string, string>> = manifest.scripts;
+  return scripts[part.script.full.replace(/ .*/, '')]?.split(' ') ?? [];
+}

@@ -1,0 +1,136 @@
+/**
+ * What a change of a path can break, beyond the tests that import or name the file (users.ts). The first row that
+ * matches counts. A path without a row runs everything.
+ */
+import { inside, matching } from '../tiers.js';
+
+/** As .ci/run names them. */
+export const staticChecks = [
+  'format',
+  'lint',
+  'types',
+  'unused code',
+  'shellcheck',
+  'actionlint',
+  'clang-format',
+  'gofmt',
+  'go vet',
+] as const;
+
+export type StaticCheck = (typeof staticChecks)[number];
+
+export interface Part {
+  /** Relative to the repository. `*` stands for any text, slashes too. */
+  readonly paths: readonly string[];
+  readonly checks: readonly StaticCheck[];
+  /** Relative to test/: folders, or files without their ending. A module of support stands for the tests that use it. */
+  readonly tests?: readonly string[];
+  /** Tests that run although they are nightly ones. */
+  readonly own?: readonly string[];
+  /** Modules of test/ that load these paths through other imports, and call nothing of them. */
+  readonly notThrough?: readonly string[];
+  /** Tests that a change here can break too, though seldom alone. They are left to the whole run, and named. */
+  readonly left?: readonly string[];
+}
+
+export type Row = Part | { readonly paths: readonly string[]; readonly everything: string };
+
+/** They take seconds, and read files of every kind. */
+export const always = {
+  checks: ['format'],
+  tests: ['unit/docs', 'unit/safety-rules', 'unit/support/tiers', 'unit/support/changed'],
+} as const;
+
+const typescript = ['lint', 'types', 'unused code'] as const;
+
+const ofImages = matching(inside('unit', 'node pooler exporter'));
+/** What any change of the program runs. Some unit tests start it, or read its sources. */
+const quick = [...matching(['unit']).filter((file) => !ofImages.includes(file)), 'stack', 'cluster/lifecycle'];
+/** They start the launcher or the package, which no import shows. */
+const launching = [
+  'cluster',
+  'hosts',
+  'support/cluster-project',
+  'faults/scripts-on',
+  'faults/verification/run-verify',
+];
+
+/** Nearly every test with containers uses them. They take isFree() and holderLabels from modules that import much else. */
+const notThrough = ['test/support/ports.ts', 'test/support/docker-objects.ts'];
+
+/** A part of the program with tests of its own. @param tests separated by spaces */
+function feature(paths: readonly string[], tests: string): Part {
+  return { paths, checks: typescript, tests: [...quick, ...tests.split(' ')], notThrough, left: launching };
+}
+
+export const table: readonly Row[] = [
+  { paths: ['images/*'], everything: 'nearly every test runs the images' },
+  { paths: ['.ci/*', 'vitest.config.ts'], everything: 'it runs the checks' },
+  {
+    paths: ['package.json', 'package-lock.json', 'tsconfig.json', 'cdktf.json', '.npmrc', '.gitignore'],
+    everything: 'it configures the whole project',
+  },
+
+  { paths: ['*.md', 'docs/*.png', 'docs/*.svg', 'LICENSE', '.prettierignore', '.editorconfig'], checks: [] },
+  { paths: ['.github/*', 'docs/*.yml'], checks: ['actionlint', 'unused code'] },
+  { paths: ['.clang-format'], checks: ['clang-format'] },
+  { paths: ['eslint.config.mjs'], checks: typescript, tests: ['unit/scripts/access/lint'] },
+  { paths: ['examples/*'], checks: [...typescript, 'actionlint'], tests: ['cluster/examples'] },
+  { paths: ['monitoring/*'], checks: [], tests: ['support/monitoring-files'] },
+  { paths: ['bench/*'], checks: [...typescript, 'shellcheck'] },
+  {
+    paths: ['provider/*'],
+    checks: ['gofmt', 'go vet'],
+    own: ['provider'],
+    // the released versions use it
+    tests: ['unit/setup', 'stack', ...inside('cluster', 'upgrade upgrade-damaged upgrade-aged')],
+  },
+
+  feature(
+    ['scripts/status/*', 'scripts/status.ts', 'scripts/commands/status.ts'],
+    'cluster/start cluster/verdict cluster/terminals cluster/clients faults/running-cluster hosts/operate',
+  ),
+  feature(
+    ['scripts/plan/*', 'scripts/commands/plan.ts'],
+    'cluster/start cluster/review cluster/refusals cluster/shared-cluster cluster/examples hosts/lifecycle',
+  ),
+  feature(
+    ['scripts/verify/*', 'scripts/commands/verify.ts'],
+    'cluster/upgrade-damaged cluster/upgrade-hints faults/verification/run-verify',
+  ),
+  feature(
+    ['scripts/catalog/*', 'scripts/commands/rotate-password.ts'],
+    'cluster/pooler-logins cluster/roles cluster/hardening hosts/roles',
+  ),
+  feature(
+    ['scripts/operations/tls/*', 'scripts/commands/rotate-tls.ts'],
+    'cluster/tls cluster/clients/tls cluster/disaster/tls hosts/lifecycle hosts/encryption',
+  ),
+  feature(
+    ['scripts/operations/backups/*', 'scripts/commands/backup*.ts', 'scripts/commands/restore.ts'],
+    'cluster/backups cluster/disaster cluster/last-wal cluster/lost-archive faults/backups hosts/move',
+  ),
+  {
+    paths: [
+      ...['scripts/*', 'cluster/*', 'constructs/*', 'base/*', 'setup/*'],
+      ...['main.ts', 'index.ts', 'pgraft_cluster.mjs', 'setup.mjs'],
+    ],
+    checks: typescript,
+    tests: [...quick, ...launching],
+  },
+
+  // Any other file of test/ that is no module also counts as a change of the modules in its folder.
+  { paths: ['test/extension/core/*.h'], checks: ['clang-format'], tests: inside('extension', 'net schedules') },
+  { paths: ['test/*.c', 'test/*.h'], checks: ['clang-format'] },
+  { paths: ['test/*.ts'], checks: typescript },
+  { paths: ['test/*'], checks: [...typescript, 'shellcheck'] },
+];
+
+export function matches(pattern: string, path: string): boolean {
+  const pieces = pattern.split('*').map((piece) => piece.replaceAll(/\W/g, '\\$&'));
+  return new RegExp(`^${pieces.join('.*')}$`, 's').test(path);
+}
+
+export function rowOf(path: string): Row | undefined {
+  return table.find((row) => row.paths.some((pattern) => matches(pattern, path)));
+}
