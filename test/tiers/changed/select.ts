@@ -57,7 +57,7 @@ export class Selector {
 
   #effectOf(path: string) {
     const row = rowOf(path) ?? { everything: 'the table does not know it' };
-    const own = [...this.#usersOf('own' in row ? row.own : [])];
+    const own = [...this.#usersOf('own' in row ? (row.own ?? []) : [])];
     const everything = (why: string) => ({
       reason: { path, everything: why },
       checks: staticChecks,
@@ -67,7 +67,10 @@ export class Selector {
     });
     if ('everything' in row) return everything(row.everything);
     if (this.#users.of([path]).has('vitest.config.ts')) return everything('vitest.config.ts uses it');
-    const used = this.#users.of([path, ...this.#neighboursOf(path)], row.notThrough);
+    const used = this.#users.of([path, ...this.#neighboursOf(path)]);
+    // Their support loads most of the program, so imports say little of them: the table chooses, and names the rest.
+    const launching = row.left === undefined ? [] : this.#inGate(this.#usersOf(['cluster', 'hosts']));
+    for (const file of launching) used.delete(`test/${file}`);
     const listed = this.#usersOf(row.tests ?? []);
     const byUse = this.#inGate(used).filter((file) => !listed.has(`test/${file}`));
     const reason = { path, byTable: this.#inGate(listed), byUse };

@@ -27,8 +27,6 @@ export interface Part {
   readonly tests?: readonly string[];
   /** Tests that run although they are nightly ones. */
   readonly own?: readonly string[];
-  /** Modules of test/ that load these paths through other imports, and call nothing of them. */
-  readonly notThrough?: readonly string[];
   /** Tests that a change here can break too, though seldom alone. They are left to the whole run, and named. */
   readonly left?: readonly string[];
 }
@@ -55,12 +53,9 @@ const launching = [
   'faults/verification/run-verify',
 ];
 
-/** Nearly every test with containers uses them. They take isFree() and holderLabels from modules that import much else. */
-const notThrough = ['test/support/ports.ts', 'test/support/docker-objects.ts'];
-
 /** A part of the program with tests of its own. @param tests separated by spaces */
 function feature(paths: readonly string[], tests: string): Part {
-  return { paths, checks: typescript, tests: [...quick, ...tests.split(' ')], notThrough, left: launching };
+  return { paths, checks: typescript, tests: [...quick, ...tests.split(' ')], left: launching };
 }
 
 export const table: readonly Row[] = [

@@ -28,10 +28,10 @@ export class Users {
   }
 
   /** These files, and the modules that import or name one of them, directly or through others. Types do not count. */
-  of(paths: readonly string[], notThrough: readonly string[] = []): Set<string> {
+  of(paths: readonly string[]): Set<string> {
     const found = new Set(paths);
     // the loop also visits what it adds
-    for (const path of found) for (const user of this.#direct(path)) if (!notThrough.includes(user)) found.add(user);
+    for (const path of found) for (const user of this.#direct(path)) found.add(user);
     return found;
   }
 
