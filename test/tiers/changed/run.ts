@@ -34,11 +34,10 @@ await main(async () => {
   return 0;
 });
 
-function preparations({ tests, needsImage }: Selection): string[] {
+function preparations({ tests }: Selection): string[] {
   const needed = {
     // unit tests need neither Docker nor Terraform
     setup: tests.some((file) => !file.startsWith('unit/')),
-    image: needsImage,
     'programs of the test hosts': tests.some((file) => /^(hosts|faults|cluster)\//.test(file)),
     'Maven and a JDK': tests.some((file) => file.startsWith('faults/consumers/')),
   };

@@ -14,8 +14,6 @@ export interface Selection {
   readonly reasons: readonly Reason[];
   readonly checks: readonly StaticCheck[];
   readonly tests: readonly string[];
-  /** Whether one of the tests runs the servers' image. */
-  readonly needsImage: boolean;
   /** Tests of `.ci/run` that the table leaves to the whole run. */
   readonly left: readonly string[];
   readonly nightlyParts: readonly string[];
@@ -42,12 +40,10 @@ export class Selector {
       (file) => reached.has(`test/${file}`) && (this.#gate.has(file) || own.has(`test/${file}`)),
     );
     const checks = [...always.checks, ...effects.flatMap((effect) => effect.checks)];
-    const building = this.#users.of(['test/support/image.ts']);
     return {
       reasons: effects.map(({ reason }) => reason),
       checks: staticChecks.filter((check) => checks.includes(check)),
       tests,
-      needsImage: tests.some((file) => !/^(unit|stack)\//.test(file) && building.has(`test/${file}`)),
       left: this.#inGate(this.#usersOf(effects.flatMap(({ left }) => left))).filter((file) => !tests.includes(file)),
       nightlyParts: Object.entries(nightly).flatMap(([name, part]) =>
         entriesOf(part).some((entry) => reached.has(entry)) ? name : [],

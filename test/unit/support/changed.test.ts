@@ -87,22 +87,21 @@ describe('the selection', () => {
     },
   );
 
-  it('needs no image for a page that no test types', () => {
+  it('has only the quickest tests for a page that no test types', () => {
     const tests = matching(always.tests).sort();
-    expect(select('docs/internals/failover.md')).toMatchObject({ checks: ['format'], tests, needsImage: false });
+    expect(select('docs/internals/failover.md')).toMatchObject({ checks: ['format'], tests });
   });
 
   it('has the test that types a page, or names its nightly part', () => {
     expect(select('docs/reference/sql.md').tests).toContain('extension/server/sql-manual.test.ts');
     expect(select('docs/guide/production.md').tests).toContain('hosts/lifecycle.test.ts');
-    expect(select('docs/guide/move-in.md')).toMatchObject({ needsImage: false, nightlyParts: ['move-in'] });
+    expect(select('docs/guide/move-in.md')).toMatchObject({ nightlyParts: ['move-in'] });
   });
 
   it('has the importers and the clusters of a feature, and says what it leaves', () => {
     const selection = select('scripts/status/health.ts');
     expect(selection.tests).toEqual(expect.arrayContaining(matching(['faults/apart', 'cluster/start', 'stack'])));
     expect(selection.tests).not.toContain('unit/node/rejoin.test.ts');
-    expect(selection.needsImage).toBe(true);
     expect(explain(selection)).toMatch(/Left to the whole \.ci\/run[^]*cluster\/upgrade\b/);
   });
 
