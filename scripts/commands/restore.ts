@@ -14,7 +14,7 @@ import { openProgress } from '../lib/progress.js';
 import {
   parseRecoveryTarget,
   parseRestorePoint,
-  recoveryTargetText,
+  restoreAnnouncement,
   type RecoveryTarget,
 } from '../lib/recovery-target.js';
 import { openReport } from '../lib/report.js';
@@ -62,7 +62,7 @@ export async function run(): Promise<number> {
   const settings = loadSettings(projectDirectory);
   expectNoDrops(settings);
   const report = openReport();
-  report.note(`restores to ${recoveryTargetText(moment)}`);
+  report.note(restoreAnnouncement(moment));
   if (as === settings.prefix) return restoreInPlace(settings, moment, begun);
   // validate the new prefix before contacting any server
   loadSettings(projectDirectory, { ...process.env, PGRAFT_PREFIX: as });

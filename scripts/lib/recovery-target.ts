@@ -2,7 +2,7 @@
 import { DateTime, SystemZone } from 'luxon';
 import prettyMs from 'pretty-ms';
 import { UserError } from './errors.js';
-import { isPartialTime, readTime, resemblesTime, timeExample, type Present } from './typed-time.js';
+import { readTime, resemblesTime, timeExample, type Present } from './typed-time.js';
 
 export type RecoveryTarget =
   | { readonly kind: 'latest' }
@@ -16,11 +16,9 @@ export type RecoveryTarget =
 const backupName = /^\d{8}-\d{6}F(_\d{8}-\d{6}[DI])?$/;
 /** Not taken for restore points, because the search for one restores every backup before it fails. */
 const informalTime = /^(now|today|yesterday)$|\sago$|^(today|yesterday|\d+[./]\d+[./]\d+),? \d{1,2}:\d{2}/i;
-const mistakes: readonly (readonly [RegExp, string])[] = [
-  [/^@?1\d{9}(\d{3}|\.\d+)?$/, `looks like a time since 1970; write it as ${timeExample}`],
-  [/^[\da-f]{1,8}\/[\da-f]{6,8}$/i, 'looks like an LSN, which is no recovery target; write latest or a time'],
-  [/^(lastest|lastet|lates|latests|latets|latst|lattest|laetst|ltest)$/i, 'looks like a typo; write latest'],
-];
+const sinceEpoch = /^@?1\d{9}(\d{3}|\.\d+)?$/;
+/** A misspelled `latest`, or an LSN. */
+const resemblesLatest = /^(la?t?e?st|la[a-z]{2,3}st?|lastet|lates|latests|latets|newest|[\da-f]{1,8}\/[\da-f]{1,8})$/i;
 const orRestorePoint = 'If a restore point has that name, add --restore-point';
 const longestName = 63;
 
@@ -33,13 +31,10 @@ export function parseRecoveryTarget(text: string, present = thisMachine()): Reco
   if (backupName.test(given)) return { kind: 'backup', name: given };
   const time = readTime(given, present);
   if (time !== undefined) {
-    if ('problem' in time) throw new UserError(`"${given}": ${time.problem}`);
+    if ('problem' in time) throw new UserError(`"${given}": ${time.problem}. ${orRestorePoint}`);
     return { kind: 'time', at: time.at, microseconds: time.microseconds ?? '' };
   }
-  const mistake = mistakes.find(([pattern]) => pattern.test(given))?.[1];
-  if (mistake !== undefined) throw new UserError(`"${given}" ${mistake}. ${orRestorePoint}`);
-  if (!/^\d{4}-|^\d{1,2}:\d{2}/.test(given) && !informalTime.test(given) && !isPartialTime(given))
-    return parseRestorePoint(given);
+  if (!/^\d{4}-|^\d{1,2}:\d{2}/.test(given) && !informalTime.test(given)) return parseRestorePoint(given);
   const form = `write it as ${timeExample}, followed by a zone such as UTC, +01 or Europe/Berlin unless it is local time. ${orRestorePoint}`;
   if (/^now$/i.test(given)) throw new UserError(`"${given}" is not archived yet; write latest for the newest moment`);
   if (/\sago$/i.test(given))
@@ -64,11 +59,12 @@ export function recoveryTargetText(moment: RecoveryTarget, { now, zone } = thisM
   if (moment.kind === 'latest') return 'the newest moment in the archive';
   if (moment.kind === 'backup') return `the end of backup ${moment.name}`;
   if (moment.kind === 'name') {
-    const doubt = resemblesTime(moment.name)
-      ? `. That is not read as a time: for one, press Ctrl-C and write it as ${timeExample}`
-      : /^(la?t?e?st|la[a-z]{2,3}st?|newest|[0-9a-f]{1,8}\/[0-9a-f]{1,8})$/i.test(moment.name)
-        ? '. If you made none of that name, press Ctrl-C and write latest or a time'
-        : '';
+    const doubt =
+      sinceEpoch.test(moment.name) || resemblesTime(moment.name)
+        ? `. That is not read as a time: for one, press Ctrl-C and write it as ${timeExample}`
+        : resemblesLatest.test(moment.name)
+          ? '. If you made none of that name, press Ctrl-C and write latest or a time'
+          : '';
     return `the restore point "${moment.name}", which is searched for in every backup${doubt}`;
   }
   const local = DateTime.fromMillis(moment.at, { zone, locale: 'en' });
@@ -77,6 +73,11 @@ export function recoveryTargetText(moment: RecoveryTarget, { now, zone } = thisM
   const here = local.offset === 0 ? '' : ` (${shown(local)} in ${zone.name})`;
   const distance = prettyMs(Math.abs(now - moment.at), { secondsDecimalDigits: 0, unitCount: 2 });
   return `${shown(local.toUTC())} UTC${here}, ${distance} ${moment.at > now ? 'from now' : 'ago'}`;
+}
+
+/** The first line of a restore. A restore point that is named like a time would otherwise give other data unnoticed. */
+export function restoreAnnouncement(moment: RecoveryTarget, present = thisMachine()): string {
+  return `restores to ${recoveryTargetText(moment, present)}${moment.kind === 'time' ? `. ${orRestorePoint}` : ''}`;
 }
 
 /** The target as an input line of `pgraft-node restore`. */

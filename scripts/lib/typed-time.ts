@@ -41,16 +41,10 @@ export function readTime(typed: string, present: Present): (Reading & { readonly
   return { ...instantOf(clock, zone, present.zone), microseconds: fraction.slice(3, 6) };
 }
 
-/** Whether all of `text` is a date, with too little else for readTime(). A version such as 1.2.3 is none. */
-export function isPartialTime(text: string): boolean {
-  if (/^(\d{1,2}[./-]\d{1,2}[./-]\d{4}|\d{4}[./]\d{1,2}[./]\d{1,2})$/.test(text)) return true;
-  const found = /[a-z]{3}/i.test(text) && /\d/.test(text) ? readWhole(casual, text, new Date()) : undefined;
-  return found !== undefined && found.isCertain('month') && found.isCertain('day');
-}
-
 /** Whether someone may have meant `text` as a time, although readTime() cannot read it. */
 export function resemblesTime(text: string): boolean {
-  return /\d:\d\d/.test(text) || readWhole(casual, text, new Date()) !== undefined;
+  const isDate = /^(\d{1,2}[./-]\d{1,2}[./-]\d{4}|\d{4}[./]\d{1,2}[./]\d{1,2})$/.test(text);
+  return isDate || /\d:\d\d/.test(text) || readWhole(casual, text, new Date()) !== undefined;
 }
 
 function readDate(text: string, today: DateTime): DateTime | { readonly problem: string } | undefined {

@@ -78,6 +78,7 @@ describe('a cluster with backups', () => {
     await docker('start', project.container(first));
     const made = await project.npm('restore', '--to', before, '--as', restored());
     expect(made.status, made.output).toBe(0);
+    expect(made.stdout.split('\n')[0]).toMatch(/restores to .*--restore-point/);
     expect(await inRestored('select count(*), min(id), max(id) from orders')).toBe('300000|1|300000');
     expect(await project.sqlAtPrimary("select to_regclass('orders') is null", 'app')).toBe('t');
   });
@@ -91,13 +92,13 @@ describe('a cluster with backups', () => {
     expect(moved.status, moved.output).toBe(0);
   });
 
-  it('is put back to a restore point that is older than the newest backup', async () => {
+  it('is put back to a restore point that is older than the newest backup, and is named like a date', async () => {
     await remove(restored());
     await project.sqlAtPrimary('create table released as select 7 as version', 'app');
-    await project.sqlAtPrimary("select pg_create_restore_point('release 7')");
+    await project.sqlAtPrimary("select pg_create_restore_point('25.12.2026')");
     await project.sqlAtPrimary('update released set version = 8', 'app');
     expect((await project.npm('backup')).status).toBe(0);
-    const made = await project.npm('restore', '--to', 'release 7', '--as', restored());
+    const made = await project.npm('restore', '--to', '25.12.2026', '--as', restored());
     expect(made.status, made.output).toBe(0);
     expect(await inRestored('select version from released')).toBe('7');
   });

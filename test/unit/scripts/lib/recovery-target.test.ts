@@ -6,6 +6,7 @@ import {
   recoveryTargetText,
   parseRecoveryTarget,
   parseRestorePoint,
+  restoreAnnouncement,
 } from '../../../../scripts/lib/recovery-target.js';
 
 const at = (text: string) => {
@@ -184,17 +185,31 @@ describe('a time as people type it', () => {
   });
 
   it.each([
-    ['25.12.2026', 'needs both a date and a time'],
-    ['12/25/2026', 'needs both a date and a time'],
-    ['25 Dec 2026', 'needs both a date and a time'],
-    ['Dec 25 12:44', 'is not a valid time'],
-    ['1798199040', 'a time since 1970'],
-    ['1798199040123', 'a time since 1970'],
-    ['0/3000148', 'an LSN'],
-    ['lastest', 'write latest'],
-  ])('takes %s for a name only with --restore-point', (name, cause) => {
-    expect(() => read(name)).toThrow(new RegExp(`${cause}.*--restore-point`));
-    expect(parseRestorePoint(name)).toEqual({ kind: 'name', name });
+    ['25.12.2026', 'not read as a time'],
+    ['12/25/2026', 'not read as a time'],
+    ['25 Dec 2026', 'not read as a time'],
+    ['Dec 25 12:44', 'not read as a time'],
+    ['1766660000', 'not read as a time'],
+    ['1798199040123', 'not read as a time'],
+    ['0/3000148', 'write latest or a time'],
+    ['lastest', 'write latest or a time'],
+    ['latets', 'write latest or a time'],
+  ])('tries %s as a name, and says what else may have been meant', (name, doubt) => {
+    expect(read(name)).toBe(`to=name ${name}`);
+    expect(restoreAnnouncement(parseRecoveryTarget(name))).toContain(doubt);
+  });
+
+  it.each(['25 Dec 2026 12:44', 'Fri Dec 25 12:44:00 CET 2026'])(
+    'reads %s as a time, and names --restore-point',
+    (text) => {
+      expect(restoreAnnouncement(parseRecoveryTarget(text, present()), present())).toMatch(
+        /^restores to Fri 2026-12-25 11:44:00 UTC .*add --restore-point$/,
+      );
+    },
+  );
+
+  it('names --restore-point when it refuses a time', () => {
+    expect(() => read('Thu Dec 25 12:44:00 CET 2026')).toThrow('add --restore-point');
   });
 
   it('is a name if the user says so', () => {
