@@ -17,7 +17,25 @@ export const defaultHost = 'unix:///var/run/docker.sock';
  * @property {string | undefined} [host]
  * @property {string | undefined} [context]
  * @property {string | undefined} [certPath] absolute, or relative to the project's directory
+ * @property {string | undefined} [unknownIn] in place of the others if hooks cannot follow them: the directory in which
+ *   Terraform runs, relative to the project's. Its state tells whether the docker command has the provider's engine
  */
+
+/**
+ * The `unknownIn` of a ProviderEngine.
+ *
+ * @param {string | undefined} declared the value of hookEngineVariable
+ */
+export function stackOfUnknownEngine(declared) {
+  return declared === undefined ? undefined : parse(declared).unknownIn;
+}
+
+/** @param {string} declared */
+function parse(declared) {
+  /** @type {unknown} */
+  const parsed = JSON.parse(declared);
+  return /** @type {ProviderEngine} */ (parsed);
+}
 
 /**
  * The variables to set for the docker command; an empty one counts as unset.
@@ -27,14 +45,12 @@ export const defaultHost = 'unix:///var/run/docker.sock';
  * @returns {Record<string, string>}
  */
 export function providerVariables(declared, env = process.env) {
-  if (declared === undefined) return {};
-  /** @type {unknown} */
-  const parsed = JSON.parse(declared);
+  if (declared === undefined || stackOfUnknownEngine(declared) !== undefined) return {};
   const {
     host = env['DOCKER_HOST'] || defaultHost,
     context = env['DOCKER_CONTEXT'] ?? '',
     certPath = env['DOCKER_CERT_PATH'] ?? '',
-  } = /** @type {ProviderEngine} */ (parsed);
+  } = parse(declared);
   return {
     DOCKER_HOST: context === '' ? host : '',
     DOCKER_CONTEXT: context,

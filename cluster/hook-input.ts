@@ -78,6 +78,7 @@ const cluster = z.strictObject({
         leads: z.enum(['primary', 'standby']),
         port: z.int(),
         sessionPort: z.int().optional(),
+        sessionChoice: z.enum(['default', 'free']).optional(),
         machine: nodeId.optional(),
       }),
     )

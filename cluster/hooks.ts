@@ -75,7 +75,8 @@ const entries = {
   protect: { when: 'create', input: { protected: yesOrNo } },
   // destroyed before the servers and their companions
   version: { when: 'create', onDestroy: 'refuse-newer', idleInTeardown: true, alone: 'unfinished' },
-  veto: { when: 'destroy' },
+  // the input has the network's Terraform name for as long as that does not follow the prefix
+  veto: { when: 'destroy', input: { network: z.string().optional() } },
   // the input tells for good whether the cluster has hosts
   teardown: { when: 'destroy', input: { hosts: z.literal('yes').optional() } },
 } satisfies Record<string, Hook>;

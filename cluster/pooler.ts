@@ -24,6 +24,9 @@ export type PoolerSettings = Readonly<z.output<typeof settings>>;
 /** Where a pooler routes its clients: to the primary for writes, or to the standbys for reads. */
 export type Leads = 'primary' | 'standby';
 
+/** `free`: another cluster of the app has the default port. */
+export type SessionChoice = 'default' | 'free';
+
 export interface PoolerSpec {
   /** `rw` or `ro`. */
   readonly name: string;
@@ -33,6 +36,8 @@ export interface PoolerSpec {
   readonly port: number;
   /** The session address on the host. Only the pooler for writes has one. */
   readonly sessionPort?: number | undefined;
+  /** How the construct has chosen `sessionPort`. @default - it had no choice */
+  readonly sessionChoice?: SessionChoice | undefined;
   /** The id of its machine. @default - the cluster has no `hosts` */
   readonly machine?: number | undefined;
 }
@@ -63,7 +68,7 @@ export function poolersOf(
 }
 
 /** Never invalid, so that settings without a session port stay valid whatever their other ports are. */
-function defaultSessionPort(poolerPort: number, reserved: readonly number[]): number {
+export function defaultSessionPort(poolerPort: number, reserved: readonly number[]): number {
   for (let distance = portOffsets.session; ; distance += portOffsets.session) {
     const candidates = [poolerPort + distance, poolerPort - distance];
     const free = candidates.find((port) => port >= 1024 && port <= 65535 && !reserved.includes(port));

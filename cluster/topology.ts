@@ -28,6 +28,9 @@ export const clusterLabel = 'pgraft.cluster';
 /** Docker label of a pooler's container; its value is the role that the pooler routes to. */
 export const poolerLabel = 'pgraft.pooler';
 
+/** Docker label of the pooler for writes, unless its session port is declared; its value is a `SessionChoice`. */
+export const sessionLabel = 'pgraft.session';
+
 /** Docker label of the exporter's container; its value is `prometheus`. */
 export const exporterLabel = 'pgraft.exporter';
 

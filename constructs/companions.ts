@@ -5,11 +5,12 @@ import { portsInside } from '../cluster/endpoints.js';
 import { onMachine } from '../cluster/hosts.js';
 import { type Companion, companionTag } from '../cluster/image-tag.js';
 import type { PoolerSettings } from '../cluster/pooler.js';
+import { yieldsSessionPort } from '../cluster/session-port.js';
 import type { ClusterSettings } from '../cluster/settings/schema.js';
-import { clusterLabel, exporterLabel, exportersOf, poolerLabel } from '../cluster/topology.js';
+import { clusterLabel, exporterLabel, exportersOf, poolerLabel, sessionLabel } from '../cluster/topology.js';
 import { declareHook, type HookContext } from './hook.js';
 import { providerOf } from './machines.js';
-import { declareResource } from './resource.js';
+import { coreOf, declareResource } from './resource.js';
 
 export interface CompanionContainer {
   /** The resource name in Terraform, without the machine. */
@@ -18,8 +19,8 @@ export interface CompanionContainer {
   /** @default - the cluster has no `hosts` */
   readonly machine?: number | undefined;
   readonly environment: readonly string[];
-  /** The label by which commands find the container. */
-  readonly label: { readonly label: string; readonly value: string };
+  /** Commands find the container by the first. */
+  readonly labels: readonly { readonly label: string; readonly value: string }[];
   /** By rising internal port, as the provider reads them back. */
   readonly ports: readonly { readonly internal: number; readonly external: number }[];
 }
@@ -27,7 +28,7 @@ export interface CompanionContainer {
 /** What all companions of a cluster have in common. */
 export interface CompanionSite {
   readonly context: HookContext;
-  readonly settings: Pick<ClusterSettings, 'prefix' | 'bindAddress'>;
+  readonly settings: ClusterSettings;
   readonly guard: TerraformResource;
   /** By machine; see placesOf(). */
   readonly networks: ReadonlyMap<number | undefined, TerraformResource>;
@@ -60,7 +61,7 @@ export class Companions extends Construct {
       triggers: { image: tag, ...(hasHosts && { nodes }) },
       dependsOn: hasHosts ? [guard] : [],
     });
-    const declared = containers.map(({ name, container, machine, environment, label, ports }) =>
+    const declared = containers.map(({ name, container, machine, environment, labels, ports }) =>
       declareResource(this, container, {
         type: 'docker_container',
         name: context.named(onMachine(name, machine)),
@@ -75,7 +76,7 @@ export class Companions extends Construct {
           destroy_grace_seconds: stopSeconds,
           log_driver: 'json-file',
           log_opts: { 'max-size': '10m', 'max-file': '3' },
-          labels: [{ label: clusterLabel, value: prefix }, label],
+          labels: [{ label: clusterLabel, value: prefix }, ...labels],
           ports: ports.map((port) => ({ ...port, ip: bindAddress, protocol: 'tcp' })),
           // an application finds the companions of its own machine under the same names everywhere
           networks_advanced: [
@@ -87,7 +88,8 @@ export class Companions extends Construct {
         },
         dependsOn: [image],
         provider: providerOf(context.named, machine),
-        lifecycle: { ignoreChanges: ['log_opts', 'ulimit'] },
+        // no client is cut off only because a session port is now declared
+        lifecycle: { ignoreChanges: ['log_opts', 'ulimit', 'labels'] },
       }),
     );
     const ids = declared.map((container) => container.getStringAttribute('id')).join(',');
@@ -112,7 +114,7 @@ export class Exporter extends Companions {
       container,
       machine,
       environment: [],
-      label: { label: exporterLabel, value: 'prometheus' },
+      labels: [{ label: exporterLabel, value: 'prometheus' }],
       ports: [{ internal: portsInside.exporter, external: port }],
     }));
     super(scope, id, site, { companion: 'exporter', containers });
@@ -122,17 +124,22 @@ export class Exporter extends Companions {
 /** Two PgBouncer containers on each machine, one for writes, with the session address, and one for reads. They follow role changes by themselves. */
 export class Poolers extends Companions {
   constructor(scope: Construct, id: string, site: CompanionSite, { connections }: PoolerSettings) {
-    const { poolers = [] } = site.context.cluster;
-    const containers = poolers.map(({ name, container, machine, leads, port, sessionPort }) => ({
+    const { cluster, settled } = site.context;
+    const { Lazy } = coreOf(scope);
+    const writer = () => settled().poolers?.find(({ leads }) => leads === 'primary');
+    const session = {
+      internal: portsInside.session,
+      external: Lazy.numberValue({ produce: () => writer()?.sessionPort }),
+    };
+    const choice = { label: sessionLabel, value: Lazy.stringValue({ produce: () => writer()?.sessionChoice }) };
+    const isChosen = cluster.ownStack === true && yieldsSessionPort(site.settings);
+    const containers = (cluster.poolers ?? []).map(({ name, container, machine, leads, port }) => ({
       name,
       container,
       machine,
       environment: [`PGRAFT_POOLER=${leads}`, `PGRAFT_POOL_SIZE=${connections}`],
-      label: { label: poolerLabel, value: leads },
-      ports: [
-        { internal: portsInside.pool, external: port },
-        ...(sessionPort === undefined ? [] : [{ internal: portsInside.session, external: sessionPort }]),
-      ],
+      labels: [{ label: poolerLabel, value: leads }, ...(leads === 'primary' && isChosen ? [choice] : [])],
+      ports: [{ internal: portsInside.pool, external: port }, ...(leads === 'primary' ? [session] : [])],
     }));
     super(scope, id, site, { companion: 'pooler', containers });
   }

@@ -13,10 +13,11 @@ export function declareNetwork(
   { cluster, named }: HookContext,
   checked: TerraformResource,
   machine?: number,
+  name = named(onMachine('network', machine)),
 ): TerraformResource {
   return declareResource(scope, onMachine('network', machine), {
     type: 'docker_network',
-    name: named(onMachine('network', machine)),
+    name,
     attributes: { name: cluster.network, driver: 'bridge', labels: [{ label: clusterLabel, value: cluster.prefix }] },
     dependsOn: [checked],
     provider: providerOf(named, machine),

@@ -11,11 +11,13 @@ import {
 } from '../cluster/hook-input.js';
 import { hookResource, hookTable, type Hook, type HookInput } from '../cluster/hooks.js';
 import { hookEngineVariable } from '../base/provider-engine.mjs';
-import { declareResource, stackOf, terraformLiteral } from './resource.js';
+import { coreOf, declareResource, stackOf, terraformLiteral } from './resource.js';
 
 export interface HookContext {
-  /** The cluster as declared. */
+  /** The cluster as declared, except for its session port. */
   readonly cluster: HookCluster;
+  /** With the session port, which depends on the clusters that follow. Call it only for a token, during synthesis. */
+  readonly settled: () => HookCluster;
   /** The project's directory, absolute: hooks run there. */
   readonly root: string;
   /** Where scripts/hooks is, absolute. */
@@ -57,10 +59,10 @@ export function declareHook(scope: Construct, props: HookProps): TerraformResour
     dependsOn: props.dependsOn,
     ...(props.lifecycle && { lifecycle: props.lifecycle }),
     provisioners: [
-      provisioner(props, when, command(props)),
+      provisioner(scope, props, when, command(props)),
       ...(onDestroy === undefined || props.skipsOnDestroy === true
         ? []
-        : [provisioner(props, 'destroy', commandOf(context, onDestroy))]),
+        : [provisioner(scope, props, 'destroy', commandOf(context, onDestroy))]),
     ],
   });
 }
@@ -86,8 +88,9 @@ function shellWord(path: string): string {
 }
 
 /** Destroy provisioners may refer only to `self`. Literals are allowed, and are not stored in the state. */
-function provisioner(props: HookProps, when: Hook['when'], command: string): LocalExecProvisioner {
+function provisioner(scope: Construct, props: HookProps, when: Hook['when'], command: string): LocalExecProvisioner {
   const { context } = props;
+  const produce = () => terraformLiteral(JSON.stringify(context.settled()));
   return {
     type: 'local-exec',
     ...(when === 'destroy' && { when }),
@@ -96,7 +99,7 @@ function provisioner(props: HookProps, when: Hook['when'], command: string): Loc
     workingDir: terraformLiteral(relative(context.stack, context.root)),
     environment: {
       [hookInputVariable]: '${jsonencode(self.input)}',
-      [hookClusterVariable]: terraformLiteral(JSON.stringify(context.cluster)),
+      [hookClusterVariable]: coreOf(scope).Lazy.stringValue({ produce }),
       ...(context.home !== undefined && { PGRAFT_HOME: terraformLiteral(context.home) }),
       ...(context.engine !== undefined && { [hookEngineVariable]: context.engine }),
       ...props.environment,

@@ -4,11 +4,13 @@ import type { ITerraformDependable, TerraformProvider, TerraformResource } from 
 import { Construct } from 'constructs';
 import { catalogOf, type Catalog } from '../cluster/catalog.js';
 import { verifyFull, withOptions } from '../cluster/endpoints.js';
-import { hookStackVariable } from '../cluster/hook-input.js';
+import { hookStackVariable, type HookCluster } from '../cluster/hook-input.js';
 import { imageTag } from '../cluster/image-tag.js';
 import { roleVolume } from '../cluster/role-credentials.js';
+import { withFreeSessionPort, withoutSessionPort, yieldsSessionPort } from '../cluster/session-port.js';
 import { restoreRequest } from '../cluster/settings/restore.js';
 import { SettingsError } from '../cluster/settings/checks.js';
+import type { ClusterSettings } from '../cluster/settings/schema.js';
 import { stateDirectory } from '../cluster/state-path.js';
 import { authorityFile } from '../cluster/tls.js';
 import {
@@ -21,7 +23,7 @@ import {
   sharedPorts,
   type ClusterTopology,
 } from '../cluster/topology.js';
-import { coreOf, declareResource, stackOf } from './resource.js';
+import { coreOf, declareResource, stackOf, warn } from './resource.js';
 import { programDirectory, projectDirectory } from '../base/directories.mjs';
 import { hookCluster } from '../cluster/container-definition.js';
 import { declareMoves, namesOf } from './addresses.js';
@@ -95,7 +97,10 @@ export class PgraftCluster extends Construct {
    */
   readonly network: string;
   readonly servers: readonly PgraftServer[];
-  readonly #topology: ClusterTopology;
+  readonly #settings: ClusterSettings;
+  #topology: ClusterTopology;
+  /** The topology lacks its session port, because that is not declared and nothing has asked for it yet. */
+  #isUnsettled: boolean;
   /** The path of the CA's certificate; undefined without TLS. */
   readonly #authority: string | undefined;
   readonly #declareCredentials: () => PgraftCredentials;
@@ -110,7 +115,9 @@ export class PgraftCluster extends Construct {
     const { root = projectDirectory, program = programDirectory, attempt = 1, standalone = false } = this.#place();
     const settings = checkProps(this, props);
     const image = imageTag(program, settings.packages, settings.postgresRelease);
-    this.#topology = clusterTopology(settings);
+    this.#settings = settings;
+    this.#isUnsettled = !standalone && yieldsSessionPort(settings);
+    this.#topology = this.#isUnsettled ? withoutSessionPort(clusterTopology(settings)) : clusterTopology(settings);
     this.#refuseOverlap(id);
     this.#declared = catalogOf(settings);
     this.network = this.#topology.network;
@@ -137,12 +144,14 @@ export class PgraftCluster extends Construct {
       this.#declareCredentials = () => ({ volume: credentialsVolume(settings.prefix), fqn: this.fqn });
       return;
     }
+    const cluster: HookCluster = {
+      ...hookCluster(settings, image),
+      ...(!standalone && { ownStack: true }),
+      ...(props.restoreFrom !== undefined && { restoreFrom: restoreRequest.parse(props.restoreFrom) }),
+    };
     const context: HookContext = {
-      cluster: {
-        ...hookCluster(settings, image),
-        ...(!standalone && { ownStack: true }),
-        ...(props.restoreFrom !== undefined && { restoreFrom: restoreRequest.parse(props.restoreFrom) }),
-      },
+      cluster,
+      settled: () => ({ ...cluster, ...this.#settle() }),
       ...directories,
       program: realPath(resolve(program)),
       home: props.home,
@@ -150,9 +159,10 @@ export class PgraftCluster extends Construct {
       named,
     };
     // no version with other addresses had hosts
-    if (hasProvider) declareMoves(this, settings.prefix, () => this.#neighbours());
+    const naming = hasProvider ? declareMoves(this, settings.prefix, () => this.#neighbours()) : undefined;
     const guard = this.#declareGuard(context, attempt, props.dependsOn ?? []);
-    const network = machines === undefined ? declareNetwork(this, context, guard) : undefined;
+    const declareOwn = (name?: string) => declareNetwork(this, context, guard, undefined, name);
+    const network = machines === undefined ? (naming?.(declareOwn) ?? declareOwn()) : undefined;
     const nodes = this.#topology.nodes.map(
       (spec) => new Node(this, spec.name, { spec, settings, context, network, guard }),
     );
@@ -226,14 +236,29 @@ export class PgraftCluster extends Construct {
 
   /**
    * The session address for clients on the host: one host that always leads to the primary, for any driver. Role and
-   * database `app`, without the password.
+   * database `app`, without the password. Its port then no longer yields to a cluster that is declared later.
    *
    * @throws SettingsError unless `pooler` is set
    */
   sessionUrl(): string {
-    const url = sessionUrl(this.#topology);
+    const url = sessionUrl(this.#settle());
     if (url !== undefined) return this.#verified(url);
     throw new SettingsError([`PgraftCluster ${this.node.path} has no session address; set the prop pooler to true`]);
+  }
+
+  /** The topology with its session port, which is final from now on. */
+  #settle(): ClusterTopology {
+    if (!this.#isUnsettled) return this.#topology;
+    this.#isUnsettled = false;
+    const neighbours = this.#others().map((one) => ({ settings: one.#settings, claimed: one.#topology }));
+    this.#topology = withFreeSessionPort(this.#settings, neighbours);
+    const port = this.#topology.poolers?.find(({ sessionChoice }) => sessionChoice === 'free')?.sessionPort;
+    if (port !== undefined)
+      warn(
+        this,
+        `another cluster has the default port of the session address, which gets port ${port}; declare that as pooler.sessionPort`,
+      );
+    return this.#topology;
   }
 
   #verified(url: string): string {

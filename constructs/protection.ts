@@ -4,9 +4,7 @@ import { Construct } from 'constructs';
 import { hostPorts } from '../cluster/topology.js';
 import { actionOf, ancestors } from '../scripts/lib/processes.mjs';
 import { declareHook, type HookContext } from './hook.js';
-
-/** The metadata of `Annotations.addWarning`, whose class would have to come from the app's own library. */
-const warningAnnotation = '@cdktf/warn';
+import { coreOf, warn } from './resource.js';
 
 export interface ProtectionProps {
   readonly context: HookContext;
@@ -36,9 +34,12 @@ export class Protection extends Construct {
           join: join.getStringAttribute('id'),
           // a new container may have a new volume or image
           containers: containers.map((container) => container.getStringAttribute('id')).join(','),
-          ports: hostPorts(cluster)
-            .map(({ port }) => port)
-            .join(','),
+          ports: coreOf(this).Lazy.stringValue({
+            produce: () =>
+              hostPorts(context.settled())
+                .map(({ port }) => port)
+                .join(','),
+          }),
         }),
       },
       dependsOn: [join, ...(dropping === undefined ? [] : [dropping])],
@@ -52,7 +53,7 @@ export class Protection extends Construct {
     // The error of prevent_destroy comes last in a long output, whose end the cdktf CLI can lose.
     if (protectData && ancestors().some((facts) => actionOf(facts) === 'destroy')) {
       const warning = `cluster ${prefix} has protectData, so a destroy of its stack is refused. To delete its data, set that to false, deploy, then destroy again`;
-      this.node.addMetadata(warningAnnotation, warning);
+      warn(this, warning);
     }
   }
 }

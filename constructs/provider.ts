@@ -7,7 +7,7 @@ import { SettingsError } from '../cluster/settings/checks.js';
 import type { ProviderEngine } from '../base/provider-engine.mjs';
 import type { HookContext } from './hook.js';
 import { isMachineProvider } from './machines.js';
-import { coreOf, declareLate, providerKey, stackOf, terraformLiteral } from './resource.js';
+import { coreOf, declareLate, providerKey, stackOf, terraformLiteral, warn } from './resource.js';
 
 /** By Terraform's names. */
 type Arguments = Readonly<Record<string, unknown>>;
@@ -45,49 +45,50 @@ export function useProvider(
   return coreOf(cluster).Lazy.stringValue({ produce: () => terraformLiteral(JSON.stringify(engine())) });
 }
 
-/** Undefined if the stack has no Docker provider at all, which cdktf reports. */
+/** Undefined if Terraform uses its implicit provider, or the stack has no Docker provider at all, which cdktf reports. */
 function defaultProvider(cluster: Construct): TerraformProvider | undefined {
   const all = stackOf(cluster)
     .allProviders()
     .filter((one) => isDocker(one) && !isMachineProvider(one));
   const found = all.find((provider) => argumentsOf(provider)['alias'] === undefined);
-  if (found !== undefined || all.length === 0) return found;
-  throw new SettingsError([
-    `provider (PgraftCluster ${cluster.node.id}): not given, and every Docker provider of the stack has an alias; ` +
-      `pass one of them: ${all.map(({ node }) => node.path).join(', ')}. If the cluster is deployed already, ` +
-      'it is on the engine of DOCKER_HOST: pass a provider of that engine',
-  ]);
+  if (found === undefined && all.length > 0) {
+    warn(
+      cluster,
+      `every Docker provider of the stack has an alias (${all.map(({ node }) => node.path).join(', ')}), so the cluster ` +
+        'uses none of them: it is on the engine of DOCKER_HOST, or of the default socket. Pass a provider of that engine as the prop provider',
+    );
+  }
+  return found;
 }
 
-/** @throws SettingsError if hooks cannot reach the provider's engine */
+/** @throws SettingsError if the provider's engine is on another machine */
 function engineOf(
   provider: TerraformProvider,
   cluster: Construct,
   { root, stack }: Pick<HookContext, 'root' | 'stack'>,
 ): ProviderEngine {
   const given = argumentsOf(provider);
+  const values = [given['host'], given['context'], given['cert_path']];
+  const plain = values.map((value) =>
+    typeof value === 'string' && !coreOf(cluster).Token.isUnresolved(value) && !value.includes('${')
+      ? value
+      : undefined,
+  );
+  const [host, context, certPath] = plain;
   const source = `provider ${provider.node.path} of PgraftCluster ${cluster.node.id}`;
-  const text = (name: string, variable: string) => {
-    const value = given[name];
-    if (value === undefined) return undefined;
-    if (typeof value === 'string' && !coreOf(cluster).Token.isUnresolved(value) && !value.includes('${')) return value;
-    // a destroy provisioner may refer to nothing but its own resource
-    throw new SettingsError([
-      `${name} (${source}): known only when Terraform runs, and the cluster's hooks need it at synthesis; ` +
-        `pass a plain value, or leave it out and set ${variable}`,
-    ]);
-  };
-  const host = text('host', 'DOCKER_HOST');
-  const context = text('context', 'DOCKER_CONTEXT');
-  const certPath = text('cert_path', 'DOCKER_CERT_PATH');
-  const remote = host === undefined || context ? undefined : unreachable({ host, source });
+  const remote = host === undefined || given['context'] ? undefined : unreachable({ host, source });
   if (remote !== undefined) throw new SettingsError([remote]);
-  if (given['cert_material'] !== undefined || given['key_material'] !== undefined) {
-    throw new SettingsError([
-      `cert_material, key_material (${source}): the cluster's hooks use the docker command, which reads them from files; ` +
-        'pass certPath, a directory with ca.pem, cert.pem and key.pem',
-    ]);
+  const hasMaterial = given['cert_material'] !== undefined || given['key_material'] !== undefined;
+  if (hasMaterial) {
+    warn(
+      cluster,
+      `the cluster's hooks cannot use certMaterial and keyMaterial of ${provider.node.path}, so DOCKER_HOST and DOCKER_CERT_PATH, ` +
+        "or docker's current context, must lead to the same engine. Or pass certPath, a directory with ca.pem, cert.pem and key.pem",
+    );
   }
+  // a destroy provisioner may refer to nothing but its own resource
+  const hasToken = values.some((value, index) => value !== plain[index]);
+  if (hasMaterial || hasToken) return { unknownIn: relative(root, stack) };
   // the provider runs in the stack's directory, and the hooks in the project's
   return {
     host,

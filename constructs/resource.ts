@@ -58,6 +58,14 @@ export function declareLate(scope: Construct, id: string, produce: () => object)
   element.toHclTerraform = produce;
 }
 
+/** The metadata of `Annotations.addWarning`, whose class would have to come from the app's own library. */
+const warningAnnotation = '@cdktf/warn';
+
+/** Have synthesis print a warning, once. It also works from declareLate(), which runs before warnings are collected. */
+export function warn({ node }: Construct, text: string): void {
+  if (!node.metadata.some(({ data }) => data === text)) node.addMetadata(warningAnnotation, text);
+}
+
 /** An app's packages may resolve from this package, from the working directory or from the app's main file. */
 const places = [import.meta.url, join(process.cwd(), 'package.json'), process.argv[1]].filter(
   (place) => place !== undefined,

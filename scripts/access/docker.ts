@@ -14,6 +14,7 @@ import {
   poolerLabel,
   releaseLabel,
   rewindLabel,
+  sessionLabel,
 } from '../../cluster/topology.js';
 import type { Leads } from '../../cluster/pooler.js';
 import { UserError } from '../lib/errors.js';
@@ -68,6 +69,8 @@ export interface Pooler extends Pick<Container, 'container' | 'status' | 'postgr
   readonly leads: Leads;
   /** Where this machine reaches the session address. @default - it is for reads, or an older version created it */
   readonly session?: Endpoint;
+  /** From its label. @default - its session port was declared, or an older version created it */
+  readonly sessionChoice?: string;
   /** Pool size: server connections for each role and database. */
   readonly connections: number;
   /** Source IP address of its server connections; undefined while it is not running. */
@@ -315,7 +318,9 @@ function pooler(one: z.infer<typeof inspected>): Pooler {
   const size = one.Config.Env?.flatMap((variable) => /^PGRAFT_POOL_SIZE=(\d+)$/.exec(variable)?.[1] ?? [])[0];
   const published = publishedAt(one, portsInside.session);
   const session = published && { session: published };
-  return { container: name, status, postgres, ...session, leads, address, connections: Number(size) };
+  const sessionChoice = one.Config.Labels[sessionLabel];
+  const choice = sessionChoice !== undefined && { sessionChoice };
+  return { container: name, status, postgres, ...session, ...choice, leads, address, connections: Number(size) };
 }
 
 /** A server of `hosts` publishes nothing: it listens on its machine's address, as its labels say. */

@@ -3,20 +3,20 @@
  * so their clients would be left without an address by a port that is taken, and would wait for the image's build.
  */
 import { readHookCall } from '../../cluster/hook-input.js';
-import { openEngines } from '../access/engines.js';
+import { openDocker } from '../access/docker.js';
 import { main } from '../lib/command.js';
 import { UserError } from '../lib/errors.js';
-import { findPoolerObstacles } from '../lib/guards.js';
 import { openReport } from '../lib/report.js';
 import { expectTried } from '../operations/checks/expect-tried.js';
+import { findPoolerRefusals } from '../operations/checks/pooler-refusals.js';
 import { buildCompanionImage } from '../operations/deploy/build-image.js';
 
 await main(async () => {
   const { cluster } = readHookCall('pooler-resume', process.env);
   // a new machine gets nothing before it is checked
   if (cluster.machines !== undefined) await expectTried(cluster);
-  const docker = openEngines();
-  const obstacles = await findPoolerObstacles(cluster, docker);
+  const docker = openDocker();
+  const obstacles = await findPoolerRefusals(cluster, docker);
   if (obstacles.length > 0) throw new UserError(`the poolers were not changed: ${obstacles.join('\n       ')}`);
   await buildCompanionImage('pooler', { docker, report: openReport() });
   return 0;

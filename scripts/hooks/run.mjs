@@ -4,7 +4,7 @@
  * This is plain JavaScript so that it starts fast: a teardown of nine servers starts eighteen Leave and Roll hooks in
  * parallel, and none has work to do. A hook's code is loaded only when it has work.
  */
-import { hookEngineVariable, providerVariables } from '../../base/provider-engine.mjs';
+import { hookEngineVariable, providerVariables, stackOfUnknownEngine } from '../../base/provider-engine.mjs';
 import { isTearingDown, runsUnder, terraformOfRun } from '../lib/processes.mjs';
 
 const [hook = '', caller] = process.argv.slice(2);
@@ -36,7 +36,11 @@ if (caller !== undefined && !runsUnder(Number(caller))) {
 } else {
   Object.assign(process.env, providerVariables(process.env[hookEngineVariable]));
   const { launch } = await import('../lib/launch.mjs');
+  // Sweep follows Teardown, which has checked, and a remote state may still list what the destroy has removed since
+  if (stackOfUnknownEngine(process.env[hookEngineVariable]) !== undefined && hook !== 'sweep')
+    await launch('cli', 'hook-engine');
   // in a teardown Veto has checked, and the volumes are being removed
-  if (!checkingVersion.includes(hook) && !isTearingDown(terraform)) await launch('cli', 'hook-refuse-newer');
+  if (!process.exitCode && !checkingVersion.includes(hook) && !isTearingDown(terraform))
+    await launch('cli', 'hook-refuse-newer');
   if (!process.exitCode) await launch('cli', `hook-${hook}`);
 }

@@ -1,7 +1,7 @@
 /** Reads the declared cluster from the environment that a plan gives to the hooks. */
 import * as z from 'zod';
 import { hookClusterVariable, hookInputVariable, readHookCall, type HookCluster } from '../../cluster/hook-input.js';
-import { hookEngineVariable, providerVariables } from '../../base/provider-engine.mjs';
+import { hookEngineVariable, providerVariables, stackOfUnknownEngine } from '../../base/provider-engine.mjs';
 import { hookAddress } from '../../cluster/hooks.js';
 import type { TerraformPlan } from './terraform-plan.js';
 
@@ -9,6 +9,8 @@ export interface Declaration {
   /** Undefined if the hooks of the plan are those of another version, whose rules are not ours. */
   readonly cluster: HookCluster | undefined;
   readonly shrinkBelowMajority: boolean;
+  /** The hooks cannot follow the provider, and use the engine of the docker command. */
+  readonly isEngineUnknown: boolean;
   /** The environment that leads the hooks to the prop `home`, and to the provider's engine or the machines. */
   readonly variables: Readonly<Record<string, string>>;
 }
@@ -28,6 +30,7 @@ export function declarationOf(prefix: string, { declared }: TerraformPlan): Decl
   return {
     cluster,
     shrinkBelowMajority: orUndefined(() => common.parse(JSON.parse(text)).shrinkBelowMajority) ?? false,
+    isEngineUnknown: stackOfUnknownEngine(environment[hookEngineVariable]) !== undefined,
     variables: {
       ...providerVariables(environment[hookEngineVariable]),
       ...(cluster !== undefined && { [hookClusterVariable]: text }),

@@ -1,5 +1,6 @@
 /** The addresses of a cluster in a user's stack, and the way there from those of version 0.1.0. */
 import { join } from 'node:path';
+import { Image } from '@cdktf/provider-docker/lib/image/index.js';
 import { Network } from '@cdktf/provider-docker/lib/network/index.js';
 import { HttpBackend, LocalBackend, type TerraformStack } from 'cdktf';
 import { Construct } from 'constructs';
@@ -29,10 +30,38 @@ describe('the addresses of a cluster', () => {
   });
 
   it('are not shared with a resource of the user’s', () => {
-    const declare = (stack: TerraformStack) => [at(stack, 'db'), new Network(stack, 'shop-network', { name: 'own' })];
+    const declare = (stack: TerraformStack) => [at(stack, 'db'), new Image(stack, 'shop-node', { name: 'node' })];
     expect(() => synthesizeOwn(declare)).toThrow(
-      'platform/shop-network has the address docker_network.shop-network, which belongs to platform/db/network; give it another id',
+      'platform/shop-node has the address docker_image.shop-node, which belongs to platform/db/image; give it another id',
     );
+  });
+
+  it.each(['before', 'after'])('leave theirs to a network of the user’s that is declared %s the cluster', (order) => {
+    const template = synthesizeOwn((stack) => {
+      const steps = [
+        () => new Network(stack, 'shop-network', { name: 'own' }),
+        () => at(stack, 'data/db', { ...shop, pooler: true }),
+      ];
+      for (const step of order === 'before' ? steps : steps.toReversed()) step();
+    });
+    expect(resources(template, 'docker_network')).toMatchObject({
+      'shop-network': { name: 'own' },
+      data_db_network: { name: 'shop-network' },
+    });
+    expect(template.text).not.toContain('${docker_network.shop-network.');
+    expect(template.moved?.filter(({ to }) => to.startsWith('docker_network.'))).toEqual([]);
+    expect(resources(template, 'terraform_data')['shop-veto']).toMatchObject({
+      input: { network: 'data_db_network' },
+      lifecycle: { ignore_changes: ['input'] },
+    });
+  });
+
+  it('are refused if the user’s networks have both the new and the former one', () => {
+    const declare = (stack: TerraformStack) => [
+      at(stack, 'db'),
+      ...['shop-network', 'db_network'].map((id) => new Network(stack, id, { name: id })),
+    ];
+    expect(() => synthesizeOwn(declare)).toThrow('platform/db_network has the address docker_network.db_network');
   });
 
   it('stay short in the standalone stack, where nothing moves', () => {

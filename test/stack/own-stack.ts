@@ -7,6 +7,8 @@ import { App, TerraformStack } from 'cdktf';
 import type { Template } from './synthesize.js';
 
 export interface OwnTemplate extends Template {
+  /** Those that synthesis prints. */
+  readonly warnings: readonly string[];
   readonly moved?: readonly { readonly from: string; readonly to: string }[];
 }
 
@@ -21,7 +23,8 @@ export function synthesizeOwn(declare: (stack: TerraformStack, directory: string
     if (stack.allProviders().length === 0) new DockerProvider(stack, 'docker');
     app.synth();
     const text = readFileSync(join(directory, 'cdk.tf.json'), 'utf8');
-    return { ...(JSON.parse(text) as Omit<OwnTemplate, 'text'>), text };
+    const warnings = app.manifest.forStack(stack).annotations.map(({ message }) => message);
+    return { ...(JSON.parse(text) as Omit<OwnTemplate, 'text' | 'warnings'>), text, warnings };
   } finally {
     rmSync(outdir, { recursive: true });
   }

@@ -53,21 +53,34 @@ describe('the provider', () => {
     expect(enginesOf(withDefault(() => config))).toEqual([engine]);
   });
 
-  it.each<[string, (stack: TerraformStack) => DockerProviderConfig, RegExp]>([
+  it('is the implicit one, with a warning, if all have an alias', () => {
+    const template = withDefault(() => ({ alias: 'prod', host }));
+    expect(blocksOf(template, /^docker_/).filter((block) => 'provider' in block)).toEqual([]);
+    expect(enginesOf(template)).toEqual([{}]);
+    expect(template.warnings).toEqual([expect.stringContaining('has an alias (platform/docker)')]);
+  });
+
+  const variable = (stack: TerraformStack) => new TerraformVariable(stack, 'v', {}).stringValue;
+  it.each<[string, (stack: TerraformStack) => DockerProviderConfig, unknown[]]>([
+    ['a token as its host', (stack) => ({ host: variable(stack) }), []],
+    ['an expression as its host', () => ({ host: '${var.host}' }), []],
+    ['a token as its context', (stack) => ({ context: variable(stack) }), []],
+    ['a token as its certPath', (stack) => ({ host, certPath: variable(stack) }), []],
     [
-      'only has an alias',
-      () => ({ alias: 'prod' }),
-      /^provider \(PgraftCluster shop\): not given.* platform\/docker\. /,
+      'its key inline',
+      () => ({ host, certMaterial: 'c', keyMaterial: 'k' }),
+      [expect.stringContaining('certMaterial')],
     ],
-    ['is remote', () => ({ host: 'ssh://me@db.invalid' }), /^the Docker engine ssh:.* is on another machine/],
-    ['has its key inline', () => ({ certMaterial: 'c', keyMaterial: 'k' }), /^cert_material, .*pass certPath/],
-    [
-      'has a token as its host',
-      (stack) => ({ host: new TerraformVariable(stack, 'host', {}).stringValue }),
-      /^host \(provider platform\/docker of PgraftCluster shop\): known only when Terraform runs.* set DOCKER_HOST$/,
-    ],
-  ])('is refused if it %s', (_, config, message) => {
-    expect(() => withDefault(config)).toThrow(message);
+  ])('with %s leaves the hooks to the docker command, and tells them where the state is', (_, config, warnings) => {
+    const template = withDefault(config);
+    expect(enginesOf(template)).toEqual([{ unknownIn: expect.stringMatching(/\/stacks\/platform$/) as string }]);
+    expect(template.warnings).toEqual(warnings);
+  });
+
+  it.each([{}, { certMaterial: 'c', keyMaterial: 'k' }])('is refused if it is remote: %j', (config) => {
+    expect(() => withDefault(() => ({ ...config, host: 'ssh://me@db.invalid' }))).toThrow(
+      /^the Docker engine ssh:.* is on another machine/,
+    );
   });
 
   it('is refused if it is none, or that of another stack', () => {

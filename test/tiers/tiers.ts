@@ -54,7 +54,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   },
   upgrade: {
     long: [
-      ...inside('cluster', 'upgrade-aged upgrade-construct upgrade-hints'),
+      ...inside('cluster', 'former-program upgrade-aged upgrade-construct upgrade-hints'),
       'extension/node/pg-upgrade',
       'extension/restore/released',
       'faults/mixed-versions',

@@ -6,7 +6,7 @@ import { companionTag } from '../../../cluster/image-tag.js';
 import { exportersOf } from '../../../cluster/topology.js';
 import { isFirstDeployUnfinished } from '../../lib/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
-import { findObstacles, findPoolerObstacles } from '../../lib/guards.js';
+import { findObstacles } from '../../lib/guards.js';
 import { programDirectory } from '../../lib/paths.js';
 import type { ClusterChanges } from '../../plan/changes.js';
 import type { PlannedRestore, Situation } from '../../plan/situation.js';
@@ -15,6 +15,7 @@ import { openDocker, type Docker } from '../../access/docker.js';
 import { EmptyMembersError, findData } from '../backups/find-data.js';
 import { findServerObstacles, type Restart } from './obstacles.js';
 import { requestedRestore } from '../backups/pending-restore.js';
+import { findPoolerRefusals } from './pooler-refusals.js';
 import { findRefusals } from './refusals.js';
 import { findSource, sourceText, staleWarning } from '../backups/restore-source.js';
 import { hasImage } from '../../access/engines.js';
@@ -90,7 +91,7 @@ async function applyRules(cluster: HookCluster, { plan, changes, standalone, del
     guards || createsContainers(plan) ? await findObstacles(cluster, docker, { sweepComes, deleted }) : [];
   const ruled = changes.hooks.rules === undefined ? nothing : await findRefusals(cluster, { docker, deleted });
   const checksPoolers = plan.resources.get(hookAddress('pooler-resume'))?.action === 'replace';
-  const ofPoolers = checksPoolers ? await findPoolerObstacles(cluster, docker) : [];
+  const ofPoolers = checksPoolers ? await findPoolerRefusals(cluster, docker) : [];
   const refusals = [...new Set([...ruled.refusals, ...ofPoolers])];
   const unbuilt: string[] = [];
   for (const companion of ['pooler', 'exporter'] as const) {

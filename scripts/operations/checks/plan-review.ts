@@ -43,6 +43,8 @@ import { mayDiffer } from '../../verify/older-images.js';
 import { withVerification } from '../../verify/record.js';
 import { checkCatalog } from './catalog-checks.js';
 import { checkPlan, findDrift, type Checked } from './plan-checks.js';
+import { expectSameEngine } from './same-engine.js';
+import { objectsAmong } from '../deploy/stack-state.js';
 import { readSentSettings } from '../settings/sent-settings.js';
 import { whyUnreachable } from '../../access/engines.js';
 import { checkVersion } from './version-check.js';
@@ -112,6 +114,12 @@ async function reviewOf(
   const declaration = declarationOf(prefix, plan);
   const { cluster, shrinkBelowMajority = false } = declaration ?? {};
   const situation = await readSituation({ prefix });
+  if (declaration?.isEngineUnknown === true && hasDocker(situation))
+    await expectSameEngine(
+      prefix,
+      objectsAmong([...plan.resources.values()].map(({ before }) => before)),
+      openDocker(),
+    );
   const found = await gather(prefix, situation, { plan, cluster, standalone: false, deleted: beside.removed });
   const destroys = declaration !== undefined && found.changes.declared.length === 0;
   return review({ ...found, ...beside, shrinkBelowMajority, destroys, mishap, upstream, others: [], remarks: [] });

@@ -21,6 +21,10 @@ describe('the docker command of a hook', () => {
     expect(providerVariables('{}', { DOCKER_TLS_VERIFY: '1' })).toMatchObject({ DOCKER_TLS_VERIFY: '' });
   });
 
+  it('is left alone if synthesis could not tell the engine of the provider', () => {
+    expect(providerVariables('{"unknownIn": "cdktf.out/stacks/shop"}', {})).toEqual({});
+  });
+
   it('is left alone in the standalone stack', () => {
     expect(providerVariables(undefined, { DOCKER_HOST: other })).toEqual({});
   });

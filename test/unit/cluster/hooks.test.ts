@@ -6,7 +6,8 @@ import { hookAddress, hookAt, hookNames, hookTable } from '../../../cluster/hook
 describe('the table of hooks', () => {
   it('names every script of scripts/hooks, and no other', () => {
     const scripts = readdirSync(join(import.meta.dirname, '../../../scripts/hooks'));
-    const named = hookNames.flatMap((hook) => [hook, hookTable[hook].onDestroy ?? []].flat());
+    // run.mjs runs `engine` before others
+    const named = ['engine', ...hookNames.flatMap((hook) => [hook, hookTable[hook].onDestroy ?? []].flat())];
     expect(scripts.filter((file) => file.endsWith('.ts')).sort()).toEqual(named.map((name) => `${name}.ts`).sort());
   });
 
