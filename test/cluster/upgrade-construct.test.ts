@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { extensionVersion } from '../../cluster/extension.js';
 import { readProtection } from '../../scripts/lib/protection.js';
 import { objectsWith } from '../support/docker-objects.js';
 import { OwnApp } from '../support/own-app.js';
@@ -110,6 +111,9 @@ describe('a cluster of three servers in a nested scope', () => {
     nested();
     expectRollingUpdate((await app.mustDeploy()).output, app.prefix, names);
     expect(await app.sql(rows)).toBe('1000|500500');
+    // without the start command, only a hook can have done this
+    const extension = "select extversion, oid >= 16384 from pg_extension where extname = 'pgraft'";
+    expect(await app.sql(extension)).toBe(`${extensionVersion}|t`);
   });
 
   it('is then renamed and moved without any change', async () => {

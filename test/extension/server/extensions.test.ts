@@ -226,4 +226,14 @@ describe('an update', () => {
     await update();
     expect(await extensionsOf(database)).toEqual(current);
   });
+
+  it('is found due in the youngest of 50 databases, within the time that the status gives it', async () => {
+    // file_copy writes no WAL for the pages
+    for (let n = 1; n < 48; n += 1) await query(`create database d${n} strategy file_copy`);
+    await createOld('youngest');
+    const started = performance.now();
+    const answer = await surveyExtensions(openDocker(), container, { deadline: 10_000 });
+    console.info(`survey of 50 databases: ${Math.round(performance.now() - started)} ms`);
+    expect(answer).toMatchObject({ value: { outdated: [{ database: 'youngest' }, { database: 'youngest' }] } });
+  });
 });
