@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { askFunction, withSession, type Answer } from './ask-server.js';
 import type { Docker } from './docker.js';
+import { escapeLiteral } from './sql.js';
 
 const outdatedExtension = z.object({
   database: z.string(),
@@ -61,14 +62,22 @@ const details = `
 
 const closed = `select json_build_object('closed', datname) from pg_database where not datallowconn and datname <> 'template0'`;
 
-// A new session takes longer to plan the details than to start, so they are read only where something is outdated.
+const nameIfCurrent = `select current_database() where not exists (select ${outdated})`;
+
+/** A script for psql that prints those of the databases `names` that are current. It tries only names that need no escape. */
+const quickPass = (names: string) => String.raw`
+  select format(E'\\connect "%s"\n%s;', datname, ${escapeLiteral(nameIfCurrent)}) from (${names}) listed where datname ~ '^[A-Za-z0-9_]+$'`;
+
+// Starting psql, and planning the details, each take longer than a session. So one psql first goes through all databases,
+// until a connection fails. Those that it has not found current get their own.
 const script = String.raw`
   set -o pipefail
   ${askFunction}
-  look() { local found; found=$(ask "$1" "$2") && { [[ $found != *outdated* ]] || ask "$1" "$3"; }; }
+  current=" $(ask postgres "$3" | psql -XAtq --username postgres --dbname postgres 2>/dev/null | tr '\n' ' ') "
   ask postgres "$1" &&
     ask postgres "$2" --record-separator-zero | while IFS= read -r -d '' database; do
-      if lines=$(look "$database" "$3" "$4" 2>&1); then printf '%s\n' "$lines"
+      if [[ $database != *' '* && $current == *" $database "* ]]; then continue
+      elif lines=$(ask "$database" "$4" 2>&1); then printf '%s\n' "$lines"
       else printf 'unread %s\n' "$(tr '\n' ' ' <<<"$database: $lines" | sed 's/ *$//')"; fi
     done`;
 
@@ -87,17 +96,7 @@ export async function surveyExtensions(
 ): Promise<Answer<ExtensionSurvey>> {
   // -2 marks a database whose DROP was interrupted
   const names = `select datname from pg_database where datallowconn and datconnlimit <> -2 order by oid limit ${databases ?? 'all'}`;
-  const command = [
-    ...withSession,
-    'bash',
-    '-c',
-    script,
-    'bash',
-    closed,
-    names,
-    `select 'outdated' ${outdated}`,
-    details,
-  ];
+  const command = [...withSession, 'bash', '-c', script, 'bash', closed, names, quickPass(names), details];
   const { ok, stdout, problem, timedOut } = await docker.exec(container, command, { deadline });
   if (!ok)
     return { ok, down: false, problem: timedOut === true ? `it did not answer in ${deadline / 1000} s` : problem };
