@@ -39,7 +39,7 @@ const longest = matching([
   // the first needs only the compilers, and the second has the image built meanwhile
   ...inside('extension', 'schedules node/rejoin server/three-servers server/rules server/held-up node/refusal'),
   ...inside('extension', 'fuzz server/switchover server/guards restore/damage'),
-  ...inside('cluster', 'changes shared-cluster examples pooler upgrade upgrade-damaged page'),
+  ...inside('cluster', 'changes shared-cluster examples pooler upgrade-damaged upgrade upgrade-declared page'),
   ...inside('faults', 'verification losses'),
   'cluster/start',
   ...inside('hosts', 'operate move'),

@@ -5,6 +5,7 @@ import { ClusterProject } from '../support/cluster-project.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { docker, mustRun, run } from '../support/shell.js';
+import { expectThisVersion } from '../support/taken-over.js';
 
 /** Its rewind skips WAL that a standby has received and not replayed. */
 const released = '1c339b6';
@@ -70,7 +71,7 @@ describe(`a cluster of ${released} in which a rewound standby lacks acknowledged
       new Set([damaged]),
     );
     expect(await identity()).toEqual(before);
-    expect((await project.npm('status')).stdout).toContain(`- the last verification of the data failed: ${damaged}`);
+    expect((await project.npm('status')).stdout).toContain(`- the last verification failed: ${damaged}`);
     refusal = stderr;
   });
 
@@ -92,4 +93,9 @@ describe(`a cluster of ${released} in which a rewound standby lacks acknowledged
     },
     15 * minutes,
   );
+
+  it('is then of this version', async () => {
+    const names = containers.map((_, index) => nodeName(index + 1));
+    await expectThisVersion(project, names, ['pg_stat_statements', 'pgraft']);
+  });
 });

@@ -5,7 +5,7 @@ import { example, expectRightsOfExample, outcomeOf, type Ask } from '../support/
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { readUrl, type Login } from '../support/primary-connection.js';
-import { expectEmptyPlan } from '../support/taken-over.js';
+import { expectEmptyPlan, expectThisVersion } from '../support/taken-over.js';
 
 /** The first one with TLS, declared roles and logical slots. */
 const released = '7b03924';
@@ -117,6 +117,10 @@ describe(`a cluster of ${released} with TLS, declared roles, rights given by han
   showLogsOfFailed(() => project);
   afterAll(async () => {
     await project.close();
+  });
+
+  it('is of this version after one deploy', async () => {
+    await expectThisVersion(project, names, ['pg_stat_statements', 'pgraft']);
   });
 
   it('then has all rows on every server', async () => {

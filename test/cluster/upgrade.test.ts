@@ -9,7 +9,7 @@ import { goesOn } from '../faults/verify.js';
 import { ClusterProject } from '../support/cluster-project.js';
 import { readUrl } from '../support/primary-connection.js';
 import { docker, mustRun } from '../support/shell.js';
-import { expectEmptyPlan } from '../support/taken-over.js';
+import { expectEmptyPlan, expectThisVersion } from '../support/taken-over.js';
 import { WriteLoad } from '../support/write-load.js';
 import { longestGap } from '../support/write-record.js';
 
@@ -100,6 +100,11 @@ describe(`a cluster that ${released} has made with the embedded provider:`, () =
     },
     10 * minutes,
   );
+
+  it('is then of this version', async () => {
+    // that release created no pg_stat_statements
+    await expectThisVersion(project, names, ['pgraft']);
+  });
 
   it('then has an empty plan, and can be removed', async () => {
     await expectEmptyPlan(project);
