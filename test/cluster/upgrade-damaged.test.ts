@@ -71,7 +71,7 @@ describe(`a cluster of ${released} in which a rewound standby lacks acknowledged
       new Set([damaged]),
     );
     expect(await identity()).toEqual(before);
-    expect((await project.npm('status')).stdout).toContain(`- the last verification failed: ${damaged}`);
+    expect((await project.npm('status')).stdout).toContain(`- the last verification of the data failed: ${damaged}`);
     refusal = stderr;
   });
 
