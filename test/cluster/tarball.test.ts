@@ -1,7 +1,7 @@
-/** The tarball, as the linters of npm packages see it. It needs the registry, and no Docker. */
-import { mkdtempSync, rmSync } from 'node:fs';
+/** The tarball, as the linters of npm packages and the readers of its pages see it. It needs the registry, and no Docker. */
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { mustRun, run } from '../support/shell.js';
 
@@ -14,11 +14,21 @@ const env = { ...Object.fromEntries(inherited), NO_COLOR: '1' };
 
 let cwd: string;
 let tarball: string;
+let files: string[];
+
+const read = (file: string) => readFileSync(join(cwd, 'package', file), 'utf8');
+const isMissing = ({ target }: { target: string }) => !existsSync(join(cwd, 'package', target));
 
 beforeAll(async () => {
   cwd = mkdtempSync(join(tmpdir(), 'pgraft-tarball-'));
   const { stdout } = await mustRun('npm', ['pack', '--silent', repository], { cwd, env });
   tarball = stdout.trim();
+  await mustRun('tar', ['-xzf', tarball], { cwd });
+  const listed = await mustRun('tar', ['-tzf', tarball], { cwd });
+  files = listed.stdout
+    .trim()
+    .split('\n')
+    .map((path) => path.replace('package/', ''));
   await mustRun('npm', ['install', '--prefix', cwd, '--prefer-offline', '--no-audit', '--no-fund', ...linters], {
     cwd,
     env,
@@ -35,4 +45,33 @@ it.each([
   const { status, output } = await run(join(cwd, 'node_modules', '.bin', linter), [tarball], { cwd, env });
   expect(output).toContain(verdict);
   expect(status, output).toBe(0);
+});
+
+it('can be published', () => {
+  expect(JSON.parse(read('package.json'))).not.toHaveProperty('private');
+});
+
+it('has every page that its code, images and alerts name', () => {
+  const page = /(?<![\w/-])(?:docs\/[\w/-]+\.(?:md|yml)|[A-Z]+\.md)/g;
+  const mentions = files
+    .filter((file) => !file.endsWith('.md'))
+    .flatMap((file) => [...read(file).matchAll(page)].map(([target]) => ({ file, target })));
+  expect(mentions.length).toBeGreaterThan(20);
+  expect(mentions.filter(isMissing)).toEqual([]);
+});
+
+it('has the manual and the changelog, with all that they link to', () => {
+  expect(files).toEqual(expect.arrayContaining(['CHANGELOG.md', 'docs/guide/start.md', 'docs/reference/package.md']));
+  // the other pages are for contributors, who have a checkout
+  const forUsers = /^(README|CHANGELOG|SECURITY|docs\/README|(docs\/guide|docs\/reference|examples)\/.*)\.md$/;
+  const links = files
+    .filter((file) => forUsers.test(file))
+    .flatMap((file) =>
+      [...read(file).matchAll(/\]\((?!\w+:)([^)#\s]+)/g)].map(([, link = '']) => ({
+        file,
+        target: join(dirname(file), link),
+      })),
+    );
+  expect(links.length).toBeGreaterThan(100);
+  expect(links.filter(isMissing)).toEqual([]);
 });
