@@ -52,7 +52,8 @@ it('can be published', () => {
 });
 
 it('has every page that its code, images and alerts name', () => {
-  const page = /(?<![\w/-])(?:docs\/[\w/-]+\.(?:md|yml)|[A-Z]+\.md)/g;
+  // the notice of a bundled package names its own LICENSE.md
+  const page = /(?<![\w/-])(?:docs\/[\w/-]+\.(?:md|yml)|(?!LICENSE)[A-Z]+\.md)/g;
   const mentions = files
     .filter((file) => !file.endsWith('.md'))
     .flatMap((file) => [...read(file).matchAll(page)].map(([target]) => ({ file, target })));
