@@ -1,7 +1,6 @@
 /** A switchover moves leadership to the requested server without losing a row, or changes nothing. */
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { eventually, happensWithin } from '../../support/eventually.js';
-import type { WriteLoad } from '../../support/write-load.js';
 import { beginLoad, clients, goesOn, nothingLost } from './group-load.js';
 import { RecordedSession } from './recorded-session.js';
 import { ServerGroup, type MoreOptions, type Server } from './server-group.js';
@@ -15,7 +14,6 @@ const atTheStandbys = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 
 const rounds = 4;
 
 let group: ServerGroup;
-let load: WriteLoad;
 
 /** Longer than a restart of PostgreSQL under the sanitizers on a busy machine. */
 const patientElections: MoreOptions = () => [
@@ -36,6 +34,13 @@ beforeEach(() => {
   group.showLogsOnFailure();
 });
 
+/** The clients of a failed test would be counted by the next ones. */
+const loadForThisTest = async () => {
+  const load = await beginLoad(group);
+  onTestFinished(async () => load.end());
+  return load;
+};
+
 /** Nothing was on its disk that the others did not have. */
 const comesBackAsItWas = (server: Server) => {
   expect(server.log()).toContain('it no longer leads the term of its promotion');
@@ -46,7 +51,7 @@ describe('pgraft_transfer_leadership() under a write load', () => {
   formed(['primary', 'replica1', 'replica2']);
 
   it(`switches over to the server that is named ${rounds} times of ${rounds}, and no acknowledged row is lost`, async () => {
-    load = await beginLoad(group);
+    const load = await loadForThisTest();
     for (let round = 0; round < rounds; round += 1) {
       await goesOn(load);
       const { primary, standbys } = await serving(group, 30_000);
@@ -139,7 +144,7 @@ describe('pgraft_transfer_leadership() under a write load', () => {
   });
 
   it('is given up when the server that is named does not get the newest WAL, and no commit fails', async () => {
-    load = await beginLoad(group);
+    const load = await loadForThisTest();
     await goesOn(load);
     const { primary, standbys } = await serving(group, 30_000);
     const { current_term } = await primary.status();
@@ -172,7 +177,7 @@ describe('pgraft_transfer_leadership() of two servers, where each is needed for 
   formed(['primary', 'replica1'], patientElections);
 
   it(`switches over ${rounds} times of ${rounds} under a write load, and no acknowledged row is lost`, async () => {
-    load = await beginLoad(group);
+    const load = await loadForThisTest();
     for (let round = 0; round < rounds; round += 1) {
       await goesOn(load);
       const { primary, standbys } = await serving(group, 30_000);
