@@ -77,6 +77,7 @@ describe('PostgreSQL settings', () => {
       'jit',
       'log_line_prefix',
       'log_timezone',
+      'max_worker_processes',
       'recovery_init_sync_method',
       'reserved_connections',
       'timezone',

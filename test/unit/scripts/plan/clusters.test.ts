@@ -236,6 +236,7 @@ describe('the declaration in a plan', () => {
   it('is what the hooks get', () => {
     expect(declared(['teardown', 'protect'], cluster)).toEqual({
       cluster,
+      isEngineUnknown: false,
       shrinkBelowMajority: true,
       variables: { PGRAFT_HOME: '/srv/db', PGRAFT_HOOK_CLUSTER: JSON.stringify(cluster) },
     });
