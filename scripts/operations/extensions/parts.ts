@@ -1,6 +1,6 @@
 /** Describes an extension by everything that a user may have changed, and that DROP EXTENSION loses. */
 import { dependentsSql } from '../../access/outdated-extensions.js';
-import { escapeLiteral } from '../../access/sql.js';
+import { escapeIdentifier, escapeLiteral } from '../../access/sql.js';
 
 /** Roles are quoted for SQL. */
 export interface Grant {
@@ -88,8 +88,13 @@ export function expectPartsSql(name: string, parts: readonly Part[], problem: st
 }
 
 /** Statements that keep others from changing the members or depending on the extension, and fail if something does. */
-export function claimSql(name: string): string[] {
+export function claimSql(name: string, parts: readonly Part[]): string[] {
+  const namesOf = (kind: string) => parts.filter((part) => part.kind === kind).map((part) => part.name);
   return [
+    // DROP EXTENSION would wait for these locks only after the checks, and take along what is committed meanwhile. The
+    // statements change nothing. No LOCK exists for an extension or a function, and that of a view spreads to its tables.
+    ...namesOf('function').map((one) => `alter function ${one} no depends on extension ${escapeIdentifier(name)}`),
+    ...namesOf('view').map((one) => `alter view ${one} reset (check_option)`),
     // GRANT and ALTER FUNCTION take no lock but that of the row
     `select from pg_proc where (tableoid, oid) in (${membersSql(name)}) for update`,
     `select from pg_class where (tableoid, oid) in (${membersSql(name)}) for update`,

@@ -18,7 +18,7 @@ export function recreateSql(name: string, parts: readonly Part[]): string[] {
   const wanted = parts.map((part) => (part.comment === formerComment ? { ...part, comment: null } : part));
   const options = parts.find(({ kind }) => kind === 'extension')?.definition ?? '';
   return [
-    ...claimSql(name),
+    ...claimSql(name, parts),
     expectPartsSql(name, parts, 'was changed meanwhile'),
     `drop extension ${escapeIdentifier(name)} restrict`,
     ...withoutDefaultPrivileges(`create extension ${escapeIdentifier(name)} ${options}`),

@@ -227,6 +227,34 @@ describe('an update', () => {
     expect(await extensionsOf(database)).toEqual(current);
   });
 
+  it.each([
+    ['alter extension pgraft add table kept', 'select id = 1 as kept from public.kept'],
+    ['alter function tied depends on extension pgraft', 'select public.tied() = 1 as kept'],
+    [
+      "comment on function pgraft_get_term is 'ours'",
+      "select obj_description('pgraft_get_term'::regproc) = 'ours' as kept",
+    ],
+    [
+      "comment on column pg_stat_statements.calls is 'ours'",
+      "select count(*) = 1 as kept from pg_description where description = 'ours'",
+    ],
+  ])('keeps what is committed while it waits for a lock: %s', async (statement, check) => {
+    const database = 'raced';
+    await createOld(database, 'create table kept as select 1 as id; create function tied() returns int return 1');
+    const writer = new pg.Client({ ...endpoint, user: 'postgres', password, database });
+    try {
+      await writer.connect();
+      await writer.query(`begin; ${statement}`);
+      const commit = `set local statement_timeout = '20s';
+        do 'begin while not exists (select from pg_locks where not granted) loop perform pg_sleep(0.005); end loop; end'; commit`;
+      await Promise.all([writer.query(commit), update()]);
+      expect(await query(check, { database })).toEqual([{ kept: true }]);
+    } finally {
+      await writer.end();
+      await query('drop database raced');
+    }
+  });
+
   it('is found due in the youngest of 50 databases, within the time that the status gives it', async () => {
     // file_copy writes no WAL for the pages
     for (let n = 1; n < 48; n += 1) await query(`create database d${n} strategy file_copy`);
