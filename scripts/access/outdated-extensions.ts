@@ -5,7 +5,7 @@ import type { Docker } from './docker.js';
 import { escapeLiteral } from './sql.js';
 
 const outdatedExtension = z.object({
-  database: z.string(),
+  database: z.string().transform((hex) => Buffer.from(hex, 'hex').toString()),
   name: z.string(),
   version: z.string(),
   /** The newer version that the server has. Only pgraft gets one. */
@@ -55,8 +55,11 @@ const outdated = `
     on case when e.extname = 'pgraft' then string_to_array(extversion, '.')::int[] < string_to_array(default_version, '.')::int[] end
  where extname in ('pgraft', 'pg_stat_statements') and (e.oid < ${firstOrdinaryOid} or default_version is not null)`;
 
+// As text, the name would be converted from its database's encoding, in which it is not stored.
+const nameInHex = String.raw`encode(replace(current_database(), '\', '\\')::bytea, 'hex')`;
+
 const details = `
-  select json_build_object('database', current_database(), 'name', extname, 'version', extversion, 'update', default_version,
+  select json_build_object('database', ${nameInHex}, 'name', extname, 'version', extversion, 'update', default_version,
     'hasSystemOid', e.oid < ${firstOrdinaryOid}, 'dependents', case when e.oid < ${firstOrdinaryOid} then ${dependentsSql} else '{}' end)
   ${outdated} order by extname`;
 

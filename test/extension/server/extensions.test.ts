@@ -255,6 +255,17 @@ describe('an update', () => {
     }
   });
 
+  it('reaches a database whose name is not in its own encoding', async () => {
+    const database = 'büro\\1';
+    await query(`create database "${database}" template template0 encoding LATIN1 locale 'C'`);
+    await query("create extension pgraft schema public version '1.0'", { database });
+    try {
+      expect(await update()).toContain(`database ${database}: extension pgraft updated to ${extensionVersion}`);
+    } finally {
+      await query(`drop database "${database}"`);
+    }
+  });
+
   it('is found due in the youngest of 50 databases, within the time that the status gives it', async () => {
     // file_copy writes no WAL for the pages
     for (let n = 1; n < 48; n += 1) await query(`create database d${n} strategy file_copy`);
