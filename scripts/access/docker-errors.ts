@@ -23,6 +23,11 @@ export function isUnanswered({ failure, timedOut }: DockerOutcome): boolean {
   return failure === 'unanswered' || timedOut === true;
 }
 
+/** The engine says that a volume's disk or folder is not there. */
+export function isMountFailure({ problem }: DockerOutcome): boolean {
+  return /error while mounting volume|failed to mount local volume/.test(problem);
+}
+
 /** How the docker CLI begins an error of the engine, or of its own lookup. */
 const fromDocker = /^(?:docker: )?(?:Error response from daemon|Error): /;
 const noSuchObject = /: no such (?:container|image|network|object|volume)\b|: network \S+ not found$/i;

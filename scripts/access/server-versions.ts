@@ -6,7 +6,7 @@ import { isVersion } from '../../base/version.mjs';
 import { latestImage } from '../../cluster/image-tag.js';
 import { maximumNodes, volumeName } from '../../cluster/topology.js';
 import { cut } from '../lib/command-line.js';
-import type { DockerOutcome } from './docker-errors.js';
+import { isMountFailure, type DockerOutcome } from './docker-errors.js';
 import { answeringObjects, type Container, type Docker } from './docker.js';
 import { volumeDirectory } from './server-facts.js';
 
@@ -31,7 +31,12 @@ export interface ServerVolume {
 export type VolumeVersion = ServerVolume &
   (
     | { readonly known: true; readonly version: string | undefined }
-    | { readonly known: false; readonly problem: string; readonly lacksImage?: true }
+    | {
+        readonly known: false;
+        readonly problem: string;
+        /** No container can start with it: there is no image, or its disk is gone. */
+        readonly isUnusable?: boolean;
+      }
   );
 
 /**
@@ -68,8 +73,8 @@ export async function readVolumeVersion(
   const args = ['-c', reading, 'sh', versionFile];
   const outcome = onlyRunning ? await inContainer(server, args, docker) : await inVolume(server, args, 'ro', docker);
   if (outcome === undefined && onlyRunning) return { ...server, known: false, problem: 'its server does not run' };
-  if (outcome === undefined) return { ...server, known: false, problem: noImage, lacksImage: true };
-  if (!outcome.ok) return { ...server, known: false, problem: outcome.problem };
+  if (outcome === undefined) return { ...server, known: false, problem: noImage, isUnusable: true };
+  if (!outcome.ok) return { ...server, known: false, problem: outcome.problem, isUnusable: isMountFailure(outcome) };
   try {
     return { ...server, known: true, version: parseVersionFile(outcome.stdout) };
   } catch (error) {

@@ -75,8 +75,8 @@ function versionOf(prefix: string, volumes: readonly VolumeVersion[]): string | 
   const version = highestVersion(versionsIn(volumes));
   const unknown = volumes.filter((one) => !one.known);
   if (version !== undefined || unknown.length === 0) return version;
-  // without an image no server runs: a deploy asks again after its build, and a destroy must stay possible
-  if (unknown.length === volumes.length && unknown.some(({ lacksImage }) => lacksImage !== true)) {
+  // without an image or a disk no server runs: a deploy asks again later, and destroy and restore must stay possible
+  if (unknown.length === volumes.length && unknown.some(({ isUnusable }) => isUnusable !== true)) {
     const causes = unknown.map(({ volume, problem }) => `volume ${volume}: ${problem}`).join('; ');
     throw new UserError(
       `nothing was changed: the version of cluster ${prefix} cannot be read (${causes}); fix that, then run this again`,

@@ -41,7 +41,10 @@ function write(path: string, text: string): void {
 }
 
 /** Three servers with these versions. No command runs in the volume of a `silent` one. */
-function servers(versions: (string | undefined)[], { stopped = [0], silent = [0], hasImage = true } = {}): Docker {
+function servers(
+  versions: (string | undefined)[],
+  { stopped = [0], silent = [0], hasImage = true, error = 'OCI runtime failed' } = {},
+): Docker {
   for (const [index, version] of versions.entries()) if (version) write(fileOf(index + 1), `${version}\n`);
   const containers = cluster.nodes.map(({ id, container: name }) =>
     container(id, { container: name, status: stopped.includes(id) ? 'exited' : 'running' }),
@@ -49,7 +52,7 @@ function servers(versions: (string | undefined)[], { stopped = [0], silent = [0]
   const docker = dockerAnswering((args) => {
     if (args[0] === 'image') return hasImage ? 'id' : { exitCode: 1, stderr: 'Error: No such image: image' };
     const { id = 0 } = cluster.nodes.find((node) => args.some((arg) => arg.startsWith(node.container))) ?? {};
-    if (silent.includes(id)) return { exitCode: 126, stderr: 'OCI runtime failed' };
+    if (silent.includes(id)) return { exitCode: 126, stderr: error };
     const words = args.slice(args.indexOf('-c')).map((word) => (word === versionFile ? fileOf(id) : word));
     const { status, stdout, stderr } = spawnSync('sh', words, { encoding: 'utf8' });
     return { exitCode: status, stdout, stderr };
@@ -78,6 +81,16 @@ describe("the cluster's version", () => {
   it('is not taken for absent while no server tells it', async () => {
     await expect(refuseNewerCluster(prefix, servers([], { silent: [1, 2, 3] }))).rejects.toThrow('cannot be read');
     await expect(refuseNewerCluster(prefix, servers(['x', 'x', 'x']))).rejects.toThrow('"x", which is no version');
+  });
+
+  it('is that of cluster.json when the disks of all volumes are gone', async () => {
+    const error =
+      "docker: Error response from daemon: error while mounting volume '/v/_data': failed to mount local volume: " +
+      "mount /disk:/v/_data, flags: 0x1000: no such file or directory\n\nRun 'docker run --help' for more information\n";
+    const docker = servers([], { stopped: [1, 2, 3], silent: [1, 2, 3], error });
+    await refuseNewerCluster(prefix, docker);
+    write(record, '{"version": "99.0.0"}');
+    await expect(refuseNewerCluster(prefix, docker)).rejects.toThrow('has version 99.0.0');
   });
 
   it("is that of cluster.json, with a newer version's fields, when no image is left to read a volume", async () => {
