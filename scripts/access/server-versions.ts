@@ -3,12 +3,11 @@
  * shell, because an upgrade records its version before it replaces a server.
  */
 import { isVersion } from '../../base/version.mjs';
-import { latestImage } from '../../cluster/image-tag.js';
-import { maximumNodes, volumeName } from '../../cluster/topology.js';
 import { cut } from '../lib/command-line.js';
-import { isMountFailure, type DockerOutcome } from './docker-errors.js';
-import { answeringObjects, type Container, type Docker } from './docker.js';
+import { isMountFailure } from './docker-errors.js';
+import type { Docker } from './docker.js';
 import { volumeDirectory } from './server-facts.js';
+import { inContainer, inVolume, noImage, type ServerVolume } from './server-volumes.js';
 
 /** Outside the data directory, so that a clone or a rewind keeps it. pgraft_get_cluster_version() reads it too. */
 export const versionFile = `${volumeDirectory}/cluster/version`;
@@ -16,17 +15,6 @@ export const versionFile = `${volumeDirectory}/cluster/version`;
 const reading = '! test -e "$1" || cat "$1"';
 const writing =
   'umask 077 && mkdir -p "${1%/*}" && echo "$2" >"$1.new" && sync "$1.new" && mv "$1.new" "$1" && sync "${1%/*}"';
-
-/** Milliseconds. A server that hangs must not hold up a switchover for long. */
-const deadlines = { running: 15_000, temporary: 60_000 };
-
-export interface ServerVolume {
-  readonly id: number;
-  readonly volume: string;
-  readonly container: Container | undefined;
-  /** Where it has no running container, the first of these that its engine has runs a temporary one. */
-  readonly images: readonly string[];
-}
 
 export type VolumeVersion = ServerVolume &
   (
@@ -38,23 +26,6 @@ export type VolumeVersion = ServerVolume &
         readonly isUnusable?: boolean;
       }
   );
-
-/**
- * The servers' volumes on the engines that answer.
- *
- * @param image the declared one, which may not be built
- * @throws UnreachableError if no engine answers
- */
-export async function listServerVolumes(prefix: string, docker: Docker, image?: string): Promise<ServerVolume[]> {
-  const { containers, volumes } = await answeringObjects(prefix, docker);
-  return Array.from({ length: maximumNodes }, (_, index) => index + 1).flatMap((id) => {
-    const [volume, container] = [volumeName(prefix, id), containers.find(({ node }) => node === id)];
-    // a volume that was recreated by hand has no label
-    if (container === undefined && !volumes.includes(volume)) return [];
-    const images = [container?.image, image, ...containers.map((one) => one.image), latestImage];
-    return [{ id, volume, container, images: [...new Set(images.filter((tag) => tag !== undefined))] }];
-  });
-}
 
 /** Undefined if the file is missing. @throws Error if its text is no version */
 export function parseVersionFile(text: string): string | undefined {
@@ -91,34 +62,4 @@ export async function writeVolumeVersion(
   const outcome = await inVolume(server, ['-c', writing, 'sh', versionFile, version], 'rw', docker);
   if (outcome === undefined) return noImage;
   return outcome.ok ? undefined : outcome.problem;
-}
-
-const noImage = 'its engine has no image of the servers';
-
-async function inContainer(
-  { container }: ServerVolume,
-  args: readonly string[],
-  docker: Docker,
-): Promise<DockerOutcome | undefined> {
-  if (container?.status !== 'running') return undefined;
-  return docker.exec(container.container, ['sh', ...args], { deadline: deadlines.running });
-}
-
-/** Undefined if nothing can run there. */
-async function inVolume(
-  server: ServerVolume,
-  command: readonly string[],
-  mode: 'ro' | 'rw',
-  docker: Docker,
-): Promise<DockerOutcome | undefined> {
-  const own = await inContainer(server, command, docker);
-  // without `failure` the command has run, and another container would fare no better
-  if (own !== undefined && own.failure === undefined) return own;
-  const engine = docker.engineOf(server.volume);
-  const volumes = [`${server.volume}:${volumeDirectory}:${mode}`];
-  for (const image of server.images) {
-    if (!(await engine.hasImage(image))) continue;
-    return engine.runContainer({ image, entrypoint: 'sh', command, volumes }, { deadline: deadlines.temporary });
-  }
-  return own;
 }

@@ -7,12 +7,8 @@ import { readRecord, recordPath } from '../../cluster/cluster-record.js';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { majority } from '../../cluster/quorum.js';
 import type { Docker } from '../access/docker.js';
-import {
-  listServerVolumes,
-  readVolumeVersion,
-  writeVolumeVersion,
-  type VolumeVersion,
-} from '../access/server-versions.js';
+import { readVolumeVersion, writeVolumeVersion, type VolumeVersion } from '../access/server-versions.js';
+import { listServerVolumes } from '../access/server-volumes.js';
 import { changeRecord } from '../lib/deploy-record.js';
 import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';

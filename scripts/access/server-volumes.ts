@@ -1,0 +1,69 @@
+/** Runs a shell on the servers' volumes: in the server's container, or in a temporary one where that does not run. */
+import { latestImage } from '../../cluster/image-tag.js';
+import { maximumNodes, volumeName } from '../../cluster/topology.js';
+import type { DockerOutcome } from './docker-errors.js';
+import { answeringObjects, type ClusterObjects, type Container, type Docker } from './docker.js';
+import { volumeDirectory } from './server-facts.js';
+
+/** Milliseconds. A server that hangs must not hold up a switchover for long. */
+const deadlines = { running: 15_000, temporary: 60_000 };
+
+export interface ServerVolume {
+  readonly id: number;
+  readonly volume: string;
+  readonly container: Container | undefined;
+  /** Where it has no running container, the first of these that its engine has runs a temporary one. */
+  readonly images: readonly string[];
+}
+
+/**
+ * The servers' volumes on the engines that answer.
+ *
+ * @param image the declared one, which may not be built
+ * @throws UnreachableError if no engine answers
+ */
+export async function listServerVolumes(prefix: string, docker: Docker, image?: string): Promise<ServerVolume[]> {
+  return serverVolumes(prefix, await answeringObjects(prefix, docker), image);
+}
+
+export function serverVolumes(prefix: string, { containers, volumes }: ClusterObjects, image?: string): ServerVolume[] {
+  return Array.from({ length: maximumNodes }, (_, index) => index + 1).flatMap((id) => {
+    const [volume, container] = [volumeName(prefix, id), containers.find(({ node }) => node === id)];
+    // a volume that was recreated by hand has no label
+    if (container === undefined && !volumes.includes(volume)) return [];
+    const images = [container?.image, image, ...containers.map((one) => one.image), latestImage];
+    return [{ id, volume, container, images: [...new Set(images.filter((tag) => tag !== undefined))] }];
+  });
+}
+
+export const noImage = 'its engine has no image of the servers';
+
+export async function inContainer(
+  { container }: ServerVolume,
+  args: readonly string[],
+  docker: Docker,
+  input?: string,
+): Promise<DockerOutcome | undefined> {
+  if (container?.status !== 'running') return undefined;
+  return docker.exec(container.container, ['sh', ...args], { deadline: deadlines.running, input });
+}
+
+/** Undefined if nothing can run there. */
+export async function inVolume(
+  server: ServerVolume,
+  command: readonly string[],
+  mode: 'ro' | 'rw',
+  docker: Docker,
+  input?: string,
+): Promise<DockerOutcome | undefined> {
+  const own = await inContainer(server, command, docker, input);
+  // without `failure` the command has run, and another container would fare no better
+  if (own !== undefined && own.failure === undefined) return own;
+  const engine = docker.engineOf(server.volume);
+  const volumes = [`${server.volume}:${volumeDirectory}:${mode}`];
+  for (const image of server.images) {
+    if (!(await engine.hasImage(image))) continue;
+    return engine.runContainer({ image, entrypoint: 'sh', command, volumes }, { deadline: deadlines.temporary, input });
+  }
+  return own;
+}
