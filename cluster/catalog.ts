@@ -20,7 +20,7 @@ const role = z.object({
 
 const database = z.object({ name: z.string(), owner: z.string(), extensions: names });
 
-const catalog = z.object({
+export const catalogSchema = z.object({
   roles: z.array(role).readonly(),
   databases: z.array(database).readonly(),
   /** The databases to drop. */
@@ -31,7 +31,7 @@ export type DeclaredRole = z.infer<typeof role>;
 export type DeclaredDatabase = z.infer<typeof database>;
 
 /** Sorted by name, so that the order in the code is no change. */
-export type Catalog = z.infer<typeof catalog>;
+export type Catalog = z.infer<typeof catalogSchema>;
 
 /** Undefined if the settings declare nothing. */
 export function catalogOf({ roles = {}, databases = {}, dropDatabases }: CatalogSettings): Catalog | undefined {
@@ -79,7 +79,7 @@ export function encodeCatalog(declared: Catalog): string {
 
 /** @throws Error when `text` is not from encodeCatalog() */
 export function decodeCatalog(text: string): Catalog {
-  return catalog.parse(JSON.parse(text));
+  return catalogSchema.parse(JSON.parse(text));
 }
 
 /** The group that may connect to every declared database. Its members are the roles with `replication`. */

@@ -11,6 +11,7 @@
  */
 import { gunzipSync } from 'node:zlib';
 import * as z from 'zod';
+import { decodeCatalog, type Catalog } from './catalog.js';
 import { hookNames, hookTable, nodeId, type HookName, type InputOf } from './hooks.js';
 import { backupSettings } from './settings/backup.js';
 import { restoreRequest } from './settings/restore.js';
@@ -24,7 +25,7 @@ export const hookClusterVariable = 'PGRAFT_HOOK_CLUSTER';
 /** Environment variable with which Guard in a user's stack learns of that stack. */
 export const hookStackVariable = 'PGRAFT_HOOK_STACK';
 
-/** Environment variable with a hook's trigger `declared`, compressed: Linux allows a variable 128 KiB. */
+/** Environment variable with the declared catalog or logins, compressed: Linux allows a variable 128 KiB. */
 export const hookDeclarationVariable = 'PGRAFT_HOOK_DECLARATION';
 
 const hookInput = z.discriminatedUnion('hook', hookNames.map(inputSchema) as [ReturnType<typeof inputSchema>]);
@@ -35,7 +36,7 @@ function inputSchema(hook: HookName) {
 
 const exporter = z.strictObject({ container: z.string(), port: z.int(), machine: nodeId.optional() });
 
-const cluster = z.strictObject({
+export const hookClusterSchema = z.strictObject({
   prefix: z.string(),
   network: z.string(),
   alias: z.string(),
@@ -131,7 +132,7 @@ const cluster = z.strictObject({
 });
 
 /** The cluster as declared now: a `ClusterTopology` plus the desired configuration of its servers. */
-export type HookCluster = z.infer<typeof cluster>;
+export type HookCluster = z.infer<typeof hookClusterSchema>;
 
 /** The arguments of a hook. */
 export interface HookCall<H extends HookName> {
@@ -160,7 +161,7 @@ export function readHookCall<H extends HookName>(
 
 /** The cluster alone, for code that any hook may run. @throws as readHookCall */
 export function readHookCluster(env: Readonly<Record<string, string | undefined>>): HookCluster {
-  return parse(hookClusterVariable, cluster, env);
+  return parse(hookClusterVariable, hookClusterSchema, env);
 }
 
 const stack = z.strictObject({
@@ -178,6 +179,11 @@ export function readHookStack(env: Readonly<Record<string, string | undefined>>)
 /** The hook's trigger `declared`. @throws as readHookCall */
 export function readHookDeclaration(env: Readonly<Record<string, string | undefined>>): string {
   return gunzipSync(Buffer.from(textOf(hookDeclarationVariable, env), 'base64')).toString();
+}
+
+/** For the hooks that reconcile; undefined if no role and no database is declared. @throws as readHookCall */
+export function readHookCatalog(env: Readonly<Record<string, string | undefined>>): Catalog | undefined {
+  return env[hookDeclarationVariable] === undefined ? undefined : decodeCatalog(readHookDeclaration(env));
 }
 
 function textOf(variable: string, env: Readonly<Record<string, string | undefined>>): string {

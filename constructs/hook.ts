@@ -1,8 +1,10 @@
 /** A hook: a `terraform_data` resource whose creation or destruction runs one of scripts/hooks. */
 import { realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import type { ITerraformDependable, LocalExecProvisioner, TerraformResource, TerraformResourceLifecycle } from 'cdktf';
 import type { Construct } from 'constructs';
+import { encodeCatalog, type Catalog } from '../cluster/catalog.js';
 import {
   type HookCluster,
   hookClusterVariable,
@@ -16,6 +18,8 @@ import { coreOf, declareResource, stackOf, terraformLiteral } from './resource.j
 export interface HookContext {
   /** The cluster as declared, except for its session port. */
   readonly cluster: HookCluster;
+  /** @default - no role and no database is declared */
+  readonly catalog?: Catalog | undefined;
   /** With the session port, which depends on the clusters that follow. Call it only for a token, during synthesis. */
   readonly settled: () => HookCluster;
   /** The project's directory, absolute: hooks run there. */
@@ -47,6 +51,11 @@ export interface HookProps {
 
 /** The `environment` of a hook whose script reads its trigger `declared`. */
 export const passingDeclared = { [hookDeclarationVariable]: '${base64gzip(self.triggers_replace.declared)}' };
+
+/** The `environment` of a hook that stores the declaration, and does not have the catalog as its trigger. */
+export function passingCatalog({ catalog }: HookContext): Record<string, string> {
+  return catalog ? { [hookDeclarationVariable]: gzipSync(encodeCatalog(catalog)).toString('base64') } : {};
+}
 
 /** Declare the hook `props.input.hook`; its address is `terraform_data.<hook><slot>`, which plans and logs show. */
 export function declareHook(scope: Construct, props: HookProps): TerraformResource {

@@ -4,7 +4,7 @@ import { Construct } from 'constructs';
 import { extensionVersion } from '../cluster/extension.js';
 import { postgresConfLines, restartSettingsIn } from '../cluster/settings/postgres.js';
 import { tlsTrigger } from '../cluster/tls.js';
-import { declareHook, type HookContext } from './hook.js';
+import { declareHook, passingCatalog, type HookContext } from './hook.js';
 import { hostsAdded } from './machines.js';
 import type { NodeHooks } from './node-hooks.js';
 import { terraformLiteral } from './resource.js';
@@ -54,6 +54,7 @@ export class Membership extends Construct {
         }),
       },
       dependsOn: [...checks, ...networks],
+      environment: passingCatalog(context),
     });
     // It is in the state even if the deploy is killed early, but not if the guard found the cluster to be another's.
     this.teardown = declareHook(this, {

@@ -151,6 +151,7 @@ export class PgraftCluster extends Construct {
     };
     const context: HookContext = {
       cluster,
+      catalog: this.#declared,
       settled: () => ({ ...cluster, ...this.#settle() }),
       ...directories,
       program: realPath(resolve(program)),

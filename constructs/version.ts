@@ -2,7 +2,9 @@
 import type { TerraformResource } from 'cdktf';
 import type { Construct } from 'constructs';
 import { programVersion } from '../base/version.mjs';
-import { declareHook, type HookContext } from './hook.js';
+import { declarationHash } from '../cluster/declaration.js';
+import { declareHook, passingCatalog, type HookContext } from './hook.js';
+import { coreOf } from './resource.js';
 
 /**
  * Terraform destroys it before it changes anything that it depends on. Its script for that refuses a newer cluster.
@@ -16,13 +18,17 @@ export function declareVersion(
   containers: readonly TerraformResource[],
   shielded: readonly TerraformResource[],
 ): TerraformResource {
+  const produce = () => declarationHash({ cluster: context.settled(), catalog: context.catalog });
   return declareHook(scope, {
     context,
     input: { hook: 'version', prefix: context.cluster.prefix },
     triggers: {
       version: programVersion(),
+      // no other hook runs when the last role, the poolers or the exporter are taken away
+      declaration: coreOf(scope).Lazy.stringValue({ produce }),
       containers: containers.map((container) => container.getStringAttribute('id')).join(','),
     },
     dependsOn: shielded,
+    environment: passingCatalog(context),
   });
 }

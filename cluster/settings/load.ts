@@ -2,8 +2,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseEnvText } from '../../base/env-syntax.mjs';
-import { isInstalled } from '../../base/directories.mjs';
 import { fileProblem } from '../../base/file-problem.mjs';
+import { isForeignApp } from '../../base/own-app.mjs';
 import { readConfiguration } from '../configuration-file.js';
 import { chosenEngine, unreachable } from '../docker-engine.js';
 import { providerOfState } from '../../base/state-provider.mjs';
@@ -80,11 +80,7 @@ function readEnvFile(root: string): Record<string, string> {
 /** Whether the project's cdktf.json names a user's own app instead of the standalone stack. */
 export function isOwnApp(root: string): boolean {
   const path = join(root, 'cdktf.json');
-  return existsSync(path) && isForeign(readConfiguration(readFileSync(path), settingNames).app);
-}
-
-function isForeign(app: string | undefined): boolean {
-  return isInstalled && app !== undefined && !app.includes('pgraft-cluster/scripts/synth.mjs');
+  return existsSync(path) && isForeignApp(readConfiguration(readFileSync(path), settingNames).app);
 }
 
 /** Empty if cdktf.json belongs to a user's own app, which has the settings in its code. */
@@ -94,12 +90,12 @@ function readContext(path: string): Readonly<Record<string, unknown>> {
     orSettingsError(path, () => readFileSync(path)),
     settingNames,
   );
-  if (isForeign(app)) return {};
+  if (isForeignApp(app)) return {};
   if (mistakes.length > 0) throw new SettingsError(mistakes.map((mistake) => `cdktf.json, ${mistake}`));
   return context;
 }
 
-function readRemembered(path: string): Record<string, unknown> {
+export function readRemembered(path: string): Record<string, unknown> {
   const text = read(path);
   if (text === undefined) return {};
   try {

@@ -1,21 +1,13 @@
 /** Catalog runs after the cluster has formed. It makes the roles and databases as declared. */
-import { decodeCatalog } from '../../cluster/catalog.js';
-import { readHookCall, readHookDeclaration } from '../../cluster/hook-input.js';
+import { readHookCall } from '../../cluster/hook-input.js';
+import { openDocker } from '../access/docker.js';
 import { main } from '../lib/command.js';
-import { readProtection } from '../lib/protection.js';
-import { openReport } from '../lib/report.js';
-import { withDeployedLive } from '../access/open.js';
-import { applyCatalog } from '../catalog/apply.js';
+import { holdMachinesForRun } from '../operations/machines/lock.js';
+import { reconcileHook } from '../operations/reconcile/reconcile.js';
 
 await main(async () => {
-  const { cluster } = readHookCall('catalog', process.env);
-  const declared = decodeCatalog(readHookDeclaration(process.env));
-  await withDeployedLive(cluster, async (live) => {
-    const mayDrop =
-      declared.drop.length > 0 &&
-      !cluster.protectData &&
-      (await readProtection(cluster.prefix, live.docker)).held.length === 0;
-    await applyCatalog(declared, live, openReport(), !mayDrop);
-  });
+  // no other hook has taken the lock if only the roles and databases change
+  await holdMachinesForRun(readHookCall('catalog', process.env).cluster, openDocker());
+  await reconcileHook('catalog');
   return 0;
 });

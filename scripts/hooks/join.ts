@@ -3,14 +3,11 @@ import { readHookCall } from '../../cluster/hook-input.js';
 import { recordSource } from '../lib/archive-source.js';
 import { systemClock } from '../lib/clock.js';
 import { main } from '../lib/command.js';
-import { finishFirstDeploy, openPauseNote, recordMachines } from '../lib/deploy-record.js';
+import { finishFirstDeploy, recordMachines } from '../lib/deploy-record.js';
 import { openReport } from '../lib/report.js';
 import { readSecrets, secretsPath, writeSecrets } from '../lib/secrets.js';
 import { backUpState, forgetFormerState } from '../lib/terraform-state.js';
-import { sendBackupSettings } from '../operations/backups/backup-settings.js';
-import { updateExtensions } from '../operations/extensions/update-extensions.js';
 import { bootstrap } from '../operations/members/bootstrap.js';
-import { enforceSettings } from '../operations/settings/enforce-settings.js';
 import { expectTried } from '../operations/checks/expect-tried.js';
 import {
   expectNoRestore,
@@ -18,13 +15,11 @@ import {
   pendingRestore,
   stopAbandonedRestore,
 } from '../operations/backups/pending-restore.js';
-import { storePasswords } from '../operations/backups/stored-passwords.js';
-import { applyTls, prepareTls } from '../operations/tls/apply.js';
+import { prepareTls } from '../operations/tls/apply.js';
 import { openDocker } from '../access/docker.js';
-import { openClusterSql, withLive } from '../access/open.js';
-import { openWatch } from '../access/read.js';
+import { openClusterSql } from '../access/open.js';
 import { recoverFromServers } from '../access/recover-secrets.js';
-import { recordVersion } from '../operations/version.js';
+import { reconcileHook } from '../operations/reconcile/reconcile.js';
 
 await main(async () => {
   const { cluster } = readHookCall('join', process.env);
@@ -63,13 +58,7 @@ await main(async () => {
       return restoreFirstData(cluster, { source, secrets }, { docker, report });
     },
   });
-  // the servers have data now, and the deploy may fail before the hook Version
-  await recordVersion(cluster, { docker, report });
-  await sendBackupSettings(cluster, { docker, report });
-  await withLive(cluster, async (live) => applyTls(cluster, { ...live, report, look: openWatch(live, live.clock) }));
-  await storePasswords(prefix, docker, report);
-  await withLive(cluster, async (live) => enforceSettings(cluster, { live, report, pause: openPauseNote(prefix) }));
-  await withLive(cluster, async (live) => updateExtensions(live, report));
+  await reconcileHook('join', report);
   recordSource(cluster);
   recordMachines(cluster, { settled: true });
   return 0;

@@ -1,12 +1,8 @@
 /** Protect runs after the cluster has formed. It turns the protection of its volumes on or off, as declared. */
-import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
-import { openReport } from '../lib/report.js';
-import { applyProtection } from '../operations/deploy/protect.js';
-import { openDocker } from '../access/docker.js';
+import { reconcileHook } from '../operations/reconcile/reconcile.js';
 
 await main(async () => {
-  const { cluster } = readHookCall('protect', process.env);
-  await applyProtection(cluster, { docker: openDocker(), report: openReport() });
+  await reconcileHook('protect');
   return 0;
 });

@@ -324,7 +324,14 @@ function togglesRestore({ resources }: TerraformPlan): boolean {
 function createHooks({ resources }: TerraformPlan): string[] {
   return [...resources.values()]
     .filter(({ address, action }) => meaningAlone(address) === 'unfinished' && action !== 'none')
+    .filter((change) => !storesDeclaration(change))
     .map(({ address }) => address);
+}
+
+/** Version runs for every change of the declaration, also one that only another hook applies. */
+function storesDeclaration({ action, before, after }: ResourceChange): boolean {
+  const [from, to] = [before, after].map((side) => field(side, 'declaration', 'triggers_replace'));
+  return action === 'replace' && from !== to;
 }
 
 function addressesOf({ outputs }: TerraformPlan): ClusterChanges['addresses'] {

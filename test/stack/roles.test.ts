@@ -9,12 +9,14 @@ import { resources, synthesize } from './synthesize.js';
 describe('declared roles and databases', () => {
   it('add one hook after Join, and change no other resource', () => {
     const [before, after] = [synthesize(), synthesize(example)];
-    const { catalog, veto, version, ...others } = resources(after, 'terraform_data');
+    const { catalog, veto, version, join, ...others } = resources(after, 'terraform_data');
     expect(catalog?.['depends_on']).toEqual(['terraform_data.join']);
     expect(veto?.['depends_on']).toContain('terraform_data.catalog');
     expect(version?.['depends_on']).toContain('terraform_data.catalog');
     const former = resources(before, 'terraform_data');
-    const unchanged = { ...others, veto: former['veto'], version: former['version'] };
+    // Join is given the catalog to store, but not as a trigger
+    expect({ ...join, provisioner: [] }).toEqual({ ...former['join'], provisioner: [] });
+    const unchanged = { ...others, join: former['join'], veto: former['veto'], version: former['version'] };
     expect({ ...after.resource, terraform_data: unchanged }).toEqual(before.resource);
   });
 

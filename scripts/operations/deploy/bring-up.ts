@@ -3,8 +3,7 @@ import { commandName } from '../../../base/commands.mjs';
 import { catalogOf } from '../../../cluster/catalog.js';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { imageTag, type Companion } from '../../../cluster/image-tag.js';
-import { reloadableLines } from '../../../cluster/settings/postgres.js';
+import { imageTag } from '../../../cluster/image-tag.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { clusterTopology } from '../../../cluster/topology.js';
 import { findShortages } from '../../lib/capacity.js';
@@ -13,46 +12,29 @@ import {
   isDeployUnfinished,
   isFirstDeployUnfinished,
   openDeployRecord,
-  openPauseNote,
 } from '../../lib/deploy-record.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
 import { findObstacles, findUnmanaged, listObjects } from '../../lib/guards.js';
 import { refuseDuringDeploy, refuseDuringOperation, withOperation } from '../../lib/operation.js';
 import { programDirectory } from '../../lib/paths.js';
-import { nestedReport, type Report } from '../../lib/report.js';
+import type { Report } from '../../lib/report.js';
 import { $, required } from '../../lib/shell.js';
 import { findTerraform, runStacks } from '../../lib/terraform.js';
 import { containersOf, openDocker, type ClusterObjects, type Docker } from '../../access/docker.js';
 import { dockerOn } from '../../access/engine.js';
-import { askState } from '../../access/node-state.js';
-import { withDeployedLive, withLive, type Live } from '../../access/open.js';
-import { openWatch, readCluster } from '../../access/read.js';
-import { applyCatalog } from '../../catalog/apply.js';
-import { refreshRaftKey } from '../../access/recover-secrets.js';
-import { readStatus } from '../../status/read-status.js';
+import { withDeployedLive } from '../../access/open.js';
+import { readCluster } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
-import { sendBackupSettings } from '../backups/backup-settings.js';
 import { rebuildDeployedImage } from './build-image.js';
-import { configureExporter, configurePoolers } from '../clients/companions.js';
-import { updateExtensions } from '../extensions/update-extensions.js';
-import { enforceSettings } from '../settings/enforce-settings.js';
-import { offerSettings, sendSecrets } from '../node-commands.js';
-import { endPause } from '../leader/pause.js';
 import { withMachines } from '../machines/lock.js';
 import { expectAnswering, expectFitMachines, expectMarkedMayGo } from './expect-machines.js';
-import { applyProtection } from './protect.js';
-import { reachVerdict } from './reach-verdict.js';
-import { repairReplicationRole } from '../members/replication-role.js';
-import { settle } from './settle.js';
-import { updateCredentialsAuthority } from '../clients/write-credentials.js';
-import { applyTls } from '../tls/apply.js';
-import { copyTls } from '../../access/server-tls.js';
-import { storePasswords } from '../backups/stored-passwords.js';
+import { reconcileAll } from '../reconcile/reconcile.js';
+import { repairRole } from '../reconcile/repairs.js';
 import { sweepKilledDeploy } from './sweep-killed.js';
 import { removeLeftovers } from './sweep.js';
 import { onTheirEngines, whyUnreachable } from '../../access/engines.js';
 import { engineFix } from '../../access/docker-errors.js';
-import { recordVersion, refuseNewerCluster } from '../version.js';
+import { refuseNewerCluster } from '../version.js';
 
 export interface BringUpOptions {
   readonly report: Report;
@@ -153,107 +135,12 @@ async function bringUpLocked(
     throw new UserError(`${why}\n${commandName('start')} resumes from there; the full Terraform output is in ${log}`);
   }
   changeRecord(prefix, { unfinished: undefined });
-  return withLive(settings, async (live) => {
-    await resendSecrets(settings, live, report);
-    await resendSettings(settings, live, report);
-    await sendBackupSettings(
-      { prefix, nodes: clusterTopology(settings).nodes, backup: settings.backup },
-      { docker: live.docker, report: nestedReport(() => undefined) },
-    );
-    const tools = { live, report, watch: openWatch(live, live.clock) };
-    const view = await tools.watch();
-    // failover is still paused if a deploy was killed during the primary's in-place restart and then reverted
-    if (view !== undefined) await endPause(live, view, openPauseNote(prefix));
-    await repairRole(view, live, report);
-    // repairs and renews a certificate, for which no hook runs
-    const tls = cluster.tls && (await applyTls(cluster, { ...live, report, look: tools.watch }));
-    // that may have finished an interrupted change of the CA
-    if (tls !== undefined) await updateCredentialsAuthority({ prefix, image: cluster.server.image }, tls, live.docker);
-    const healthy = await awaitHealth(settings, cluster, tools);
-    // a volume may have been emptied while its container stayed
-    await recordVersion(cluster, { docker: live.docker, report });
-    await storePasswords(prefix, live.docker, report);
-    // the hook Join may have had to wait, or what depended on an extension may be gone
-    const hasUpdated = await updateExtensions(live, report);
-    // repairs what was changed by hand, for which no hook runs. Only the hook drops, since only that is reviewed
-    const declared = catalogOf(settings);
-    if (declared !== undefined) await applyCatalog({ ...declared, drop: [] }, live, report);
-    // the hook Join has done this only if the declaration has changed
-    const hasRestarted = await enforceSettings(cluster, { live, report, pause: openPauseNote(prefix) });
-    return hasRestarted || hasUpdated ? awaitHealth(settings, cluster, tools) : healthy;
-  });
-}
-
-interface HealthTools {
-  readonly live: Live;
-  readonly report: Report;
-  readonly watch: ReturnType<typeof openWatch>;
-}
-
-async function awaitHealth(
-  settings: ClusterSettings,
-  cluster: HookCluster,
-  { live, report, watch }: HealthTools,
-): Promise<ClusterView> {
-  return report.step('the cluster is healthy', async (progress) => {
-    const { clock } = live;
-    await settle(watch, clock, progress);
-    // Terraform does not know the holders, so it cannot miss one
-    await applyProtection(cluster, { docker: live.docker, report });
-    return reachVerdict({
-      // in new sessions, as status does: ours have loaded PL/pgSQL on the primary, whose settings would seem to differ
-      look: async () => withLive(settings, readStatus),
-      repair: async (companion) => repairCompanion(companion, settings, { live, report }),
-      clock,
-      progress,
-    });
-  });
-}
-
-/** Terraform's hooks configure only new containers. */
-async function repairCompanion(
-  companion: Companion,
-  settings: ClusterSettings,
-  { live, report }: { readonly live: Live; readonly report: Report },
-): Promise<void> {
-  const configure = companion === 'pooler' ? configurePoolers : configureExporter;
-  const quiet = nestedReport(() => undefined);
-  await configure(clusterTopology(settings), live, quiet);
-  report.note(`the ${companion === 'pooler' ? 'poolers' : 'exporter'} did not work: configured again`);
-}
-
-async function repairRole(view: ClusterView | undefined, live: Live, report: Report): Promise<void> {
-  const problem = view === undefined ? undefined : await repairReplicationRole(view, live);
-  if (problem !== undefined) report.note(problem);
-}
-
-/** No Terraform hook runs when a volume is emptied or damaged while its container stays. */
-async function resendSecrets(settings: ClusterSettings, { docker, secrets }: Live, report: Report): Promise<void> {
-  if (secrets?.formed !== true) return;
-  const { nodes } = clusterTopology(settings);
-  const answers = await Promise.all(
-    nodes.map(async ({ container }) => ({ container, answer: await askState(docker, container, 5_000) })),
-  );
-  const unconfigured = answers.filter(({ answer }) => answer.asked && answer.state.configured === 'no');
-  if (unconfigured.length === 0) return;
-  await copyTls(settings.prefix, docker);
-  const current = (await refreshRaftKey(docker, settings.prefix)) ?? secrets;
-  for (const { container } of unconfigured) {
-    await report.step(`${container} gets the secrets again`, async () =>
-      sendSecrets(container, { docker, secrets: current, nodes }),
-    );
-  }
-}
-
-/** Repairs settings that were changed by hand or damaged. A deploy sends them only when the declaration changes. */
-async function resendSettings(settings: ClusterSettings, { docker }: Live, report: Report): Promise<void> {
-  const reloadable = reloadableLines(settings);
-  const { nodes } = clusterTopology(settings);
-  await Promise.all(nodes.map(async ({ container }) => offerSettings(container, { docker, reloadable, report })));
+  const { dockerProvider } = settings;
+  return reconcileAll({ cluster, catalog: catalogOf(settings) }, { report, dockerProvider });
 }
 
 /** Terraform would recreate a stopped container because it publishes no ports (provider/README.md). */
-async function startStopped(objects: ClusterObjects, docker: Docker, report: Report): Promise<void> {
+export async function startStopped(objects: ClusterObjects, docker: Docker, report: Report): Promise<void> {
   const containers = containersOf(objects);
   const paused = containers.filter(({ status }) => status === 'paused').map(({ container }) => container);
   if (paused.length > 0) {

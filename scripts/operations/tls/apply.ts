@@ -27,6 +27,8 @@ export interface TlsTools extends SendTools {
   readonly report: Report;
   /** Reads the current state of the cluster. */
   readonly look: () => Promise<ClusterView | undefined>;
+  /** A certificate of the user's is taken from the servers, and not from its files. @default false */
+  readonly keepsUsersCertificate?: boolean;
 }
 
 const healthyDeadline = 120_000;
@@ -87,7 +89,8 @@ export async function applyTls(cluster: HookCluster, tools: TlsTools): Promise<T
   if (silent.length > 0)
     throw new UserError(`TLS was not changed: ${silent.join('; ')}; see ${commandName('status')}, then deploy again`);
   const archive = signerOf(present) === undefined ? currentArchive(prefix) : undefined;
-  const identity = await wantedIdentity(cluster, { present, archive }, docker);
+  const kept = tools.keepsUsersCertificate === true && tls?.certificate !== undefined ? present : undefined;
+  const identity = kept ?? (await wantedIdentity(cluster, { present, archive }, docker));
   if (identity === undefined) return undefined;
   const to = declaredStage(tls);
   // servers with hosts never had another stage

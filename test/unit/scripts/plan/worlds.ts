@@ -245,7 +245,11 @@ function resourcesOf(world: World): Resources {
   );
   const wanted = { protected: world.protectData === true ? 'yes' : 'no' };
   resources.set('terraform_data.protect', hook({ hook: 'protect', prefix, ...wanted }, wanted));
-  const versioned = { version: world.version ?? '0.2.0', containers: ids.map((id) => `c0ffee0${id}`).join(',') };
+  const versioned = {
+    version: world.version ?? '0.2.0',
+    declaration: JSON.stringify([wanted, settings]),
+    containers: ids.map((id) => `c0ffee0${id}`).join(','),
+  };
   resources.set('terraform_data.version', hook({ hook: 'version', prefix }, versioned));
   return resources;
 }

@@ -1,0 +1,37 @@
+/** What a deploy applies to a running cluster, and all that `start` needs to repair it without Terraform. Pure. */
+import type { Catalog } from './catalog.js';
+import { definitionHash } from './container-definition.js';
+import type { HookCluster } from './hook-input.js';
+import { isActive } from './hosts.js';
+import { tlsTrigger } from './tls.js';
+
+export interface Declaration {
+  /** With the machines, the companions, `protectData` and `ownStack`. */
+  readonly cluster: HookCluster;
+  /** @default - no role and no database is declared */
+  readonly catalog?: Catalog | undefined;
+}
+
+/** Without what is meant for one deploy alone: a restore, a risky shrink, drops, and machines that are to go. */
+export function lastingPart({ cluster, catalog }: Declaration): Declaration {
+  const machines = cluster.machines?.filter(isActive);
+  return {
+    cluster: { ...cluster, machines, restoreFrom: undefined, shrinkBelowMajority: false },
+    catalog: catalog && { ...catalog, drop: [] },
+  };
+}
+
+/**
+ * The trigger that has a deploy store a changed declaration. It leaves out what changes nothing in the cluster and may
+ * differ between checkouts, so that their plans stay empty: the paths of TLS files, SSH logins, how a port was chosen.
+ */
+export function declarationHash(declaration: Declaration): string {
+  const { cluster, catalog } = lastingPart(declaration);
+  return definitionHash({
+    ...cluster,
+    tls: cluster.tls && tlsTrigger(cluster.tls),
+    machines: cluster.machines?.map(({ id, address }) => [id, address]),
+    poolers: cluster.poolers?.map((pooler) => ({ ...pooler, sessionChoice: undefined })),
+    catalog,
+  });
+}

@@ -1,0 +1,34 @@
+/** The applied declaration, which the servers keep so that any checkout can repair the cluster. */
+import * as z from 'zod';
+import { programVersion } from '../../../base/version.mjs';
+import { catalogSchema } from '../../../cluster/catalog.js';
+import { lastingPart, type Declaration } from '../../../cluster/declaration.js';
+import { hookClusterSchema } from '../../../cluster/hook-input.js';
+import { readRemembered, rememberedSettingsPath } from '../../../cluster/settings/load.js';
+import type { Docker } from '../../access/docker.js';
+import { writeServerRecord, type RecordKind } from '../../access/server-records.js';
+import { projectDirectory } from '../../lib/paths.js';
+
+const schema = z.object({
+  /** Of the program that has deployed it. */
+  version: z.string(),
+  /** `ownStack` is set if it belongs to a user's stack, and unset if it is standalone. `machines` has the active ones. */
+  cluster: hookClusterSchema,
+  /** Its `drop` is empty. */
+  catalog: catalogSchema.optional(),
+  /** The settings.json of a standalone cluster. */
+  remembered: z.record(z.string(), z.unknown()),
+});
+
+export type AppliedDeclaration = Readonly<z.infer<typeof schema>>;
+
+/** A cluster has none until its first deploy by this version has formed it or reached its end. */
+export const declarationRecord: RecordKind<AppliedDeclaration> = { name: 'declaration', schema };
+
+/** Call it under the cluster's lock. @throws RecordsUnansweredError */
+export async function storeDeclaration(declaration: Declaration, docker: Docker): Promise<void> {
+  const { prefix, ownStack } = declaration.cluster;
+  const remembered = ownStack ? {} : readRemembered(rememberedSettingsPath(projectDirectory, prefix));
+  const applied = { version: programVersion(), ...lastingPart(declaration), remembered };
+  await writeServerRecord(prefix, docker, declarationRecord, applied);
+}

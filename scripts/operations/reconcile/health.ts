@@ -1,0 +1,43 @@
+/** The steps that wait for health, and that configure the poolers and the exporter. */
+import type { Companion } from '../../../cluster/image-tag.js';
+import { openWatch } from '../../access/read.js';
+import type { ClusterView } from '../../access/view.js';
+import { systemClock } from '../../lib/clock.js';
+import { nestedReport, type Report } from '../../lib/report.js';
+import { readStatus } from '../../status/read-status.js';
+import { configureExporter, configurePoolers } from '../clients/companions.js';
+import { reachVerdict } from '../deploy/reach-verdict.js';
+import { settle } from '../deploy/settle.js';
+import type { Run } from './step.js';
+
+export async function awaitServers({ report, withLive }: Pick<Run, 'report' | 'withLive'>): Promise<void> {
+  await report.step('the servers work together', async (progress) =>
+    withLive(async (live) => settle(openWatch(live, live.clock), live.clock, progress)),
+  );
+}
+
+/** A hook configures its new containers, and `start` those that do not work. */
+export async function configureCompanions(run: Run): Promise<void> {
+  if (run.hook === 'pooler' || run.hook === 'exporter') await configure(run.hook, run, run.report);
+  else run.healthy = await awaitVerdict(run);
+}
+
+/** Call once the servers have settled. @throws UserError with the problems that npm run status names */
+export async function awaitVerdict(run: Run): Promise<ClusterView> {
+  const repair = async (companion: Companion) => {
+    const quiet = nestedReport(() => undefined);
+    await configure(companion, run, quiet);
+    run.report.note(`the ${companion === 'pooler' ? 'poolers' : 'exporter'} did not work: configured again`);
+  };
+  // in new sessions, as status does: ours have loaded PL/pgSQL on the primary, whose settings would seem to differ
+  const look = async () => run.withLive(readStatus);
+  return run.report.step('the cluster is healthy', async (progress) =>
+    reachVerdict({ look, repair, clock: systemClock, progress }),
+  );
+}
+
+async function configure(companion: Companion, { cluster, withLive }: Run, report: Report): Promise<void> {
+  await withLive(async (live) =>
+    (companion === 'pooler' ? configurePoolers : configureExporter)(cluster, live, report),
+  );
+}

@@ -1,0 +1,50 @@
+/** The steps that undo damage and edits by hand, which Terraform cannot see. */
+import { askState } from '../../access/node-state.js';
+import type { Live } from '../../access/open.js';
+import { openWatch } from '../../access/read.js';
+import { refreshRaftKey } from '../../access/recover-secrets.js';
+import { copyTls } from '../../access/server-tls.js';
+import type { ClusterView } from '../../access/view.js';
+import { openPauseNote } from '../../lib/deploy-record.js';
+import type { Report } from '../../lib/report.js';
+import { endPause } from '../leader/pause.js';
+import { repairReplicationRole } from '../members/replication-role.js';
+import { offerSettings, sendSecrets } from '../node-commands.js';
+import type { Run } from './step.js';
+
+export async function resendSecrets({ cluster: { prefix, nodes }, docker, report, withLive }: Run): Promise<void> {
+  const answers = await Promise.all(
+    nodes.map(async ({ container }) => ({ container, answer: await askState(docker, container, 5_000) })),
+  );
+  const unconfigured = answers.filter(({ answer }) => answer.asked && answer.state.configured === 'no');
+  if (unconfigured.length === 0) return;
+  await withLive(async ({ secrets }) => {
+    if (secrets?.formed !== true) return;
+    await copyTls(prefix, docker);
+    const current = (await refreshRaftKey(docker, prefix)) ?? secrets;
+    for (const { container } of unconfigured) {
+      await report.step(`${container} gets the secrets again`, async () =>
+        sendSecrets(container, { docker, secrets: current, nodes }),
+      );
+    }
+  });
+}
+
+/** A deploy sends them only when the declaration changes. */
+export async function resendSettings({ cluster: { nodes, reloadable }, docker, report }: Run): Promise<void> {
+  await Promise.all(nodes.map(async ({ container }) => offerSettings(container, { docker, reloadable, report })));
+}
+
+export async function repairReplication({ cluster, report, withLive }: Run): Promise<void> {
+  await withLive(async (live) => {
+    const view = await openWatch(live, live.clock)();
+    // failover is still paused if a deploy was killed during the primary's in-place restart and then reverted
+    if (view !== undefined) await endPause(live, view, openPauseNote(cluster.prefix));
+    await repairRole(view, live, report);
+  });
+}
+
+export async function repairRole(view: ClusterView | undefined, live: Live, report: Report): Promise<void> {
+  const problem = view === undefined ? undefined : await repairReplicationRole(view, live);
+  if (problem !== undefined) report.note(problem);
+}

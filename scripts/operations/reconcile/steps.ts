@@ -1,0 +1,101 @@
+/** Everything that brings a formed cluster to what is declared, in order. The same steps create and repair. */
+import { programVersion } from '../../../base/version.mjs';
+import { openWatch } from '../../access/read.js';
+import { spreadServerRecords } from '../../access/server-records.js';
+import { applyCatalog } from '../../catalog/apply.js';
+import { openPauseNote } from '../../lib/deploy-record.js';
+import { readProtection } from '../../lib/protection.js';
+import { nestedReport } from '../../lib/report.js';
+import { sendBackupSettings } from '../backups/backup-settings.js';
+import { storePasswords } from '../backups/stored-passwords.js';
+import { updateCredentialsAuthority } from '../clients/write-credentials.js';
+import { applyProtection } from '../deploy/protect.js';
+import { updateExtensions } from '../extensions/update-extensions.js';
+import { enforceSettings } from '../settings/enforce-settings.js';
+import { applyTls } from '../tls/apply.js';
+import { recordVersion } from '../version.js';
+import { storeDeclaration } from './declaration.js';
+import { awaitServers, configureCompanions } from './health.js';
+import { repairReplication, resendSecrets, resendSettings } from './repairs.js';
+import type { Run, Step } from './step.js';
+
+export const steps: readonly Step[] = [
+  // no hook runs when a volume is emptied or damaged while its container stays
+  { name: 'secrets', hooks: [], beforeDeploy: true, run: resendSecrets },
+  { name: 'settings', hooks: [], run: resendSettings },
+  // Join has it too, because a deploy may fail before Version
+  { name: 'version', hooks: ['join', 'version'], run: version },
+  // before a hook applies any of it, so that no repair takes back what a failed deploy has done
+  { name: 'declaration', hooks: ['join', 'catalog', 'version'], run: declaration },
+  { name: 'records', hooks: ['join', 'version'], beforeDeploy: true, run: records },
+  { name: 'backups', hooks: ['join'], beforeDeploy: true, run: backups },
+  { name: 'replication', hooks: [], beforeDeploy: true, run: repairReplication },
+  { name: 'tls', hooks: ['join'], run: tls },
+  // in a deploy, Check and the bootstrap have waited
+  { name: 'servers', hooks: [], run: awaitServers },
+  { name: 'protection', hooks: ['protect'], run: protection },
+  { name: 'companions', hooks: ['pooler', 'exporter'], run: configureCompanions },
+  { name: 'passwords', hooks: ['join'], run: passwords },
+  { name: 'restarts', hooks: ['join'], run: restarts },
+  // a roll alone does not run Join
+  { name: 'extensions', hooks: ['join', 'version'], run: extensions },
+  { name: 'catalog', hooks: ['catalog'], run: catalog },
+];
+
+/** A repair by a newer program must not lock out the version that deploys the cluster. */
+async function version(run: Run): Promise<void> {
+  if (run.storedBy === undefined || run.storedBy === programVersion()) await recordVersion(run.cluster, run);
+}
+
+async function declaration(run: Run): Promise<void> {
+  if (run.storedBy === undefined) await storeDeclaration(run, run.docker);
+}
+
+async function records({ cluster, docker }: Run): Promise<void> {
+  await spreadServerRecords(cluster.prefix, docker);
+}
+
+async function backups({ cluster, hook, docker, report }: Run): Promise<void> {
+  await sendBackupSettings(cluster, { docker, report: hook === undefined ? nestedReport(() => undefined) : report });
+}
+
+/** Also renews a certificate that expires soon. Only a deploy turns TLS off. */
+async function tls({ cluster, hook, storedBy, docker, report, withLive }: Run): Promise<void> {
+  if (hook === undefined && cluster.tls === undefined) return;
+  const keepsUsersCertificate = storedBy !== undefined;
+  const state = await withLive(async (live) =>
+    applyTls(cluster, { ...live, report, look: openWatch(live, live.clock), keepsUsersCertificate }),
+  );
+  // that may have finished an interrupted change of the CA. A deploy has hooks for the credentials
+  if (hook === undefined && state !== undefined)
+    await updateCredentialsAuthority({ prefix: cluster.prefix, image: cluster.server.image }, state, docker);
+}
+
+/** Protect may have run in a deploy that failed before it stored its declaration, so the stored one releases nothing. */
+async function protection(run: Run): Promise<void> {
+  if (run.storedBy === undefined || run.cluster.protectData) await applyProtection(run.cluster, run);
+}
+
+async function passwords({ cluster, docker, report }: Run): Promise<void> {
+  await storePasswords(cluster.prefix, docker, report);
+}
+
+async function restarts(run: Run): Promise<void> {
+  const { cluster, report } = run;
+  const pause = openPauseNote(cluster.prefix);
+  if (await run.withLive(async (live) => enforceSettings(cluster, { live, report, pause }))) run.healthy = undefined;
+}
+
+async function extensions(run: Run): Promise<void> {
+  if (await run.withLive(async (live) => updateExtensions(live, run.report))) run.healthy = undefined;
+}
+
+/** Only the hook's declaration has databases to drop, since only a deploy is reviewed. */
+async function catalog({ cluster, catalog: declared, docker, report, withLive }: Run): Promise<void> {
+  if (declared === undefined) return;
+  const mayDrop =
+    declared.drop.length > 0 &&
+    !cluster.protectData &&
+    (await readProtection(cluster.prefix, docker)).held.length === 0;
+  await withLive(async (live) => applyCatalog(declared, live, report, !mayDrop));
+}
