@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { expectCommand } from './base/commands.mjs';
 import { isInstalled, programDirectory, projectDirectory } from './base/directories.mjs';
 import { withLock } from './base/lock.mjs';
+import { hasOwnApp } from './base/own-app.mjs';
 import { programVersion } from './base/version.mjs';
 import { readClusterFlags, usage } from './scripts/lib/cluster-flags.mjs';
 import { launch, reportingMistakes } from './scripts/lib/launch.mjs';
@@ -30,10 +31,16 @@ await reportingMistakes(async () => {
 /** @param {string} command @returns {Promise<boolean>} whether to run it */
 async function prepareFor(command) {
   expectCommand(command);
-  if (command === 'start') return readStartFlags(args.slice(1)) === 'help' ? help(startUsage) : runSetup(1);
+  if (command === 'start') return prepareForStart();
   if (!isInstalled) await installPackages();
   if (['plan', 'destroy', 'adopt', 'restore'].includes(command)) await renewProvider();
   return true;
+}
+
+/** A cluster of a user's own app is repaired without Terraform. The command sets up by itself for another one there. */
+function prepareForStart() {
+  if (readStartFlags(args.slice(1)) === 'help') return help(startUsage);
+  return hasOwnApp(projectDirectory) || runSetup(1);
 }
 
 async function prepareForFlags() {

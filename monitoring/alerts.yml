@@ -1,7 +1,7 @@
 # Alerts for Prometheus, each with what it means and what to do. They need the labels `cluster` and `instance` as prometheus.yml gives them.
 #
 # severity: critical is for now, warning for today.
-# For what replaces npm start in an app of yours, see docs/guide/troubleshooting.md#in-a-stack-of-your-own.
+# In an app of yours, npm start is npx pgraft-cluster start, and npm run status is npx pgraft-cluster status.
 groups:
   - name: pgraft
     rules:

@@ -1,16 +1,24 @@
 /** npm start: brings the cluster up from any state and shows its status. */
+import { spawn } from 'node:child_process';
+import { join } from 'node:path';
 import prettyMs from 'pretty-ms';
 import { commandOutput } from '../../base/commands.mjs';
+import { hasOwnApp } from '../../base/own-app.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
+import type { ClusterSettings } from '../../cluster/settings/schema.js';
+import type { ClusterView } from '../access/view.js';
 import { openCommand } from '../lib/command-line.js';
-import { projectDirectory } from '../lib/paths.js';
-import { openProgress } from '../lib/progress.js';
+import { waitForExit } from '../lib/command.js';
+import { programDirectory, projectDirectory } from '../lib/paths.js';
+import { openProgress, type Progress } from '../lib/progress.js';
 import { progressReport } from '../lib/report.js';
 import { paintFor } from '../status/format.js';
 import { statusPage } from '../status/status-page.js';
 import { bringUp } from '../operations/deploy/bring-up.js';
 import { confirmChange } from '../operations/deploy/confirm-change.js';
 import { finishedIn, progressIn } from '../operations/deploy/deploy-lines.js';
+import { repairOwnStack } from '../operations/reconcile/repair-own-stack.js';
+import { isInOwnStack } from '../operations/reconcile/stack-kind.js';
 
 export const command = openCommand('start')
   .description('Bring the cluster up: create what is missing, start what was stopped, and show the status.')
@@ -22,10 +30,37 @@ export async function run(): Promise<number> {
   // the question goes to standard error, where it is seen although the output is redirected
   const asks = !yes && !autoApprove && process.stdin.isTTY && process.stderr.isTTY;
   const begin = performance.now();
+  const repairs = await isInOwnStack(loadSettings(projectDirectory).prefix);
+  // the launcher leaves that out in a user's app
+  const setupStatus = !repairs && hasOwnApp(projectDirectory) ? await setUp() : 0;
+  if (setupStatus !== 0) return setupStatus;
+  // setup may have chosen the provider
   const settings = loadSettings(projectDirectory);
+  const progress = openProgress(process.stdout, process.stderr);
+  const work = repairs ? repair(settings, progress) : deploy(settings, progress, asks);
+  const view = await work.finally(() => {
+    progress.end();
+  });
+  console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);
+  // the poolers of hosts are for the applications on those machines
+  const isPooled = view.poolers !== undefined && settings.hosts === undefined;
+  const url = isPooled ? commandOutput('url', '--session') : commandOutput('url');
+  console.log(`Done in ${prettyMs(performance.now() - begin)}. Connect with: psql "${url}"`);
+  return 0;
+}
+
+async function setUp(): Promise<number> {
+  return waitForExit(spawn(process.execPath, [join(programDirectory, 'setup.mjs')], { stdio: ['ignore', 1, 2] }));
+}
+
+async function repair({ prefix }: ClusterSettings, progress: Progress): Promise<ClusterView> {
+  progress.print(`Repairing cluster ${prefix} as its stack has last deployed it.`);
+  return repairOwnStack(progressReport(progress));
+}
+
+async function deploy(settings: ClusterSettings, progress: Progress, asks: boolean): Promise<ClusterView> {
   const { prefix, nodes } = settings;
   const servers = nodes === 1 ? '1 server' : `${nodes} servers`;
-  const progress = openProgress(process.stdout, process.stderr);
   progress.print(`Bringing up cluster ${prefix}: ${servers} of PostgreSQL 17 that agree through Raft on one primary.`);
   const output = (line: string) => {
     const finished = finishedIn(line, prefix);
@@ -37,13 +72,5 @@ export async function run(): Promise<number> {
     if (asks) await confirmChange(settings, progress);
     progress.working('Terraform creates what is missing, and the servers become one cluster');
   };
-  const view = await bringUp(settings, { report: progressReport(progress), confirm, output }).finally(() => {
-    progress.end();
-  });
-  console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);
-  // the poolers of hosts are for the applications on those machines
-  const isPooled = settings.pooler !== undefined && settings.hosts === undefined;
-  const url = isPooled ? commandOutput('url', '--session') : commandOutput('url');
-  console.log(`Done in ${prettyMs(performance.now() - begin)}. Connect with: psql "${url}"`);
-  return 0;
+  return bringUp(settings, { report: progressReport(progress), confirm, output });
 }

@@ -20,31 +20,26 @@ export async function readExtensions(
   return answer.ok ? answer.value.outdated : undefined;
 }
 
-/** What runs the step again. Terraform does not know the extensions, so a plain deploy may see nothing to do. */
-export function updateCommand(prefix: string): string {
-  return `${commandName('start')} (in a stack of your own: TF_CLI_ARGS_apply=-replace=terraform_data.${prefix}-join npx cdktf deploy)`;
-}
-
 /** Why an extension with dependents stays as it is, and the way out. Pure. */
-export function dependentsSentence({ name, database, dependents }: OutdatedExtension, prefix: string): string {
+export function dependentsSentence({ name, database, dependents }: OutdatedExtension): string {
   return (
     `extension ${name} in database ${database} must be created again before a pg_upgrade, which ${dependents.join(', ')} ` +
     `${dependents.length === 1 ? 'prevents. Drop that object' : 'prevent. Drop those objects'} or the dependency, ` +
-    `run ${updateCommand(prefix)}, then restore what you dropped`
+    `run ${commandName('start')}, then restore what you dropped`
   );
 }
 
 /** Pure. */
-export function extensionRemarks({ prefix, extensions = [] }: ClusterView): string[] {
+export function extensionRemarks({ extensions = [] }: ClusterView): string[] {
   const old = extensions.filter(({ update }) => update !== null);
   const free = extensions.filter(({ hasSystemOid, dependents }) => hasSystemOid && dependents.length === 0);
   const work = [
     ...(old.length > 0 ? [`updated (${placesOf(old)})`] : []),
     ...(free.length > 0 ? [`created again before a pg_upgrade (${placesOf(free)})`] : []),
   ];
-  const how = `once every server runs with the new image, ${updateCommand(prefix)} does that, or says why it cannot`;
+  const how = `once every server runs with the new image, ${commandName('start')} does that, or says why it cannot`;
   return [
-    ...extensions.filter(({ dependents }) => dependents.length > 0).map((one) => dependentsSentence(one, prefix)),
+    ...extensions.filter(({ dependents }) => dependents.length > 0).map(dependentsSentence),
     ...(work.length > 0 ? [`extensions must be ${work.join(' and ')}: ${how}`] : []),
   ];
 }

@@ -1,7 +1,8 @@
-/** Finds and describes the problems that make a cluster unhealthy. Pure. */
+/** Finds and describes the problems that make a cluster unhealthy. It asks no server. */
 import { commandName } from '../../base/commands.mjs';
 import { majority, quorumState, toleratedFailures } from '../../cluster/quorum.js';
 import { networkName } from '../../cluster/topology.js';
+import { creatingCommand, seemsInOwnStack, stackDeploy } from '../lib/own-stack.js';
 import { missingProblems } from './dependencies.js';
 import { backupFolderFix } from '../access/backup-folder.js';
 import { backupProblems } from './backup-lines.js';
@@ -122,16 +123,25 @@ function processProblem(view: ClusterView, node: NodeView): string | undefined {
   if (docker.status === 'paused')
     return `the container is paused${since}; ${program} unpause ${container} brings it back`;
   if (docker.lostNetwork === true) {
-    return `the container is ${docker.status}${since}, and its network was removed; ${commandName('start')} recreates both and keeps the data`;
+    // Terraform would wait for the stopped servers, which start removes
+    const command = seemsInOwnStack(view.prefix)
+      ? `${commandName('start')}, then ${stackDeploy},`
+      : commandName('start');
+    return `the container is ${docker.status}${since}, and its network was removed; ${command} recreates both and keeps the data`;
   }
-  if (docker.status !== 'running') return `the container is ${docker.status}${since}${restartHint(node, program)}`;
+  if (docker.status !== 'running')
+    return `the container is ${docker.status}${since}${restartHint(view, node, program)}`;
   if (!docker.onNetwork) {
     const command = `docker network connect ${networkName(view.prefix)} ${container}`;
     return `cut off from the cluster's network${since}; ${command} brings it back`;
   }
   if (!postgres.accepting) {
     if (entryPoint?.asked === true) {
-      return `${entryPoint.state.phase}: ${entryPoint.state.message || postgres.problem}${copiedPhrase(view, node)}`;
+      const { phase, message, data, configured } = entryPoint.state;
+      const isEmptied =
+        phase === 'waiting' && data === 'none' && configured === 'no' && view.members.some(({ id }) => id === node.id);
+      const remedy = isEmptied ? `; its volume is empty, and ${commandName('start')} has it copy the data again` : '';
+      return `${phase}: ${message || postgres.problem}${copiedPhrase(view, node)}${remedy}`;
     }
     return `PostgreSQL does not answer${since}: ${postgres.problem}`;
   }
@@ -164,14 +174,14 @@ function lostProblem(view: ClusterView, { id, entryPoint }: NodeView): string {
   return `lost its Raft state${why}; is being added again by ${leader.container}`;
 }
 
-function restartHint({ container, docker }: NodeView, program: string): string {
+function restartHint({ prefix }: ClusterView, { container, docker }: NodeView, program: string): string {
   if (docker.startError !== undefined) {
     const fix = backupFolderFix(docker.startError) ?? `Docker could not start it: ${docker.startError}; fix that`;
     return `; ${fix}; then ${program} start ${container} brings it back`;
   }
   if (docker.status === 'exited' || docker.status === 'created')
     return `; ${program} start ${container} brings it back`;
-  return docker.status === 'missing' ? `; ${commandName('start')} recreates it` : '';
+  return docker.status === 'missing' ? `; ${creatingCommand(prefix)} recreates it` : '';
 }
 
 function membershipProblem(view: ClusterView, { id, raft }: NodeView): string | undefined {

@@ -59,10 +59,9 @@ export function protectionLines({ protection }: ClusterView): string[] {
 }
 
 /** Terraform does not know the holders, so a plain deploy sees nothing to repair. */
-export function protectionProblems({ prefix, protection }: ClusterView): string[] {
+export function protectionProblems({ protection }: ClusterView): string[] {
   if (protection === undefined || protection.exposed.length === 0) return [];
   return [
-    `protectData is set, but no running container protects ${protection.exposed.join(', ')}; ${commandName('start')} repairs that. ` +
-      `In a stack of your own: TF_CLI_ARGS_apply=-replace=terraform_data.${prefix}-protect npx cdktf deploy`,
+    `protectData is set, but no running container protects ${protection.exposed.join(', ')}; ${commandName('start')} repairs that`,
   ];
 }

@@ -44,11 +44,8 @@ describe('a protected cluster in a stack of your own', () => {
   it('gets its holders back by the command that status names', async () => {
     await docker('rm', '--force', ...(await holdersOf(app.prefix)));
     const { stdout } = await app.command(['status']);
-    const [, replace = ''] = /TF_CLI_ARGS_apply=(\S+) npx cdktf deploy/.exec(stdout) ?? [];
-    expect(replace, stdout).not.toBe('');
-    app.env['TF_CLI_ARGS_apply'] = replace;
-    const { status, output } = await app.cdktf('deploy', '--auto-approve');
-    app.env['TF_CLI_ARGS_apply'] = undefined;
+    expect(stdout).toContain('npx pgraft-cluster start repairs that');
+    const { status, output } = await app.command(['start']);
     expect(status, output).toBe(0);
     expect((await app.command(['status'])).stdout).toContain('Data protection: on');
   });

@@ -43,6 +43,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     ),
   },
   clients: { long: ['cluster/clients', 'cluster/tls'] },
+  team: { long: ['cluster/repair'] },
   consumers: { long: ['faults/consumers'] },
   roles: { long: ['cluster/roles'] },
   'move-in': { long: ['cluster/move-in'] },

@@ -1,7 +1,6 @@
 /** Reads what the review needs to tell what the hook Catalog would do. It commits nothing. */
 import { commandName } from '../../../base/commands.mjs';
 import type { Catalog } from '../../../cluster/catalog.js';
-import { hookResource } from '../../../cluster/hooks.js';
 import { codeOf, messageOf } from '../../lib/errors.js';
 import { openDocker } from '../../access/docker.js';
 import { hasImage } from '../../access/engines.js';
@@ -24,7 +23,7 @@ import { factsOf, type ReviewInput } from '../../plan/situation.js';
 import type { Checked } from './plan-checks.js';
 
 type Found = Pick<ReviewInput, 'prefix' | 'changes' | 'situation' | 'firstUnfinished' | 'restore' | 'held'>;
-type Context = Pick<Checked, 'plan' | 'cluster' | 'standalone' | 'withDocker'>;
+type Context = Pick<Checked, 'plan' | 'cluster' | 'withDocker'>;
 
 interface Reading {
   readonly existing: Existing | undefined;
@@ -38,8 +37,8 @@ export async function checkCatalog(
   found: Found,
   context: Context,
 ): Promise<{ catalog?: CatalogReview; unchecked: readonly string[] }> {
-  const { prefix, changes, held } = found;
-  const { plan, cluster, standalone } = context;
+  const { changes, held } = found;
+  const { plan, cluster } = context;
   // without `cluster`, the hooks are another version's or there are none
   const planned = cluster && changes.declared.length > 0 ? plannedCatalog(plan) : undefined;
   if (planned === undefined) return { unchecked: [] };
@@ -48,9 +47,7 @@ export async function checkCatalog(
   const catalog = reviewCatalog(planned, {
     existing,
     obstacles: [...(existing ? obstaclesOf(planned.after, existing, isProtected) : []), ...obstacles],
-    repair: standalone
-      ? commandName('start')
-      : `terraform apply -replace=terraform_data.${prefix}-${hookResource('catalog')}`,
+    repair: commandName('start'),
   });
   if (planned.runs || rolesToWrite(plan).length > 0) return { catalog: { ...catalog, unwritable }, unchecked };
   // the deploy does not depend on it

@@ -15,6 +15,7 @@ import { expectOwnStates } from '../../lib/terraform-state.js';
 import { findTerraform, runStacks } from '../../lib/terraform.js';
 import { containersOf, openDocker, type Docker } from '../../access/docker.js';
 import { withMachines } from '../machines/lock.js';
+import { refuseOwnStack } from '../reconcile/stack-kind.js';
 import { noteIn, progressIn } from './deploy-lines.js';
 import { expectAnswering } from './expect-machines.js';
 import { removeLeftovers } from './sweep.js';
@@ -43,6 +44,7 @@ export async function takeDown(
   const before = await objectsOf(settings.prefix, docker);
   await refuseNewerCluster(settings.prefix, docker);
   await refuseWhileProtected(settings, docker);
+  await refuseOwnStack(settings.prefix, 'destroy', docker);
   await refuseWhileAttached(settings.prefix, docker);
   if (confirmed !== undefined && !(await confirmed(before))) return undefined;
   const what = commandName('destroy');

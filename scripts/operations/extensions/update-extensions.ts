@@ -3,6 +3,7 @@
  * initdb's range, as in clusters and backups of earlier versions. It can be repeated. The cluster works without it, so
  * what it cannot do is a warning, here and in the status.
  */
+import { commandName } from '../../../base/commands.mjs';
 import type { Endpoint } from '../../../cluster/endpoints.js';
 import { containerName } from '../../../cluster/topology.js';
 import type { Answer } from '../../access/ask-server.js';
@@ -14,7 +15,7 @@ import { queryOf, type Query } from '../../catalog/session.js';
 import type { Clock } from '../../lib/clock.js';
 import { codeOf, messageOf } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import { dependentsSentence, updateCommand } from '../../status/extensions.js';
+import { dependentsSentence } from '../../status/extensions.js';
 import { partsSql, type Part } from './parts.js';
 import { preamble, recreateSql, updateSql } from './statements.js';
 
@@ -48,7 +49,7 @@ export async function updateExtensions(live: Live, report: Report): Promise<bool
 export async function updateExtensionsOf(view: ClusterView, tools: ExtensionTools): Promise<boolean> {
   const { report } = tools;
   const warn = (problem: string) => {
-    report.note(`warning: ${problem}; afterwards run ${updateCommand(view.prefix)}`);
+    report.note(`warning: ${problem}; afterwards run ${commandName('start')}`);
     return false;
   };
   const primary = primaryOf(view);
@@ -59,8 +60,7 @@ export async function updateExtensionsOf(view: ClusterView, tools: ExtensionTool
   for (const error of unread) warn(`the extensions were not checked in database ${error}`);
   if (outdated.length === 0) return false;
   for (const name of closed) warn(`database ${name} keeps its extensions as they are until it allows connections`);
-  for (const one of outdated)
-    if (one.dependents.length > 0) report.note(`warning: ${dependentsSentence(one, view.prefix)}`);
+  for (const one of outdated) if (one.dependents.length > 0) report.note(`warning: ${dependentsSentence(one)}`);
   const due = outdated.filter((one) => one.update !== null || canBeRecreated(one));
   if (due.length === 0) return false;
   const obstacle = await whyWait(view, tools);

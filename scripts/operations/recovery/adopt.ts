@@ -31,6 +31,7 @@ import { withLive, type Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
 import { planReview } from '../checks/plan-review.js';
+import { refuseOwnStack } from '../reconcile/stack-kind.js';
 import { adoptTls } from '../tls/apply.js';
 import { openDocker } from '../../access/docker.js';
 import { rebuildState, type Present } from './rebuilt-state.js';
@@ -51,6 +52,7 @@ export async function adopt(
 ): Promise<Review> {
   await refuseKnown(prefix);
   await refuseNewerCluster(prefix, openDocker(docker));
+  await refuseOwnStack(prefix, 'adopt', openDocker(docker));
   const found = await withLive({ prefix, dockerProvider }, inspectCluster);
   const { containers, secrets, members } = found;
   await adoptTls(loadSettings(projectDirectory), openDocker(docker));

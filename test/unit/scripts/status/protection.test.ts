@@ -33,11 +33,11 @@ describe('the status', () => {
     expect(problemsOf(view)).toEqual([]);
   });
 
-  it('learns from the servers that all holders are gone, and names the fixes', async () => {
+  it('learns from the servers that all holders are gone, and names the fix', async () => {
     const view = await viewWith({}, true);
     expect(view.protection?.exposed).toEqual(Object.keys(all));
     expect(statusPage(view)).toContain('Data protection: incomplete');
-    expect(problemsOf(view).join()).toMatch(/npm start.*-replace=terraform_data\.pgraft-protect/);
+    expect(problemsOf(view).join()).toMatch(/npm start repairs that$/);
   });
 
   it('does not count a stopped holder, which a prune would remove', async () => {

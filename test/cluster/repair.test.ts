@@ -1,0 +1,191 @@
+/** Each command that the status advises brings health, typed as printed, in both kinds of stack. */
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { localEngine } from '../../scripts/access/engines.js';
+import { dayMs, firstIn, namesOf, validityOf } from '../../scripts/lib/certificates.js';
+import { readServerLines, serverLines } from '../../scripts/lib/tls-state.js';
+import { issueCertificate, signerOf } from '../../scripts/operations/tls/issue.js';
+import { holdersOf } from '../support/docker-objects.js';
+import { eventually } from '../support/eventually.js';
+import { OwnApp } from '../support/own-app.js';
+import { docker, mustRun, run, type Ended } from '../support/shell.js';
+
+const start = 'npx pgraft-cluster start';
+const commands = /npx pgraft-cluster [a-z-]+|npx cdktf deploy|docker (?:start|unpause|network connect \S+) [\w-]+/g;
+const servers = ['primary', 'replica1', 'replica2'];
+const companions = ['rw', 'ro', 'exporter'];
+
+describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
+  let app: OwnApp;
+  let props: object;
+  let image: string;
+  const named = (...names: string[]) => names.map((name) => `${app.prefix}-${name}`);
+  const one = (name: string) => `${app.prefix}-${name}`;
+  const catalog = { roles: { shop: { connectionLimit: 7 } }, databases: { shop: { owner: 'shop' } } };
+
+  function declare(more: object): void {
+    const config = { app: 'node node_modules/pgraft-cluster/scripts/synth.mjs', context: { ...props, ...more } };
+    if (kind === 'own') app.declare('db', config.context);
+    else writeFileSync(join(app.directory, 'cdktf.json'), JSON.stringify(config));
+  }
+
+  /** In a user's app, our commands get a new checkout without Terraform. */
+  async function type(command: string): Promise<Ended> {
+    const isDeploy = command.includes('cdktf');
+    const isBare = kind === 'own' && !isDeploy;
+    if (isBare) rmSync(join(app.directory, '.pgraft'), { recursive: true, force: true });
+    const env = { ...app.env, PGRAFT_PREFIX: app.prefix, ...(isBare && { TERRAFORM_BINARY_NAME: 'no-terraform' }) };
+    return run('sh', ['-c', isDeploy ? `${command} --auto-approve` : command], { cwd: app.directory, env });
+  }
+
+  async function must(command: string): Promise<void> {
+    const { status, output } = await type(command);
+    expect(status, output).toBe(0);
+  }
+
+  const deploy = async () => (kind === 'own' ? app.mustDeploy() : must(start));
+  const status = async () => (await type('npx pgraft-cluster status')).stdout;
+
+  /** The commands in the line of the status that names `fault`. */
+  async function adviceFor(fault: string): Promise<string[]> {
+    const lineIn = (page: string) => page.split('\n').find((line) => line.startsWith('- ') && line.includes(fault));
+    const page = await eventually(fault, status, (text) => lineIn(text) !== undefined, 60_000);
+    return lineIn(page)?.match(commands) ?? [];
+  }
+
+  async function expectHealth(): Promise<void> {
+    await eventually('health', status, (page) => /^Cluster is healthy/m.test(page) && !page.includes(start), 60_000);
+    expect(await app.sql('select count(*) from kept')).toBe('1000');
+  }
+
+  async function follow(fault: string, expected: readonly string[]): Promise<void> {
+    const advice = await adviceFor(fault);
+    expect(advice).toEqual(expected);
+    for (const command of advice) await must(command);
+    await expectHealth();
+  }
+
+  /** Runs `script` in the volume of a stopped server, and starts that again. */
+  async function damage(name: string, script: string): Promise<void> {
+    await docker('stop', one(name));
+    const volume = ['--volume', `${one(name)}-data:/volume`, '--workdir', '/volume'];
+    await docker('run', '--rm', '--network', 'none', ...volume, '--entrypoint', 'sh', image, '-c', script);
+    await docker('start', one(name));
+  }
+
+  async function tlsOfServers() {
+    const state = readServerLines(await docker('exec', one('primary'), 'pgraft-node', 'secret', 'tls'));
+    if (state === undefined) throw new Error('the server has no TLS');
+    return state;
+  }
+
+  beforeAll(async () => {
+    app = await OwnApp.open();
+    const features = { backup: true, tls: true, protectData: true, postgresSettings: { work_mem: '9MB' } };
+    const [port, sessionPort, metrics] = [await app.takePorts(), await app.takePorts(), await app.takePorts()];
+    const beside = { pooler: { port, sessionPort }, exporter: { port: metrics } };
+    props = { ...(await app.clusterPorts()), prefix: app.prefix, nodes: 3, ...features, ...beside };
+    declare(catalog);
+    await deploy();
+    image = await docker('inspect', '--format', '{{.Config.Image}}', one('primary'));
+    await app.sql('create table kept as select generate_series(1, 1000) as id');
+  }, 600_000);
+  afterAll(async () => {
+    await app.close();
+  });
+
+  it('a stopped cluster comes back', async () => {
+    await docker('stop', ...named(...companions, ...servers));
+    expect(await adviceFor(`${one('primary')}: the container is exited`)).toEqual([`docker start ${one('primary')}`]);
+    await follow(`${one('rw')}: the container is exited`, [start]);
+  });
+
+  it('a paused server, and one that is off the network, come back', async () => {
+    await docker('pause', one('replica2'));
+    await follow('is paused', [`docker unpause ${one('replica2')}`]);
+    await docker('network', 'disconnect', one('network'), one('replica2'));
+    await follow('cut off', [`docker network connect ${one('network')} ${one('replica2')}`]);
+  });
+
+  it('an emptied volume gets the data, the backup settings and the declaration', async () => {
+    await damage('replica2', 'find . -mindepth 1 -delete');
+    await follow('its volume is empty', [start]);
+    const files = ['records/declaration.json', 'backup.d/store.conf'].map(
+      (file) => `/var/lib/postgresql/cluster/${file}`,
+    );
+    await docker('exec', one('replica2'), 'ls', ...files);
+  });
+
+  it('damaged secrets are sent again', async () => {
+    await damage('replica1', 'echo damaged >cluster/raft.key');
+    await follow('is damaged or gone', [start]);
+  });
+
+  it('holders, companions, settings and roles that were changed by hand are as declared again', async () => {
+    await docker('rm', '--force', ...(await holdersOf(app.prefix)));
+    await app.sql("alter role pgraft_pooler password 'x'; alter role pgraft_exporter password 'x'");
+    await docker('restart', ...named(...companions));
+    await app.sql('alter role shop connection limit 1');
+    for (const server of named(...servers))
+      await docker('exec', server, 'sh', '-c', `echo "work_mem = '1MB'" | pgraft-node settings`);
+    expect(await app.sql('show work_mem')).toBe('1MB');
+    expect(await adviceFor(`${one('rw')}: `)).toEqual([start]);
+    expect(await adviceFor(`${one('exporter')}: `)).toEqual([start]);
+    await follow('no running container protects', [start]);
+    expect(await app.sql('show work_mem')).toBe('9MB');
+    expect(await app.sql("select rolconnlimit from pg_roles where rolname = 'shop'")).toBe('7');
+  });
+
+  it.each([start, 'npx pgraft-cluster rotate-tls'])('%s renews a certificate that expires soon', async (command) => {
+    const state = await tlsOfServers();
+    const order = { prefix: app.prefix, names: namesOf(firstIn(state.certificate)), signer: signerOf(state) };
+    const old = await issueCertificate({ ...order, now: Date.now() - 720 * dayMs }, image, localEngine());
+    const send = ['-c', 'printf %s "$1" | docker exec --interactive "$0" pgraft-node tls'];
+    for (const server of named(...servers)) await mustRun('sh', [...send, server, serverLines({ ...state, ...old })]);
+    expect(await adviceFor('the TLS certificate expires')).toEqual(['npx pgraft-cluster rotate-tls']);
+    await must(command);
+    expect(validityOf(firstIn((await tlsOfServers()).certificate)).to).toBeGreaterThan(Date.now() + 700 * dayMs);
+    await expectHealth();
+  });
+
+  it('a missing server is recreated', async () => {
+    await docker('rm', '--force', one('replica2'));
+    if (kind === 'own') {
+      const refused = await type(start);
+      expect(refused.stderr).toMatch(new RegExp(`only Terraform can recreate ${one('replica2')}.*npx cdktf deploy`));
+      expect(refused.status).toBe(1);
+    }
+    await follow('the container is missing', [kind === 'own' ? 'npx cdktf deploy' : start]);
+  });
+
+  it('start brings back no role that a deploy has given up', async () => {
+    declare({});
+    await deploy();
+    await app.sql('drop database shop');
+    await app.sql('drop role shop');
+    await must(start);
+    expect(await app.sql("select count(*) from pg_roles where rolname = 'shop'")).toBe('0');
+  });
+
+  if (kind === 'own') {
+    it('start leaves the plan empty, and neither it nor adopt or destroy makes a second state', async () => {
+      declare({ protectData: false });
+      await deploy();
+      await must(start);
+      const before = await app.servers();
+      // a folder that has no app, so only the servers can tell
+      const config = join(app.directory, 'cdktf.json');
+      await mustRun('mv', [config, `${config}.aside`]);
+      for (const command of [['adopt'], ['destroy', '--yes']]) {
+        const { status: exit, stderr } = await app.command(command);
+        expect(stderr).toMatch(/belongs to a stack of your own.*npx cdktf deploy/);
+        expect(exit).toBe(1);
+      }
+      await mustRun('mv', [`${config}.aside`, config]);
+      expect(existsSync(join(app.directory, '.pgraft', app.prefix, 'terraform.cluster.tfstate'))).toBe(false);
+      expect(await app.servers()).toEqual(before);
+      expect((await app.plan()).stdout).toContain('No changes.');
+    });
+  }
+});
