@@ -17,11 +17,14 @@ function synthesized(props: PgraftClusterProps) {
 }
 
 describe('tls in a stack', () => {
-  it('replaces the hook Join at each change, and no container', () => {
+  it('replaces the hooks Join and Version at each change, and no container', () => {
     const steps = [{}, { tls: true }, { tls: true, requireTls: true }, { tls: { names: ['db.example.com'] } }];
     const all = steps.map((props) => synthesized(props).stored);
     for (const [index, after] of all.slice(1).entries())
-      expect([...after.keys()].filter((name) => after.get(name) !== all[index]?.get(name))).toEqual(['db-join']);
+      expect([...after.keys()].filter((name) => after.get(name) !== all[index]?.get(name))).toEqual([
+        'db-join',
+        'db-version',
+      ]);
   });
 
   it("gives URLs that verify the cluster's CA", () => {
