@@ -1,5 +1,4 @@
 /** npm start: brings the cluster up from any state and shows its status. */
-import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import prettyMs from 'pretty-ms';
 import { commandOutput } from '../../base/commands.mjs';
@@ -8,10 +7,11 @@ import { loadSettings } from '../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import type { ClusterView } from '../access/view.js';
 import { openCommand } from '../lib/command-line.js';
-import { waitForExit } from '../lib/command.js';
+import { statusOf } from '../lib/command.js';
 import { programDirectory, projectDirectory } from '../lib/paths.js';
 import { openProgress, type Progress } from '../lib/progress.js';
 import { progressReport } from '../lib/report.js';
+import { $ } from '../lib/shell.js';
 import { paintFor } from '../status/format.js';
 import { statusPage } from '../status/status-page.js';
 import { bringUp } from '../operations/deploy/bring-up.js';
@@ -50,7 +50,8 @@ export async function run(): Promise<number> {
 }
 
 async function setUp(): Promise<number> {
-  return waitForExit(spawn(process.execPath, [join(programDirectory, 'setup.mjs')], { stdio: ['ignore', 1, 2] }));
+  const setup = join(programDirectory, 'setup.mjs');
+  return statusOf(await $({ stdio: ['ignore', 'inherit', 'inherit'] })`${process.execPath} ${setup}`);
 }
 
 async function repair({ prefix }: ClusterSettings, progress: Progress): Promise<ClusterView> {
