@@ -5,7 +5,7 @@
  * parallel, and none has work to do. A hook's code is loaded only when it has work.
  */
 import { hookEngineVariable, providerVariables, stackOfUnknownEngine } from '../../base/provider-engine.mjs';
-import { isTearingDown, runsUnder, terraformOfRun } from '../lib/processes.mjs';
+import { callerVariable, isTearingDown, runsUnder, terraformOfRun } from '../lib/processes.mjs';
 
 const [hook = '', caller] = process.argv.slice(2);
 // `idleInTeardown` of cluster/hooks.ts
@@ -23,6 +23,7 @@ const checkingVersion = [
   'archive',
   'sweep',
 ];
+process.env[callerVariable] = caller ?? '';
 // do this before anything slow: later the hook could no longer detect that its Terraform has ended
 const terraform = terraformOfRun();
 

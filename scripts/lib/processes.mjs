@@ -22,6 +22,9 @@ import { basename } from 'node:path';
  * @returns {ProcessFacts | undefined}
  */
 
+/** In this variable scripts/hooks/run.mjs passes on the process id that Terraform gives every hook. */
+export const callerVariable = 'PGRAFT_HOOK_CALLER';
+
 /** @type {Describe} */
 export const describeProcess = (pid) => (existsSync('/proc/self/stat') ? fromProc(pid) : fromPs(pid));
 
@@ -35,16 +38,23 @@ export function ancestors(describe = describeProcess, from = process.pid) {
 }
 
 /**
- * The terraform (or tofu) process that this process runs under; undefined when started by hand.
+ * The terraform (or tofu) process that this process runs under; undefined when started by hand. A hook knows its id, so
+ * its name is of no account.
  *
  * @param {Describe} describe
- * @param {{ from?: number, binary?: string | undefined }} [options]
+ * @param {{ from?: number, binary?: string | undefined, caller?: number }} [options]
  */
 export function ancestorTerraform(
   describe = describeProcess,
-  { from = process.pid, binary = process.env['TERRAFORM_BINARY_NAME'] } = {},
+  { from = process.pid, binary = process.env['TERRAFORM_BINARY_NAME'], caller = callerOfHook() } = {},
 ) {
+  if (caller > 0) return runsUnder(caller, describe, from) ? describe(caller) : undefined;
   return ancestors(describe, from).find((facts) => isTerraform(facts, binary));
+}
+
+/** 0 outside a hook. */
+function callerOfHook() {
+  return Number(process.env[callerVariable] ?? 0);
 }
 
 /** @type {{ terraform: ProcessFacts | undefined } | undefined} */
@@ -82,7 +92,7 @@ export function terraformBelow(root, binary, processes = listProcesses()) {
 
 /** Every terraform (or tofu) process of this machine. */
 export function runningTerraform(binary = process.env['TERRAFORM_BINARY_NAME']) {
-  return listProcesses().filter((facts) => isTerraform(facts, binary));
+  return listProcesses().filter((facts) => facts.pid === callerOfHook() || isTerraform(facts, binary));
 }
 
 /** @param {ProcessFacts} facts @param {string | undefined} binary */

@@ -22,12 +22,12 @@ describe('scripts/hooks/run.mjs', () => {
     rmSync(directory, { recursive: true });
   });
 
-  /** Runs a hook of `project` under a process named `terraform <action>`, passing `caller` as its process id. */
-  async function underTerraform(action: string, hook: string, project: string, caller = '$$') {
+  /** Runs a hook of `project` under a process named `<argv0> <action>`, passing `caller` as its process id. */
+  async function underTerraform(action: string, hook: string, project: string, caller = '$$', argv0 = 'terraform') {
     const script = join(directory, action);
     writeFileSync(script, `'${process.execPath}' '${join(project, run)}' ${hook} ${caller}\nexit $?\n`);
     const env = { PATH: process.env['PATH'] };
-    const child = spawn('sh', [action], { argv0: 'terraform', cwd: directory, env, stdio: ['ignore', 'pipe', 'pipe'] });
+    const child = spawn('sh', [action], { argv0, cwd: directory, env, stdio: ['ignore', 'pipe', 'pipe'] });
     const status = new Promise<number | null>((resolve) => child.once('close', resolve));
     const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr)]);
     return { status: await status, stdout, stderr };
@@ -39,6 +39,11 @@ describe('scripts/hooks/run.mjs', () => {
       stdout: 'nothing to do: the cluster is torn down\n',
       stderr: '',
     });
+  });
+
+  it('recognises a teardown under any name of the Terraform binary', async () => {
+    const { stdout } = await underTerraform('destroy', 'leave', directory, '$$', 'terraform1.11.4');
+    expect(stdout).toBe('nothing to do: the cluster is torn down\n');
   });
 
   it('skips in a teardown exactly the scripts that cluster/hooks.ts declares idle', { timeout: 60_000 }, async () => {

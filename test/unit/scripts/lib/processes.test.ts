@@ -65,6 +65,18 @@ describe('ancestorTerraform', () => {
     expect(find('/opt/tf-1.11')?.pid).toBe(50);
   });
 
+  it('is the caller of a hook, whatever its name, also below another terraform and as process 1', () => {
+    const inner = { pid: 60, parent: 50, command: ['tf', 'apply'] };
+    const nested = new Map([...processes, [60, inner] as const, [1, { ...inner, pid: 1, parent: 0 }] as const]);
+    const find = (caller: number) => ancestorTerraform((pid) => nested.get(pid), { from: 70, caller });
+    expect(find(60)).toBe(inner);
+    expect(find(1)?.pid).toBe(1);
+  });
+
+  it('is nothing once that caller has ended', () => {
+    expect(ancestorTerraform(describeFake, { from: 70, caller: 55 })).toBeUndefined();
+  });
+
   it('reads the processes of this machine', () => {
     const self = describeProcess(process.pid);
     expect(self?.parent).toBe(process.ppid);
