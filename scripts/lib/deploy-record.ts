@@ -13,6 +13,7 @@ import { hostsOf, isActive } from '../../cluster/hosts.js';
 import { rememberedSettingsPath } from '../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { readTextFile } from '../../base/text-file.mjs';
+import { readPauseRecord, writePauseRecord } from '../access/pause-record.js';
 import { projectDirectory, removePrivateFile, writePrivateFile } from './paths.js';
 import { ownerOfRun } from './rolling-update-lock.js';
 
@@ -66,7 +67,16 @@ interface RecordField<T> {
 }
 
 export type DeployRecord = RecordField<readonly string[]>;
-export type PauseNote = RecordField<true>;
+
+/** That a hook has paused failover. It lives with the servers; the record has a copy. */
+export interface PauseNote {
+  /** The copy. */
+  read(): true | undefined;
+  /** Updates the copy, if the servers have the note and answer. */
+  refresh(): Promise<void>;
+  write(): Promise<void>;
+  forget(): Promise<void>;
+}
 
 /** The containers that Terraform did not know when the last deploy began; undefined before the first one. */
 export function openDeployRecord(prefix: string): DeployRecord {
@@ -74,7 +84,23 @@ export function openDeployRecord(prefix: string): DeployRecord {
 }
 
 export function openPauseNote(prefix: string): PauseNote {
-  return openField(prefix, 'failoverPaused');
+  const copy = openField(prefix, 'failoverPaused');
+  const keep = (isPaused: boolean) => {
+    changeRecord(prefix, { failoverPaused: isPaused || undefined });
+  };
+  const change = async (isPaused: boolean) => {
+    await writePauseRecord(prefix, isPaused);
+    keep(isPaused);
+  };
+  return {
+    read: () => copy.read(),
+    async refresh() {
+      const isPaused = await readPauseRecord(prefix);
+      if (isPaused !== undefined) keep(isPaused);
+    },
+    write: async () => change(true),
+    forget: async () => change(false),
+  };
 }
 
 function openField<K extends keyof ClusterRecord>(

@@ -1,6 +1,6 @@
 /**
- * The operation lock: a checkout runs one deploy, switchover or other change of a cluster at a time. Conflicting
- * changes from other checkouts are refused by the servers themselves.
+ * The operation lock: a checkout runs one deploy, switchover or other change of a cluster at a time. Other checkouts
+ * are kept out by the lock on the machines (scripts/operations/machines/lock.ts), which needs an image.
  */
 import { existsSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';

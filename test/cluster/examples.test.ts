@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { branchAtHead } from '../support/gitlab-branch.js';
-import { objectsWith, removeAbandonedObjects, removeObjectsWith } from '../support/docker-objects.js';
+import { awaitUnlocked, objectsWith, removeAbandonedObjects, removeObjectsWith } from '../support/docker-objects.js';
 import { eventually } from '../support/eventually.js';
 import { ensureImage } from '../support/image.js';
 import { anotherCheckout, unpackedProject, userEnvironment } from '../support/packed-project.js';
@@ -76,7 +76,10 @@ async function terraform(checkout: string, action: 'apply' | 'destroy'): Promise
   await mustRun(program, [action, '-auto-approve', '-input=false'], { cwd, env });
 }
 
-const left = async () => (await Promise.all(names.map(async (name) => objectsWith(`name=${prefix}-${name}`)))).flat();
+async function left(): Promise<string[]> {
+  for (const name of names) await awaitUnlocked(`${prefix}-${name}`);
+  return (await Promise.all(names.map(async (name) => objectsWith(`name=${prefix}-${name}`)))).flat();
+}
 
 describe('web-application', () => {
   /** @returns its number */

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { holdersOf, objectsWith } from '../support/docker-objects.js';
+import { awaitUnlocked, holdersOf, objectsWith } from '../support/docker-objects.js';
 import { OwnApp } from '../support/own-app.js';
 import { docker, dockerLines } from '../support/shell.js';
 
@@ -100,6 +100,7 @@ describe('a protected cluster in a stack of your own', () => {
     await app.sql('create table late as select 42 as n');
     app.write('');
     await app.mustDeploy();
+    await awaitUnlocked(app.prefix);
     expect(await objectsWith(`name=${app.prefix}`)).toEqual(ofApp('backups'));
 
     const copy = `${app.prefix}-copy`;

@@ -1,6 +1,7 @@
 /** Containers, volumes and networks of tests, and what a test run that was killed has left of them. */
 import { clusterLabel } from '../../cluster/topology.js';
 import { holderLabels } from '../../scripts/lib/protection.js';
+import { lockLabel } from '../../scripts/operations/machines/lock-container.js';
 import { eventually } from './eventually.js';
 import { dockerLines, run } from './shell.js';
 
@@ -16,6 +17,13 @@ const removalLimit = 60_000;
 export async function objectsWith(filter: string): Promise<string[]> {
   const lists = await Promise.all(kinds.map(async ({ list }) => dockerLines(...list, '--filter', filter)));
   return lists.flat().sort();
+}
+
+/** Waits for the locks of all clusters whose prefix begins so: that of a Terraform ends a moment after it. */
+export async function awaitUnlocked(prefix: string): Promise<void> {
+  const filters = ['--filter', `name=${prefix}`, '--filter', `label=${lockLabel}`];
+  const locks = async () => dockerLines('ps', '--all', '--format', '{{.Names}}', ...filters);
+  await eventually('the lock to end', locks, (names) => names.length === 0, removalLimit);
 }
 
 /** The containers that protect the volumes of cluster `prefix`, sorted. */

@@ -7,6 +7,7 @@ import { backupsVolume } from '../../cluster/topology.js';
 import { runningTerraform } from '../../scripts/lib/processes.mjs';
 import { terraformLine } from '../../scripts/operations/deploy/deploy-lines.js';
 import type { ClusterProject } from './cluster-project.js';
+import { awaitUnlocked } from './docker-objects.js';
 import { closely, eventually } from './eventually.js';
 import { dockerLines, run, stackTrace } from './shell.js';
 import { ctrlC, openTerminal, type Terminal } from './terminal.js';
@@ -197,6 +198,7 @@ function resourcesLeft(project: ClusterProject): string[] {
 
 /** By name, not by label: also what has lost its label. */
 async function strays(prefix: string): Promise<string[]> {
+  await awaitUnlocked(prefix);
   const lists = await Promise.all([
     dockerLines('ps', '--all', '--format', '{{.Names}}'),
     dockerLines('volume', 'ls', '--format', '{{.Name}}'),

@@ -11,17 +11,19 @@ const deadline = 20_000;
 export async function pauseFailover({ sql }: Sources, primary: NodeView, note: PauseNote): Promise<void> {
   if (!primary.raft.available || !primary.raft.failoverEnabled) return;
   // record it first: an unrecorded pause would never be ended
-  note.write(true);
+  await note.write();
   await setFailover({ sql }, primary, false);
 }
 
 /** Ends a pause that we have set, provided that there is a primary. */
 export async function endPause({ sql }: Pick<Sources, 'sql'>, view: ClusterView, note: PauseNote): Promise<void> {
-  if (!note.read()) return;
   const primary = primaryOf(view);
   if (primary === undefined) return;
+  // another checkout may have set this pause, or ended ours before the user set one
+  if (primary.raft.available && !primary.raft.failoverEnabled) await note.refresh();
+  if (!note.read()) return;
   await setFailover({ sql }, primary, true);
-  note.forget();
+  await note.forget();
 }
 
 async function setFailover({ sql }: Pick<Sources, 'sql'>, { endpoint, container }: NodeView, enabled: boolean) {

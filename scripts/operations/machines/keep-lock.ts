@@ -3,8 +3,8 @@ import { closeSync, writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isAlive } from '../../../base/lock.mjs';
 import { enginesFor } from '../../access/engines.js';
+import { holdLock } from './hold-lock.js';
 import { keeperIsReady, type KeeperOrder } from './keeper-order.js';
-import { takeLock } from './take-lock.js';
 
 /** Milliseconds. */
 const pollInterval = 200;
@@ -20,11 +20,13 @@ function answer(text: string): void {
   }
 }
 
-const lock = await takeLock(prefix, enginesFor(prefix, machines), holder).catch((error: unknown) => {
+let warnings = '';
+const warn = (line: string) => (warnings += `${line}\n`);
+const lock = await holdLock(prefix, enginesFor(prefix, machines), holder, warn).catch((error: unknown) => {
   answer(error instanceof Error ? error.message : String(error));
 });
 if (lock !== undefined) {
-  answer(keeperIsReady);
+  answer(`${warnings}${keeperIsReady}`);
   // one SIGINT lets Terraform finish what it has begun and write its state
   void lock.lost.then(() => isAlive(holder.owner) && process.kill(holder.owner.pid, 'SIGINT'));
   while (isAlive(holder.owner)) await sleep(pollInterval);

@@ -53,7 +53,7 @@ export type Place = { readonly engine: Engine } & (
   | { readonly kind: 'held'; readonly holder: Holder | undefined }
   /** It has no image of ours, so no server, and nobody can take the lock there. */
   | { readonly kind: 'empty' }
-  | { readonly kind: 'failed'; readonly problem: string }
+  | { readonly kind: 'failed'; readonly problem: string; readonly isUnreachable?: true }
 );
 
 /** What a machine has of the lock. Removes a container that was created and never started, which would stay forever. */
@@ -71,7 +71,8 @@ export async function examine(prefix: string, engine: Engine): Promise<Place> {
     if (!isGone) return { engine, kind: 'held', holder };
     return image === undefined ? { engine, kind: 'empty' } : { engine, kind: 'free', image };
   } catch (error) {
-    if (error instanceof UnreachableError) return { engine, kind: 'failed', problem: error.message };
+    if (error instanceof UnreachableError)
+      return { engine, kind: 'failed', problem: error.message, isUnreachable: true };
     throw error;
   }
 }

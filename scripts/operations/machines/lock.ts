@@ -1,4 +1,4 @@
-/** Holds the lock on the machines (take-lock.ts) for a command or a run of Terraform. Without `hosts` there is none. */
+/** Holds the lock on the machines (take-lock.ts) for a command or a run of Terraform. */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -10,9 +10,10 @@ import { UserError } from '../../lib/errors.js';
 import { clusterDirectory, programDirectory } from '../../lib/paths.js';
 import { isTearingDown, terraformOfRun } from '../../lib/processes.mjs';
 import { ownerOfRun } from '../../lib/rolling-update-lock.js';
+import { holdLock, isLockUnusable } from './hold-lock.js';
 import { keeperIsReady, type KeeperOrder } from './keeper-order.js';
 import { holderHere } from './lock-container.js';
-import { hasFreeParts, takeLock } from './take-lock.js';
+import { hasFreeParts } from './take-lock.js';
 
 /**
  * Runs `work` while no other operator can change the cluster. If the lock is lost, this process gets SIGTERM, which
@@ -27,8 +28,7 @@ export async function withMachines<T>(
   work: () => Promise<T>,
   docker: Engines = openEngines(),
 ): Promise<T> {
-  if (docker.machines === undefined) return work();
-  const lock = await takeLock(prefix, docker, holderHere(what, ownerOf(process.pid)));
+  const lock = await holdLock(prefix, docker, holderHere(what, ownerOf(process.pid)), console.error);
   void lock.lost.then(() => {
     console.error(`error: the lock on the machines of cluster ${prefix} is lost, so "${what}" stops`);
     process.kill(process.pid, 'SIGTERM');
@@ -46,9 +46,13 @@ export async function withMachines<T>(
  * @throws as withMachines
  */
 export async function holdMachinesForRun({ prefix, machines }: HookCluster, docker: Docker): Promise<void> {
-  if (machines === undefined) return;
+  // the keeper has the warning
+  const unlessUnusable = (error: unknown) => {
+    if (machines === undefined && isLockUnusable(error)) return true;
+    throw error;
+  };
   const hold = async () => {
-    if (!(await hasFreeParts(prefix, docker))) return;
+    if (!(await hasFreeParts(prefix, docker).catch(unlessUnusable))) return;
     const what = isTearingDown(terraformOfRun()) ? 'a destroy' : 'a deploy';
     await startKeeper({ prefix, machines, holder: holderHere(what, ownerOfRun()) });
   };
@@ -64,5 +68,7 @@ async function startKeeper(order: KeeperOrder): Promise<void> {
   });
   keeper.on('error', (error) => keeper.stdout.destroy(error)).unref();
   const answer = await text(keeper.stdout);
-  if (answer !== keeperIsReady) throw new UserError(answer || 'the keeper of the lock has ended early; deploy again');
+  if (!answer.endsWith(keeperIsReady))
+    throw new UserError(answer || 'the keeper of the lock has ended early; deploy again');
+  process.stderr.write(answer.slice(0, -keeperIsReady.length));
 }

@@ -5,10 +5,12 @@
 import { hostname } from 'node:os';
 import { isAlive, ownerOf } from '../../../base/lock.mjs';
 import { majority } from '../../../cluster/quorum.js';
+import { UnreachableError } from '../../access/docker-errors.js';
 import { dockerOn } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
 import { systemClock, type Clock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
+import { underWay } from '../../lib/operation.js';
 import { ancestors } from '../../lib/processes.mjs';
 import { lostAdvice } from '../../status/machine-advice.js';
 import { examine, lockName, silenceLimit, take, type Holder, type Part, type Place } from './lock-container.js';
@@ -18,6 +20,9 @@ export interface Lock {
   readonly lost: Promise<void>;
   release(): Promise<void>;
 }
+
+/** Another operator has the lock. */
+export class LockHeldError extends UserError {}
 
 type Held = Extract<Place, { kind: 'held' }>;
 type Free = Extract<Place, { kind: 'free' }>;
@@ -134,7 +139,9 @@ function heldByOther(prefix: string, { engine, holder }: Held): UserError {
     );
   }
   const { what, user, host, owner } = holder;
-  return new UserError(
+  if (engine.machine === undefined && isOfThisHost(holder) && isAlive(owner))
+    return new LockHeldError(underWay(prefix, { pid: owner.pid, what }).message);
+  return new LockHeldError(
     `"${what}" is under way on cluster ${prefix} (${user} on ${host}, process ${owner.pid}): nothing was changed; run this again when ` +
       `that has ended. If its machine has died, the lock ends within ${silenceLimit} s`,
   );
@@ -142,10 +149,14 @@ function heldByOther(prefix: string, { engine, holder }: Held): UserError {
 
 function withoutMajority(
   prefix: string,
-  { machines = [] }: Engines,
+  { machines }: Engines,
   failures: readonly Extract<Place, { kind: 'failed' }>[],
   held: number,
 ): UserError {
+  if (machines === undefined) {
+    const problem = failures.map((failure) => failure.problem).join();
+    return failures.some(({ isUnreachable }) => isUnreachable) ? new UnreachableError(problem) : new UserError(problem);
+  }
   const ids = failures.flatMap(({ engine }) => engine.machine?.id ?? []);
   const lines = [
     `nothing was changed: the lock of cluster ${prefix} needs a majority of its machines`,

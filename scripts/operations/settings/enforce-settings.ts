@@ -31,7 +31,8 @@ type Cluster = Declared & Pick<HookCluster, 'nodes'>;
  */
 export async function enforceSettings(cluster: Cluster, tools: RestartTools): Promise<boolean> {
   const { live, pause } = tools;
-  // an interrupted restart leaves failover paused
+  // an interrupted restart leaves failover paused, or a note that would end the user's next pause
+  await pause.refresh();
   const view = pause.read() ? await readCluster(live) : undefined;
   if (view !== undefined) await endPause(live, view, pause);
   const servers = await Promise.all(cluster.nodes.map(async (node) => inspect(node, cluster, tools)));

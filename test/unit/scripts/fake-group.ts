@@ -248,11 +248,8 @@ export function fakePause(noted = false): PauseNote {
   let there = noted || undefined;
   return {
     read: () => there,
-    write: () => {
-      there = true;
-    },
-    forget: () => {
-      there = undefined;
-    },
+    refresh: async () => Promise.resolve(),
+    write: async () => Promise.resolve(void (there = true)),
+    forget: async () => Promise.resolve((there = undefined)),
   };
 }

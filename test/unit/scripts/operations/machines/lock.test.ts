@@ -1,8 +1,12 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { lstatSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ownerOf } from '../../../../../base/lock.mjs';
+import { UnreachableError } from '../../../../../scripts/access/docker-errors.js';
+import { Engine } from '../../../../../scripts/access/engine.js';
+import { openEngines } from '../../../../../scripts/access/engines.js';
+import { holdLock } from '../../../../../scripts/operations/machines/hold-lock.js';
 import { holderHere, type Holder } from '../../../../../scripts/operations/machines/lock-container.js';
 import { withMachines } from '../../../../../scripts/operations/machines/lock.js';
 import { hasFreeParts, takeLock } from '../../../../../scripts/operations/machines/take-lock.js';
@@ -119,5 +123,61 @@ describe('the lock on the machines', () => {
     expect(isLost).toBe(false);
     await end(2);
     await lost;
+  });
+});
+
+describe('the lock on one machine', () => {
+  function oneMachine() {
+    const machines = new ScriptedMachines([]).put('image', [0]);
+    const docker = openEngines(new Engine('Docker', machines.transport(0)));
+    const warnings: string[] = [];
+    const isLocked = () => lstatSync(machines.file(0, 'lock'), { throwIfNoEntry: false }) !== undefined;
+    const hold = async (holder = me) => {
+      const lock = await holdLock(prefix, docker, holder, (line) => warnings.push(line));
+      onTestFinished(async () => lock.release());
+      return lock;
+    };
+    const stopEngine = async () => {
+      machines.put('down', [0]);
+      process.kill(Number(readFileSync(machines.file(0, 'pid'), 'utf8')));
+      await eventually('the lock to end', isLocked, (locked) => !locked, 30_000);
+    };
+    return { machines, docker, warnings, isLocked, hold, stopEngine };
+  }
+
+  it('keeps another operator out during the work, and is gone after it', async () => {
+    const { docker, hold, isLocked } = oneMachine();
+    expect(await withMachines(prefix, 'switchover', async () => Promise.resolve(isLocked()), docker)).toBe(true);
+    expect(isLocked()).toBe(false);
+    await hold(colleague('ada'));
+    await expect(hold()).rejects.toThrow(`"a deploy" is under way on cluster ${prefix} (ada on laptop`);
+  });
+
+  it('is taken again when the engine is back', async () => {
+    const { machines, hold, isLocked, stopEngine } = oneMachine();
+    let isLost = false;
+    void (await hold()).lost.then(() => (isLost = true));
+    await stopEngine();
+    rmSync(machines.file(0, 'down'));
+    await eventually('the lock', isLocked, Boolean, 30_000);
+    expect(isLost).toBe(false);
+  });
+
+  it('is lost to an operator who was faster then', async () => {
+    const { machines, hold, stopEngine } = oneMachine();
+    const { lost } = await hold();
+    await stopEngine();
+    symlinkSync(JSON.stringify(colleague('ada')), machines.file(0, 'lock'));
+    rmSync(machines.file(0, 'down'));
+    await expect(lost).resolves.toBeUndefined();
+  });
+
+  it('is done without, aloud, on a full disk, but not on an engine that does not answer', async () => {
+    const { machines, hold, warnings } = oneMachine();
+    machines.put('full', [0]);
+    await hold();
+    expect(warnings).toEqual([expect.stringMatching(/^warning: other checkouts are not kept .*no space left/)]);
+    machines.put('down', [0]);
+    await expect(hold()).rejects.toThrow(UnreachableError);
   });
 });

@@ -191,7 +191,7 @@ describe('checkNode', () => {
   });
 
   it('enables failover again that was paused for its replacement', async () => {
-    pause.write(true);
+    await pause.write();
     await check(member, [healthyView(3)]);
     expect(asked).toEqual(["select pgraft_set_config('failover_enabled', $1) true"]);
     expect(pause.read()).toBeUndefined();
