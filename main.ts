@@ -13,10 +13,10 @@ import { beginDeploy } from './scripts/operations/deploy/begin-deploy.js';
 try {
   const elsewhere = foreignState(process.env);
   if (elsewhere !== undefined) throw new SettingsError([elsewhere]);
-  const settings = loadSettings(projectDirectory);
+  const given = loadSettings(projectDirectory);
   // validation would run `terraform version` for every hook; required_version makes the same check once
   const app = new App({ stackTraces: false, skipValidation: true });
-  await beginDeploy(settings, app.outdir, projectDirectory);
+  const settings = await beginDeploy(given, app.outdir, projectDirectory);
   declareStack(app, settings, projectDirectory);
   app.synth();
   offerProvider(join(app.outdir, 'stacks', stackId), settings.dockerProvider, projectEnvironment(projectDirectory));

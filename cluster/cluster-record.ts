@@ -38,6 +38,8 @@ const schema = z.strictObject({
   unfinished: z.literal(true).optional(),
   /** The ids of the containers that were unmanaged when the last deploy began. That deploy created any others. */
   unmanaged: z.array(z.string()).readonly().optional(),
+  /** The ids of the latest deploys of a standalone cluster from here, and its state's revision at the last of them. */
+  lastDeploy: z.strictObject({ ids: z.array(z.string()), lineage: z.string(), serial: z.int() }).optional(),
   /** Failover was paused by a hook, not by the user, so the next hook resumes it. */
   failoverPaused: z.literal(true).optional(),
   /** The last trial start of PostgreSQL with the declared image and settings. */

@@ -27,11 +27,18 @@ export function lastingPart({ cluster, catalog }: Declaration): Declaration {
  */
 export function declarationHash(declaration: Declaration): string {
   const { cluster, catalog } = lastingPart(declaration);
-  return definitionHash({
+  const lasting = {
     ...cluster,
     tls: cluster.tls && tlsTrigger(cluster.tls),
     machines: cluster.machines?.map(({ id, address }) => [id, address]),
     poolers: cluster.poolers?.map((pooler) => ({ ...pooler, sessionChoice: undefined })),
     catalog,
-  });
+  };
+  // a rebuilt state gets it from the stored declaration, whose keys are in the schema's order
+  return definitionHash(JSON.parse(JSON.stringify(lasting), withSortedKeys) as object);
+}
+
+function withSortedKeys(_key: string, value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)));
 }

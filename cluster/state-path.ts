@@ -16,6 +16,11 @@ export function lockInfoPath(path: string): string {
   return join(dirname(path), `.${basename(path)}.lock.info`);
 }
 
+/** Where the state `path` is kept when a rebuilt one takes its place. */
+export function stalePath(path: string): string {
+  return `${path}.stale`;
+}
+
 /** The state file. The path is absolute, because Terraform runs in the directory of the synthesized stack. */
 export function statePath(root: string, prefix: string): string {
   return resolve(root, stateDirectory(prefix), `terraform.${stackId}.tfstate`);

@@ -2,8 +2,7 @@
 import type { Postcondition, TerraformResource, TerraformResourceLifecycle } from 'cdktf';
 import { Construct } from 'constructs';
 import { extensionVersion } from '../cluster/extension.js';
-import { postgresConfLines, restartSettingsIn } from '../cluster/settings/postgres.js';
-import { tlsTrigger } from '../cluster/tls.js';
+import { settingTriggers } from '../cluster/join-triggers.js';
 import { declareHook, passingCatalog, type HookContext } from './hook.js';
 import { hostsAdded } from './machines.js';
 import type { NodeHooks } from './node-hooks.js';
@@ -26,8 +25,10 @@ export class Membership extends Construct {
 
   constructor(scope: Construct, id: string, { context, guard, slots, volumes, networks }: MembershipProps) {
     super(scope, id);
-    const { prefix, nodes, machines, reloadable, backup, restoreFrom } = context.cluster;
-    const restart = postgresConfLines(restartSettingsIn(context.cluster.server.environment));
+    const { prefix, nodes, machines, backup, restoreFrom } = context.cluster;
+    const settings = Object.entries(settingTriggers(context.cluster)).flatMap(([name, text]) =>
+      text === undefined ? [] : [[name, terraformLiteral(text)] as const],
+    );
     const checks = slots.flatMap((slot) => slot.check ?? []);
     const leaves = slots.map((slot) => slot.leave);
 
@@ -42,12 +43,7 @@ export class Membership extends Construct {
         leaves: leaves.map((leave) => leave.getStringAttribute('id')).join(','),
         // Join updates the extension, after the last server has got the new library
         extension: extensionVersion,
-        // Join sends reloadable settings to the running servers
-        settings: terraformLiteral(reloadable),
-        // and checks that these have come into force, which a lowered limit may fail to
-        ...(restart !== '' && { restart: terraformLiteral(restart) }),
-        ...(backup !== undefined && { backup: terraformLiteral(JSON.stringify(backup)) }),
-        ...(context.cluster.tls !== undefined && { tls: tlsTrigger(context.cluster.tls) }),
+        ...Object.fromEntries(settings),
         // a remote state outlives the machine, and says that Join has run. The id is unknown until a lost volume is recreated
         ...(restoreFrom !== undefined && {
           volumes: volumes.map((volume) => volume.getStringAttribute('id')).join(','),

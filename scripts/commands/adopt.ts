@@ -11,7 +11,7 @@ import { reviewText } from '../plan/markdown.js';
 import { openDocker } from '../access/docker.js';
 
 export const command = openCommand('adopt').description(
-  `Adopt a running cluster into this ${projectNoun} when its Terraform state was lost or is in another ${projectNoun}. Nothing in Docker is changed.`,
+  `Adopt a running cluster into this ${projectNoun} when its Terraform state was lost, is old or is in another ${projectNoun}. Nothing in Docker is changed.`,
 );
 
 export async function run(): Promise<number> {
@@ -23,6 +23,6 @@ export async function run(): Promise<number> {
     withMachines(prefix, what, async () => adopt(settings, openDocker(), openReport())),
   );
   console.log(`\n${reviewText(review)}\n`);
-  console.log(`Cluster ${prefix} is operated from this ${projectNoun} now; operate it from no other one.`);
+  console.log(`Cluster ${prefix} can be operated from this ${projectNoun} now.`);
   return 0;
 }

@@ -7,8 +7,11 @@ import { readTextFile } from '../../base/text-file.mjs';
 import { openCommand } from '../lib/command-line.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
+import { lineReport } from '../lib/report.js';
 import { knownSecrets } from '../lib/secrets.js';
 import { planReview, reviewsOf } from '../operations/checks/plan-review.js';
+import { catchUpForPlan } from '../operations/recovery/catch-up.js';
+import { openDocker } from '../access/docker.js';
 import { errorMarkdown, reviewMarkdown, reviewsMarkdown, reviewText } from '../plan/markdown.js';
 import { withoutCredentials, withoutSecrets } from '../plan/redact.js';
 import { exitStatusOf } from '../plan/review.js';
@@ -51,7 +54,8 @@ async function reviewStandalone(): Promise<number> {
         'npx pgraft-cluster plan --from cdktf.out/stacks/<stack>/plan.json',
     );
   }
-  const { review, raw } = await planReview(settings);
+  const current = await catchUpForPlan(settings, { docker: openDocker(), report: lineReport(console.error) });
+  const { review, raw } = await planReview(current);
   const secrets = knownSecrets(settings.prefix);
   writeComment(withoutSecrets(reviewMarkdown(review, raw), secrets));
   console.log(withoutSecrets(json ? JSON.stringify(review, undefined, 2) : reviewText(review), secrets));

@@ -69,8 +69,8 @@ async function deploy(settings: ClusterSettings, progress: Progress, asks: boole
     const detail = progressIn(line);
     if (detail !== undefined) progress.detail(detail);
   };
-  const confirm = async () => {
-    if (asks) await confirmChange(settings, progress);
+  const confirm = async (current: ClusterSettings) => {
+    if (asks) await confirmChange(current, progress);
     progress.working('Terraform creates what is missing, and the servers become one cluster');
   };
   return bringUp(settings, { report: progressReport(progress), confirm, output });

@@ -31,6 +31,7 @@ await main(async () => {
   forgetFormerState(prefix);
   changeRecord(prefix, {
     firstDeploy: undefined,
+    lastDeploy: undefined,
     failoverPaused: undefined,
     tried: undefined,
     restore: undefined,

@@ -5,12 +5,16 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { openDocker } from '../access/docker.js';
 import { main } from '../lib/command.js';
+import { markDeploy } from '../operations/deploy/last-deploy.js';
 import { holdMachinesForRun } from '../operations/machines/lock.js';
 import { reconcileHook } from '../operations/reconcile/reconcile.js';
 
 await main(async () => {
+  const { cluster } = readHookCall('version', process.env);
+  const docker = openDocker();
   // no other hook has taken the lock if only the version changes
-  await holdMachinesForRun(readHookCall('version', process.env).cluster, openDocker());
+  await holdMachinesForRun(cluster, docker);
+  if (cluster.ownStack !== true) await markDeploy(cluster.prefix, docker);
   await reconcileHook('version');
   return 0;
 });

@@ -23,6 +23,8 @@ export interface PlanOptions {
   readonly refresh: boolean | Promise<boolean>;
   /** @default - the cluster's own, beside its state */
   readonly directory?: string;
+  /** Settings in place of the declared ones. @default - none */
+  readonly variables?: Readonly<Record<string, string>>;
 }
 
 /** The output directory for plans, which deploys never use or lock. */
@@ -42,11 +44,12 @@ export async function planStack(
   settings: Pick<ClusterSettings, 'prefix' | 'dockerProvider'>,
   program: string,
   $: Shell,
-  { refresh, directory = planDirectory(settings.prefix) }: PlanOptions,
+  { refresh, directory = planDirectory(settings.prefix), variables }: PlanOptions,
 ): Promise<StackPlan> {
   const env = {
     ...projectEnvironment(projectDirectory),
     ...terraformEnvironment(program, false),
+    ...variables,
     TF_IN_AUTOMATION: '1',
     CDKTF_OUTDIR: directory,
   };

@@ -18,6 +18,8 @@ import { found, notYet, waitUntil, type ProbeResult } from './wait.js';
 /** The form of a state that OpenTofu has encrypted because TF_ENCRYPTION is set. */
 const encrypted = z.object({ encrypted_data: z.string() });
 const schema = z.object({
+  lineage: z.string().default(''),
+  serial: z.int().default(0),
   resources: z
     .array(
       z.object({
@@ -36,9 +38,8 @@ type IsWorking = () => boolean;
 
 const isTerraformWorking: IsWorking = () => terraformWithin(projectDirectory) !== undefined;
 
-interface State {
+interface State extends Readonly<z.infer<typeof schema>> {
   readonly text: string;
-  readonly resources: z.infer<typeof schema>['resources'];
 }
 
 /** Milliseconds to wait for a running Terraform, such as a hook's parent, to finish writing the state. */
@@ -74,6 +75,13 @@ export async function deployedObjects(
     .flatMap(({ type, instances }) =>
       instances.map(({ attributes }) => ({ type, id: attributes?.id ?? '', name: attributes?.name ?? '' })),
     );
+}
+
+/** Undefined if the state is missing or has no resource. @throws UserError when it is damaged */
+export async function stateRevision(path: string): Promise<{ lineage: string; serial: number } | undefined> {
+  if (!existsSync(path) || isUnwritten(path)) return undefined;
+  const { lineage, serial, resources } = await readCompleteState(path, systemClock, isTerraformWorking);
+  return resources.length === 0 ? undefined : { lineage, serial };
 }
 
 /** Whether a destroy of cluster `prefix` runs the hook Teardown. @throws UserError when the state is damaged */
@@ -167,7 +175,7 @@ function probeState(path: string): ProbeResult<State> {
   const content = parsed(text);
   if (encrypted.safeParse(content).success) throw new EncryptedStateError(path);
   const state = schema.safeParse(content);
-  return state.success ? found({ text, resources: state.data.resources }) : notYet('it is not a Terraform state');
+  return state.success ? found({ text, ...state.data }) : notYet('it is not a Terraform state');
 }
 
 function parsed(text: string): unknown {
@@ -183,7 +191,7 @@ function restore(path: string): State | undefined {
   const backup = `${path}.backup`;
   if (!existsSync(backup)) {
     rmSync(path, { force: true });
-    return { text: '', resources: [] };
+    return { text: '', ...schema.parse({}) };
   }
   const result = probeState(backup);
   if (!result.done) return undefined;

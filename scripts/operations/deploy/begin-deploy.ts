@@ -1,4 +1,4 @@
-/** Called by main.ts before a plain cdktf deploy or destroy: takes the lock and cleans up after a killed deploy. */
+/** Called by main.ts before a plain cdktf deploy or destroy: takes the lock, catches up with the servers, and cleans up after a killed deploy. */
 import { resolve } from 'node:path';
 import { claimOutputDirectory } from '../../../cluster/state-path.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
@@ -8,14 +8,15 @@ import { claimDeploy } from '../../lib/operation.js';
 /**
  * @param outdir where the stack is about to be synthesized
  * @param root absolute path of the project
+ * @returns the settings to synthesize, with those that the servers remember
  * @throws UserError naming the running operation or the obstacle; SettingsError when `outdir` belongs to another
  *   cluster. In both cases nothing was synthesized
  */
-export async function beginDeploy(settings: ClusterSettings, outdir: string, root: string): Promise<void> {
+export async function beginDeploy(settings: ClusterSettings, outdir: string, root: string): Promise<ClusterSettings> {
   const { prefix } = settings;
   const begun = claimDeploy(prefix, { outdir: resolve(outdir) });
   claimOutputDirectory(outdir, root, prefix);
-  if (begun === undefined) return;
+  if (begun === undefined) return settings;
   // imported lazily: most synth runs are read-only and do not need these modules
   const { openDocker } = await import('../../access/docker.js');
   const docker = openDocker();
@@ -28,24 +29,37 @@ export async function beginDeploy(settings: ClusterSettings, outdir: string, roo
   // as Terraform runs, which can outlive cdktf.
   const { withMachines } = await import('../machines/lock.js');
   const prepare = begun === 'deploy' ? prepareDeploy : prepareDestroy;
-  await withMachines(prefix, `cdktf ${begun}`, async () => prepare(settings, docker), docker);
+  return withMachines(prefix, `cdktf ${begun}`, async () => prepare(settings, docker), docker);
 }
 
-async function prepareDeploy(settings: ClusterSettings, docker: Docker): Promise<void> {
+async function prepareDeploy(given: ClusterSettings, docker: Docker): Promise<ClusterSettings> {
+  const { catchUpForDeploy } = await import('../recovery/catch-up.js');
+  const { settings, isLast } = await catchUpForDeploy(given, { docker, report: await openPlainReport() });
   const { sweepKilledDeploy } = await import('./sweep-killed.js');
-  await sweepKilledDeploy(settings, docker);
+  await sweepKilledDeploy(settings, docker, { isLast });
+  const { markDeploy } = await import('./last-deploy.js');
+  await markDeploy(settings.prefix, docker);
+  return settings;
 }
 
-async function prepareDestroy(settings: ClusterSettings, docker: Docker): Promise<void> {
-  const { prefix } = settings;
+async function prepareDestroy(given: ClusterSettings, docker: Docker): Promise<ClusterSettings> {
+  const { prefix } = given;
   const { expectOwnStates, hasTeardown } = await import('../../lib/terraform-state.js');
   await expectOwnStates(prefix);
   const { refuseWhileProtected } = await import('../../lib/protection.js');
-  await refuseWhileProtected(settings, docker);
+  await refuseWhileProtected(given, docker);
   const { refuseWhileAttached } = await import('../../lib/attached.js');
   await refuseWhileAttached(prefix, docker);
-  if (await hasTeardown(prefix)) return;
+  const { catchUpForDestroy } = await import('../recovery/catch-up.js');
+  const settings = await catchUpForDestroy(given, { docker, report: await openPlainReport() });
+  if (await hasTeardown(prefix)) return settings;
   // Teardown enters the state after Guard, so a killed first deploy can leave objects without it
   const { sweepFirstDeploy } = await import('./sweep.js');
   await sweepFirstDeploy(prefix, ['container', 'volume', 'network'], docker);
+  return settings;
+}
+
+async function openPlainReport() {
+  const { lineReport } = await import('../../lib/report.js');
+  return lineReport(console.log);
 }

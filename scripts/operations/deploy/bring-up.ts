@@ -30,6 +30,8 @@ import { withMachines } from '../machines/lock.js';
 import { expectAnswering, expectFitMachines, expectMarkedMayGo } from './expect-machines.js';
 import { reconcileAll } from '../reconcile/reconcile.js';
 import { repairRole } from '../reconcile/repairs.js';
+import { catchUpForDeploy } from '../recovery/catch-up.js';
+import { markDeploy } from './last-deploy.js';
 import { sweepKilledDeploy } from './sweep-killed.js';
 import { removeLeftovers } from './sweep.js';
 import { onTheirEngines, whyUnreachable } from '../../access/engines.js';
@@ -41,7 +43,7 @@ export interface BringUpOptions {
   /** Called after the preflight checks have passed, before anything is created. */
   readonly beforeDeploy?: () => void;
   /** Called when stopped servers run again, before anything is changed. Throws to stop there. */
-  readonly confirm?: () => Promise<void>;
+  readonly confirm?: (settings: ClusterSettings) => Promise<void>;
   /** Receives each line that Terraform prints. */
   readonly output: (line: string) => void;
 }
@@ -51,33 +53,39 @@ export interface BringUpOptions {
  *
  * @throws UserError when a preflight check fails (nothing was created) or a later step fails; InterruptedError
  */
-export async function bringUp(settings: ClusterSettings, options: BringUpOptions): Promise<ClusterView> {
-  const { prefix } = settings;
+export async function bringUp(given: ClusterSettings, options: BringUpOptions): Promise<ClusterView> {
+  const { prefix } = given;
   refuseDuringOperation(prefix);
   refuseDuringDeploy(prefix);
-  const cluster = hookCluster(settings, imageTag(programDirectory, settings.packages, settings.postgresRelease));
-  if (cluster.machines !== undefined) {
+  if (given.hosts !== undefined) {
     await options.report.step('the machines answer, and reach each other', async () => {
       await expectAnswering(prefix, openDocker());
-      await expectFitMachines(cluster, openDocker());
+      await expectFitMachines(clusterOf(given), openDocker());
     });
   }
   return withMachines(prefix, commandName('start'), async () => {
     await refuseNewerCluster(prefix, openDocker());
+    const tools = { docker: openDocker(), report: options.report };
+    const { settings, isLast } = await catchUpForDeploy(given, tools, { startsServers: true });
+    const cluster = clusterOf(settings);
     // Leftovers of a killed deploy would fail the preflight checks. Before the first deploy there are none, and the
     // directory for the record does not exist yet.
     const hasDeployed = openDeployRecord(prefix).read() !== undefined;
-    if (hasDeployed) await sweep(settings, options.report);
+    if (hasDeployed) await sweep(settings, isLast, options.report);
     const terraform = await preflight(settings, cluster, options.report);
     return withOperation(prefix, commandName('start'), async () => {
-      if (!hasDeployed) await sweep(settings, options.report);
+      if (!hasDeployed) await sweep(settings, isLast, options.report);
       return bringUpLocked(settings, cluster, terraform, options);
     });
   });
 }
 
-async function sweep(settings: ClusterSettings, report: Report): Promise<void> {
-  for (const name of await sweepKilledDeploy(settings, openDocker()))
+function clusterOf(settings: ClusterSettings): HookCluster {
+  return hookCluster(settings, imageTag(programDirectory, settings.packages, settings.postgresRelease));
+}
+
+async function sweep(settings: ClusterSettings, isLast: boolean, report: Report): Promise<void> {
+  for (const name of await sweepKilledDeploy(settings, openDocker(), { isLast }))
     report.note(`removed ${name}, which a killed deploy left`);
 }
 
@@ -121,7 +129,8 @@ async function bringUpLocked(
   // a replaced server may need the replication role to rejoin
   await withDeployedLive(settings, async (live) => repairRole(await readCluster(live, reading), live, report));
   await expectMarkedMayGo(settings, docker);
-  await confirm?.();
+  await confirm?.(settings);
+  await markDeploy(prefix, docker);
   changeRecord(prefix, { unfinished: true });
   const { status, interruptedBy, cause, log } = await runStacks('deploy', settings, terraform, output);
   if (status !== 0 && interruptedBy !== undefined) {

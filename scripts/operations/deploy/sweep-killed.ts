@@ -23,13 +23,14 @@ const deadlines = { spared: 60_000 };
 /**
  * The caller holds the operation lock, and no Terraform may be working on this cluster.
  *
+ * @param isLast whether this folder has deployed last; if not, nothing is a leftover
  * @returns the names of the removed containers
  * @throws UserError when Terraform's state is damaged or belongs to another cluster; nothing was changed
  */
 export async function sweepKilledDeploy(
   settings: { readonly prefix: string },
   docker: Engines,
-  tools: SweepTools = {},
+  { isLast, ...tools }: SweepTools & { readonly isLast: boolean },
 ): Promise<readonly string[]> {
   const { prefix } = settings;
   const {
@@ -38,7 +39,7 @@ export async function sweepKilledDeploy(
   } = tools;
   await expectOwnStates(prefix);
   const unmanaged = await unmanagedContainers(prefix, docker);
-  const leftovers = await leftoversOf(prefix, unmanaged, record, docker);
+  const leftovers = isLast ? await leftoversOf(prefix, unmanaged, record, docker) : [];
   for (const { name, id } of leftovers) {
     await stopContainer(name);
     await remove({ name, id }, { force: false }, docker);
@@ -50,7 +51,7 @@ export async function sweepKilledDeploy(
   return leftovers.map(({ name }) => name);
 }
 
-export interface SweepTools {
+interface SweepTools {
   readonly record?: DeployRecord;
   /** Resolves once the container is stopped. */
   readonly stopContainer?: (container: string) => Promise<void>;

@@ -25,14 +25,19 @@ export async function sweepFirstDeploy(
   await removeLeftovers(unmanaged, kinds, docker);
 }
 
-/** Running containers that report that they never belonged to a formed cluster. */
+/** The containers that answer; none if one shows a formed cluster, whose first deploy another checkout has finished. */
 async function startedAndUnformed(unmanaged: readonly NamedObject[], docker: Docker): Promise<NamedObject[]> {
   const containers = unmanaged.filter(({ kind }) => kind === 'container');
   const asked = containers.map(async (container) => {
     const answer = await askState(docker, container.name, answerLimit);
-    return answer.asked && answer.state.formation !== 'consumed' ? [container] : [];
+    return answer.asked ? [{ container, ...answer.state }] : [];
   });
-  return (await Promise.all(asked)).flat();
+  const answers = (await Promise.all(asked)).flat();
+  // a server that was added later has data, and never had a token
+  const hasFormed = answers.some(
+    ({ formation, data }) => formation === 'consumed' || (formation === 'none' && data === 'present'),
+  );
+  return hasFormed ? [] : answers.map(({ container }) => container);
 }
 
 /**

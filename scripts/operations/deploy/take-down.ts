@@ -2,13 +2,16 @@
 import { commandName } from '../../../base/commands.mjs';
 import { machineName } from '../../../cluster/hosts.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
+import { stalePath, statePath } from '../../../cluster/state-path.js';
 import { refuseWhileAttached } from '../../lib/attached.js';
 import { forgetRecord, forgetSettings, isDeployUnfinished } from '../../lib/deploy-record.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
 import { findUnmanaged, listed, listObjects, removalCommands, type NamedObject } from '../../lib/guards.js';
 import { withOperation } from '../../lib/operation.js';
+import { projectDirectory, removePrivateFile } from '../../lib/paths.js';
 import type { Progress } from '../../lib/progress.js';
 import { refuseWhileProtected } from '../../lib/protection.js';
+import { progressReport } from '../../lib/report.js';
 import { removeSecrets, secretsPath } from '../../lib/secrets.js';
 import { $ } from '../../lib/shell.js';
 import { expectOwnStates } from '../../lib/terraform-state.js';
@@ -16,6 +19,7 @@ import { findTerraform, runStacks } from '../../lib/terraform.js';
 import { containersOf, openDocker, type Docker } from '../../access/docker.js';
 import { withMachines } from '../machines/lock.js';
 import { refuseOwnStack } from '../reconcile/stack-kind.js';
+import { catchUpForDestroy } from '../recovery/catch-up.js';
 import { noteIn, progressIn } from './deploy-lines.js';
 import { expectAnswering } from './expect-machines.js';
 import { removeLeftovers } from './sweep.js';
@@ -60,11 +64,12 @@ interface RemovalTools {
 }
 
 async function remove(
-  settings: ClusterSettings,
+  given: ClusterSettings,
   before: readonly RemovedObject[],
   { program, progress, docker }: RemovalTools,
 ): Promise<readonly RemovedObject[]> {
-  await expectOwnStates(settings.prefix);
+  await expectOwnStates(given.prefix);
+  const settings = await catchUpForDestroy(given, { docker, report: progressReport(progress) });
   // read it now: the Teardown hook changes the record
   const unfinished = isDeployUnfinished(settings.prefix);
   const output = (line: string) => {
@@ -104,6 +109,7 @@ async function remove(
   removeSecrets(secretsPath(settings.prefix));
   forgetSettings(settings.prefix);
   forgetRecord(settings.prefix);
+  removePrivateFile(stalePath(statePath(projectDirectory, settings.prefix)));
   return before;
 }
 

@@ -4,10 +4,8 @@ import { programVersion } from '../../../base/version.mjs';
 import { catalogSchema } from '../../../cluster/catalog.js';
 import { lastingPart, type Declaration } from '../../../cluster/declaration.js';
 import { hookClusterSchema } from '../../../cluster/hook-input.js';
-import { readRemembered, rememberedSettingsPath } from '../../../cluster/settings/load.js';
 import type { Docker } from '../../access/docker.js';
 import { writeServerRecord, type RecordKind } from '../../access/server-records.js';
-import { projectDirectory } from '../../lib/paths.js';
 
 const schema = z.object({
   /** Of the program that has deployed it. */
@@ -16,8 +14,6 @@ const schema = z.object({
   cluster: hookClusterSchema,
   /** Its `drop` is empty. */
   catalog: catalogSchema.optional(),
-  /** The settings.json of a standalone cluster. */
-  remembered: z.record(z.string(), z.unknown()),
 });
 
 export type AppliedDeclaration = Readonly<z.infer<typeof schema>>;
@@ -27,8 +23,7 @@ export const declarationRecord: RecordKind<AppliedDeclaration> = { name: 'declar
 
 /** Call it under the cluster's lock. @throws RecordsUnansweredError */
 export async function storeDeclaration(declaration: Declaration, docker: Docker): Promise<void> {
-  const { prefix, ownStack } = declaration.cluster;
-  const remembered = ownStack ? {} : readRemembered(rememberedSettingsPath(projectDirectory, prefix));
-  const applied = { version: programVersion(), ...lastingPart(declaration), remembered };
+  const { prefix } = declaration.cluster;
+  const applied = { version: programVersion(), ...lastingPart(declaration) };
   await writeServerRecord(prefix, docker, declarationRecord, applied);
 }

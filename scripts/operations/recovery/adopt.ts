@@ -1,11 +1,11 @@
-/** Adopts a running cluster into this checkout when its Terraform state is lost or belongs to another checkout. */
-import { rmSync } from 'node:fs';
+/** Adopts a running cluster into this checkout when its Terraform state is lost, is old or belongs to another checkout. */
+import { existsSync, renameSync, rmSync } from 'node:fs';
 import { commandName, projectNoun } from '../../../base/commands.mjs';
 import { firstPort, portOf, portsInside } from '../../../cluster/endpoints.js';
-import { isActive, type Machine } from '../../../cluster/hosts.js';
+import { hostsOf, isActive, type Hosts, type Machine } from '../../../cluster/hosts.js';
 import { loadSettings } from '../../../cluster/settings/load.js';
-import type { ClusterSettings } from '../../../cluster/settings/schema.js';
-import { statePath } from '../../../cluster/state-path.js';
+import { variableOf, type ClusterSettings } from '../../../cluster/settings/schema.js';
+import { stalePath, statePath } from '../../../cluster/state-path.js';
 import { clusterTopology } from '../../../cluster/topology.js';
 import {
   beginFirstDeploy,
@@ -17,7 +17,7 @@ import {
 } from '../../lib/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
 import { findUnmanaged, listed } from '../../lib/guards.js';
-import { projectDirectory, writePrivateFile } from '../../lib/paths.js';
+import { projectDirectory, removePrivateFile, writePrivateFile } from '../../lib/paths.js';
 import { readProtection } from '../../lib/protection.js';
 import type { Report } from '../../lib/report.js';
 import { secretsPath, writeSecrets, type Secrets } from '../../lib/secrets.js';
@@ -26,7 +26,7 @@ import { planStack } from '../../lib/terraform-plan.js';
 import { deployedIds } from '../../lib/terraform-state.js';
 import { deployDirectory, findTerraform } from '../../lib/terraform.js';
 import type { Review } from '../../plan/review.js';
-import type { ClusterObjects, Container, Pooler } from '../../access/docker.js';
+import type { ClusterObjects, Container, Docker, Pooler } from '../../access/docker.js';
 import { withLive, type Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
@@ -34,57 +34,120 @@ import { planReview } from '../checks/plan-review.js';
 import { refuseOwnStack } from '../reconcile/stack-kind.js';
 import { adoptTls } from '../tls/apply.js';
 import { openDocker } from '../../access/docker.js';
+import { recordDeployHere } from '../deploy/last-deploy.js';
 import { rebuildState, type Present } from './rebuilt-state.js';
+import { takeRemembered } from './remembered-settings.js';
+import { readStanding, type Standing } from './standing.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
 import { readClusterVersion, refuseNewerCluster } from '../version.js';
 
 /**
- * Changes nothing in Docker. A failed attempt leaves no Terraform state behind.
+ * Changes nothing in Docker. A failed attempt leaves the Terraform state as it was.
  *
  * @returns the review of the next deploy
  * @throws UserError when there is nothing to adopt, or the next deploy would delete data
  */
-export async function adopt(
+export async function adopt(declared: ClusterSettings, engines: Engines, report: Report): Promise<Review> {
+  const { prefix } = declared;
+  const docker = openDocker(engines);
+  const standing = await readStanding(prefix, docker);
+  if (standing.kind !== 'behind') await refuseKnown(prefix);
+  await refuseNewerCluster(prefix, docker);
+  await refuseOwnStack(prefix, 'adopt', docker);
+  takeRemembered(prefix, standing, report);
+  let review!: Review;
+  const check = async (settings: ClusterSettings) => {
+    review = await report.step('the next deploy is planned', async () => (await planReview(settings)).review);
+    if (review.level === 'dangerous') throw new UserError(`nothing was taken over: ${review.dangers.join('; ')}`);
+  };
+  await replaceState(declared, standing, { docker, report, keepsActual: true, check });
+  return review;
+}
+
+interface Replacement {
+  readonly docker: Docker;
+  readonly report: Report;
+  /** Whether the cluster's size and ports are remembered where they differ from the settings. */
+  readonly keepsActual: boolean;
+  /** Called with the new state in place. Throws to put the old one back. */
+  readonly check?: (settings: ClusterSettings) => Promise<void>;
+}
+
+/**
+ * Makes the Terraform state of what runs, and keeps the former one beside it. The caller holds the lock.
+ *
+ * @throws UserError when no server reports the members; the state is as it was
+ */
+export async function replaceState(
   { prefix, dockerProvider }: ClusterSettings,
-  docker: Engines,
-  report: Report,
-): Promise<Review> {
-  await refuseKnown(prefix);
-  await refuseNewerCluster(prefix, openDocker(docker));
-  await refuseOwnStack(prefix, 'adopt', openDocker(docker));
-  const found = await withLive({ prefix, dockerProvider }, inspectCluster);
+  { last, applied }: Standing,
+  { docker, report, keepsActual, check }: Replacement,
+): Promise<void> {
+  const isUnformed = last === undefined && isFirstDeployUnfinished(prefix);
+  const found = await withLive({ prefix, dockerProvider }, async (live) => inspectCluster(live, isUnformed));
   const { containers, secrets, members } = found;
-  await adoptTls(loadSettings(projectDirectory), openDocker(docker));
-  const settings = rememberActualSettings(prefix, found);
+  // another checkout has finished it
+  if (isFirstDeployUnfinished(prefix)) finishFirstDeploy(prefix);
+  if (keepsActual || applied === undefined) await adoptTls(loadSettings(projectDirectory), docker);
+  const actual = differences(found, loadSettings(projectDirectory));
+  if (keepsActual && Object.keys(actual).length > 0) rememberSettings(prefix, actual);
+  const settings = loadSettings(projectDirectory);
+  const variables = variablesOf({ ...actual, ...existingParts(found), dockerProvider });
   const program = await findTerraform($);
   const state = statePath(projectDirectory, prefix);
-  const undo = () => {
-    rmSync(state, { force: true });
-  };
+  const undo = setAside(state);
   // Ctrl-C ends the process without reaching the catch block
   process.once('exit', undo);
   try {
     await report.step('a Terraform state is made of what runs', async () => {
       const present = await findPresent(prefix, containers, docker);
       // plan in the deploy directory, because the state holds a path relative to it
-      const { json } = await planStack(settings, program, $, { refresh: true, directory: deployDirectory(prefix) });
-      writePrivateFile(state, rebuildState(json, present));
+      const directory = deployDirectory(prefix);
+      const { json } = await planStack(settings, program, $, { refresh: true, directory, variables });
+      writePrivateFile(state, rebuildState(json, { ...present, applied }));
     });
-    const review = await report.step('the next deploy is planned', async () => (await planReview(settings)).review);
-    if (review.level === 'dangerous') throw new UserError(`nothing was taken over: ${review.dangers.join('; ')}`);
+    await check?.(settings);
+    // it would be restored after a killed Terraform
+    removePrivateFile(`${state}.backup`);
     writeSecrets(secretsPath(prefix), { ...secrets, formed: true, members: [...members] });
     beginFirstDeploy(prefix);
     finishFirstDeploy(prefix);
     openDeployRecord(prefix).write([]);
-    changeRecord(prefix, { hosts: settings.hosts });
-    return review;
+    changeRecord(prefix, { hosts: found.hosts, unfinished: undefined });
+    if (last !== undefined) await recordDeployHere(prefix, last.id);
   } catch (error) {
     undo();
     throw error;
   } finally {
     process.off('exit', undo);
   }
+}
+
+/** @returns what puts it back */
+function setAside(state: string): () => void {
+  const wasThere = existsSync(state);
+  if (wasThere) renameSync(state, stalePath(state));
+  return () => {
+    if (wasThere) renameSync(stalePath(state), state);
+    else rmSync(state, { force: true });
+  };
+}
+
+/** Leaves out what is declared and not deployed, whose hooks the state must not have as done. */
+function existingParts({ hosts, poolers = [], exporter }: Found) {
+  return { hosts, ...(poolers.length === 0 && { pooler: false }), ...(exporter === undefined && { exporter: false }) };
+}
+
+function variablesOf(settings: Partial<Record<keyof ClusterSettings, unknown>>): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(settings)
+      .filter(([, value]) => value !== undefined)
+      .map(([key, value]) => [
+        variableOf(key as keyof ClusterSettings),
+        typeof value === 'string' ? value : JSON.stringify(value),
+      ]),
+  );
 }
 
 async function refuseKnown(prefix: string): Promise<void> {
@@ -100,13 +163,15 @@ interface Found extends Pick<ClusterObjects, 'containers' | 'poolers' | 'exporte
   readonly secrets: Secrets;
   /** Node ids. */
   readonly members: readonly number[];
+  /** The declared machines that have a server. */
+  readonly hosts: Hosts | undefined;
 }
 
-async function inspectCluster(live: Live): Promise<Found> {
+async function inspectCluster(live: Live, isUnformed: boolean): Promise<Found> {
   const { docker, prefix, secrets } = live;
   const view: ClusterView = await readExistingCluster(live);
   const members = view.members.map(({ id }) => id);
-  if (secrets?.formed !== true || members.length === 0 || isFirstDeployUnfinished(prefix)) {
+  if (secrets?.formed !== true || members.length === 0 || isUnformed) {
     const down = view.nodes.filter(({ docker: { status } }) => status === 'exited').map(({ container }) => container);
     const commandFor = (container: string) => dockerOn(docker.engineOf(container));
     const starts = [...new Set(down.map(commandFor))].map(
@@ -116,10 +181,15 @@ async function inspectCluster(live: Live): Promise<Found> {
     throw new UserError(`no server of cluster ${prefix} reports its members${start}; nothing was changed`);
   }
   const { containers, poolers, exporter } = await docker.objects(prefix);
-  const mismatch = docker.machines && mismatchWithHosts(docker.machines, containers, members);
+  const machines = docker.machines
+    ?.filter(
+      ({ id, state }) => state !== 'lost' && (members.includes(id) || containers.some(({ node }) => node === id)),
+    )
+    .map((machine) => ({ ...machine, state: 'active' as const }));
+  const mismatch = machines && mismatchWithHosts(machines, containers, members);
   if (mismatch !== undefined)
     throw new UserError(`${mismatch}; give hosts as cluster ${prefix} has them now; nothing was changed`);
-  return { containers, poolers, exporter, secrets, members };
+  return { containers, poolers, exporter, secrets, members, hosts: machines && hostsOf(machines) };
 }
 
 /** The state is made from the declared machines, so it would lack or misplace a server that they do not describe. */
@@ -139,15 +209,11 @@ export function mismatchWithHosts(
   );
 }
 
-/**
- * Remembers the settings in which the running cluster differs from the declared ones. Otherwise the next deploy would
- * remove servers or move their ports.
- */
-function rememberActualSettings(
-  prefix: string,
+/** The settings in which the running cluster differs from the declared ones. */
+function differences(
   { containers, poolers = [], exporter, members }: Found,
-): ClusterSettings {
-  const declared = loadSettings(projectDirectory);
+  declared: ClusterSettings,
+): Partial<ClusterSettings> {
   const hasHosts = declared.hosts !== undefined;
   // the machines of hosts all have the same ports
   const ofFirst = (port: number, node: number) => (hasHosts ? port : firstPort(port, node));
@@ -183,8 +249,7 @@ function rememberActualSettings(
     ([key, value]) =>
       value !== undefined && JSON.stringify(declared[key as keyof typeof found]) !== JSON.stringify(value),
   );
-  if (other.length > 0) rememberSettings(prefix, Object.fromEntries(other));
-  return loadSettings(projectDirectory);
+  return Object.fromEntries(other);
 }
 
 /** Leaves out a session port that is the default, so that equal settings compare as equal. */

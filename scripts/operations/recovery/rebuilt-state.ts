@@ -7,8 +7,11 @@
  */
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
+import { encodeCatalog } from '../../../cluster/catalog.js';
+import { declarationHash, type Declaration } from '../../../cluster/declaration.js';
 import { hookAddress, hookAt, type HookName } from '../../../cluster/hooks.js';
 import { onMachine } from '../../../cluster/hosts.js';
+import { settingTriggers } from '../../../cluster/join-triggers.js';
 import { definitionLabel, maximumNodes } from '../../../cluster/topology.js';
 import type { NamedObject } from '../../lib/guards.js';
 import type { Container } from '../../access/docker.js';
@@ -63,6 +66,8 @@ export interface Present {
   readonly isProtected?: boolean;
   /** @default - the servers have none */
   readonly version?: string | undefined;
+  /** What the last deploy has applied. @default - the servers do not tell, and are taken to be as declared */
+  readonly applied?: Declaration | undefined;
 }
 
 /** @param planJson the plan of a stack without state @returns the state file's text, with existing objects only */
@@ -144,6 +149,7 @@ function actualAttributes(declared: Values, { image, environment, definition }: 
 /** What the plan cannot know of a hook's input and triggers, or what has to be recorded as it is in Docker. */
 interface Actual {
   readonly input?: Values;
+  /** An undefined value removes a declared trigger. */
   readonly triggers?: Values;
 }
 
@@ -161,12 +167,13 @@ const rebuilds: Readonly<Record<HookName, Rebuild>> = {
     const id = containerId(declared, present);
     return id === undefined ? undefined : ofContainer(id);
   },
-  join: (_declared, _present, ids) => {
+  join: (_declared, { applied }, ids) => {
     const leaves = Array.from({ length: maximumNodes }, (_, index) => ids.get(hookAddress('leave', index + 1)) ?? '');
-    return { triggers: { leaves: leaves.join(',') } };
+    return { triggers: { leaves: leaves.join(','), ...(applied && settingTriggers(applied.cluster)) } };
   },
   // Docker does not show whether the roles and databases are as declared
-  catalog: () => undefined,
+  catalog: (_declared, { applied }, ids) =>
+    applied?.catalog && { triggers: { declared: encodeCatalog(applied.catalog), join: ids.get(hookAddress('join')) } },
   credentials: asDeclared,
   'role-credentials': () => undefined,
   'pooler-image': asDeclared,
@@ -178,8 +185,11 @@ const rebuilds: Readonly<Record<HookName, Rebuild>> = {
     const actual = { protected: isProtected === true ? 'yes' : 'no' };
     return { input: actual, triggers: actual };
   },
-  version: (_declared, { version, containers }) =>
-    version === undefined ? undefined : { triggers: { version, containers: containers.map(({ id }) => id).join(',') } },
+  version: (_declared, { version, containers, applied }) => {
+    if (version === undefined) return undefined;
+    const ids = containers.map(({ id }) => id).join(',');
+    return { triggers: { version, containers: ids, ...(applied && { declaration: declarationHash(applied) }) } };
+  },
   veto: asDeclared,
   teardown: asDeclared,
 };
@@ -192,7 +202,8 @@ function hook({ address, change }: Planned, ids: ReadonlyMap<string, string>, pr
   const actual = name === undefined ? {} : rebuilds[name](declared, present, ids);
   if (actual === undefined) return undefined;
   const input = { ...declared, ...actual.input };
-  const triggers = { ...(after['triggers_replace'] as Values | null | undefined), ...actual.triggers };
+  const merged = { ...(after['triggers_replace'] as Values | null | undefined), ...actual.triggers };
+  const triggers = Object.fromEntries(Object.entries(merged).filter(([, value]) => value !== undefined));
   const hasTriggers = Object.keys(triggers).length > 0;
   return {
     id: ids.get(address),

@@ -72,7 +72,7 @@ describe('what a killed deploy of a running cluster left', () => {
   it('is stopped when that is safe, then removed; managed containers stay', async () => {
     const { docker, removed } = recordingDocker();
     const record = fakeRecord([]);
-    expect(await sweepKilledDeploy(settings, docker, { record, stopContainer })).toEqual(['made']);
+    expect(await sweepKilledDeploy(settings, docker, { record, stopContainer, isLast: true })).toEqual(['made']);
     expect(spared).toEqual(['made']);
     expect(removed).toEqual(['docker container rm made-id']);
     expect(record.written).toEqual([]);
@@ -84,9 +84,15 @@ describe('what a killed deploy of a running cluster left', () => {
   ])('stays when it %s, and is noted', async (_, begun) => {
     const { docker, removed } = recordingDocker();
     const record = fakeRecord(begun);
-    expect(await sweepKilledDeploy(settings, docker, { record, stopContainer })).toEqual([]);
+    expect(await sweepKilledDeploy(settings, docker, { record, stopContainer, isLast: true })).toEqual([]);
     expect(removed).toEqual([]);
     expect(record.written).toEqual(['made-id']);
+  });
+
+  it('stays when another folder has deployed since', async () => {
+    const { docker, removed } = recordingDocker();
+    await sweepKilledDeploy(settings, docker, { record: fakeRecord([]), stopContainer, isLast: false });
+    expect([...spared, ...removed]).toEqual([]);
   });
 
   it('is not what a machine has kept whose network the state lacks, as one that was lost', async () => {
@@ -101,14 +107,16 @@ describe('what a killed deploy of a running cluster left', () => {
       engineOf: (name: string) => engines[name === 'made1' ? 0 : 1],
       engineAt: () => engines[0],
     };
-    expect(await sweepKilledDeploy(settings, docker, { record: fakeRecord([]), stopContainer })).toEqual(['made1']);
+    expect(await sweepKilledDeploy(settings, docker, { record: fakeRecord([]), stopContainer, isLast: true })).toEqual([
+      'made1',
+    ]);
   });
 
   it('is not looked for before there is a cluster, and nothing is noted: the hook Guard begins the record', async () => {
     deployed();
     const { docker, removed } = recordingDocker();
     const record = fakeRecord(undefined);
-    expect(await sweepKilledDeploy(settings, docker, { record, stopContainer })).toEqual([]);
+    expect(await sweepKilledDeploy(settings, docker, { record, stopContainer, isLast: true })).toEqual([]);
     expect(removed).toEqual([]);
     expect(record.written).toBeUndefined();
   });
@@ -116,7 +124,7 @@ describe('what a killed deploy of a running cluster left', () => {
   it('stays when the network is another checkout’s: so is the cluster', async () => {
     deployed('known-id');
     const { docker, removed } = recordingDocker();
-    await sweepKilledDeploy(settings, docker, { record: fakeRecord([]), stopContainer });
+    await sweepKilledDeploy(settings, docker, { record: fakeRecord([]), stopContainer, isLast: true });
     expect(removed).toEqual([]);
   });
 
@@ -124,7 +132,9 @@ describe('what a killed deploy of a running cluster left', () => {
     const resources = [{ type: 'docker_volume', instances: [{ attributes: { id: 'x', name: 'shop-primary-data' } }] }];
     writeFileSync(statePath(projectDirectory, prefix), JSON.stringify({ resources }));
     const { docker, removed } = recordingDocker();
-    await expect(sweepKilledDeploy(settings, docker, { record: fakeRecord([]), stopContainer })).rejects.toThrow(
+    await expect(
+      sweepKilledDeploy(settings, docker, { record: fakeRecord([]), stopContainer, isLast: true }),
+    ).rejects.toThrow(
       /is not the state of cluster unit-test-sweep-killed: it has docker_volume shop-primary-data\. A deploy or a destroy would remove that/,
     );
     expect(removed).toEqual([]);

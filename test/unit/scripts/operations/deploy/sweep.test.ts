@@ -9,29 +9,25 @@ import type { Docker } from '../../../../../scripts/access/docker.js';
 const prefix = 'unit-test-sweep';
 
 describe('sweepFirstDeploy', () => {
-  const states: Readonly<Record<string, string>> = { waiting: 'none', formed: 'consumed' };
-
-  /** A docker with a container that waits for data, one of a formed cluster, one never started, a volume and a network. */
-  function recordingDocker(): { docker: Docker; removed: string[] } {
+  /** A docker with a container that waits for data, another in state `other`, one never started, a volume and a network. */
+  function recordingDocker(other = { data: 'present', formation: 'token' }): { docker: Docker; removed: string[] } {
     const removed: string[] = [];
     const docker = dockerAnswering((args) => {
       const line = `docker ${args.join(' ')}`;
       if (line.includes(' rm ')) removed.push(line);
-      return line.includes('exec') && line.includes('idle') ? { exitCode: 1 } : answer(line);
+      return line.includes('exec') && line.includes('idle') ? { exitCode: 1 } : answer(line, other);
     });
     return { docker, removed };
   }
 
-  function answer(line: string): string {
+  function answer(line: string, other: { data: string; formation: string }): string {
     const row = (...names: string[]) => names.map((name) => `${name}\t${name}\t${prefix}\n`).join('');
     if (line.includes('status=created')) return 'idle\n';
-    if (line.startsWith('docker ps')) return row('waiting', 'formed', 'idle');
+    if (line.startsWith('docker ps')) return row('waiting', 'other', 'idle');
     if (line.startsWith('docker network ls')) return row('network');
     if (line.startsWith('docker volume ls')) return row('volume');
-    const name = Object.keys(states).find((container) => line.includes(` ${container} `));
-    return name === undefined
-      ? ''
-      : `data=none\nraft=none\nincarnation=none\nconfigured=no\nformation=${states[name] ?? ''}\nphase=waiting\n`;
+    const { data, formation } = line.includes(' other ') ? other : { data: 'none', formation: 'none' };
+    return `data=${data}\nraft=none\nincarnation=none\nconfigured=no\nformation=${formation}\nphase=waiting\n`;
   }
 
   afterEach(() => {
@@ -43,11 +39,21 @@ describe('sweepFirstDeploy', () => {
     const { docker, removed } = recordingDocker();
     await sweepFirstDeploy(prefix, ['container', 'network'], docker);
     expect(removed).toEqual([
-      'docker container rm --force waiting',
+      'docker container rm --force waiting other',
       'docker container rm idle',
       'docker network rm network',
     ]);
   });
+
+  it.each(['consumed', 'none'])(
+    'takes no server if one has data and formation %s: the record is old',
+    async (formation) => {
+      beginFirstDeploy(prefix);
+      const { docker, removed } = recordingDocker({ data: 'present', formation });
+      await sweepFirstDeploy(prefix, ['container'], docker);
+      expect(removed).toEqual(['docker container rm idle']);
+    },
+  );
 
   it('does nothing once the cluster has formed, nor where no deploy has begun', async () => {
     const { docker, removed } = recordingDocker();

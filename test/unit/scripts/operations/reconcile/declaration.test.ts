@@ -50,10 +50,11 @@ it('a stored declaration reads back whole, and has no database to drop and no lo
     exporter: true,
     dropDatabases: ['old'],
   });
-  const stored = JSON.stringify({ version: '0.2.0', ...lastingPart(declared), remembered: {} });
+  const stored = JSON.stringify({ version: '0.2.0', ...lastingPart(declared) });
   const { cluster, catalog } = declarationRecord.schema.parse(JSON.parse(stored));
   expect(cluster).toEqual({ ...declared.cluster, machines: declared.cluster.machines?.slice(0, 3) });
   expect(catalog).toEqual({ ...declared.catalog, drop: [] });
+  expect(declarationHash({ cluster, catalog })).toBe(declarationHash(declared));
 });
 
 it('the review does not take the storing of a changed declaration for an unfinished deploy', () => {

@@ -1,4 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { catalogOf, encodeCatalog } from '../../../../../cluster/catalog.js';
+import { hookCluster } from '../../../../../cluster/container-definition.js';
+import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import { rebuildState, type Present } from '../../../../../scripts/operations/recovery/rebuilt-state.js';
 import { mismatchWithHosts } from '../../../../../scripts/operations/recovery/adopt.js';
 import { threeMachines } from '../../fake-machines.js';
@@ -31,7 +34,8 @@ const plan = JSON.stringify({
     hook('roll2', { hook: 'roll', container: 'pgraft-replica1', node: 2 }, {}),
     hook('check2', { hook: 'check', container: 'pgraft-replica1', node: 2 }, {}),
     hook('leave1', { hook: 'leave', container: 'pgraft-primary', node: 1 }, { present: 'yes' }),
-    hook('join', { hook: 'join' }, { nodes: '1,2' }),
+    hook('join', { hook: 'join' }, { nodes: '1,2', settings: 'declared', backup: '{}' }),
+    hook('catalog', { hook: 'catalog' }, { declared: 'declared' }),
     hook('protect', { hook: 'protect', protected: 'no' }, { protected: 'no' }),
     hook('version', { hook: 'version' }, { version: '0.3.0' }),
     hook('teardown', { hook: 'teardown' }, undefined),
@@ -160,6 +164,20 @@ describe('a rebuilt Terraform state', () => {
     expect(attributes('terraform_data.teardown')).toMatchObject({ triggers_replace: null });
     const roll = state.resources.find(({ name }) => name === 'roll1');
     expect(roll?.instances[0].dependencies).toEqual(['docker_container.primary', 'docker_volume.primary_data']);
+  });
+
+  it('has Join and Catalog as they were applied, so that the next plan shows what the code changes', () => {
+    const settings = parseSettings({ context: { postgresSettings: { work_mem: '7MB' }, roles: { shop: {} } } });
+    const applied = { cluster: hookCluster(settings, 'image'), catalog: catalogOf(settings) };
+    const { attributes } = rebuilt({ applied });
+    const join = attributes('terraform_data.join');
+    expect(join).toHaveProperty('triggers_replace.value.settings', expect.stringContaining('7MB'));
+    expect(join).not.toHaveProperty('triggers_replace.value.backup');
+    expect(attributes('terraform_data.catalog')).toHaveProperty('triggers_replace.value', {
+      declared: applied.catalog && encodeCatalog(applied.catalog),
+      join: join?.['id'],
+    });
+    expect(rebuilt().attributes('terraform_data.catalog')).toBeUndefined();
   });
 
   it('records a protection that is not declared here, so that the next plan shows its end', () => {

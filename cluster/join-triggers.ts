@@ -1,0 +1,16 @@
+/** The triggers of the hook Join that no container shows, so that a rebuilt state needs the applied declaration. Pure. */
+import type { HookCluster } from './hook-input.js';
+import { postgresConfLines, restartSettingsIn } from './settings/postgres.js';
+import { tlsTrigger } from './tls.js';
+
+/** An undefined value is no trigger. */
+export function settingTriggers({ reloadable, server, backup, tls }: HookCluster): Record<string, string | undefined> {
+  return {
+    // Join sends reloadable settings to the running servers
+    settings: reloadable,
+    // and checks that these have come into force, which a lowered limit may fail to
+    restart: postgresConfLines(restartSettingsIn(server.environment)) || undefined,
+    backup: backup && JSON.stringify(backup),
+    tls: tls && tlsTrigger(tls),
+  };
+}

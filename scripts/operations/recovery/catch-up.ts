@@ -1,0 +1,133 @@
+/** Brings the folder of a standalone cluster up to its servers, before a deploy, a plan or a destroy relies on it. */
+import { commandName } from '../../../base/commands.mjs';
+import { loadSettings } from '../../../cluster/settings/load.js';
+import type { ClusterSettings } from '../../../cluster/settings/schema.js';
+import { UnreachableError } from '../../access/docker-errors.js';
+import type { Docker } from '../../access/docker.js';
+import { withLive } from '../../access/open.js';
+import { readCluster } from '../../access/read.js';
+import { systemClock } from '../../lib/clock.js';
+import { InterruptedError, UserError } from '../../lib/errors.js';
+import { findUnmanaged } from '../../lib/guards.js';
+import { withOperation } from '../../lib/operation.js';
+import { projectDirectory } from '../../lib/paths.js';
+import type { Report } from '../../lib/report.js';
+import { expectOwnStates } from '../../lib/terraform-state.js';
+import { found, notYet, waitUntil } from '../../lib/wait.js';
+import { withMachines } from '../machines/lock.js';
+import { takeRemembered } from './remembered-settings.js';
+import { readStanding, type Standing } from './standing.js';
+
+interface Tools {
+  readonly docker: Docker;
+  readonly report: Report;
+}
+
+/** Milliseconds for servers that were started to report their members. */
+const startDeadline = 60_000;
+
+/**
+ * The caller holds the lock.
+ *
+ * @param startsServers whether stopped servers may be started, in order to be asked
+ * @returns the settings as they are now, and whether this folder has deployed last
+ * @throws UserError when the state lacks objects of the cluster, and cannot be rebuilt
+ */
+export async function catchUpForDeploy(
+  given: ClusterSettings,
+  tools: Tools,
+  { startsServers = false } = {},
+): Promise<{ settings: ClusterSettings; isLast: boolean }> {
+  const { prefix } = given;
+  const standing = await compare(prefix, tools);
+  const settings = withRemembered(given, standing, tools);
+  if (standing.kind !== 'behind') return { settings, isLast: standing.kind === 'last' };
+  try {
+    if (startsServers) await startServers(settings, tools);
+    return { settings: await rebuild(settings, standing, tools), isLast: false };
+  } catch (error) {
+    // a state that has every object still works, and this deploy may be what brings the servers back
+    if (!isRefusal(error)) throw error;
+    if ((await findUnmanaged(prefix, tools.docker)).length > 0) throw new UserError(notRebuilt(prefix, error));
+    tools.report.note(`warning: ${notRebuilt(prefix, error)}`);
+    return { settings, isLast: false };
+  }
+}
+
+/** The caller holds the lock. A destroy goes on whatever the servers answer. @returns the settings as they are now */
+export async function catchUpForDestroy(given: ClusterSettings, tools: Tools): Promise<ClusterSettings> {
+  const { prefix } = given;
+  // a state that has every object removes them all, however old it is
+  if (!(await findUnmanaged(prefix, tools.docker)).some(({ kind }) => kind === 'container')) return given;
+  const standing = await compare(prefix, tools);
+  if (standing.kind !== 'behind') return given;
+  const settings = withRemembered(given, standing, tools);
+  return orWarning(settings, tools, async () => rebuild(settings, standing, tools));
+}
+
+/** Takes the locks only to rebuild the state. A plan is made even without Docker. @returns the settings as they are now */
+export async function catchUpForPlan(given: ClusterSettings, tools: Tools): Promise<ClusterSettings> {
+  const { prefix } = given;
+  const standing = await compare(prefix, tools).catch((error: unknown) => {
+    if (!(error instanceof UnreachableError)) throw error;
+  });
+  if (standing === undefined) return given;
+  const settings = withRemembered(given, standing, tools);
+  if (standing.kind !== 'behind') return settings;
+  const what = commandName('plan');
+  // compared again, since a deploy may have ended in between
+  const locked = async () => (await catchUpForDeploy(settings, tools)).settings;
+  return orWarning(settings, tools, async () =>
+    withOperation(prefix, what, async () => withMachines(prefix, what, locked, tools.docker)),
+  );
+}
+
+async function compare(prefix: string, { docker }: Tools): Promise<Standing> {
+  await expectOwnStates(prefix);
+  return readStanding(prefix, docker);
+}
+
+function withRemembered(settings: ClusterSettings, standing: Standing, { report }: Tools): ClusterSettings {
+  return takeRemembered(settings.prefix, standing, report) ? loadSettings(projectDirectory) : settings;
+}
+
+async function rebuild(settings: ClusterSettings, standing: Standing, tools: Tools): Promise<ClusterSettings> {
+  // it is large, and seldom needed
+  const { replaceState } = await import('./adopt.js');
+  // without the servers' settings.json, a cluster that differs from the code may have been meant so
+  await replaceState(settings, standing, { ...tools, keepsActual: standing.last === undefined });
+  return loadSettings(projectDirectory);
+}
+
+async function startServers(settings: ClusterSettings, { docker, report }: Tools): Promise<void> {
+  const { containers } = await docker.objects(settings.prefix);
+  const stopped = containers.filter(({ status, lostNetwork }) => status === 'exited' && lostNetwork !== true);
+  if (stopped.length === 0) return;
+  const names = stopped.map(({ container }) => container);
+  await report.step(`started again: ${names.join(', ')}`, async () => {
+    await docker.start(names);
+    const look = async () =>
+      (await withLive(settings, readCluster))?.members.length ? found(true) : notYet('no server reports them');
+    const fix = `see ${commandName('status')}`;
+    await waitUntil('the members', look, { deadline: startDeadline, fix, clock: systemClock });
+  });
+}
+
+async function orWarning(settings: ClusterSettings, { report }: Tools, work: () => Promise<ClusterSettings>) {
+  try {
+    return await work();
+  } catch (error) {
+    if (!isRefusal(error)) throw error;
+    report.note(`warning: ${notRebuilt(settings.prefix, error)}`);
+    return settings;
+  }
+}
+
+function isRefusal(error: unknown): error is UserError {
+  return error instanceof UserError && !(error instanceof InterruptedError);
+}
+
+function notRebuilt(prefix: string, { message }: UserError): string {
+  const lead = `the Terraform state here is missing or older than cluster ${prefix}, and cannot be rebuilt: `;
+  return message.startsWith(lead) ? message : `${lead}${message}`;
+}

@@ -1,0 +1,120 @@
+/** A standalone cluster that is operated from folders which are missing, old, or another runner's. */
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { writePrivateFile } from '../../scripts/lib/paths.js';
+import { terraformBelow } from '../../scripts/lib/processes.mjs';
+import { ClusterProject, type Context } from '../support/cluster-project.js';
+import { awaitUnlocked } from '../support/docker-objects.js';
+import { eventually } from '../support/eventually.js';
+import { showLogsOfFailed } from '../support/failed-logs.js';
+import { docker, mustRun, type Ended } from '../support/shell.js';
+
+const rebuilt = 'a Terraform state is made of what runs';
+
+describe('a cluster whose size was given by a flag', () => {
+  let project: ClusterProject;
+  const inProject = (name: string) => join(project.directory, name);
+  const server = async () => docker('inspect', '--format', '{{.Id}}', project.container('primary'));
+  const declare = (postgresSettings: Context = {}) => {
+    project.configure({ roles: { shop: {} }, postgresSettings: { shared_buffers: '48MB', ...postgresSettings } });
+  };
+  const loseFolder = () => {
+    rmSync(inProject('.pgraft'), { recursive: true });
+  };
+  const putOldCopyBack = () => {
+    loseFolder();
+    cpSync(inProject('old-copy'), inProject('.pgraft'), { recursive: true });
+  };
+  const succeeded = ({ status, output }: Ended) => {
+    expect(status, output).toBe(0);
+    return output;
+  };
+
+  beforeAll(async () => {
+    project = await ClusterProject.open({ roles: { shop: {} } });
+    // as --init --nodes 1 leaves it
+    writePrivateFile(project.file('settings.json'), '{"nodes":1}\n');
+    succeeded(await project.start());
+    await project.sql('primary', 'create table kept as select 42 as n');
+    cpSync(inProject('.pgraft'), inProject('old-copy'), { recursive: true });
+    const before = await server();
+    declare();
+    expect(succeeded(await project.start())).not.toContain(rebuilt);
+    expect(await server()).not.toBe(before);
+  });
+  showLogsOfFailed(() => project);
+  afterAll(async () => {
+    await project.close();
+  });
+
+  it('keeps its server at npm start with an older copy of the folder, whose state is set aside', async () => {
+    const before = await server();
+    putOldCopyBack();
+    const stale = readFileSync(project.file('terraform.cluster.tfstate'), 'utf8');
+    expect(succeeded(await project.start())).toContain(rebuilt);
+    expect(await server()).toBe(before);
+    expect(readFileSync(project.file('terraform.cluster.tfstate.stale'), 'utf8')).toBe(stale);
+  });
+
+  it('is adopted over an older state, and plain cdktf rebuilds one', async () => {
+    putOldCopyBack();
+    expect(succeeded(await project.npm('adopt'))).toContain('**No change**');
+    putOldCopyBack();
+    expect(succeeded(await project.cdktf('deploy', 'cluster', '--auto-approve'))).toContain('No changes.');
+    await awaitUnlocked(project.prefix);
+  });
+
+  it('is planned without the folder as with it: a changed setting shows, and the size stays', async () => {
+    declare({ work_mem: '7MB' });
+    const current = await project.npm('plan', '--json');
+    expect(current.status, current.output).toBe(2);
+    expect(current.output).not.toContain(rebuilt);
+    loseFolder();
+    const fresh = await project.npm('plan', '--json');
+    expect(JSON.parse(fresh.stdout)).toEqual(JSON.parse(current.stdout));
+    declare();
+  });
+
+  it('keeps a second runner out of a deploy, and lets it resume failover once that is killed', async () => {
+    const [paused, ended] = [inProject('paused'), inProject('ended')];
+    const real = (await mustRun('sh', ['-c', 'command -v docker'])).stdout.trim();
+    // the step after the pause
+    const stall = `touch '${paused}'; until test -e '${ended}'; do sleep 0.1; done; exit 1`;
+    const script = `#!/bin/sh\ncase "$*" in *'pgraft-node lower'*) ${stall};; esac\nexec '${real}' "$@"\n`;
+    mkdirSync(inProject('bin'));
+    writeFileSync(inProject('bin/docker'), script, { mode: 0o755 });
+    const isEnabled = async () => project.sql('primary', 'select failover_enabled from pgraft_get_cluster_status()');
+    const second = async () => project.start({ PGRAFT_HOME: inProject('second') });
+
+    declare({ max_connections: 50 });
+    let pid = 0;
+    const PATH = [inProject('bin'), process.env['PATH']].join(delimiter);
+    const first = project.start({ PATH }, { started: (id) => (pid = id) });
+    try {
+      await eventually('the pause', () => existsSync(paused), Boolean, 180_000);
+      const refused = await second();
+      expect(refused.output).toContain(`"npm start" is under way on cluster ${project.prefix}`);
+      expect(refused.status).toBe(1);
+    } finally {
+      const groups = terraformBelow(pid, process.env['TERRAFORM_BINARY_NAME'] ?? 'terraform').map(
+        ({ parent }) => parent,
+      );
+      for (const group of [pid, ...groups]) process.kill(-group, 'SIGKILL');
+      writeFileSync(ended, '');
+      await first;
+    }
+    expect(await isEnabled()).toBe('f');
+
+    declare();
+    succeeded(await second());
+    expect(await isEnabled()).toBe('t');
+    expect(await project.sql('primary', 'select n from kept')).toBe('42');
+  });
+
+  it('is destroyed without the folder', async () => {
+    loseFolder();
+    succeeded(await project.npm('destroy', '--yes'));
+    expect(await project.objects()).toEqual([]);
+  });
+});
