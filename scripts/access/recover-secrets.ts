@@ -1,45 +1,44 @@
-/** Gets the secrets from the running servers, for a checkout that lacks them. */
-import { join } from 'node:path';
-import { withLock } from '../../base/lock.mjs';
+/** Gets the secrets from the running servers. secrets.json is their cache, and serves when no server can tell. */
+import { fileProblem } from '../../base/file-problem.mjs';
 import { systemClock, type Clock } from '../lib/clock.js';
 import { UserError } from '../lib/errors.js';
-import { clusterDirectory } from '../lib/paths.js';
-import { raftKeys, readSecrets, recoverSecrets, secretsPath, writeSecrets, type Secrets } from '../lib/secrets.js';
+import { readSecrets, secretsPath, writeSecrets, type Secrets } from '../lib/secrets.js';
+import { chooseSecrets, SecretsLostError, type ChosenSecrets } from './choose-secrets.js';
 import { answeringObjects, type Docker } from './docker.js';
-import { readState } from './node-state.js';
-import { isUnanswered } from './docker-errors.js';
+import { parseHeld, readingCommand } from './held-secrets.js';
 
 export interface Patience {
   /** Milliseconds for each command in a container. */
   readonly deadline: number;
   /** Milliseconds for which servers that give no answer are asked again. @default 0 */
   readonly retryFor?: number;
+  /** Checks the passwords against their verifiers, for which a PostgreSQL that hangs takes seconds. @default true */
+  readonly withVerifiers?: boolean;
 }
 
 /** A deploy must not fail half-way because the machine is busy. */
 const ofDeploy: Patience = { deadline: 60_000, retryFor: 180_000 };
+/** On a busy machine, `docker exec` alone takes seconds. */
+export const ofCommand: Patience = { deadline: 10_000 };
 
 /** Running servers may have the secrets, but gave no answer. */
 export class SecretsUnansweredError extends UserError {}
 
 /**
- * Reads the secrets from a configured server; undefined if no running server has them. Does not save them: the file
- * implies that a cluster exists, even after a destroy.
+ * The secrets in force; undefined if no running server has any. Saves nothing.
  *
- * `formed` comes from the servers' state. `members` stays empty, because only the Raft group knows them.
- *
- * @throws SecretsUnansweredError; UserError when the servers have them and fail to give them
+ * @throws SecretsUnansweredError; SecretsLostError
  */
 export async function recoverFromServers(
   docker: Docker,
   prefix: string,
-  { deadline, retryFor = 0 }: Patience = ofDeploy,
+  patience: Patience = ofDeploy,
   clock: Clock = systemClock,
-): Promise<Secrets | undefined> {
-  const until = clock.now() + retryFor;
+): Promise<ChosenSecrets | undefined> {
+  const until = clock.now() + (patience.retryFor ?? 0);
   for (;;) {
     try {
-      return await askServers(docker, prefix, deadline);
+      return await askServers(docker, prefix, patience);
     } catch (error) {
       if (!(error instanceof SecretsUnansweredError) || clock.now() >= until) throw error;
       await clock.sleep(1_000);
@@ -47,89 +46,73 @@ export async function recoverFromServers(
   }
 }
 
-async function askServers(docker: Docker, prefix: string, deadline: number): Promise<Secrets | undefined> {
+async function askServers(docker: Docker, prefix: string, { deadline, withVerifiers = true }: Patience) {
   const { containers, machines = [] } = await answeringObjects(prefix, docker);
-  const unreachable = machines.flatMap(({ state, problem }) => (state === 'lost' ? [] : (problem ?? [])));
+  const doubts = machines.flatMap(({ state, problem }) => (state === 'lost' ? [] : (problem ?? [])));
   const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
-  const silent = new Set<string>();
-  let cause: string | undefined;
-  const run = async (container: string, ...command: string[]) => {
-    const outcome = await docker.exec(container, ['pgraft-node', ...command], { deadline });
-    if (!isUnanswered(outcome)) return outcome;
-    silent.add(container);
-    if (outcome.timedOut !== true) cause = outcome.problem;
-    return outcome;
-  };
-  const answers = await Promise.all(
-    running.map(async (container) => {
-      const { ok, stdout } = await run(container, 'state');
-      const answer = readState(stdout);
-      return ok && answer.asked ? [{ container, ...answer.state }] : [];
-    }),
+  const command = readingCommand(withVerifiers);
+  const outcomes = await Promise.all(
+    running.map(async (container) => ({ container, ...(await docker.exec(container, command, { deadline })) })),
   );
-  const formed = answers.flat().some(({ formation }) => formation === 'consumed');
-  // a server that did not answer may be the one that knows that the group has formed
-  const sources =
-    formed || silent.size + unreachable.length === 0
-      ? answers.flat().filter(({ configured }) => configured === 'yes')
-      : [];
-  let failure: UserError | undefined;
-  for (const { container } of sources) {
-    const ask = async (name: string) => {
-      const { ok, stdout, problem } = await run(container, 'secret', name);
-      if (!ok) throw new UserError(`${container}: ${problem}`);
-      return stdout;
-    };
-    try {
-      return await recoverSecrets(ask, { formed, members: [] });
-    } catch (error) {
-      if (!(error instanceof UserError)) throw error;
-      failure = error;
-    }
-  }
-  if (silent.size > 0)
-    throw new SecretsUnansweredError(
-      `the secrets are not in this directory, and ${[...silent].sort().join(', ')} did not give them` +
+  const held = outcomes.flatMap(({ container, ok, stdout }) => (ok ? [parseHeld(container, stdout)] : []));
+  const silent = outcomes.filter(({ ok, failure }) => !ok && failure !== 'absent' && failure !== 'stopped');
+  if (silent.length > 0) {
+    const cause = silent.find(({ timedOut }) => timedOut !== true)?.problem;
+    doubts.push(
+      `${silent.map(({ container }) => container).join(', ')} did not give them` +
         (cause === undefined
           ? ` within ${deadline / 1000} s; run this again when the machine is less busy`
           : `: ${cause}; fix that, then run this again`),
     );
-  if (failure !== undefined) throw failure;
-  if (unreachable.length > 0)
-    throw new SecretsUnansweredError(`the secrets are not in this directory, and ${unreachable.join('; ')}`);
-  return undefined;
+  }
+  // a server that did not answer may be the only member, or have the only intact copy
+  const isWhole = ({ formation, files }: (typeof held)[number]) =>
+    formation === 'consumed' && Object.values(files).filter(({ isIntact }) => isIntact).length === 4;
+  if (doubts.length > 0 && !held.some(isWhole))
+    throw new SecretsUnansweredError(`the secrets are with the servers, and ${doubts.join('; ')}`);
+  // read last: a rotation may have saved its progress meanwhile
+  return chooseSecrets(held, readSecrets(secretsPath(prefix)));
 }
 
 /**
- * Saves the secrets of a formed cluster if they are missing here, so that the rest of a deploy need not ask again. Not
- * for a destroy, which removes the file first.
+ * Call before a secret is sent or written anywhere. Not for a destroy, which removes secrets.json first.
  *
- * @throws UserError when running servers do not give them
+ * @returns the secrets in force, which secrets.json has too if the cluster has formed
+ * @throws as recoverFromServers
  */
-export async function restoreSecrets(docker: Docker, prefix: string): Promise<void> {
-  const path = secretsPath(prefix);
-  if (readSecrets(path) !== undefined) return;
-  const restore = async () => {
-    const secrets = readSecrets(path) === undefined ? await recoverFromServers(docker, prefix) : undefined;
-    if (secrets?.formed === true) writeSecrets(path, secrets);
-  };
-  await withLock(join(clusterDirectory(prefix), 'secrets.lock'), restore, () => undefined);
+export async function refreshSecrets(docker: Docker, prefix: string): Promise<Secrets | undefined> {
+  const secrets = (await recoverFromServers(docker, prefix))?.secrets;
+  if (secrets === undefined) return readSecrets(secretsPath(prefix));
+  cacheSecrets(prefix, secrets, { creates: secrets.formed });
+  return secrets;
 }
 
 /**
- * Call before a server of `hosts` gets the secrets: another operator may have rotated the Raft key.
- *
- * @returns the secrets as they are stored now
- * @throws UserError when running servers do not give it
+ * Like refreshSecrets(), for a command that has to work while servers are silent. It creates no secrets.json: that file
+ * implies that a cluster exists, even after a destroy.
  */
-export async function refreshRaftKey(docker: Docker, prefix: string): Promise<Secrets | undefined> {
+export async function borrowSecrets(
+  docker: Docker,
+  prefix: string,
+  patience = ofCommand,
+): Promise<Secrets | undefined> {
+  const chosen = await recoverFromServers(docker, prefix, patience).catch((error: unknown) => {
+    if (error instanceof SecretsUnansweredError || error instanceof SecretsLostError) return undefined;
+    throw error;
+  });
+  if (chosen === undefined) return readSecrets(secretsPath(prefix));
+  try {
+    cacheSecrets(prefix, chosen.secrets, { creates: false });
+  } catch (error) {
+    // such a command works in a read-only checkout too
+    if (!(error instanceof Error) || fileProblem(error) === undefined) throw error;
+  }
+  return chosen.secrets;
+}
+
+/** Brings secrets.json up to date. @param creates also if there is none */
+export function cacheSecrets(prefix: string, secrets: Secrets, { creates }: { readonly creates: boolean }): void {
   const path = secretsPath(prefix);
-  const known = readSecrets(path);
-  if (docker.machines === undefined || known?.formed !== true) return known;
-  const inUse = await recoverFromServers(docker, prefix);
-  if (inUse?.formed !== true || raftKeys(known).includes(inUse.raft_key)) return known;
-  const { raft_key, former_raft_key } = inUse;
-  const refreshed = { ...known, raft_key, former_raft_key, next_raft_key: undefined };
-  writeSecrets(path, refreshed);
-  return refreshed;
+  const cached = readSecrets(path);
+  if (cached === undefined ? creates : JSON.stringify(cached) !== JSON.stringify(secrets)) writeSecrets(path, secrets);
 }

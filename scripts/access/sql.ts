@@ -88,6 +88,8 @@ export interface SessionOptions {
 }
 
 export interface SqlOptions extends SessionOptions {
+  /** Called once, when a server rejects the password, for one that may be newer. @default - there is no other */
+  readonly renewPassword?: () => Promise<string | undefined>;
   /**
    * Finds the container of a server that rejects the password, to connect there without one.
    *
@@ -135,7 +137,12 @@ const tooManyConnections = '53300';
  *
  * @param password the superuser's
  */
-export function openSql(password: string, { containerOf, engines = openEngines(), ...options }: SqlOptions = {}): Sql {
+export function openSql(
+  password: string,
+  { renewPassword, containerOf, engines = openEngines(), ...options }: SqlOptions = {},
+): Sql {
+  let current = password;
+  let renewal: Promise<string | undefined> | undefined;
   const sessions = new Map<string, Promise<Session>>();
   const refusing = new Map<string, string>();
   const drop = (key: string, session: Promise<Session>) => {
@@ -167,7 +174,7 @@ export function openSql(password: string, { containerOf, engines = openEngines()
     const engine = engines.engineAt(endpoint);
     const limit = deadlineOn(engine, container === undefined ? deadline : Math.max(deadline, containerDeadline));
     const route = { engine, endpoint, container, deadline: limit };
-    const session = sessions.get(key) ?? open(route, { password, ...options });
+    const session = sessions.get(key) ?? open(route, { password: current, ...options });
     if (!sessions.has(key)) keep(key, session);
     try {
       const work = session.then(async ({ client }) => client.query<SqlRow>(text, [...values]));
@@ -178,10 +185,21 @@ export function openSql(password: string, { containerOf, engines = openEngines()
       throw error;
     }
   };
+  const askRenewing = async (...question: Parameters<typeof ask>) => {
+    const tried = current;
+    try {
+      return await ask(...question);
+    } catch (error) {
+      if (codeOf(error) !== wrongPassword) throw error;
+      current = (await (renewal ??= renewPassword?.())) ?? current;
+      if (current === tried) throw error;
+      return ask(...question);
+    }
+  };
   return {
     async query(endpoint, text, { values = [], deadline }) {
       try {
-        return await ask(endpoint, text, values, deadline);
+        return await askRenewing(endpoint, text, values, deadline);
       } catch (error) {
         const isNew = refusals.includes(codeOf(error)) && !refusing.has(addressOf(endpoint));
         const container = isNew ? await containerOf?.(endpoint) : undefined;
@@ -336,24 +354,33 @@ async function logInOn(
 /** Milliseconds. A timeout does not count as a rejected password. */
 const loginDeadline = 1_000;
 
-/** Whether any of `endpoints` rejects `password` for role `app`, which means that the stored password is stale. */
-export async function refusesApplication(
+type LoginOutcome = 'accepted' | 'refused' | 'unknown';
+
+/** Logs in as role `app` at each of `endpoints`. One refusal of the password counts more than all acceptances. */
+export async function tryApplication(
   endpoints: readonly Endpoint[],
   password: string,
   { engineAt }: Engines,
   prefersTls = false,
-): Promise<boolean> {
-  const asked = endpoints.map(async (endpoint) => isRefused(endpoint, password, engineAt(endpoint), prefersTls));
-  return (await Promise.all(asked)).includes(true);
+): Promise<LoginOutcome> {
+  const outcomes = await Promise.all(
+    endpoints.map(async (endpoint) => tryLogin(endpoint, password, engineAt(endpoint), prefersTls)),
+  );
+  return (['refused', 'accepted'] as const).find((outcome) => outcomes.includes(outcome)) ?? 'unknown';
 }
 
-async function isRefused(endpoint: Endpoint, password: string, engine: Engine, prefersTls: boolean): Promise<boolean> {
+async function tryLogin(
+  endpoint: Endpoint,
+  password: string,
+  engine: Engine,
+  prefersTls: boolean,
+): Promise<LoginOutcome> {
   const login = { user: 'app', database: 'app', password, connectionTimeoutMillis: deadlineOn(engine, loginDeadline) };
   try {
     const { client, stream } = await logInAt(engine, endpoint, login, prefersTls);
     await client.end().finally(() => stream.destroy());
-    return false;
+    return 'accepted';
   } catch (error) {
-    return error instanceof pg.DatabaseError && error.code === wrongPassword;
+    return error instanceof pg.DatabaseError && error.code === wrongPassword ? 'refused' : 'unknown';
   }
 }

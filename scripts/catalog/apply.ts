@@ -18,8 +18,9 @@ const mostRounds = 3;
 /** @throws UserError when no server accepts writes, or a change fails */
 export async function applyCatalog(declared: Catalog, live: Live, report: Report, isProtected = true): Promise<void> {
   await report.step('the roles and databases are as declared', async () => {
-    const key = superuserPassword(live);
-    await reconcile(declared, { query: await awaitPrimary(live), key, report, isProtected });
+    // first, because a login replaces an outdated password
+    const query = await awaitPrimary(live);
+    await reconcile(declared, { query, key: superuserPassword(live), report, isProtected });
   });
 }
 

@@ -1,7 +1,7 @@
 /**
- * The passwords of declared roles. None is stored: each is derived from the superuser's password and the salt of the
- * role's verifier. So it changes in the transaction that changes the verifier, and comes back wherever the data and the
- * superuser's password do. The data alone, which a role with REPLICATION can copy, does not tell it (decision 0035).
+ * The passwords of declared roles. None is stored: each is derived from the superuser's password of that time and the salt of
+ * the role's verifier. So it changes in the transaction that changes the verifier, and comes back wherever the data and the
+ * superuser's passwords do. The data alone, which a role with REPLICATION can copy, does not tell it (decision 0035).
  */
 import { createHmac, randomBytes } from 'node:crypto';
 import { commandName } from '../../base/commands.mjs';
@@ -9,7 +9,7 @@ import { shownName } from '../../cluster/catalog.js';
 import { UserError } from '../lib/errors.js';
 import { matchesPassword, scramRounds, verifierOf } from '../lib/verifier.js';
 import type { Live } from '../access/open.js';
-import { recoverFromServers } from '../access/recover-secrets.js';
+import { ofCommand, recoverFromServers } from '../access/recover-secrets.js';
 import type { Query } from './session.js';
 
 /** Every deployed role depends on this exact formula. */
@@ -31,6 +31,15 @@ export function passwordOf(key: string, role: string, verifier: string): string 
   return matchesPassword(verifier, password) ? password : undefined;
 }
 
+/** @param stored passwords of the superuser, and of roles that came with a restore under another name */
+export function findPassword(stored: readonly string[], role: string, verifier: string): string | undefined {
+  for (const one of stored) {
+    const password = passwordOf(one, role, verifier) ?? (matchesPassword(verifier, one) ? one : undefined);
+    if (password !== undefined) return password;
+  }
+  return undefined;
+}
+
 export interface Login {
   readonly mayLogIn: boolean;
   /** Undefined if the role has none, or one that was not made here. */
@@ -44,13 +53,11 @@ export async function readLogins(roles: readonly string[], live: Live, query: Qu
        from pg_authid where rolname::text = any ($1::text[])`,
     { values: [roles] },
   );
-  const known = (secrets: Live['secrets']) =>
-    rows.map(({ role, verifier }) => secrets && passwordOf(secrets.superuser_password, role, verifier));
-  const own = known(live.secrets);
-  // the servers keep the superuser's first password when it is changed in secrets.json
-  const former = own.includes(undefined)
-    ? known(await recoverFromServers(live.docker, live.prefix, { deadline: 10_000 }))
-    : [];
+  const known = (stored: readonly string[]) => rows.map(({ role, verifier }) => findPassword(stored, role, verifier));
+  const own = known(live.secrets === undefined ? [] : [live.secrets.superuser_password]);
+  // a role keeps its password when the superuser's is rotated
+  const chosen = own.includes(undefined) ? await recoverFromServers(live.docker, live.prefix, ofCommand) : undefined;
+  const former = known(chosen === undefined ? [] : [...chosen.history.postgres, ...chosen.history.others]);
   return new Map(rows.map(({ role, mayLogIn }, index) => [role, { mayLogIn, password: own[index] ?? former[index] }]));
 }
 

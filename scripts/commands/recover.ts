@@ -15,6 +15,7 @@ import { survey } from '../operations/recovery/survey.js';
 import { paintFor } from '../status/format.js';
 import { withLive, type Live } from '../access/open.js';
 import { readExistingCluster } from '../access/read.js';
+import { borrowSecrets, ofCommand } from '../access/recover-secrets.js';
 import { statusPage } from '../status/status-page.js';
 import { copyTls } from '../access/server-tls.js';
 import { pickNode } from '../access/view.js';
@@ -64,7 +65,8 @@ export async function run(): Promise<number> {
     // an emptied server needs it to reach the others
     await copyTls(live.prefix, live.docker);
     await prepareBackupsForRecovery(plan, cluster, { docker: live.docker, report });
-    const recovered = await recover(plan, cluster, live, report);
+    const secrets = await borrowSecrets(live.docker, live.prefix, { ...ofCommand, withVerifiers: false });
+    const recovered = await recover(plan, cluster, { ...live, secrets }, report);
     console.log(`\n${statusPage(recovered, paintFor(process.stdout))}\n`);
     return 0;
   };

@@ -23,6 +23,8 @@ import { bringUp } from '../operations/deploy/bring-up.js';
 import { finishedIn, progressIn } from '../operations/deploy/deploy-lines.js';
 import { restoredText } from '../operations/backups/restore-data.js';
 import { exportCommand, prepareRestore } from '../operations/backups/restore.js';
+import { askStore } from '../operations/backups/restore-source.js';
+import { inheritPasswords } from '../catalog/inherit-passwords.js';
 import { paintFor } from '../status/format.js';
 import { withLive } from '../access/open.js';
 import { statusPage } from '../status/status-page.js';
@@ -75,6 +77,10 @@ export async function run(): Promise<number> {
     if (finished !== undefined) report.note(finished);
   };
   const view = await bringUp(prepared.settings, { report, output });
+  await withLive(prepared.settings, async (live) => {
+    const source = { prefix: settings.prefix, server: prepared.server };
+    await inheritPasswords(live, async () => askStore('list-passwords', prepared.archive, source, live.docker), report);
+  });
   console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);
   console.log(
     `Cluster ${as} is ready after ${prettyMs(performance.now() - begun)}. Commands find it after: ${exportCommand(prepared.variables)}\n` +

@@ -3,6 +3,7 @@ import prettyMs from 'pretty-ms';
 import { commandName } from '../../base/commands.mjs';
 import { openCommand } from '../lib/command-line.js';
 import { readSecrets, secretsPath, writeSecrets, type Secrets } from '../lib/secrets.js';
+import { refreshSecrets } from '../access/recover-secrets.js';
 import { changeCluster } from '../operations/change-cluster.js';
 import { rotateKey } from '../operations/members/rotate-key.js';
 
@@ -19,13 +20,15 @@ export async function run(): Promise<number> {
   return changeCluster(commandName('rotate-key'), async (live, { report, cancellation: { end } }) => {
     const begin = performance.now();
     const path = secretsPath(live.prefix);
-    const remembered = readSecrets(path) !== undefined;
+    const current = await refreshSecrets(live.docker, live.prefix);
+    const remembered = current?.is_key_order_unknown !== true;
     // save only the keys: a deploy may have recorded other members in the meantime
     const save = (secrets: Secrets) => {
       const { raft_key, next_raft_key, former_raft_key } = secrets;
-      writeSecrets(path, { ...(readSecrets(path) ?? secrets), raft_key, next_raft_key, former_raft_key });
+      const keys = { raft_key, next_raft_key, former_raft_key, is_key_order_unknown: undefined };
+      writeSecrets(path, { ...(readSecrets(path) ?? secrets), ...keys });
     };
-    const { fingerprint } = await rotateKey(live, { remembered, save, report, end });
+    const { fingerprint } = await rotateKey({ ...live, secrets: current }, { remembered, save, report, end });
     console.log(
       `The key of cluster ${live.prefix} is ${fingerprint} now (its fingerprint), after ${prettyMs(performance.now() - begin)}. ` +
         'Connections that were open stay open.',

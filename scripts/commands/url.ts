@@ -1,5 +1,4 @@
 /** npm run url: prints a role's connection URL with its password. No other command prints a secret. */
-import { relative } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { commandName } from '../../base/commands.mjs';
 import { insideEndpoint, type Endpoint } from '../../cluster/endpoints.js';
@@ -9,7 +8,7 @@ import { authorityFile, credentialsDirectory } from '../../cluster/tls.js';
 import { cut, openCommand } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
-import { isPlaceholder, secretsPath, unknownPassword, type Secrets } from '../lib/secrets.js';
+import { changedPassword, isPlaceholder, unknownPassword, type Secrets } from '../lib/secrets.js';
 import { authorityPath, isInForce, writeAuthority } from '../lib/tls-state.js';
 import {
   authorityVariableOf,
@@ -22,8 +21,9 @@ import {
 import { answeringObjects, type ClusterObjects, type Container, type Pooler } from '../access/docker.js';
 import { withLive, type Live } from '../access/open.js';
 import { readExistingCluster } from '../access/read.js';
+import { borrowSecrets } from '../access/recover-secrets.js';
 import { findTls, mayHaveTls } from '../access/server-tls.js';
-import { refusesApplication } from '../access/sql.js';
+import { tryApplication } from '../access/sql.js';
 import { primaryOf } from '../access/view.js';
 import { findLogin } from '../catalog/find-login.js';
 import { unknownRolePassword } from '../catalog/passwords.js';
@@ -91,9 +91,19 @@ export async function run(): Promise<number> {
 }
 
 async function applicationPassword(secrets: Secrets, published: readonly Endpoint[], live: Live, hasTls: boolean) {
-  const password = isPlaceholder(secrets.application_password) ? undefined : secrets.application_password;
-  if (password === undefined) console.error(`this URL has no password: ${unknownPassword(live.prefix)}`);
-  else if (await refusesApplication(published, password, live.docker, hasTls)) console.error(changedPassword(live));
+  const { docker, prefix } = live;
+  const attempt = async (password: string) =>
+    isPlaceholder(password) ? 'unknown' : tryApplication(published, password, docker, hasTls);
+  const cached = secrets.application_password;
+  const outcome = await attempt(cached);
+  if (outcome === 'accepted') return cached;
+  const password = (await borrowSecrets(docker, prefix))?.application_password ?? cached;
+  if (isPlaceholder(password)) {
+    console.error(`this URL has no password: ${unknownPassword(prefix)}`);
+    return undefined;
+  }
+  if ((password === cached ? outcome : await attempt(password)) === 'refused')
+    console.error(`this URL has a former password: ${changedPassword(prefix)}`);
   return password;
 }
 
@@ -189,15 +199,6 @@ function poolerEndpoint(service: 'session' | 'pool', pooler: Pooler, prefix: str
   if (machine !== undefined)
     console.error("this URL is for clients on the cluster's machines: each reaches its own machine's pooler by it");
   return published;
-}
-
-/** The warning for a changed password, as after restoring a dump that includes roles. */
-function changedPassword({ prefix }: Live): string {
-  const note = relative(process.cwd(), secretsPath(prefix));
-  return (
-    'the password of role app was changed, and this URL has the former one: put the new one into application_password ' +
-    `of ${note}, or set the former one: ${commandName('psql', '-- -c')} "alter role app password '...'"`
-  );
 }
 
 function driverName(text: string): Driver {

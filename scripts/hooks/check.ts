@@ -8,13 +8,13 @@ import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
 import { backUpState } from '../lib/terraform-state.js';
 import { currentBackupLines } from '../operations/backups/backup-settings.js';
 import { checkNode } from '../operations/members/check.js';
-import { withLive } from '../access/open.js';
+import { withDeployedLive } from '../access/open.js';
 import { openWatch } from '../access/read.js';
 
 await main(async () => {
   const { input, cluster } = readHookCall('check', process.env);
   await backUpState(input.prefix);
-  await withLive(input, async (live) => {
+  await withDeployedLive(input, async (live) => {
     const known = { formed: live.secrets?.formed ?? false, members: live.secrets?.members ?? [] };
     const { nodes, reloadable } = cluster;
     const [lock, pause] = [openRollingUpdateLock(input.prefix), openPauseNote(input.prefix)];

@@ -46,7 +46,7 @@ await main(async () => {
         // the group has members from now on, even if one of them never becomes healthy
         if (secrets.formed) finishFirstDeploy(prefix);
       },
-      recover: async () => recoverFromServers(docker, prefix),
+      recover: async () => (await recoverFromServers(docker, prefix))?.secrets,
     },
     beforeFirstData: async (secrets) => {
       await stopAbandonedRestore(prefix, docker);

@@ -6,16 +6,15 @@ import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { messageOf } from '../lib/errors.js';
 import { openReport } from '../lib/report.js';
-import { readSecrets, secretsPath } from '../lib/secrets.js';
 import { configurePoolers } from '../operations/clients/companions.js';
-import { withLive } from '../access/open.js';
+import { withDeployedLive } from '../access/open.js';
 
 await main(async () => {
   const { cluster } = readHookCall('pooler-resume', process.env);
-  if (readSecrets(secretsPath(cluster.prefix))?.formed !== true) return 0;
   const report = openReport();
   // this deploy may be the one that repairs the cluster, so a failure must not stop it
-  await withLive(cluster, async (live) => {
+  await withDeployedLive(cluster, async (live) => {
+    if (live.secrets?.formed !== true) return;
     // a server that this deploy removes may still be the primary
     const { containers } = await live.docker.objects(cluster.prefix);
     const deployed = containers.map(

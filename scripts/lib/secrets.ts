@@ -1,13 +1,19 @@
 import { randomBytes } from 'node:crypto';
 import { dirname, join, relative } from 'node:path';
 import * as z from 'zod';
+import { commandName } from '../../base/commands.mjs';
 import { readTextFile } from '../../base/text-file.mjs';
 import { readArchives } from './archives.js';
-import { messageOf, UserError } from './errors.js';
+import { UserError } from './errors.js';
 import { clusterDirectory, removePrivateFile, writePrivateFile } from './paths.js';
 import { removeTls, tlsSecrets } from './tls-state.js';
 
-const raftKey = z.string().regex(/^[0-9a-f]{64}$/);
+/** As `pgraft-node raft-key` takes it. */
+export function isRaftKey(text: string): boolean {
+  return /^([0-9a-f]{2}){16,64}$/.test(text);
+}
+
+const raftKey = z.string().refine(isRaftKey);
 
 const schema = z.strictObject({
   superuser_password: z.string().min(1),
@@ -18,6 +24,8 @@ const schema = z.strictObject({
   /** Set during a key rotation, while servers accept two keys: the incoming one or the outgoing one. */
   next_raft_key: raftKey.optional(),
   former_raft_key: raftKey.optional(),
+  /** The two keys were read from the servers, so either may be the new one. */
+  is_key_order_unknown: z.literal(true).optional(),
   /** Allows each server to form the Raft group once (R4); the same for all servers of one bootstrap. */
   formation_token: z.string().min(1),
   /** The Raft group has formed, so a server without data must never initialise a new cluster. */
@@ -29,16 +37,6 @@ const schema = z.strictObject({
 /** A cluster's secrets, and whether and with which members its Raft group has formed. */
 export type Secrets = z.infer<typeof schema>;
 
-/** Maps the names of `pgraft-node secret` to the fields that they recover. */
-const recoverable = {
-  superuser: 'superuser_password',
-  replication: 'replication_password',
-  application: 'application_password',
-  raft: 'raft_key',
-} as const;
-
-export type SecretName = keyof typeof recoverable;
-
 /** The secrets file of cluster `prefix`; made by its bootstrap, removed with the cluster. */
 export function secretsPath(prefix: string, directory = clusterDirectory(prefix)): string {
   return join(directory, 'secrets.json');
@@ -49,19 +47,26 @@ export function generateRaftKey(): string {
 }
 
 /** The keys to send to a server, the active one first. There are two during a rotation. */
-export function raftKeys({ raft_key, next_raft_key, former_raft_key }: Secrets): string[] {
+export function raftKeys({
+  raft_key,
+  next_raft_key,
+  former_raft_key,
+}: Pick<Secrets, 'raft_key' | 'next_raft_key' | 'former_raft_key'>): string[] {
   return [raft_key, next_raft_key ?? former_raft_key].filter((key) => key !== undefined);
+}
+
+export function randomPassword(): string {
+  return randomBytes(32).toString('base64url');
 }
 
 /** New random secrets for a cluster that does not exist yet. */
 export function generateSecrets(): Secrets {
-  const random = () => randomBytes(32).toString('base64url');
   return {
-    superuser_password: random(),
-    replication_password: random(),
-    application_password: random(),
+    superuser_password: randomPassword(),
+    replication_password: randomPassword(),
+    application_password: randomPassword(),
     raft_key: generateRaftKey(),
-    formation_token: random(),
+    formation_token: randomPassword(),
     formed: false,
     members: [],
   };
@@ -72,7 +77,7 @@ export function generateSecrets(): Secrets {
  * reads the secrets from a server knows that too.
  */
 export function placeholder(): string {
-  return `unknown.${randomBytes(32).toString('base64url')}`;
+  return `unknown.${randomPassword()}`;
 }
 
 export function isPlaceholder(password: string): boolean {
@@ -84,6 +89,15 @@ export function unknownPassword(prefix: string): string {
   return (
     'the password of role app is not known here, because the archive that the cluster was restored from does not have it. ' +
     `It is still valid: put it into application_password of ${relative(process.cwd(), secretsPath(prefix))}`
+  );
+}
+
+/** Cause and fix for a password of role app that was changed by hand, as by restoring a dump that includes roles. */
+export function changedPassword(prefix: string): string {
+  return (
+    'the password of role app was changed, and no server knows the new one. ' +
+    `Put it into application_password of ${relative(process.cwd(), secretsPath(prefix))}, ` +
+    `or replace it with ${commandName('rotate-password', 'app')}`
   );
 }
 
@@ -129,31 +143,6 @@ export function writeSecrets(path: string, secrets: Secrets): void {
 export function removeSecrets(path: string): void {
   removePrivateFile(path);
   removeTls(dirname(path));
-}
-
-/**
- * Recover lost secrets from a server.
- *
- * @param ask runs `pgraft-node secret <name>` on a configured server; the Raft key has two lines during a rotation
- * @param formed whether that server reports that the group has formed
- * @throws UserError when the server does not return them
- */
-export async function recoverSecrets(
-  ask: (name: SecretName) => Promise<string>,
-  { formed, members }: Pick<Secrets, 'formed' | 'members'>,
-): Promise<Secrets> {
-  const names = Object.keys(recoverable) as SecretName[];
-  try {
-    const values = await Promise.all(names.map(async (name) => [recoverable[name], (await ask(name)).trim()] as const));
-    const given = Object.fromEntries(values) as Record<(typeof recoverable)[SecretName], string>;
-    const [raft_key, former_raft_key] = given.raft_key.split(/\r?\n/);
-    return schema.parse({ ...generateSecrets(), ...given, raft_key, former_raft_key, formed, members });
-  } catch (error) {
-    const cause = error instanceof z.ZodError ? 'it gave an empty or malformed one' : messageOf(error);
-    throw new UserError(
-      `the secrets are neither in this directory nor given by a server: ${cause}; start the servers, then run this again`,
-    );
-  }
 }
 
 /** The `key=value` input of `pgraft-node configure`. It holds secrets: pass it only on standard input. */

@@ -145,7 +145,7 @@ it('rotates a password, also in the pool and in the volume, and leaves the other
   expect(await outcomeOf(former, 'select 1')).toContain('SASL authentication failed');
   expect(await inContainer('analyst', 'cat /run/db/password')).toBe(passwordIn(urlOf('analyst')));
   for (const { role, database } of logins) await expectCredentials(role, database);
-  expect((await app.command(['rotate-password', 'postgres'])).stderr).toContain('belongs to the cluster');
+  expect((await app.command(['rotate-password', 'pgraft_replication'])).stderr).toContain('belongs to the cluster');
 });
 
 it('knows the passwords without its own directory', async () => {

@@ -13,7 +13,7 @@ import type { Docker } from '../../access/docker.js';
 import { firstServerId } from '../../access/engines.js';
 import { restoreData, restoredText } from './restore-data.js';
 import { askStore, sourceText, staleWarning, type RestoreSource } from './restore-source.js';
-import { keepPasswords } from './stored-passwords.js';
+import { keepFormerPasswords, keepPasswords } from './stored-passwords.js';
 
 /** @returns `secrets` with the passwords of the restored data @throws UserError; InterruptedError */
 export async function restoreFirstData(
@@ -40,5 +40,11 @@ export async function restoreFirstData(
     );
   });
   report.note(restoredText(restored));
-  return keepPasswords(containerName(prefix, firstServerId(docker)), { secrets, stored }, { docker, report });
+  const kept = await keepPasswords(
+    containerName(prefix, firstServerId(docker)),
+    { secrets, stored },
+    { docker, report },
+  );
+  await keepFormerPasswords(prefix, { secrets: kept, stored }, docker);
+  return kept;
 }

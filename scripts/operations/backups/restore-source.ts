@@ -83,7 +83,7 @@ export async function findSource(
 export async function askStore(
   command: 'list-store' | 'list-passwords',
   archive: Archive,
-  { prefix, server }: HookCluster,
+  { prefix, server }: Pick<HookCluster, 'prefix' | 'server'>,
   docker: Docker,
 ): Promise<string[]> {
   const lines: string[] = [];

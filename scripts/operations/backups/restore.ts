@@ -59,6 +59,8 @@ export interface RestoreOptions {
 export interface PreparedRestore {
   readonly settings: ClusterSettings;
   readonly restored: RestoredData;
+  readonly archive: Archive;
+  readonly server: HookCluster['server'];
   /** Environment variables that point commands at the new cluster, overriding those of this shell. */
   readonly variables: Readonly<Record<string, string>>;
 }
@@ -126,7 +128,7 @@ export async function prepareRestore(
     });
     // only now: until the restore has succeeded, the lost cluster's passwords may still be needed
     removeSecrets(secretsPath(as));
-    return { settings: wanted, restored, variables };
+    return { settings: wanted, restored, archive, server, variables };
   } catch (error) {
     await discardVolume(volume, engine, report);
     forgetRecord(as);

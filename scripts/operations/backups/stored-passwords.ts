@@ -1,30 +1,72 @@
 /** The passwords that an archive keeps (images/server/node/passwords.sh), and those that restored data has. */
 import { currentArchive } from '../../lib/archives.js';
+import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import { isPlaceholder, placeholder, readSecrets, secretsPath, type Secrets } from '../../lib/secrets.js';
+import { isPlaceholder, placeholder, type Secrets } from '../../lib/secrets.js';
 import { required } from '../../lib/shell.js';
 import { readTls } from '../../lib/tls-state.js';
 import { fitsVerifier } from '../../lib/verifier.js';
-import { answeringObjects, type Docker } from '../../access/docker.js';
+import type { Docker } from '../../access/docker.js';
+import { recoverFromServers } from '../../access/recover-secrets.js';
+import { recordPasswords } from '../members/spread-passwords.js';
 import { authorityLines, isAuthorityLine } from '../tls/stored-authority.js';
 
 const deadlines = { store: 30_000, verifiers: 120_000 };
 
 /**
- * Adds the passwords of secrets.json and of a server to the archive in use, and the cluster's CA. The primary stores its
- * own passwords within a minute, but does not know one that was put into secrets.json only. A failure is a warning: the
- * data is not affected.
+ * Adds the present and the former passwords to the archive in use, and the cluster's CA. The primary stores those in its
+ * own files within a minute, and no others. A failure is a warning: the data is not affected.
  */
 export async function storePasswords(prefix: string, docker: Docker, report: Report): Promise<void> {
   if (currentArchive(prefix) === undefined) return;
-  const server = (await answeringObjects(prefix, docker)).containers.find(({ status }) => status === 'running');
-  if (server === undefined) return;
-  const secrets = readSecrets(secretsPath(prefix));
-  const passwords = secrets === undefined ? [] : [secrets.application_password, secrets.superuser_password];
-  const input = [...passwords, ...authorityLines(readTls(prefix))].map((line) => `${line}\n`).join('');
+  const problem = await storeAll(prefix, docker).catch((error: unknown) => {
+    if (error instanceof UserError) return error.message;
+    throw error;
+  });
+  if (problem !== undefined) report.note(`warning: the archive may lack the passwords: ${problem}`);
+}
+
+async function storeAll(prefix: string, docker: Docker): Promise<string | undefined> {
+  const chosen = await recoverFromServers(docker, prefix, { deadline: deadlines.store });
+  const server =
+    chosen?.servers.find(({ isPrimary }) => isPrimary) ??
+    chosen?.servers.find(({ formation }) => formation === 'consumed');
+  if (chosen === undefined || server === undefined) return undefined;
+  const { secrets, history } = chosen;
+  const passwords = [secrets.application_password, secrets.superuser_password, ...Object.values(history).flat()];
+  return archivePasswords(server.container, [...passwords, ...authorityLines(readTls(prefix))], docker);
+}
+
+/** @returns why they are not in the archive of server `container`; undefined if they are, or if it makes no backups */
+export async function archivePasswords(
+  container: string,
+  lines: readonly string[],
+  docker: Docker,
+): Promise<string | undefined> {
+  const input = [...new Set(lines)].map((line) => `${line}\n`).join('');
   const command = ['pgraft-node', 'store-passwords'];
-  const { ok, problem } = await docker.exec(server.container, command, { input, deadline: deadlines.store });
-  if (!ok) report.note(`warning: the archive may lack the passwords: ${problem.replace(/^.*pgraft-node: /, '')}`);
+  const { ok, problem } = await docker.exec(container, command, { input, deadline: deadlines.store });
+  if (ok || problem.includes('has no backup settings')) return undefined;
+  if (problem.includes('unknown command')) return `${container} has the image of an earlier release; deploy first`;
+  return problem.replace(/^.*pgraft-node: /, '');
+}
+
+/**
+ * Gives the servers of a restored cluster the other passwords of its archive. Those of its roles may be derived from one.
+ *
+ * @param secrets the result of keepPasswords()
+ */
+export async function keepFormerPasswords(
+  prefix: string,
+  { secrets, stored }: { readonly secrets: Secrets; readonly stored: readonly string[] },
+  docker: Docker,
+): Promise<void> {
+  const { application_password: app, superuser_password: postgres } = secrets;
+  // a damaged file gives other text
+  const others = stored.filter(
+    (line) => /^[^\p{Cc}\uFFFD]+$/u.test(line) && !isAuthorityLine(line) && ![app, postgres].includes(line),
+  );
+  if (others.length > 0) await recordPasswords(prefix, docker, { others });
 }
 
 /**

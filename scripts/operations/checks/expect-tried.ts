@@ -16,7 +16,7 @@ import { clusterDirectory, projectDirectory } from '../../lib/paths.js';
 import { openReport } from '../../lib/report.js';
 import { ownerOfRun } from '../../lib/rolling-update-lock.js';
 import { openDocker } from '../../access/docker.js';
-import { refreshRaftKey, restoreSecrets } from '../../access/recover-secrets.js';
+import { refreshSecrets } from '../../access/recover-secrets.js';
 import { copyTls } from '../../access/server-tls.js';
 import { tryTls } from '../tls/users-certificate.js';
 import { buildCompanionImage, buildImage } from '../deploy/build-image.js';
@@ -110,8 +110,7 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
     await repairLogins(cluster, tools);
   }
   // the hooks that follow need them, and would fail half-way
-  await restoreSecrets(docker, cluster.prefix);
-  if (hasNewMachines) await refreshRaftKey(docker, cluster.prefix);
+  await refreshSecrets(docker, cluster.prefix);
   await copyTls(cluster.prefix, docker);
   expectNone(await tryTls(cluster, tools));
   // last, and never taken from an earlier deploy: the data changes, also during a build

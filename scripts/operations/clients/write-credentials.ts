@@ -116,7 +116,9 @@ export async function updateRolePassword(
   all: Engines,
 ): Promise<string[]> {
   const update = async (engine: Engine) => {
-    const volumes = (await volumesOn(engine, prefix)).filter((volume) => isRoleVolume(prefix, volume, role));
+    const volumes = (await volumesOn(engine, prefix)).filter((volume) =>
+      role === 'app' ? volume === credentialsVolume(prefix) : isRoleVolume(prefix, volume, role),
+    );
     const image = containers.find(({ machine }) => machine === engine.machine?.id)?.image;
     for (const volume of volumes) {
       if (image === undefined)

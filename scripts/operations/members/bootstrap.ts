@@ -42,7 +42,7 @@ export interface BootstrapTools {
   readonly secrets: {
     load(): Secrets | undefined;
     save(secrets: Secrets): void;
-    /** Reads the secrets from a server; undefined when no server has them. */
+    /** The secrets in force on the servers; undefined when no server has any. */
     recover(): Promise<Secrets | undefined>;
   };
   /** Called before the first data is created, and may put restored data in its place. Returns the secrets to use. */
@@ -70,9 +70,14 @@ export async function bootstrap(cluster: DeclaredCluster, tools: BootstrapTools)
   const nodes = await report.step(`all ${cluster.nodes.length} servers answer`, async (progress) =>
     Promise.all(cluster.nodes.map(async (node) => answerOf(node, tools, progress))),
   );
-  const known = store.load() ?? (await store.recover());
+  const known = (await store.recover()) ?? store.load();
   const plan = planBootstrap(nodes, { formed: known?.formed ?? false, machines: cluster.machines });
   if (plan.kind === 'stop') throw new UserError(plan.reason);
+  if (known === undefined && nodes.some(({ state }) => state.data === 'present'))
+    throw new UserError(
+      'the servers have data and no secrets, and new ones are never made for existing data; ' +
+        "put back this cluster's secrets.json, then deploy again",
+    );
   let secrets = known ?? generateSecrets();
   if (plan.kind === 'form' && plan.initialize) secrets = (await tools.beforeFirstData?.(secrets)) ?? secrets;
   // save before sending: the only copy must never be on a server that can be lost

@@ -8,7 +8,7 @@
  * key, all servers still challenge with the old one. Once they hold a former key, all servers know both.
  */
 import { createHmac } from 'node:crypto';
-import { commandName, projectNoun } from '../../../base/commands.mjs';
+import { commandName } from '../../../base/commands.mjs';
 import { noCancellation, orInterrupted, stoppableClock } from '../../lib/cancellation.js';
 import { InterruptedError, messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
@@ -26,7 +26,7 @@ const fingerprintsQuery = 'select key_fingerprints from pgraft_log_get_stats()';
 
 export interface RotateOptions {
   readonly report: Report;
-  /** Whether the secrets come from this machine's file and not from a server. */
+  /** Whether this machine knows which of two keys is the new one. */
   readonly remembered: boolean;
   /** Durable when it returns. */
   readonly save: (secrets: Secrets) => void;
@@ -194,8 +194,7 @@ function expectKnown(container: string, used: string | undefined, known: readonl
   }
   if (known.includes(used)) return;
   throw new UserError(
-    `${container} uses a key (${used}) that is not remembered here (${known.join(', ')}): another ${projectNoun} has changed it; nothing was ` +
-      'changed; run this there, or move secrets.json of this one away: the secrets are then read from a server',
+    `${container} uses a key (${used}) that is not the cluster's (${known.join(', ')}); nothing was changed; see ${commandName('status')}`,
   );
 }
 

@@ -2,13 +2,13 @@
 import { askState } from '../../access/node-state.js';
 import type { Live } from '../../access/open.js';
 import { openWatch } from '../../access/read.js';
-import { refreshRaftKey } from '../../access/recover-secrets.js';
 import { copyTls } from '../../access/server-tls.js';
 import type { ClusterView } from '../../access/view.js';
 import { openPauseNote } from '../../lib/deploy-record.js';
 import type { Report } from '../../lib/report.js';
 import { endPause } from '../leader/pause.js';
 import { repairReplicationRole } from '../members/replication-role.js';
+import { spreadPasswords } from '../members/spread-passwords.js';
 import { offerSettings, sendSecrets } from '../node-commands.js';
 import type { Run } from './step.js';
 
@@ -21,7 +21,8 @@ export async function resendSecrets({ cluster: { prefix, nodes }, docker, report
   await withLive(async ({ secrets }) => {
     if (secrets?.formed !== true) return;
     await copyTls(prefix, docker);
-    const current = (await refreshRaftKey(docker, prefix)) ?? secrets;
+    // a server refuses the secrets while it has an outdated password
+    const current = (await spreadPasswords(prefix, { docker, report }))?.secrets ?? secrets;
     for (const { container } of unconfigured) {
       await report.step(`${container} gets the secrets again`, async () =>
         sendSecrets(container, { docker, secrets: current, nodes }),

@@ -11,6 +11,7 @@ import { storePasswords } from '../backups/stored-passwords.js';
 import { updateCredentialsAuthority } from '../clients/write-credentials.js';
 import { applyProtection } from '../deploy/protect.js';
 import { updateExtensions } from '../extensions/update-extensions.js';
+import { spreadPasswords } from '../members/spread-passwords.js';
 import { enforceSettings } from '../settings/enforce-settings.js';
 import { applyTls } from '../tls/apply.js';
 import { recordVersion } from '../version.js';
@@ -77,6 +78,7 @@ async function protection(run: Run): Promise<void> {
 }
 
 async function passwords({ cluster, docker, report }: Run): Promise<void> {
+  await spreadPasswords(cluster.prefix, { docker, report });
   await storePasswords(cluster.prefix, docker, report);
 }
 

@@ -28,6 +28,7 @@ import { deployDirectory, findTerraform } from '../../lib/terraform.js';
 import type { Review } from '../../plan/review.js';
 import type { ClusterObjects, Container, Docker, Pooler } from '../../access/docker.js';
 import { withLive, type Live } from '../../access/open.js';
+import { borrowSecrets } from '../../access/recover-secrets.js';
 import { readExistingCluster } from '../../access/read.js';
 import type { ClusterView } from '../../access/view.js';
 import { planReview } from '../checks/plan-review.js';
@@ -85,7 +86,11 @@ export async function replaceState(
   { docker, report, keepsActual, check }: Replacement,
 ): Promise<void> {
   const isUnformed = last === undefined && isFirstDeployUnfinished(prefix);
-  const found = await withLive({ prefix, dockerProvider }, async (live) => inspectCluster(live, isUnformed));
+  const found = await withLive(
+    { prefix, dockerProvider },
+    async (live) => inspectCluster(live, isUnformed),
+    borrowSecrets,
+  );
   const { containers, secrets, members } = found;
   // another checkout has finished it
   if (isFirstDeployUnfinished(prefix)) finishFirstDeploy(prefix);

@@ -1,32 +1,35 @@
-import { describe, expect, it } from 'vitest';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { generateSecrets, readSecrets, secretsPath, writeSecrets } from '../../../../scripts/lib/secrets.js';
 import type { Outcome } from '../../../../scripts/lib/shell.js';
 import { findArchive } from '../../../../scripts/operations/backups/backup-settings.js';
-import { recoverFromServers } from '../../../../scripts/access/recover-secrets.js';
-import { container, failed, fakeClock, fakeDocker, ok, state, stateLines, unanswered } from '../fakes.js';
+import { borrowSecrets, recoverFromServers, refreshSecrets } from '../../../../scripts/access/recover-secrets.js';
+import { container, failed, fakeClock, fakeDocker, ok, unanswered } from '../fakes.js';
 
 const timedOut: Outcome = { ...failed('took too long'), timedOut: true };
-const member = stateLines(state({ configured: 'yes', formation: 'consumed' }));
 const key = 'a'.repeat(64);
+const files = ['superuser.password', 'replication.password', 'application.password', 'raft.key']
+  .map((name) => `${name} ${Buffer.from(key).toString('base64')} 1 64\n`)
+  .join('');
+const member = ok(`formation.consumed\n${files}`);
 
 /** Two servers that have the secrets, and answer unless `instead` does. */
-async function recover(instead: (server: string, command: string) => Outcome | undefined) {
-  const docker = fakeDocker(
-    [container(1), container(2)],
-    (server, [, command = '']) => instead(server, command) ?? ok(command === 'state' ? member : key),
-  );
-  return recoverFromServers(docker, 'pgraft', { deadline: 60_000, retryFor: 5_000 }, fakeClock());
+async function recover(instead: (server: string) => Outcome | undefined) {
+  const docker = fakeDocker([container(1), container(2)], (server) => instead(server) ?? member);
+  return (await recoverFromServers(docker, 'pgraft', { deadline: 60_000, retryFor: 5_000 }, fakeClock()))?.secrets;
 }
 
 describe('the secrets of a running cluster', () => {
-  it.each(['state', 'secret'])('are asked for again while `%s` times out', async (slow) => {
+  it('are asked for again while the servers time out', async () => {
     let timeouts = 0;
-    const secrets = await recover((_, command) => (command === slow && ++timeouts <= 8 ? timedOut : undefined));
+    const secrets = await recover(() => (++timeouts <= 8 ? timedOut : undefined));
     expect(secrets).toMatchObject({ raft_key: key, formed: true });
   });
 
   it('come from another server if the first fails to give them', async () => {
-    const isBroken = (server: string, command: string) => server === 'pgraft-primary' && command === 'secret';
-    expect(await recover((...call) => (isBroken(...call) ? failed('I/O error') : undefined))).toBeDefined();
+    expect(await recover((server) => (server === 'pgraft-primary' ? failed('I/O error') : undefined))).toBeDefined();
   });
 
   it('are unknown, not absent, when the servers stay slow', async () => {
@@ -39,17 +42,47 @@ describe('the secrets of a running cluster', () => {
     await expect(recover(() => unanswered)).rejects.toThrow('did not give them: OCI runtime exec failed; fix that');
   });
 
-  it('are not taken for those of an unformed cluster while a server is silent', async () => {
-    const newcomer = ok(stateLines(state({ configured: 'yes' })));
-    const recovering = recover((server, command) => {
-      if (command !== 'state') return undefined;
-      return server === 'pgraft-primary' ? timedOut : newcomer;
-    });
+  it('are not taken from a server that has not joined while another is silent', async () => {
+    const recovering = recover((server) => (server === 'pgraft-primary' ? timedOut : ok(files)));
     await expect(recovering).rejects.toThrow('pgraft-primary did not give them');
   });
 
   it('are absent when no server has got any', async () => {
-    expect(await recover(() => ok(stateLines(state())))).toBeUndefined();
+    expect(await recover(() => ok())).toBeUndefined();
+  });
+});
+
+describe('secrets.json', () => {
+  const stale = { ...generateSecrets(), formed: true, members: [1] };
+  const servers = (answer: Outcome) => fakeDocker([container(1)], () => answer);
+  const path = () => secretsPath('pgraft');
+  let directory: string;
+  beforeEach(() => {
+    directory = mkdtempSync(join(tmpdir(), 'pgraft-cache-'));
+    vi.stubEnv('PGRAFT_HOME', directory);
+  });
+  afterEach(() => {
+    vi.unstubAllEnvs();
+    rmSync(directory, { recursive: true });
+  });
+
+  it.each([refreshSecrets, borrowSecrets])('of an earlier cluster is replaced by %o', async (find) => {
+    writeSecrets(path(), stale);
+    expect(await find(servers(member), 'pgraft')).toMatchObject({ application_password: key, raft_key: key });
+    expect(readSecrets(path())).toMatchObject({ application_password: key, raft_key: key, members: [] });
+  });
+
+  it('is created by a deploy, but not by a command that only looks', async () => {
+    await borrowSecrets(servers(member), 'pgraft');
+    expect(readSecrets(path())).toBeUndefined();
+    await refreshSecrets(servers(member), 'pgraft');
+    expect(readSecrets(path())).toMatchObject({ raft_key: key, formed: true });
+  });
+
+  it('serves when the servers are empty, and a command that only looks also when they are silent', async () => {
+    writeSecrets(path(), stale);
+    expect(await refreshSecrets(servers(ok()), 'pgraft')).toEqual(stale);
+    expect(await borrowSecrets(servers(timedOut), 'pgraft')).toEqual(stale);
   });
 });
 

@@ -1,7 +1,7 @@
 import pg from 'pg';
 import { describe, expect, it } from 'vitest';
 import { chooseDatabase } from '../../../../scripts/catalog/find-login.js';
-import { newPassword, passwordOf } from '../../../../scripts/catalog/passwords.js';
+import { findPassword, newPassword, passwordOf } from '../../../../scripts/catalog/passwords.js';
 import { verifierOf } from '../../../../scripts/lib/verifier.js';
 import { driverUrl } from '../../../../scripts/status/driver-urls.js';
 import { oddNames } from '../../../support/declared-roles.js';
@@ -13,6 +13,13 @@ describe("a role's password", () => {
     expect(passwordOf('key', 'shop', verifier)).toBe(password);
     expect(passwordOf('other', 'shop', verifier)).toBeUndefined();
     expect(passwordOf('key', 'other', verifier)).toBeUndefined();
+  });
+
+  it('is found by a former password of the superuser, or by itself', () => {
+    const { password, verifier } = newPassword('former', 'shop');
+    expect(findPassword(['present', 'former'], 'shop', verifier)).toBe(password);
+    expect(findPassword(['present', password], 'shop', verifier)).toBe(password);
+    expect(findPassword(['present'], 'shop', verifier)).toBeUndefined();
   });
 
   it('keeps the formula on which deployed roles depend', () => {

@@ -7,7 +7,6 @@ import {
   configureLines,
   generateSecrets,
   readSecrets,
-  recoverSecrets,
   removeSecrets,
   secretsPath,
   writeSecrets,
@@ -89,37 +88,6 @@ describe('the secrets file', () => {
     } catch (error) {
       expect(String(error)).not.toContain(secrets.superuser_password.slice(0, 8));
     }
-  });
-});
-
-describe('recoverSecrets', () => {
-  it('takes every secret from a server and keeps what is known of the cluster', async () => {
-    const secrets = generateSecrets();
-    const answers: Record<string, string> = {
-      superuser: secrets.superuser_password,
-      replication: secrets.replication_password,
-      application: secrets.application_password,
-      raft: secrets.raft_key,
-    };
-    const ask = (name: string) => Promise.resolve(`${answers[name] ?? ''}\n`);
-    const recovered = await recoverSecrets(ask, { formed: true, members: [] });
-    expect(recovered).toEqual({ ...secrets, formation_token: recovered.formation_token, formed: true, members: [] });
-  });
-
-  it('takes two keys from a server whose key is being changed: the one in use, and one that is about to go', async () => {
-    const ask = (name: string) =>
-      Promise.resolve(name === 'raft' ? `${'a'.repeat(64)}\n${'b'.repeat(64)}\n` : 'secret\n');
-    const recovered = await recoverSecrets(ask, { formed: true, members: [] });
-    expect(recovered).toMatchObject({ raft_key: 'a'.repeat(64), former_raft_key: 'b'.repeat(64) });
-    expect(recovered.next_raft_key).toBeUndefined();
-  });
-
-  it('says so when the server gives none', async () => {
-    await expect(recoverSecrets(() => Promise.resolve('\n'), { formed: true, members: [] })).rejects.toThrow(
-      'it gave an empty or malformed one',
-    );
-    const refuse = () => Promise.reject(new Error('this node has no raft secret yet'));
-    await expect(recoverSecrets(refuse, { formed: true, members: [] })).rejects.toThrow('no raft secret yet');
   });
 });
 

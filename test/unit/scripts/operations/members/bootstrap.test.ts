@@ -102,14 +102,24 @@ describe('bootstrap', () => {
     expect(kept).toEqual({ ...before, formed: true, members: [1, 2, 3] });
   });
 
-  it('takes lost secrets from a server rather than making new ones', async () => {
-    const theirs = { ...generateSecrets(), formed: true };
-    const cluster = fakeCluster([member, member, member]);
-    const base = tools(cluster);
-    await bootstrap(topology(3), { ...base, secrets: { ...base.secrets, recover: () => Promise.resolve(theirs) } });
-    expect(cluster.passwords).toEqual([theirs.superuser_password]);
-    expect(cluster.orders).toEqual(reloads(3));
+  it('makes no secrets for servers that have data', async () => {
+    const cluster = fakeCluster([{ ...member, configured: 'no' }]);
+    await expect(bootstrap(topology(1), tools(cluster))).rejects.toThrow('new ones are never made');
+    expect([...cluster.orders, ...saved]).toEqual([]);
   });
+
+  it.each([undefined, generateSecrets()])(
+    'takes the secrets from the servers, whatever is kept here: %#',
+    async (own) => {
+      kept = own;
+      const theirs = { ...generateSecrets(), formed: true };
+      const cluster = fakeCluster([member, member, member]);
+      const base = tools(cluster);
+      await bootstrap(topology(3), { ...base, secrets: { ...base.secrets, recover: () => Promise.resolve(theirs) } });
+      expect(cluster.passwords).toEqual([theirs.superuser_password]);
+      expect(cluster.orders).toEqual(reloads(3));
+    },
+  );
 
   it('changes nothing in a cluster that is there', async () => {
     kept = { ...generateSecrets(), formed: true, members: [1, 2, 3] };

@@ -182,7 +182,7 @@ describe('rotateKey', () => {
   it('refuses when a server uses a key that is not on record', async () => {
     keys.held[1] = ['c'.repeat(64)];
     await expect(keys.rotate()).rejects.toThrow(
-      `pgraft-replica1 uses a key (${fingerprintOf('c'.repeat(64))}) that is not remembered here`,
+      `pgraft-replica1 uses a key (${fingerprintOf('c'.repeat(64))}) that is not the cluster's`,
     );
     expect(keys.file).toEqual(keys.secrets);
   });

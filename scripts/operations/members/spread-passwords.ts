@@ -1,0 +1,72 @@
+/** Keeps the passwords of app and postgres, and their history, equal on all servers. Callers hold the cluster's lock. */
+import type { Report } from '../../lib/report.js';
+import type { ChosenSecrets } from '../../access/choose-secrets.js';
+import type { Docker } from '../../access/docker.js';
+import { passwordFields, passwordHistory, type HeldSecrets, type PasswordHistory } from '../../access/held-secrets.js';
+import { cacheSecrets, recoverFromServers } from '../../access/recover-secrets.js';
+import { readServerRecords, writeServerRecord } from '../../access/server-records.js';
+
+const deadline = 30_000;
+const lists = ['app', 'postgres', 'others'] as const;
+
+/** `pgraft-node configure` refuses to replace a secret, so this uses its functions and its lock. */
+const replaceFiles = `source "$(command -v pgraft-node)"
+  declare -A given=()
+  read_settings given
+  exec {lock}<"$cluster_dir"
+  flock -w 10 "$lock" || fail "pgraft-node configure has not finished in 10 s"
+  for key in "\${!given[@]}"; do write_checked "\${secret_files[$key]}" "\${given[$key]}"$'\\n'; done`;
+
+/**
+ * Puts `passwords` at the head of the history, on a majority of the servers. None is ever dropped: the passwords of
+ * declared roles may be derived from it.
+ *
+ * @throws RecordsUnansweredError
+ */
+export async function recordPasswords(
+  prefix: string,
+  docker: Docker,
+  passwords: Partial<PasswordHistory>,
+): Promise<void> {
+  const before = (await readServerRecords(prefix, docker)).get(passwordHistory);
+  const merged = (list: keyof PasswordHistory) => [...new Set([...(passwords[list] ?? []), ...(before?.[list] ?? [])])];
+  await writeServerRecord(prefix, docker, passwordHistory, {
+    app: merged('app'),
+    postgres: merged('postgres'),
+    others: merged('others'),
+  });
+}
+
+/**
+ * Gives the passwords in force to the running servers that are new, were away, or have them in a damaged file. Changes
+ * nothing where all agree.
+ *
+ * @returns undefined if no running server has secrets
+ * @throws UserError when the servers do not answer, or a majority cannot be written
+ */
+export async function spreadPasswords(
+  prefix: string,
+  { docker, report }: { readonly docker: Docker; readonly report: Pick<Report, 'note'> },
+): Promise<ChosenSecrets | undefined> {
+  const chosen = await recoverFromServers(docker, prefix);
+  if (chosen === undefined) return undefined;
+  const { secrets, history, confirmed, servers } = chosen;
+  cacheSecrets(prefix, secrets, { creates: secrets.formed });
+  const hasChanged = history.app.length > 1 || history.postgres.length > 1 || history.others.length > 0;
+  const lacksHistory = (server: HeldSecrets) =>
+    lists.some((list) => JSON.stringify(server.history?.[list]) !== JSON.stringify(history[list]));
+  // first, because a file that is replaced may have the only copy of a former password
+  if (hasChanged && servers.some(lacksHistory)) await recordPasswords(prefix, docker, history);
+  const update = async ({ container, files }: HeldSecrets) => {
+    const outdated = confirmed
+      .map((role) => passwordFields[role])
+      .filter((field) => files[field]?.isIntact !== true || files[field].lines[0] !== secrets[field]);
+    // an empty server gets all secrets at once
+    if (outdated.length === 0 || (files.replication_password === undefined && files.raft_key === undefined)) return;
+    const input = outdated.map((field) => `${field}=${secrets[field]}\n`).join('');
+    const { ok, problem } = await docker.exec(container, ['bash', '-c', replaceFiles], { input, deadline });
+    if (!ok) report.note(`warning: ${container} keeps an outdated password in a file: ${problem}`);
+  };
+  await Promise.all(servers.map(update));
+  return chosen;
+}
