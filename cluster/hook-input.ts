@@ -28,6 +28,12 @@ export const hookStackVariable = 'PGRAFT_HOOK_STACK';
 /** Environment variable with the declared catalog or logins, compressed: Linux allows a variable 128 KiB. */
 export const hookDeclarationVariable = 'PGRAFT_HOOK_DECLARATION';
 
+/** Environment variable with Terraform's directory, relative to the hook's, for hooks that read the state's marker. */
+export const hookDirectoryVariable = 'PGRAFT_HOOK_DIRECTORY';
+
+/** Environment variable with which Identity gets the marker's id. */
+export const hookMarkerVariable = 'PGRAFT_HOOK_MARKER';
+
 const hookInput = z.discriminatedUnion('hook', hookNames.map(inputSchema) as [ReturnType<typeof inputSchema>]);
 
 function inputSchema(hook: HookName) {
@@ -125,6 +131,8 @@ export const hookClusterSchema = z.strictObject({
   ownStack: z.literal(true).optional(),
   /** The backup to begin with if no volume has data. @default - an empty database */
   restoreFrom: restoreRequest.optional(),
+  /** The prop of that name. @default - a cluster that has formed never begins again without data */
+  beginEmpty: z.string().optional(),
   /** This deploy may remove the volumes of a majority. */
   shrinkBelowMajority: z.boolean(),
   /** The volumes are to be protected once this deploy is done. */
@@ -184,6 +192,11 @@ export function readHookDeclaration(env: Readonly<Record<string, string | undefi
 /** For the hooks that reconcile; undefined if no role and no database is declared. @throws as readHookCall */
 export function readHookCatalog(env: Readonly<Record<string, string | undefined>>): Catalog | undefined {
   return env[hookDeclarationVariable] === undefined ? undefined : decodeCatalog(readHookDeclaration(env));
+}
+
+/** @throws as readHookCall */
+export function readHookMarker(env: Readonly<Record<string, string | undefined>>): string {
+  return textOf(hookMarkerVariable, env);
 }
 
 function textOf(variable: string, env: Readonly<Record<string, string | undefined>>): string {

@@ -63,6 +63,7 @@ const entries = {
   },
   check: { when: 'create', alone: 'unfinished', input: { ...slot, containerId: z.string().min(1) } },
   join: { when: 'create', onDestroy: 'archive', rules: 'last', alone: 'unfinished' },
+  identity: { when: 'create' },
   catalog: { when: 'create' },
   credentials: { when: 'create' },
   'role-credentials': { when: 'create' },

@@ -1,5 +1,6 @@
 /** Turns the props of a cluster into its settings. */
 import { Construct } from 'constructs';
+import { beginEmptyReason } from '../cluster/marker.js';
 import { restoreRequest } from '../cluster/settings/restore.js';
 import { checkSettings, SettingsError } from '../cluster/settings/checks.js';
 import type { ClusterSettings } from '../cluster/settings/schema.js';
@@ -13,7 +14,7 @@ const besideHosts = 'with hosts, the cluster declares a provider for each machin
 /** @throws SettingsError with every mistake, or only with the tokens, whose placeholders would fail other checks */
 export function checkProps(
   cluster: Construct,
-  { provider, dependsOn, home, restoreFrom, ...props }: PgraftClusterProps,
+  { provider, dependsOn, home, restoreFrom, beginEmpty, ...props }: PgraftClusterProps,
 ): ClusterSettings {
   const { id } = cluster.node;
   const source = `PgraftCluster ${id}`;
@@ -21,7 +22,7 @@ export function checkProps(
   const isToken = (value: unknown) => Token.isUnresolved(value);
   const isDerived = props.prefix === undefined && id !== unnamed;
   const values = { ...props, ...(isDerived && { prefix: isToken(id) ? id : prefixOf(id) }) };
-  const tokens = Object.entries({ ...values, home, restoreFrom }).flatMap(([name, value]) =>
+  const tokens = Object.entries({ ...values, home, restoreFrom, beginEmpty }).flatMap(([name, value]) =>
     tokensIn(name, value, isToken),
   );
   if (tokens.length > 0) {
@@ -39,6 +40,8 @@ export function checkProps(
     const value = path.length === 0 ? restoreFrom : restoreFrom?.[path[0] as keyof typeof restoreFrom];
     mistakes.push(`${['restoreFrom', ...path].join('.')} = ${JSON.stringify(value)} (${source}): ${message}`);
   }
+  for (const { message } of beginEmptyReason.optional().safeParse(beginEmpty).error?.issues ?? [])
+    mistakes.push(`beginEmpty = ${JSON.stringify(beginEmpty)} (${source}): ${message}`);
   try {
     const settings = checkSettings(values, source);
     if (mistakes.length === 0) return settings;

@@ -9,6 +9,7 @@ import {
   type HookCluster,
   hookClusterVariable,
   hookDeclarationVariable,
+  hookDirectoryVariable,
   hookInputVariable,
 } from '../cluster/hook-input.js';
 import { hookResource, hookTable, type Hook, type HookInput } from '../cluster/hooks.js';
@@ -98,7 +99,9 @@ function shellWord(path: string): string {
 
 /** Destroy provisioners may refer only to `self`. Literals are allowed, and are not stored in the state. */
 function provisioner(scope: Construct, props: HookProps, when: Hook['when'], command: string): LocalExecProvisioner {
-  const { context } = props;
+  const { context, input } = props;
+  // Guard begins a first deploy, whose state has no marker
+  const readsMarker = hookTable[input.hook].rules !== undefined && input.hook !== 'guard';
   const produce = () => terraformLiteral(JSON.stringify(context.settled()));
   return {
     type: 'local-exec',
@@ -111,6 +114,7 @@ function provisioner(scope: Construct, props: HookProps, when: Hook['when'], com
       [hookClusterVariable]: coreOf(scope).Lazy.stringValue({ produce }),
       ...(context.home !== undefined && { PGRAFT_HOME: terraformLiteral(context.home) }),
       ...(context.engine !== undefined && { [hookEngineVariable]: context.engine }),
+      ...(readsMarker && { [hookDirectoryVariable]: terraformLiteral(relative(context.root, context.stack)) }),
       ...props.environment,
     },
   };

@@ -25,7 +25,7 @@ export class Membership extends Construct {
 
   constructor(scope: Construct, id: string, { context, guard, slots, volumes, networks }: MembershipProps) {
     super(scope, id);
-    const { prefix, nodes, machines, backup, restoreFrom } = context.cluster;
+    const { prefix, nodes, machines, backup, restoreFrom, beginEmpty } = context.cluster;
     const settings = Object.entries(settingTriggers(context.cluster)).flatMap(([name, text]) =>
       text === undefined ? [] : [[name, terraformLiteral(text)] as const],
     );
@@ -48,6 +48,7 @@ export class Membership extends Construct {
         ...(restoreFrom !== undefined && {
           volumes: volumes.map((volume) => volume.getStringAttribute('id')).join(','),
         }),
+        ...(beginEmpty !== undefined && { beginEmpty: terraformLiteral(beginEmpty) }),
       },
       dependsOn: [...checks, ...networks],
       environment: passingCatalog(context),

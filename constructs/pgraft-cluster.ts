@@ -34,6 +34,7 @@ import { limitDependencies } from './dependencies.js';
 import { declareHook, realPath, stackDirectory, type HookContext } from './hook.js';
 import { declareImage, declareNetwork } from './engine-objects.js';
 import { declareMachines, refuseMovedCluster } from './machines.js';
+import { Marker } from './marker.js';
 import { Membership } from './membership.js';
 import { Node } from './node.js';
 import { Exporter, Poolers } from './companions.js';
@@ -56,6 +57,8 @@ export interface Place {
   readonly attempt?: number;
   /** The stack and its state have this cluster only, so its resources keep their short names. @default false */
   readonly standalone?: boolean;
+  /** npm run restore is bringing the cluster back. @default false */
+  readonly restores?: boolean;
 }
 
 export interface PgraftServer {
@@ -148,6 +151,7 @@ export class PgraftCluster extends Construct {
       ...hookCluster(settings, image),
       ...(!standalone && { ownStack: true }),
       ...(props.restoreFrom !== undefined && { restoreFrom: restoreRequest.parse(props.restoreFrom) }),
+      ...(props.beginEmpty !== undefined && { beginEmpty: props.beginEmpty }),
     };
     const context: HookContext = {
       cluster,
@@ -174,11 +178,12 @@ export class PgraftCluster extends Construct {
       const node = nodes.find(({ spec }) => spec.id === index + 1);
       return new NodeHooks(this, `slot${index + 1}`, { context, slot: index + 1, node });
     });
+    const volumes = nodes.map(({ volume }) => volume);
     const { join, teardown } = new Membership(this, 'membership', {
       context,
       guard,
       slots,
-      volumes: nodes.map(({ volume }) => volume),
+      volumes,
       networks: ofMachines.map(([, own]) => own),
     });
     limitDependencies(settings.prefix, guard, join);
@@ -194,7 +199,9 @@ export class PgraftCluster extends Construct {
     const containers = nodes.map(({ container }) => container);
     const dropping = this.#declared?.drop.length === 0 ? undefined : catalog;
     const version = declareVersion(this, context, containers, [join, ...images, ...serving]);
-    const shielded = [teardown, ...serving, version];
+    const restores = this.#place().restores === true || cluster.restoreFrom !== undefined;
+    const { identity } = new Marker(this, 'marker', { context, join, volumes, restores });
+    const shielded = [teardown, ...serving, version, identity];
     new Protection(this, 'protection', { context, join, dropping, containers, shielded });
     this.#declareCredentials = () => new Credentials(this, 'credentials', { context, join, poolers: poolers?.ready });
     this.#declareRoleCredentials =

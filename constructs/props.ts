@@ -29,6 +29,12 @@ export interface PgraftClusterProps extends PgraftSettings {
    */
   readonly restoreFrom?: PgraftRestore | undefined;
   /**
+   * Let a cluster whose data is lost begin again with an empty database. Give the date and the reason. Only the deploy
+   * that adds or changes the value may do so, and the next loss is refused again. `restoreFrom` takes precedence.
+   * @default - a deploy that finds no data of a cluster that has formed is refused
+   */
+  readonly beginEmpty?: string | undefined;
+  /**
    * The Docker provider of all the cluster's resources. Its engine has to be on the machine that deploys. Not with
    * `hosts`.
    * @default - the stack's provider without an alias

@@ -19,8 +19,10 @@ const oldestForHosts = '1.9.3';
  */
 export function declareStack(app: App, settings: ClusterSettings, root: string, program?: string): void {
   const stack = new TerraformStack(app, stackId);
-  const attempt = currentAttempt(readRecord(recordPath(root, settings.prefix)).firstDeploy);
-  const place: Place = { root, attempt, standalone: true, ...(program !== undefined && { program }) };
+  const record = readRecord(recordPath(root, settings.prefix));
+  const attempt = currentAttempt(record.firstDeploy);
+  const restores = record.restore !== undefined;
+  const place: Place = { root, attempt, restores, standalone: true, ...(program !== undefined && { program }) };
   stack.node.setContext(placeKey, place);
   declareTerraform(stack, settings, root);
   const cluster = new PgraftCluster(stack, 'Default', settings);

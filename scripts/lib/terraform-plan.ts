@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { reportsLoss } from '../../cluster/marker.js';
 import { projectEnvironment } from '../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { stackId } from '../../cluster/state-path.js';
@@ -74,14 +75,17 @@ export async function planStack(
       return outcome.ok || errors === '' ? outcome : { ...outcome, problem: errors };
     };
     const planArguments = ['plan', '-input=false', '-no-color', '-lock=false', '-out=tfplan', ...options];
+    // Terraform saves a plan that the marker refuses, and the review explains it
+    const isSaved = ({ ok, problem }: Outcome) => ok || reportsLoss(problem);
+    rmSync(join(stack, 'tfplan'), { force: true });
     let planned = await terraform(planArguments, limits.plan);
-    if (!planned.ok) {
+    if (!isSaved(planned)) {
       // the directory is new, or the provider, its version or its build has changed since init
       rmSync(join(stack, '.terraform.lock.hcl'), { force: true });
       expectDone('init', await terraform(['init', '-input=false', '-no-color', '-lock=false'], limits.init));
       planned = await terraform(planArguments, limits.plan);
     }
-    expectDone('plan', planned);
+    if (!isSaved(planned)) expectDone('plan', planned);
     const shown = await terraform(['show', '-json', '-no-color', 'tfplan'], limits.show);
     expectDone('show', shown);
     return { json: shown.stdout, text: changesOnly(planned.stdout) };

@@ -4,12 +4,17 @@ import { fewestLeft, toleratedFailures } from '../../cluster/quorum.js';
 import { isOutOfReach } from '../../cluster/roll-order.js';
 import type { NodeChange } from './changes.js';
 import { machineBlockers } from './machines.js';
+import { markerBlockers } from './marker.js';
 import { refused, finding, type Facts, type Finding, type ReviewInput } from './situation.js';
 import { containers, count, list } from './format.js';
 
 export function blockersOf(input: ReviewInput, facts: Facts): Finding[] {
+  const ofMarker = markerBlockers(input);
+  // the deploy does not get to anything else
+  if (ofMarker.some(({ outcome }) => outcome === 'refused')) return ofMarker;
   const ofMachines = machineBlockers(input, facts);
   return [
+    ...ofMarker,
     ...(input.newer === undefined || !input.changes.any ? [] : [refused(input.newer)]),
     ...inheritedHooks(input),
     ...stalledRoll(input),

@@ -1,11 +1,13 @@
 /** Translates Terraform's plan into changes to the cluster's servers, volumes, network and addresses. Pure. */
 import { hookAddress, hookAt, hookTable, type Hook } from '../../cluster/hooks.js';
 import { onMachine } from '../../cluster/hosts.js';
+import { markerAddress, type Marker } from '../../cluster/marker.js';
 import type { BackupSettings } from '../../cluster/settings/backup.js';
 import { containerName, maximumNodes, nodeName, volumeName } from '../../cluster/topology.js';
 import { backupChange, parseBackupSettings, type BackupChange } from './backups.js';
 import { causesOf, postgresCauses, type Cause } from './causes.js';
 import { hooksOf, type PlannedHooks } from './hooks.js';
+import { markerIn } from './marker.js';
 import { companionsOf, cutOffBy, displacedBy, exporterSentence, poolersSentence } from './sidecars.js';
 import { field, type Attributes, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
 import { tlsChanges, type TlsChanges } from './tls.js';
@@ -67,6 +69,12 @@ export interface ClusterChanges {
   /** Create hooks that run although no server changes, because an earlier deploy was interrupted. */
   readonly unfinished: readonly string[];
   readonly hooks: PlannedHooks;
+  /** Undefined if the state has none. */
+  readonly marker: Marker | undefined;
+  /** The state has a Join that has succeeded. That is all that tells a released state's cluster to have formed. */
+  readonly hasJoined: boolean;
+  /** Why Terraform refuses the whole plan: a cluster of the stack has lost its volumes. */
+  readonly loss: string | undefined;
   /** Addresses for clients, where they change. */
   readonly addresses: { readonly from: string; readonly to: string } | undefined;
 }
@@ -107,6 +115,7 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
     exporter !== undefined ||
     tls.clause !== undefined ||
     togglesRestore(plan) ||
+    (plan.resources.get(markerAddress('begin-empty'))?.action ?? 'none') !== 'none' ||
     changesVersion({ version }) ||
     nodes.some(({ action }) => action !== 'none');
   return {
@@ -131,6 +140,9 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
     version,
     unfinished: explained ? [] : createHooks(plan),
     hooks: hooksOf(plan),
+    marker: markerIn(plan),
+    hasJoined: sentInState(plan) !== undefined,
+    loss: plan.loss,
     addresses: addressesOf(plan),
   };
 }

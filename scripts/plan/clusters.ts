@@ -4,6 +4,7 @@
  */
 import { hookAddress } from '../../cluster/hooks.js';
 import { onMachine } from '../../cluster/hosts.js';
+import { markerInput } from '../../cluster/marker.js';
 import {
   clusterLabel,
   credentialsVolume,
@@ -74,6 +75,7 @@ function clusterOf(prefix: string, whole: TerraformPlan): PlannedCluster {
       dependencies: new Map(),
       recorded: new Map(),
       outputs: {},
+      loss: whole.loss,
     },
     mishap,
     upstream: [...new Set([...upstream, ...deletionsUpstream(parts, whole)])],
@@ -144,7 +146,10 @@ function shortName(prefix: string, type: string | undefined, side: Attributes): 
   const name = side['name'];
   switch (type ?? '') {
     case 'terraform_data': {
-      const [hook, node] = [field(side, 'hook'), field(side, 'node')];
+      const [hook, node] = [
+        field(side, 'hook') ?? markerInput.safeParse(side['input']).data?.part,
+        field(side, 'node'),
+      ];
       if (field(side, 'prefix') !== prefix || typeof hook !== 'string') return undefined;
       return typeof node === 'number' ? `${hook}${node}` : hook;
     }

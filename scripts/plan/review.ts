@@ -9,6 +9,7 @@ import { blockersOf } from './blockers.js';
 import { dataOf, headline, type DataReview } from './summary.js';
 import { list } from './format.js';
 import { machinesSentence, silenceSentences, silentMachines } from './machines.js';
+import { markerRemarks } from './marker.js';
 import { linkRemarks } from './network.js';
 import { procedureOf, type Procedure } from './procedure.js';
 import { withoutCredentials } from './redact.js';
@@ -81,6 +82,7 @@ export function review(input: ReviewInput): Review {
       ...(catalog?.remarks ?? []),
       ...(changes.any ? [] : [...silenceSentences(input), ...idleRemarks(facts)]),
       ...(input.restore?.acts === false ? ['restoreFrom does nothing, because the cluster has data.'] : []),
+      ...markerRemarks(input),
     ],
     quorum: { before: groupOf(facts.voters.length), up: facts.up ?? null, after: groupOf(servers) },
     data: dataOf({ nodes }, catalog?.dropped),
@@ -107,7 +109,8 @@ function changeOf(input: ReviewInput, facts: Facts): Judgement {
   const { changes } = input;
   const procedure = procedureOf(changes, facts);
   const blockers = blockersOf(input, facts);
-  const warnings = changes.any ? warningsOf(input, facts, procedure) : [];
+  // a plan that Terraform has refused is incomplete
+  const warnings = changes.any && changes.loss === undefined ? warningsOf(input, facts, procedure) : [];
   const findings = [...blockers, ...warnings];
   const decisive =
     findings.find(({ ending }) => ending !== undefined) ?? findings.find(({ outcome }) => outcome === 'unknown');
@@ -138,6 +141,7 @@ function endingOf(
   { first }: Facts,
 ): string | undefined {
   if (decisive?.ending === undefined) return undefined;
+  if (changes.loss !== undefined) return decisive.ending;
   if (first && removed.length > 0 && decisive.outcome === 'refused')
     return `As things stand, the deploy refuses to create it, and still removes ${list(removed)}.`;
   // the hook Version is destroyed before them, and refuses

@@ -5,6 +5,7 @@ import { findNode, primaryOf, type ClusterView } from '../access/view.js';
 import type { CatalogReview } from './catalog.js';
 import type { ClusterChanges, NodeChange } from './changes.js';
 import type { PlannedCluster } from './clusters.js';
+import type { MarkerVerdict } from './marker.js';
 import { releaseSetting } from './causes.js';
 
 /** `absent`: Docker answers, and nothing there belongs to the cluster. */
@@ -32,7 +33,7 @@ export type PlannedRestore =
 /** Everything that a review starts from. */
 export interface ReviewInput {
   readonly prefix: string;
-  /** The first deploy started but has not formed the cluster. */
+  /** This checkout has begun a first deploy, and has not seen its end. Another may have finished it. */
   readonly firstUnfinished: boolean;
   /** A deploy may remove the volumes of a majority. */
   readonly shrinkBelowMajority: boolean;
@@ -59,6 +60,8 @@ export interface ReviewInput {
   readonly destroys?: boolean;
   /** @default - none is requested, or that was not checked */
   readonly restore?: PlannedRestore;
+  /** @default - the servers were not compared with a marker */
+  readonly marked?: MarkerVerdict;
   /** @default - no role and no database is declared, or was */
   readonly catalog?: CatalogReview | undefined;
   readonly mishap?: PlannedCluster['mishap'];
@@ -129,8 +132,10 @@ export function factsOf({
   situation,
   firstUnfinished,
   restore,
-}: Pick<ReviewInput, 'changes' | 'situation' | 'firstUnfinished' | 'restore'>): Facts {
-  const first = changes.deployed.length === 0 || firstUnfinished || restore?.acts === true;
+  marked,
+}: Pick<ReviewInput, 'changes' | 'situation' | 'firstUnfinished' | 'restore' | 'marked'>): Facts {
+  const isResumed = firstUnfinished && !hasFormed(changes, situation);
+  const first = changes.deployed.length === 0 || isResumed || restore?.acts === true || marked?.kind === 'empty';
   const nothing = { up: undefined, primary: undefined, problems: [], unhealthy: [], stopped: false };
   if (first) return { first, voters: [], ...nothing };
   if (situation.kind !== 'live') {
@@ -151,6 +156,12 @@ export function factsOf({
       ['running', 'paused', 'restarting', 'unreachable'].includes(docker.status),
     ),
   };
+}
+
+/** The state and the servers know better than a checkout's record. */
+function hasFormed({ marker, hasJoined }: ClusterChanges, situation: Situation): boolean {
+  if (marker !== undefined || hasJoined) return true;
+  return situation.kind === 'live' && situation.view.members.length > 0;
 }
 
 /** Fills in the PostgreSQL release that each server runs, which the plan lacks unless it was pinned. */

@@ -28,10 +28,12 @@ export function headline({ input, facts, data, procedure, level, ending }: Headl
 
 function first(
   prefix: string,
-  { changes: { declared, deployed }, others, removed = [], restore }: ReviewInput,
+  { changes: { declared, deployed }, others, removed = [], restore, marked }: ReviewInput,
 ): string {
   if (restore?.acts === true)
     return `restores cluster ${prefix} with ${count(declared.length, 'server')} from ${restore.source}.`;
+  if (marked?.kind === 'empty')
+    return `begins cluster ${prefix} again with ${count(declared.length, 'server')} and no data.`;
   if (deployed.length > 0)
     return `resumes the first deploy of cluster ${prefix} (${count(declared.length, 'server')}), which did not end.`;
   if (removed.length > 0) return `creates cluster ${prefix} with ${count(declared.length, 'server')} and no data.`;

@@ -1,5 +1,6 @@
 /** Parses the parts of `terraform show -json` that the review uses. Pure. */
 import * as z from 'zod';
+import { reportsLoss } from '../../cluster/marker.js';
 import { UserError } from '../lib/errors.js';
 
 const attributes = z.record(z.string(), z.unknown());
@@ -30,6 +31,8 @@ const stored = z.object({ address: z.string(), depends_on: z.array(z.string()).d
 const state = z.object({
   values: z.object({ root_module: z.object({ resources: z.array(stored).optional() }) }).optional(),
 });
+const problems = z.array(z.object({ message: z.string() })).default([]);
+const check = z.object({ instances: z.array(z.object({ problems })).default([]) });
 const schema = z.object({
   format_version: z.string().regex(/^1\./),
   resource_changes: z.array(resource).default([]),
@@ -37,6 +40,7 @@ const schema = z.object({
   output_changes: z.record(z.string(), change).default({}),
   configuration: z.object({ root_module: z.object({ resources: z.array(block).optional() }) }).optional(),
   prior_state: state.optional(),
+  checks: z.array(check).default([]),
   errored: z.boolean().default(false),
 });
 
@@ -71,6 +75,8 @@ export interface TerraformPlan {
   /** What the state has recorded as each resource's dependencies, direct or not, without instance keys. */
   readonly recorded: ReadonlyMap<string, readonly string[]>;
   readonly outputs: Readonly<Record<string, { readonly before: unknown; readonly after: unknown }>>;
+  /** The error of a marker, which keeps the whole plan from being applied. What follows that marker is missing. */
+  readonly loss?: string | undefined;
 }
 
 /** @throws UserError when it is not a complete plan in the form that Terraform 1 writes */
@@ -81,7 +87,10 @@ export function readPlan(json: string): TerraformPlan {
     throw new UserError(`terraform show -json answered in a form we do not know: ${cause}; use Terraform 1.9 or newer`);
   }
   const { resource_changes: changes, resource_drift: drift, output_changes: outputs, configuration } = result.data;
-  if (result.data.errored) {
+  const loss = result.data.checks
+    .flatMap(({ instances }) => instances.flatMap((instance) => instance.problems))
+    .find(({ message }) => reportsLoss(message))?.message;
+  if (result.data.errored && loss === undefined) {
     throw new UserError(
       'Terraform stopped this plan with an error, so it is incomplete and cannot be applied; see the output of terraform plan. ' +
         'protectData causes such an error for a plan that would delete a volume',
@@ -97,6 +106,7 @@ export function readPlan(json: string): TerraformPlan {
     recorded: new Map(deployed.map(({ address, depends_on }) => [address, depends_on])),
     gone: new Set(drift.filter(({ change: { actions } }) => actions.includes('delete')).map(({ address }) => address)),
     outputs: Object.fromEntries(Object.entries(outputs).map(([name, { before, after }]) => [name, { before, after }])),
+    ...(result.data.errored && { loss }),
   };
 }
 

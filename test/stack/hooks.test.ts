@@ -24,8 +24,11 @@ interface LocalExec {
   readonly environment: Readonly<Record<string, string>>;
 }
 
+/** The parts of the marker run nothing. */
 const hooksOf = (nodes: number) =>
-  resources(synthesize({ nodes }), 'terraform_data') as unknown as Readonly<Record<string, Hook>>;
+  Object.fromEntries(
+    Object.entries(resources(synthesize({ nodes }), 'terraform_data')).filter(([, block]) => 'provisioner' in block),
+  ) as unknown as Readonly<Record<string, Hook>>;
 const hook = (hooks: Readonly<Record<string, Hook>>, name: string): Hook => {
   const found = hooks[name];
   if (found === undefined) throw new Error(`the hook ${name} is not declared`);
@@ -40,7 +43,7 @@ describe('the hooks of three servers', () => {
   it('are all nine slots of leave and roll, a trial and a check for each server, and those of the whole cluster', () => {
     const slots = numbers(9).flatMap((i) => [`leave${i}`, `roll${i}`]);
     const servers = numbers(3).flatMap((i) => [`trial${i}`, `check${i}`]);
-    const expected = [...slots, ...servers, 'guard', 'join', 'protect', 'version', 'veto', 'teardown'];
+    const expected = [...slots, ...servers, 'guard', 'join', 'identity', 'protect', 'version', 'veto', 'teardown'];
     expect(Object.keys(hooks).sort()).toEqual(expected.sort());
   });
 

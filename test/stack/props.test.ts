@@ -17,7 +17,9 @@ const blocksOf = ({ resource }: Template, kind: RegExp): Block[] =>
 
 /** The different values that the provisioners of `hooks` have for `variable`. */
 function valuesOf(variable: string, hooks: readonly (Block | undefined)[]): unknown[] {
-  const provisioners = hooks.flatMap((hook) => hook?.['provisioner'] as { 'local-exec': { environment: Block } }[]);
+  const provisioners = hooks.flatMap(
+    (hook) => (hook?.['provisioner'] ?? []) as { 'local-exec': { environment: Block } }[],
+  );
   return [...new Set(provisioners.map((one) => one['local-exec'].environment[variable]))];
 }
 

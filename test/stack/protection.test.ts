@@ -29,7 +29,9 @@ describe('the hooks of protectData', () => {
     const veto = hooksOf({ protectData: true, pooler: true, exporter: true })['veto'];
     expect(veto?.['triggers_replace']).toBeUndefined();
     expect(veto?.['provisioner']).toMatchObject([{ 'local-exec': { when: 'destroy' } }]);
-    const before = ['protect', 'teardown', 'pooler', 'exporter', 'version'].map((name) => `terraform_data.${name}`);
+    const before = ['protect', 'teardown', 'pooler', 'exporter', 'version', 'identity'].map(
+      (name) => `terraform_data.${name}`,
+    );
     expect(veto?.['depends_on']).toEqual(before);
   });
 

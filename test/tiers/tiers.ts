@@ -43,7 +43,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     ),
   },
   clients: { long: ['cluster/clients', 'cluster/tls'] },
-  team: { long: ['cluster/repair', 'cluster/team-secrets', 'cluster/stale-folder'] },
+  team: { long: ['cluster/marker', 'cluster/repair', 'cluster/team-secrets', 'cluster/stale-folder'] },
   consumers: { long: ['faults/consumers'] },
   roles: { long: ['cluster/roles'] },
   'move-in': { long: ['cluster/move-in'] },

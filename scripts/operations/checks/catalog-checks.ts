@@ -22,8 +22,8 @@ import { withoutCredentials } from '../../plan/redact.js';
 import { factsOf, type ReviewInput } from '../../plan/situation.js';
 import type { Checked } from './plan-checks.js';
 
-type Found = Pick<ReviewInput, 'prefix' | 'changes' | 'situation' | 'firstUnfinished' | 'restore' | 'held'>;
 type Context = Pick<Checked, 'plan' | 'cluster' | 'withDocker'>;
+type Found = Pick<ReviewInput, 'prefix' | 'changes' | 'situation' | 'firstUnfinished' | 'restore' | 'marked' | 'held'>;
 
 interface Reading {
   readonly existing: Existing | undefined;

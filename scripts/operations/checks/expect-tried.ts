@@ -23,6 +23,7 @@ import { buildCompanionImage, buildImage } from '../deploy/build-image.js';
 import { trialTitle } from '../deploy/deploy-lines.js';
 import { expectMarkedMayGo } from '../deploy/expect-machines.js';
 import type { Findings } from './findings.js';
+import { expectMarkedCluster } from './marker-check.js';
 import { holdUnprotected } from '../deploy/protect.js';
 import { closeArchivesToRestore, forgetLostCluster, pendingRestore } from '../backups/pending-restore.js';
 import { checkData, checkHost, hasPassedTrial } from './refusals.js';
@@ -79,6 +80,7 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
   };
   expectNone(await checkMachines(cluster, docker));
   await holdMachinesForRun(cluster, docker);
+  const isIdentified = await expectMarkedCluster(cluster, tools);
   await expectMarkedMayGo(cluster, docker);
   // an unfinished first deploy has no data, and stays free to be destroyed
   const { firstDeploy } = readRecord(recordPath(projectDirectory, cluster.prefix));
@@ -93,6 +95,8 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
     await buildImage(cluster.server, tools);
     // a new machine can take part in the lock, and listen, only with the image
     await holdMachinesForRun(cluster, docker);
+    // and a volume without a server can be read only with an image
+    if (!isIdentified) await expectMarkedCluster(cluster, tools);
     if (hasNewMachines) {
       await report.step("the machines reach each other's ports", async () => {
         expectNone(await tryPorts(cluster, ends));

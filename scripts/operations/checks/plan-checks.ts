@@ -9,10 +9,12 @@ import { UserError } from '../../lib/errors.js';
 import { findObstacles } from '../../lib/guards.js';
 import { programDirectory } from '../../lib/paths.js';
 import type { ClusterChanges } from '../../plan/changes.js';
+import type { MarkerVerdict } from '../../plan/marker.js';
 import type { PlannedRestore, Situation } from '../../plan/situation.js';
 import type { TerraformPlan } from '../../plan/terraform-plan.js';
 import { openDocker, type Docker } from '../../access/docker.js';
 import { EmptyMembersError, findData } from '../backups/find-data.js';
+import { compareMarker } from './marker-check.js';
 import { findServerObstacles, type Restart } from './obstacles.js';
 import { requestedRestore } from '../backups/pending-restore.js';
 import { findPoolerRefusals } from './pooler-refusals.js';
@@ -42,13 +44,15 @@ export interface Checks {
   readonly keepsPoolers?: boolean;
   /** @default - no restore is requested */
   readonly restore?: PlannedRestore;
+  /** @default - the state has no marker, or no hook compares it */
+  readonly marked?: MarkerVerdict;
 }
 
 const nothing: Checks = { obstacles: [], refusals: [], unchecked: [], restarts: [] };
 
 export async function checkPlan(checked: Checked): Promise<Checks> {
   const { changes, cluster, withDocker } = checked;
-  if (!changes.any || changes.declared.length === 0) return nothing;
+  if (!changes.any || changes.declared.length === 0 || changes.loss !== undefined) return nothing;
   const unchecked = (why: string) => ({
     ...nothing,
     unchecked: [
@@ -83,6 +87,11 @@ export async function findDrift(cluster: HookCluster, situation: Situation): Pro
 
 async function applyRules(cluster: HookCluster, { plan, changes, standalone, deleted }: Checked): Promise<Checks> {
   const docker = openDocker();
+  const marker = changes.hooks.rules === undefined ? undefined : changes.marker;
+  const marked = marker && (await compareMarker(cluster, marker, docker));
+  // the other rules would judge servers that are not the state's
+  if (marked?.kind === 'refused') return { ...nothing, marked };
+  const unidentified = marked?.kind === 'unknown' ? [`Whether the servers are this state's: ${marked.problem}.`] : [];
   const guards = (plan.resources.get(hookAddress('guard'))?.action ?? 'none') !== 'none';
   // in a user's stack only the guard minds objects that the state lacks
   const sweepComes = isFirstDeployUnfinished(cluster.prefix) || !(standalone || guards);
@@ -105,9 +114,10 @@ async function applyRules(cluster: HookCluster, { plan, changes, standalone, del
     obstacles: obstacles.filter((obstacle) => !refusals.includes(obstacle)),
     ...(ofPoolers.length > 0 && { keepsPoolers: true }),
     refusals: [...refusals, ...(ofRestore.refusals ?? [])],
-    unchecked: [...ruled.unchecked, ...unbuilt, ...(ofRestore.unchecked ?? [])],
+    unchecked: [...unidentified, ...ruled.unchecked, ...unbuilt, ...(ofRestore.unchecked ?? [])],
     restarts: ruled.restarts,
     ...(restore !== undefined && { restore }),
+    ...(marked !== undefined && { marked }),
   };
 }
 

@@ -28,6 +28,11 @@ const labelled = z.object({ id: z.string(), labels: z.array(z.object({ label: z.
  * @throws UserError with `fix` when the state cannot be read
  */
 export async function pullObjects(terraform: string, cwd: string, fix: string): Promise<StateObject[]> {
+  return objectsAmong(await pullResources(terraform, cwd, fix));
+}
+
+/** The attributes of every resource. See pullObjects(). */
+export async function pullResources(terraform: string, cwd: string, fix: string): Promise<unknown[]> {
   // the user's arguments are meant for the apply
   const limited = $({ cwd, env: { ...process.env, TF_CLI_ARGS: '' }, timeout: deadlines.command, input: '' });
   let empty = 0;
@@ -39,7 +44,7 @@ export async function pullObjects(terraform: string, cwd: string, fix: string): 
     return resources.length === 0 && ++empty < emptyReadings ? notYet('it is empty') : found(resources);
   };
   const resources = await waitUntil("Terraform's state", probe, { deadline: deadlines.state, fix, clock: systemClock });
-  return objectsAmong(resources.flatMap(({ instances }) => instances.map(({ attributes }) => attributes)));
+  return resources.flatMap(({ instances }) => instances.map(({ attributes }) => attributes));
 }
 
 /** @param resources the attributes of each, from a state or a plan */

@@ -27,6 +27,7 @@ import { deployedIds } from '../../lib/terraform-state.js';
 import { deployDirectory, findTerraform } from '../../lib/terraform.js';
 import type { Review } from '../../plan/review.js';
 import type { ClusterObjects, Container, Docker, Pooler } from '../../access/docker.js';
+import { readIdentity } from '../../access/identity.js';
 import { withLive, type Live } from '../../access/open.js';
 import { borrowSecrets } from '../../access/recover-secrets.js';
 import { readExistingCluster } from '../../access/read.js';
@@ -288,5 +289,6 @@ async function findPresent(prefix: string, containers: readonly Container[], doc
   }
   const { held } = await readProtection(prefix, docker);
   const version = await readClusterVersion(prefix, openDocker(docker));
-  return { objects: [...objects, ...images], containers, isProtected: held.length > 0, version };
+  const identity = await readIdentity(prefix, openDocker(docker));
+  return { objects: [...objects, ...images], containers, isProtected: held.length > 0, version, identity };
 }

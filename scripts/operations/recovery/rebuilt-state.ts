@@ -12,7 +12,8 @@ import { declarationHash, type Declaration } from '../../../cluster/declaration.
 import { hookAddress, hookAt, type HookName } from '../../../cluster/hooks.js';
 import { onMachine } from '../../../cluster/hosts.js';
 import { settingTriggers } from '../../../cluster/join-triggers.js';
-import { definitionLabel, maximumNodes } from '../../../cluster/topology.js';
+import { markerAddress } from '../../../cluster/marker.js';
+import { definitionLabel, maximumNodes, volumeName } from '../../../cluster/topology.js';
 import type { NamedObject } from '../../lib/guards.js';
 import type { Container } from '../../access/docker.js';
 
@@ -68,12 +69,15 @@ export interface Present {
   readonly version?: string | undefined;
   /** What the last deploy has applied. @default - the servers do not tell, and are taken to be as declared */
   readonly applied?: Declaration | undefined;
+  /** The marker's id. @default - the servers have none */
+  readonly identity?: string | undefined;
 }
 
 /** @param planJson the plan of a stack without state @returns the state file's text, with existing objects only */
 export function rebuildState(planJson: string, present: Present): string {
   const plan = planSchema.parse(JSON.parse(planJson));
   const ids = new Map(plan.resource_changes.map(({ address }) => [address, randomUUID() as string]));
+  if (present.identity !== undefined) ids.set(markerAddress('marker'), present.identity);
   const dependencies = dependenciesIn(plan);
   const versions = new Map(
     plan.planned_values.root_module.resources.map((resource) => [resource.address, resource.schema_version]),
@@ -171,6 +175,10 @@ const rebuilds: Readonly<Record<HookName, Rebuild>> = {
     const leaves = Array.from({ length: maximumNodes }, (_, index) => ids.get(hookAddress('leave', index + 1)) ?? '');
     return { triggers: { leaves: leaves.join(','), ...(applied && settingTriggers(applied.cluster)) } };
   },
+  identity: ({ prefix }, { identity, containers }) => {
+    const volumes = containers.map(({ node }) => volumeName(String(prefix), node)).join(',');
+    return identity === undefined ? undefined : { triggers: { marker: identity, volumes } };
+  },
   // Docker does not show whether the roles and databases are as declared
   catalog: (_declared, { applied }, ids) =>
     applied?.catalog && { triggers: { declared: encodeCatalog(applied.catalog), join: ids.get(hookAddress('join')) } },
@@ -199,7 +207,8 @@ function hook({ address, change }: Planned, ids: ReadonlyMap<string, string>, pr
   const after = change.after ?? {};
   const declared = after['input'] as Values;
   const name = hookAt(address);
-  const actual = name === undefined ? {} : rebuilds[name](declared, present, ids);
+  const ofOther: Actual = address === markerAddress('volumes') ? { triggers: { kept: true } } : {};
+  const actual = name === undefined ? ofOther : rebuilds[name](declared, present, ids);
   if (actual === undefined) return undefined;
   const input = { ...declared, ...actual.input };
   const merged = { ...(after['triggers_replace'] as Values | null | undefined), ...actual.triggers };

@@ -52,6 +52,9 @@ it('has a review that says that restoreFrom does nothing while there is data', a
 });
 
 it('comes back on an empty machine whose state has survived, as the review says', async () => {
+  const identity = async () =>
+    docker('exec', `${app.prefix}-primary`, 'grep', '-o', '"id":.*', 'cluster/records/identity.json');
+  const id = await identity();
   await site.loseMachine();
   const untouched = checksumsIn(origin);
   expect((await app.review()).stdout).toContain('The deploy refuses: the backups of cluster');
@@ -62,6 +65,7 @@ it('comes back on an empty machine whose state has survived, as the review says'
   expect(deployed.status, deployed.output).toBe(0);
   expect(await askInside(app, url, count)).toBe('300');
   expect(await credentialsUrl(app)).toBe(url);
+  expect(await identity()).toBe(id);
   expect(checksumsIn(origin)).toEqual(untouched);
   expect((await app.plan()).stdout).toContain('No changes.');
 });

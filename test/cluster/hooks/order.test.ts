@@ -47,6 +47,7 @@ describe('Terraform calls the hooks in the order that membership needs:', () => 
       'check2',
       'check3',
       'guard',
+      'identity',
       'join',
       'protect',
       'trial1',
@@ -78,7 +79,8 @@ describe('Terraform calls the hooks in the order that membership needs:', () => 
     expect(sorted(failed.hooks)).toEqual(['check4', 'refuse-newer', 'trial4']);
     const again = await project.deploy({ nodes: 4 });
     expect(again.succeeded, again.output).toBe(true);
-    expect(names(again.hooks)).toEqual(['check4', 'join', 'version']);
+    expect(sorted(again.hooks)).toEqual(['check4', 'identity', 'join', 'version']);
+    expect(names(again.hooks).slice(0, 2)).toEqual(['check4', 'join']);
     expect(run(again, 'join').running).toEqual(four);
   });
 
@@ -97,14 +99,23 @@ describe('Terraform calls the hooks in the order that membership needs:', () => 
   it('set back after one server has left, that one is added again', async () => {
     const outcome = await project.deploy({ nodes: 4 });
     expect(outcome.succeeded, outcome.output).toBe(true);
-    expect(sorted(outcome.hooks)).toEqual(['check3', 'check4', 'join', 'trial3', 'version']);
+    expect(sorted(outcome.hooks)).toEqual(['check3', 'check4', 'identity', 'join', 'trial3', 'version']);
     expect(run(outcome, 'join')).toEqual({ hook: 'join', running: four, declared: 4, tearingDown: false });
   });
 
   it('members leave while their containers run, then roll, then the containers go', async () => {
     const outcome = await project.deploy({ nodes: 2 });
     expect(outcome.succeeded, outcome.output).toBe(true);
-    expect(sorted(outcome.hooks)).toEqual(['join', 'leave3', 'leave4', 'refuse-newer', 'roll3', 'roll4', 'version']);
+    expect(sorted(outcome.hooks)).toEqual([
+      'identity',
+      'join',
+      'leave3',
+      'leave4',
+      'refuse-newer',
+      'roll3',
+      'roll4',
+      'version',
+    ]);
     expect(run(outcome, 'leave3').running).toContain('replica2');
     expect(run(outcome, 'leave4').running).toContain('replica3');
     expect(run(outcome, 'roll3').running).toContain('replica2');

@@ -385,7 +385,10 @@ describe('the review of a plan', () => {
   });
 
   it('of a first deploy that was broken off', async () => {
-    const plan = planOf({ ...deployed, nodes: 2 }, deployed, { tainted: ['terraform_data.guard'] });
+    const plan = planOf({ ...deployed, nodes: 2 }, deployed, {
+      tainted: ['terraform_data.guard'],
+      gone: ['terraform_data.join', 'terraform_data.marker'],
+    });
     const result = review({
       prefix: 'pgraft',
       firstUnfinished: true,

@@ -27,6 +27,7 @@ export interface World {
   /** Of pgraft-cluster. @default 0.2.0 */
   readonly version?: string;
   readonly protectData?: boolean;
+  readonly beginEmpty?: string;
   readonly logicalReplication?: boolean;
   readonly backup?: BackupSettings;
   /** A label of the volumes that no version of ours has: changing it replaces them. */
@@ -194,6 +195,9 @@ function resourcesOf(world: World): Resources {
     ['terraform_data.guard', hook({ hook: 'guard', prefix })],
     ['terraform_data.teardown', hook({ hook: 'teardown', prefix })],
     ['terraform_data.veto', hook({ hook: 'veto', prefix })],
+    ['terraform_data.identity', hook({ hook: 'identity', prefix })],
+    ['terraform_data.marker', { id: 'f0e1', input: { part: 'marker', prefix }, triggers_replace: null }],
+    ['terraform_data.volumes', { id: 'd2c3', input: { part: 'volumes', prefix }, triggers_replace: { kept: true } }],
   ]);
   for (const id of ids) {
     const volume = `${prefix}-${nodeName(id)}-data`;
@@ -243,6 +247,10 @@ function resourcesOf(world: World): Resources {
       },
     ),
   );
+  if (world.beginEmpty !== undefined) {
+    const input = { part: 'begin-empty', prefix, reason: world.beginEmpty };
+    resources.set('terraform_data.begin-empty', { id: 'b4a5', input, triggers_replace: { reason: world.beginEmpty } });
+  }
   const wanted = { protected: world.protectData === true ? 'yes' : 'no' };
   resources.set('terraform_data.protect', hook({ hook: 'protect', prefix, ...wanted }, wanted));
   const versioned = {

@@ -1,0 +1,107 @@
+/**
+ * Compares the marker of a Terraform state with the servers, for the hooks and the review. Terraform's plan has refused
+ * missing volumes before; this finds those that are empty, or another cluster's.
+ */
+import { existsSync, realpathSync } from 'node:fs';
+import { resolve } from 'node:path';
+import * as z from 'zod';
+import { commandName } from '../../../base/commands.mjs';
+import { hookDirectoryVariable, type HookCluster } from '../../../cluster/hook-input.js';
+import { lossText, markerInput, type Marker, type MarkerPart } from '../../../cluster/marker.js';
+import type { Docker } from '../../access/docker.js';
+import { readIdentity, writeIdentity } from '../../access/identity.js';
+import { RecordsUnansweredError } from '../../access/server-records.js';
+import { UserError } from '../../lib/errors.js';
+import { describeProcess } from '../../lib/processes.mjs';
+import type { Report } from '../../lib/report.js';
+import type { MarkerVerdict } from '../../plan/marker.js';
+import { EmptyMembersError, findData } from '../backups/find-data.js';
+import { forgetLostCluster, requestedRestore } from '../backups/pending-restore.js';
+import { pullResources } from '../deploy/stack-state.js';
+
+/** Read-only. @throws UnreachableError */
+export async function compareMarker(cluster: HookCluster, marker: Marker, docker: Docker): Promise<MarkerVerdict> {
+  let id: string | undefined;
+  try {
+    id = await readIdentity(cluster.prefix, docker);
+  } catch (error) {
+    if (!(error instanceof RecordsUnansweredError)) throw error;
+    return { kind: 'unknown', problem: error.message };
+  }
+  if (id === undefined) return withoutId(cluster, marker, docker);
+  return id === marker.id ? { kind: 'same' } : { kind: 'refused', reason: otherClusterText(cluster, id, marker) };
+}
+
+async function withoutId(cluster: HookCluster, marker: Marker, docker: Docker): Promise<MarkerVerdict> {
+  let remnants: string | undefined;
+  try {
+    if ((await findData(cluster, docker)) !== undefined) return { kind: 'unmarked' };
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    if (!(error instanceof EmptyMembersError)) return { kind: 'unknown', problem: error.message };
+    remnants = error.message;
+  }
+  if (requestedRestore(cluster) !== undefined) return { kind: 'restores' };
+  if (!marker.mayBeginEmpty) return { kind: 'refused', reason: lossText(cluster) };
+  return remnants === undefined ? { kind: 'empty' } : { kind: 'refused', reason: remnants };
+}
+
+function otherClusterText({ prefix, ownStack, machines }: HookCluster, id: string, marker: Marker): string {
+  const place = machines === undefined ? 'Docker engine' : 'hosts';
+  const state = ownStack
+    ? 'An apply drops the containers that it does not find from the state: put back the version of the state that preceded it'
+    : `Remove the Terraform state, and run ${commandName('adopt')} where the cluster is that you mean`;
+  return (
+    `the servers here belong to another cluster ${prefix} (id ${id}) than the Terraform state (id ${marker.id}); ` +
+    `check the ${place} and the backend. ${state}`
+  );
+}
+
+/**
+ * For a hook, before it changes anything. Terraform's graph cannot hand it the marker, which follows Join, so it reads
+ * the state.
+ *
+ * @returns false if the servers could not tell
+ * @throws UserError if the deploy is refused, or the state cannot be read
+ */
+export async function expectMarkedCluster(
+  cluster: HookCluster,
+  { docker, report }: { readonly docker: Docker; readonly report: Report },
+): Promise<boolean> {
+  const marker = await pullMarker(cluster);
+  if (marker === undefined) return true;
+  const verdict = await compareMarker(cluster, marker, docker);
+  if (verdict.kind === 'refused') throw new UserError(`no server was changed: ${verdict.reason}`);
+  // a deploy may be what repairs them, and Join creates no data beside a server that does not answer
+  if (verdict.kind === 'unknown') report.note(`not checked: whether the servers are this state's: ${verdict.problem}`);
+  if (verdict.kind === 'unmarked') await writeIdentity(cluster.prefix, marker.id, docker);
+  if (verdict.kind === 'empty') {
+    report.note(`no server has data, and beginEmpty is new: cluster ${cluster.prefix} begins with an empty database`);
+    forgetLostCluster(cluster.prefix);
+  }
+  return verdict.kind !== 'unknown';
+}
+
+const storedPart = z.object({ id: z.string(), input: z.object({ value: markerInput }) });
+
+/** Undefined if the cluster has not formed, or a release has deployed it last. */
+async function pullMarker({ prefix, beginEmpty }: HookCluster): Promise<Marker | undefined> {
+  const directory = process.env[hookDirectoryVariable];
+  if (directory === undefined) return undefined;
+  const fix = 'only the state tells whether the servers are its own; deploy again when it can be read';
+  const parts = (await pullResources(callingTerraform(), resolve(directory), fix)).flatMap(
+    (attributes) => storedPart.safeParse(attributes).data ?? [],
+  );
+  const find = (part: MarkerPart) =>
+    parts.find(({ input: { value } }) => value.prefix === prefix && value.part === part);
+  const marker = find('marker');
+  const isUsedUp = find('begin-empty')?.input.value.reason === beginEmpty;
+  return marker && { id: marker.id, mayBeginEmpty: beginEmpty !== undefined && !isUsedUp };
+}
+
+/** Its command line may have a relative path. See run.mjs for the arguments. */
+function callingTerraform(): string {
+  const pid = Number(process.argv[3]);
+  const link = `/proc/${pid}/exe`;
+  return existsSync(link) ? realpathSync(link) : (describeProcess(pid)?.command[0] ?? 'terraform');
+}
