@@ -57,8 +57,12 @@ function changeClause({ changes, catalog }: ReviewInput, { voters }: Facts, { re
   if (restored.length > 0) parts.push(`recreates ${containers(restored)}`);
   if (added.length > 0 && removed.length > 0)
     parts.push(`removes ${containers(removed)} and adds ${containers(added)}`);
-  // after a recover they are no voters any more
-  else if (removed.some(({ abandoned }) => abandoned === true)) parts.push(`removes ${containers(removed)}`);
+  // after a recover they are no voters any more, and after a failed growth not yet
+  else if (
+    removed.some(({ abandoned }) => abandoned === true) ||
+    (removed.length > 0 && voters.length === declared.length)
+  )
+    parts.push(`removes ${containers(removed)}`);
   else if (added.length > 0) parts.push(`grows from ${voters.length} to ${count(declared.length, 'server')}`);
   else if (removed.length > 0) parts.push(`shrinks from ${voters.length} to ${count(declared.length, 'server')}`);
   if (replaced.length > 0) {
@@ -91,17 +95,19 @@ function changeClause({ changes, catalog }: ReviewInput, { voters }: Facts, { re
 }
 
 function dataClause(
-  { removed, replaced, lost }: DataReview,
+  { removed, replaced }: DataReview,
   { voters }: Facts,
   { changes: { nodes }, catalog }: ReviewInput,
 ): string {
-  if (lost.length > toleratedFailures(voters.length)) return 'the data of a majority is lost';
+  const lost = nodes.filter(({ data }) => data === 'lost');
+  if (lost.filter(({ id }) => voters.includes(id)).length > toleratedFailures(voters.length))
+    return 'the data of a majority is lost';
   if (catalog !== undefined && catalog.dropped.length > 0) return `the data of ${list(catalog.dropped)} is deleted`;
   if (replaced.length > 0)
     return `the data of ${replaced.length === 1 ? 'a server that stays' : 'servers that stay'} is deleted`;
   if (removed.length > 0 && removed.length === abandonedIn(nodes).length) return 'the servers that stay keep the data';
   if (removed.length > 0) return `the data is kept by the servers that stay and deleted with the others`;
-  if (lost.length > 0) return 'data that was lost before is copied from the primary';
+  if (lost.some(({ action }) => action !== 'removed')) return 'data that was lost before is copied from the primary';
   return 'all data is kept';
 }
 
@@ -128,21 +134,28 @@ export function dataOf({ nodes }: Pick<ClusterChanges, 'nodes'>, dropped: readon
     lost: of('lost'),
   };
   const drops = dropped.map((name) => ` Database ${name} is dropped.`).join('');
-  return { ...volumes, sentence: dataSentence(volumes, abandonedIn(nodes)) + drops };
+  return { ...volumes, sentence: dataSentence(volumes, nodes) + drops };
 }
 
 function abandonedIn(nodes: ClusterChanges['nodes']): string[] {
   return nodes.filter(({ abandoned }) => abandoned === true).map(({ volume }) => volume);
 }
 
-function dataSentence(volumes: Readonly<Record<DataAction, readonly string[]>>, abandoned: readonly string[]): string {
-  const { kept, replaced, lost } = volumes;
+function dataSentence(
+  volumes: Readonly<Record<DataAction, readonly string[]>>,
+  nodes: ClusterChanges['nodes'],
+): string {
+  const { kept, replaced } = volumes;
+  const abandoned = abandonedIn(nodes);
+  const ended = nodes.filter(({ action, data }) => action === 'removed' && data === 'lost').map(({ volume }) => volume);
+  const lost = volumes.lost.filter((volume) => !ended.includes(volume));
   const removed = volumes.removed.filter((volume) => !abandoned.includes(volume));
   const parts: string[] = [];
   if (abandoned.length > 0) parts.push(`${list(abandoned)} given up with the machine`);
   if (removed.length > 0) parts.push(`${list(removed)} deleted, with the data`);
   if (replaced.length > 0) parts.push(`${list(replaced)} deleted and recreated, empty`);
   if (lost.length > 0) parts.push(`${list(lost)} gone already, recreated empty`);
+  if (ended.length > 0) parts.push(`${list(ended)} gone already`);
   if (volumes.new.length > 0) parts.push(`${list(volumes.new)} new`);
   if (parts.length === 0)
     return `${kept.length === 1 ? 'The volume is' : `All ${count(kept.length, 'volume')} are`} kept.`;

@@ -296,7 +296,7 @@ function exchangeWarnings(
 }
 
 function lossWarnings(nodes: readonly NodeChange[], { voters }: Facts): string[] {
-  const lost = nodes.filter(({ data }) => data === 'lost');
+  const lost = nodes.filter(({ data, action }) => data === 'lost' && action !== 'removed');
   // blockers.ts reports a lost majority.
   if (lost.length > toleratedFailures(voters.length)) return [];
   const restored = nodes.filter(({ action }) => action === 'restored');

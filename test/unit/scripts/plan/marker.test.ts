@@ -92,3 +92,12 @@ describe('a cluster that has formed is no first deploy, although cluster.json sa
     expect(stale.cares.join()).toContain('protectData');
   });
 });
+
+it('takes no majority for lost when a failed growth is undone, and its volumes are gone', () => {
+  const plan = planOf(deployed, { ...deployed, nodes: 1 }, { gone: goneOf('replica1', 'replica2') });
+  const { verdict, data, cares, outcome } = judged(plan, { situation: { kind: 'live', view: healthyView(1) } });
+  expect(verdict).toMatch(/^removes pgraft-replica1 and pgraft-replica2; all data is kept/);
+  expect(data.sentence).toBe('pgraft-primary-data kept; pgraft-replica1-data and pgraft-replica2-data gone already.');
+  expect(cares.join()).not.toContain('takes its place');
+  expect(outcome).toBe('succeeds');
+});
