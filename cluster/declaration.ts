@@ -12,11 +12,11 @@ export interface Declaration {
   readonly catalog?: Catalog | undefined;
 }
 
-/** Without what is meant for one deploy alone: a restore, a risky shrink, drops, and machines that are to go. */
+/** Without what is meant for one deploy alone: a restore or empty start, a risky shrink, drops, and machines that are to go. */
 export function lastingPart({ cluster, catalog }: Declaration): Declaration {
   const machines = cluster.machines?.filter(isActive);
   return {
-    cluster: { ...cluster, machines, restoreFrom: undefined, shrinkBelowMajority: false },
+    cluster: { ...cluster, machines, restoreFrom: undefined, beginEmpty: undefined, shrinkBelowMajority: false },
     catalog: catalog && { ...catalog, drop: [] },
   };
 }
