@@ -3,6 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import { commandName } from '../../base/commands.mjs';
 import type { Hosts } from '../../cluster/hosts.js';
 import { messageOf, UserError } from '../lib/errors.js';
+import { creatingCommand } from '../lib/own-stack.js';
 import { problemsOf } from './health.js';
 import { withLive } from '../access/open.js';
 import { paintFor } from './format.js';
@@ -85,5 +86,5 @@ function header(): string {
 
 export function noClusterMessage({ prefix, hosts }: Pick<Shown, 'prefix' | 'hosts'>): string {
   const where = hosts === undefined ? 'this Docker engine' : 'the machines of hosts';
-  return `there is no cluster ${prefix} on ${where}; ${commandName('start')} makes one`;
+  return `there is no cluster ${prefix} on ${where}; ${creatingCommand(prefix)} makes one`;
 }
