@@ -1,5 +1,10 @@
 /** The public API of the package. */
-export { PgraftCluster, type PgraftCredentials, type PgraftServer } from './constructs/pgraft-cluster.js';
+export {
+  PgraftCluster,
+  type PgraftCredentials,
+  type PgraftServer,
+  type PgraftUrlOptions,
+} from './constructs/pgraft-cluster.js';
 export type { PgraftClusterProps, PgraftDependency, PgraftProvider } from './constructs/props.js';
 export type {
   PgraftBackup,

@@ -32,8 +32,11 @@ await reportingMistakes(async () => {
 async function prepareFor(command) {
   expectCommand(command);
   if (command === 'start') return prepareForStart();
+  // a user's own app brings its providers, and any other argument is a mistake or asks for help
+  const deploys = command === 'deploy' && args.slice(1).every((arg) => arg === '--allow-dangerous');
+  if (deploys && !hasOwnApp(projectDirectory)) return runSetup(1);
   if (!isInstalled) await installPackages();
-  if (['plan', 'destroy', 'adopt', 'restore'].includes(command)) await renewProvider();
+  if (['plan', 'deploy', 'destroy', 'adopt', 'restore'].includes(command)) await renewProvider();
   return true;
 }
 

@@ -33,6 +33,7 @@ import { Credentials } from './credentials.js';
 import { limitDependencies } from './dependencies.js';
 import { declareHook, realPath, stackDirectory, type HookContext } from './hook.js';
 import { declareImage, declareNetwork } from './engine-objects.js';
+import { declareInventory } from './inventory.js';
 import { declareMachines, refuseMovedCluster } from './machines.js';
 import { Marker } from './marker.js';
 import { Membership } from './membership.js';
@@ -86,6 +87,14 @@ export interface PgraftCredentials {
   readonly fqn: string;
 }
 
+export interface PgraftUrlOptions {
+  /**
+   * With TLS: the path at which the URL's user finds the CA's certificate.
+   * @default - the absolute path of `ca.crt` in this checkout, which differs on every other
+   */
+  readonly ca?: string | undefined;
+}
+
 /**
  * A highly available PostgreSQL 17: image, network, servers, and the hooks that form and maintain the cluster.
  *
@@ -134,6 +143,7 @@ export class PgraftCluster extends Construct {
       ? useProvider(this, props.provider as TerraformProvider | undefined, directories)
       : undefined;
     const providers = machines && declareMachines(this, machines, named);
+    declareInventory(this, settings, props, root);
     refuseMovedCluster(this, this.#topology, named);
     if (this.#topology.nodes.length === 0) {
       // deleting the construct would take away the providers that Terraform needs to remove the rest
@@ -238,8 +248,8 @@ export class PgraftCluster extends Construct {
   }
 
   /** A libpq URL for clients on the host: all servers, role and database `app`, without the password. */
-  url(target: 'read-write' | 'prefer-standby' = 'read-write'): string {
-    return this.#verified(connectionUrl(this.#topology, target));
+  url(target: 'read-write' | 'prefer-standby' = 'read-write', options: PgraftUrlOptions = {}): string {
+    return this.#verified(connectionUrl(this.#topology, target), options);
   }
 
   /**
@@ -248,9 +258,9 @@ export class PgraftCluster extends Construct {
    *
    * @throws SettingsError unless `pooler` is set
    */
-  sessionUrl(): string {
+  sessionUrl(options: PgraftUrlOptions = {}): string {
     const url = sessionUrl(this.#settle());
-    if (url !== undefined) return this.#verified(url);
+    if (url !== undefined) return this.#verified(url, options);
     throw new SettingsError([`PgraftCluster ${this.node.path} has no session address; set the prop pooler to true`]);
   }
 
@@ -269,8 +279,18 @@ export class PgraftCluster extends Construct {
     return this.#topology;
   }
 
-  #verified(url: string): string {
-    return this.#authority === undefined ? url : withOptions(url, verifyFull(this.#authority));
+  /** @throws SettingsError when `ca` cannot be used */
+  #verified(url: string, { ca }: PgraftUrlOptions): string {
+    const mistake = ca === undefined ? undefined : this.#caMistake(ca);
+    if (mistake !== undefined)
+      throw new SettingsError([`ca = ${JSON.stringify(ca)} (URL of PgraftCluster ${this.node.id}): ${mistake}`]);
+    return this.#authority === undefined ? url : withOptions(url, verifyFull(ca ?? this.#authority));
+  }
+
+  #caMistake(ca: unknown): string | undefined {
+    if (this.#authority === undefined) return 'the cluster has no TLS; leave it out, or set the prop tls to true';
+    if (typeof ca !== 'string' || ca === '') return 'not a path; write one such as /etc/ssl/db/ca.crt';
+    return coreOf(this).Token.isUnresolved(ca) ? 'a token cannot be escaped for a URL; pass a plain value' : undefined;
   }
 
   /**

@@ -33,16 +33,23 @@ export function useProvider(
 ): string {
   const alias = chosen && argumentsOf(chosen)['alias'];
   cluster.node.setContext(providerKey, typeof alias === 'string' ? `docker.${alias}` : undefined);
-  const engine = () => {
-    const provider = chosen ?? defaultProvider(cluster);
-    return provider === undefined ? {} : engineOf(provider, cluster, directories);
-  };
+  const engine = () => providerEngine(cluster, chosen, directories);
   // cdktf would bury an error of the token under its own
   declareLate(cluster, 'provider', () => {
     engine();
     return {};
   });
   return coreOf(cluster).Lazy.stringValue({ produce: () => terraformLiteral(JSON.stringify(engine())) });
+}
+
+/** Call it during synthesis, when the stack has all its providers. @throws SettingsError as engineOf() */
+export function providerEngine(
+  cluster: Construct,
+  chosen: TerraformProvider | undefined,
+  directories: Pick<HookContext, 'root' | 'stack'>,
+): ProviderEngine {
+  const provider = chosen ?? defaultProvider(cluster);
+  return provider === undefined ? {} : engineOf(provider, cluster, directories);
 }
 
 /** Undefined if Terraform uses its implicit provider, or the stack has no Docker provider at all, which cdktf reports. */

@@ -1,6 +1,8 @@
 /** The command line: one program, which loads only the module of the command that runs. */
 import { Command } from 'commander';
 import { expectCommand, type commands } from '../base/commands.mjs';
+import { projectDirectory } from '../base/directories.mjs';
+import { hasOwnApp } from '../base/own-app.mjs';
 import { programVersion } from '../base/version.mjs';
 import { readClusterFlags, usage } from './lib/cluster-flags.mjs';
 import { optionsKeptByNpm } from './lib/command-line.js';
@@ -21,6 +23,7 @@ const subcommands: Readonly<Record<keyof typeof commands | 'stacks', () => Promi
   psql: async () => import('./commands/psql.js'),
   logs: async () => import('./commands/logs.js'),
   plan: async () => import('./commands/plan.js'),
+  deploy: async () => import('./commands/deploy.js'),
   switchover: async () => import('./commands/switchover.js'),
   maintain: async () => import('./commands/maintain.js'),
   verify: async () => import('./commands/verify.js'),
@@ -38,6 +41,17 @@ const subcommands: Readonly<Record<keyof typeof commands | 'stacks', () => Promi
   stacks: async () => import('./commands/stacks.js'),
 };
 
+/**
+ * These are not pointed to a cluster of the user's app. `plan` and `deploy` are about a whole stack. The others are for
+ * standalone clusters, and must never take the app's cluster for one unasked.
+ */
+const findingNoCluster = ['plan', 'deploy', 'destroy', 'adopt', 'stacks'];
+
+async function findClusterFor(command: string): Promise<void> {
+  if (findingNoCluster.includes(command) || !hasOwnApp(projectDirectory)) return;
+  await (await import('./app/find-cluster.js')).findCluster();
+}
+
 const [name = '', ...args] = process.argv.slice(2);
 
 if (name === '' || name.startsWith('-')) {
@@ -45,12 +59,21 @@ if (name === '' || name.startsWith('-')) {
   const call = readClusterFlags(process.argv.slice(2));
   if (call.action === 'help') console.log(usage);
   else if (call.action === 'version') console.log(programVersion());
-  else await main(async () => (await import('./commands/pgraft-cluster.js')).run(call));
+  else {
+    await main(async () => {
+      if (call.action === 'status') await findClusterFor('status');
+      return (await import('./commands/pgraft-cluster.js')).run(call);
+    });
+  }
 } else {
   if (name !== 'stacks') expectCommand(name);
   const { command, run } = await subcommands[name]();
+  const findAndRun = async () => {
+    await findClusterFor(name);
+    return run();
+  };
   await new Command('pgraft-cluster')
     .enablePositionalOptions()
-    .addCommand(command.action(async () => main(run)))
+    .addCommand(command.action(async () => main(findAndRun)))
     .parseAsync([name, ...optionsKeptByNpm(command), ...args], { from: 'user' });
 }

@@ -1,9 +1,10 @@
 /** npm run plan: reviews the next deploy. Exit status: 0 no change, 2 changes, 3 dangerous changes, 1 error. */
-import { existsSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { isOwnApp, loadSettings } from '../../cluster/settings/load.js';
-import { statePath } from '../../cluster/state-path.js';
+import { loadSettings } from '../../cluster/settings/load.js';
 import { readTextFile } from '../../base/text-file.mjs';
+import { isAboutApp } from '../app/find-cluster.js';
+import { withAppPlan } from '../app/plan-app.js';
 import { openCommand } from '../lib/command-line.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
@@ -12,19 +13,24 @@ import { knownSecrets } from '../lib/secrets.js';
 import { planReview, reviewsOf } from '../operations/checks/plan-review.js';
 import { catchUpForPlan } from '../operations/recovery/catch-up.js';
 import { openDocker } from '../access/docker.js';
+import { besideOthers } from '../plan/limits.js';
 import { errorMarkdown, reviewMarkdown, reviewsMarkdown, reviewText } from '../plan/markdown.js';
 import { withoutCredentials, withoutSecrets } from '../plan/redact.js';
-import { exitStatusOf } from '../plan/review.js';
+import { exitStatusOf, type Review } from '../plan/review.js';
 
 interface Options {
   readonly json?: boolean;
   readonly markdown?: string;
   readonly from?: string;
+  readonly stack?: string;
+  readonly stateOnly?: boolean;
 }
 
 export const command = openCommand('plan')
-  .description("Show what cdktf deploy '*' would do to the cluster, and change nothing.")
+  .description('Show what a deploy would do to the cluster, and change nothing.')
   .option('--json', 'print one JSON value')
+  .option('--stack <name>', 'the stack of your own app, if several have a cluster')
+  .option('--state-only', 'in your own app: ask no machine, as in a pull request; the verdict is never Safe')
   .option('--from <file>', 'review the plan of a stack of your own: what terraform show -json has printed of it')
   .option('--markdown <file>', 'write a comment for a pull request to this file')
   .addHelpText(
@@ -34,9 +40,12 @@ export const command = openCommand('plan')
   );
 
 export async function run(): Promise<number> {
-  const { from } = command.opts<Options>();
+  const { from, stack } = command.opts<Options>();
+  if (from !== undefined && stack !== undefined)
+    command.error('error: --from and --stack exclude each other; give one of them');
   try {
-    return from === undefined ? await reviewStandalone() : await reviewFile(from);
+    if (from !== undefined) return await reviewFile(from);
+    return await (isAboutApp(stack) ? reviewApp() : reviewStandalone());
   } catch (error) {
     writeError(error);
     throw error;
@@ -44,16 +53,12 @@ export async function run(): Promise<number> {
 }
 
 async function reviewStandalone(): Promise<number> {
-  const { json = false } = command.opts<Options>();
-  const settings = loadSettings(projectDirectory);
-  // such a project may also have a standalone cluster, which its state shows
-  if (isOwnApp(projectDirectory) && !existsSync(statePath(projectDirectory, settings.prefix))) {
-    throw new UserError(
-      'this project has a CDKTF app of its own, whose plan only Terraform can make. Run npx cdktf synth; in cdktf.out/stacks/<stack> ' +
-        'run terraform init && terraform plan -out=tfplan && terraform show -json tfplan > plan.json; then, here, ' +
-        'npx pgraft-cluster plan --from cdktf.out/stacks/<stack>/plan.json',
-    );
+  const { json = false, stack, stateOnly = false } = command.opts<Options>();
+  if (stack !== undefined || stateOnly) {
+    const flag = stateOnly ? '--state-only' : '--stack';
+    throw new UserError(`${flag} is for a CDKTF app of your own, and this cluster is standalone; leave it out`);
   }
+  const settings = loadSettings(projectDirectory);
   const current = await catchUpForPlan(settings, { docker: openDocker(), report: lineReport(console.error) });
   const { review, raw } = await planReview(current);
   const secrets = knownSecrets(settings.prefix);
@@ -62,12 +67,28 @@ async function reviewStandalone(): Promise<number> {
   return exitStatusOf(review.level);
 }
 
-/** The worst verdict decides the exit status. */
+async function reviewApp(): Promise<number> {
+  const { stack, stateOnly = false } = command.opts<Options>();
+  return withAppPlan({ stack, purpose: stateOnly ? 'state-only' : 'review' }, ({ reviews, secrets, others }) => {
+    const status = printReviews(
+      reviews.map((review) => besideOthers(review, others)),
+      secrets,
+    );
+    return others.length === 0 ? status : Math.max(status, exitStatusOf('careful'));
+  });
+}
+
 async function reviewFile(path: string): Promise<number> {
-  const { json = false, markdown } = command.opts<Options>();
+  const { stateOnly } = command.opts<Options>();
   const text = readTextFile(userPath(path));
   if (text === undefined) throw new UserError(`there is no file ${path}; write terraform show -json tfplan > ${path}`);
-  const { reviews, secrets } = await reviewsOf(text);
+  const { reviews, secrets } = await reviewsOf(text, { stateOnly });
+  return printReviews(reviews, secrets);
+}
+
+/** The worst verdict decides the exit status. */
+function printReviews(reviews: readonly Review[], secrets: readonly string[]): number {
+  const { json = false, markdown } = command.opts<Options>();
   if (markdown !== undefined) writeComment(withoutSecrets(reviewsMarkdown(reviews), secrets));
   const output = json ? JSON.stringify(reviews, undefined, 2) : reviews.map(reviewText).join('\n\n');
   console.log(withoutSecrets(output, secrets));
@@ -96,9 +117,10 @@ function userPath(path: string): string {
   return resolve(process.env['INIT_CWD'] ?? '.', path);
 }
 
-/** The cluster's prefix, even if the settings are invalid. */
-function prefixInUse(): string {
+/** The standalone cluster's prefix, even if the settings are invalid. */
+function prefixInUse(): string | undefined {
   try {
+    if (isAboutApp(command.opts<Options>().stack)) return undefined;
     return loadSettings(projectDirectory).prefix;
   } catch {
     return process.env['PGRAFT_PREFIX'] ?? 'pgraft';

@@ -25,7 +25,7 @@ export interface Command {
   readonly args: readonly string[];
   readonly cwd: string;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Name of the Terraform program that it runs. */
+  /** Name of the Terraform program that it runs, or is. */
   readonly terraform: string;
   /** Called for each line of output. @default - the output goes to this terminal */
   readonly output?: ((line: string) => void) | undefined;
@@ -54,7 +54,9 @@ export async function runToCompletion(
     if (stream !== null && output !== undefined) createInterface({ input: stream }).on('line', output);
   }
   const askToStop = () => {
-    const running = child.pid === undefined ? [] : terraformBelow(child.pid, terraform);
+    const { pid: own } = child;
+    if (own === undefined) return;
+    const running = program === terraform ? [{ pid: own }] : terraformBelow(own, terraform);
     for (const { pid } of running.filter((found) => !asked.has(found.pid))) {
       asked.add(pid);
       signal(pid, 'SIGINT');

@@ -39,16 +39,36 @@ interface Part {
 /** @throws UserError when `json` is not what `terraform show -json` prints of a complete plan */
 export function clustersIn(json: string): PlannedCluster[] {
   const plan = readPlan(json);
+  return prefixesIn(plan).map((prefix) => clusterOf(prefix, plan));
+}
+
+/** The addresses of the plan's changes that belong to no cluster. @throws as clustersIn */
+export function otherChangesIn(json: string): string[] {
+  const plan = readPlan(json);
+  const prefixes = prefixesIn(plan);
+  const own = new Set(prefixes.flatMap((prefix) => partsOf(prefix, plan)).map(({ change }) => change.address));
+  const isOwn = (address: string) =>
+    own.has(address) || prefixes.some((prefix) => address.startsWith(`docker_volume.${prefix}-role-credentials`));
+  return [...plan.resources.values()].flatMap(({ address, action }) =>
+    action === 'none' || isOwn(address) ? [] : address,
+  );
+}
+
+function prefixesIn(plan: TerraformPlan): string[] {
   const sides = [...plan.resources.values()].flatMap(({ before, after }) => [before, after]);
   // the guard outlives a removal that has failed at the volumes
   const anchors = sides.filter((side) => ['guard', 'teardown'].includes(String(field(side, 'hook'))));
   const prefixes = anchors.map((side) => field(side, 'prefix')).filter((prefix) => typeof prefix === 'string');
-  return [...new Set(prefixes)].map((prefix) => clusterOf(prefix, plan));
+  return [...new Set(prefixes)];
+}
+
+function partsOf(prefix: string, whole: TerraformPlan): Part[] {
+  const named = [...whole.resources.values()].flatMap((change) => partOf(prefix, change) ?? []);
+  return [...named, ...imagesOf(named, whole)];
 }
 
 function clusterOf(prefix: string, whole: TerraformPlan): PlannedCluster {
-  const named = [...whole.resources.values()].flatMap((change) => partOf(prefix, change) ?? []);
-  const parts = [...named, ...imagesOf(named, whole)];
+  const parts = partsOf(prefix, whole);
   const resources = new Map<string, ResourceChange>();
   let mishap: PlannedCluster['mishap'];
   for (const { address, change } of parts) {

@@ -1,3 +1,4 @@
+import { Fn } from 'cdktf';
 import { describe, expect, it } from 'vitest';
 import { PgraftCluster } from '../../constructs/pgraft-cluster.js';
 import type { PgraftClusterProps } from '../../constructs/props.js';
@@ -31,5 +32,25 @@ describe('tls in a stack', () => {
     const options = 'sslmode=verify-full&sslrootcert=/srv/my%20files/db/ca.crt';
     const [servers, session] = synthesized({}).urls;
     expect(synthesized({ tls: true }).urls).toEqual([`${servers}&${options}`, `${session}?${options}`]);
+  });
+
+  it("names the caller's path of the CA, so that a URL is the same in every checkout", () => {
+    synthesizeOwn((stack) => {
+      const db = new PgraftCluster(stack, 'db', { pooler: true, tls: true });
+      for (const url of [
+        db.url('prefer-standby', { ca: '/etc/my db/ca.crt' }),
+        db.sessionUrl({ ca: '/etc/my db/ca.crt' }),
+      ])
+        expect(url).toMatch(/[?&]sslmode=verify-full&sslrootcert=\/etc\/my%20db\/ca\.crt$/);
+    });
+  });
+
+  it.each([
+    [false, '/etc/ca.crt', 'the cluster has no TLS'],
+    [true, '', 'not a path'],
+    [true, Fn.abspath('ca.crt'), 'a token cannot be escaped'],
+  ])('refuses a path of the CA that cannot work: tls %s, %j', (tls, ca, cause) => {
+    const url = () => synthesizeOwn((stack) => new PgraftCluster(stack, 'db', { tls }).url('read-write', { ca }));
+    expect(url).toThrow(cause);
   });
 });

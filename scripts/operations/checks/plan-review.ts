@@ -34,6 +34,7 @@ import { primaryOf } from '../../access/view.js';
 import { changesOf, sentInState, type SentSettings } from '../../plan/changes.js';
 import { clustersIn, type PlannedCluster } from '../../plan/clusters.js';
 import { declarationOf } from '../../plan/declaration.js';
+import { fromStateAlone } from '../../plan/limits.js';
 import { silentMachines } from '../../plan/machines.js';
 import { withoutCredentials } from '../../plan/redact.js';
 import { withHolders, withReleases, withRestarts, type ReviewInput, type Situation } from '../../plan/situation.js';
@@ -76,13 +77,25 @@ export async function planReview(settings: ClusterSettings): Promise<{ review: R
   };
 }
 
+export interface ReviewOptions {
+  /** Ask no engine and no server. @default false */
+  readonly stateOnly?: boolean | undefined;
+  /** Why Terraform has trusted its state. @default - it has not, or the user knows why */
+  readonly unrefreshed?: string | undefined;
+}
+
+const unasked: Situation = { kind: 'unknown', problem: '--state-only asks no machine', withoutDocker: true };
+
 /**
  * Reviews each cluster in a user's own plan.
  *
  * @param json the output of `terraform show -json`
  * @returns the reviews, and the secrets of their clusters that this machine knows
  */
-export async function reviewsOf(json: string): Promise<{ reviews: Review[]; secrets: string[] }> {
+export async function reviewsOf(
+  json: string,
+  options: ReviewOptions = {},
+): Promise<{ reviews: Review[]; secrets: string[] }> {
   const clusters = clustersIn(json);
   if (clusters.length === 0)
     throw new UserError('there is no PgraftCluster in this plan; make it of the stack that has one');
@@ -100,7 +113,8 @@ export async function reviewsOf(json: string): Promise<{ reviews: Review[]; secr
     // the record has the machines of a cluster that the plan no longer declares
     const variables = { PGRAFT_PREFIX: planned.prefix, ...declarationOf(planned.prefix, planned.plan)?.variables };
     await withVariables(variables, async () => {
-      all.reviews.push(await reviewOf(planned, beside));
+      const made = await reviewOf(planned, beside, options);
+      all.reviews.push(options.stateOnly ? fromStateAlone(made) : made);
       all.secrets.push(...knownSecrets(planned.prefix));
     });
   }
@@ -110,10 +124,11 @@ export async function reviewsOf(json: string): Promise<{ reviews: Review[]; secr
 async function reviewOf(
   { prefix, plan, mishap, upstream }: PlannedCluster,
   beside: Required<Pick<ReviewInput, 'created' | 'removed'>>,
+  { stateOnly = false, unrefreshed }: ReviewOptions,
 ): Promise<Review> {
   const declaration = declarationOf(prefix, plan);
   const { cluster, shrinkBelowMajority = false } = declaration ?? {};
-  const situation = await readSituation({ prefix });
+  const situation = stateOnly ? unasked : await readSituation({ prefix });
   if (declaration?.isEngineUnknown === true && hasDocker(situation))
     await expectSameEngine(
       prefix,
@@ -122,7 +137,17 @@ async function reviewOf(
     );
   const found = await gather(prefix, situation, { plan, cluster, standalone: false, deleted: beside.removed });
   const destroys = declaration !== undefined && found.changes.declared.length === 0;
-  return review({ ...found, ...beside, shrinkBelowMajority, destroys, mishap, upstream, others: [], remarks: [] });
+  return review({
+    ...found,
+    ...beside,
+    shrinkBelowMajority,
+    destroys,
+    mishap,
+    upstream,
+    unrefreshed,
+    others: [],
+    remarks: [],
+  });
 }
 
 /** Runs `work` with the variables that the cluster's hooks have. An empty variable counts as unset. */

@@ -125,10 +125,10 @@ describe(`the review tells what the deploy does, with seed ${seed}:`, () => {
     await tryOut('first deploy', current);
   });
 
-  it('plan without --from says how to review this app', async () => {
-    const { status, stderr } = await app.command(['plan'], current.props.prefix);
-    expect(status).toBe(1);
-    expect(stderr).toContain('npx pgraft-cluster plan --from');
+  it('plan without --from plans this app by itself', async () => {
+    const { status, stdout, output } = await app.command(['plan'], current.props.prefix);
+    expect(status, output).toBe(0);
+    expect(stdout).toContain('**No change**');
   });
 
   it.each(dealt.map((kinds, index) => [`${index + 1}. ${kinds.join('+')}`, kinds, index + 1] as const))(

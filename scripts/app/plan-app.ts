@@ -1,0 +1,130 @@
+/** Makes a saved plan of one stack of the user's own app, and reviews it. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { providerVariables } from '../../base/provider-engine.mjs';
+import { machinesOf } from '../../cluster/hosts.js';
+import type { DeclaredCluster } from '../../cluster/inventory.js';
+import { Engine } from '../access/engine.js';
+import { enginesFor, openEngines, whyUnreachable } from '../access/engines.js';
+import { localTransport } from '../access/transport.js';
+import { cut } from '../lib/command-line.js';
+import { UserError } from '../lib/errors.js';
+import { $, outcomeOf } from '../lib/shell.js';
+import { changesOnly, terraformErrors, withDockerStandIn } from '../lib/terraform-plan.js';
+import { findTerraform, refreshesWhatItForgets } from '../lib/terraform.js';
+import { reviewsOf } from '../operations/checks/plan-review.js';
+import { otherChangesIn } from '../plan/clusters.js';
+import type { Review } from '../plan/review.js';
+import { choose } from './choose.js';
+import { namedPrefix } from './find-cluster.js';
+import { synthesizeApp, type Stack } from './run-app.js';
+
+/** The user's other resources and providers may be slow. */
+const terraformLimit = 1_800_000;
+const engineLimit = 10_000;
+
+export interface AppPlanOptions {
+  /** @default - the one that has the cluster */
+  readonly stack?: string | undefined;
+  /** `review` takes no lock on the state. `state-only` also asks no engine. */
+  readonly purpose: 'deploy' | 'review' | 'state-only';
+}
+
+export interface AppPlan {
+  readonly stack: Stack;
+  /** The Terraform program, and the variables that it had. */
+  readonly terraform: string;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** The saved plan. */
+  readonly file: string;
+  /** Terraform's own description of it. */
+  readonly text: string;
+  readonly reviews: readonly Review[];
+  readonly secrets: readonly string[];
+  /** The addresses of the changes that belong to no cluster. */
+  readonly others: readonly string[];
+  /** Cause and fix if an engine does not answer. The plan then trusts the state, and must not be applied. */
+  readonly unreachable: string | undefined;
+}
+
+/** The saved plan has the whole state, so it exists only while `work` runs. @throws UserError when no plan can be made */
+export async function withAppPlan<T>(options: AppPlanOptions, work: (plan: AppPlan) => Promise<T> | T): Promise<T> {
+  const { purpose } = options;
+  const terraform = await findTerraform($);
+  const stack = await chooseStack(await synthesizeApp(terraform), options.stack);
+  for (const warning of stack.warnings) console.error(`warning: ${warning}`);
+  const stateOnly = purpose === 'state-only';
+  const unreachable = stateOnly ? undefined : await firstUnreachable(stack.clusters);
+  const lacksDocker = stateOnly || unreachable !== undefined;
+  const isBlind = refreshesWhatItForgets(terraform) && stack.clusters.some(hasLostMachine);
+  // unlike the standalone stack, this one has the user's TF_WORKSPACE and TF_CLI_ARGS
+  const env = { ...process.env, TERRAFORM_BINARY_NAME: terraform, TF_IN_AUTOMATION: '1', CHECKPOINT_DISABLE: '1' };
+  const run = async (args: readonly string[], more = {}) => runTerraform(terraform, args, stack, { ...env, ...more });
+  const flags = ['-input=false', '-no-color', ...(purpose === 'deploy' ? [] : ['-lock=false'])];
+  const directory = mkdtempSync(join(tmpdir(), 'pgraft-plan-'));
+  try {
+    const file = join(directory, 'tfplan');
+    const planning = ['plan', ...flags, `-out=${file}`, ...(lacksDocker || isBlind ? ['-refresh=false'] : [])];
+    await run(['init', ...flags]);
+    const text = await (lacksDocker ? withDockerStandIn(async (more) => run(planning, more)) : run(planning));
+    const json = await run(['show', '-json', '-no-color', file]);
+    const unrefreshed = unreachable ?? (isBlind ? 'OpenTofu would ask the lost machine' : undefined);
+    const { reviews, secrets } = await reviewsOf(json, { stateOnly, unrefreshed });
+    const others = otherChangesIn(json);
+    return await work({ stack, terraform, env, file, text: changesOnly(text), reviews, secrets, others, unreachable });
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+/** @throws UserError unless the flag, PGRAFT_PREFIX, the app or the user leaves one stack */
+async function chooseStack(stacks: readonly Stack[], wanted: string | undefined): Promise<Stack> {
+  if (wanted !== undefined) {
+    const found = stacks.find(({ name }) => name === wanted);
+    if (found !== undefined) return found;
+    const names = stacks.map(({ name }) => name).join(', ');
+    throw new UserError(`--stack ${JSON.stringify(cut(wanted))}: this app has no such stack; choose one of ${names}`);
+  }
+  const prefix = namedPrefix();
+  const having = stacks.filter(({ clusters }) => clusters.some((one) => (prefix ?? one.prefix) === one.prefix));
+  if (having.length === 0 && prefix !== undefined) {
+    throw new UserError(
+      `PGRAFT_PREFIX is ${cut(prefix)}, and this app declares no such cluster; unset it, or choose a stack with --stack`,
+    );
+  }
+  // the state may still have a cluster that the code has lost
+  const [first, ...others] = having.length > 0 ? having : stacks;
+  if (first === undefined) throw new UserError('this app has no stack; declare one, with a PgraftCluster');
+  return choose([first, ...others], { noun: 'stack', nameOf: ({ name }) => name, way: (name) => `--stack ${name}` });
+}
+
+function hasLostMachine(cluster: DeclaredCluster): boolean {
+  return machinesOf(cluster)?.some(({ state }) => state === 'lost') === true;
+}
+
+/** Terraform cannot refresh without the engines, and would say so only in the provider's words. */
+async function firstUnreachable(clusters: readonly DeclaredCluster[]): Promise<string | undefined> {
+  const problems = clusters.map(async (cluster) => {
+    const machines = machinesOf(cluster);
+    if (machines?.every(({ state }) => state === 'lost')) return undefined;
+    const local = () =>
+      new Engine('Docker', localTransport($, { ...process.env, ...providerVariables(cluster.engine) }));
+    return whyUnreachable(machines ? enginesFor(cluster.prefix, machines) : openEngines(local()), engineLimit);
+  });
+  return (await Promise.all(problems)).find((problem) => problem !== undefined);
+}
+
+/** @returns its standard output */
+async function runTerraform(
+  program: string,
+  args: readonly string[],
+  { name, directory }: Stack,
+  env: AppPlan['env'],
+): Promise<string> {
+  const what = `${program} ${args[0] ?? ''}`;
+  const output = await $({ cwd: directory, env, timeout: terraformLimit, input: '' })`${program} ${args}`;
+  const { ok, stdout, problem } = outcomeOf(output, what, terraformLimit);
+  if (ok) return stdout;
+  throw new UserError(`${what} of stack ${name} failed: ${terraformErrors(output.stderr) || problem}`);
+}

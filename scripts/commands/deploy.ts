@@ -1,0 +1,97 @@
+/** npm run deploy: plans, reviews, and deploys unless that is Dangerous. Exit status: 0 deployed, 3 Dangerous, 1 error. */
+import { loadSettings } from '../../cluster/settings/load.js';
+import type { ClusterSettings } from '../../cluster/settings/schema.js';
+import { isAboutApp } from '../app/find-cluster.js';
+import { withAppPlan, type AppPlan } from '../app/plan-app.js';
+import { openCommand } from '../lib/command-line.js';
+import { InterruptedError, UserError } from '../lib/errors.js';
+import { runToCompletion } from '../lib/interruption.js';
+import { projectDirectory } from '../lib/paths.js';
+import { hasColours } from '../lib/progress.js';
+import { openReport } from '../lib/report.js';
+import { knownSecrets } from '../lib/secrets.js';
+import { planReview } from '../operations/checks/plan-review.js';
+import { bringUp } from '../operations/deploy/bring-up.js';
+import { finishedIn } from '../operations/deploy/deploy-lines.js';
+import { whyStop } from '../plan/gate.js';
+import { besideOthers } from '../plan/limits.js';
+import { reviewText } from '../plan/markdown.js';
+import { withoutCredentials, withoutSecrets } from '../plan/redact.js';
+import type { Review } from '../plan/review.js';
+import { paintFor } from '../status/format.js';
+import { statusPage } from '../status/status-page.js';
+
+interface Options {
+  readonly allowDangerous?: boolean;
+  readonly stack?: string;
+}
+
+export const command = openCommand('deploy')
+  .description('Plan, review, and deploy unless the review says Dangerous. It asks for no confirmation.')
+  .option('--allow-dangerous', 'deploy a Dangerous plan too')
+  .option('--stack <name>', 'the stack of your own app, if several have a cluster')
+  .addHelpText('after', '\nExit status: 0 deployed, 3 stopped at Dangerous, 1 error.');
+
+/** The review has ended the command. */
+class StoppedError extends UserError {
+  constructor(
+    message: string,
+    readonly status: number,
+  ) {
+    super(message);
+  }
+}
+
+export async function run(): Promise<number> {
+  const { stack } = command.opts<Options>();
+  try {
+    if (isAboutApp(stack)) await withAppPlan({ stack, purpose: 'deploy' }, deployApp);
+    else if (stack === undefined) await deployStandalone();
+    else throw new UserError('--stack is for a CDKTF app of your own, and this cluster is standalone; leave it out');
+    return 0;
+  } catch (error) {
+    if (!(error instanceof StoppedError)) throw error;
+    console.error(`error: ${error.message}`);
+    return error.status;
+  }
+}
+
+async function deployApp(plan: AppPlan): Promise<void> {
+  const { stack, terraform, env, file, secrets, unreachable } = plan;
+  console.log(`${withoutSecrets(withoutCredentials(plan.text), secrets)}\n`);
+  const reviews = plan.reviews.map((review) => besideOthers(review, plan.others));
+  showAndCheck(reviews, secrets);
+  if (unreachable !== undefined) throw new UserError(`nothing was deployed: ${unreachable}`);
+  // Terraform refuses the saved plan if the state has changed since
+  const args = ['apply', '-input=false', ...(hasColours(process.stdout.isTTY, env) ? [] : ['-no-color']), file];
+  const { status, interruptedBy } = await runToCompletion(
+    { program: terraform, args, cwd: stack.directory, env, terraform },
+    console.error,
+  );
+  if (status === 0) return;
+  if (interruptedBy !== undefined)
+    throw new InterruptedError(interruptedBy, 'interrupted: what was made so far stays; the next deploy resumes');
+  throw new UserError(`${terraform} apply of stack ${stack.name} failed; see the error above`);
+}
+
+/** As start, with a review in place of its question. The operation lock is held from the review to the end. */
+async function deployStandalone(): Promise<void> {
+  const settings = loadSettings(projectDirectory);
+  const report = openReport();
+  const confirm = async (current: ClusterSettings) => {
+    showAndCheck([(await planReview(current)).review], knownSecrets(settings.prefix));
+  };
+  const output = (line: string) => {
+    const finished = finishedIn(line, settings.prefix);
+    if (finished !== undefined) report.note(finished);
+  };
+  const view = await bringUp(settings, { report, confirm, output });
+  console.log(`\n${statusPage(view, paintFor(process.stdout))}`);
+}
+
+/** @throws StoppedError */
+function showAndCheck(reviews: readonly Review[], secrets: readonly string[]): void {
+  console.log(`${withoutSecrets(reviews.map(reviewText).join('\n\n'), secrets)}\n`);
+  const stop = whyStop(reviews, command.opts<Options>().allowDangerous === true);
+  if (stop !== undefined) throw new StoppedError(stop.message, stop.status);
+}
