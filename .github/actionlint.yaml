@@ -1,3 +1,3 @@
-# The runners of the templates for users, in docs/ and examples/.
+# The runners of the template for users in docs/.
 self-hosted-runner:
-  labels: [pgraft, database]
+  labels: [pgraft]

@@ -1,31 +1,30 @@
 # Reviews what a pull request would do to the database, and deploys what is merged. Copy this to .github/workflows/database.yml.
 #
-# Only for a private repository in which workflows of forks are turned off (Settings, Actions, General). A pull request
-# runs its own version of this file, on the machine that has the database and its secrets.
+# A pull request runs its own version of this file. So only STATE_READ_PASSWORD is a secret of the repository; all others
+# belong to the environment "production", which admits only the branch main. See docs/guide/team.md.
 name: Database
 
 on:
   pull_request:
   push:
     branches: [main]
-
-# two deploys at once would be in each other's way
-concurrency:
-  group: database-${{ github.event.pull_request.number || 'deploy' }}
+  workflow_dispatch:
+    inputs:
+      allow-dangerous:
+        description: Deploy although the review says Dangerous
+        type: boolean
+        default: false
 
 # each job says what it needs
 permissions: {}
 
-env:
-  # see main.ts
-  PGRAFT_HOME: /srv/databases
-
 jobs:
   plan:
-    # skips forks, but is no protection against them: see above
+    # a fork gets no secret, and so cannot read the state
     if: github.event_name == 'pull_request' && github.event.pull_request.head.repo.full_name == github.repository
-    # a machine whose Docker runs the cluster
-    runs-on: [self-hosted, database]
+    runs-on: ubuntu-latest
+    concurrency:
+      group: database-plan-${{ github.event.pull_request.number }}
     timeout-minutes: 10
     permissions:
       contents: read
@@ -33,17 +32,20 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      - uses: hashicorp/setup-terraform@v3
+        with:
+          terraform_version: 1.11.4
+          terraform_wrapper: false
       - run: npm ci
-      - run: npx cdktf synth
-      - name: Plan
-        working-directory: cdktf.out/stacks/shop
-        run: |
-          terraform init -input=false
-          terraform plan -input=false -lock=false -out=tfplan
-          terraform show -json tfplan > plan.json
       - name: Review
+        env:
+          TF_HTTP_USERNAME: review
+          TF_HTTP_PASSWORD: ${{ secrets.STATE_READ_PASSWORD }}
         # 2 says that something changes, which is what a pull request is for; 3 is dangerous, and 1 is no plan
-        run: npx pgraft-cluster plan --from cdktf.out/stacks/shop/plan.json --markdown plan.md || [ $? -eq 2 ]
+        run: npx pgraft-cluster plan --state-only --markdown plan.md || [ $? -eq 2 ]
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}
         with:
@@ -82,15 +84,58 @@ jobs:
             if (earlier) await github.rest.issues.updateComment({ owner, repo, comment_id: earlier.id, body });
             else await github.rest.issues.createComment({ owner, repo, issue_number, body });
 
+  # It restores no cache and downloads no artifact, because a pull request may have written those.
   deploy:
-    if: github.event_name == 'push'
-    runs-on: [self-hosted, database]
-    timeout-minutes: 60
+    if: github.event_name != 'pull_request' && github.ref == 'refs/heads/main'
+    runs-on: ubuntu-latest
+    environment: production
+    # one after the other, and none is broken off by a newer one
+    concurrency:
+      group: database-deploy
+    timeout-minutes: 120
     permissions:
       contents: read
     steps:
       - uses: actions/checkout@v4
         with:
+          # the head as it is now, also in a re-run
+          ref: main
           persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      - uses: hashicorp/setup-terraform@v3
+        with:
+          terraform_version: 1.11.4
+          terraform_wrapper: false
       - run: npm ci
-      - run: npx cdktf deploy --auto-approve
+      - name: Admit only the known machines
+        env:
+          SSH_KEY: ${{ secrets.SSH_KEY }}
+          SSH_KNOWN_HOSTS: ${{ secrets.SSH_KNOWN_HOSTS }}
+        run: |
+          install -d -m 700 "$HOME/.ssh"
+          (umask 077 && printf '%s\n' "$SSH_KEY" >"$HOME/.ssh/deploy_key")
+          printf '%s\n' "$SSH_KNOWN_HOSTS" >"$HOME/.ssh/deploy_hosts"
+          cat >"$HOME/.ssh/config" <<END
+          IdentityFile "$HOME/.ssh/deploy_key"
+          UserKnownHostsFile "$HOME/.ssh/deploy_hosts"
+          StrictHostKeyChecking yes
+          END
+      - name: Deploy
+        env:
+          TF_HTTP_USERNAME: deploy
+          TF_HTTP_PASSWORD: ${{ secrets.STATE_WRITE_PASSWORD }}
+          PGRAFT_S3_KEY: ${{ secrets.PGRAFT_S3_KEY }}
+          PGRAFT_S3_SECRET: ${{ secrets.PGRAFT_S3_SECRET }}
+          ALLOW_DANGEROUS: ${{ inputs.allow-dangerous }}
+        run: |
+          # a run is approved, and allowed to be dangerous, for its own commit
+          head="$(git rev-parse HEAD)"
+          if [ "$head" != "$GITHUB_SHA" ]; then
+            echo "::notice::not deployed: main has a newer commit, whose run deploys"
+          elif [ "$ALLOW_DANGEROUS" = true ]; then
+            npx pgraft-cluster deploy --allow-dangerous
+          else
+            npx pgraft-cluster deploy
+          fi

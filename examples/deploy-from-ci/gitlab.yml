@@ -1,31 +1,27 @@
 # Reviews what a merge request would do to the database, and deploys what is merged. Copy this to .gitlab-ci.yml.
 #
-# Only for a private project, with a runner that is locked to it and no pipelines for merge requests from forks. A merge
-# request runs its own version of this file, on the machine that has the database and its secrets.
+# A merge request runs its own version of this file. So only STATE_READ_PASSWORD is an unprotected variable; all others
+# are protected, and have the scope "production". Protect only the default branch. See docs/guide/team.md.
 
 default:
-  # a runner with the shell executor, on a machine whose Docker runs the cluster
-  tags: [database]
+  image: node:22-trixie
   before_script:
+    - curl -fsSL -o /usr/share/keyrings/hashicorp.asc https://apt.releases.hashicorp.com/gpg
+    - echo 'deb [signed-by=/usr/share/keyrings/hashicorp.asc] https://apt.releases.hashicorp.com trixie main' >/etc/apt/sources.list.d/hashicorp.list
+    - apt-get update
+    - apt-get install -y --no-install-recommends terraform docker-cli docker-buildx
     - npm ci
-
-variables:
-  # see main.ts
-  PGRAFT_HOME: /srv/databases
 
 plan:
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
   timeout: 10 minutes
+  variables:
+    TF_HTTP_USERNAME: review
+    TF_HTTP_PASSWORD: $STATE_READ_PASSWORD
   script:
-    - npx cdktf synth
-    - cd cdktf.out/stacks/shop
-    - terraform init -input=false
-    - terraform plan -input=false -lock=false -out=tfplan
-    - terraform show -json tfplan > plan.json
-    - cd "$CI_PROJECT_DIR"
     # 2 says that something changes, which is what a merge request is for; 3 is dangerous, and 1 is no plan
-    - npx pgraft-cluster plan --from cdktf.out/stacks/shop/plan.json --markdown plan.md || [ $? -eq 2 ]
+    - npx pgraft-cluster plan --state-only --markdown plan.md || [ $? -eq 2 ]
   artifacts:
     when: always
     # a link in the merge request
@@ -36,16 +32,35 @@ plan:
 deploy:
   rules:
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+  environment: production
+  # a merge request may have written a cache or an artifact
+  cache: []
+  dependencies: []
   # one after the other, and none is broken off by a newer one
   resource_group: database
   interruptible: false
-  timeout: 1 hour
+  timeout: 2 hours
+  variables:
+    TF_HTTP_USERNAME: deploy
+    TF_HTTP_PASSWORD: $STATE_WRITE_PASSWORD
   script:
+    - |
+      install -d -m 700 "$HOME/.ssh"
+      (umask 077 && printf '%s\n' "$SSH_KEY" >"$HOME/.ssh/deploy_key")
+      printf '%s\n' "$SSH_KNOWN_HOSTS" >"$HOME/.ssh/deploy_hosts"
+      cat >"$HOME/.ssh/config" <<END
+      IdentityFile "$HOME/.ssh/deploy_key"
+      UserKnownHostsFile "$HOME/.ssh/deploy_hosts"
+      StrictHostKeyChecking yes
+      END
     # waiting jobs start in any order, and an older commit would undo a newer one
     - head="$(git ls-remote --exit-code "$CI_REPOSITORY_URL" "refs/heads/$CI_COMMIT_BRANCH")"
+    # for a Dangerous change, run a pipeline by hand with ALLOW_DANGEROUS=true
     - |
       if [ "${head%%[[:space:]]*}" != "$CI_COMMIT_SHA" ]; then
         echo "not deployed: $CI_COMMIT_BRANCH has a newer commit, whose pipeline deploys"
-        exit 0
+      elif [ "$ALLOW_DANGEROUS" = true ]; then
+        npx pgraft-cluster deploy --allow-dangerous
+      else
+        npx pgraft-cluster deploy
       fi
-    - npx cdktf deploy --auto-approve

@@ -1,16 +1,26 @@
-/** A database that CI deploys, from a fresh checkout each time: the state and the secrets are kept on the machine of the cluster. */
-import { DockerProvider } from '@cdktf/provider-docker/lib/provider/index.js';
-import { App, LocalBackend, TerraformStack } from 'cdktf';
+/** A database on three machines, deployed by runners that keep nothing. docs/guide/team.md explains it. */
+import { App, HttpBackend, TerraformStack } from 'cdktf';
 import { PgraftCluster } from 'pgraft-cluster';
 
-/** A directory that the runner keeps. Any other backend of Terraform does as well for the state. */
-const home = '/srv/databases';
+/** Any backend does that locks, and has a login that can only read. This one takes its login from TF_HTTP_*. */
+const state = 'https://state.example.com/shop';
+const lock = `${state}/lock`;
+const hosts = { 1: 'deploy@10.0.0.1', 2: 'deploy@10.0.0.2', 3: 'deploy@10.0.0.3' };
+const s3 = { bucket: 'shop-backups', endpoint: 's3.example.com' };
 
 const app = new App();
 const stack = new TerraformStack(app, 'shop');
-new DockerProvider(stack, 'docker');
-stack.addOverride('terraform.required_providers.docker.version', '3.9.0');
-new LocalBackend(stack, { path: `${home}/shop.tfstate` });
-new PgraftCluster(stack, 'shop-db', { home, nodes: 3, postgresPort: 5432, raftPort: 7001, protectData: true });
+new HttpBackend(stack, {
+  address: state,
+  lockAddress: lock,
+  lockMethod: 'POST',
+  unlockAddress: lock,
+  unlockMethod: 'DELETE',
+});
+new PgraftCluster(stack, 'shop-db', {
+  hosts,
+  backup: { s3 },
+  protectData: true,
+});
 
 app.synth();

@@ -1,9 +1,7 @@
-/** The examples as they are, but for names and ports, from the package, on real servers. */
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+/** The examples as they are, but for names and ports, from the package, on real servers. The one for CI needs test hosts. */
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { parse } from 'yaml';
-import { branchAtHead } from '../support/gitlab-branch.js';
 import { awaitUnlocked, objectsWith, removeAbandonedObjects, removeObjectsWith } from '../support/docker-objects.js';
 import { eventually } from '../support/eventually.js';
 import { ensureImage } from '../support/image.js';
@@ -41,16 +39,17 @@ afterAll(() => {
 /** With names and ports of this test's own. */
 function translated(text: string): string {
   const renamed = names.reduce((rest, name) => rest.replaceAll(name, `${prefix}-${name}`), text);
-  return givenPorts
-    .reduce((rest, given, index) => rest.replace(given, given.replace(/\d+/, String(ports[index * servers]))), renamed)
-    .replaceAll('/srv/databases', join(project, 'databases'));
+  return givenPorts.reduce(
+    (rest, given, index) => rest.replace(given, given.replace(/\d+/, String(ports[index * servers]))),
+    renamed,
+  );
 }
 
 /** A checkout that has the example. */
 function checkOut(example: string, name = example): string {
   const checkout = anotherCheckout(project, name);
   cpSync(join(examples, example), checkout, { recursive: true });
-  for (const file of readdirSync(checkout).filter((name) => /\.(ts|yml)$/.test(name))) edit(checkout, translated, file);
+  for (const file of readdirSync(checkout).filter((name) => name.endsWith('.ts'))) edit(checkout, translated, file);
   return checkout;
 }
 
@@ -170,88 +169,6 @@ describe('two-clusters', () => {
     await terraform(checkout, 'apply');
     expect([await sql('audit-db', 'SELECT 1'), await sql('shop-db', 'SELECT answer FROM kept')]).toEqual(['1', '42']);
     await terraform(checkout, 'destroy');
-    expect(await left()).toEqual([]);
-  });
-});
-
-interface Step {
-  readonly run?: string;
-  readonly 'working-directory'?: string;
-}
-
-/** What the runner of each runs; packages are there already. */
-const jobs = {
-  github: (checkout: string, job: string) => {
-    const workflow = parse(readFileSync(join(checkout, 'github.yml'), 'utf8')) as {
-      jobs: Record<string, { steps: readonly Step[] }>;
-      env: Record<string, string>;
-    };
-    const steps = workflow.jobs[job]?.steps ?? [];
-    const scripts = steps.flatMap(({ run, 'working-directory': place = '.' }) =>
-      run === undefined ? [] : [`(cd ${place}\n${run})`],
-    );
-    return { scripts, variables: workflow.env };
-  },
-  gitlab: (checkout: string, job: string) => {
-    const pipeline = parse(readFileSync(join(checkout, 'gitlab.yml'), 'utf8')) as Record<
-      string,
-      { script: string[] }
-    > & {
-      variables: Record<string, string>;
-    };
-    return { scripts: pipeline[job]?.script ?? [], variables: pipeline.variables };
-  },
-};
-
-describe('deploy-from-ci', () => {
-  async function run(runner: keyof typeof jobs, checkout: string, job: string) {
-    const { scripts, variables } = jobs[runner](checkout, job);
-    const own = scripts.filter((script) => !script.includes('npm ci'));
-    expect(own).not.toEqual([]);
-    await mustRun('bash', ['-eo', 'pipefail', '-c', own.join('\n')], {
-      cwd: checkout,
-      env: { ...env, ...variables, ...branchAtHead(project), CI_PROJECT_DIR: checkout },
-    });
-  }
-
-  it('deploys, reviews changes and deploys one, each in a fresh checkout', async () => {
-    mkdirSync(join(project, 'databases'));
-    await run('github', checkOut('deploy-from-ci', 'first'), 'deploy');
-
-    const setting = "nodes: 3, postgresSettings: { work_mem: '8MB' }";
-    const change = (name: string, to: string) => {
-      const checkout = checkOut('deploy-from-ci', name);
-      edit(checkout, (text) => text.replace('nodes: 3', to));
-      return checkout;
-    };
-    const comment = (checkout: string) => readFileSync(join(checkout, 'plan.md'), 'utf8');
-
-    const harmless = change('harmless', setting);
-    await run('github', harmless, 'plan');
-    expect(comment(harmless)).toMatch(/Safe[^]*work_mem/);
-    const dangerous = change('dangerous', 'nodes: 1');
-    await expect(run('gitlab', dangerous, 'plan')).rejects.toThrow('ended with status 1');
-    expect(comment(dangerous)).toContain('Dangerous');
-
-    const merged = change('merged', setting);
-    await run('gitlab', merged, 'deploy');
-    const workMem = await docker(
-      'exec',
-      `${prefix}-shop-db-primary`,
-      'psql',
-      '-U',
-      'postgres',
-      '-XAtc',
-      'SHOW work_mem',
-    );
-    expect(workMem).toBe('8MB');
-    // what a checkout would have to keep is in the common home
-    const kept = join(`${prefix}-shop-db`, 'secrets.json');
-    expect(existsSync(join(project, 'databases', kept))).toBe(true);
-    expect(existsSync(join(merged, '.pgraft', kept))).toBe(false);
-    edit(merged, unprotected);
-    await cdktf(merged, 'deploy');
-    await cdktf(merged, 'destroy');
     expect(await left()).toEqual([]);
   });
 });

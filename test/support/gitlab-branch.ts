@@ -1,4 +1,4 @@
-/** What GitLab tells a job of its commit. */
+/** What GitLab or GitHub tells a job of its commit. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 
@@ -10,5 +10,5 @@ export function branchAtHead(directory: string): Record<string, string> {
   const author = ['-c', 'user.name=test', '-c', 'user.email=test@example.org', '-c', 'commit.gpgsign=false'];
   git('-C', repository, ...author, 'commit', '--allow-empty', '--message', 'change');
   const sha = git('-C', repository, 'rev-parse', 'HEAD');
-  return { CI_REPOSITORY_URL: repository, CI_COMMIT_BRANCH: 'main', CI_COMMIT_SHA: sha };
+  return { CI_REPOSITORY_URL: repository, CI_COMMIT_BRANCH: 'main', CI_COMMIT_SHA: sha, GITHUB_SHA: sha };
 }

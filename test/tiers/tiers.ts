@@ -43,7 +43,16 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     ),
   },
   clients: { long: ['cluster/clients', 'cluster/tls'] },
-  team: { long: ['cluster/marker', 'cluster/repair', 'cluster/team-secrets', 'cluster/stale-folder'] },
+  team: {
+    long: [
+      'cluster/marker',
+      'cluster/repair',
+      'cluster/team-secrets',
+      'cluster/stale-folder',
+      'cluster/app',
+      'hosts/from-ci',
+    ],
+  },
   consumers: { long: ['faults/consumers'] },
   roles: { long: ['cluster/roles'] },
   'move-in': { long: ['cluster/move-in'] },

@@ -70,7 +70,11 @@ export const table: readonly Row[] = [
   { paths: ['.github/*', 'docs/*.yml'], checks: ['actionlint', 'unused code'] },
   { paths: ['.clang-format'], checks: ['clang-format'] },
   { paths: ['eslint.config.mjs'], checks: typescript, tests: ['unit/scripts/access/lint'] },
-  { paths: ['examples/*'], checks: [...typescript, 'actionlint'], tests: ['cluster/examples'] },
+  {
+    paths: ['examples/*'],
+    checks: [...typescript, 'actionlint'],
+    tests: ['cluster/examples', 'hosts/from-ci', 'unit/scripts/plan/comment'],
+  },
   { paths: ['monitoring/*'], checks: [], tests: ['support/monitoring-files'] },
   { paths: ['bench/*'], checks: [...typescript, 'shellcheck'] },
   {

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { compileFunction } from 'node:vm';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import { parse } from 'yaml';
+import { stepsOf } from '../../../support/ci-jobs.js';
 import { branchAtHead } from '../../../support/gitlab-branch.js';
 
 interface Comment {
@@ -83,26 +83,45 @@ describe.each(['docs/plan-comment.yml', 'examples/deploy-from-ci/github.yml'])('
   });
 });
 
-describe('the deploy job of GitLab', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'pgraft-gitlab-'));
+describe.each(['github', 'gitlab'] as const)('the example for %s', (service) => {
+  const directory = mkdtempSync(join(tmpdir(), 'pgraft-ci-'));
   afterAll(() => {
     rmSync(directory, { recursive: true });
   });
+  const secrets = { open: { STATE_READ_PASSWORD: 'read' }, production: { SSH_KEY: 'key', SSH_KNOWN_HOSTS: 'hosts' } };
 
-  function deploy(variables: Readonly<Record<string, string>>) {
-    const { deploy: job } = parse(read('examples/deploy-from-ci/gitlab.yml')) as { deploy: { script: string[] } };
-    const script = ['npx() { echo "npx $*"; }', ...job.script].join('\n');
-    const env = { ...process.env, ...branchAtHead(directory), ...variables };
-    const { status, stdout } = spawnSync('bash', ['-eo', 'pipefail', '-c', script], { env, encoding: 'utf8' });
-    return { succeeds: status === 0, deploys: stdout.includes('npx cdktf deploy') };
+  /** @returns the arguments of the deploy, if there is one */
+  function deploy(variables: Readonly<Record<string, string>>, allowDangerous = false) {
+    const steps = stepsOf(service, 'deploy', { ...secrets, allowDangerous });
+    const usual = { PATH: process.env['PATH'], HOME: directory, ...branchAtHead(directory), ...variables };
+    const ended = steps.map(({ script, env }) =>
+      spawnSync('bash', ['-ec', `npx() { echo "npx $*"; }\n${script}`], {
+        cwd: join(directory, 'origin'),
+        env: { ...usual, ...env },
+        encoding: 'utf8',
+      }),
+    );
+    const deploys = /^npx pgraft-cluster (.*)/m.exec(ended.map(({ stdout }) => stdout).join(''))?.[1];
+    return { succeeds: ended.every(({ status }) => status === 0), deploys };
   }
 
   it('deploys the head of the branch, and skips an older commit', () => {
-    expect(deploy({})).toEqual({ succeeds: true, deploys: true });
-    expect(deploy({ CI_COMMIT_SHA: '0'.repeat(40) })).toEqual({ succeeds: true, deploys: false });
+    expect(deploy({})).toEqual({ succeeds: true, deploys: 'deploy' });
+    const old = '0'.repeat(40);
+    expect(deploy({ CI_COMMIT_SHA: old, GITHUB_SHA: old }, true)).toEqual({ succeeds: true, deploys: undefined });
+  });
+
+  it('allows a Dangerous deploy when asked', () => {
+    expect(deploy({}, true)).toEqual({ succeeds: true, deploys: 'deploy --allow-dangerous' });
   });
 
   it('fails when it cannot tell the head', () => {
-    expect(deploy({ CI_REPOSITORY_URL: join(directory, 'nowhere') })).toEqual({ succeeds: false, deploys: false });
+    const nowhere = join(directory, 'nowhere');
+    expect(deploy({ CI_REPOSITORY_URL: nowhere, GIT_DIR: nowhere })).toEqual({ succeeds: false, deploys: undefined });
+  });
+
+  it('gives a pull request no secret of production', () => {
+    const values = stepsOf(service, 'plan', secrets).flatMap(({ env }) => Object.values(env));
+    expect(new Set(values)).toEqual(new Set(['review', 'read']));
   });
 });

@@ -1,0 +1,166 @@
+/** examples/deploy-from-ci by its own steps, each in a new folder, over an HTTP backend. The tests follow each other. */
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { stepsOf } from '../support/ci-jobs.js';
+import { byDepth } from '../support/depth.js';
+import { eventually } from '../support/eventually.js';
+import { branchAtHead } from '../support/gitlab-branch.js';
+import { ensureImage } from '../support/image.js';
+import { anotherCheckout, unpackedProject, userEnvironment } from '../support/packed-project.js';
+import { storeKeys } from '../support/s3-store.js';
+import { mustRun, run, type Ended } from '../support/shell.js';
+import { commandDeadline, hostsSetting } from './operator.js';
+import { openRig, type Rig } from './rig.js';
+import { operatorAddress } from './rig/network.js';
+import { openStore } from './store.js';
+
+vi.setConfig({ testTimeout: commandDeadline, hookTimeout: commandDeadline });
+
+const repository = join(import.meta.dirname, '..', '..');
+const statePort = 8090;
+const passwords = { STATE_READ_PASSWORD: 'only-reads', STATE_WRITE_PASSWORD: 'also-writes' };
+
+let rig: Rig;
+let project: string;
+let ssh: string;
+/** The constants of main.ts. */
+let constants: Record<string, unknown>;
+let folders = 0;
+
+beforeAll(async () => {
+  rig = await openRig(byDepth({ small: 1, full: 3 }));
+  await rig.host(1).load(ensureImage());
+  project = await unpackedProject('pgraft-from-ci');
+  ssh = (await mustRun('sh', ['-c', 'command -v ssh'])).stdout.trim();
+  const { s3 } = await openStore(rig);
+  await startBackend();
+  constants = { state: `http://${operatorAddress}:${statePort}/shop`, hosts: hostsSetting(rig.hosts), s3 };
+});
+afterAll(async () => {
+  await rig.close();
+  rmSync(project, { recursive: true, force: true });
+});
+
+/** It ends with the rig. */
+async function startBackend(): Promise<void> {
+  const log = join(rig.directory, 'backend.log');
+  const logins = [`review:${passwords.STATE_READ_PASSWORD}`, `deploy:${passwords.STATE_WRITE_PASSWORD}`];
+  const server = ['node', '--import', 'tsx', 'test/hosts/state-server.ts', operatorAddress, `${statePort}`, ...logins];
+  const start = ['sh', '-c', 'exec setsid -f "$@" </dev/null >"$0" 2>&1', log, ...server];
+  await rig.network.operator.run(start, ['pid'], { cwd: repository });
+  const said = () => readFileSync(log, 'utf8');
+  await eventually('the backend to listen', said, (text) => text.includes('listening'), 60_000);
+}
+
+/** A runner that has nothing but a checkout of the example, with these further props. */
+function newRunner(props = '') {
+  const folder = anotherCheckout(project, `runner-${++folders}`);
+  cpSync(join(repository, 'examples', 'deploy-from-ci'), folder, { recursive: true });
+  const main = Object.entries(constants).reduce(
+    (text, [name, value]) =>
+      text.replace(new RegExp(`^const ${name} = .*`, 'm'), `const ${name} = ${JSON.stringify(value)};`),
+    readFileSync(join(folder, 'main.ts'), 'utf8'),
+  );
+  writeFileSync(
+    join(folder, 'main.ts'),
+    main.replace('protectData: true,', `protectData: true, databases: { shop: { owner: 'app' } }, ...{ ${props} },`),
+  );
+  const [home, programs, calls] = ['home', 'bin', 'calls'].map((name) => join(folder, name)) as [
+    string,
+    string,
+    string,
+  ];
+  for (const directory of [home, programs]) mkdirSync(directory);
+  const program = (name: string, line: string) => {
+    writeFileSync(join(programs, name), `#!/bin/sh\necho ${name} >>'${calls}'\n${line}\n`, { mode: 0o755 });
+  };
+  // ssh itself would read the real user's directory, whatever HOME says
+  program('ssh', `exec '${ssh}' -F '${home}/.ssh/config' "$@"`);
+  const branch = branchAtHead(folder);
+  const usual = {
+    ...userEnvironment(project),
+    ...branch,
+    HOME: home,
+    PATH: [programs, process.env['PATH']].join(delimiter),
+    GIT_DIR: join(folder, 'origin', '.git'),
+    DOCKER_HOST: `unix://${folder}/no-engine.sock`,
+  };
+  const type = async (script: string, env = {}): Promise<Ended> => {
+    const [first, ...args] = rig.network.operator.enter(['bash', '-ec', script]);
+    return run(first, args, { cwd: folder, env: { ...usual, ...env }, deadline: commandDeadline });
+  };
+  return {
+    type,
+    /** @returns its last step, or the one that has failed */
+    async job(service: 'github' | 'gitlab', name: 'plan' | 'deploy', more = {}) {
+      if (name === 'plan') program('docker', 'exit 1');
+      const open = { STATE_READ_PASSWORD: passwords.STATE_READ_PASSWORD };
+      const production = {
+        ...passwords,
+        ...storeKeys,
+        SSH_KEY: readFileSync(join(rig.directory, 'key'), 'utf8'),
+        SSH_KNOWN_HOSTS: readFileSync(join(rig.directory, 'known_hosts'), 'utf8'),
+        ...more,
+      };
+      let ended: Ended | undefined;
+      for (const { script, env } of stepsOf(service, name, { open, production }))
+        if ((ended?.status ?? 0) === 0) ended = await type(script, env);
+      if (ended === undefined) throw new Error(`the job ${name} has no step`);
+      return ended;
+    },
+    comment: () => readFileSync(join(folder, 'plan.md'), 'utf8'),
+    /** Which of ssh and docker were started. */
+    called: () => (existsSync(calls) ? readFileSync(calls, 'utf8') : ''),
+  };
+}
+
+/** A command of somebody who has the SSH key, and a new checkout. */
+async function colleague(command: string): Promise<string> {
+  const { status, stdout, output } = await newRunner().type(`npx pgraft-cluster ${command}`, { PATH: rig.path });
+  expect(status, output).toBe(0);
+  return stdout.trim();
+}
+
+const sql = async (text: string) => colleague(`psql -- -d app -XAtq -c '${text}'`);
+const setting = "postgresSettings: { work_mem: '8MB' },";
+const drop = "databases: {}, dropDatabases: ['shop'], protectData: false,";
+
+it('refuses a machine whose host key is not the pinned one', async () => {
+  const other = `${rig.host(1).address} ${readFileSync(join(rig.directory, 'key.pub'), 'utf8')}`;
+  const { status, output } = await newRunner().job('github', 'deploy', { SSH_KNOWN_HOSTS: other });
+  expect(status, output).toBe(1);
+  expect(output).toContain('has another host key');
+});
+
+it('creates the cluster, which a colleague finds from the code alone', async () => {
+  const { status, output } = await newRunner().job('github', 'deploy');
+  expect(status, output).toBe(0);
+  expect(output).toContain('creates cluster shop-db');
+  await sql('create table orders as select 42 as id; grant select on orders to app');
+});
+
+it('reviews a pull request without ssh and docker, and never calls it Safe', async () => {
+  const runner = newRunner(setting);
+  const { status, output } = await runner.job('github', 'plan');
+  expect(status, output).toBe(0);
+  expect(runner.comment()).toMatch(/\*\*Careful\*\*: .*work_mem[^]*has asked no machine[^]*### Not known/);
+  expect(runner.called()).toBe('');
+});
+
+it('fails a Dangerous pull request, and stops its deploy', async () => {
+  const runner = newRunner(drop);
+  expect((await runner.job('gitlab', 'plan')).status).toBe(1);
+  expect(runner.comment()).toContain('**Dangerous**: drops database shop');
+  expect(runner.called()).toBe('');
+
+  const { status, output } = await newRunner(drop).job('gitlab', 'deploy');
+  expect(status, output).toBe(3);
+  expect(await sql('select count(*) from pg_database where datname = $$shop$$')).toBe('1');
+});
+
+it('deploys what is merged', async () => {
+  const { status, output } = await newRunner(setting).job('gitlab', 'deploy');
+  expect(status, output).toBe(0);
+  expect(await sql('show work_mem')).toBe('8MB');
+});
