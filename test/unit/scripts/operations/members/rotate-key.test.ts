@@ -43,7 +43,7 @@ class Keys {
     }
   }
 
-  /** As recoverSecrets() reads them from the first server. */
+  /** As a checkout without secrets reads them from the first server. */
   #fromServer(): Secrets {
     const [raft_key = '', former_raft_key] = this.held[0] ?? [];
     return { ...this.secrets, raft_key, former_raft_key, members: [] };
