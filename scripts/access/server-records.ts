@@ -1,13 +1,15 @@
 /**
  * Records that live with the servers, so that every checkout sees the same. Each is one line of JSON in
  * `cluster/records/<name>.json` of every volume, and the copy with the highest revision counts. A write needs a majority
- * of the servers and so does a read, since any two majorities have a server in common.
+ * of the servers and so does a read, since any two majorities have a server in common. A new or emptied volume was in no
+ * majority, so it counts for a read only once a write has given it all records.
  *
  * Only a shell is needed, so this works with the images of all releases. Writers hold the cluster's lock.
  */
 import * as z from 'zod';
 import { majority } from '../../cluster/quorum.js';
 import { UserError } from '../lib/errors.js';
+import { UnreachableError, type DockerOutcome } from './docker-errors.js';
 import { answeringObjects, type Docker } from './docker.js';
 import { volumeDirectory } from './server-facts.js';
 import { inContainer, inVolume, noImage, serverVolumes, type ServerVolume } from './server-volumes.js';
@@ -15,11 +17,16 @@ import { inContainer, inVolume, noImage, serverVolumes, type ServerVolume } from
 /** Outside the data directory, so that a clone or a rewind keeps it. */
 const directory = `${volumeDirectory}/cluster/records`;
 
-const reading = 'for file in "$1"/*.json; do ! test -e "$file" || { cat "$file" && echo; } || exit; done';
+/** The line of a volume that has the cluster's secrets. */
+const configured = 'configured';
+
+const reading =
+  `! test -s "\${1%/*}/raft.key" || echo ${configured}; ` +
+  'for file in "$1"/*.json; do ! test -e "$file" || { cat "$file" && echo; } || exit; done';
 // the size tells a whole input from one that ended because the connection did
 const writing =
   'umask 077 && mkdir -p "${1%/*}" && new="$1.$$" && cat >"$new" && test "$(wc -c <"$new")" -eq "$2" && ' +
-  'sync "$new" && mv "$new" "$1" && sync "${1%/*}" "${1%/*/*}"';
+  'sync "$new" && mv "$new" "$1" && sync "${1%/*}" "${1%/*/*}" || { rm -f "$new"; echo "$1 was not written" >&2; exit 1; }';
 
 export interface RecordKind<T> {
   /** Lower-case letters and hyphens. */
@@ -31,7 +38,8 @@ const copy = z.object({ name: z.string().regex(/^[a-z-]+$/), revision: z.int(), 
 
 type Copy = z.infer<typeof copy>;
 
-type Holdings = ServerVolume & ({ readonly copies: readonly Copy[] } | { readonly problem: string });
+type Holdings = ServerVolume &
+  ({ readonly copies: readonly Copy[]; readonly isConfigured: boolean } | Pick<DockerOutcome, 'problem' | 'failure'>);
 
 /** No majority of the servers could be read or written. */
 export class RecordsUnansweredError extends UserError {}
@@ -47,44 +55,56 @@ export interface ServerRecords {
 export async function readServerRecords(prefix: string, docker: Docker): Promise<ServerRecords> {
   const { servers } = await survey(prefix, docker, 'majority');
   const newest = newestCopies(servers);
-  return {
-    hasServers: servers.length > 0,
-    get: ({ name, schema }) => {
-      if (!newest.has(name)) return undefined;
-      // zod's message is not shown: it can quote a secret
-      const parsed = schema.safeParse(newest.get(name)?.value);
-      if (parsed.success) return parsed.data;
-      throw new UserError(
-        `${pathOf(name)} of the servers is not of this version; use the version that the status names`,
-      );
-    },
-  };
+  return { hasServers: servers.length > 0, get: (kind) => valueOf(kind, newest) };
 }
 
 /**
- * Writes `value` to all servers that can be reached, and sends nothing to one that has it.
+ * Writes `value` to all servers that can be reached, and sends nothing to one that has it. Spreads the other records too.
  *
  * @throws RecordsUnansweredError if no majority has it afterwards; it may still be the newest copy then
  */
 export async function writeServerRecord<T>(
   prefix: string,
   docker: Docker,
-  { name, schema }: RecordKind<T>,
+  kind: RecordKind<T>,
   value: T,
 ): Promise<void> {
+  await write(await survey(prefix, docker, 'all'), kind, value, docker);
+}
+
+/** writeServerRecord() for a value that depends on the present one, which it reads at no further cost. */
+export async function updateServerRecord<T>(
+  prefix: string,
+  docker: Docker,
+  kind: RecordKind<T>,
+  update: (before: T | undefined) => Promise<T>,
+): Promise<void> {
   const found = await survey(prefix, docker, 'all');
-  const before = newestCopies(found.servers).get(name);
-  const checked = schema.parse(value);
-  // the clock orders two writes of which the second could not see the failed first
-  const revision = Math.max((before?.revision ?? 0) + 1, Date.now());
-  const isSame = before !== undefined && JSON.stringify(before.value) === JSON.stringify(checked);
-  await distribute(found, isSame ? before : { name, revision, value: checked }, docker);
+  await write(found, kind, await update(valueOf(kind, newestCopies(found.servers))), docker);
 }
 
 /** Gives new and returned servers the newest copies. @throws RecordsUnansweredError */
 export async function spreadServerRecords(prefix: string, docker: Docker): Promise<void> {
   const found = await survey(prefix, docker, 'all');
-  for (const newest of newestCopies(found.servers).values()) await distribute(found, newest, docker);
+  const newest = newestCopies(found.servers);
+  if (newest.size > 0) await distribute(found, [...newest.values()], docker);
+}
+
+function valueOf<T>({ name, schema }: RecordKind<T>, newest: ReadonlyMap<string, Copy>): T | undefined {
+  if (!newest.has(name)) return undefined;
+  // zod's message is not shown: it can quote a secret
+  const parsed = schema.safeParse(newest.get(name)?.value);
+  if (parsed.success) return parsed.data;
+  throw new UserError(`${pathOf(name)} of the servers is not of this version; use the version that the status names`);
+}
+
+async function write<T>(found: Survey, { name, schema }: RecordKind<T>, given: T, docker: Docker): Promise<void> {
+  const newest = newestCopies(found.servers);
+  const [before, value] = [newest.get(name), schema.parse(given)];
+  // the clock orders two writes of which the second could not see the failed first
+  const revision = Math.max((before?.revision ?? 0) + 1, Date.now());
+  if (JSON.stringify(before?.value) !== JSON.stringify(value)) newest.set(name, { name, revision, value });
+  await distribute(found, [...newest.values()], docker);
 }
 
 interface Survey {
@@ -96,27 +116,49 @@ interface Survey {
 
 async function survey(prefix: string, docker: Docker, wanted: 'majority' | 'all'): Promise<Survey> {
   const objects = await answeringObjects(prefix, docker);
-  const silent = (objects.machines ?? []).flatMap(({ state, problem }) => (state === 'lost' ? [] : (problem ?? [])));
+  const machines = objects.machines?.filter(({ state }) => state !== 'lost') ?? [];
+  const silent = machines.flatMap(({ problem }) => problem ?? []);
   const quick = await Promise.all(serverVolumes(prefix, objects).map(async (one) => read(one, docker, 'running')));
-  const needed = majority(quick.length + silent.length);
-  // volumes that are all empty are no proof while another may have a copy
-  const isEnough = wanted === 'majority' && quick.filter((one) => copiesOf(one).length > 0).length >= needed;
-  const servers = isEnough
-    ? quick
-    : await Promise.all(quick.map(async (one) => ('copies' in one ? one : read(one, docker, 'volume'))));
+  // a machine without a volume may have lost one that was in a majority
+  const needed = majority(Math.max(quick.length + silent.length, machines.length));
+  const servers =
+    wanted === 'majority' && quick.filter(hasCopies).length >= needed
+      ? quick
+      : await Promise.all(quick.map(async (one) => (hasRun(one) ? one : read(one, docker, 'volume'))));
   const found = { prefix, servers, silent };
-  if (servers.length + silent.length > 0) expectMajority(found, servers.flatMap(problemOf), 'read');
-  return found;
+  const problems = servers.flatMap(problemOf);
+  // the servers of a release have no records, and theirs is an answer too
+  const counting = servers.filter(servers.some(hasCopies) ? hasCopies : (one) => 'copies' in one && one.isConfigured);
+  if (problems.length + silent.length === 0 || counting.length >= needed) return found;
+  const blank = servers.filter((one) => 'copies' in one && !counting.includes(one));
+  throw unanswered(found, [...problems, ...blank.map(({ volume }) => `volume ${volume} has none yet`)], 'read');
 }
 
-async function read({ id, volume, container, images }: ServerVolume, docker: Docker, where: 'running' | 'volume') {
-  const server = { id, volume, container, images };
+async function read(
+  { id, volume, container, images }: ServerVolume,
+  docker: Docker,
+  where: 'running' | 'volume',
+): Promise<Holdings> {
+  // its container has failed already, and one that hangs is not waited for again
+  const server = { id, volume, container: where === 'running' ? container : undefined, images };
   const args = ['-c', reading, 'sh', directory];
-  const outcome = await (where === 'running'
-    ? inContainer(server, args, docker)
-    : inVolume(server, args, 'ro', docker));
-  if (outcome?.ok !== true) return { ...server, problem: outcome?.problem ?? noImage };
-  return { ...server, copies: outcome.stdout.split('\n').flatMap(parseCopy) };
+  const outcome = await attempt(
+    where === 'running' ? inContainer(server, args, docker) : inVolume(server, args, 'ro', docker),
+  );
+  if (!outcome.ok) return { ...server, problem: outcome.problem, ...(outcome.failure && { failure: outcome.failure }) };
+  const lines = outcome.stdout.split('\n');
+  return { ...server, copies: lines.flatMap(parseCopy), isConfigured: lines.includes(configured) };
+}
+
+/** A machine that dies after the listing is one server less, like one that was silent before. */
+async function attempt(command: Promise<DockerOutcome | undefined>): Promise<DockerOutcome> {
+  const notRun = { ok: false, stdout: '', failure: 'unanswered' } as const;
+  try {
+    return (await command) ?? { ...notRun, problem: noImage };
+  } catch (error) {
+    if (error instanceof UnreachableError) return { ...notRun, problem: error.message };
+    throw error;
+  }
 }
 
 /** A damaged copy counts as missing, so that the next write or spread replaces it. */
@@ -128,24 +170,27 @@ function parseCopy(line: string): Copy[] {
   }
 }
 
-async function distribute(found: Survey, newest: Copy, docker: Docker): Promise<void> {
-  const input = JSON.stringify(newest);
-  const args = ['-c', writing, 'sh', pathOf(newest.name), String(Buffer.byteLength(input))];
-  const problems = await Promise.all(
-    found.servers.map(async (server) => {
-      if ('problem' in server) return problemOf(server);
-      if (server.copies.some(({ name, revision }) => name === newest.name && revision === newest.revision)) return [];
-      const outcome = await inVolume(server, args, 'rw', docker, input);
-      return outcome?.ok === true ? [] : problemOf({ ...server, problem: outcome?.problem ?? noImage });
-    }),
-  );
-  expectMajority(found, problems.flat(), 'written');
+async function distribute(found: Survey, copies: readonly Copy[], docker: Docker): Promise<void> {
+  const send = async (server: Holdings, one: Copy) => {
+    const input = JSON.stringify(one);
+    if (copiesOf(server).some((own) => JSON.stringify(own) === input)) return [];
+    const args = ['-c', writing, 'sh', pathOf(one.name), String(Buffer.byteLength(input))];
+    const { ok, problem } = await attempt(inVolume(server, args, 'rw', docker, input));
+    return ok ? [] : problemOf({ ...server, problem });
+  };
+  const fill = async (server: Holdings) =>
+    'problem' in server
+      ? problemOf(server)
+      : (await Promise.all(copies.map(async (one) => send(server, one)))).flat().slice(0, 1);
+  const { servers, silent } = found;
+  const problems = (await Promise.all(servers.map(fill))).flat();
+  if (servers.length - problems.length < majority(servers.length + silent.length))
+    throw unanswered(found, problems, 'written');
 }
 
-function expectMajority({ prefix, servers, silent }: Survey, problems: readonly string[], verb: string): void {
-  if (servers.length - problems.length >= majority(servers.length + silent.length)) return;
+function unanswered({ prefix, silent }: Survey, problems: readonly string[], verb: string): RecordsUnansweredError {
   const causes = [...silent, ...problems].join('; ') || 'it has no server';
-  throw new RecordsUnansweredError(
+  return new RecordsUnansweredError(
     `the records of cluster ${prefix} cannot be ${verb} on a majority of its servers (${causes}); fix that, then run this again`,
   );
 }
@@ -157,6 +202,15 @@ function newestCopies(servers: readonly Holdings[]): Map<string, Copy> {
 
 function copiesOf(server: Holdings): readonly Copy[] {
   return 'copies' in server ? server.copies : [];
+}
+
+/** A command that has failed by itself would fare no better in another container. */
+function hasRun(server: Holdings): boolean {
+  return 'copies' in server || server.failure === undefined;
+}
+
+function hasCopies(server: Holdings): boolean {
+  return copiesOf(server).length > 0;
 }
 
 function problemOf(server: Holdings): string[] {

@@ -17,7 +17,9 @@ import { openReport } from '../../lib/report.js';
 import { ownerOfRun } from '../../lib/rolling-update-lock.js';
 import { openDocker } from '../../access/docker.js';
 import { refreshSecrets } from '../../access/recover-secrets.js';
+import { spreadServerRecords } from '../../access/server-records.js';
 import { copyTls } from '../../access/server-tls.js';
+import { serverVolumes } from '../../access/server-volumes.js';
 import { tryTls } from '../tls/users-certificate.js';
 import { buildCompanionImage, buildImage } from '../deploy/build-image.js';
 import { trialTitle } from '../deploy/deploy-lines.js';
@@ -123,4 +125,7 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
   if ((await pendingRestore(cluster, docker, isRestoreDue)) !== undefined) forgetLostCluster(cluster.prefix);
   // after all rules, so that a refused deploy does not lock the former version out
   await recordVersion(cluster, tools);
+  // the servers that leave may be the only ones with the newest copies
+  if (serverVolumes(cluster.prefix, objects).some(({ id }) => !(id in cluster.definitions)))
+    await spreadServerRecords(cluster.prefix, docker);
 }
