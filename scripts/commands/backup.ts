@@ -1,4 +1,4 @@
-/** npm run backup: makes a backup now, rehearses a restore, verifies the archive, or begins a new one. */
+/** npm run backup: makes a backup now, rehearses a restore, verifies the archive, begins a new one, or changes its S3 keys. */
 import { Option } from 'commander';
 import prettyMs from 'pretty-ms';
 import { commandName } from '../../base/commands.mjs';
@@ -9,8 +9,10 @@ import { messageOf } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
 import { changeCluster } from '../operations/change-cluster.js';
+import { pullArchives } from '../operations/backups/archive-record.js';
 import { makeBackup, verifyArchive } from '../operations/backups/make-backup.js';
 import { beginNewArchive } from '../operations/backups/new-archive.js';
+import { sendNewS3Keys } from '../operations/backups/new-s3-keys.js';
 import { rehearse } from '../operations/backups/rehearse.js';
 import { storePasswords } from '../operations/backups/stored-passwords.js';
 import { sizeText } from '../status/format.js';
@@ -32,6 +34,12 @@ export const command = openCommand('backup')
       'close the archive, as when it is lost, and back up to a new one in the same store',
     ).conflicts(['rehearse', 'verify']),
   )
+  .addOption(
+    new Option(
+      '--new-s3-keys',
+      'only try PGRAFT_S3_KEY and PGRAFT_S3_SECRET on the store, and give them to the servers',
+    ).conflicts(['full', 'rehearse', 'verify', 'newArchive']),
+  )
   .addHelpText(
     'after',
     '\nThe primary makes it and keeps serving. Backups must be enabled: see docs/guide/backups.md.',
@@ -43,9 +51,23 @@ export async function run(): Promise<number> {
     rehearse: only = false,
     verify = false,
     newArchive = false,
-  } = command.opts<{ full?: boolean; rehearse?: boolean; verify?: boolean; newArchive?: boolean }>();
+    newS3Keys = false,
+  } = command.opts<{
+    full?: boolean;
+    rehearse?: boolean;
+    verify?: boolean;
+    newArchive?: boolean;
+    newS3Keys?: boolean;
+  }>();
   const settings = loadSettings(projectDirectory);
   const report = openReport();
+  if (newS3Keys) {
+    await changeCluster(commandName('backup', '--new-s3-keys'), async (live) => sendNewS3Keys(live, report), {
+      stoppable: false,
+    });
+    console.log('The servers use these S3 keys. You can revoke the former ones.');
+    return 0;
+  }
   if (newArchive) {
     await changeCluster(commandName('backup', '--new-archive'), async (live) => beginNewArchive(live, report), {
       stoppable: false,
@@ -68,6 +90,7 @@ export async function run(): Promise<number> {
         // the schedule may have been first
         if (!newArchive || !messageOf(error).includes('another one is being made')) throw error;
       });
+      await pullArchives(live);
       await storePasswords(live.prefix, live.docker, report);
       if (made === undefined) {
         console.log(`The primary is making the first backup; ${commandName('status')} shows its progress.`);

@@ -8,6 +8,7 @@ import { withCancellation } from '../lib/cancellation.js';
 import { openCommand } from '../lib/command-line.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
+import { pullArchives } from '../operations/backups/archive-record.js';
 import { locateArchive, storeText } from '../operations/backups/locate-archive.js';
 import { readBackupsOf } from '../operations/backups/make-backup.js';
 import { listArchive } from '../operations/backups/restore-data.js';
@@ -44,6 +45,8 @@ export async function run(): Promise<number> {
     }
     const lines = backups.made.map(backupLine);
     console.log([...lines, ...(lines.length === 0 ? [] : ['']), ...summary].join('\n'));
+    const { unanswered } = await pullArchives(live);
+    if (unanswered !== undefined) console.error(`warning: older archives may be missing: ${unanswered.message}`);
     const older = readArchives(prefix).filter(({ closed }) => closed === true);
     if (older.length > 0)
       console.log(

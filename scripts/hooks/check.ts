@@ -1,6 +1,5 @@
 /** Check runs after a server's container is created. It waits until a member is healthy or a new server answers. */
 import { readHookCall } from '../../cluster/hook-input.js';
-import { recordSource } from '../lib/archive-source.js';
 import { main } from '../lib/command.js';
 import { openPauseNote } from '../lib/deploy-record.js';
 import { openReport } from '../lib/report.js';
@@ -23,6 +22,5 @@ await main(async () => {
     const tools = { ...live, report: openReport(), look, known, nodes, lock, pause, reloadable, backup };
     await checkNode({ id: input.node, container: input.container }, tools);
   });
-  recordSource(cluster);
   return 0;
 });

@@ -1,6 +1,5 @@
 /** Join runs after all servers are created. It forms the cluster, or verifies that it has formed and runs as declared. */
 import { readHookCall } from '../../cluster/hook-input.js';
-import { recordSource } from '../lib/archive-source.js';
 import { systemClock } from '../lib/clock.js';
 import { main } from '../lib/command.js';
 import { finishFirstDeploy, recordMachines } from '../lib/deploy-record.js';
@@ -59,7 +58,6 @@ await main(async () => {
     },
   });
   await reconcileHook('join', report);
-  recordSource(cluster);
   recordMachines(cluster, { settled: true });
   return 0;
 });

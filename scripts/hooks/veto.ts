@@ -1,10 +1,13 @@
 /**
  * Veto runs first in a destroy. It fails while the cluster is protected, is newer than this program, or another
- * operator changes it. Terraform then touches none of it.
+ * operator changes it. Terraform then touches none of it. Otherwise it saves the keys of the archives.
  */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
+import { archivesPath } from '../lib/archives.js';
 import { refuseWhileProtected } from '../lib/protection.js';
+import { openReport } from '../lib/report.js';
+import { pullArchives } from '../operations/backups/archive-record.js';
 import { holdMachinesForRun } from '../operations/machines/lock.js';
 import { openDocker } from '../access/docker.js';
 import { refuseNewerCluster } from '../operations/version.js';
@@ -15,5 +18,10 @@ await main(async () => {
   await holdMachinesForRun(cluster, docker);
   await refuseNewerCluster(cluster.prefix, docker);
   await refuseWhileProtected(cluster, docker);
+  // no later hook is sure to find the servers' volumes
+  const { prefix, nodes } = cluster;
+  const { unanswered } = await pullArchives({ prefix, docker, containers: nodes.map(({ container }) => container) });
+  if (unanswered !== undefined)
+    openReport().note(`warning: ${archivesPath(prefix)} may lack keys of backups: ${unanswered.message}`);
   return 0;
 });

@@ -1,12 +1,13 @@
 /**
- * The backup archives of a cluster and their keys. The file outlives the cluster, because its backups cannot be read
- * without it.
+ * The backup archives of a cluster and their keys, in this machine's copy of the servers' list (archive-record.ts). The
+ * file outlives the cluster, because its backups cannot be read without it.
  *
  * A cluster that is recreated or recovered, or whose backups move to another store, starts a new archive. Otherwise
  * pgBackRest would mix the WAL of two histories.
  */
 import { randomBytes } from 'node:crypto';
 import { join, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { backupSettings, type BackupSettings, type S3Store } from '../../cluster/settings/backup.js';
 import { projectEnvironment } from '../../cluster/settings/load.js';
@@ -44,6 +45,8 @@ const archive = z.strictObject({
   closed: z.boolean().optional(),
 });
 
+export const archiveList = z.array(archive);
+
 export type Archive = Readonly<z.infer<typeof archive>>;
 
 /** The file with the archives of cluster `prefix`. */
@@ -57,10 +60,10 @@ export function readArchives(prefix: string): readonly Archive[] {
   const written = readTextFile(path);
   if (written === undefined) return [];
   try {
-    return z.array(archive).parse(JSON.parse(written));
+    return archiveList.parse(JSON.parse(written));
   } catch {
     throw new UserError(
-      `${path} is damaged, and the backups cannot be read without it; put your copy of it there, or move it away: the servers have the key of the newest`,
+      `${path} is damaged, and the backups cannot be read without it; put your copy of it there, or move it away: the servers have a list too`,
     );
   }
 }
@@ -73,14 +76,14 @@ export function currentArchive(prefix: string): Archive | undefined {
 /** Save `changed` as the newest archive, replacing any entry of the same name. */
 export function keepArchive(prefix: string, changed: Archive): void {
   const others = readArchives(prefix).filter(({ name }) => name !== changed.name);
-  write(prefix, [...others, changed]);
+  writeArchives(prefix, [...others, changed]);
 }
 
 /** Close all archives, so that further backups go to a new one. */
 export function closeArchives(prefix: string): void {
   const archives = readArchives(prefix);
   if (archives.every(({ closed }) => closed === true)) return;
-  write(
+  writeArchives(
     prefix,
     archives.map((one) => ({ ...one, closed: true })),
   );
@@ -110,7 +113,7 @@ function newestIn(prefix: string, { endpoint, bucket }: S3Store): Archive | unde
 /** Closes `current` and opens a new archive in the same store. */
 export function rotateArchive(prefix: string, current: Archive): Archive {
   const next = { ...current, ...newArchive(prefix, new Date()) };
-  write(prefix, [...readArchives(prefix).map((one) => ({ ...one, closed: true })), next]);
+  writeArchives(prefix, [...readArchives(prefix).map((one) => ({ ...one, closed: true })), next]);
   return next;
 }
 
@@ -142,6 +145,18 @@ export function withCurrentKeys(saved: Archive, declared: S3Store | undefined): 
 export function inDeclaredStore(saved: Archive, { s3 }: BackupSettings): (() => Archive) | undefined {
   if (sameLocation(saved.s3, s3)) return undefined;
   return () => ({ ...saved, s3: s3 === undefined ? undefined : storeOf(s3, saved) });
+}
+
+/** Whether a deploy of `declared` leaves the way to the archive's bucket as it is, with its keys and certificate. */
+export function keepsItsBucket(saved: Archive, declared: S3Store): boolean {
+  // a server ends the certificate with one newline
+  const comparable = ({ certificate = '', ...rest }: NonNullable<Archive['s3']>) => [rest, atob(certificate).trimEnd()];
+  try {
+    return saved.s3 !== undefined && isDeepStrictEqual(comparable(saved.s3), comparable(storeOf(declared, saved)));
+  } catch (error) {
+    if (error instanceof UserError) return false;
+    throw error;
+  }
 }
 
 /** Like archiveFor(), but saves the archive, so that its key is on disk before any server uses it. */
@@ -177,8 +192,13 @@ export function archiveOf(lines: string): Archive | undefined {
   return { name, encryption, s3 };
 }
 
-function write(prefix: string, archives: readonly Archive[]): void {
-  writePrivateFile(archivesPath(prefix), `${JSON.stringify(archives, undefined, 2)}\n`);
+/** Older archives get the S3 keys of the newest in their place, because their own may have been revoked. */
+export function writeArchives(prefix: string, archives: readonly Archive[]): void {
+  const rekeyed = archives.map((one) => {
+    const newest = archives.findLast(({ s3 }) => sameLocation(s3, one.s3))?.s3;
+    return one.s3 && newest ? { ...one, s3: { ...one.s3, key: newest.key, secret: newest.secret } } : one;
+  });
+  writePrivateFile(archivesPath(prefix), `${JSON.stringify(rekeyed, undefined, 2)}\n`);
 }
 
 function sameLocation(known: Archive['s3'], declared: S3Store | undefined): boolean {

@@ -15,10 +15,13 @@ const host = 'store';
 
 export const storeKeys = { PGRAFT_S3_KEY: 'test-key', PGRAFT_S3_SECRET: 'test/secret+1' };
 
+/** The store accepts these too. */
+export const nextStoreKeys = { PGRAFT_S3_KEY: 'next-key', PGRAFT_S3_SECRET: 'next/secret+2' };
+
 /** Of rclone, in a directory with `data` and the files of issueStoreCertificate(). */
 export const serveArguments = [
-  ...'serve s3 data --addr :9443 --cert store.pem --key store.key --auth-key'.split(' '),
-  Object.values(storeKeys).join(','),
+  ...'serve s3 data --addr :9443 --cert store.pem --key store.key'.split(' '),
+  ...[storeKeys, nextStoreKeys].flatMap((keys) => ['--auth-key', Object.values(keys).join(',')]),
 ];
 
 /** In its log, once it listens. */
@@ -49,7 +52,7 @@ export class S3Store {
     for (const path of [store.bucket, join(directory, 'bin')]) mkdirSync(path, { recursive: true });
     await issueStoreCertificate(directory, host);
     const real = (await mustRun('sh', ['-c', 'command -v docker'])).stdout.trim();
-    const wrapper = `case "$*" in run*--network*) ;; run*) shift; set -- run --network ${name} "$@" ;; esac`;
+    const wrapper = `for word; do shift; [ "$last $word" != '--network default' ] || word=${name}; set -- "$@" "$word"; last=$word; done`;
     writeFileSync(join(directory, 'bin', 'docker'), `#!/bin/sh\n${wrapper}\nexec '${real}' "$@"\n`, { mode: 0o755 });
     await docker('network', 'create', '--internal', name);
     await docker(

@@ -45,6 +45,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   clients: { long: ['cluster/clients', 'cluster/tls'] },
   team: {
     long: [
+      'cluster/archive-keys',
       'cluster/marker',
       'cluster/repair',
       'cluster/team-secrets',

@@ -4,12 +4,12 @@ import { commandName } from '../../../base/commands.mjs';
 import { defaultBackupSettings, type BackupSettings } from '../../../cluster/settings/backup.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
+import { recordSource } from '../../lib/archive-source.js';
 import {
-  archiveOf,
+  archiveFor,
   archivesPath,
   closeArchives,
   currentArchive,
-  keepArchive,
   openArchive,
   readArchives,
   rotateArchive,
@@ -22,7 +22,7 @@ import type { Docker } from '../../access/docker.js';
 import type { RecoverPlan } from '../recovery/recover-plan.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
-import { isUnanswered } from '../../access/docker-errors.js';
+import { changeArchives, pullArchives } from './archive-record.js';
 
 export interface BackupSettingsTools {
   readonly docker: Docker;
@@ -33,23 +33,34 @@ type BackedUpCluster = Pick<HookCluster, 'prefix' | 'nodes' | 'backup'>;
 
 const deadline = 60_000;
 
-/** @throws UserError naming the server and its error about the repository */
+/**
+ * The servers' record has an archive's key before any server uses it, and keeps it when backups are turned off.
+ *
+ * @throws UserError naming the server and its error about the repository
+ */
 export async function sendBackupSettings(
-  cluster: BackedUpCluster,
+  cluster: BackedUpCluster & Pick<HookCluster, 'server'>,
   { docker, report }: BackupSettingsTools,
 ): Promise<void> {
   const { prefix, nodes, backup } = cluster;
   const containers = nodes.map(({ container }) => container);
-  const inUse = await archiveInUse(cluster, docker);
+  const servers = { prefix, docker, containers };
   if (backup === undefined) {
-    if (inUse === undefined) return;
+    if ((await changeArchives(servers, (silent) => knownArchive(prefix, silent))) === undefined) return;
     await report.step('backups are turned off; those that there are stay', async () =>
       sendBackupLines(containers, [], docker),
     );
-    closeArchives(prefix);
+    await changeArchives(servers, () => {
+      closeArchives(prefix);
+    });
     return;
   }
-  const { archive, isNew } = openArchive(prefix, backup);
+  const { archive, isNew } = await changeArchives(servers, async (silent) => {
+    await tryNewS3Keys(knownArchive(prefix, silent), archiveFor(prefix, backup).archive, containers, docker);
+    const opened = openArchive(prefix, backup);
+    recordSource(cluster);
+    return opened;
+  });
   const where =
     archive.s3 === undefined ? 'a volume of this machine' : `${archive.s3.bucket} at ${archive.s3.endpoint}`;
   await report.step(`backups go to ${where}`, async () =>
@@ -80,7 +91,13 @@ export async function prepareBackupsForRecovery(
   report.note(
     `closed archives may have commits that ${chosen.container} lacks; ${commandName('backups')} lists them. The newest: ${commandName('restore', '--from')} ${inUse.name} --to latest --as <prefix>`,
   );
-  const archive = rotateArchive(prefix, inUse);
+  const archive = await changeArchives(
+    { prefix, docker, containers: [chosen.container, ...containers] },
+    () => rotateArchive(prefix, inUse),
+    ({ message }) => {
+      report.note(`warning: only ${archivesPath(prefix)} has all keys until the next deploy from here: ${message}`);
+    },
+  );
   await report.step(`backups go to a new archive, ${archive.name}`, async () =>
     sendBackupLines([chosen.container, ...containers], backupLines(archive, backup), docker),
   );
@@ -91,6 +108,24 @@ export function noteNewKey(prefix: string, report: Report): void {
   report.note(
     `backups are encrypted: keep a copy of ${relative(projectDirectory, archivesPath(prefix))} elsewhere. They cannot be read without it`,
   );
+}
+
+/** Has each server write to the store with the S3 keys of `next`, if `inUse` has others. @throws UserError */
+export async function tryNewS3Keys(
+  inUse: Archive | undefined,
+  next: Archive,
+  containers: readonly string[],
+  docker: Docker,
+): Promise<void> {
+  if (inUse?.name !== next.name || (inUse.s3?.key === next.s3?.key && inUse.s3?.secret === next.s3?.secret)) return;
+  const input = archiveLines(next).join('\n');
+  for (const container of containers) {
+    const { ok, problem } = await docker.exec(container, ['pgraft-node', 'try-backups'], { input, deadline });
+    if (!ok)
+      throw new UserError(
+        `the servers keep their S3 keys, because those of the environment or .env failed on ${container}: ${problem.replace(/^.*pgraft-node: /, '')}`,
+      );
+  }
 }
 
 /** Without lines, backups are turned off. @throws UserError naming the server and its error */
@@ -126,7 +161,10 @@ export async function currentBackupLines(cluster: BackedUpCluster, docker: Docke
 
 async function archiveInUse({ prefix, nodes }: BackedUpCluster, docker: Docker): Promise<Archive | undefined> {
   const containers = nodes.map(({ container }) => container);
-  const silent = await findArchive(prefix, containers, docker);
+  return knownArchive(prefix, (await pullArchives({ prefix, docker, containers })).silent);
+}
+
+function knownArchive(prefix: string, silent: readonly string[]): Archive | undefined {
   // otherwise a new archive would be begun, or backups that are to be turned off would go on
   if (silent.length > 0 && currentArchive(prefix) === undefined)
     throw new UserError(`${silent.join(', ')} did not tell where its backups go; run this again when it answers`);
@@ -134,23 +172,15 @@ async function archiveInUse({ prefix, nodes }: BackedUpCluster, docker: Docker):
 }
 
 /**
- * Takes the archive in use from the servers, if this machine's record is lost or is a copy from before it began.
+ * Brings backups.json up to date for a command that reads archives. Without a majority, that does with what is known.
  *
  * @returns the servers that gave no answer, and so may have an archive
+ * @throws RecordsUnansweredError if no archive is known then
  */
 export async function findArchive(prefix: string, containers: readonly string[], docker: Docker): Promise<string[]> {
-  const answers = await Promise.all(
-    containers.map(async (container) => docker.exec(container, ['pgraft-node', 'secret', 'backup'], { deadline })),
-  );
-  const silent = answers.flatMap((answer, index) => (isUnanswered(answer) ? (containers[index] ?? []) : []));
-  const found = answers.flatMap(({ ok, stdout }) => (ok ? (archiveOf(stdout) ?? []) : []));
-  const newest = found.sort((one, other) => one.name.localeCompare(other.name)).at(-1);
-  if (newest === undefined) return silent;
-  if (currentArchive(prefix) !== undefined && readArchives(prefix).some(({ name }) => name === newest.name))
-    return silent;
-  closeArchives(prefix);
-  keepArchive(prefix, newest);
-  return silent;
+  const { silent, unanswered } = await pullArchives({ prefix, docker, containers });
+  if (unanswered !== undefined && readArchives(prefix).length === 0) throw unanswered;
+  return [...silent];
 }
 
 /** The engine, network and volumes with which a temporary container reaches the archive's store as the servers do. */

@@ -1,11 +1,13 @@
 /** Begins a new archive on purpose. It has a name and a key of its own, so the old one is intact if it comes back. */
 import { commandName } from '../../../base/commands.mjs';
-import { rotateArchive } from '../../lib/archives.js';
+import type { BackupSettings } from '../../../cluster/settings/backup.js';
+import { currentArchive, rotateArchive } from '../../lib/archives.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import type { Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
-import { backupLines, noteNewKey, sendBackupLines } from './backup-settings.js';
+import { changeArchives } from './archive-record.js';
+import { backupLines, noteNewKey, sendBackupLines, tryNewS3Keys } from './backup-settings.js';
 import { backupServer } from './make-backup.js';
 import { chooseArchive } from './restore.js';
 import { readSentSettings } from '../settings/sent-settings.js';
@@ -13,11 +15,34 @@ import { readSentSettings } from '../settings/sent-settings.js';
 /** @throws UserError when backups are off, a server is down, or the store cannot be used */
 export async function beginNewArchive(live: Live, report: Report): Promise<void> {
   const { prefix, docker } = live;
+  const { containers, backup } = await readBackupServers(live, 'archive');
+  const old = await chooseArchive(live, { prefix, backup });
+  const archive = await changeArchives({ prefix, docker, containers }, async () => {
+    await tryNewS3Keys(currentArchive(prefix), old, containers, docker);
+    return rotateArchive(prefix, old);
+  });
+  noteNewKey(prefix, report);
+  await report.step(`${old.name} is closed, and backups go to ${archive.name}`, async () =>
+    sendBackupLines(containers, backupLines(archive, backup), docker),
+  );
+}
+
+/**
+ * The servers, which all have to run, and the backup settings that they were sent.
+ *
+ * @param replaced what a server that is down would keep
+ * @throws UserError when backups are off, or a server is down
+ */
+export async function readBackupServers(
+  live: Live,
+  replaced: 'archive' | 'keys',
+): Promise<{ containers: string[]; backup: BackupSettings }> {
+  const { prefix, docker } = live;
   const { nodes } = await readExistingCluster(live, { askEntryPoint: false });
   const down = nodes.filter((node) => node.docker.status !== 'running').map(({ container }) => container);
   if (down.length > 0)
     throw new UserError(
-      `${down.join(', ')} ${nodes.some(({ unreachable }) => unreachable) ? 'cannot be reached' : 'is not running'}, and would keep the old archive; ${commandName('status')} tells how to start it`,
+      `${down.join(', ')} ${nodes.some(({ unreachable }) => unreachable) ? 'cannot be reached' : 'is not running'}, and would keep the old ${replaced}; ${commandName('status')} tells how to start it`,
     );
   const primary = await backupServer(live);
   // the command cannot read the props of a construct
@@ -25,11 +50,5 @@ export async function beginNewArchive(live: Live, report: Report): Promise<void>
   if (sent === undefined) throw new UserError(`${primary} did not tell its backup settings; run this again`);
   const { backup } = sent;
   if (backup === undefined) throw new UserError(`cluster ${prefix} has no backups; set backup, then deploy`);
-  const old = await chooseArchive(live, { prefix, backup });
-  const archive = rotateArchive(prefix, old);
-  noteNewKey(prefix, report);
-  const containers = nodes.map(({ container }) => container);
-  await report.step(`${old.name} is closed, and backups go to ${archive.name}`, async () =>
-    sendBackupLines(containers, backupLines(archive, backup), docker),
-  );
+  return { containers: nodes.map(({ container }) => container), backup };
 }

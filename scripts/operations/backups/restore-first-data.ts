@@ -5,12 +5,14 @@
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { containerName, volumeName } from '../../../cluster/topology.js';
+import { closeArchives, currentArchive } from '../../lib/archives.js';
 import { withCancellation } from '../../lib/cancellation.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import type { Secrets } from '../../lib/secrets.js';
 import type { Docker } from '../../access/docker.js';
 import { firstServerId } from '../../access/engines.js';
+import { changeArchives, pullArchives } from './archive-record.js';
 import { restoreData, restoredText } from './restore-data.js';
 import { askStore, sourceText, staleWarning, type RestoreSource } from './restore-source.js';
 import { keepFormerPasswords, keepPasswords } from './stored-passwords.js';
@@ -25,6 +27,12 @@ export async function restoreFirstData(
   report.note(`restores from ${sourceText(source)}`);
   const warning = staleWarning(cluster, source);
   if (warning !== undefined) report.note(`warning: ${warning}`);
+  // a volume that never got data may have the lost cluster's record, and the restored one must not write to its archive
+  await pullArchives({ prefix, docker });
+  if (currentArchive(prefix) !== undefined)
+    await changeArchives({ prefix, docker }, () => {
+      closeArchives(prefix);
+    });
   const stored = await askStore('list-passwords', source.archive, cluster, docker);
   const volume = volumeName(prefix, firstServerId(docker));
   const restored = await withCancellation(async ({ end }) =>

@@ -16,7 +16,7 @@ import { merged, type Findings } from './findings.js';
 import { findLostDependencies } from './lost-dependencies.js';
 import { findServerObstacles, type Restart } from './obstacles.js';
 import { tryTls } from '../tls/users-certificate.js';
-import { trySettings } from './trial.js';
+import { hasNewBucket, trySettings } from './trial.js';
 import { hasImage } from '../../access/engines.js';
 
 export interface RuleTools {
@@ -100,9 +100,9 @@ async function previewTrial(cluster: HookCluster, isBuilt: boolean, tools: RuleT
             'Whether the image builds, and PostgreSQL starts in it with these settings: it is not built yet.',
           ],
         },
-    cluster.backup?.s3 === undefined
-      ? {}
-      : { unchecked: ['Whether the backup store can be written to: only the deploy tries that.'] },
+    (await hasNewBucket(cluster, tools.docker))
+      ? { unchecked: ['Whether the backup store can be written to: only the deploy tries that.'] }
+      : {},
   );
 }
 

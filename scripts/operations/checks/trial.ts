@@ -4,12 +4,13 @@
  */
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
-import { archiveFor } from '../../lib/archives.js';
+import { archiveFor, keepsItsBucket } from '../../lib/archives.js';
 import type { Report } from '../../lib/report.js';
 import type { Docker } from '../../access/docker.js';
 import { volumeDirectory } from '../../access/server-facts.js';
 import { asSuperuser } from '../../access/sql.js';
-import { backupLines, wayToStore } from '../backups/backup-settings.js';
+import { askArchives } from '../backups/archive-record.js';
+import { backupLines, findArchive, wayToStore } from '../backups/backup-settings.js';
 import { merged, type Findings } from './findings.js';
 import { offerSettings } from '../node-commands.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
@@ -42,11 +43,15 @@ export async function trySettings(cluster: HookCluster, { docker }: Omit<TrialTo
 }
 
 /** Writes a file to the backup repository and reads it back. @throws UserError when Docker does not answer */
-export async function tryStore({ prefix, backup, server }: HookCluster, { docker }: TrialTools): Promise<Findings> {
+export async function tryStore(cluster: HookCluster, { docker }: TrialTools): Promise<Findings> {
+  const { prefix, nodes, backup, server } = cluster;
   if (backup === undefined) return merged();
   const volume = backupsVolume(prefix);
   // a volume that does not exist yet will be writable, and a failed trial must leave none behind
   if (backup.s3 === undefined && !(await docker.engineOf(volume).hasVolume(volume))) return merged();
+  const containers = nodes.map(({ container }) => container);
+  // the servers have the S3 keys
+  if (backup.s3 !== undefined) await findArchive(prefix, containers, docker);
   const { archive } = archiveFor(prefix, backup);
   // in a volume, the archive's own path would leave an empty directory
   const lines = backup.s3 === undefined ? [`repo1-path=${backupsDirectory}`] : backupLines(archive, backup);
@@ -61,6 +66,16 @@ export async function tryStore({ prefix, backup, server }: HookCluster, { docker
     if (failure !== undefined) return failure;
   }
   return merged();
+}
+
+/** Whether the deploy brings a bucket, S3 keys or a machine with which no server makes backups yet. Writes nothing. */
+export async function hasNewBucket({ prefix, nodes, machines, backup }: HookCluster, docker: Docker): Promise<boolean> {
+  const declared = backup?.s3;
+  if (declared === undefined) return false;
+  const { used } = await askArchives({ prefix, docker, containers: nodes.map(({ container }) => container) });
+  return (
+    used.length < (machines === undefined ? 1 : nodes.length) || !used.every((one) => keepsItsBucket(one, declared))
+  );
 }
 
 /** @returns undefined if it passes */

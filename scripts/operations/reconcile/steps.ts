@@ -1,11 +1,12 @@
 /** Everything that brings a formed cluster to what is declared, in order. The same steps create and repair. */
 import { programVersion } from '../../../base/version.mjs';
 import { openWatch } from '../../access/read.js';
-import { spreadServerRecords } from '../../access/server-records.js';
 import { applyCatalog } from '../../catalog/apply.js';
+import { recordSource } from '../../lib/archive-source.js';
 import { openPauseNote } from '../../lib/deploy-record.js';
 import { readProtection } from '../../lib/protection.js';
 import { nestedReport } from '../../lib/report.js';
+import { changeArchives } from '../backups/archive-record.js';
 import { sendBackupSettings } from '../backups/backup-settings.js';
 import { storePasswords } from '../backups/stored-passwords.js';
 import { updateCredentialsAuthority } from '../clients/write-credentials.js';
@@ -28,7 +29,8 @@ export const steps: readonly Step[] = [
   { name: 'version', hooks: ['join', 'version'], run: version },
   // before a hook applies any of it, so that no repair takes back what a failed deploy has done
   { name: 'declaration', hooks: ['join', 'catalog', 'version'], run: declaration },
-  { name: 'records', hooks: ['join', 'version'], beforeDeploy: true, run: records },
+  // both spread all records, which a new volume lacks
+  { name: 'records', hooks: ['version'], run: records },
   { name: 'backups', hooks: ['join'], beforeDeploy: true, run: backups },
   { name: 'replication', hooks: [], beforeDeploy: true, run: repairReplication },
   { name: 'tls', hooks: ['join'], run: tls },
@@ -52,8 +54,12 @@ async function declaration(run: Run): Promise<void> {
   if (run.storedBy === undefined) await storeDeclaration(run, run.docker);
 }
 
+/** A roll alone does not run Join, and may change what the archive's data needs. */
 async function records({ cluster, docker }: Run): Promise<void> {
-  await spreadServerRecords(cluster.prefix, docker);
+  const containers = cluster.nodes.map(({ container }) => container);
+  await changeArchives({ prefix: cluster.prefix, docker, containers }, () => {
+    recordSource(cluster);
+  });
 }
 
 async function backups({ cluster, hook, docker, report }: Run): Promise<void> {

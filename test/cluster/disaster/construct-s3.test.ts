@@ -55,13 +55,13 @@ it('keeps newer data when restoreFrom stays in the code and the server is recrea
   expect(await askInside(app, url, count)).toBe('400');
 });
 
-it('keeps live data, its password and its archive when .pgraft is lost and restoreFrom is in the code', async () => {
-  const inUse = archivesIn(site.file('backups.json')).slice(-1);
+it('keeps live data, its password and its archives when .pgraft is lost and restoreFrom is in the code', async () => {
+  const archives = archivesIn(site.file('backups.json'));
   rmSync(join(app.directory, '.pgraft', app.prefix), { recursive: true });
   declare(app, { ...props, postgresSettings: { work_mem: '8MB' } }, { restores: true });
   expect((await app.mustDeploy()).output).not.toContain('restores from');
   expect(await askInside(app, url, count)).toBe('400');
-  expect(archivesIn(site.file('backups.json'))).toEqual(inUse);
+  expect(archivesIn(site.file('backups.json'))).toEqual(archives);
 });
 
 it('refuses the command, which would make a cluster that the stack does not know', async () => {

@@ -1,0 +1,70 @@
+/** Makes one list of what the servers and this machine know of a cluster's archives. No key is dropped. Pure. */
+import type { Archive } from './archives.js';
+
+export interface KnownArchives {
+  /** The record `archives` of the servers; undefined if they have none, or it cannot be read. */
+  readonly recorded: readonly Archive[] | undefined;
+  /** Those that servers write to, which is all that the servers of a release know. */
+  readonly used: readonly Archive[];
+  /** Every server has said that it writes to none. */
+  readonly isOff: boolean;
+  /** backups.json, which may be missing or old. */
+  readonly local: readonly Archive[];
+}
+
+/** Oldest first, but the open one last. The servers decide which that is, and which S3 keys it has. */
+export function mergeArchives({ recorded, used, isOff, local }: KnownArchives): readonly Archive[] {
+  const listed = recorded === undefined ? local : including(recorded.map(withLocalFields), local);
+  const newest = used.toSorted((one, other) => one.name.localeCompare(other.name)).at(-1);
+  if (newest === undefined) return recorded === undefined && isOff ? listed.map(closed) : listed;
+  const all = including(listed, used);
+  // an open archive that no server has yet was begun by an interrupted command, and the next deploy sends it
+  const isCurrent = (recorded ?? local).some(({ name }) => name === newest.name) && listed.some(isOpen);
+  if (isCurrent && recorded !== undefined) return all;
+  const rekeyed = all.map((one) => (isSame(one, newest) ? withS3KeysOf(newest, one) : one));
+  if (isCurrent) return rekeyed;
+  const inUse = rekeyed.find((one) => isSame(one, newest)) ?? newest;
+  return [...rekeyed.filter((one) => !isSame(one, newest)).map(closed), without(inUse, 'closed')];
+
+  function withLocalFields(archive: Archive): Archive {
+    const own = local.find((one) => isSame(one, archive)) ?? archive;
+    return { ...without(without(own, 'closed'), 's3'), ...archive };
+  }
+}
+
+/** The name of an archive for which `local` has another key than `merged`. */
+export function disputedName(local: readonly Archive[], merged: readonly Archive[]): string | undefined {
+  const lacking = (all: readonly Archive[], some: readonly Archive[]) =>
+    some.filter((archive) => !all.some((one) => isSame(one, archive)));
+  const differing = [...lacking(merged, local), ...lacking(local, merged)];
+  return differing.find(({ name }) => local.some((own) => own.name === name))?.name;
+}
+
+/** `archives` with those of `others` whose names they lack, closed. */
+function including(archives: readonly Archive[], others: readonly Archive[]): readonly Archive[] {
+  return others.reduce((all, other) => {
+    if (all.some(({ name }) => name === other.name)) return all;
+    const next = all.findIndex((one) => isOpen(one) || one.name > other.name);
+    return all.toSpliced(next === -1 ? all.length : next, 0, closed(other));
+  }, archives);
+}
+
+function withS3KeysOf({ s3 }: Archive, archive: Archive): Archive {
+  return s3 && archive.s3 ? { ...archive, s3: { ...archive.s3, key: s3.key, secret: s3.secret } } : archive;
+}
+
+function without(archive: Archive, field: 'closed' | 's3'): Archive {
+  return Object.fromEntries(Object.entries(archive).filter(([name]) => name !== field)) as Archive;
+}
+
+function isSame(one: Archive, other: Archive): boolean {
+  return one.name === other.name && one.encryption === other.encryption;
+}
+
+function isOpen(archive: Archive): boolean {
+  return archive.closed !== true;
+}
+
+function closed(archive: Archive): Archive {
+  return { ...archive, closed: true };
+}

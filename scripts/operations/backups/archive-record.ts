@@ -1,0 +1,110 @@
+/**
+ * Keeps the list of archives, with their keys, on the servers. backups.json is its cache, and the functions of
+ * lib/archives.ts work on that: read it after pullArchives(), and change it inside changeArchives().
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { archiveList, archiveOf, archivesPath, readArchives, writeArchives, type Archive } from '../../lib/archives.js';
+import { UserError } from '../../lib/errors.js';
+import { disputedName, mergeArchives } from '../../lib/merge-archives.js';
+import { isUnanswered } from '../../access/docker-errors.js';
+import { answeringObjects, type Docker } from '../../access/docker.js';
+import { readServerRecords, RecordsUnansweredError, updateServerRecord } from '../../access/server-records.js';
+
+const record = { name: 'archives', schema: archiveList };
+const deadline = 60_000;
+
+export interface Servers {
+  readonly prefix: string;
+  readonly docker: Docker;
+  /** Those to ask where their backups go. @default - all that run */
+  readonly containers?: readonly string[];
+}
+
+interface Usage {
+  /** One for each server that has backup settings. */
+  readonly used: readonly Archive[];
+  readonly isOff: boolean;
+  /** The servers that gave no answer, and so may have an archive. */
+  readonly silent: readonly string[];
+}
+
+/** Where the servers' backups go. Writes nothing. */
+export async function askArchives({ prefix, docker, containers }: Servers): Promise<Usage> {
+  const asked =
+    containers ??
+    (await answeringObjects(prefix, docker)).containers
+      .filter(({ status }) => status === 'running')
+      .map(({ container }) => container);
+  const answers = await Promise.all(
+    asked.map(async (container) => docker.exec(container, ['pgraft-node', 'secret', 'backup'], { deadline })),
+  );
+  return {
+    used: answers.flatMap(({ ok, stdout }) => (ok ? (archiveOf(stdout) ?? []) : [])),
+    isOff: answers.length > 0 && answers.every(({ problem }) => problem.includes('has no backup settings')),
+    silent: answers.flatMap((answer, index) => (isUnanswered(answer) ? (asked[index] ?? []) : [])),
+  };
+}
+
+/**
+ * Brings backups.json up to date, as far as the servers answer. It changes no server.
+ *
+ * @returns also why the record could not be read; older archives may be missing then
+ */
+export async function pullArchives(
+  servers: Servers,
+): Promise<Pick<Usage, 'silent'> & { readonly unanswered?: RecordsUnansweredError }> {
+  const [usage, records] = await Promise.all([
+    askArchives(servers),
+    readServerRecords(servers.prefix, servers.docker).catch(asUnanswered),
+  ]);
+  const isRead = !(records instanceof RecordsUnansweredError);
+  cache(servers.prefix, isRead ? records.get(record) : undefined, usage);
+  return { silent: usage.silent, ...(!isRead && { unanswered: records }) };
+}
+
+/**
+ * Brings backups.json up to date, lets `change` change it, and writes it to the servers. A key may be used once this has
+ * returned. Call it only for a cluster that has data, and under its lock.
+ *
+ * @param change gets the servers that did not tell where their backups go
+ * @param onUnanswered for a last resort, which goes on without a majority. @default - that is an error
+ * @throws RecordsUnansweredError
+ */
+export async function changeArchives<T>(
+  servers: Servers,
+  change: (silent: readonly string[]) => T | Promise<T>,
+  onUnanswered?: (error: RecordsUnansweredError) => void,
+): Promise<T> {
+  const { prefix, docker } = servers;
+  const usage = await askArchives(servers);
+  let changed: { readonly result: T } | undefined;
+  const apply = async (recorded: readonly Archive[] | undefined) => {
+    cache(prefix, recorded, usage);
+    return { result: await change(usage.silent) };
+  };
+  const unanswered = await updateServerRecord(prefix, docker, record, async (recorded) => {
+    changed = await apply(recorded);
+    return [...readArchives(prefix)];
+  }).catch(asUnanswered);
+  if (unanswered instanceof RecordsUnansweredError) {
+    if (onUnanswered === undefined) throw unanswered;
+    onUnanswered(unanswered);
+  }
+  return (changed ?? (await apply(undefined))).result;
+}
+
+function asUnanswered(error: unknown): RecordsUnansweredError {
+  if (error instanceof RecordsUnansweredError) return error;
+  throw error;
+}
+
+function cache(prefix: string, recorded: readonly Archive[] | undefined, usage: Usage): void {
+  const local = readArchives(prefix);
+  const merged = mergeArchives({ ...usage, recorded, local });
+  const disputed = disputedName(local, merged);
+  if (disputed !== undefined)
+    throw new UserError(
+      `${archivesPath(prefix)} has another key for archive ${disputed} than the servers; move that file away and keep it, then run this again`,
+    );
+  if (!isDeepStrictEqual(merged, local)) writeArchives(prefix, merged);
+}

@@ -1,0 +1,37 @@
+/** Gives the servers the S3 keys of the environment. They are in no resource, so a deploy sees no change. */
+import { commandName } from '../../../base/commands.mjs';
+import { projectEnvironment } from '../../../cluster/settings/load.js';
+import { currentArchive, keepArchive, withCurrentKeys } from '../../lib/archives.js';
+import { UserError } from '../../lib/errors.js';
+import { projectDirectory } from '../../lib/paths.js';
+import type { Report } from '../../lib/report.js';
+import type { Live } from '../../access/open.js';
+import { changeArchives } from './archive-record.js';
+import { backupLines, sendBackupLines, tryNewS3Keys } from './backup-settings.js';
+import { readBackupServers } from './new-archive.js';
+
+/** Can be repeated. @throws UserError when the keys are not set, a server is down, or the store refuses them */
+export async function sendNewS3Keys(live: Live, report: Report): Promise<void> {
+  const { prefix, docker } = live;
+  const environment = projectEnvironment(projectDirectory);
+  const missing = ['PGRAFT_S3_KEY', 'PGRAFT_S3_SECRET'].filter((name) => !environment[name]);
+  if (missing.length > 0)
+    throw new UserError(
+      `--new-s3-keys needs ${missing.join(' and ')}; set the new keys in the environment or in .env, then run this again`,
+    );
+  const { containers, backup } = await readBackupServers(live, 'keys');
+  if (backup.s3 === undefined)
+    throw new UserError(`the backups of cluster ${prefix} go to a volume, which has no keys; backup.s3 names a bucket`);
+  const archive = await changeArchives({ prefix, docker, containers }, async () => {
+    const inUse = currentArchive(prefix);
+    const next = inUse && withCurrentKeys(inUse, backup.s3);
+    if (next === undefined || next === inUse)
+      throw new UserError(`a change of the backup store was interrupted; finish it with ${commandName('start')}`);
+    await tryNewS3Keys(inUse, next, containers, docker);
+    keepArchive(prefix, next);
+    return next;
+  });
+  await report.step('the servers get the S3 keys', async () =>
+    sendBackupLines(containers, backupLines(archive, backup), docker),
+  );
+}
