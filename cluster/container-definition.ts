@@ -164,6 +164,7 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
     ...(settings.backup !== undefined && { backup: settings.backup }),
     ...(tls !== undefined && { tls }),
     limits: declaredLimits(settings.postgresSettings),
+    ...(settings.dropDatabases !== undefined && { dropDatabases: [...settings.dropDatabases] }),
     shrinkBelowMajority: settings.shrinkBelowMajority,
     protectData: settings.protectData,
   };

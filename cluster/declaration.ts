@@ -16,7 +16,14 @@ export interface Declaration {
 export function lastingPart({ cluster, catalog }: Declaration): Declaration {
   const machines = cluster.machines?.filter(isActive);
   return {
-    cluster: { ...cluster, machines, restoreFrom: undefined, beginEmpty: undefined, shrinkBelowMajority: false },
+    cluster: {
+      ...cluster,
+      machines,
+      restoreFrom: undefined,
+      beginEmpty: undefined,
+      dropDatabases: undefined,
+      shrinkBelowMajority: false,
+    },
     catalog: catalog && { ...catalog, drop: [] },
   };
 }

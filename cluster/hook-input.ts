@@ -133,6 +133,8 @@ export const hookClusterSchema = z.strictObject({
   restoreFrom: restoreRequest.optional(),
   /** The prop of that name. @default - a cluster that has formed never begins again without data */
   beginEmpty: z.string().optional(),
+  /** The databases that this deploy drops. @default - none */
+  dropDatabases: z.array(z.string()).optional(),
   /** This deploy may remove the volumes of a majority. */
   shrinkBelowMajority: z.boolean(),
   /** The volumes are to be protected once this deploy is done. */

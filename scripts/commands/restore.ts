@@ -1,14 +1,12 @@
 /** npm run restore: creates a cluster from a backup, next to the source cluster or in place of a lost one. */
 import prettyMs from 'pretty-ms';
 import { commandName, commandOutput } from '../../base/commands.mjs';
-import { shownName } from '../../cluster/catalog.js';
 import { loadSettings } from '../../cluster/settings/load.js';
 import { restoreRequest } from '../../cluster/settings/restore.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { backupsVolume } from '../../cluster/topology.js';
 import { withCancellation } from '../lib/cancellation.js';
 import { openCommand } from '../lib/command-line.js';
-import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openProgress } from '../lib/progress.js';
 import {
@@ -22,6 +20,7 @@ import { bringBack } from '../operations/backups/bring-back.js';
 import { bringUp } from '../operations/deploy/bring-up.js';
 import { finishedIn, progressIn } from '../operations/deploy/deploy-lines.js';
 import { restoredText } from '../operations/backups/restore-data.js';
+import { expectNoDrops } from '../operations/backups/restore-drops.js';
 import { exportCommand, prepareRestore } from '../operations/backups/restore.js';
 import { askStore } from '../operations/backups/restore-source.js';
 import { inheritPasswords } from '../catalog/inherit-passwords.js';
@@ -87,14 +86,6 @@ export async function run(): Promise<number> {
       `Connect with: psql "${commandOutput('url')}". ${commandName('destroy')} removes it${backupsLeft(prepared.settings)}.`,
   );
   return 0;
-}
-
-/** No review comes before a restore's deploy, and the restore may be meant to undo the drop. */
-function expectNoDrops({ dropDatabases = [] }: ClusterSettings): void {
-  if (dropDatabases.length === 0) return;
-  throw new UserError(
-    `dropDatabases has ${dropDatabases.map(shownName).join(', ')}, which the restored cluster would drop again; remove that setting, then restore`,
-  );
 }
 
 /** A destroy keeps backups, because the restored cluster may have become the one in use. */

@@ -17,6 +17,7 @@ import type { Docker } from '../../access/docker.js';
 import { archiveLines, wayToStore } from './backup-settings.js';
 import { locateArchive } from './locate-archive.js';
 import { listArchive } from './restore-data.js';
+import { expectNoDrops } from './restore-drops.js';
 import { chooseArchive, expectRestorable } from './restore.js';
 
 export interface RestoreSource {
@@ -34,6 +35,7 @@ export async function findSource(
   const { prefix, server } = cluster;
   const moment = restorePoint ? parseRestorePoint(to) : parseRecoveryTarget(to);
   expectRestorable(moment, Date.now());
+  expectNoDrops(cluster);
   const archives = readArchives(prefix);
   if (archives.length === 0)
     throw new UserError(

@@ -6,7 +6,11 @@ import { hookCluster } from '../../../../../cluster/container-definition.js';
 import { restoreRequest } from '../../../../../cluster/settings/restore.js';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import { currentArchive, keepArchive } from '../../../../../scripts/lib/archives.js';
-import { closeArchivesToRestore, expectNoRestore } from '../../../../../scripts/operations/backups/pending-restore.js';
+import {
+  closeArchivesToRestore,
+  expectNoRestore,
+  pendingRestore,
+} from '../../../../../scripts/operations/backups/pending-restore.js';
 import { staleWarning } from '../../../../../scripts/operations/backups/restore-source.js';
 import { container, fakeDocker, ok, state, stateLines } from '../../fakes.js';
 
@@ -41,6 +45,17 @@ it.each([
   const docker = fakeDocker([container(1)], answer, { volumes: ['pgraft-primary-data'] });
   await closeArchivesToRestore(cluster, docker);
   expect(currentArchive('pgraft')).toEqual(open);
+});
+
+it('a restore is refused while dropDatabases has a name, unless the cluster has data', async () => {
+  const dropping = hookCluster(parseSettings({ context: { dropDatabases: ['shop'] } }), 'image');
+  const pending = async (data: 'none' | 'present') =>
+    pendingRestore(
+      { ...dropping, restoreFrom: restoring.restoreFrom },
+      fakeDocker([container(1)], () => ok(stateLines(state({ data }))), { volumes: ['pgraft-primary-data'] }),
+    );
+  await expect(pending('none')).rejects.toThrow('which the restored cluster would drop again');
+  expect(await pending('present')).toBeUndefined();
 });
 
 it('restoreFrom gets a warning once there is a later archive than it selects', () => {

@@ -52,7 +52,11 @@ it('a stored declaration reads back whole, and has no database to drop and no lo
   });
   const stored = JSON.stringify({ version: '0.2.0', ...lastingPart(declared) });
   const { cluster, catalog } = declarationRecord.schema.parse(JSON.parse(stored));
-  expect(cluster).toEqual({ ...declared.cluster, machines: declared.cluster.machines?.slice(0, 3) });
+  expect(cluster).toEqual({
+    ...declared.cluster,
+    dropDatabases: undefined,
+    machines: declared.cluster.machines?.slice(0, 3),
+  });
   expect(catalog).toEqual({ ...declared.catalog, drop: [] });
   expect(declarationHash({ cluster, catalog })).toBe(declarationHash(declared));
 });
