@@ -76,6 +76,11 @@ function readQuoted(text, quote) {
 
 /** @param {string} text */
 function cut(text) {
-  const trimmed = text.trim();
+  const trimmed = withoutAgeKeys(text.trim());
   return JSON.stringify(trimmed.length <= 40 ? trimmed : `${trimmed.slice(0, 40)}…`);
+}
+
+/** For a message that quotes the user's input, where a private key may be by mistake. @param {string} text */
+export function withoutAgeKeys(text) {
+  return text.replaceAll(/(AGE-SECRET-KEY-)[\w-]+/gi, '$1…');
 }

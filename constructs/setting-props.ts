@@ -158,6 +158,12 @@ export interface PgraftBackup {
    * @default - a Docker volume on this machine
    */
   readonly s3?: PgraftS3Store | undefined;
+  /**
+   * Public age keys (`age1…`). Each archive's key is sealed for them in the store, so the private key of any one
+   * restores all data.
+   * @default - the keys are only on the servers and in backups.json
+   */
+  readonly recipients?: readonly string[] | undefined;
 }
 
 /** An S3-compatible store. Its keys come from the variables PGRAFT_S3_KEY and PGRAFT_S3_SECRET. */
@@ -303,7 +309,7 @@ export interface PgraftDatabase {
   readonly extensions?: readonly string[] | undefined;
 }
 
-/** A backup of the cluster itself. Its store and key are read from `.pgraft/<prefix>/backups.json`. */
+/** A backup of the cluster itself. Its key is unsealed with PGRAFT_AGE_KEY or PGRAFT_AGE_KEY_FILE, or read from `.pgraft/<prefix>/backups.json`. */
 export interface PgraftRestore {
   /**
    * `latest`, a time, the name of a backup, or that of a restore point. Give a time its zone.
@@ -311,8 +317,8 @@ export interface PgraftRestore {
    */
   readonly to?: string | undefined;
   /**
-   * The name of an archive in backups.json.
-   * @default - the one in use at that time, otherwise the newest
+   * The name of an archive.
+   * @default - the one in use at that time, otherwise the last of its line
    */
   readonly archive?: string | undefined;
   /**

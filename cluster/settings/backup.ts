@@ -1,5 +1,6 @@
 /** The setting `backup`: where backups go, when they are made, and how long they are kept. Pure. */
 import * as z from 'zod';
+import { recipientList } from './recipients.js';
 import { numberBetween, objectLike, optional } from './types.js';
 
 const text = (what: string) => z.string({ error: `not text; write ${what}` }).min(1, { error: `empty; write ${what}` });
@@ -66,6 +67,12 @@ const settings = objectLike('{"schedule": "02:00"}, or true', {
       'Limit of the WAL queue while the backup store is unavailable, in MiB. Beyond it WAL is dropped, which leaves a gap in the archive until the next backup',
     ),
   s3: s3.optional().meta({ propDefault: 'a Docker volume on this machine' }),
+  recipients: recipientList.optional().meta({
+    title: 'readonly string[]',
+    description:
+      "Public age keys (`age1…`). Each archive's key is sealed for them in the store, so the private key of any one restores all data",
+    propDefault: 'the keys are only on the servers and in backups.json',
+  }),
 });
 
 export const backupSettings = optional(settings.meta({ title: 'PgraftBackup' }));

@@ -1,6 +1,7 @@
 /** Validates settings. All mistakes are reported together, each with the value, its source, the cause and the fix. Pure. */
 import type { z } from 'zod';
 import { commandName } from '../../base/commands.mjs';
+import { withoutAgeKeys } from '../../base/env-syntax.mjs';
 import { portsInside } from '../endpoints.js';
 import { isActive, machineIdOf, machinesOf } from '../hosts.js';
 import { clusterTopology, hostPorts, type HostPort } from '../topology.js';
@@ -18,8 +19,12 @@ export interface Given {
 
 /** Everything that is wrong with the settings, one mistake a line. */
 export class SettingsError extends Error {
-  constructor(readonly mistakes: readonly string[]) {
-    super(mistakes.join('\n'));
+  readonly mistakes: readonly string[];
+
+  constructor(mistakes: readonly string[]) {
+    const shown = mistakes.map(withoutAgeKeys);
+    super(shown.join('\n'));
+    this.mistakes = shown;
     this.name = 'SettingsError';
   }
 }

@@ -8,9 +8,9 @@ export const restoreRequest = objectLike("{ to: 'latest' }", {
   to: text("latest, a time, a backup's name or that of a restore point")
     .default('latest')
     .describe('`latest`, a time, the name of a backup, or that of a restore point. Give a time its zone'),
-  archive: text('the name of an archive in backups.json').optional().meta({
-    description: 'The name of an archive in backups.json',
-    propDefault: 'the one in use at that time, otherwise the newest',
+  archive: text('the name of an archive').optional().meta({
+    description: 'The name of an archive',
+    propDefault: 'the one in use at that time, otherwise the last of its line',
   }),
   allowPartial: flag
     .default(false)
@@ -18,7 +18,8 @@ export const restoreRequest = objectLike("{ to: 'latest' }", {
   restorePoint: flag.default(false).describe('`to` names a restore point, even if it looks like a time'),
 }).meta({
   title: 'PgraftRestore',
-  description: 'A backup of the cluster itself. Its store and key are read from `.pgraft/<prefix>/backups.json`',
+  description:
+    'A backup of the cluster itself. Its key is unsealed with PGRAFT_AGE_KEY or PGRAFT_AGE_KEY_FILE, or read from `.pgraft/<prefix>/backups.json`',
 });
 
 export type RestoreRequest = Readonly<z.output<typeof restoreRequest>>;

@@ -12,7 +12,9 @@ import { pullArchives } from '../operations/backups/archive-record.js';
 import { locateArchive, storeText } from '../operations/backups/locate-archive.js';
 import { readBackupsOf } from '../operations/backups/make-backup.js';
 import { listArchive } from '../operations/backups/restore-data.js';
-import { buildServer, chooseArchive } from '../operations/backups/restore.js';
+import { chooseArchive, serverOnce } from '../operations/backups/restore.js';
+import { openStores } from '../operations/backups/store-files.js';
+import { unsealArchives } from '../operations/backups/unseal-archives.js';
 import { backupLines, momentText } from '../status/backup-lines.js';
 import { readBackups, type Backup, type Backups } from '../status/backups.js';
 import { sizeText } from '../status/format.js';
@@ -52,7 +54,8 @@ export async function run(): Promise<number> {
       console.log(
         `\nOlder archives, for ${commandName('restore', '--from')}: ${older.map(({ name }) => name).join(', ')}`,
       );
-    console.log(`Their keys are in ${relative(process.cwd(), archivesPath(prefix))}: keep a copy of it elsewhere.`);
+    if (readArchives(prefix).some(({ sealed }) => sealed === undefined))
+      console.log(`Their keys are in ${relative(process.cwd(), archivesPath(prefix))}: keep a copy of it elsewhere.`);
     return 0;
   });
 }
@@ -73,9 +76,10 @@ async function askStore(live: Live, settings: ClusterSettings) {
   const { from } = command.opts<Options>();
   const { prefix } = settings;
   const report = openReport(process.stderr);
-  const server = async () => buildServer(settings, report);
-  const recorded = await chooseArchive(live, settings, { from });
+  const server = serverOnce(settings, report);
   return withCancellation(async ({ end }) => {
+    await unsealArchives(settings, { read: openStores(prefix, { server, end }), report });
+    const recorded = await chooseArchive(live, settings, { from });
     const listed: Backups[] = [];
     const archive = await locateArchive(recorded, settings, {
       server,

@@ -11,8 +11,10 @@ import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { backupSettings, type BackupSettings, type S3Store } from '../../cluster/settings/backup.js';
 import { projectEnvironment } from '../../cluster/settings/load.js';
+import { recipientsBeyond } from '../../cluster/settings/recipients.js';
 import { readTextFile } from '../../base/text-file.mjs';
 import { UserError } from './errors.js';
+import { link } from './lineage.js';
 import { clusterDirectory, projectDirectory, writePrivateFile } from './paths.js';
 
 const store = z.strictObject({
@@ -43,6 +45,16 @@ const archive = z.strictObject({
     .optional(),
   /** The archive receives no further backups or WAL. */
   closed: z.boolean().optional(),
+  /** Null if it began a new line. @default - not recorded */
+  continues: link.nullish(),
+  /** Set on the newest by a restore: what the next archive continues. @default - this one */
+  nextContinues: link.optional(),
+  /** The store has `continues` too (seal-archives.ts). */
+  linked: z.literal(true).optional(),
+  /** Who may have its key. None is ever taken away. @default - nobody */
+  recipients: z.array(z.string()).readonly().optional(),
+  /** A digest of what is sealed in the store. @default - its key has no durable copy */
+  sealed: z.string().optional(),
 });
 
 export const archiveList = z.array(archive);
@@ -90,19 +102,29 @@ export function closeArchives(prefix: string): void {
 }
 
 /**
- * The archive for these settings: the current one if its location is unchanged, otherwise a new one.
+ * The archive for these settings: the current one if its location is unchanged and no recipient is gone, otherwise a new
+ * one.
  *
  * @throws UserError when the keys of the store are not known
  */
 export function archiveFor(
   prefix: string,
-  { s3 }: BackupSettings,
+  { s3, recipients }: BackupSettings,
   now = new Date(),
 ): { archive: Archive; isNew: boolean } {
   const current = currentArchive(prefix);
   const place = s3 === undefined ? {} : { s3: storeOf(s3, current ?? newestIn(prefix, s3)) };
-  if (current !== undefined && sameLocation(current.s3, s3)) return { archive: { ...current, ...place }, isNew: false };
-  return { archive: { ...newArchive(prefix, now), ...place }, isNew: true };
+  const declared = { ...place, ...(recipients !== undefined && { recipients }) };
+  const keepsReaders = recipientsBeyond(current?.recipients, recipients).length === 0;
+  if (current !== undefined && sameLocation(current.s3, s3) && keepsReaders)
+    return { archive: { ...current, ...declared }, isNew: false };
+  const newest = readArchives(prefix).at(-1);
+  // a private key opens the archives of every cluster of this name, so an empty one must not pass for their sequel
+  const continues = newest === undefined ? recipients && null : (newest.nextContinues ?? { archive: newest.name });
+  return {
+    archive: { ...newArchive(prefix, now), ...declared, ...(continues !== undefined && { continues }) },
+    isNew: true,
+  };
 }
 
 /** A restored cluster backs up to the same bucket, and backups.json may be all that has its keys. */
@@ -112,7 +134,8 @@ function newestIn(prefix: string, { endpoint, bucket }: S3Store): Archive | unde
 
 /** Closes `current` and opens a new archive in the same store. */
 export function rotateArchive(prefix: string, current: Archive): Archive {
-  const next = { ...current, ...newArchive(prefix, new Date()) };
+  const lineage = { continues: { archive: current.name }, linked: undefined };
+  const next = { ...current, ...newArchive(prefix, new Date()), ...lineage, sealed: undefined };
   writeArchives(prefix, [...readArchives(prefix).map((one) => ({ ...one, closed: true })), next]);
   return next;
 }

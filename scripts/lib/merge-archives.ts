@@ -41,7 +41,7 @@ export function disputedName(local: readonly Archive[], merged: readonly Archive
 }
 
 /** `archives` with those of `others` whose names they lack, closed. */
-function including(archives: readonly Archive[], others: readonly Archive[]): readonly Archive[] {
+export function including(archives: readonly Archive[], others: readonly Archive[]): readonly Archive[] {
   return others.reduce((all, other) => {
     if (all.some(({ name }) => name === other.name)) return all;
     const next = all.findIndex((one) => isOpen(one) || one.name > other.name);

@@ -47,6 +47,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     long: [
       'cluster/archive-keys',
       'cluster/marker',
+      'cluster/recipients',
       'cluster/repair',
       'cluster/team-secrets',
       'cluster/stale-folder',

@@ -23,6 +23,7 @@ import type { RecoverPlan } from '../recovery/recover-plan.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import type { Engines } from '../../access/engines.js';
 import { changeArchives, pullArchives } from './archive-record.js';
+import { sealArchives } from './seal-archives.js';
 
 export interface BackupSettingsTools {
   readonly docker: Docker;
@@ -61,6 +62,7 @@ export async function sendBackupSettings(
     recordSource(cluster);
     return opened;
   });
+  await sealArchives(servers, { report });
   const where =
     archive.s3 === undefined ? 'a volume of this machine' : `${archive.s3.bucket} at ${archive.s3.endpoint}`;
   await report.step(`backups go to ${where}`, async () =>
@@ -98,6 +100,7 @@ export async function prepareBackupsForRecovery(
       report.note(`warning: only ${archivesPath(prefix)} has all keys until the next deploy from here: ${message}`);
     },
   );
+  await sealArchives({ prefix, docker, containers: [chosen.container, ...containers] }, { report, isOptional: true });
   await report.step(`backups go to a new archive, ${archive.name}`, async () =>
     sendBackupLines([chosen.container, ...containers], backupLines(archive, backup), docker),
   );
@@ -105,6 +108,7 @@ export async function prepareBackupsForRecovery(
 }
 
 export function noteNewKey(prefix: string, report: Report): void {
+  if (currentArchive(prefix)?.sealed !== undefined) return;
   report.note(
     `backups are encrypted: keep a copy of ${relative(projectDirectory, archivesPath(prefix))} elsewhere. They cannot be read without it`,
   );

@@ -10,6 +10,7 @@ import { changeArchives } from './archive-record.js';
 import { backupLines, noteNewKey, sendBackupLines, tryNewS3Keys } from './backup-settings.js';
 import { backupServer } from './make-backup.js';
 import { chooseArchive } from './restore.js';
+import { sealArchives } from './seal-archives.js';
 import { readSentSettings } from '../settings/sent-settings.js';
 
 /** @throws UserError when backups are off, a server is down, or the store cannot be used */
@@ -21,6 +22,7 @@ export async function beginNewArchive(live: Live, report: Report): Promise<void>
     await tryNewS3Keys(currentArchive(prefix), old, containers, docker);
     return rotateArchive(prefix, old);
   });
+  await sealArchives({ prefix, docker, containers }, { report });
   noteNewKey(prefix, report);
   await report.step(`${old.name} is closed, and backups go to ${archive.name}`, async () =>
     sendBackupLines(containers, backupLines(archive, backup), docker),

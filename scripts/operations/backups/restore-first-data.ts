@@ -5,7 +5,7 @@
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { containerName, volumeName } from '../../../cluster/topology.js';
-import { closeArchives, currentArchive } from '../../lib/archives.js';
+import { closeArchives, currentArchive, keepArchive, readArchives } from '../../lib/archives.js';
 import { withCancellation } from '../../lib/cancellation.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
@@ -48,6 +48,11 @@ export async function restoreFirstData(
     );
   });
   report.note(restoredText(restored));
+  // on the servers, because the deploy that begins the next archive may be a later one, from another checkout
+  await changeArchives({ prefix, docker }, () => {
+    const nextContinues = { archive: source.archive.name, after: source.lastSegment };
+    keepArchive(prefix, { ...(readArchives(prefix).at(-1) ?? source.archive), nextContinues });
+  });
   const kept = await keepPasswords(
     containerName(prefix, firstServerId(docker)),
     { secrets, stored },

@@ -2,7 +2,8 @@
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { RestoreRequest } from '../../../cluster/settings/restore.js';
-import { archiveAt, archivesPath, readArchives, type Archive } from '../../lib/archives.js';
+import { givePrivateKey, readPrivateKeys } from '../../lib/age-keys.js';
+import { archivesPath, readArchives, type Archive } from '../../lib/archives.js';
 import { noCancellation } from '../../lib/cancellation.js';
 import { UserError } from '../../lib/errors.js';
 import {
@@ -15,13 +16,12 @@ import { nestedReport } from '../../lib/report.js';
 import { momentText } from '../../status/backup-lines.js';
 import type { Docker } from '../../access/docker.js';
 import { archiveLines, wayToStore } from './backup-settings.js';
-import { locateArchive } from './locate-archive.js';
 import { listArchive } from './restore-data.js';
 import { expectNoDrops } from './restore-drops.js';
-import { chooseArchive, expectRestorable } from './restore.js';
+import { expectRestorable } from './restore.js';
+import { selectArchive, type SelectedArchive } from './select-archive.js';
 
-export interface RestoreSource {
-  readonly archive: Archive;
+export interface RestoreSource extends SelectedArchive {
   readonly moment: RecoveryTarget;
   readonly allowPartial: boolean;
 }
@@ -36,24 +36,26 @@ export async function findSource(
   const moment = restorePoint ? parseRestorePoint(to) : parseRecoveryTarget(to);
   expectRestorable(moment, Date.now());
   expectNoDrops(cluster);
-  const archives = readArchives(prefix);
-  if (archives.length === 0)
+  if (readArchives(prefix).length === 0 && readPrivateKeys().length === 0)
     throw new UserError(
-      `the backups of cluster ${prefix} cannot be read without their key; put your copy of backups.json at ${archivesPath(prefix)}` +
+      `the backups of cluster ${prefix} cannot be read without their key; ${givePrivateKey}, or put your copy of backups.json at ${archivesPath(prefix)}` +
         (cluster.restoreFrom === undefined
           ? `, or give the restore up with ${commandName('destroy')}`
           : ', or remove restoreFrom to begin without data'),
     );
   const { end } = noCancellation;
-  const archive = await locateArchive(await chooseArchive({ docker }, cluster, { from, moment }), cluster, {
+  const option = cluster.ownStack ? 'restoreFrom.archive' : '--from';
+  const { archive, lastSegment } = await selectArchive(cluster, {
+    ...{ moment, from, option, isLost: true, docker },
     server: async () => Promise.resolve(server),
     report: nestedReport(() => undefined),
     end,
   });
-  const option = cluster.ownStack ? 'restoreFrom.archive' : '--from';
   const [first] = (await listArchive({ archive, prefix, server, end })).made;
   if (first === undefined) {
-    const others = archives.map(({ name }) => name).filter((name) => name !== archive.name);
+    const others = readArchives(prefix)
+      .map(({ name }) => name)
+      .filter((name) => name !== archive.name);
     const fix = others.length === 0 ? '' : `, or choose another with ${option}: ${others.join(', ')}`;
     throw new UserError(`archive ${archive.name} has no backups; see that the store is the one that had them${fix}`);
   }
@@ -63,27 +65,12 @@ export async function findSource(
     throw new UserError(
       `archive ${archive.name} does not reach back to ${momentText(moment.at)}; the earliest time is ${momentText(earliest)}`,
     );
-  const isGuessed = from === undefined && archive.name === archives.at(-1)?.name;
-  const newer = isGuessed && (moment.kind === 'latest' || moment.kind === 'time') ? await newerThan(archive) : [];
-  if (newer.length > 0)
-    throw new UserError(
-      `the store has a newer archive, ${newer.join(', ')}, whose key is not in ${archivesPath(prefix)}; put a newer copy ` +
-        `of that file there, or accept the older data by giving ${archive.name} as ${option}`,
-    );
-  return { archive, moment, allowPartial };
-
-  /** An outdated copy of backups.json would bring back outdated data. Names end with the time of their beginning. */
-  async function newerThan(known: Archive): Promise<string[]> {
-    const names = await askStore('list-store', known, cluster, docker);
-    const later = names.filter((name) => new RegExp(`^${prefix}-\\d{8}-\\d{6}$`).test(name) && name > known.name);
-    if (moment.kind !== 'time') return later;
-    return later.filter((name) => archiveAt([{ ...known, name }], new Date(moment.at)) !== undefined);
-  }
+  return { archive, lastSegment, moment, allowPartial };
 }
 
 /** The lines that a command of pgraft-node prints about the store of `archive`. @throws UserError */
 export async function askStore(
-  command: 'list-store' | 'list-passwords',
+  command: 'list-passwords',
   archive: Archive,
   { prefix, server }: Pick<HookCluster, 'prefix' | 'server'>,
   docker: Docker,

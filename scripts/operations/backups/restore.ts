@@ -12,6 +12,7 @@ import {
   volumeName,
   type ClusterTopology,
 } from '../../../cluster/topology.js';
+import { givePrivateKey } from '../../lib/age-keys.js';
 import { inheritedSettings, withOwnCertificate } from '../../lib/archive-source.js';
 import {
   archiveAt,
@@ -36,9 +37,9 @@ import { readCluster } from '../../access/read.js';
 import { primaryOf } from '../../access/view.js';
 import { findArchive } from './backup-settings.js';
 import { buildImage } from '../deploy/build-image.js';
-import { locateArchive } from './locate-archive.js';
 import { archiveNow, readBackupsOf, warnOfOpenGap } from './make-backup.js';
 import { restoreData, type RestoredData } from './restore-data.js';
+import { selectArchive } from './select-archive.js';
 import { objectsOf } from '../deploy/take-down.js';
 import { answeringObjects } from '../../access/docker.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
@@ -48,7 +49,7 @@ export interface RestoreOptions {
   readonly moment: RecoveryTarget;
   /** Prefix of the new cluster. */
   readonly as: string;
-  /** Name of the archive. @default - the one in use at the target time, otherwise the newest */
+  /** Name of the archive. @default - the one in use at the target time, otherwise the last of its line */
   readonly from?: string | undefined;
   /** Accepts data that ends before WAL that is missing or damaged. @default false */
   readonly allowPartial?: boolean | undefined;
@@ -83,9 +84,9 @@ export async function prepareRestore(
   if (present.length > 0)
     throw new UserError(`--as ${as}: there is a cluster of that name (${listed(present)}); choose another name`);
   expectRestorable(moment, Date.now());
-  const recorded = await chooseArchive(live, settings, { from, moment });
-  const archive = await locateArchive(recorded, settings, {
-    server: async () => buildServer(settings, report),
+  const { archive } = await selectArchive(settings, {
+    ...{ moment, from, option: '--from', isLost: false, docker: live.docker },
+    server: serverOnce(settings, report),
     report,
     end,
   });
@@ -155,6 +156,12 @@ export async function buildServer(settings: ClusterSettings, report: Report): Pr
   return server;
 }
 
+/** buildServer() at the first call. */
+export function serverOnce(settings: ClusterSettings, report: Report): () => Promise<HookCluster['server']> {
+  let building: Promise<HookCluster['server']> | undefined;
+  return async () => (building ??= buildServer(settings, report));
+}
+
 /** The new cluster backs up to the same bucket, and the user may not have its keys at hand. */
 function reuseS3Keys({ s3 }: Archive, { backup }: ClusterSettings): void {
   if (s3 === undefined || backup?.s3?.bucket !== s3.bucket || backup.s3.endpoint !== s3.endpoint) return;
@@ -174,7 +181,7 @@ export async function chooseArchive(
   const archives = readArchives(prefix);
   if (archives.length === 0)
     throw new UserError(
-      `cluster ${prefix} has no backups; set backup, then deploy. If it had some, put back your copy of ${archivesPath(prefix)}`,
+      `cluster ${prefix} has no backups; set backup, then deploy. If it had some, put back your copy of ${archivesPath(prefix)}, or name their store in backup and ${givePrivateKey}`,
     );
   const inUse = moment?.kind === 'time' ? archiveAt(archives, new Date(moment.at)) : undefined;
   const archive = from === undefined ? (inUse ?? archives.at(-1)) : archives.find(({ name }) => name === from);

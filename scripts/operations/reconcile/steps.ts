@@ -8,6 +8,7 @@ import { readProtection } from '../../lib/protection.js';
 import { nestedReport } from '../../lib/report.js';
 import { changeArchives } from '../backups/archive-record.js';
 import { sendBackupSettings } from '../backups/backup-settings.js';
+import { sealArchives } from '../backups/seal-archives.js';
 import { storePasswords } from '../backups/stored-passwords.js';
 import { updateCredentialsAuthority } from '../clients/write-credentials.js';
 import { applyProtection } from '../deploy/protect.js';
@@ -55,11 +56,13 @@ async function declaration(run: Run): Promise<void> {
 }
 
 /** A roll alone does not run Join, and may change what the archive's data needs. */
-async function records({ cluster, docker }: Run): Promise<void> {
-  const containers = cluster.nodes.map(({ container }) => container);
-  await changeArchives({ prefix: cluster.prefix, docker, containers }, () => {
+async function records({ cluster, hook, docker, report }: Run): Promise<void> {
+  const servers = { prefix: cluster.prefix, docker, containers: cluster.nodes.map(({ container }) => container) };
+  await changeArchives(servers, () => {
     recordSource(cluster);
   });
+  // outside a hook, the step backups follows and seals
+  if (hook !== undefined) await sealArchives(servers, { report, isOptional: true });
 }
 
 async function backups({ cluster, hook, docker, report }: Run): Promise<void> {

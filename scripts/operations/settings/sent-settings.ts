@@ -1,6 +1,7 @@
 /** Reads from a running server what the Join hook last sent. A failed deploy takes that hook out of the state. */
+import * as z from 'zod';
 import type { BackupSettings } from '../../../cluster/settings/backup.js';
-import { archiveOf } from '../../lib/archives.js';
+import { archiveList, archiveOf } from '../../lib/archives.js';
 import type { SentSettings } from '../../plan/changes.js';
 import type { Docker } from '../../access/docker.js';
 
@@ -11,17 +12,29 @@ const deadline = 10_000;
 /** Undefined if the server does not tell. */
 export async function readSentSettings(container: string, docker: Docker): Promise<SentSettings | undefined> {
   const ask = async (...command: string[]) => docker.exec(container, command, { deadline });
-  const [settings, store, plan] = await Promise.all([
+  const [settings, store, plan, record] = await Promise.all([
     ask('cat', `${directory}/settings.conf`),
     ask('pgraft-node', 'secret', 'backup'),
     ask('cat', `${directory}/backup.plan`),
+    ask('cat', `${directory}/records/archives.json`),
   ]);
   if (!settings.ok) return undefined;
   const reloadable = settings.stdout.trimEnd();
   if (!store.ok)
     return store.problem.includes('has no backup settings') ? { reloadable, backup: undefined } : undefined;
   const backup = plan.ok ? backupOf(`${store.stdout}\n${plan.stdout}`) : undefined;
-  return backup && { reloadable, backup };
+  const recipients = recipientsIn(record.stdout, archiveOf(store.stdout)?.name);
+  return backup && { reloadable, backup: { ...backup, ...(recipients !== undefined && { recipients }) } };
+}
+
+/** Those of archive `name` in the server's copy of the list of archives. The servers of a release have none. */
+function recipientsIn(record: string, name: string | undefined): readonly string[] | undefined {
+  try {
+    const { value } = z.object({ value: archiveList }).parse(JSON.parse(record));
+    return value.find((archive) => archive.name === name)?.recipients;
+  } catch {
+    return undefined;
+  }
 }
 
 /** The reverse of backupLines(), without the secrets. */

@@ -107,7 +107,7 @@ export const table: readonly Row[] = [
   ),
   feature(
     ['scripts/operations/backups/*', 'scripts/commands/backup*.ts', 'scripts/commands/restore.ts'],
-    'cluster/backups cluster/disaster cluster/last-wal cluster/lost-archive faults/backups hosts/move',
+    'cluster/backups cluster/disaster cluster/last-wal cluster/lost-archive cluster/recipients faults/backups hosts/move',
   ),
   {
     paths: [

@@ -66,7 +66,7 @@ describe('the archives of a cluster', () => {
     Object.entries(keys).forEach(([name, value]) => vi.stubEnv(name, value));
     for (const one of [settings, elsewhere, { ...settings, s3: { ...s3, path: '/', certificate } }]) {
       const { archive } = openArchive('one', one);
-      expect(archiveOf(backupLines(archive, one).join('\n'))).toEqual(archive);
+      expect(archiveOf(backupLines(archive, one).join('\n'))).toEqual({ ...archive, continues: undefined });
     }
     expect(archiveOf('')).toBeUndefined();
   });

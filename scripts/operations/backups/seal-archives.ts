@@ -1,0 +1,65 @@
+/** Puts into the store what a recovery needs beside the archives: their sealed keys, and what the one in use continues. */
+import { createHash } from 'node:crypto';
+import { currentArchive, readArchives, writeArchives, type Archive } from '../../lib/archives.js';
+import { UserError } from '../../lib/errors.js';
+import type { Report } from '../../lib/report.js';
+import { seal, sealedFileName, sealedPart } from '../../lib/sealed-keys.js';
+import { changeArchives, type Servers } from './archive-record.js';
+import { putBeside } from './store-files.js';
+
+/**
+ * Call after changeArchives(), and before a server gets a new archive. It runs no command while nothing has changed.
+ * Earlier archives are sealed into the present store, because theirs may be out of reach.
+ *
+ * @param servers the first one writes the files
+ * @param isOptional a failure is a warning, as it always is without recipients
+ * @throws UserError when the keys cannot be sealed
+ */
+export async function sealArchives(
+  servers: Required<Servers>,
+  { report, isOptional = false }: { readonly report: Report; readonly isOptional?: boolean },
+): Promise<void> {
+  const { prefix, docker, containers } = servers;
+  const [inUse, container] = [currentArchive(prefix), containers[0]];
+  if (inUse === undefined || container === undefined) return;
+  const { recipients, continues } = inUse;
+  const files = new Map<string, string>();
+  const done = new Map<string, Partial<Archive>>();
+  if (continues !== undefined && inUse.linked !== true) {
+    files.set(`${inUse.name}.json`, `${JSON.stringify({ continues })}\n`);
+    done.set(inUse.name, { linked: true });
+  }
+  for (const archive of readArchives(prefix)) {
+    const sealed = digestOf(archive, inUse);
+    if (recipients === undefined || archive.sealed === sealed) continue;
+    files.set(sealedFileName(archive, recipients), await seal(archive, recipients));
+    done.set(archive.name, { ...done.get(archive.name), sealed });
+  }
+  if (files.size === 0) return;
+  try {
+    await putBeside(inUse, files, { container, docker });
+    await changeArchives(servers, () => {
+      writeArchives(
+        prefix,
+        readArchives(prefix).map((one) => ({ ...one, ...done.get(one.name) })),
+      );
+    });
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    if (recipients === undefined) {
+      report.note(`warning: the store may not know what archive ${inUse.name} continues: ${error.message}`);
+      return;
+    }
+    const problem = `the keys of the backups may not be sealed for backup.recipients: ${error.message}`;
+    if (!isOptional) throw new UserError(`${problem}; fix that, then run this again`);
+    report.note(`warning: ${problem}`);
+    return;
+  }
+  if (recipients !== undefined) report.note('the keys of the backups are sealed in the store, for backup.recipients');
+}
+
+/** Changes with what is sealed, for whom, and where. */
+function digestOf(archive: Archive, { recipients, s3 }: Archive): string {
+  const parts = [sealedPart(archive), recipients, s3?.endpoint, s3?.bucket, s3?.path];
+  return createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 16);
+}
