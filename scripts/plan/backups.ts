@@ -3,7 +3,8 @@ import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { commandName } from '../../base/commands.mjs';
 import { scheduleText, type BackupSettings } from '../../cluster/settings/backup.js';
-import { count } from './format.js';
+import { recipientsBeyond } from '../../cluster/settings/recipients.js';
+import { count, list } from './format.js';
 
 /** The backup settings before and after the deploy; undefined means off. */
 export interface BackupChange {
@@ -16,6 +17,7 @@ const schema = z.object({
   days: z.number(),
   waiting: z.number(),
   s3: z.object({ bucket: z.string(), endpoint: z.string(), region: z.string(), path: z.string() }).optional(),
+  recipients: z.array(z.string()).optional(),
 });
 
 /** Parses the backup settings passed to the join hook. */
@@ -39,7 +41,10 @@ export function backupSentence({ before, after }: BackupChange): string {
       : 'The first backup starts immediately';
   if (before === undefined)
     return `turned on, to ${placeText(after)}: ${plan}. ${first}; nothing can be restored until it is made.`;
-  if (placeText(before) === placeText(after)) return `${plan}.`;
+  if (placeText(before) === placeText(after))
+    return removedRecipients({ before, after }).length === 0
+      ? `${plan}.`
+      : `go to a new archive, beginning with a full one: ${plan}. ${first}; moments between the deploy and its end cannot be restored.`;
   return (
     `go to ${placeText(after)} instead of ${placeText(before)}, beginning with a full one: ${plan}. ` +
     `Older ones stay where they are, and can be restored. ${first}; moments between the deploy and its end cannot be restored.`
@@ -83,9 +88,41 @@ export function lessBackup({ before, after }: BackupChange): string[] {
   return found;
 }
 
+/** One sentence for each change in who can read the backups, and for a key that begins or ends without a durable copy. */
+export function keyWarnings({ before, after }: BackupChange): string[] {
+  const added = recipientsBeyond(after?.recipients, before?.recipients);
+  const removed = removedRecipients({ before, after });
+  const beginsArchive =
+    after !== undefined && (before === undefined || placeText(before) !== placeText(after) || removed.length > 0);
+  const unsealed = 'only on the servers and in backups.json, and without it the backups cannot be read';
+  return [
+    added.length > 0 &&
+      `backup.recipients gains ${list(added)}. With access to the store, such a private key reads all data in the backups, ` +
+        "earlier archives included, the passwords of all roles, and the key of the cluster's CA.",
+    removed.length > 0 &&
+      `backup.recipients loses ${list(removed)}, so a new archive begins. The earlier archives stay readable with such a key ` +
+        "until you remove them. So do the passwords and the CA's key in them, which stay valid until you rotate them.",
+    beginsArchive &&
+      after.recipients === undefined &&
+      `The key of the new archive has no durable copy: it is ${unsealed}. Set backup.recipients, or keep a copy of that file elsewhere.`,
+    before !== undefined &&
+      after === undefined &&
+      before.recipients === undefined &&
+      `The key of the existing backups has no durable copy: it is ${unsealed}. Deploy backup.recipients first, or keep a copy of that file elsewhere.`,
+  ].filter((sentence) => sentence !== false);
+}
+
+function removedRecipients({ before, after }: BackupChange): string[] {
+  return after === undefined ? [] : recipientsBeyond(before?.recipients, after.recipients);
+}
+
 /** What stays of the backups of a cluster that is removed; undefined if it has none. */
 export function backupsLeft(backup: BackupSettings | undefined): string | undefined {
-  return backup && `stay in ${placeText(backup)}, and no more are made. A restore needs the keys in archives.json.`;
+  const needed =
+    backup?.recipients === undefined
+      ? 'their keys, which only backups.json has afterwards: keep a copy of it'
+      : 'the private key of a recipient';
+  return backup && `stay in ${placeText(backup)}, and no more are made. A restore needs ${needed}.`;
 }
 
 function timesOf({ schedule }: BackupSettings): number {

@@ -5,6 +5,7 @@ import { limitChanges } from '../../cluster/settings/postgres.js';
 import { networkProblems } from '../status/network.js';
 import { disagreementReason, verificationProblems } from '../status/verification-lines.js';
 import { findNode, type ClusterView } from '../access/view.js';
+import { keyWarnings } from './backups.js';
 import { settingChanges } from './causes.js';
 import { isTouched, type ClusterChanges, type NodeChange } from './changes.js';
 import { machineWarnings, silentMachines } from './machines.js';
@@ -31,6 +32,7 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
     ...refusals.map((refusal) => refusalWarning(withoutCredentials(refusal), changes)),
     ...obstacles.map((obstacle) => obstacleWarning(obstacle, facts.first)),
     ...(facts.first ? [] : weakenings(changes).map((text) => finding(text))),
+    ...(changes.backups === undefined ? [] : keyWarnings(changes.backups).map((text) => finding(text))),
     ...restoreWarnings(input),
     ...healthWarnings(input, facts),
     ...verificationWarnings(input),

@@ -74,6 +74,19 @@ export function faultProblems(backups: BackupsView): string[] {
   ];
 }
 
+/** No problem of health: the user may keep a copy of backups.json, which the cluster cannot know. */
+export function keyRemarks({ backups }: ClusterView): string[] {
+  const { unsealed = [] } = backups ?? {};
+  if (unsealed.length === 0) return [];
+  const keys =
+    unsealed.length === 1
+      ? `the key of archive ${unsealed.join()} has`
+      : `the keys of ${unsealed.length} archives have`;
+  return [
+    `${keys} no durable copy in the backup store; deploy with backup.recipients, or keep a copy of backups.json elsewhere (docs/guide/backups.md)`,
+  ];
+}
+
 /** The problem of a backup with damaged pages, and its fix. */
 export function damageSentence({ name }: Backup): string {
   return `backup ${name} has pages with wrong checksums; switch over, run pgraft-node reinit on the former primary, then ${commandName('backup', '--full')}`;

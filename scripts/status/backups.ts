@@ -89,6 +89,8 @@ export interface BackupsView extends Backups {
   readonly failure: string | undefined;
   /** Times of the day, or never. */
   readonly schedule: string;
+  /** The archives whose keys are not sealed in the store. @default - there are none */
+  readonly unsealed?: readonly string[];
 }
 
 /** The pgBackRest annotation that a rehearsal adds to the backup it restored. */
@@ -161,6 +163,12 @@ export function restorableRanges({
 export const archiveNameSql = `substring(
   pg_read_file('/var/lib/postgresql/cluster/backup.d/store.conf', true) from '(?n)^repo1-path=.*/(.+)$')`;
 
+/** The names in the servers' record of archives (archive-record.ts) that meet a JSON path's filter. No key is sent. */
+const archivesWhere = (filter: string) => `(
+  select string_agg(name #>> '{}', ' ')
+    from pg_read_file('/var/lib/postgresql/cluster/records/archives.json', true) file,
+         jsonb_path_query(case when file is json then file::jsonb end, '$.value[*] ? (${filter}).name') name)`;
+
 const facts = `
   select pg_read_file('/var/run/postgresql/pgraft-node.backups', true) as info,
          pg_read_file('/var/run/postgresql/pgraft-node.backup', true) as failure,
@@ -168,6 +176,9 @@ const facts = `
          (pg_stat_file('/var/lib/postgresql/cluster/backup.d/store.conf', true)).size is not null as wanted,
          to_regclass('public.pgraft_archive_gaps') is not null as has_gaps,
          to_regclass('public.pgraft_archives') is not null as has_record,
+         ${archiveNameSql} as archive,
+         ${archivesWhere('exists(@.sealed)')} as sealed,
+         ${archivesWhere('!exists(@.sealed)')} as unsealed,
          (select extract(epoch from last_archived_time) * 1000 from pg_stat_archiver)::float as archived`;
 
 const gapsQuery = `
@@ -200,6 +211,15 @@ async function readRecord(sql: Sql, primary: Endpoint, deadline: number) {
   return { ...record.optional().parse(row), faults };
 }
 
+/** The record may lack the archive in use, as on the servers of a release. */
+function unsealedIn(row: Readonly<Record<string, unknown>>): Pick<BackupsView, 'unsealed'> {
+  const names = (column: string) => (typeof row[column] === 'string' ? row[column].split(' ') : []);
+  const unsealed = [...new Set([...names('unsealed'), ...names('archive')])].filter(
+    (name) => !names('sealed').includes(name),
+  );
+  return unsealed.length === 0 ? {} : { unsealed };
+}
+
 /** @returns undefined if backups are off, or after calling `onUnknown` if the primary does not answer */
 export async function readBackups(
   sql: Sql,
@@ -220,6 +240,7 @@ export async function readBackups(
       archivedAt: typeof row['archived'] === 'number' ? row['archived'] : undefined,
       failure: typeof failure === 'string' ? serverMessage(failure.trim()) : undefined,
       schedule: /^schedule=(.*)$/m.exec(String(row['plan']))?.[1] ?? 'never',
+      ...unsealedIn(row),
     };
   } catch (error) {
     onUnknown?.(messageOf(error));

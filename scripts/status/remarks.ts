@@ -1,5 +1,6 @@
 /** Conditions that an operator should know about but that do not make the cluster unhealthy. Pure. */
 import { commandName } from '../../base/commands.mjs';
+import { keyRemarks } from './backup-lines.js';
 import { tlsRemarks } from './certificates.js';
 import { extensionRemarks } from './extensions.js';
 import { exporterRemarks } from './sidecars.js';
@@ -31,6 +32,7 @@ export function remarksOf(view: ClusterView): string[] {
     ...passwordRemarks(view),
     ...exporterRemarks(view),
     ...tlsRemarks(view),
+    ...keyRemarks(view),
     ...pendingRemarks(view),
     ...extensionRemarks(view),
     ...(view.differences ?? []).map((difference) => settingRemark(view, difference)),

@@ -95,8 +95,8 @@ afterAll(async () => {
 describe('on three machines, from a computer without Docker', () => {
   it('the cluster is healthy and protected, and a plan finds nothing to do', async () => {
     await expectHealthy();
-    // no remark follows the verdict
-    expect(await operator.must('status')).toMatch(/Data protection: on[^]*Cluster is healthy.*$/);
+    // only the remark on backups without recipients follows the verdict
+    expect(await operator.must('status')).toMatch(/Data protection: on[^]*Cluster is healthy.*\n.*no durable copy.*$/);
     expect(await operator.must('plan')).toContain('**No change**');
   });
 

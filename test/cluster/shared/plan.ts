@@ -43,7 +43,8 @@ export function plan(shared: () => ClusterProject): void {
 
     it('tells the truth of a first deploy', async () => {
       const { status, review } = await comesTrue(project, async () => project.start());
-      expect({ status, level: review.level }).toEqual({ status: 2, level: 'safe' });
+      expect({ status, level: review.level }).toEqual({ status: 2, level: 'careful' });
+      expect(review.cares).toEqual([expect.stringContaining('The key of the new archive has no durable copy')]);
       expect(review.verdict).toBe(`creates cluster ${project.prefix} with 3 servers; nothing that exists is changed.`);
     });
 

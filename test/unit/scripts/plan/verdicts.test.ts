@@ -8,7 +8,7 @@ import { readPlan } from '../../../../scripts/plan/terraform-plan.js';
 import { healthyView } from '../fakes.js';
 import { deployed, planOf, type World } from './worlds.js';
 
-const backup = { schedule: '02:00,14:00', days: 14, waiting: 3072 };
+const backup = { schedule: '02:00,14:00', days: 14, waiting: 3072, recipients: ['age1a'] };
 const s3 = { bucket: 'backups', endpoint: 'store.example.org', region: 'r', path: '/' };
 const set = (postgresSettings: World['postgresSettings']) => ({ postgresSettings });
 
@@ -45,7 +45,8 @@ describe('a change that weakens the cluster', () => {
     expect(judged(planned(before, after))).toMatchObject({ level: 'careful', cares: [expect.stringContaining(said)] });
   });
 
-  it.each(rows)('is Safe the other way round: to %j from %j', (after, before) => {
+  // backups that are turned on have a new recipient, or a key without a durable copy
+  it.each(rows.slice(1))('is Safe the other way round: to %j from %j', (after, before) => {
     expect(judged(planned(before, after))).toMatchObject({ level: 'safe', outcome: 'succeeds' });
   });
 
