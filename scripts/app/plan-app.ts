@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { providerVariables } from '../../base/provider-engine.mjs';
 import { machinesOf } from '../../cluster/hosts.js';
 import type { DeclaredCluster } from '../../cluster/inventory.js';
+import { reportsLoss } from '../../cluster/marker.js';
 import { Engine } from '../access/engine.js';
 import { enginesFor, openEngines, whyUnreachable } from '../access/engines.js';
 import { localTransport } from '../access/transport.js';
@@ -125,6 +126,8 @@ async function runTerraform(
   const what = `${program} ${args[0] ?? ''}`;
   const output = await $({ cwd: directory, env, timeout: terraformLimit, input: '' })`${program} ${args}`;
   const { ok, stdout, problem } = outcomeOf(output, what, terraformLimit);
-  if (ok) return stdout;
-  throw new UserError(`${what} of stack ${name} failed: ${terraformErrors(output.stderr) || problem}`);
+  const errors = terraformErrors(output.stderr);
+  // Terraform saves a plan that the marker refuses, and the review explains it
+  if (ok || reportsLoss(errors)) return stdout;
+  throw new UserError(`${what} of stack ${name} failed: ${errors || problem}`);
 }

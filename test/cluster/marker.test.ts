@@ -108,9 +108,12 @@ describe('in a stack of your own, a deploy from a fresh checkout', () => {
     await removeObjectsWith(label());
     declare();
     await expectRefusedAsLost();
-    const review = await reviewed();
-    expect(review.status, review.output).toBe(3);
-    expect(review.stdout).toContain('has formed, and no declared server has its data');
+    for (const review of [await reviewed(), await app.command(['deploy', '--allow-dangerous'])]) {
+      expect(review.stdout).toContain('has formed, and no declared server has its data');
+      expect(review.stdout, review.output).toContain('Dangerous');
+      expect(review.status).not.toBe(0);
+    }
+    expect(await objectsWith(label())).toEqual([]);
   });
 
   it('begins empty on purpose, as the review says, and keeps the marker', async () => {
