@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { ClusterProject } from '../support/cluster-project.js';
 import { OwnApp } from '../support/own-app.js';
+import { docker } from '../support/shell.js';
 
 let app: OwnApp;
 let props: object;
@@ -28,6 +29,7 @@ it('start creates no standalone cluster under the name of that of the app', asyn
 });
 
 it('deploy creates the cluster, and status finds it without touching the output of the app', async () => {
+  app.write(cluster());
   const deployed = await command('deploy');
   expect(deployed.status, deployed.output).toBe(0);
   rmSync(join(app.directory, 'cdktf.out'), { recursive: true });
@@ -94,6 +96,16 @@ it('a broken app is reported, and keeps nobody from a cluster that is named', as
   expect(status).toBe(1);
   expect(output).toMatch(/a typo[^]*name the cluster with PGRAFT_PREFIX/);
   expect(await app.command(['psql', '--', '-XAtc', 'select 1'])).toMatchObject({ status: 0, stdout: '1\n' });
+});
+
+it('deploy creates no empty cluster in place of one that is lost', async () => {
+  app.write(cluster());
+  await docker('rm', '--force', `${app.prefix}-primary`);
+  await docker('volume', 'rm', `${app.prefix}-primary-data`);
+  const { status, output } = await command('deploy', '--allow-dangerous');
+  expect(status, output).toBe(1);
+  expect(output).toMatch(/\*\*Dangerous\*\*[^]*restoreFrom[^]*nothing was deployed/);
+  expect(await app.servers()).toEqual({});
 });
 
 it('deploy creates a standalone cluster too, and stops at Dangerous', async () => {
