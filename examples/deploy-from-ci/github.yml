@@ -128,6 +128,8 @@ jobs:
           TF_HTTP_PASSWORD: ${{ secrets.STATE_WRITE_PASSWORD }}
           PGRAFT_S3_KEY: ${{ secrets.PGRAFT_S3_KEY }}
           PGRAFT_S3_SECRET: ${{ secrets.PGRAFT_S3_SECRET }}
+          # exists only for the deploy that brings a lost cluster back
+          PGRAFT_AGE_KEY: ${{ secrets.PGRAFT_AGE_KEY }}
           ALLOW_DANGEROUS: ${{ inputs.allow-dangerous }}
         run: |
           # a run is approved, and allowed to be dangerous, for its own commit

@@ -7,6 +7,8 @@ const state = 'https://state.example.com/shop';
 const lock = `${state}/lock`;
 const hosts = { 1: 'deploy@10.0.0.1', 2: 'deploy@10.0.0.2', 3: 'deploy@10.0.0.3' };
 const s3 = { bucket: 'shop-backups', endpoint: 's3.example.com' };
+/** The public age keys of those who may restore. */
+const recipients = ['age1…'];
 
 const app = new App();
 const stack = new TerraformStack(app, 'shop');
@@ -19,7 +21,7 @@ new HttpBackend(stack, {
 });
 new PgraftCluster(stack, 'shop-db', {
   hosts,
-  backup: { s3 },
+  backup: { s3, recipients },
   protectData: true,
 });
 

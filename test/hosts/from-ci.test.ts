@@ -1,6 +1,7 @@
 /** examples/deploy-from-ci by its own steps, each in a new folder, over an HTTP backend. The tests follow each other. */
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { stepsOf } from '../support/ci-jobs.js';
 import { byDepth } from '../support/depth.js';
@@ -10,6 +11,7 @@ import { ensureImage } from '../support/image.js';
 import { anotherCheckout, unpackedProject, userEnvironment } from '../support/packed-project.js';
 import { storeKeys } from '../support/s3-store.js';
 import { mustRun, run, type Ended } from '../support/shell.js';
+import { psql } from './application.js';
 import { commandDeadline, hostsSetting } from './operator.js';
 import { openRig, type Rig } from './rig.js';
 import { operatorAddress } from './rig/network.js';
@@ -27,6 +29,7 @@ let ssh: string;
 /** The constants of main.ts. */
 let constants: Record<string, unknown>;
 let folders = 0;
+const ageKey = await generateIdentity();
 
 beforeAll(async () => {
   rig = await openRig(byDepth({ small: 1, full: 3 }));
@@ -35,7 +38,12 @@ beforeAll(async () => {
   ssh = (await mustRun('sh', ['-c', 'command -v ssh'])).stdout.trim();
   const { s3 } = await openStore(rig);
   await startBackend();
-  constants = { state: `http://${operatorAddress}:${statePort}/shop`, hosts: hostsSetting(rig.hosts), s3 };
+  constants = {
+    state: `http://${operatorAddress}:${statePort}/shop`,
+    hosts: hostsSetting(rig.hosts),
+    s3,
+    recipients: [await identityToRecipient(ageKey)],
+  };
 });
 afterAll(async () => {
   await rig.close();
@@ -163,4 +171,26 @@ it('deploys what is merged', async () => {
   const { status, output } = await newRunner(setting).job('gitlab', 'deploy');
   expect(status, output).toBe(0);
   expect(await sql('show work_mem')).toBe('8MB');
+});
+
+it('brings the cluster back after the loss of all machines, with only the age key', async () => {
+  const url = await colleague('url');
+  await colleague('backup');
+  const lost = rig.hosts;
+  const hosts: Record<number, unknown> = {};
+  for (const host of lost) {
+    await host.powerOff();
+    const added = await rig.addHost();
+    Object.assign(hosts, { [host.id]: { ssh: host.ssh, state: 'lost' }, [added.id]: added.ssh });
+  }
+  await rig.host(lost.length + 1).load(ensureImage());
+  constants = { ...constants, hosts };
+
+  const runner = newRunner(`${setting} restoreFrom: { to: 'latest' },`);
+  const { status, output } = await runner.job('github', 'deploy', { PGRAFT_AGE_KEY: ageKey });
+  expect(status, output).toBe(0);
+  // the old password, and the old checkout's copy of the CA
+  const moved = lost.reduce((text, { id, address }) => text.replace(address, rig.host(id + lost.length).address), url);
+  const answer = await psql((command) => rig.asOperator(command), moved, 'select id from orders');
+  expect(answer).toMatchObject({ status: 0, output: '42\n' });
 });
