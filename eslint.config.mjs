@@ -1,3 +1,4 @@
+import { dirname, join, relative, sep } from 'node:path';
 import js from '@eslint/js';
 import tseslint from 'typescript-eslint';
 
@@ -68,6 +69,30 @@ const accessLayer = {
   },
 };
 
+/** The folders of scripts/, from the lowest. Each imports only those before it. */
+const folders = 'lib state access preflight catalog status verify plan operations app hooks commands'.split(' ');
+
+/** @type {import('eslint').Rule.RuleModule} */
+const folderOrder = {
+  create(context) {
+    /** @param {string} path */
+    const folderOf = (path) => relative(join(import.meta.dirname, 'scripts'), path).split(sep)[0] ?? '';
+    const own = folderOf(context.filename);
+    return {
+      Program(node) {
+        if (!folders.includes(own))
+          context.report({ node, message: `Give scripts/${own}/ its place in "folders" of eslint.config.mjs.` });
+      },
+      Literal(node) {
+        if (!/^(Import|Export)/.test(node.parent.type) || !String(node.value).startsWith('.')) return;
+        const other = folderOf(join(dirname(context.filename), String(node.value)));
+        if (folders.indexOf(other) > folders.indexOf(own))
+          context.report({ node, message: `scripts/${own}/ lies below scripts/${other}/: move down what both need.` });
+      },
+    };
+  },
+};
+
 const transports = ['scripts/access/transport.ts', 'scripts/access/ssh-{reach,transport,tunnel}.ts'];
 
 export default tseslint.config(
@@ -115,6 +140,11 @@ export default tseslint.config(
     ignores: transports,
     plugins: { access: { rules: { layer: accessLayer } } },
     rules: { 'access/layer': 'error' },
+  },
+  {
+    files: ['scripts/*/**/*.{ts,mjs}'],
+    plugins: { folders: { rules: { order: folderOrder } } },
+    rules: { 'folders/order': 'error' },
   },
   // these speak the protocols, on an engine's connections
   {

@@ -6,7 +6,7 @@ import { imageTag } from '../cluster/image-tag.js';
 import { projectEnvironment } from '../cluster/settings/load.js';
 import { stateDirectory } from '../cluster/state-path.js';
 import { backupsVolume, clusterLabel } from '../cluster/topology.js';
-import { archivesPath } from '../scripts/lib/archives.js';
+import { archivesPath } from '../scripts/state/archives.js';
 import { messageOf } from '../scripts/lib/errors.js';
 import { clusterDirectory, projectDirectory, writePrivateFile } from '../scripts/lib/paths.js';
 import { outcomeOf, type Shell } from '../scripts/lib/shell.js';
@@ -38,7 +38,7 @@ export class BenchCluster {
   }
 
   /** Puts backups.json back, and runs `npm run restore` under the cluster's own name. @returns seconds */
-  async bringBack(nodes: number, keys: string, settings: Readonly<Record<string, string>>): Promise<number> {
+  async recoverFromDisaster(nodes: number, keys: string, settings: Readonly<Record<string, string>>): Promise<number> {
     writePrivateFile(archivesPath(prefix), keys);
     // the store has the archives that earlier runs began
     const [{ name }] = JSON.parse(keys) as [{ name: string }];

@@ -1,6 +1,6 @@
 /**
  * The local record of a cluster's deploys: `cluster.json` in the cluster's directory. Hooks and commands write it
- * through scripts/lib/deploy-record.ts, and a destroy removes it.
+ * through scripts/state/deploy-record.ts, and a destroy removes it.
  */
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';

@@ -25,7 +25,7 @@ export const disaster: Benchmark = {
       const values = await repeat(runs, async () => {
         signal.throwIfAborted();
         await cluster.remove();
-        const seconds = await cluster.bringBack(3, keys, settings);
+        const seconds = await cluster.recoverFromDisaster(3, keys, settings);
         const restored = Number(await sql(cluster, 'select count(*) from bulk'));
         if (restored !== rows) throw new Error(`${restored} of ${rows} rows were restored`);
         return seconds;

@@ -5,7 +5,7 @@
  * and secrets.json only where it knows more than they do.
  */
 import { UserError } from '../lib/errors.js';
-import { generateSecrets, isPlaceholder, isRaftKey, placeholder, raftKeys, type Secrets } from '../lib/secrets.js';
+import { generateSecrets, isPlaceholder, isRaftKey, placeholder, raftKeys, type Secrets } from '../state/secrets.js';
 import { fitsVerifier } from '../lib/verifier.js';
 import {
   passwordFields,

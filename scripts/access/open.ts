@@ -1,8 +1,8 @@
 /** Opens the connections to a running cluster: Docker, and SQL as the superuser. */
 import type { Endpoint } from '../../cluster/endpoints.js';
 import { systemClock, type Clock } from '../lib/clock.js';
-import { readSecrets, secretsPath, type Secrets } from '../lib/secrets.js';
-import { isInForce, readTls } from '../lib/tls-state.js';
+import { readSecrets, secretsPath, type Secrets } from '../state/secrets.js';
+import { isInForce, readTls } from '../state/tls-state.js';
 import { answeringObjects, openDocker, type Docker } from './docker.js';
 import type { Sources } from './read.js';
 import { borrowSecrets, ofCommand, refreshSecrets } from './recover-secrets.js';

@@ -1,12 +1,15 @@
 /** The servers' record that a hook, not the user, has paused failover. The next deploy resumes it, from any checkout. */
 import * as z from 'zod';
+import { readRecord, recordPath } from '../../cluster/cluster-record.js';
+import { projectDirectory } from '../lib/paths.js';
+import { changeRecord } from '../state/deploy-record.js';
 import { openDocker } from './docker.js';
 import { readServerRecords, RecordsUnansweredError, writeServerRecord, type RecordKind } from './server-records.js';
 
 const pauseRecord: RecordKind<boolean> = { name: 'failover-paused', schema: z.boolean() };
 
 /** Undefined if the servers have no such record, or no majority of them answers. */
-export async function readPauseRecord(prefix: string): Promise<boolean | undefined> {
+async function readPauseRecord(prefix: string): Promise<boolean | undefined> {
   try {
     return (await readServerRecords(prefix, openDocker())).get(pauseRecord);
   } catch (error) {
@@ -16,6 +19,35 @@ export async function readPauseRecord(prefix: string): Promise<boolean | undefin
 }
 
 /** @throws RecordsUnansweredError */
-export async function writePauseRecord(prefix: string, isPaused: boolean): Promise<void> {
+async function writePauseRecord(prefix: string, isPaused: boolean): Promise<void> {
   await writeServerRecord(prefix, openDocker(), pauseRecord, isPaused);
+}
+
+/** That a hook has paused failover. It lives with the servers; the record has a copy. */
+export interface PauseNote {
+  /** The copy. */
+  read(): true | undefined;
+  /** Updates the copy, if the servers have the note and answer. */
+  refresh(): Promise<void>;
+  write(): Promise<void>;
+  forget(): Promise<void>;
+}
+
+export function openPauseNote(prefix: string): PauseNote {
+  const keep = (isPaused: boolean) => {
+    changeRecord(prefix, { failoverPaused: isPaused || undefined });
+  };
+  const change = async (isPaused: boolean) => {
+    await writePauseRecord(prefix, isPaused);
+    keep(isPaused);
+  };
+  return {
+    read: () => readRecord(recordPath(projectDirectory, prefix)).failoverPaused ?? undefined,
+    async refresh() {
+      const isPaused = await readPauseRecord(prefix);
+      if (isPaused !== undefined) keep(isPaused);
+    },
+    write: async () => change(true),
+    forget: async () => change(false),
+  };
 }

@@ -2,7 +2,7 @@
 import { fileProblem } from '../../base/file-problem.mjs';
 import { systemClock, type Clock } from '../lib/clock.js';
 import { UserError } from '../lib/errors.js';
-import { readSecrets, secretsPath, writeSecrets, type Secrets } from '../lib/secrets.js';
+import { readSecrets, secretsPath, writeSecrets, type Secrets } from '../state/secrets.js';
 import { chooseSecrets, SecretsLostError, type ChosenSecrets } from './choose-secrets.js';
 import { answeringObjects, type Docker } from './docker.js';
 import { parseHeld, readingCommand } from './held-secrets.js';

@@ -1,7 +1,7 @@
 /** Reads a cluster's TLS from its servers. Another operator may have changed it, and this machine may never have had it. */
 import type { Endpoint } from '../../cluster/endpoints.js';
 import { certificatesIn, newestOf, pemOf } from '../lib/certificates.js';
-import { readServerLines, readTls, stageOf, stages, writeTls, type TlsState } from '../lib/tls-state.js';
+import { readServerLines, readTls, stageOf, stages, writeTls, type TlsState } from '../state/tls-state.js';
 import { answeringObjects, type Docker } from './docker.js';
 import { isUnanswered, UnreachableError } from './docker-errors.js';
 import { servedCertificate } from './served-certificate.js';

@@ -1,21 +1,24 @@
 /** ClusterView, a snapshot of a running cluster as plain values, and lookups in it. */
 import { commandName } from '../../base/commands.mjs';
 import type { Endpoint } from '../../cluster/endpoints.js';
-import type { BackupsView } from '../status/backups.js';
+import type {
+  BackupsView,
+  TlsView,
+  LostServer,
+  ExporterView,
+  PoolerView,
+  PendingSettings,
+  Pressure,
+  ProtectionView,
+  Failover,
+  SlotsView,
+  Unchecked,
+  VersionView,
+} from './view-details.js';
 import type { MachineView } from './docker.js';
 import type { OutdatedExtension } from './outdated-extensions.js';
-import type { TlsView } from '../status/certificates.js';
-import type { LostServer } from '../status/lost-servers.js';
 import type { NodeAnswer } from './node-state.js';
-import type { ExporterView, PoolerView } from '../status/sidecars.js';
-import type { PendingSettings } from '../status/pending-settings.js';
-import type { Pressure } from '../status/pressure.js';
-import type { ProtectionView } from '../status/protection.js';
-import type { Failover } from '../status/recent-failovers.js';
-import type { SlotsView } from '../status/slots.js';
-import type { Unchecked } from '../status/unchecked.js';
-import type { VersionView } from '../status/version.js';
-import type { Verification } from '../verify/result.js';
+import type { Verification } from './verification.js';
 import { cut } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
 

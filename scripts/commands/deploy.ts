@@ -9,9 +9,9 @@ import { runToCompletion } from '../lib/interruption.js';
 import { projectDirectory } from '../lib/paths.js';
 import { hasColours } from '../lib/progress.js';
 import { openReport } from '../lib/report.js';
-import { knownSecrets } from '../lib/secrets.js';
+import { knownSecrets } from '../state/secrets.js';
 import { planReview } from '../operations/checks/plan-review.js';
-import { bringUp } from '../operations/deploy/bring-up.js';
+import { startCluster } from '../operations/deploy/start.js';
 import { finishedIn } from '../operations/deploy/deploy-lines.js';
 import { whyStop } from '../plan/gate.js';
 import { besideOthers } from '../plan/limits.js';
@@ -85,7 +85,7 @@ async function deployStandalone(): Promise<void> {
     const finished = finishedIn(line, settings.prefix);
     if (finished !== undefined) report.note(finished);
   };
-  const view = await bringUp(settings, { report, confirm, output });
+  const view = await startCluster(settings, { report, confirm, output });
   console.log(`\n${statusPage(view, paintFor(process.stdout))}`);
 }
 

@@ -4,11 +4,11 @@ import { commandName } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
 import { openCommand } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
-import { listed } from '../lib/guards.js';
+import { listed } from '../preflight/guards.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openProgress } from '../lib/progress.js';
 import { ask } from '../lib/question.js';
-import { takeDown, type RemovedObject } from '../operations/deploy/take-down.js';
+import { destroyCluster, type RemovedObject } from '../operations/deploy/destroy.js';
 
 interface Options {
   readonly yes?: boolean;
@@ -25,7 +25,7 @@ export async function run(): Promise<number> {
   const settings = loadSettings(projectDirectory);
   const { prefix } = settings;
   const progress = openProgress(process.stdout, process.stderr);
-  const removed = await takeDown(settings, {
+  const removed = await destroyCluster(settings, {
     async confirmed(found) {
       const may = await confirmed(prefix, found);
       if (may) progress.working(`Removing cluster ${prefix}`);

@@ -3,13 +3,13 @@ import { loadSettings } from '../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { statePath } from '../../cluster/state-path.js';
 import type { ClusterCall } from '../lib/cluster-flags.mjs';
-import { listed } from '../lib/guards.js';
+import { listed } from '../preflight/guards.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openProgress, type Progress } from '../lib/progress.js';
-import { rememberSettings } from '../lib/deploy-record.js';
-import { deployedIds } from '../lib/terraform-state.js';
-import { initialize } from '../operations/deploy/initialize.js';
-import { objectsOf, takeDown } from '../operations/deploy/take-down.js';
+import { rememberSettings } from '../state/deploy-record.js';
+import { deployedIds } from '../state/terraform-state.js';
+import { initialize } from '../operations/deploy/init.js';
+import { objectsOf, destroyCluster } from '../operations/deploy/destroy.js';
 import { printStatus } from '../status/show-status.js';
 
 /** Do what the flags ask for. @returns the exit status */
@@ -43,7 +43,7 @@ async function destroy(progress: Progress): Promise<void> {
     return;
   }
   progress.working(`Destroying cluster ${prefix}...`);
-  const removed = (await takeDown(settings, { progress })) ?? [];
+  const removed = (await destroyCluster(settings, { progress })) ?? [];
   for (const object of removed) progress.print(`✓ Removed ${listed([object])}`);
   progress.print('✓ Cluster destroyed');
 }

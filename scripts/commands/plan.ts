@@ -9,7 +9,7 @@ import { openCommand } from '../lib/command-line.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
 import { lineReport } from '../lib/report.js';
-import { knownSecrets } from '../lib/secrets.js';
+import { knownSecrets } from '../state/secrets.js';
 import { planReview, reviewsOf } from '../operations/checks/plan-review.js';
 import { catchUpForPlan } from '../operations/recovery/catch-up.js';
 import { openDocker } from '../access/docker.js';

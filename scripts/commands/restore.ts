@@ -14,16 +14,16 @@ import {
   parseRestorePoint,
   restoreAnnouncement,
   type RecoveryTarget,
-} from '../lib/recovery-target.js';
+} from '../operations/backups/recovery-target.js';
 import { openReport } from '../lib/report.js';
-import { bringBack } from '../operations/backups/bring-back.js';
-import { bringUp } from '../operations/deploy/bring-up.js';
+import { recoverFromDisaster } from '../operations/backups/disaster-recovery.js';
+import { startCluster } from '../operations/deploy/start.js';
 import { finishedIn, progressIn } from '../operations/deploy/deploy-lines.js';
 import { restoredText } from '../operations/backups/restore-data.js';
 import { expectNoDrops } from '../operations/backups/restore-drops.js';
 import { exportCommand, prepareRestore } from '../operations/backups/restore.js';
 import { askStore } from '../operations/backups/restore-source.js';
-import { inheritPasswords } from '../catalog/inherit-passwords.js';
+import { inheritPasswords } from '../operations/passwords/inherit-passwords.js';
 import { paintFor } from '../status/format.js';
 import { withLive } from '../access/open.js';
 import { statusPage } from '../status/status-page.js';
@@ -75,7 +75,7 @@ export async function run(): Promise<number> {
     const finished = finishedIn(line, as);
     if (finished !== undefined) report.note(finished);
   };
-  const view = await bringUp(prepared.settings, { report, output });
+  const view = await startCluster(prepared.settings, { report, output });
   await withLive(prepared.settings, async (live) => {
     const source = { prefix: settings.prefix, server: prepared.server };
     await inheritPasswords(live, async () => askStore('list-passwords', prepared.archive, source, live.docker), report);
@@ -105,7 +105,7 @@ async function restoreInPlace(settings: ClusterSettings, moment: RecoveryTarget,
     if (detail !== undefined) progress.detail(detail);
   };
   const request = restoreRequest.parse({ to, archive: from, allowPartial, restorePoint });
-  const view = await bringBack(settings, { ...request, moment }, { progress, output }).finally(progress.end);
+  const view = await recoverFromDisaster(settings, { ...request, moment }, { progress, output }).finally(progress.end);
   console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);
   console.log(`Cluster ${as} is back after ${prettyMs(performance.now() - begun)}.`);
   return 0;

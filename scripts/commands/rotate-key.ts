@@ -2,7 +2,7 @@
 import prettyMs from 'pretty-ms';
 import { commandName } from '../../base/commands.mjs';
 import { openCommand } from '../lib/command-line.js';
-import { readSecrets, secretsPath, writeSecrets, type Secrets } from '../lib/secrets.js';
+import { readSecrets, secretsPath, writeSecrets, type Secrets } from '../state/secrets.js';
 import { refreshSecrets } from '../access/recover-secrets.js';
 import { changeCluster } from '../operations/change-cluster.js';
 import { rotateKey } from '../operations/members/rotate-key.js';

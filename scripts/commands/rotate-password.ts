@@ -3,8 +3,8 @@ import { relative } from 'node:path';
 import { commandName } from '../../base/commands.mjs';
 import { shownName } from '../../cluster/catalog.js';
 import { openCommand } from '../lib/command-line.js';
-import { secretsPath } from '../lib/secrets.js';
-import { rotatePassword } from '../catalog/rotate.js';
+import { secretsPath } from '../state/secrets.js';
+import { rotatePassword } from '../operations/passwords/rotate.js';
 import { changeCluster } from '../operations/change-cluster.js';
 
 export const command = openCommand('rotate-password')

@@ -4,7 +4,7 @@ import { commandName } from '../../base/commands.mjs';
 import { dayOf, firstIn, validityOf } from '../lib/certificates.js';
 import { openCommand } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
-import { authorityPath } from '../lib/tls-state.js';
+import { authorityPath } from '../state/tls-state.js';
 import { storePasswords } from '../operations/backups/stored-passwords.js';
 import { changeCluster } from '../operations/change-cluster.js';
 import { updateCredentialsAuthority } from '../operations/clients/write-credentials.js';

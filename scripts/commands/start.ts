@@ -15,7 +15,7 @@ import { progressReport } from '../lib/report.js';
 import { $ } from '../lib/shell.js';
 import { paintFor } from '../status/format.js';
 import { statusPage } from '../status/status-page.js';
-import { bringUp } from '../operations/deploy/bring-up.js';
+import { startCluster } from '../operations/deploy/start.js';
 import { confirmChange } from '../operations/deploy/confirm-change.js';
 import { finishedIn, progressIn } from '../operations/deploy/deploy-lines.js';
 import { repairOwnStack } from '../operations/reconcile/repair-own-stack.js';
@@ -75,5 +75,5 @@ async function deploy(settings: ClusterSettings, progress: Progress, asks: boole
     if (asks) await confirmChange(current, progress);
     progress.working('Terraform creates what is missing, and the servers become one cluster');
   };
-  return bringUp(settings, { report: progressReport(progress), confirm, output });
+  return startCluster(settings, { report: progressReport(progress), confirm, output });
 }

@@ -8,8 +8,8 @@ import { authorityFile, credentialsDirectory } from '../../cluster/tls.js';
 import { cut, openCommand } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
-import { changedPassword, isPlaceholder, unknownPassword, type Secrets } from '../lib/secrets.js';
-import { authorityPath, isInForce, writeAuthority } from '../lib/tls-state.js';
+import { changedPassword, isPlaceholder, unknownPassword, type Secrets } from '../state/secrets.js';
+import { authorityPath, isInForce, writeAuthority } from '../state/tls-state.js';
 import {
   authorityVariableOf,
   drivers,

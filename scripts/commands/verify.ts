@@ -11,8 +11,9 @@ import type { Engines } from '../access/engines.js';
 import { withLive } from '../access/open.js';
 import { noClusterMessage } from '../status/show-status.js';
 import { AbandonedError } from '../verify/replay.js';
-import { outcomeOf, type Verification } from '../verify/result.js';
-import { detailLines, verdictOf } from '../verify/summary.js';
+import { outcomeOf, type Verification } from '../access/verification.js';
+import { detailLines } from '../verify/summary.js';
+import { verdictOf } from '../status/verification-lines.js';
 import { verifyCluster } from '../verify/verify-cluster.js';
 
 const statuses = { passed: 0, failed: 1, noCluster: 2, incomplete: 3 };

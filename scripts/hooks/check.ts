@@ -1,10 +1,10 @@
 /** Check runs after a server's container is created. It waits until a member is healthy or a new server answers. */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
-import { openPauseNote } from '../lib/deploy-record.js';
+import { openPauseNote } from '../access/pause-record.js';
 import { openReport } from '../lib/report.js';
 import { openRollingUpdateLock } from '../lib/rolling-update-lock.js';
-import { backUpState } from '../lib/terraform-state.js';
+import { backUpState } from '../state/terraform-state.js';
 import { currentBackupLines } from '../operations/backups/backup-settings.js';
 import { checkNode } from '../operations/members/check.js';
 import { withDeployedLive } from '../access/open.js';

@@ -2,7 +2,7 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { UserError } from '../lib/errors.js';
-import { changedPassword, isPlaceholder, unknownPassword } from '../lib/secrets.js';
+import { changedPassword, isPlaceholder, unknownPassword } from '../state/secrets.js';
 import { fitsVerifier } from '../lib/verifier.js';
 import { withDeployedLive } from '../access/open.js';
 import { awaitPrimary } from '../catalog/session.js';

@@ -4,14 +4,14 @@
  */
 import { chosenEngine, unreachable } from '../../cluster/docker-engine.js';
 import { readHookCall } from '../../cluster/hook-input.js';
-import { closeArchives } from '../lib/archives.js';
-import { findShortages } from '../lib/capacity.js';
+import { closeArchives } from '../state/archives.js';
+import { findShortages } from '../preflight/capacity.js';
 import { main } from '../lib/command.js';
 import { UserError } from '../lib/errors.js';
-import { beginFirstDeploy } from '../lib/deploy-record.js';
-import { findObstacles, listObjects } from '../lib/guards.js';
-import { removeSecrets, secretsPath } from '../lib/secrets.js';
-import { backUpState } from '../lib/terraform-state.js';
+import { beginFirstDeploy } from '../state/deploy-record.js';
+import { findObstacles, listObjects } from '../preflight/guards.js';
+import { removeSecrets, secretsPath } from '../state/secrets.js';
+import { backUpState } from '../state/terraform-state.js';
 import { awaitPorts, findDeletedClusters } from '../operations/deploy/deleted-clusters.js';
 import { expectFitMachines } from '../operations/deploy/expect-machines.js';
 import { expectTried } from '../operations/checks/expect-tried.js';

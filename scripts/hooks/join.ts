@@ -2,10 +2,10 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { systemClock } from '../lib/clock.js';
 import { main } from '../lib/command.js';
-import { finishFirstDeploy, recordMachines } from '../lib/deploy-record.js';
+import { finishFirstDeploy, recordMachines } from '../state/deploy-record.js';
 import { openReport } from '../lib/report.js';
-import { readSecrets, secretsPath, writeSecrets } from '../lib/secrets.js';
-import { backUpState, forgetFormerState } from '../lib/terraform-state.js';
+import { readSecrets, secretsPath, writeSecrets } from '../state/secrets.js';
+import { backUpState, forgetFormerState } from '../state/terraform-state.js';
 import { bootstrap } from '../operations/members/bootstrap.js';
 import { expectTried } from '../operations/checks/expect-tried.js';
 import {

@@ -5,7 +5,7 @@
 import { readHookCluster } from '../../cluster/hook-input.js';
 import { openDocker } from '../access/docker.js';
 import { main } from '../lib/command.js';
-import { hasPassedInThisRun } from '../lib/deploy-record.js';
+import { hasPassedInThisRun } from '../state/deploy-record.js';
 import { refuseNewerCluster } from '../operations/version.js';
 
 await main(async () => {

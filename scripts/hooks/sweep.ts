@@ -2,7 +2,7 @@
 import { readHookCall } from '../../cluster/hook-input.js';
 import { backupsVolume } from '../../cluster/topology.js';
 import { main } from '../lib/command.js';
-import { changeRecord } from '../lib/deploy-record.js';
+import { changeRecord } from '../state/deploy-record.js';
 import { ancestorTerraform, isTearingDown } from '../lib/processes.mjs';
 import { openEngines } from '../access/engines.js';
 

@@ -1,12 +1,12 @@
 /** Teardown runs at the start of a destroy. It deletes this machine's records of the cluster, whose volumes go too. */
 import { readHookCall } from '../../cluster/hook-input.js';
-import { closeArchives } from '../lib/archives.js';
+import { closeArchives } from '../state/archives.js';
 import { main } from '../lib/command.js';
-import { changeRecord } from '../lib/deploy-record.js';
+import { changeRecord } from '../state/deploy-record.js';
 import { ancestorTerraform, isTearingDown } from '../lib/processes.mjs';
-import { refuseWhileProtected } from '../lib/protection.js';
-import { forgetFormerState } from '../lib/terraform-state.js';
-import { removeSecrets, secretsPath } from '../lib/secrets.js';
+import { refuseWhileProtected } from '../access/protection.js';
+import { forgetFormerState } from '../state/terraform-state.js';
+import { removeSecrets, secretsPath } from '../state/secrets.js';
 import { stopAbandonedRestore } from '../operations/backups/pending-restore.js';
 import { sweepFirstDeploy } from '../operations/deploy/sweep.js';
 import { sweepBeforeTeardown } from '../operations/deploy/sweep-killed.js';

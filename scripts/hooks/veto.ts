@@ -4,8 +4,8 @@
  */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
-import { archivesPath } from '../lib/archives.js';
-import { refuseWhileProtected } from '../lib/protection.js';
+import { archivesPath } from '../state/archives.js';
+import { refuseWhileProtected } from '../access/protection.js';
 import { openReport } from '../lib/report.js';
 import { pullArchives } from '../operations/backups/archive-record.js';
 import { holdMachinesForRun } from '../operations/machines/lock.js';

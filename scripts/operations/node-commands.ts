@@ -3,7 +3,7 @@ import type { NodeSpec } from '../../cluster/topology.js';
 import { debounce, type Clock } from '../lib/clock.js';
 import { UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
-import { configureLines, type Secrets } from '../lib/secrets.js';
+import { configureLines, type Secrets } from '../state/secrets.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../lib/wait.js';
 import type { Docker } from '../access/docker.js';
 import { dockerOn } from '../access/engine.js';

@@ -9,7 +9,7 @@ import { majority } from '../../cluster/quorum.js';
 import type { Docker } from '../access/docker.js';
 import { readVolumeVersion, writeVolumeVersion, type VolumeVersion } from '../access/server-versions.js';
 import { listServerVolumes } from '../access/server-volumes.js';
-import { changeRecord } from '../lib/deploy-record.js';
+import { changeRecord } from '../state/deploy-record.js';
 import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
 import type { Report } from '../lib/report.js';

@@ -1,8 +1,7 @@
 /** What a deploy means for the machines of `hosts`, and what they mean for it. Pure. */
 import { isActive, machineName, type Machine } from '../../cluster/hosts.js';
 import { toleratedFailures } from '../../cluster/quorum.js';
-import { whyLostForGood } from '../operations/members/remove-member-plan.js';
-import { isHeard, lostAdvice } from '../status/machine-advice.js';
+import { whyLostForGood, isHeard, lostAdvice } from '../status/machine-advice.js';
 import { count, list } from './format.js';
 import { finding, refused, stopsAt, type Facts, type Finding, type ReviewInput, type Situation } from './situation.js';
 

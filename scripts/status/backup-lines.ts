@@ -2,7 +2,8 @@
 import prettyMs from 'pretty-ms';
 import { commandName } from '../../base/commands.mjs';
 import { scheduleText } from '../../cluster/settings/backup.js';
-import { openGap, restorableRanges, type Backup, type BackupsView, type Fault } from './backups.js';
+import { openGap, restorableRanges } from './backups.js';
+import type { Backup, BackupsView, Fault } from '../access/view-details.js';
 import { sizeText } from './format.js';
 import type { ClusterView } from '../access/view.js';
 

@@ -4,6 +4,7 @@ import { serverMessage } from '../../base/commands.mjs';
 import type { Endpoint } from '../../cluster/endpoints.js';
 import type { Sql } from '../access/sql.js';
 import { messageOf } from '../lib/errors.js';
+import type { Backup, Gap, Backups, BackupsView } from '../access/view-details.js';
 
 const seconds = z.number().transform((time) => time * 1000);
 
@@ -32,66 +33,6 @@ const info = z.array(
     }),
   }),
 );
-
-export interface Backup {
-  /** pgBackRest's name, such as 20261221-020000F. */
-  readonly name: string;
-  /** A full backup is self-contained; the others depend on earlier backups. */
-  readonly isFull: boolean;
-  /** The primary had pages with wrong checksums. The rest of the backup can be restored. */
-  readonly hasDamagedPages?: true;
-  /** Milliseconds since the epoch, like all times in this file. */
-  readonly start: number;
-  readonly stop: number;
-  /** Bytes in the database, and bytes that this backup takes in the store. */
-  readonly size: number;
-  readonly stored: number;
-  /** Time and duration of the last test restore; undefined if there was none. */
-  readonly rehearsed: { readonly at: number; readonly took: number } | undefined;
-}
-
-/** A period whose WAL is missing from the archive. */
-export interface Gap {
-  readonly since: number;
-  readonly until: number;
-}
-
-/** What keeps a backup from being restored; see images/server/node/archive-record.sh. */
-export interface Fault {
-  readonly backup: string;
-  readonly kind: 'files' | 'missing-wal' | 'damaged-wal' | 'abandoned-wal' | 'rehearsal';
-  readonly problem: string;
-  /** The last commit that a restore of the backup gets to; undefined if it cannot be restored at all. */
-  readonly reaches: number | undefined;
-  readonly found: number;
-  /** A later backup does not depend on what is faulty. */
-  readonly superseded: boolean;
-}
-
-export interface Backups {
-  /** The oldest first. */
-  readonly made: readonly Backup[];
-  /** Progress of the running backup, in bytes. */
-  readonly underWay: { readonly size: number; readonly copied: number } | undefined;
-}
-
-export interface BackupsView extends Backups {
-  readonly gaps: readonly Gap[];
-  /** @default - none is known */
-  readonly faults?: readonly Fault[];
-  /** Since when the store lacks the archive. @default - it has it */
-  readonly missingSince?: number | undefined;
-  /** When the last complete verification of the archive began. @default - there was none */
-  readonly verifiedAt?: number | undefined;
-  /** When WAL was last stored. */
-  readonly archivedAt: number | undefined;
-  /** Why the last backup failed, or the store cannot be read; undefined when both work. */
-  readonly failure: string | undefined;
-  /** Times of the day, or never. */
-  readonly schedule: string;
-  /** The archives whose keys are not sealed in the store. @default - there are none */
-  readonly unsealed?: readonly string[];
-}
 
 /** The pgBackRest annotation that a rehearsal adds to the backup it restored. */
 export const rehearsalNote = 'rehearsed';

@@ -3,34 +3,13 @@ import type { X509Certificate } from 'node:crypto';
 import { commandName } from '../../base/commands.mjs';
 import { certificatesIn, dayMs, dayOf, firstIn, pathToRoot, validityOf, warningDays } from '../lib/certificates.js';
 import { messageOf } from '../lib/errors.js';
-import { isInForce, trustedBy, type TlsState } from '../lib/tls-state.js';
+import { isInForce, trustedBy, type TlsState } from '../state/tls-state.js';
 import type { ClusterObjects, Docker } from '../access/docker.js';
 import { servedCertificate } from '../access/served-certificate.js';
 import { findTls, mayHaveTls } from '../access/server-tls.js';
 import { acceptsPlaintext } from '../access/sql.js';
 import type { ClusterView } from '../access/view.js';
-
-export interface TlsView {
-  /** Clients without TLS are refused. */
-  readonly required: boolean;
-  /** Whose CA has issued the certificate. */
-  readonly issuer: 'cluster' | 'user';
-  /** ISO 8601. Of several above the certificate, the CA that expires first. */
-  readonly expires: { readonly certificate: string; readonly authority?: string };
-  /** The servers and poolers that answer, and are not known to show that certificate. */
-  readonly deviations: readonly Deviation[];
-}
-
-interface Deviation {
-  readonly container: string;
-  /**
-   * `former`: another one that clients accept. `rejected`: none, an expired one, or one of another CA. `optional`: TLS is
-   * required, but this pooler also serves clients without.
-   */
-  readonly shows: 'former' | 'rejected' | 'optional' | 'unknown';
-  /** Why it is unknown. */
-  readonly problem?: string;
-}
+import type { TlsView, Deviation } from '../access/view-details.js';
 
 /** Milliseconds for each step. */
 const deadline = 5_000;

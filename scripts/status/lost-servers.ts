@@ -10,12 +10,7 @@ import { within } from '../lib/clock.js';
 import type { ClusterObjects } from '../access/docker.js';
 import type { ClusterView } from '../access/view.js';
 import { isHeard } from './machine-advice.js';
-
-export interface LostServer {
-  /** Of its machine. */
-  readonly id: number;
-  readonly writable: boolean;
-}
+import type { LostServer } from '../access/view-details.js';
 
 /** What is used of an Engine. */
 interface Connector {

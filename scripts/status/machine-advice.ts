@@ -65,3 +65,14 @@ export function unreachableProblem(view: ClusterView, { id, postgres }: NodeView
   if (isHeard(view, id)) return `${cause}. The other servers still hear it, so the machine is not lost`;
   return since === '' ? cause : `${cause}. The other servers have not heard it${since}`;
 }
+
+/** Why the servers of `lost` machines cannot be removed: that takes a majority. Undefined if the others are one. */
+export function whyLostForGood(voters: readonly number[], lost: readonly number[]): string | undefined {
+  const gone = voters.filter((id) => lost.includes(id));
+  if (gone.length === 0 || voters.length - gone.length >= majority(voters.length)) return undefined;
+  const fix =
+    gone.length === voters.length
+      ? 'restore a backup with restoreFrom'
+      : `run ${commandName('recover')} first, with the same hosts, and then deploy`;
+  return `${gone.length} of ${voters.length} voters are on machines that are marked lost (${gone.join(', ')}), so no majority is left to remove them; ${fix}`;
+}

@@ -4,11 +4,7 @@ import { limitChanges, restartSettingsIn, standbyLimits } from '../../cluster/se
 import type { Container } from '../access/docker.js';
 import { readEach, type OnUnknown, type ServerEndpoint, type Sql } from '../access/sql.js';
 import type { ClusterView } from '../access/view.js';
-
-export interface PendingSettings {
-  readonly container: string;
-  readonly names: readonly string[];
-}
+import type { PendingSettings } from '../access/view-details.js';
 
 // The flag stays when a setting that never took effect is withdrawn, and no restart changes what is on the command line.
 const query = `

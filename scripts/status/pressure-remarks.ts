@@ -1,7 +1,7 @@
 /** Describes each backlog that pressure.ts finds: its size, cause and remedy. Pure. */
 import prettyMs from 'pretty-ms';
 import { commandName } from '../../base/commands.mjs';
-import type { Pressure } from './pressure.js';
+import type { Pressure } from '../access/view-details.js';
 import { sizeText } from './format.js';
 import { findNode, type ClusterView } from '../access/view.js';
 import { dockerFor } from './machine-advice.js';

@@ -1,60 +1,6 @@
 /** Reads backlogs that can eventually stop a server or slow a failover: WAL, slots, transactions and replay. */
-import * as z from 'zod';
 import { readEach, type OnUnknown, type ServerEndpoint, type Sql } from '../access/sql.js';
-
-// Converts PostgreSQL's timestamp format to ISO 8601.
-const time = z.string().transform((text) => new Date(text).toISOString());
-const bytes = z.coerce.number();
-
-const pressure = z.object({
-  /** Set if archiving fails, stalls or has no command; null if it works or is not needed. */
-  archiving: z
-    .object({
-      /** Time of the last failure; null if none is recorded, as when there is no command. */
-      failedAt: time.nullable(),
-      /** When archiving stalled. PostgreSQL counts no failure for a command that hangs or is not found. */
-      waitsSince: time.nullable(),
-      /** WAL waiting to be archived. */
-      bytes,
-    })
-    .nullable(),
-  wal: z.object({
-    /** Size of pg_wal. */
-    bytes,
-    /** What the settings and the slots account for. */
-    expected: bytes,
-    /** The setting max_wal_size. */
-    maximum: bytes,
-  }),
-  /** Replication slots other than the cluster's own, and than a standby's copies of the primary's. */
-  slots: z.array(
-    z.object({
-      name: z.string(),
-      active: z.boolean(),
-      /** The slot was invalidated, for example by max_slot_wal_keep_size. */
-      lost: z.boolean(),
-      bytes,
-    }),
-  ),
-  prepared: z.array(z.object({ gid: z.string(), database: z.string(), since: time })),
-  /** The oldest transaction that keeps vacuum from removing rows. */
-  transaction: z
-    .object({ pid: z.number(), user: z.string().nullable(), state: z.string().nullable(), since: time })
-    .nullable(),
-  /** On a standby: why replay is stalled. */
-  replay: z
-    .object({
-      paused: z.boolean(),
-      /** The session that blocks replay. */
-      blocker: z
-        .object({ pid: z.number(), user: z.string().nullable(), writesToClient: z.boolean(), since: time })
-        .nullable(),
-    })
-    .nullable(),
-});
-
-/** The backlogs of one server. */
-export type Pressure = z.infer<typeof pressure> & { readonly id: number };
+import { pressure, type Pressure } from '../access/view-details.js';
 
 const query = `
   with here as (

@@ -1,14 +1,10 @@
 /** The protection of `protectData`, as npm run status reports it. */
 import { commandName } from '../../base/commands.mjs';
 import { backupsVolume, volumeName } from '../../cluster/topology.js';
-import { protectionMarker, type Holder } from '../lib/protection.js';
+import { protectionMarker, type Holder } from '../access/protection.js';
 import { readEach, type OnUnknown, type Sql } from '../access/sql.js';
 import { answeringServers, type ClusterView } from '../access/view.js';
-
-export interface ProtectionView {
-  /** The volumes that lack a running holder; empty when the protection is complete. */
-  readonly exposed: readonly string[];
-}
+import type { ProtectionView } from '../access/view-details.js';
 
 export interface ProtectionSources {
   readonly holders: readonly Holder[];

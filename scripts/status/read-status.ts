@@ -1,11 +1,11 @@
 /** Reads everything that the verdict on a cluster depends on. Each command that gives one calls this, so they agree. */
-import { readVerification } from '../verify/record.js';
+import { readVerification } from '../access/verification-record.js';
 import { readBackups } from './backups.js';
 import { readTlsView } from './certificates.js';
 import { readMissing } from './dependencies.js';
 import { readExtensions } from './extensions.js';
 import { problemsOf } from './health.js';
-import { readProtection, type Protection } from '../lib/protection.js';
+import { readProtection, type Protection } from '../access/protection.js';
 import { answering, answeringObjects, type ClusterObjects, type Docker } from '../access/docker.js';
 import type { Live } from '../access/open.js';
 import { readLostServers } from './lost-servers.js';

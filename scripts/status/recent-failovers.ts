@@ -7,17 +7,7 @@ import type { Docker } from '../access/docker.js';
 import type { OnUnknown, Sql } from '../access/sql.js';
 import { findNode, leaderOf, type ClusterView } from '../access/view.js';
 import { messageOf } from '../lib/errors.js';
-
-/** A change of the primary that nobody asked for. */
-export interface Failover {
-  /** ISO 8601. */
-  readonly at: string;
-  /** Ids of the former and the new primary. */
-  readonly from: number;
-  readonly to: number;
-  /** What the former primary has recorded; undefined if nothing. */
-  readonly cause: string | undefined;
-}
+import type { Failover } from '../access/view-details.js';
 
 const event = z.object({ type: z.string(), node: z.number(), term: z.number(), at: z.number(), detail: z.string() });
 type ClusterEvent = z.infer<typeof event>;

@@ -3,31 +3,13 @@ import { commandName } from '../../base/commands.mjs';
 import type { Endpoint } from '../../cluster/endpoints.js';
 import { machineIdOf } from '../../cluster/hosts.js';
 import type { Companion } from '../../cluster/image-tag.js';
-import type { Leads } from '../../cluster/pooler.js';
 import type { ClusterObjects, Docker, Exporter, Pooler } from '../access/docker.js';
 import { whyNoLogin, whyNoMetrics } from '../access/sidecar-probes.js';
 import { dockerOn, type Engine } from '../access/engine.js';
 import { answeringServers, primaryOf, type ClusterView } from '../access/view.js';
 import type { Engines } from '../access/engines.js';
 import { dockerFor } from './machine-advice.js';
-
-export interface PoolerView {
-  readonly container: string;
-  readonly leads: Leads;
-  /** Host port; undefined when not published. */
-  readonly port: number | undefined;
-  /** Containers that clients are routed to; empty while clients wait for a server. */
-  readonly to: readonly string[];
-  /** Why clients cannot connect, and what to do; undefined when they can. */
-  readonly problem: string | undefined;
-  /** The same for the session address. @default - it is for reads, or an older version created it */
-  readonly session?: Pick<PoolerView, 'port' | 'problem'>;
-}
-
-export interface ExporterView extends Exporter {
-  /** Why Prometheus gets no metrics, and what to do; undefined when it does. */
-  readonly problem: string | undefined;
-}
+import type { ExporterView, PoolerView } from '../access/view-details.js';
 
 /** Milliseconds. The exporter adds up the sizes of all databases. */
 const scrapeDeadline = 5_000;

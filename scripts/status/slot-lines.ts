@@ -2,7 +2,7 @@
 import { commandName } from '../../base/commands.mjs';
 import { findNode, primaryOf, type ClusterView } from '../access/view.js';
 import { sizeText, type Paint } from './format.js';
-import type { LostSlot, Slot, SlotsView } from './slots.js';
+import type { LostSlot, Slot, SlotsView } from '../access/view-details.js';
 
 const causes: Readonly<Record<string, string>> = {
   not_synchronized: 'the next primary had no copy of it',

@@ -3,51 +3,7 @@ import * as z from 'zod';
 import { slotHasItsWal } from '../access/slot-wal.js';
 import { readEach, type OnUnknown, type Sql } from '../access/sql.js';
 import { answeringServers, primaryOf, type ClusterView } from '../access/view.js';
-
-const bytes = z.coerce.number().nullable();
-
-const slot = z.object({
-  name: z.string(),
-  database: z.string(),
-  /** PostgreSQL copies only such a slot to the standbys. */
-  failover: z.boolean(),
-  /** A consumer is connected. */
-  active: z.boolean(),
-  /** PostgreSQL's reason, such as wal_removed. */
-  invalidated: z.string().nullable(),
-  /** WAL that the consumer has not confirmed; null while the slot is being created. */
-  lagBytes: bytes,
-  /** WAL that can still be written before the slot is invalidated; null without a limit. */
-  safeBytes: bytes,
-});
-
-const lostSlot = z.object({
-  name: z.string(),
-  database: z.string(),
-  /** As in pgraft_lost_slots; null for a slot that is gone and not recorded yet. */
-  reason: z.string().nullable(),
-  lostAt: z
-    .date()
-    .transform((date) => date.toISOString())
-    .nullable(),
-});
-
-export type LostSlot = z.infer<typeof lostSlot>;
-
-export type Slot = z.infer<typeof slot> & {
-  /** Ids of the standbys that have a persistent copy, and its WAL. */
-  readonly copies: readonly number[];
-  /** Whether any other voter would have it as the next primary; null if that depends on one that does not answer. */
-  readonly survives: boolean | null;
-};
-
-export interface SlotsView {
-  readonly slots: readonly Slot[];
-  /** Those that nobody has acknowledged. */
-  readonly lost: readonly LostSlot[];
-  /** Ids of the voters that could not be asked for their copies. */
-  readonly unasked: readonly number[];
-}
+import { slot, lostSlot, type Slot, type SlotsView } from '../access/view-details.js';
 
 const slotsQuery = `
   select slot_name as name, database, failover, active, invalidation_reason as invalidated,

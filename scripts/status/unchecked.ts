@@ -2,6 +2,7 @@
 import { commandName } from '../../base/commands.mjs';
 import type { OnUnknown } from '../access/sql.js';
 import { findNode, type ClusterView } from '../access/view.js';
+import type { Detail, Unchecked } from '../access/view-details.js';
 
 /** `judged`: what it finds can make the cluster unhealthy. The deadline is in milliseconds, for each server. */
 const details = {
@@ -20,18 +21,8 @@ const details = {
   failovers: { subject: 'recent failovers', judged: false, deadline: 2_000 },
 } as const;
 
-type Detail = keyof typeof details;
-
 /** Milliseconds. A busy machine must not make a cluster unhealthy. */
 const secondDeadline = 30_000;
-
-export interface Unchecked {
-  /** The field of the view that is incomplete. */
-  readonly detail: Detail;
-  /** Id of the server. */
-  readonly id: number;
-  readonly problem: string;
-}
 
 export interface DetailReader {
   readonly read: <T>(detail: Detail, ask: (deadline: number, onUnknown: OnUnknown) => Promise<T>) => Promise<T>;

@@ -1,7 +1,7 @@
 /** What the status says about the last verification. Pure. */
 import { commandName } from '../../base/commands.mjs';
-import { disagreementsOf, sentenceOf } from '../verify/result.js';
-import { verdictOf } from '../verify/summary.js';
+import { disagreementsOf, outcomeOf, sentenceOf, type Verification } from '../access/verification.js';
+import { sizeText } from './format.js';
 import type { ClusterView } from '../access/view.js';
 
 /** One line, or none if the result was not read. */
@@ -26,4 +26,18 @@ export function disagreementReason({ verification }: ClusterView): string | unde
   const servers = new Set((verification ? disagreementsOf(verification) : []).map(({ server }) => server));
   if (servers.size === 0) return undefined;
   return `the servers do not hold the same data, and any of them may be elected; ${commandName('verify')} tells more about ${[...servers].join(', ')}`;
+}
+
+/** `passed: 3 servers hold the same, intact data (1.2 GiB)`. */
+export function verdictOf(result: Verification): string {
+  const { findings, gaps, servers, bytes } = result;
+  const named = (some: readonly { readonly server: string }[]) =>
+    [...new Set(some.map(({ server }) => server))].join(', ');
+  const holds =
+    servers.length === 1 ? 'the only server holds intact data' : `${servers.length} servers hold the same, intact data`;
+  return {
+    passed: `passed: ${holds} (${sizeText(bytes)})`,
+    failed: `failed: ${findings.length} ${findings.length === 1 ? 'finding' : 'findings'} on ${named(findings)}`,
+    incomplete: `incomplete: nothing was found, but not all could be checked on ${named(gaps)}`,
+  }[outcomeOf(result)];
 }

@@ -3,14 +3,7 @@ import { compareVersions, highestVersion, programVersion } from '../../base/vers
 import { parseVersionFile, versionFile } from '../access/server-versions.js';
 import { readEach, type OnUnknown, type Sql } from '../access/sql.js';
 import { answeringServers, type ClusterView } from '../access/view.js';
-
-export interface VersionView {
-  readonly program: string;
-  /** The highest among `servers`; null if none of them has one. */
-  readonly cluster: string | null;
-  /** Only those that have answered. */
-  readonly servers: readonly { readonly id: number; readonly version: string | null }[];
-}
+import type { VersionView } from '../access/view-details.js';
 
 // not pgraft_get_cluster_version(), which a cluster lacks until its extension is updated
 const recorded = 'select pg_read_file($1, true) as recorded';

@@ -5,7 +5,7 @@ import type { Range } from './blocks.js';
 import { deadlineFor, type Inspection, type Subject } from './inspection.js';
 import { readSql } from './reader.js';
 import type { Server } from './replay.js';
-import type { Check } from './result.js';
+import type { Check } from '../access/verification.js';
 
 const relationSchema = z.object({
   oid: z.number(),

@@ -3,7 +3,7 @@ import { unlessAborted } from '../lib/cancellation.js';
 import { codeOf, messageOf } from '../lib/errors.js';
 import type { SessionOptions, Sql } from '../access/sql.js';
 import type { Replay, Server } from './replay.js';
-import type { Check, Finding, Gap } from './result.js';
+import type { Check, Finding, Gap } from '../access/verification.js';
 
 /** What a check looks at. */
 export interface Subject {

@@ -2,7 +2,7 @@
 import { commandName } from '../../base/commands.mjs';
 import { dockerAt } from '../access/docker-errors.js';
 import type { Engines } from '../access/engines.js';
-import type { Finding, Gap, Verification } from './result.js';
+import type { Finding, Gap, Verification } from '../access/verification.js';
 
 /** The line with the command that replaces a server's data. */
 type Reinit = (server: string) => string;

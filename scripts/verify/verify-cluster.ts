@@ -13,9 +13,9 @@ import { deadlineFor, Inspection } from './inspection.js';
 import type { Owner } from './owners.js';
 import { checkPages } from './pages.js';
 import { readerRole } from './reader.js';
-import { readVerification, saveVerification } from './record.js';
+import { readVerification, saveVerification } from '../access/verification-record.js';
 import { AbandonedError, Replay } from './replay.js';
-import { withOpenFindings, type Verification } from './result.js';
+import { withOpenFindings, type Verification } from '../access/verification.js';
 import { checkStoredPages } from './stored-pages.js';
 import { checkWal } from './wal.js';
 

@@ -4,7 +4,7 @@ import { checkSettings } from '../../cluster/settings/checks.js';
 import { openDocker } from '../../scripts/access/docker.js';
 import { asSuperuser, openSql, sessionOptions } from '../../scripts/access/sql.js';
 import { systemClock } from '../../scripts/lib/clock.js';
-import { readSecrets } from '../../scripts/lib/secrets.js';
+import { readSecrets } from '../../scripts/state/secrets.js';
 import { configureExporter, configurePoolers } from '../../scripts/operations/clients/companions.js';
 import { ClusterProject } from '../support/cluster-project.js';
 import { eventually } from '../support/eventually.js';

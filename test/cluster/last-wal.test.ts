@@ -1,7 +1,7 @@
 /** A cluster whose line is deleted is stopped without any hook. Its backups must have every acknowledged write. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { backupsVolume } from '../../cluster/topology.js';
-import { readSecrets } from '../../scripts/lib/secrets.js';
+import { readSecrets } from '../../scripts/state/secrets.js';
 import { ClusterProject } from '../support/cluster-project.js';
 import { removeObjectsWith } from '../support/docker-objects.js';
 import { eventually } from '../support/eventually.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { localEngine } from '../../scripts/access/engines.js';
 import { dayMs, firstIn, namesOf, validityOf } from '../../scripts/lib/certificates.js';
-import { readServerLines, serverLines } from '../../scripts/lib/tls-state.js';
+import { readServerLines, serverLines } from '../../scripts/state/tls-state.js';
 import { issueCertificate, signerOf } from '../../scripts/operations/tls/issue.js';
 import { holdersOf } from '../support/docker-objects.js';
 import { eventually } from '../support/eventually.js';

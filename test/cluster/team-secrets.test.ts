@@ -1,7 +1,7 @@
 /** Passwords and the Raft key in a user's own stack, with a secrets.json that is current, outdated or missing. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { generateSecrets, readSecrets, type Secrets } from '../../scripts/lib/secrets.js';
+import { generateSecrets, readSecrets, type Secrets } from '../../scripts/state/secrets.js';
 import { outcomeOf } from '../support/declared-roles.js';
 import { removeObjectsWith } from '../support/docker-objects.js';
 import { eventually } from '../support/eventually.js';

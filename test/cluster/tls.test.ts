@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { dayMs, firstIn, namesOf } from '../../scripts/lib/certificates.js';
-import { poolerLines, serverLines, type TlsState } from '../../scripts/lib/tls-state.js';
+import { poolerLines, serverLines, type TlsState } from '../../scripts/state/tls-state.js';
 import { signerOf } from '../../scripts/operations/tls/issue.js';
 import { companyCertificate, issued, writeIdentity } from '../support/certificates.js';
 import { ClusterProject } from '../support/cluster-project.js';

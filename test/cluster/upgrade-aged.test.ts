@@ -1,6 +1,6 @@
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { readSecrets } from '../../scripts/lib/secrets.js';
+import { readSecrets } from '../../scripts/state/secrets.js';
 import { ClusterProject } from '../support/cluster-project.js';
 import { byDepth } from '../support/depth.js';
 import { eventually } from '../support/eventually.js';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { extensionVersion } from '../../cluster/extension.js';
-import { readProtection } from '../../scripts/lib/protection.js';
+import { readProtection } from '../../scripts/access/protection.js';
 import { objectsWith } from '../support/docker-objects.js';
 import { OwnApp } from '../support/own-app.js';
 import { docker } from '../support/shell.js';

@@ -2,7 +2,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../scripts/lib/clock.js';
-import { readSecrets } from '../../scripts/lib/secrets.js';
+import { readSecrets } from '../../scripts/state/secrets.js';
 import { openSql } from '../../scripts/access/sql.js';
 import { Replay } from '../../scripts/verify/replay.js';
 import { goesOn } from '../faults/verify.js';

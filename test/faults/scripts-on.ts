@@ -4,7 +4,7 @@ import { clusterTopology, type ClusterTopology } from '../../cluster/topology.js
 import { clusterDirectory, projectDirectory } from '../../scripts/lib/paths.js';
 import { systemClock } from '../../scripts/lib/clock.js';
 import { lineReport } from '../../scripts/lib/report.js';
-import { generateSecrets } from '../../scripts/lib/secrets.js';
+import { generateSecrets } from '../../scripts/state/secrets.js';
 import { openDocker } from '../../scripts/access/docker.js';
 import type { Live } from '../../scripts/access/open.js';
 import { readCluster } from '../../scripts/access/read.js';

@@ -1,10 +1,11 @@
 /** Backups of a cluster that is broken: where they go, and what a restore of them has. */
 import { randomBytes } from 'node:crypto';
-import type { Archive } from '../../scripts/lib/archives.js';
-import { recoveryTargetLine, type RecoveryTarget } from '../../scripts/lib/recovery-target.js';
+import type { Archive } from '../../scripts/state/archives.js';
+import { recoveryTargetLine, type RecoveryTarget } from '../../scripts/operations/backups/recovery-target.js';
 import { archiveLines, backupLines } from '../../scripts/operations/backups/backup-settings.js';
 import { backupProblems } from '../../scripts/status/backup-lines.js';
-import { readInfo, type BackupsView } from '../../scripts/status/backups.js';
+import { readInfo } from '../../scripts/status/backups.js';
+import type { BackupsView } from '../../scripts/access/view-details.js';
 import { withLive, type Live } from '../../scripts/access/open.js';
 import { readStatus } from '../../scripts/status/read-status.js';
 import { eventually } from '../support/eventually.js';

@@ -4,7 +4,7 @@ import { readHookCall } from '../../cluster/hook-input.js';
 import type { HookName } from '../../cluster/hooks.js';
 import { parseSettings } from '../../cluster/settings/sources.js';
 import { clusterTopology } from '../../cluster/topology.js';
-import { beginFirstDeploy, finishFirstDeploy } from '../../scripts/lib/deploy-record.js';
+import { beginFirstDeploy, finishFirstDeploy } from '../../scripts/state/deploy-record.js';
 import { type Block, resources, synthesize } from './synthesize.js';
 import { programVersion } from '../../base/version.mjs';
 

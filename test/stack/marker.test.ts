@@ -2,7 +2,7 @@ import { DockerProvider } from '@cdktf/provider-docker/lib/provider/index.js';
 import { Token } from 'cdktf';
 import { describe, expect, it } from 'vitest';
 import { PgraftCluster } from '../../index.js';
-import { changeRecord } from '../../scripts/lib/deploy-record.js';
+import { changeRecord } from '../../scripts/state/deploy-record.js';
 import { synthesizeOwn } from './own-stack.js';
 import { resources, synthesize, type Block } from './synthesize.js';
 

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Engine } from '../../scripts/access/engine.js';
 import type { Transport } from '../../scripts/access/transport.js';
-import type { Identity } from '../../scripts/lib/tls-state.js';
+import type { Identity } from '../../scripts/state/tls-state.js';
 import { issueCertificate, type Order } from '../../scripts/operations/tls/issue.js';
 
 const refuse = () => {

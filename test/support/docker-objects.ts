@@ -1,6 +1,6 @@
 /** Containers, volumes and networks of tests, and what a test run that was killed has left of them. */
 import { clusterLabel } from '../../cluster/topology.js';
-import { holderLabels } from '../../scripts/lib/protection.js';
+import { holderLabels } from '../../scripts/access/protection.js';
 import { lockLabel } from '../../scripts/operations/machines/lock-container.js';
 import { eventually } from './eventually.js';
 import { dockerLines, run } from './shell.js';

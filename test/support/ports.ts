@@ -1,7 +1,7 @@
 /** Ports for the containers of a test: fixed ones, since a container keeps its ports over restarts. */
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
-import { isFree } from '../../scripts/lib/guards.js';
+import { isFree } from '../../scripts/preflight/guards.js';
 
 /**
  * A port whose container is stopped looks free to the tests that run beside this one: so the UDP port of the same number is bound meanwhile,

@@ -1,7 +1,7 @@
 /** A cluster that is changed by changing its code while clients write to it: how long nobody could write, and what was lost. */
 import type pg from 'pg';
 import { nodeName } from '../../cluster/topology.js';
-import { readSecrets } from '../../scripts/lib/secrets.js';
+import { readSecrets } from '../../scripts/state/secrets.js';
 import { ClusterProject, type Context } from './cluster-project.js';
 import { eventually } from './eventually.js';
 import { everyStandbyReplayed, missingOn, type Asked } from './missing-rows.js';

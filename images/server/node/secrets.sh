@@ -66,7 +66,7 @@ check_secrets() {
   done
 }
 
-# is_placeholder <value>: stands for a password of restored data that was not known (scripts/lib/secrets.ts).
+# is_placeholder <value>: stands for a password of restored data that was not known (scripts/state/secrets.ts).
 is_placeholder() {
   [[ "$1" =~ ^unknown\.[A-Za-z0-9_-]{43}$ ]]
 }

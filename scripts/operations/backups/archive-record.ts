@@ -1,11 +1,18 @@
 /**
  * Keeps the list of archives, with their keys, on the servers. backups.json is its cache, and the functions of
- * lib/archives.ts work on that: read it after pullArchives(), and change it inside changeArchives().
+ * state/archives.ts work on that: read it after pullArchives(), and change it inside changeArchives().
  */
 import { isDeepStrictEqual } from 'node:util';
-import { archiveList, archiveOf, archivesPath, readArchives, writeArchives, type Archive } from '../../lib/archives.js';
+import {
+  archiveList,
+  archiveOf,
+  archivesPath,
+  readArchives,
+  writeArchives,
+  type Archive,
+} from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
-import { disputedName, mergeArchives } from '../../lib/merge-archives.js';
+import { disputedName, mergeArchives } from '../../state/merge-archives.js';
 import { isUnanswered } from '../../access/docker-errors.js';
 import { answeringObjects, type Docker } from '../../access/docker.js';
 import { readServerRecords, RecordsUnansweredError, updateServerRecord } from '../../access/server-records.js';

@@ -4,7 +4,7 @@ import { commandName } from '../../../base/commands.mjs';
 import { defaultBackupSettings, type BackupSettings } from '../../../cluster/settings/backup.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
-import { recordSource } from '../../lib/archive-source.js';
+import { recordSource } from '../../state/archive-source.js';
 import {
   archiveFor,
   archivesPath,
@@ -14,7 +14,7 @@ import {
   readArchives,
   rotateArchive,
   type Archive,
-} from '../../lib/archives.js';
+} from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';

@@ -2,10 +2,10 @@
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { backupsVolume } from '../../../cluster/topology.js';
-import { inDeclaredStore, type Archive } from '../../lib/archives.js';
+import { inDeclaredStore, type Archive } from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import type { Backups } from '../../status/backups.js';
+import type { Backups } from '../../access/view-details.js';
 import { expectBackupsVolume } from './backup-settings.js';
 import { listArchive } from './restore-data.js';
 import { openEngines } from '../../access/engines.js';

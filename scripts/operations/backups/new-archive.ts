@@ -1,7 +1,7 @@
 /** Begins a new archive on purpose. It has a name and a key of its own, so the old one is intact if it comes back. */
 import { commandName } from '../../../base/commands.mjs';
 import type { BackupSettings } from '../../../cluster/settings/backup.js';
-import { currentArchive, rotateArchive } from '../../lib/archives.js';
+import { currentArchive, rotateArchive } from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import type { Live } from '../../access/open.js';

@@ -1,7 +1,7 @@
 /** Gives the servers the S3 keys of the environment. They are in no resource, so a deploy sees no change. */
 import { commandName } from '../../../base/commands.mjs';
 import { projectEnvironment } from '../../../cluster/settings/load.js';
-import { currentArchive, keepArchive, withCurrentKeys } from '../../lib/archives.js';
+import { currentArchive, keepArchive, withCurrentKeys } from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';

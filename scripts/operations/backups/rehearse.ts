@@ -1,7 +1,7 @@
 /** Restores the newest backup into a temporary container, checks the data, and annotates the backup as restorable. */
 import { commandName } from '../../../base/commands.mjs';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
-import { inheritedSettings } from '../../lib/archive-source.js';
+import { inheritedSettings } from '../../state/archive-source.js';
 import { isAborted } from '../../lib/cancellation.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';

@@ -5,11 +5,11 @@
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { containerName, volumeName } from '../../../cluster/topology.js';
-import { closeArchives, currentArchive, keepArchive, readArchives } from '../../lib/archives.js';
+import { closeArchives, currentArchive, keepArchive, readArchives } from '../../state/archives.js';
 import { withCancellation } from '../../lib/cancellation.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import type { Secrets } from '../../lib/secrets.js';
+import type { Secrets } from '../../state/secrets.js';
 import type { Docker } from '../../access/docker.js';
 import { firstServerId } from '../../access/engines.js';
 import { changeArchives, pullArchives } from './archive-record.js';

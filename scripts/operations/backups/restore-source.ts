@@ -2,16 +2,11 @@
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { RestoreRequest } from '../../../cluster/settings/restore.js';
-import { givePrivateKey, readPrivateKeys } from '../../lib/age-keys.js';
-import { archivesPath, readArchives, type Archive } from '../../lib/archives.js';
+import { givePrivateKey, readPrivateKeys } from '../../state/age-keys.js';
+import { archivesPath, readArchives, type Archive } from '../../state/archives.js';
 import { noCancellation } from '../../lib/cancellation.js';
 import { UserError } from '../../lib/errors.js';
-import {
-  parseRecoveryTarget,
-  parseRestorePoint,
-  recoveryTargetText,
-  type RecoveryTarget,
-} from '../../lib/recovery-target.js';
+import { parseRecoveryTarget, parseRestorePoint, recoveryTargetText, type RecoveryTarget } from './recovery-target.js';
 import { nestedReport } from '../../lib/report.js';
 import { momentText } from '../../status/backup-lines.js';
 import type { Docker } from '../../access/docker.js';

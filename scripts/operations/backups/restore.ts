@@ -12,8 +12,8 @@ import {
   volumeName,
   type ClusterTopology,
 } from '../../../cluster/topology.js';
-import { givePrivateKey } from '../../lib/age-keys.js';
-import { inheritedSettings, withOwnCertificate } from '../../lib/archive-source.js';
+import { givePrivateKey } from '../../state/age-keys.js';
+import { inheritedSettings, withOwnCertificate } from '../../state/archive-source.js';
 import {
   archiveAt,
   archivesPath,
@@ -22,14 +22,14 @@ import {
   readArchives,
   withCurrentKeys,
   type Archive,
-} from '../../lib/archives.js';
-import { changeRecord, forgetRecord, forgetSettings, rememberSettings } from '../../lib/deploy-record.js';
+} from '../../state/archives.js';
+import { changeRecord, forgetRecord, forgetSettings, rememberSettings } from '../../state/deploy-record.js';
 import { InterruptedError, messageOf, UserError } from '../../lib/errors.js';
-import { findPortObstacles, isFree, listed } from '../../lib/guards.js';
+import { findPortObstacles, isFree, listed } from '../../preflight/guards.js';
 import { programDirectory, projectDirectory } from '../../lib/paths.js';
-import type { RecoveryTarget } from '../../lib/recovery-target.js';
+import type { RecoveryTarget } from './recovery-target.js';
 import type { Report } from '../../lib/report.js';
-import { removeSecrets, secretsPath } from '../../lib/secrets.js';
+import { removeSecrets, secretsPath } from '../../state/secrets.js';
 import { momentText } from '../../status/backup-lines.js';
 import { readBackups, restorableRanges } from '../../status/backups.js';
 import type { Live } from '../../access/open.js';
@@ -40,7 +40,7 @@ import { buildImage } from '../deploy/build-image.js';
 import { archiveNow, readBackupsOf, warnOfOpenGap } from './make-backup.js';
 import { restoreData, type RestoredData } from './restore-data.js';
 import { selectArchive } from './select-archive.js';
-import { objectsOf } from '../deploy/take-down.js';
+import { objectsOf } from '../deploy/destroy.js';
 import { answeringObjects } from '../../access/docker.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import { answeringEngines, firstServerId, openEngines, type Engines } from '../../access/engines.js';

@@ -1,9 +1,9 @@
 /** Puts into the store what a recovery needs beside the archives: their sealed keys, and what the one in use continues. */
 import { createHash } from 'node:crypto';
-import { currentArchive, readArchives, writeArchives, type Archive } from '../../lib/archives.js';
+import { currentArchive, readArchives, writeArchives, type Archive } from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import { seal, sealedFileName, sealedPart } from '../../lib/sealed-keys.js';
+import { seal, sealedFileName, sealedPart } from '../../state/sealed-keys.js';
 import { changeArchives, type Servers } from './archive-record.js';
 import { putBeside } from './store-files.js';
 

@@ -1,10 +1,10 @@
 /** The archive that a restore reads. The command and restoreFrom both ask here, so neither takes older data for the latest. */
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
-import { givePrivateKey } from '../../lib/age-keys.js';
-import { archiveAt, archivesPath, readArchives, withCurrentKeys, type Archive } from '../../lib/archives.js';
+import { givePrivateKey } from '../../state/age-keys.js';
+import { archiveAt, archivesPath, readArchives, withCurrentKeys, type Archive } from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
-import { endsOf } from '../../lib/lineage.js';
-import type { RecoveryTarget } from '../../lib/recovery-target.js';
+import { endsOf } from '../../state/lineage.js';
+import type { RecoveryTarget } from './recovery-target.js';
 import type { Docker } from '../../access/docker.js';
 import { askArchives } from './archive-record.js';
 import { locateArchive, type LocateOptions } from './locate-archive.js';

@@ -2,9 +2,9 @@
  * The files beside the archives in a backup store: sealed keys, and which archive continues which. The scripts use the
  * functions of pgraft-node, and get the store's keys by standard input.
  */
-import type { Archive } from '../../lib/archives.js';
+import type { Archive } from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
-import { lineageFile, type LineArchive } from '../../lib/lineage.js';
+import { lineageFile, type LineArchive } from '../../state/lineage.js';
 import { openDocker, type Docker } from '../../access/docker.js';
 import { answeringEngines } from '../../access/engines.js';
 import { archiveLines, wayToStore } from './backup-settings.js';

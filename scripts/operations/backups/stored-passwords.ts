@@ -1,14 +1,14 @@
 /** The passwords that an archive keeps (images/server/node/passwords.sh), and those that restored data has. */
-import { currentArchive } from '../../lib/archives.js';
+import { currentArchive } from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import { isPlaceholder, placeholder, type Secrets } from '../../lib/secrets.js';
+import { isPlaceholder, placeholder, type Secrets } from '../../state/secrets.js';
 import { required } from '../../lib/shell.js';
-import { readTls } from '../../lib/tls-state.js';
+import { readTls } from '../../state/tls-state.js';
 import { fitsVerifier } from '../../lib/verifier.js';
 import type { Docker } from '../../access/docker.js';
 import { recoverFromServers } from '../../access/recover-secrets.js';
-import { recordPasswords } from '../members/spread-passwords.js';
+import { recordPasswords } from '../passwords/spread-passwords.js';
 import { authorityLines, isAuthorityLine } from '../tls/stored-authority.js';
 
 const deadlines = { store: 30_000, verifiers: 120_000 };

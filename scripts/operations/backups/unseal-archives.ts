@@ -1,7 +1,7 @@
 /** Gets the keys of archives from the store, with the user's private key. It changes only backups.json. */
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import type { BackupSettings } from '../../../cluster/settings/backup.js';
-import { readPrivateKeys } from '../../lib/age-keys.js';
+import { readPrivateKeys } from '../../state/age-keys.js';
 import {
   closeArchives,
   inDeclaredStore,
@@ -9,11 +9,11 @@ import {
   withCurrentKeys,
   writeArchives,
   type Archive,
-} from '../../lib/archives.js';
+} from '../../state/archives.js';
 import { InterruptedError, UserError } from '../../lib/errors.js';
-import { including } from '../../lib/merge-archives.js';
+import { including } from '../../state/merge-archives.js';
 import type { Report } from '../../lib/report.js';
-import { unseal, type SealedKey } from '../../lib/sealed-keys.js';
+import { unseal, type SealedKey } from '../../state/sealed-keys.js';
 import { UnreachableError } from '../../access/docker-errors.js';
 import { storeText } from './locate-archive.js';
 import type { ReadStore, Store } from './store-files.js';

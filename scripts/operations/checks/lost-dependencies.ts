@@ -14,7 +14,7 @@ import {
   type Dependency,
 } from '../../status/dependencies.js';
 import type { Container, Docker } from '../../access/docker.js';
-import { merged, someOf, type Findings } from './findings.js';
+import { merged, someOf, type Findings } from '../../preflight/findings.js';
 import type { Engine } from '../../access/engine.js';
 
 type Server = HookCluster['server'];

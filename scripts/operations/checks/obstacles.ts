@@ -11,7 +11,7 @@ import {
   preparedProblem,
   settingsToRestartFor,
 } from '../settings/declared-settings.js';
-import { merged, someOf, type Findings } from './findings.js';
+import { merged, someOf, type Findings } from '../../preflight/findings.js';
 import { limitConflict } from '../members/roll-plan.js';
 
 type Declared = Pick<HookCluster, 'server' | 'definitions' | 'reloadable' | 'limits' | 'backup'>;

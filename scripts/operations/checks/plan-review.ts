@@ -11,9 +11,9 @@ import { SettingsError } from '../../../cluster/settings/checks.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { withLockOrFail } from '../../../base/lock.mjs';
 import { UserError } from '../../lib/errors.js';
-import { isFirstDeployUnfinished } from '../../lib/deploy-record.js';
+import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { refuseDuringDeploy } from '../../lib/operation.js';
-import { expectOwnStates, otherClusters } from '../../lib/terraform-state.js';
+import { expectOwnStates, otherClusters } from '../../state/terraform-state.js';
 import {
   clusterDirectory,
   isInstalled,
@@ -21,8 +21,8 @@ import {
   programDirectory,
   projectDirectory,
 } from '../../lib/paths.js';
-import { readProtection } from '../../lib/protection.js';
-import { knownSecrets } from '../../lib/secrets.js';
+import { readProtection } from '../../access/protection.js';
+import { knownSecrets } from '../../state/secrets.js';
 import { $ } from '../../lib/shell.js';
 import { findTerraform, refreshesWhatItForgets } from '../../lib/terraform.js';
 import { planDirectory, planStack } from '../../lib/terraform-plan.js';
@@ -41,7 +41,7 @@ import { withHolders, withReleases, withRestarts, type ReviewInput, type Situati
 import { review, type Review } from '../../plan/review.js';
 import { readPlan, type TerraformPlan } from '../../plan/terraform-plan.js';
 import { mayDiffer } from '../../verify/older-images.js';
-import { withVerification } from '../../verify/record.js';
+import { withVerification } from '../../access/verification-record.js';
 import { checkCatalog } from './catalog-checks.js';
 import { checkPlan, findDrift, type Checked } from './plan-checks.js';
 import { expectSameEngine } from './same-engine.js';

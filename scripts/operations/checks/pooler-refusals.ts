@@ -1,7 +1,7 @@
 /** Why a deploy leaves the poolers as they are. The hook Pooler-check and plan review both ask. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import type { Docker, Pooler } from '../../access/docker.js';
-import { findPoolerObstacles } from '../../lib/guards.js';
+import { findPoolerObstacles } from '../../preflight/guards.js';
 
 export async function findPoolerRefusals(cluster: HookCluster, docker: Docker): Promise<string[]> {
   const obstacles = await findPoolerObstacles(cluster, docker);

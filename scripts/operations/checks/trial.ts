@@ -4,14 +4,14 @@
  */
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
-import { archiveFor, keepsItsBucket } from '../../lib/archives.js';
+import { archiveFor, keepsItsBucket } from '../../state/archives.js';
 import type { Report } from '../../lib/report.js';
 import type { Docker } from '../../access/docker.js';
 import { volumeDirectory } from '../../access/server-facts.js';
 import { asSuperuser } from '../../access/sql.js';
 import { askArchives } from '../backups/archive-record.js';
 import { backupLines, findArchive, wayToStore } from '../backups/backup-settings.js';
-import { merged, type Findings } from './findings.js';
+import { merged, type Findings } from '../../preflight/findings.js';
 import { offerSettings } from '../node-commands.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import { activeEngines } from '../../access/engines.js';

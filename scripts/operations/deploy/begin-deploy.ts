@@ -44,11 +44,11 @@ async function prepareDeploy(given: ClusterSettings, docker: Docker): Promise<Cl
 
 async function prepareDestroy(given: ClusterSettings, docker: Docker): Promise<ClusterSettings> {
   const { prefix } = given;
-  const { expectOwnStates, hasTeardown } = await import('../../lib/terraform-state.js');
+  const { expectOwnStates, hasTeardown } = await import('../../state/terraform-state.js');
   await expectOwnStates(prefix);
-  const { refuseWhileProtected } = await import('../../lib/protection.js');
+  const { refuseWhileProtected } = await import('../../access/protection.js');
   await refuseWhileProtected(given, docker);
-  const { refuseWhileAttached } = await import('../../lib/attached.js');
+  const { refuseWhileAttached } = await import('../../preflight/attached.js');
   await refuseWhileAttached(prefix, docker);
   const { catchUpForDestroy } = await import('../recovery/catch-up.js');
   const settings = await catchUpForDestroy(given, { docker, report: await openPlainReport() });

@@ -11,7 +11,7 @@ import { statePath } from '../../../cluster/state-path.js';
 import { UserError } from '../../lib/errors.js';
 import { programDirectory, projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
-import { deployedObjects } from '../../lib/terraform-state.js';
+import { deployedObjects } from '../../state/terraform-state.js';
 import { required } from '../../lib/shell.js';
 import { activeEngines, type Engines } from '../../access/engines.js';
 import type { Build, Engine } from '../../access/engine.js';

@@ -5,7 +5,7 @@
 import { readHookStack } from '../../../cluster/hook-input.js';
 import { hostPorts, type ClusterTopology } from '../../../cluster/topology.js';
 import { systemClock } from '../../lib/clock.js';
-import { findPortObstacles, listPublishers } from '../../lib/guards.js';
+import { findPortObstacles, listPublishers } from '../../preflight/guards.js';
 import { terraformOfRun } from '../../lib/processes.mjs';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import type { Engines } from '../../access/engines.js';

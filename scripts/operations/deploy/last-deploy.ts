@@ -9,9 +9,9 @@ import { readRemembered, rememberedSettingsPath } from '../../../cluster/setting
 import { statePath } from '../../../cluster/state-path.js';
 import type { Docker } from '../../access/docker.js';
 import { RecordsUnansweredError, writeServerRecord, type RecordKind } from '../../access/server-records.js';
-import { changeRecord, isFirstDeployUnfinished } from '../../lib/deploy-record.js';
+import { changeRecord, isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { projectDirectory } from '../../lib/paths.js';
-import { stateRevision } from '../../lib/terraform-state.js';
+import { stateRevision } from '../../state/terraform-state.js';
 
 const schema = z.object({
   id: z.string(),

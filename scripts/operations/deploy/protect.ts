@@ -2,7 +2,7 @@
 import { definitionHash } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { backupsVolume, hostPorts, volumeName } from '../../../cluster/topology.js';
-import { holderLabels, protectionMarker, readProtection, type Holder } from '../../lib/protection.js';
+import { holderLabels, protectionMarker, readProtection, type Holder } from '../../access/protection.js';
 import type { Report } from '../../lib/report.js';
 import { required } from '../../lib/shell.js';
 import type { Docker } from '../../access/docker.js';

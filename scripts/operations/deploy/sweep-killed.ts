@@ -3,12 +3,12 @@
  * next deploy would fail on their names. Their volumes and all foreign containers stay.
  */
 import { statePath } from '../../../cluster/state-path.js';
-import { isFirstDeployUnfinished, openDeployRecord, type DeployRecord } from '../../lib/deploy-record.js';
+import { isFirstDeployUnfinished, openDeployRecord, type DeployRecord } from '../../state/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
-import { findUnmanaged, listObjects, type NamedObject } from '../../lib/guards.js';
+import { findUnmanaged, listObjects, type NamedObject } from '../../preflight/guards.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { required } from '../../lib/shell.js';
-import { deployedIds, expectOwnStates } from '../../lib/terraform-state.js';
+import { deployedIds, expectOwnStates } from '../../state/terraform-state.js';
 import { found, waitUntil } from '../../lib/wait.js';
 import { withLive, type Live } from '../../access/open.js';
 import { notYetIn } from '../../status/outlook.js';

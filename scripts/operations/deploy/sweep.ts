@@ -1,6 +1,6 @@
 /** Removes Docker objects that an interrupted deploy created but did not record in Terraform's state. */
-import { isFirstDeployUnfinished } from '../../lib/deploy-record.js';
-import { findUnmanaged, type NamedObject } from '../../lib/guards.js';
+import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
+import { findUnmanaged, type NamedObject } from '../../preflight/guards.js';
 import type { Docker } from '../../access/docker.js';
 import { askState } from '../../access/node-state.js';
 import { rowsOfAll } from '../../access/engines.js';

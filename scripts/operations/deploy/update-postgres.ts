@@ -3,7 +3,7 @@ import { commandName } from '../../../base/commands.mjs';
 import { imageTag } from '../../../cluster/image-tag.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { baseImage } from '../../../base/docker.mjs';
-import { rememberSettings } from '../../lib/deploy-record.js';
+import { rememberSettings } from '../../state/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
 import { programDirectory } from '../../lib/paths.js';
 import { required } from '../../lib/shell.js';

@@ -5,7 +5,8 @@ import { primaryOf, type ClusterView, type NodeView } from '../../access/view.js
 import { UserError } from '../../lib/errors.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import { whyNotCopied } from '../../status/slot-lines.js';
-import { readPrimarySlots, type Slot } from '../../status/slots.js';
+import { readPrimarySlots } from '../../status/slots.js';
+import type { Slot } from '../../access/view-details.js';
 
 const deadlines = {
   query: 2_000,

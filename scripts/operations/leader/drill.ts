@@ -12,7 +12,7 @@ import type { SqlRow } from '../../access/sql.js';
 import { leaderOf, primaryOf, streamOf, type ClusterView, type NodeView } from '../../access/view.js';
 import { awaitSlotCopies } from './await-slots.js';
 import { wayToThree } from './three-servers.js';
-import { withVerification } from '../../verify/record.js';
+import { withVerification } from '../../access/verification-record.js';
 
 const deadlines = { call: 30_000, leads: 10_000, healthy: 60_000 };
 const fix = `see ${commandName('status')} and ${commandName('logs')}`;

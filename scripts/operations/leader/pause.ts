@@ -1,7 +1,7 @@
 /** Pauses failover while the primary restarts in place (safety.md R18, R20). */
 import { commandName } from '../../../base/commands.mjs';
 import { UserError } from '../../lib/errors.js';
-import type { PauseNote } from '../../lib/deploy-record.js';
+import type { PauseNote } from '../../access/pause-record.js';
 import type { Sources } from '../../access/read.js';
 import { primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
 

@@ -4,11 +4,11 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { machineIdOf, machineName } from '../../../cluster/hosts.js';
 import { statePath } from '../../../cluster/state-path.js';
 import { containerName, volumeName } from '../../../cluster/topology.js';
-import { changeRecord, isFirstDeployUnfinished } from '../../lib/deploy-record.js';
-import { listed, removalCommands, type NamedObject } from '../../lib/guards.js';
+import { changeRecord, isFirstDeployUnfinished } from '../../state/deploy-record.js';
+import { listed, removalCommands, type NamedObject } from '../../preflight/guards.js';
 import { projectDirectory } from '../../lib/paths.js';
-import { readSecrets, secretsPath } from '../../lib/secrets.js';
-import { deployedIds } from '../../lib/terraform-state.js';
+import { readSecrets, secretsPath } from '../../state/secrets.js';
+import { deployedIds } from '../../state/terraform-state.js';
 import type { Examined } from './machine-faults.js';
 import type { End } from './reachability.js';
 

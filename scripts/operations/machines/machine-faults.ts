@@ -4,7 +4,7 @@ import { containerName, volumeName } from '../../../cluster/topology.js';
 import type { Engine } from '../../access/engine.js';
 import type { Login } from '../../access/machine-facts.js';
 import { loginCommand } from '../../access/ssh-command.js';
-import type { NamedObject } from '../../lib/guards.js';
+import type { NamedObject } from '../../preflight/guards.js';
 
 export interface Examined {
   readonly machine: Machine;

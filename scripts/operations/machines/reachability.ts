@@ -10,7 +10,7 @@ import type { Engine } from '../../access/engine.js';
 import { isListenedOn, listenersOn } from '../../access/machine-facts.js';
 import type { Reach } from '../../access/ssh-command.js';
 import type { reachFrom } from '../../access/ssh-reach.js';
-import { merged, type Findings } from '../checks/findings.js';
+import { merged, type Findings } from '../../preflight/findings.js';
 
 export interface End {
   readonly machine: Machine;

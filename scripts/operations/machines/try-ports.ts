@@ -7,7 +7,7 @@ import { reachFrom } from '../../access/ssh-reach.js';
 import { runArguments } from '../../access/temporary-container.js';
 import { within } from '../../lib/clock.js';
 import { messageOf } from '../../lib/errors.js';
-import { merged, type Findings } from '../checks/findings.js';
+import { merged, type Findings } from '../../preflight/findings.js';
 import { findBlockedPorts, serverPorts, type End } from './reachability.js';
 
 /** Milliseconds. */

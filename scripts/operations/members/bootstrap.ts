@@ -7,7 +7,7 @@ import { peerEndpoint, type ClusterTopology } from '../../../cluster/topology.js
 import type { Clock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import { generateSecrets, type Secrets } from '../../lib/secrets.js';
+import { generateSecrets, type Secrets } from '../../state/secrets.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
 import type { Docker } from '../../access/docker.js';
 import { problemsOf } from '../../status/health.js';

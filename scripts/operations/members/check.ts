@@ -1,7 +1,7 @@
 /** Checks a server whose container was just created. The check depends on whether it is a member. */
 import { commandName } from '../../../base/commands.mjs';
 import { debounce, type Clock } from '../../lib/clock.js';
-import type { PauseNote } from '../../lib/deploy-record.js';
+import type { PauseNote } from '../../access/pause-record.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import type { RollingUpdateLock } from '../../lib/rolling-update-lock.js';

@@ -2,7 +2,7 @@
 import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { isAlive } from '../../../base/lock.mjs';
-import { openPauseNote, type PauseNote } from '../../lib/deploy-record.js';
+import { openPauseNote, type PauseNote } from '../../access/pause-record.js';
 import { UserError } from '../../lib/errors.js';
 import { openReport, type Report } from '../../lib/report.js';
 import { ownerOfRun, whyStuck, type LockHolder, type RollingUpdateLock } from '../../lib/rolling-update-lock.js';

@@ -4,7 +4,7 @@ import { isActive } from '../../../cluster/hosts.js';
 import { fewestLeft, majority } from '../../../cluster/quorum.js';
 import { whyNoPrimary } from '../../status/failover.js';
 import { problemOf, votersOf } from '../../status/health.js';
-import { isHeard, stillRunning, unaskedLeader } from '../../status/machine-advice.js';
+import { isHeard, stillRunning, unaskedLeader, whyLostForGood } from '../../status/machine-advice.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type NodeView } from '../../access/view.js';
 
 /**
@@ -28,17 +28,6 @@ export function majorityGuard(
     `data at once; nothing was removed. Go in steps (${step} first), or allow it for this deploy with ` +
     `PGRAFT_SHRINK_BELOW_MAJORITY=true; ${commandName('destroy')} removes the whole cluster`
   );
-}
-
-/** Why the servers of `lost` machines cannot be removed: that takes a majority. Undefined if the others are one. */
-export function whyLostForGood(voters: readonly number[], lost: readonly number[]): string | undefined {
-  const gone = voters.filter((id) => lost.includes(id));
-  if (gone.length === 0 || voters.length - gone.length >= majority(voters.length)) return undefined;
-  const fix =
-    gone.length === voters.length
-      ? 'restore a backup with restoreFrom'
-      : `run ${commandName('recover')} first, with the same hosts, and then deploy`;
-  return `${gone.length} of ${voters.length} voters are on machines that are marked lost (${gone.join(', ')}), so no majority is left to remove them; ${fix}`;
 }
 
 /** Why the servers of the machines that are leaving or lost cannot be removed; undefined if they can, or that is not known. */

@@ -14,7 +14,8 @@ import { describeHolder, existing, type DepartureTools } from './departure-tools
 import { isMember, whyLeavingIsDone } from './departure.js';
 import { spareStandby } from '../clients/hold-clients.js';
 import { endPause } from '../leader/pause.js';
-import { candidateFor, majorityGuard, stoppedFor, whyLostForGood, whyNotRemovable } from './remove-member-plan.js';
+import { candidateFor, majorityGuard, stoppedFor, whyNotRemovable } from './remove-member-plan.js';
+import { whyLostForGood } from '../../status/machine-advice.js';
 import { otherMembers } from './roll-plan.js';
 import { switchover } from '../leader/switchover.js';
 

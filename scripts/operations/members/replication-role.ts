@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '../../lib/errors.js';
 import { programDirectory } from '../../lib/paths.js';
-import type { Secrets } from '../../lib/secrets.js';
+import type { Secrets } from '../../state/secrets.js';
 import { matchesPassword, verifierOf } from '../../lib/verifier.js';
 import type { Sql } from '../../access/sql.js';
 import { primaryOf, type ClusterView } from '../../access/view.js';

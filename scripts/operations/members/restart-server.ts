@@ -1,6 +1,6 @@
 /** Restarts a server in its container, by the rules of a roll (S6, R20). Only one may run at a time. */
 import { commandName } from '../../../base/commands.mjs';
-import type { PauseNote } from '../../lib/deploy-record.js';
+import type { PauseNote } from '../../access/pause-record.js';
 import { positionOf } from '../../lib/lsn.js';
 import { nestedReport, type Report } from '../../lib/report.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';

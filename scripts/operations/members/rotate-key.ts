@@ -12,7 +12,7 @@ import { commandName } from '../../../base/commands.mjs';
 import { noCancellation, orInterrupted, stoppableClock } from '../../lib/cancellation.js';
 import { InterruptedError, messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import { generateRaftKey, raftKeys, type Secrets } from '../../lib/secrets.js';
+import { generateRaftKey, raftKeys, type Secrets } from '../../state/secrets.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import type { Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';

@@ -16,7 +16,7 @@ export async function reconcileHook(hook: HookName, report: Report = openReport(
   await runSteps({ ...openRun(declaration, { report }), hook }, ({ hooks }) => hooks.includes(hook));
 }
 
-export interface StartOptions extends Partial<Pick<Run, 'storedBy'>> {
+export interface ReconcileOptions extends Partial<Pick<Run, 'storedBy'>> {
   readonly report: Report;
   /** For the status page. */
   readonly dockerProvider?: ClusterView['provider'];
@@ -28,7 +28,7 @@ export interface StartOptions extends Partial<Pick<Run, 'storedBy'>> {
  * @returns the status, which is healthy
  * @throws UserError when a step fails, or the cluster does not become healthy
  */
-export async function reconcileAll(declaration: Declaration, options: StartOptions): Promise<ClusterView> {
+export async function reconcileAll(declaration: Declaration, options: ReconcileOptions): Promise<ClusterView> {
   const run = openRun(lastingPart(declaration), options);
   await runSteps(run, () => true);
   if (run.healthy !== undefined) return run.healthy;
@@ -37,11 +37,11 @@ export async function reconcileAll(declaration: Declaration, options: StartOptio
 }
 
 /** Like reconcileAll(), for a cluster that needs a deploy. Its `nodes` are those that run. It does not wait for health. */
-export async function reconcileBeforeDeploy(declaration: Declaration, options: StartOptions): Promise<void> {
+export async function reconcileBeforeDeploy(declaration: Declaration, options: ReconcileOptions): Promise<void> {
   await runSteps(openRun(lastingPart(declaration), options), ({ beforeDeploy }) => beforeDeploy === true);
 }
 
-function openRun({ cluster, catalog }: Declaration, { report, storedBy, dockerProvider }: StartOptions): Run {
+function openRun({ cluster, catalog }: Declaration, { report, storedBy, dockerProvider }: ReconcileOptions): Run {
   let hasSecrets = false;
   const connect: Run['withLive'] = async (work) => {
     // the servers are asked for them once

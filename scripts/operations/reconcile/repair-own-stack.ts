@@ -11,7 +11,7 @@ import type { Report } from '../../lib/report.js';
 import { problemsOf } from '../../status/health.js';
 import { readStatus } from '../../status/read-status.js';
 import { changeCluster } from '../change-cluster.js';
-import { startStopped } from '../deploy/bring-up.js';
+import { startStopped } from '../deploy/start.js';
 import { seeLogs, waitForState } from '../node-commands.js';
 import { declarationRecord } from './declaration.js';
 import { awaitServers } from './health.js';

@@ -4,11 +4,11 @@ import type { Live } from '../../access/open.js';
 import { openWatch } from '../../access/read.js';
 import { copyTls } from '../../access/server-tls.js';
 import type { ClusterView } from '../../access/view.js';
-import { openPauseNote } from '../../lib/deploy-record.js';
+import { openPauseNote } from '../../access/pause-record.js';
 import type { Report } from '../../lib/report.js';
 import { endPause } from '../leader/pause.js';
 import { repairReplicationRole } from '../members/replication-role.js';
-import { spreadPasswords } from '../members/spread-passwords.js';
+import { spreadPasswords } from '../passwords/spread-passwords.js';
 import { offerSettings, sendSecrets } from '../node-commands.js';
 import type { Run } from './step.js';
 

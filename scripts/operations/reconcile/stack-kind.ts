@@ -5,10 +5,10 @@ import { UnreachableError } from '../../access/docker-errors.js';
 import { openDocker, type Docker } from '../../access/docker.js';
 import { readServerRecords, RecordsUnansweredError } from '../../access/server-records.js';
 import { UserError } from '../../lib/errors.js';
-import { findUnmanaged, removalCommands } from '../../lib/guards.js';
+import { findUnmanaged, removalCommands } from '../../preflight/guards.js';
 import { seemsInOwnStack, stackDeploy } from '../../lib/own-stack.js';
 import { projectDirectory } from '../../lib/paths.js';
-import { deployedIds } from '../../lib/terraform-state.js';
+import { deployedIds } from '../../state/terraform-state.js';
 import { expectAnswering } from '../deploy/expect-machines.js';
 import { declarationRecord } from './declaration.js';
 

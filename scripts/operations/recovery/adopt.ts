@@ -14,16 +14,16 @@ import {
   isFirstDeployUnfinished,
   openDeployRecord,
   rememberSettings,
-} from '../../lib/deploy-record.js';
+} from '../../state/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
-import { findUnmanaged, listed } from '../../lib/guards.js';
+import { findUnmanaged, listed } from '../../preflight/guards.js';
 import { projectDirectory, removePrivateFile, writePrivateFile } from '../../lib/paths.js';
-import { readProtection } from '../../lib/protection.js';
+import { readProtection } from '../../access/protection.js';
 import type { Report } from '../../lib/report.js';
-import { secretsPath, writeSecrets, type Secrets } from '../../lib/secrets.js';
+import { secretsPath, writeSecrets, type Secrets } from '../../state/secrets.js';
 import { $ } from '../../lib/shell.js';
 import { planStack } from '../../lib/terraform-plan.js';
-import { deployedIds } from '../../lib/terraform-state.js';
+import { deployedIds } from '../../state/terraform-state.js';
 import { deployDirectory, findTerraform } from '../../lib/terraform.js';
 import type { Review } from '../../plan/review.js';
 import type { ClusterObjects, Container, Docker, Pooler } from '../../access/docker.js';

@@ -14,7 +14,7 @@ import { onMachine } from '../../../cluster/hosts.js';
 import { settingTriggers } from '../../../cluster/join-triggers.js';
 import { markerAddress } from '../../../cluster/marker.js';
 import { definitionLabel, maximumNodes, volumeName } from '../../../cluster/topology.js';
-import type { NamedObject } from '../../lib/guards.js';
+import type { NamedObject } from '../../preflight/guards.js';
 import type { Container } from '../../access/docker.js';
 
 const values = z.record(z.string(), z.unknown());

@@ -3,10 +3,10 @@ import { existsSync } from 'node:fs';
 import { lockInfoPath, statePath } from '../../../cluster/state-path.js';
 import type { Docker } from '../../access/docker.js';
 import { readServerRecords, RecordsUnansweredError } from '../../access/server-records.js';
-import { isDeployUnfinished, isFirstDeployUnfinished } from '../../lib/deploy-record.js';
-import { listObjects } from '../../lib/guards.js';
+import { isDeployUnfinished, isFirstDeployUnfinished } from '../../state/deploy-record.js';
+import { listObjects } from '../../preflight/guards.js';
 import { projectDirectory } from '../../lib/paths.js';
-import { deployedIds } from '../../lib/terraform-state.js';
+import { deployedIds } from '../../state/terraform-state.js';
 import { isDeployedHere, lastDeployRecord, type LastDeploy } from '../deploy/last-deploy.js';
 import { declarationRecord, type AppliedDeclaration } from '../reconcile/declaration.js';
 

@@ -8,7 +8,7 @@ import {
   withBackups,
 } from '../../../cluster/settings/postgres.js';
 import type { ServerFacts } from '../../access/server-facts.js';
-import { someOf } from '../checks/findings.js';
+import { someOf } from '../../preflight/findings.js';
 
 export type Declared = Pick<HookCluster, 'reloadable' | 'limits' | 'backup'> & {
   readonly server: Pick<HookCluster['server'], 'environment'>;

@@ -1,7 +1,7 @@
 /** Reads from a running server what the Join hook last sent. A failed deploy takes that hook out of the state. */
 import * as z from 'zod';
 import type { BackupSettings } from '../../../cluster/settings/backup.js';
-import { archiveList, archiveOf } from '../../lib/archives.js';
+import { archiveList, archiveOf } from '../../state/archives.js';
 import type { SentSettings } from '../../plan/changes.js';
 import type { Docker } from '../../access/docker.js';
 

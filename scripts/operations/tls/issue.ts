@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { isIP } from 'node:net';
 import { dayMs } from '../../lib/certificates.js';
 import { UserError } from '../../lib/errors.js';
-import type { Identity } from '../../lib/tls-state.js';
+import type { Identity } from '../../state/tls-state.js';
 import type { Engine } from '../../access/engine.js';
 
 /** A CA of the cluster's own. */

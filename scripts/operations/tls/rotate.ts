@@ -4,7 +4,7 @@ import { machineName } from '../../../cluster/hosts.js';
 import { firstIn, namesOf } from '../../lib/certificates.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
-import { isInForce, type TlsState } from '../../lib/tls-state.js';
+import { isInForce, type TlsState } from '../../state/tls-state.js';
 import { answeringObjects, containersOf } from '../../access/docker.js';
 import { copyTls } from '../../access/server-tls.js';
 import { spread, withIdentity } from './apply.js';

@@ -3,7 +3,7 @@ import type { Companion } from '../../../cluster/image-tag.js';
 import { firstIn } from '../../lib/certificates.js';
 import type { Clock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
-import { exporterLines, isInForce, poolerLines, readTls, serverLines, type TlsState } from '../../lib/tls-state.js';
+import { exporterLines, isInForce, poolerLines, readTls, serverLines, type TlsState } from '../../state/tls-state.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import type { ClusterObjects, Docker, Pooler } from '../../access/docker.js';
 import { isUnanswered, type DockerOutcome } from '../../access/docker-errors.js';

@@ -2,7 +2,7 @@
 import { createPrivateKey } from 'node:crypto';
 import * as z from 'zod';
 import { firstIn } from '../../lib/certificates.js';
-import type { Identity } from '../../lib/tls-state.js';
+import type { Identity } from '../../state/tls-state.js';
 import { signerOf, type Authority } from './issue.js';
 
 const mark = 'tls-authority:';

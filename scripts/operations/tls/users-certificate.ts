@@ -4,9 +4,9 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { SettingsError } from '../../../cluster/settings/checks.js';
 import { readTlsFile, type DeclaredTls } from '../../../cluster/tls.js';
 import { certificatesIn, dayOf, namesMissing, pathToRoot, pemOf, validityOf } from '../../lib/certificates.js';
-import { readTls, serverLines, type Identity } from '../../lib/tls-state.js';
+import { readTls, serverLines, type Identity } from '../../state/tls-state.js';
 import type { Docker } from '../../access/docker.js';
-import { merged, type Findings } from '../checks/findings.js';
+import { merged, type Findings } from '../../preflight/findings.js';
 import { tryOnce } from '../checks/trial.js';
 
 type Field = 'certificate' | 'key' | 'ca';

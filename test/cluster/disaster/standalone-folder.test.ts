@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { Secrets } from '../../../scripts/lib/secrets.js';
+import type { Secrets } from '../../../scripts/state/secrets.js';
 import { ClusterProject } from '../../support/cluster-project.js';
 import { holdersOf } from '../../support/docker-objects.js';
 import { eventually } from '../../support/eventually.js';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { backupsVolume } from '../../../cluster/topology.js';
 import { messageOf } from '../../../scripts/lib/errors.js';
-import { parseRecoveryTarget } from '../../../scripts/lib/recovery-target.js';
+import { parseRecoveryTarget } from '../../../scripts/operations/backups/recovery-target.js';
 import { ensureImage } from '../../support/image.js';
 import { sample } from '../../support/sample.js';
 import { run } from '../../support/shell.js';

@@ -1,7 +1,7 @@
 /** The store that a real server leaves behind, with three backups, four timelines and the WAL of two abandoned branches. */
 import { backupsDirectory, backupsVolume } from '../../../cluster/topology.js';
-import type { Archive } from '../../../scripts/lib/archives.js';
-import { parseRecoveryTarget, type RecoveryTarget } from '../../../scripts/lib/recovery-target.js';
+import type { Archive } from '../../../scripts/state/archives.js';
+import { parseRecoveryTarget, type RecoveryTarget } from '../../../scripts/operations/backups/recovery-target.js';
 import { backupLines } from '../../../scripts/operations/backups/backup-settings.js';
 import { readInfo } from '../../../scripts/status/backups.js';
 import { eventually } from '../../support/eventually.js';

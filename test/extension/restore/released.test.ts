@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { backupsVolume } from '../../../cluster/topology.js';
-import { archivesPath, readArchives } from '../../../scripts/lib/archives.js';
+import { archivesPath, readArchives } from '../../../scripts/state/archives.js';
 import { buildImageOf } from '../../support/image.js';
 import { mustRun, run } from '../../support/shell.js';
 import { segmentFile } from './damages.js';

@@ -1,6 +1,6 @@
 /** A copy of a lost cluster's store, to be damaged and restored from. */
 import { backupsVolume } from '../../../cluster/topology.js';
-import type { RecoveryTarget } from '../../../scripts/lib/recovery-target.js';
+import type { RecoveryTarget } from '../../../scripts/operations/backups/recovery-target.js';
 import { lineReport } from '../../../scripts/lib/report.js';
 import { restoreData, type RestoreDataOptions } from '../../../scripts/operations/backups/restore-data.js';
 import { ensureImage } from '../../support/image.js';

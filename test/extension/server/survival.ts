@@ -22,10 +22,10 @@ export function survival(group: () => ServerGroup): void {
     place === 'primary' ? primary : (standbys[place === 'first standby' ? 0 : 1] as Server);
 
   /** A stopped server needs one start to return, plus one for each rewind or clone. */
-  async function startsOnce(target: Server, takeDown: () => Promise<void>): Promise<Serving> {
+  async function startsOnce(target: Server, destroyCluster: () => Promise<void>): Promise<Serving> {
     const started = countStarts(target);
     const rejoined = countRejoins(target);
-    await takeDown();
+    await destroyCluster();
     await eventually(
       'a new start',
       () => countStarts(target),

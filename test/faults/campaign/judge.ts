@@ -1,6 +1,6 @@
 /** What has to hold after each round, and the longer audit after each block of rounds. */
 import { messageOf, UserError } from '../../../scripts/lib/errors.js';
-import { sentenceOf } from '../../../scripts/verify/result.js';
+import { sentenceOf } from '../../../scripts/access/verification.js';
 import { eventually } from '../../support/eventually.js';
 import { everyStandbyReplayed, missingOn } from '../../support/missing-rows.js';
 import { rangesQuery, type Range } from '../../support/write-record.js';

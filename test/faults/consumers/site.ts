@@ -1,5 +1,5 @@
 /** A cluster under writes, as consumers of its changes and its operator see it. */
-import type { SlotsView } from '../../../scripts/status/slots.js';
+import type { SlotsView } from '../../../scripts/access/view-details.js';
 import type { Context } from '../../support/cluster-project.js';
 import { eventually } from '../../support/eventually.js';
 import { docker } from '../../support/shell.js';

@@ -1,6 +1,6 @@
 /** npm run verify on a cluster of the fault tests. */
-import { secretsPath, writeSecrets } from '../../../scripts/lib/secrets.js';
-import { verificationSchema, type Verification } from '../../../scripts/verify/result.js';
+import { secretsPath, writeSecrets } from '../../../scripts/state/secrets.js';
+import { verificationSchema, type Verification } from '../../../scripts/access/verification.js';
 import type { FaultCluster } from '../fault-cluster.js';
 import { openScripts, type Scripts } from '../scripts-on.js';
 

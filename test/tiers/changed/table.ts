@@ -98,8 +98,8 @@ export const table: readonly Row[] = [
     'cluster/upgrade-damaged cluster/upgrade-hints faults/verification/run-verify',
   ),
   feature(
-    ['scripts/catalog/*', 'scripts/commands/rotate-password.ts'],
-    'cluster/pooler-logins cluster/roles cluster/hardening hosts/roles',
+    ['scripts/catalog/*', 'scripts/operations/passwords/*', 'scripts/commands/rotate-password.ts'],
+    'cluster/pooler-logins cluster/roles cluster/team-secrets cluster/hardening hosts/roles',
   ),
   feature(
     ['scripts/operations/tls/*', 'scripts/commands/rotate-tls.ts'],

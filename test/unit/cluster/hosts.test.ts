@@ -8,7 +8,7 @@ import { checkSettings } from '../../../cluster/settings/checks.js';
 import { loadSettings } from '../../../cluster/settings/load.js';
 import { parseSettings } from '../../../cluster/settings/sources.js';
 import { clusterTopology, peerEndpoint } from '../../../cluster/topology.js';
-import { recordMachines } from '../../../scripts/lib/deploy-record.js';
+import { recordMachines } from '../../../scripts/state/deploy-record.js';
 import { machinesIn, type States } from '../scripts/fake-machines.js';
 
 const hosts = { 1: 'root@192.0.2.1', 2: 'root@192.0.2.2', 3: 'root@192.0.2.3' };

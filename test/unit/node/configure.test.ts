@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { placeholder } from '../../../scripts/lib/secrets.js';
+import { placeholder } from '../../../scripts/state/secrets.js';
 import { lines, NodeShell, secrets, volume } from './node-shell.js';
 
 let node: NodeShell;

@@ -1,7 +1,7 @@
 /** An in-memory Raft group whose servers lead, follow, and are added, removed or replaced. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { clusterTopology } from '../../../cluster/topology.js';
-import type { PauseNote } from '../../../scripts/lib/deploy-record.js';
+import type { PauseNote } from '../../../scripts/access/pause-record.js';
 import type { LockHolder, RollingUpdateLock } from '../../../scripts/lib/rolling-update-lock.js';
 import type { Container } from '../../../scripts/access/docker.js';
 import type { Live } from '../../../scripts/access/open.js';

@@ -4,7 +4,7 @@ import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { onTestFinished } from 'vitest';
 import type { Endpoint } from '../../../cluster/endpoints.js';
-import type { Identity } from '../../../scripts/lib/tls-state.js';
+import type { Identity } from '../../../scripts/state/tls-state.js';
 
 export interface PlayedPostgres {
   readonly endpoint: Endpoint;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { chooseSecrets, SecretsLostError } from '../../../../scripts/access/choose-secrets.js';
 import { parseHeld, readingCommand, type HeldSecrets } from '../../../../scripts/access/held-secrets.js';
-import { generateSecrets, placeholder, raftKeys, type Secrets } from '../../../../scripts/lib/secrets.js';
+import { generateSecrets, placeholder, raftKeys, type Secrets } from '../../../../scripts/state/secrets.js';
 import { verifierOf } from '../../../../scripts/lib/verifier.js';
 import { NodeShell, secrets as first, volume } from '../../node/node-shell.js';
 import { succeeds } from '../../node/succeeds.js';

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 const eslint = new ESLint({
   cwd: join(import.meta.dirname, '../../../..'),
   overrideConfig: [tseslint.configs.disableTypeChecked],
-  ruleFilter: ({ ruleId }) => ruleId === 'access/layer',
+  ruleFilter: ({ ruleId }) => ruleId === 'access/layer' || ruleId === 'folders/order',
 });
 
 /** The rule of each finding; null stands for a syntax error. */
@@ -46,5 +46,22 @@ describe('the lint rule of the access layer', () => {
     ['scripts/access/transport.ts', "import { spawn } from 'node:child_process'; spawn('docker', args);"],
   ])('allows in %s: %s', async (file, code) => {
     expect(await findings(file, code)).toEqual([]);
+  });
+});
+
+describe('the lint rule of the order of the folders', () => {
+  it.each([
+    ['scripts/lib/example.ts', "import { openDocker } from '../access/docker.js';"],
+    ['scripts/access/example.ts', "import type { Health } from '../status/health.js';"],
+    ['scripts/plan/example.ts', "export { steps } from '../operations/reconcile/steps.js';"],
+    ['scripts/operations/tls/example.ts', "await import('../../commands/start.js');"],
+    ['scripts/new/example.ts', 'export {};'],
+  ])('forbids in %s: %s', async (file, code) => {
+    expect(await findings(file, code)).toEqual(['folders/order']);
+  });
+
+  it('allows a lower folder, the own one, and what is outside scripts/', async () => {
+    const code = "import '../../access/docker.js'; import '../version.js'; import '../../../cluster/hosts.js';";
+    expect(await findings('scripts/operations/tls/example.ts', code)).toEqual([]);
   });
 });

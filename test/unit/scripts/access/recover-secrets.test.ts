@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { generateSecrets, readSecrets, secretsPath, writeSecrets } from '../../../../scripts/lib/secrets.js';
+import { generateSecrets, readSecrets, secretsPath, writeSecrets } from '../../../../scripts/state/secrets.js';
 import type { Outcome } from '../../../../scripts/lib/shell.js';
 import { findArchive } from '../../../../scripts/operations/backups/backup-settings.js';
 import { borrowSecrets, recoverFromServers, refreshSecrets } from '../../../../scripts/access/recover-secrets.js';

@@ -6,7 +6,7 @@ import { exitStatusOf, review, type Level, type Review } from '../../../../scrip
 import type { ReviewInput, Situation } from '../../../../scripts/plan/situation.js';
 import { readPlan } from '../../../../scripts/plan/terraform-plan.js';
 import type { ClusterView } from '../../../../scripts/access/view.js';
-import type { Finding } from '../../../../scripts/verify/result.js';
+import type { Finding } from '../../../../scripts/access/verification.js';
 import { container, healthyView, withNode } from '../fakes.js';
 import { finding, first, result as verified } from '../verify/results.js';
 import { deployed, planOf, type Drift, type World } from './worlds.js';

@@ -1,12 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { backupLines } from '../../../../scripts/status/backup-lines.js';
-import {
-  readInfo,
-  restorableRanges,
-  type Backup,
-  type BackupsView,
-  type Fault,
-} from '../../../../scripts/status/backups.js';
+import { readInfo, restorableRanges } from '../../../../scripts/status/backups.js';
+import type { Backup, BackupsView, Fault } from '../../../../scripts/access/view-details.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { statusPage } from '../../../../scripts/status/status-page.js';
 import { healthyView } from '../fakes.js';

@@ -72,7 +72,7 @@ describe('failover is safe', () => {
 });
 
 describe('failover is not safe', () => {
-  const bringBack = 'pgraft-replica2: the container is exited; docker start pgraft-replica2 brings it back';
+  const recoverFromDisaster = 'pgraft-replica2: the container is exited; docker start pgraft-replica2 brings it back';
 
   it.each<[string, ClusterView, string]>([
     [
@@ -88,7 +88,7 @@ describe('failover is not safe', () => {
     [
       'when the next loss takes the majority',
       withStream(stopped(healthyView(3), 3), 'replica2', undefined),
-      `without pgraft-primary 1 of 3 voters would be ready, and 2 must be; ${bringBack}`,
+      `without pgraft-primary 1 of 3 voters would be ready, and 2 must be; ${recoverFromDisaster}`,
     ],
     [
       'while a standby that would have to confirm the next commits does not stream',
@@ -128,7 +128,7 @@ describe('failover is not safe', () => {
     [
       'without a majority',
       leaderless(stopped(healthyView(3), 1, 3), 2),
-      `1 of 3 voters answers and 2 must, so writes wait; pgraft-primary: the container is exited; docker start pgraft-primary brings it back; ${bringBack}`,
+      `1 of 3 voters answers and 2 must, so writes wait; pgraft-primary: the container is exited; docker start pgraft-primary brings it back; ${recoverFromDisaster}`,
     ],
     [
       'while an election is under way',
@@ -148,7 +148,7 @@ describe('failover is not safe', () => {
   it('for several reasons at once, each of which is told', () => {
     const view = withRaft(stopped(healthyView(3), 3), 1, { failoverEnabled: false });
     expect(failoverSafety(view).reasons).toEqual([
-      `without pgraft-primary 1 of 3 voters would be ready, and 2 must be; ${bringBack}`,
+      `without pgraft-primary 1 of 3 voters would be ready, and 2 must be; ${recoverFromDisaster}`,
       'failover is paused (failover_enabled is false): only the last primary is promoted; set it to true again',
     ]);
   });

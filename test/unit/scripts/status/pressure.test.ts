@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { problemsOf } from '../../../../scripts/status/health.js';
-import type { Pressure } from '../../../../scripts/status/pressure.js';
+import type { Pressure } from '../../../../scripts/access/view-details.js';
 import { remarksOf } from '../../../../scripts/status/remarks.js';
 import { statusJson, statusPage } from '../../../../scripts/status/status-page.js';
 import type { ClusterView } from '../../../../scripts/access/view.js';

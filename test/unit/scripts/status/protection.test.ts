@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { readProtection } from '../../../../scripts/lib/protection.js';
+import { readProtection } from '../../../../scripts/access/protection.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { readProtectionView } from '../../../../scripts/status/protection.js';
 import type { Sql } from '../../../../scripts/access/sql.js';

@@ -1,5 +1,5 @@
 /** Results of a verification of three servers. */
-import type { Finding, Verification } from '../../../../scripts/verify/result.js';
+import type { Finding, Verification } from '../../../../scripts/access/verification.js';
 
 export const [primary, first, second] = ['pgraft-primary', 'pgraft-replica1', 'pgraft-replica2'];
 

@@ -12,7 +12,7 @@ import {
   readArchives,
   writeArchives,
   type Archive,
-} from '../../../../../scripts/lib/archives.js';
+} from '../../../../../scripts/state/archives.js';
 import { pullArchives } from '../../../../../scripts/operations/backups/archive-record.js';
 import {
   backupLines,

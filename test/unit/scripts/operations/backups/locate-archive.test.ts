@@ -5,7 +5,7 @@ import { locateArchive } from '../../../../../scripts/operations/backups/locate-
 import * as restoreData from '../../../../../scripts/operations/backups/restore-data.js';
 import { silentReport } from '../../fakes.js';
 import { Engine } from '../../../../../scripts/access/engine.js';
-import type { Backup } from '../../../../../scripts/status/backups.js';
+import type { Backup } from '../../../../../scripts/access/view-details.js';
 import { UnreachableError } from '../../../../../scripts/access/docker-errors.js';
 
 /** The number of backups in each bucket that exists. */

@@ -7,7 +7,8 @@ import {
   warnOfOpenGap,
 } from '../../../../../scripts/operations/backups/make-backup.js';
 import { copiedText } from '../../../../../scripts/operations/backups/restore-data.js';
-import { readBackups, type BackupsView } from '../../../../../scripts/status/backups.js';
+import { readBackups } from '../../../../../scripts/status/backups.js';
+import type { BackupsView } from '../../../../../scripts/access/view-details.js';
 import { withLive, type Live } from '../../../../../scripts/access/open.js';
 import { readCluster } from '../../../../../scripts/access/read.js';
 import { fakeClock, healthyView } from '../../fakes.js';

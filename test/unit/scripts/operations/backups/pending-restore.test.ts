@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { hookCluster } from '../../../../../cluster/container-definition.js';
 import { restoreRequest } from '../../../../../cluster/settings/restore.js';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
-import { currentArchive, keepArchive } from '../../../../../scripts/lib/archives.js';
+import { currentArchive, keepArchive } from '../../../../../scripts/state/archives.js';
 import {
   closeArchivesToRestore,
   expectNoRestore,

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { defaultBackupSettings } from '../../../../../cluster/settings/backup.js';
-import { keepArchive, readArchives, type Archive } from '../../../../../scripts/lib/archives.js';
-import type { LineArchive } from '../../../../../scripts/lib/lineage.js';
-import { seal } from '../../../../../scripts/lib/sealed-keys.js';
+import { keepArchive, readArchives, type Archive } from '../../../../../scripts/state/archives.js';
+import type { LineArchive } from '../../../../../scripts/state/lineage.js';
+import { seal } from '../../../../../scripts/state/sealed-keys.js';
 import { selectArchive, type SelectOptions } from '../../../../../scripts/operations/backups/select-archive.js';
 import { container, fakeDocker, ok, silentReport } from '../../fakes.js';
 

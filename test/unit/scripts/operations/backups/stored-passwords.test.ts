@@ -2,14 +2,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { currentArchive, openArchive } from '../../../../../scripts/lib/archives.js';
+import { currentArchive, openArchive } from '../../../../../scripts/state/archives.js';
 import {
   generateSecrets,
   isPlaceholder,
   readSecrets,
   secretsPath,
   writeSecrets,
-} from '../../../../../scripts/lib/secrets.js';
+} from '../../../../../scripts/state/secrets.js';
 import { forgetLostCluster } from '../../../../../scripts/operations/backups/pending-restore.js';
 import { keepPasswords } from '../../../../../scripts/operations/backups/stored-passwords.js';
 import { drivers, driverUrl } from '../../../../../scripts/status/driver-urls.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { beforeEach, expect, it, vi } from 'vitest';
 import type { Docker } from '../../../../../scripts/access/docker.js';
 import type { Engine } from '../../../../../scripts/access/engine.js';
-import { serverLines } from '../../../../../scripts/lib/tls-state.js';
+import { serverLines } from '../../../../../scripts/state/tls-state.js';
 import { writeCredentials } from '../../../../../scripts/operations/clients/write-credentials.js';
 import { issued } from '../../../../support/certificates.js';
 import { container, fakeDocker, fakeEngine, ok } from '../../fakes.js';

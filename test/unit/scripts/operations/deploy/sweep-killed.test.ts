@@ -2,7 +2,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { statePath } from '../../../../../cluster/state-path.js';
-import type { DeployRecord } from '../../../../../scripts/lib/deploy-record.js';
+import type { DeployRecord } from '../../../../../scripts/state/deploy-record.js';
 import { clusterDirectory, projectDirectory } from '../../../../../scripts/lib/paths.js';
 import {
   stopWhenSafe,

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { beginFirstDeploy, finishFirstDeploy, forgetRecord } from '../../../../../scripts/lib/deploy-record.js';
-import type { NamedObject } from '../../../../../scripts/lib/guards.js';
+import { beginFirstDeploy, finishFirstDeploy, forgetRecord } from '../../../../../scripts/state/deploy-record.js';
+import type { NamedObject } from '../../../../../scripts/preflight/guards.js';
 import { removeLeftovers, sweepFirstDeploy } from '../../../../../scripts/operations/deploy/sweep.js';
 import { dockerAnswering } from '../../fakes.js';
 import type { Docker } from '../../../../../scripts/access/docker.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Machine } from '../../../../../cluster/hosts.js';
 import { Engine } from '../../../../../scripts/access/engine.js';
-import { isFree } from '../../../../../scripts/lib/guards.js';
+import { isFree } from '../../../../../scripts/preflight/guards.js';
 import { buildImage } from '../../../../../scripts/operations/deploy/build-image.js';
 import { tryPorts } from '../../../../../scripts/operations/machines/try-ports.js';
 import { releasePorts, takePorts } from '../../../../support/ports.js';

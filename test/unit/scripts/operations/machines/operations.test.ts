@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { answeringEngines } from '../../../../../scripts/access/engines.js';
-import type { Archive } from '../../../../../scripts/lib/archives.js';
+import type { Archive } from '../../../../../scripts/state/archives.js';
 import { wayToStore } from '../../../../../scripts/operations/backups/backup-settings.js';
 import { stopAbandonedRestore } from '../../../../../scripts/operations/backups/pending-restore.js';
 import { applyProtection, releaseVolume } from '../../../../../scripts/operations/deploy/protect.js';
 import { noAnswer } from '../../../../../scripts/access/read-node.js';
 import { planSwitchover } from '../../../../../scripts/operations/leader/switchover-plan.js';
-import { saveVerification } from '../../../../../scripts/verify/record.js';
+import { saveVerification } from '../../../../../scripts/access/verification-record.js';
 import { repairLines } from '../../../../../scripts/verify/repair.js';
-import type { Verification } from '../../../../../scripts/verify/result.js';
+import type { Verification } from '../../../../../scripts/access/verification.js';
 import { clusterOn, dockerOver, machinesIn, prefix, threeMachines } from '../../fake-machines.js';
 import { healthyView, silentReport, withNode } from '../../fakes.js';
 

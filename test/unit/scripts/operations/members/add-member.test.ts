@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { generateSecrets, type Secrets } from '../../../../../scripts/lib/secrets.js';
+import { generateSecrets, type Secrets } from '../../../../../scripts/state/secrets.js';
 import { bootstrap } from '../../../../../scripts/operations/members/bootstrap.js';
 import { declared, FakeGroup } from '../../fake-group.js';
 import { silentReport } from '../../fakes.js';

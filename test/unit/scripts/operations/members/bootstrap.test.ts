@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { clusterTopology } from '../../../../../cluster/topology.js';
-import { generateSecrets, type Secrets } from '../../../../../scripts/lib/secrets.js';
+import { generateSecrets, type Secrets } from '../../../../../scripts/state/secrets.js';
 import { bootstrap, type BootstrapTools } from '../../../../../scripts/operations/members/bootstrap.js';
 import type { Docker } from '../../../../../scripts/access/docker.js';
 import { fakeCluster, type FakeCluster, type FakeNode } from '../../fake-cluster.js';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { generateSecrets, type Secrets } from '../../../../../scripts/lib/secrets.js';
+import { generateSecrets, type Secrets } from '../../../../../scripts/state/secrets.js';
 import { checkNode, membershipOf } from '../../../../../scripts/operations/members/check.js';
 import type { NodeState } from '../../../../../scripts/access/node-state.js';
 import type { Sql } from '../../../../../scripts/access/sql.js';

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { containerName } from '../../../../../cluster/topology.js';
 import type { Live } from '../../../../../scripts/access/open.js';
-import { generateSecrets } from '../../../../../scripts/lib/secrets.js';
+import { generateSecrets } from '../../../../../scripts/state/secrets.js';
 import { addMember } from '../../../../../scripts/operations/members/add-member.js';
 import { bootstrap } from '../../../../../scripts/operations/members/bootstrap.js';
 import type { DepartureTools } from '../../../../../scripts/operations/members/departure-tools.js';

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { InterruptedError } from '../../../../../scripts/lib/errors.js';
-import { configureLines, generateSecrets, raftKeys, type Secrets } from '../../../../../scripts/lib/secrets.js';
+import { configureLines, generateSecrets, raftKeys, type Secrets } from '../../../../../scripts/state/secrets.js';
 import { fingerprintOf, rotateKey } from '../../../../../scripts/operations/members/rotate-key.js';
 import type { Live } from '../../../../../scripts/access/open.js';
 import { fakeLive } from '../../fake-cluster.js';

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import { clusterTopology } from '../../../../../cluster/topology.js';
-import { generateSecrets } from '../../../../../scripts/lib/secrets.js';
+import { generateSecrets } from '../../../../../scripts/state/secrets.js';
 import { planRecovery } from '../../../../../scripts/operations/recovery/recover-plan.js';
 import { isRetryable, recover } from '../../../../../scripts/operations/recovery/recover.js';
 import { survey } from '../../../../../scripts/operations/recovery/survey.js';

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { dayMs, firstIn, namesMissing } from '../../../../../scripts/lib/certificates.js';
-import { generateSecrets, knownSecrets, removeSecrets, secretsPath } from '../../../../../scripts/lib/secrets.js';
-import { authorityPath, readTls, serverLines, tlsPath } from '../../../../../scripts/lib/tls-state.js';
+import { generateSecrets, knownSecrets, removeSecrets, secretsPath } from '../../../../../scripts/state/secrets.js';
+import { authorityPath, readTls, serverLines, tlsPath } from '../../../../../scripts/state/tls-state.js';
 import { sendSecrets } from '../../../../../scripts/operations/node-commands.js';
 import { adoptTls } from '../../../../../scripts/operations/tls/apply.js';
 import { signerOf } from '../../../../../scripts/operations/tls/issue.js';

@@ -1,0 +1,126 @@
+/** Removes a cluster and all its resources. Shared by npm run destroy and npx pgraft_cluster --destroy. */
+import { commandName } from '../../../base/commands.mjs';
+import { machineName } from '../../../cluster/hosts.js';
+import type { ClusterSettings } from '../../../cluster/settings/schema.js';
+import { stalePath, statePath } from '../../../cluster/state-path.js';
+import { refuseWhileAttached } from '../../preflight/attached.js';
+import { forgetRecord, forgetSettings, isDeployUnfinished } from '../../state/deploy-record.js';
+import { InterruptedError, UserError } from '../../lib/errors.js';
+import { findUnmanaged, listed, listObjects, removalCommands, type NamedObject } from '../../preflight/guards.js';
+import { withOperation } from '../../lib/operation.js';
+import { projectDirectory, removePrivateFile } from '../../lib/paths.js';
+import type { Progress } from '../../lib/progress.js';
+import { refuseWhileProtected } from '../../access/protection.js';
+import { progressReport } from '../../lib/report.js';
+import { removeSecrets, secretsPath } from '../../state/secrets.js';
+import { $ } from '../../lib/shell.js';
+import { expectOwnStates } from '../../state/terraform-state.js';
+import { findTerraform, runStacks } from '../../lib/terraform.js';
+import { containersOf, openDocker, type Docker } from '../../access/docker.js';
+import { withMachines } from '../machines/lock.js';
+import { refuseOwnStack } from '../reconcile/stack-kind.js';
+import { catchUpForDestroy } from '../recovery/catch-up.js';
+import { noteIn, progressIn } from './deploy-lines.js';
+import { expectAnswering } from './expect-machines.js';
+import { removeLeftovers } from './sweep.js';
+import { whyUnreachable } from '../../access/engines.js';
+import { refuseNewerCluster } from '../version.js';
+
+export type RemovedObject = Omit<NamedObject, 'id' | 'cluster'>;
+
+export interface DestroyOptions {
+  /** Confirms the removal of the objects found. @default - no confirmation is needed */
+  readonly confirmed?: (found: readonly RemovedObject[]) => Promise<boolean>;
+  readonly progress: Progress;
+}
+
+/**
+ * @returns the removed objects; undefined when the removal was not confirmed
+ * @throws UserError when the cluster is protected, or any object is left; InterruptedError
+ */
+export async function destroyCluster(
+  settings: ClusterSettings,
+  { confirmed, progress }: DestroyOptions,
+): Promise<readonly RemovedObject[] | undefined> {
+  const program = await findTerraform($);
+  const docker = openDocker();
+  await expectAnswering(settings.prefix, docker);
+  const before = await objectsOf(settings.prefix, docker);
+  await refuseNewerCluster(settings.prefix, docker);
+  await refuseWhileProtected(settings, docker);
+  await refuseOwnStack(settings.prefix, 'destroy', docker);
+  await refuseWhileAttached(settings.prefix, docker);
+  if (confirmed !== undefined && !(await confirmed(before))) return undefined;
+  const what = commandName('destroy');
+  const removal = async () => remove(settings, before, { program, progress, docker });
+  return withMachines(settings.prefix, what, async () => withOperation(settings.prefix, what, removal), docker);
+}
+
+interface RemovalTools {
+  readonly program: string;
+  readonly progress: Progress;
+  /** Opened before the destroy, which forgets the machines. */
+  readonly docker: Docker;
+}
+
+async function remove(
+  given: ClusterSettings,
+  before: readonly RemovedObject[],
+  { program, progress, docker }: RemovalTools,
+): Promise<readonly RemovedObject[]> {
+  await expectOwnStates(given.prefix);
+  const settings = await catchUpForDestroy(given, { docker, report: progressReport(progress) });
+  // read it now: the Teardown hook changes the record
+  const unfinished = isDeployUnfinished(settings.prefix);
+  const output = (line: string) => {
+    const note = noteIn(line);
+    if (note !== undefined) progress.print(note);
+    const detail = progressIn(line);
+    if (detail !== undefined) progress.detail(detail);
+  };
+  const { status, interruptedBy, cause, log } = await runStacks('destroy', settings, program, output);
+  let left = await objectsOf(settings.prefix, docker);
+  const rest = left.length === 0 ? 'nothing is left in Docker' : `still there: ${listed(left)}`;
+  if (status !== 0 && interruptedBy !== undefined) {
+    throw new InterruptedError(
+      interruptedBy,
+      `interrupted: ${rest}; run ${commandName('destroy')} again, it removes the rest`,
+    );
+  }
+  if (status !== 0) {
+    const why = (await whyUnreachable(docker)) ?? cause;
+    throw new UserError(`${why}\n${rest}; run it again. The full Terraform output is in ${log}`);
+  }
+  if (left.length > 0 && unfinished) {
+    await removeLeftovers(await findUnmanaged(settings.prefix, docker), ['container', 'volume', 'network'], docker);
+    left = await objectsOf(settings.prefix, docker);
+  }
+  if (left.length > 0) {
+    throw new UserError(
+      `Terraform did not know of these, and they are still there: ${listed(left)}; if they may go with all their data, run: ` +
+        removalCommands(left).join(' && '),
+    );
+  }
+  for (const machine of docker.machines?.filter(({ state }) => state === 'lost') ?? []) {
+    progress.print(
+      `warning: ${machineName(machine)} is marked lost and was not asked; its disk may still have the data`,
+    );
+  }
+  removeSecrets(secretsPath(settings.prefix));
+  forgetSettings(settings.prefix);
+  forgetRecord(settings.prefix);
+  removePrivateFile(stalePath(statePath(projectDirectory, settings.prefix)));
+  return before;
+}
+
+/** Everything that carries the cluster's label. */
+export async function objectsOf(prefix: string, docker: Docker = openDocker()): Promise<RemovedObject[]> {
+  // these tell their machines
+  if (docker.machines !== undefined) return (await listObjects(docker)).filter(({ cluster }) => cluster === prefix);
+  const objects = await docker.objects(prefix);
+  return [
+    ...containersOf(objects).map(({ container }) => ({ kind: 'container', name: container }) as const),
+    ...objects.volumes.map((name) => ({ kind: 'volume', name }) as const),
+    ...objects.networks.map((name) => ({ kind: 'network', name }) as const),
+  ];
+}

@@ -1,0 +1,179 @@
+/** Brings a cluster from any state to a healthy one. Shared by npm start and npx pgraft_cluster --init. */
+import { commandName } from '../../../base/commands.mjs';
+import { catalogOf } from '../../../cluster/catalog.js';
+import { hookCluster } from '../../../cluster/container-definition.js';
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { imageTag } from '../../../cluster/image-tag.js';
+import type { ClusterSettings } from '../../../cluster/settings/schema.js';
+import { clusterTopology } from '../../../cluster/topology.js';
+import { findShortages } from '../../preflight/capacity.js';
+import {
+  changeRecord,
+  isDeployUnfinished,
+  isFirstDeployUnfinished,
+  openDeployRecord,
+} from '../../state/deploy-record.js';
+import { InterruptedError, UserError } from '../../lib/errors.js';
+import { findObstacles, findUnmanaged, listObjects } from '../../preflight/guards.js';
+import { refuseDuringDeploy, refuseDuringOperation, withOperation } from '../../lib/operation.js';
+import { programDirectory } from '../../lib/paths.js';
+import type { Report } from '../../lib/report.js';
+import { $, required } from '../../lib/shell.js';
+import { findTerraform, runStacks } from '../../lib/terraform.js';
+import { containersOf, openDocker, type ClusterObjects, type Docker } from '../../access/docker.js';
+import { dockerOn } from '../../access/engine.js';
+import { withDeployedLive } from '../../access/open.js';
+import { readCluster } from '../../access/read.js';
+import type { ClusterView } from '../../access/view.js';
+import { rebuildDeployedImage } from './build-image.js';
+import { withMachines } from '../machines/lock.js';
+import { expectAnswering, expectFitMachines, expectMarkedMayGo } from './expect-machines.js';
+import { reconcileAll } from '../reconcile/reconcile.js';
+import { repairRole } from '../reconcile/repairs.js';
+import { catchUpForDeploy } from '../recovery/catch-up.js';
+import { markDeploy } from './last-deploy.js';
+import { sweepKilledDeploy } from './sweep-killed.js';
+import { removeLeftovers } from './sweep.js';
+import { onTheirEngines, whyUnreachable } from '../../access/engines.js';
+import { engineFix } from '../../access/docker-errors.js';
+import { refuseNewerCluster } from '../version.js';
+
+export interface StartOptions {
+  readonly report: Report;
+  /** Called after the preflight checks have passed, before anything is created. */
+  readonly beforeDeploy?: () => void;
+  /** Called when stopped servers run again, before anything is changed. Throws to stop there. */
+  readonly confirm?: (settings: ClusterSettings) => Promise<void>;
+  /** Receives each line that Terraform prints. */
+  readonly output: (line: string) => void;
+}
+
+/**
+ * Creates what is missing, starts stopped containers, and waits until npm run status would call the cluster healthy.
+ *
+ * @throws UserError when a preflight check fails (nothing was created) or a later step fails; InterruptedError
+ */
+export async function startCluster(given: ClusterSettings, options: StartOptions): Promise<ClusterView> {
+  const { prefix } = given;
+  refuseDuringOperation(prefix);
+  refuseDuringDeploy(prefix);
+  if (given.hosts !== undefined) {
+    await options.report.step('the machines answer, and reach each other', async () => {
+      await expectAnswering(prefix, openDocker());
+      await expectFitMachines(clusterOf(given), openDocker());
+    });
+  }
+  return withMachines(prefix, commandName('start'), async () => {
+    await refuseNewerCluster(prefix, openDocker());
+    const tools = { docker: openDocker(), report: options.report };
+    const { settings, isLast } = await catchUpForDeploy(given, tools, { startsServers: true });
+    const cluster = clusterOf(settings);
+    // Leftovers of a killed deploy would fail the preflight checks. Before the first deploy there are none, and the
+    // directory for the record does not exist yet.
+    const hasDeployed = openDeployRecord(prefix).read() !== undefined;
+    if (hasDeployed) await sweep(settings, isLast, options.report);
+    const terraform = await preflight(settings, cluster, options.report);
+    return withOperation(prefix, commandName('start'), async () => {
+      if (!hasDeployed) await sweep(settings, isLast, options.report);
+      return startClusterLocked(settings, cluster, terraform, options);
+    });
+  });
+}
+
+function clusterOf(settings: ClusterSettings): HookCluster {
+  return hookCluster(settings, imageTag(programDirectory, settings.packages, settings.postgresRelease));
+}
+
+async function sweep(settings: ClusterSettings, isLast: boolean, report: Report): Promise<void> {
+  for (const name of await sweepKilledDeploy(settings, openDocker(), { isLast }))
+    report.note(`removed ${name}, which a killed deploy left`);
+}
+
+/** Creates nothing, not even the directory of the lock. @returns the Terraform binary to use */
+async function preflight(settings: ClusterSettings, { server }: HookCluster, report: Report): Promise<string> {
+  const { prefix } = settings;
+  const docker = openDocker();
+  const topology = clusterTopology(settings);
+  return report.step('ports and names are free, memory and disk suffice', async () => {
+    // after a killed first deploy the Guard hook cleans up, under Terraform's lock
+    const sweepComes = isFirstDeployUnfinished(prefix);
+    // volumes may already hold data, so they are reused
+    if (isDeployUnfinished(prefix) && !sweepComes) {
+      await removeLeftovers(await findUnmanaged(prefix, docker), ['container', 'network'], docker);
+    }
+    const listing = listObjects(docker);
+    const [program, ...found] = await Promise.all([
+      findTerraform($),
+      findObstacles(topology, docker, { sweepComes, listing }),
+      findShortages(topology, server, docker, listing),
+    ]);
+    const obstacles = found.flat();
+    if (obstacles.length > 0) throw new UserError(`nothing was created: ${obstacles.join('\n       ')}`);
+    return program;
+  });
+}
+
+async function startClusterLocked(
+  settings: ClusterSettings,
+  cluster: HookCluster,
+  terraform: string,
+  { report, beforeDeploy, confirm, output }: StartOptions,
+): Promise<ClusterView> {
+  const { prefix } = settings;
+  const docker = openDocker();
+  beforeDeploy?.();
+  const objects = await docker.objects(prefix);
+  await startStopped(objects, docker, report);
+  await rebuildDeployedImage(cluster, { docker, report });
+  const reading = containersOf(objects).every(({ status }) => status === 'running') ? { objects } : {};
+  // a replaced server may need the replication role to rejoin
+  await withDeployedLive(settings, async (live) => repairRole(await readCluster(live, reading), live, report));
+  await expectMarkedMayGo(settings, docker);
+  await confirm?.(settings);
+  await markDeploy(prefix, docker);
+  changeRecord(prefix, { unfinished: true });
+  const { status, interruptedBy, cause, log } = await runStacks('deploy', settings, terraform, output);
+  if (status !== 0 && interruptedBy !== undefined) {
+    throw new InterruptedError(
+      interruptedBy,
+      `interrupted: what was made so far stays; ${commandName('start')} resumes from there, ${commandName('destroy')} removes it`,
+    );
+  }
+  if (status !== 0) {
+    const why = (await whyUnreachable(docker)) ?? cause;
+    throw new UserError(`${why}\n${commandName('start')} resumes from there; the full Terraform output is in ${log}`);
+  }
+  changeRecord(prefix, { unfinished: undefined });
+  const { dockerProvider } = settings;
+  return reconcileAll({ cluster, catalog: catalogOf(settings) }, { report, dockerProvider });
+}
+
+/** Terraform would recreate a stopped container because it publishes no ports (provider/README.md). */
+export async function startStopped(objects: ClusterObjects, docker: Docker, report: Report): Promise<void> {
+  const containers = containersOf(objects);
+  const paused = containers.filter(({ status }) => status === 'paused').map(({ container }) => container);
+  if (paused.length > 0) {
+    const commands = await onTheirEngines(docker, paused, String, async (engine, own) =>
+      Promise.resolve(`${dockerOn(engine)} unpause ${own.join(' ')}`),
+    );
+    throw new UserError(
+      `${paused.join(', ')}: paused, and stays so until you say otherwise; run ${commands.join(' && ')}, then ${commandName('start')}`,
+    );
+  }
+  // a container that never started is left for Terraform to recreate, possibly with other settings
+  const stopped = containers.filter(({ status }) => status === 'exited');
+  const stranded = stopped.filter(({ lostNetwork }) => lostNetwork).map(({ container }) => container);
+  if (stranded.length > 0) {
+    // Terraform recreates them with their volumes
+    await report.step(
+      `their network is gone, so they are recreated with their data: ${stranded.join(', ')}`,
+      async () =>
+        onTheirEngines(docker, stranded, String, async (engine, own) =>
+          required(await engine.remove('container', own), 'docker container rm', engineFix),
+        ),
+    );
+  }
+  const names = stopped.map(({ container }) => container).filter((container) => !stranded.includes(container));
+  if (names.length === 0) return;
+  await report.step(`started again: ${names.join(', ')}`, async () => docker.start(names));
+}

@@ -1,0 +1,76 @@
+/**
+ * Replaces a role's password. One `ALTER ROLE` makes it take effect, and the verifier tells which password is in force.
+ * So an interruption leaves either the former or the new one, and both can be found.
+ */
+import { randomBytes } from 'node:crypto';
+import { commandName } from '../../../base/commands.mjs';
+import { shownName } from '../../../cluster/catalog.js';
+import { isClusterRole } from '../../../cluster/settings/catalog.js';
+import { messageOf, UserError } from '../../lib/errors.js';
+import type { Report } from '../../lib/report.js';
+import { randomPassword } from '../../state/secrets.js';
+import { scramRounds, verifierOf } from '../../lib/verifier.js';
+import type { ChosenSecrets } from '../../access/choose-secrets.js';
+import { answeringObjects } from '../../access/docker.js';
+import type { StoredRole } from '../../access/held-secrets.js';
+import type { Live } from '../../access/open.js';
+import { archivePasswords } from '../backups/stored-passwords.js';
+import { updateRolePassword } from '../clients/write-credentials.js';
+import { recordPasswords, spreadPasswords } from './spread-passwords.js';
+import { expectLogin, newPassword, readLogins } from '../../catalog/passwords.js';
+import { awaitPrimary } from '../../catalog/session.js';
+import { passwordSql } from '../../catalog/statements.js';
+
+const again = () => `run ${commandName('rotate-password')} again`;
+
+/** @returns the credentials volumes that have the new password @throws UserError */
+export async function rotatePassword(role: string, live: Live, report: Report): Promise<string[]> {
+  if (isClusterRole(role) && role !== 'postgres')
+    throw new UserError(`role ${shownName(role)} belongs to the cluster; SECURITY.md says how its password is changed`);
+  const { prefix, docker } = live;
+  const query = await awaitPrimary(live);
+  expectLogin(role, await readLogins([role], live, query));
+  const present = await spreadPasswords(prefix, { docker, report });
+  if (present === undefined)
+    throw new UserError(`no server of ${prefix} gives its secrets; start them, then ${again()}`);
+  const isStored = role === 'app' || role === 'postgres';
+  const { password, verifier } = isStored
+    ? await storeNewPassword(role, present, live)
+    : newPassword(present.secrets.superuser_password, role);
+  await query(passwordSql(role, verifier), { hasVerifier: true }).catch((error: unknown) => {
+    throw new UserError(`role ${shownName(role)} may have either password now: ${messageOf(error)}; ${again()}`);
+  });
+  const unfinished = (what: string, error: unknown) =>
+    new UserError(`role ${shownName(role)} has a new password, but ${what}: ${messageOf(error)}; ${again()}`);
+  let volumes: string[];
+  try {
+    const { containers } = await answeringObjects(prefix, docker);
+    volumes = await updateRolePassword({ prefix, containers }, { role, password }, docker);
+  } catch (error) {
+    throw unfinished('a credentials volume may have the former one', error);
+  }
+  if (!isStored) return volumes;
+  try {
+    const spread = await spreadPasswords(prefix, { docker, report });
+    if (spread?.confirmed.includes(role) !== true) throw new Error('no primary confirms it');
+  } catch (error) {
+    throw unfinished("secrets.json and the servers' files may have the former one", error);
+  }
+  return volumes;
+}
+
+/** Makes a password that survives the loss of a minority of the servers, and with backups that of all. */
+async function storeNewPassword(role: StoredRole, present: ChosenSecrets, { prefix, docker }: Live) {
+  const password = randomPassword();
+  const history = { ...present.history, [role]: [password, ...present.history[role]] };
+  try {
+    const primary = present.servers.find(({ isPrimary }) => isPrimary);
+    if (primary === undefined) throw new Error('the primary does not answer');
+    const problem = await archivePasswords(primary.container, Object.values(history).flat(), docker);
+    if (problem !== undefined) throw new Error(`the archive does not take the new one: ${problem}`);
+    await recordPasswords(prefix, docker, history);
+  } catch (error) {
+    throw new UserError(`role ${role} keeps its password: ${messageOf(error)}; ${again()} when that is fixed`);
+  }
+  return { password, verifier: verifierOf(password, randomBytes(16), scramRounds) };
+}

@@ -1,0 +1,124 @@
+/** Writes the local record of a cluster (see cluster/cluster-record.ts) and its remembered settings. */
+import { rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import {
+  currentAttempt,
+  legacyFiles,
+  readRecord,
+  recordPath,
+  type ClusterRecord,
+} from '../../cluster/cluster-record.js';
+import type { HookCluster } from '../../cluster/hook-input.js';
+import { hostsOf, isActive } from '../../cluster/hosts.js';
+import { rememberedSettingsPath } from '../../cluster/settings/load.js';
+import type { ClusterSettings } from '../../cluster/settings/schema.js';
+import { readTextFile } from '../../base/text-file.mjs';
+import { projectDirectory, removePrivateFile, writePrivateFile } from '../lib/paths.js';
+import { ownerOfRun } from '../lib/rolling-update-lock.js';
+
+/**
+ * Merge `changes` into the record; an undefined value removes its field.
+ *
+ * This needs no lock: hooks that run concurrently write the same field or none, so no update is lost.
+ */
+export function changeRecord(prefix: string, changes: ClusterRecord, root = projectDirectory): void {
+  const path = recordPath(root, prefix);
+  const before = readRecord(path);
+  const text = JSON.stringify({ ...before, ...changes });
+  if (text === JSON.stringify(before)) return;
+  if (text === '{}') {
+    forgetRecord(prefix, root);
+    return;
+  }
+  writePrivateFile(path, `${text}\n`);
+  removeLegacyFiles(path);
+}
+
+export function forgetRecord(prefix: string, root = projectDirectory): void {
+  const path = recordPath(root, prefix);
+  // remove the legacy files first: without the record they would be read again
+  removeLegacyFiles(path);
+  removePrivateFile(path);
+}
+
+function removeLegacyFiles(path: string): void {
+  for (const name of legacyFiles) rmSync(join(dirname(path), name), { force: true });
+}
+
+/** Whether the first deploy, or one by npm start, has begun and not succeeded. */
+export function isDeployUnfinished(prefix: string, root = projectDirectory): boolean {
+  const { unfinished, firstDeploy } = readRecord(recordPath(root, prefix));
+  return unfinished === true || firstDeploy?.finished === false;
+}
+
+/** Whether expectTried() has passed in this run of Terraform. */
+export function hasPassedInThisRun(prefix: string): boolean {
+  const { tried } = readRecord(recordPath(projectDirectory, prefix));
+  const { pid, started } = ownerOfRun();
+  return tried?.run?.pid === pid && tried.run.started === started && tried.problem === undefined;
+}
+
+/** One field of the record, for code that needs no other. */
+interface RecordField<T> {
+  read(): T | undefined;
+  write(value: T): void;
+  forget(): void;
+}
+
+export type DeployRecord = RecordField<readonly string[]>;
+
+/** The containers that Terraform did not know when the last deploy began; undefined before the first one. */
+export function openDeployRecord(prefix: string): DeployRecord {
+  return openField(prefix, 'unmanaged');
+}
+
+function openField<K extends keyof ClusterRecord>(
+  prefix: string,
+  field: K,
+): RecordField<NonNullable<ClusterRecord[K]>> {
+  const write = (value?: ClusterRecord[K]) => {
+    changeRecord(prefix, { [field]: value });
+  };
+  return { read: () => readRecord(recordPath(projectDirectory, prefix))[field] ?? undefined, write, forget: write };
+}
+
+/** Call only right after the guards have passed: any unmanaged object that appears later belongs to this deploy. */
+export function beginFirstDeploy(prefix: string, root = projectDirectory): void {
+  const attempt = currentAttempt(readRecord(recordPath(root, prefix)).firstDeploy);
+  changeRecord(prefix, { firstDeploy: { attempt, finished: false }, unmanaged: [] }, root);
+}
+
+/** Record that the cluster has formed. A cluster that predates the record has no first deploy to finish. */
+export function finishFirstDeploy(prefix: string, root = projectDirectory): void {
+  const { firstDeploy } = readRecord(recordPath(root, prefix));
+  changeRecord(prefix, { firstDeploy: firstDeploy && { ...firstDeploy, finished: true }, restore: undefined }, root);
+}
+
+/**
+ * Record the machines, so that commands find them. Call it once they have passed the checks. One that leaves or is lost
+ * stays on record until `settled`, and never comes back: no hook runs when its line is deleted.
+ */
+export function recordMachines(
+  { prefix, machines }: Pick<HookCluster, 'prefix' | 'machines'>,
+  { settled = false, root = projectDirectory } = {},
+): void {
+  const { hosts: before = {} } = readRecord(recordPath(root, prefix));
+  const kept = machines?.filter((machine) => isActive(machine) || (!settled && machine.id in before));
+  changeRecord(prefix, { hosts: kept && hostsOf(kept) }, root);
+}
+
+/** Whether this checkout has begun a first deploy whose cluster has not formed yet. */
+export function isFirstDeployUnfinished(prefix: string, root = projectDirectory): boolean {
+  return readRecord(recordPath(root, prefix)).firstDeploy?.finished === false;
+}
+
+/** Remember settings that were given to a command. loadSettings() applies them until the cluster is destroyed. */
+export function rememberSettings(prefix: string, settings: Partial<ClusterSettings>): void {
+  const path = rememberedSettingsPath(projectDirectory, prefix);
+  const before = JSON.parse(readTextFile(path) ?? '{}') as Partial<ClusterSettings>;
+  writePrivateFile(path, `${JSON.stringify({ ...before, ...settings })}\n`);
+}
+
+export function forgetSettings(prefix: string): void {
+  removePrivateFile(rememberedSettingsPath(projectDirectory, prefix));
+}
