@@ -41,6 +41,7 @@ const longest = matching([
   ...inside('extension', 'fuzz server/switchover server/guards restore/damage'),
   ...inside('cluster', 'changes shared-cluster examples pooler upgrade-damaged upgrade upgrade-declared page'),
   ...inside('faults', 'verification losses'),
+  'cluster/steps',
   'cluster/start',
   ...inside('hosts', 'operate move'),
   ...inside('cluster', 'pooler-logins review identity'),

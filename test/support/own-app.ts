@@ -10,6 +10,7 @@ import { docker, dockerLines, mustRun, run, type Ended, type RunOptions } from '
 const repository = join(import.meta.dirname, '..', '..');
 const terraformProgram = process.env['TERRAFORM_BINARY_NAME'] ?? 'terraform';
 const mostServers = 5;
+const psql = ['psql', '-U', 'postgres', '-d', 'app', '-XAt', '-v', 'ON_ERROR_STOP=1', '-c'];
 let opened = 0;
 
 export interface AppOptions {
@@ -160,17 +161,22 @@ export class OwnApp {
   }
 
   /** `npx pgraft-cluster`, for cluster `prefix`. */
-  async command(args: readonly string[], prefix = this.prefix): Promise<Ended> {
+  async command(args: readonly string[], prefix = this.prefix, options: RunOptions = {}): Promise<Ended> {
     const program = join('node_modules', 'pgraft-cluster', 'pgraft_cluster.mjs');
-    return run('node', [program, ...args], { cwd: this.directory, env: { ...this.env, PGRAFT_PREFIX: prefix } });
+    const env = { ...this.env, PGRAFT_PREFIX: prefix, ...options.env };
+    return run('node', [program, ...args], { ...options, cwd: this.directory, env });
   }
 
   /** Run `text` in database `app` of the primary. One row a line. @throws Error when no server is the primary */
   async sql(text: string, prefix = this.prefix): Promise<string> {
-    const psql = ['psql', '-U', 'postgres', '-d', 'app', '-XAt', '-v', 'ON_ERROR_STOP=1', '-c'];
+    return docker('exec', await this.primary(prefix), ...psql, text);
+  }
+
+  /** Its container. @throws Error when no server is the primary */
+  async primary(prefix = this.prefix): Promise<string> {
     for (const server of await dockerLines('ps', ...serversOf(prefix), '--format', '{{.Names}}')) {
       const { stdout } = await run('docker', ['exec', server, ...psql, 'select pg_is_in_recovery()']);
-      if (stdout.trim() === 'f') return docker('exec', server, ...psql, text);
+      if (stdout.trim() === 'f') return server;
     }
     throw new Error(`no server of ${prefix} is the primary`);
   }

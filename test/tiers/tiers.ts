@@ -89,6 +89,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     deeper: ['faults/losses', 'faults/archive-faults', 'extension/server/three-servers'],
   },
   review: { deeper: ['cluster/review'] },
+  steps: { deeper: ['cluster/steps'] },
   'random-faults': campaign('--backups'),
   'three-servers': campaign('--servers 3 --backups'),
   'five-servers': campaign('--servers 5 --backups --slot'),

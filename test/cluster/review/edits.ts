@@ -1,5 +1,5 @@
 /** The edits that a user makes to an app, and their order: a function of the seed alone. Pure. */
-import { createHash } from 'node:crypto';
+import { lot, picker, type Picker } from '../../support/lots.js';
 
 export interface Props {
   readonly prefix: string;
@@ -40,7 +40,7 @@ export interface Design {
 
 /** What an edit may draw on. */
 export interface Stock {
-  readonly pick: <T>(values: readonly T[]) => T;
+  readonly pick: Picker;
   /** A name that was not used yet, valid as a prefix. */
   readonly name: string;
   /** Two free ranges for each, and one that something else listens on. */
@@ -238,12 +238,6 @@ const pairs: Kind[][] = [
   ['dropped-database', 'protection'],
 ];
 
-/** The same `key` gives the same choices. */
-export function picker(key: string): Stock['pick'] {
-  let drawn = 0;
-  return <T>(values: readonly T[]) => values[lot(`${key} ${++drawn}`) % values.length] as T;
-}
-
 /** `count` edits of one or two kinds each, dealt from shuffled decks, so that no kind is left out for long. */
 export function dealEdits(seed: number, count: number, { builds }: { readonly builds: boolean }): Kind[][] {
   const dealt: Kind[][] = [];
@@ -298,8 +292,4 @@ export function codeOf({ scope, id, props: { prefix, ...props }, removal }: Desi
   if (removal === 'deleted') return '';
   const parent = scope === undefined ? 'stack' : `new Construct(stack, '${scope}')`;
   return `new PgraftCluster(${parent}, '${id}', ${JSON.stringify({ ...props, ...(id !== prefix && { prefix }) })});`;
-}
-
-function lot(key: string): number {
-  return createHash('sha256').update(key).digest().readUInt32BE();
 }

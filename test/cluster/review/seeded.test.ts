@@ -9,22 +9,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Review } from '../../../scripts/plan/review.js';
 import { byDepth } from '../../support/depth.js';
+import { picker } from '../../support/lots.js';
 import { OwnApp } from '../../support/own-app.js';
 import { containerEvents } from '../../support/planned.js';
 import { seed } from '../../support/seed.js';
 import type { Ended } from '../../support/shell.js';
 import { mismatches, type Course } from './compare.js';
-import {
-  codeOf,
-  dealEdits,
-  edits,
-  parseEdits,
-  picker,
-  withDatabases,
-  type Design,
-  type Edit,
-  type Stock,
-} from './edits.js';
+import { codeOf, dealEdits, edits, parseEdits, withDatabases, type Design, type Edit, type Stock } from './edits.js';
 import { fill, notInForce, observe, tamper } from './observe.js';
 
 const named = process.env['PGRAFT_TEST_EDITS'];

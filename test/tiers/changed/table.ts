@@ -99,7 +99,7 @@ export const table: readonly Row[] = [
   ),
   feature(
     ['scripts/catalog/*', 'scripts/operations/passwords/*', 'scripts/commands/rotate-password.ts'],
-    'cluster/pooler-logins cluster/roles cluster/team-secrets cluster/hardening hosts/roles',
+    'cluster/pooler-logins cluster/roles cluster/team-secrets cluster/steps cluster/hardening hosts/roles',
   ),
   feature(
     ['scripts/operations/tls/*', 'scripts/commands/rotate-tls.ts'],
@@ -107,7 +107,7 @@ export const table: readonly Row[] = [
   ),
   feature(
     ['scripts/operations/backups/*', 'scripts/commands/backup*.ts', 'scripts/commands/restore.ts'],
-    'cluster/backups cluster/disaster cluster/last-wal cluster/lost-archive cluster/recipients faults/backups hosts/move',
+    'cluster/backups cluster/disaster cluster/last-wal cluster/lost-archive cluster/recipients cluster/steps faults/backups hosts/move',
   ),
   {
     paths: [
