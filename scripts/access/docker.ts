@@ -128,7 +128,7 @@ export interface Docker extends Engines {
   exec(
     container: string,
     command: readonly string[],
-    options: Pick<RunOptions, 'input' | 'deadline' | 'onOutput'>,
+    options: Pick<RunOptions, 'input' | 'deadline' | 'onOutput' | 'end'>,
   ): Promise<DockerOutcome>;
   start(containers: readonly string[]): Promise<void>;
   /** Uses each container's own stop timeout. A leader transfers leadership first. */

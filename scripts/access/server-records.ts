@@ -17,6 +17,9 @@ import { inContainer, inVolume, noImage, serverVolumes, type ServerVolume } from
 /** Outside the data directory, so that a clone or a rewind keeps it. */
 const directory = `${volumeDirectory}/cluster/records`;
 
+/** Milliseconds for the servers beyond a majority. One may have a newer copy, from a write that has failed. */
+const grace = 2_000;
+
 /** The line of a volume that has the cluster's secrets. */
 const configured = 'configured';
 
@@ -118,9 +121,10 @@ async function survey(prefix: string, docker: Docker, wanted: 'majority' | 'all'
   const objects = await answeringObjects(prefix, docker);
   const machines = objects.machines?.filter(({ state }) => state !== 'lost') ?? [];
   const silent = machines.flatMap(({ problem }) => problem ?? []);
-  const quick = await Promise.all(serverVolumes(prefix, objects).map(async (one) => read(one, docker, 'running')));
+  const volumes = serverVolumes(prefix, objects);
   // a machine without a volume may have lost one that was in a majority
-  const needed = majority(Math.max(quick.length + silent.length, machines.length));
+  const needed = majority(Math.max(volumes.length + silent.length, machines.length));
+  const quick = await readRunning(volumes, docker, wanted === 'majority' ? needed : volumes.length);
   const servers =
     wanted === 'majority' && quick.filter(hasCopies).length >= needed
       ? quick
@@ -134,16 +138,33 @@ async function survey(prefix: string, docker: Docker, wanted: 'majority' | 'all'
   throw unanswered(found, [...problems, ...blank.map(({ volume }) => `volume ${volume} has none yet`)], 'read');
 }
 
+/** Once `enough` servers have given their copies, one that hangs is not waited for. */
+async function readRunning(volumes: readonly ServerVolume[], docker: Docker, enough: number): Promise<Holdings[]> {
+  const rest = new AbortController();
+  let answers = 0;
+  return Promise.all(
+    volumes.map(async (one) => {
+      const holdings = await read(one, docker, 'running', rest.signal);
+      if (hasCopies(holdings) && ++answers === enough)
+        setTimeout(() => {
+          rest.abort();
+        }, grace).unref();
+      return holdings;
+    }),
+  );
+}
+
 async function read(
   { id, volume, container, images }: ServerVolume,
   docker: Docker,
   where: 'running' | 'volume',
+  end?: AbortSignal,
 ): Promise<Holdings> {
   // its container has failed already, and one that hangs is not waited for again
   const server = { id, volume, container: where === 'running' ? container : undefined, images };
   const args = ['-c', reading, 'sh', directory];
   const outcome = await attempt(
-    where === 'running' ? inContainer(server, args, docker) : inVolume(server, args, 'ro', docker),
+    where === 'running' ? inContainer(server, args, docker, undefined, end) : inVolume(server, args, 'ro', docker),
   );
   if (!outcome.ok) return { ...server, problem: outcome.problem, ...(outcome.failure && { failure: outcome.failure }) };
   const lines = outcome.stdout.split('\n');

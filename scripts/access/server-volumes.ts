@@ -43,9 +43,10 @@ export async function inContainer(
   args: readonly string[],
   docker: Docker,
   input?: string,
+  end?: AbortSignal,
 ): Promise<DockerOutcome | undefined> {
   if (container?.status !== 'running') return undefined;
-  return docker.exec(container.container, ['sh', ...args], { deadline: deadlines.running, input });
+  return docker.exec(container.container, ['sh', ...args], { deadline: deadlines.running, input, end });
 }
 
 /** Undefined if nothing can run there. */

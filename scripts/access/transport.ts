@@ -2,7 +2,7 @@
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { connect, type Socket } from 'node:net';
 import type { Endpoint } from '../../cluster/endpoints.js';
-import { $, type Ended, type Outcome, type Shell } from '../lib/shell.js';
+import { $, killCommand, type Ended, type Outcome, type Shell } from '../lib/shell.js';
 
 export interface RunOptions {
   /** Milliseconds, after which docker is killed. */
@@ -15,6 +15,8 @@ export interface RunOptions {
   readonly onErrors?: ((text: string) => void) | undefined;
   /** Runs outside the terminal's process group, where Ctrl-C does not interrupt it. @default false */
   readonly detached?: boolean;
+  /** Kills docker before its deadline. */
+  readonly end?: AbortSignal | undefined;
 }
 
 export interface Transport {
@@ -37,7 +39,7 @@ export interface Transport {
  */
 export function localTransport(shell: Shell = $, env?: NodeJS.ProcessEnv): Transport {
   return {
-    async run(args, { deadline, input = '', onOutput, onErrors, detached }) {
+    async run(args, { deadline, input = '', onOutput, onErrors, detached, end }) {
       // zx treats an empty string as no input and would never close the pipe
       const more = { ...(detached === true && { detached }), ...(env && { env }) };
       const limited = shell({ timeout: deadline, input: Buffer.from(input), ...more });
@@ -47,7 +49,15 @@ export function localTransport(shell: Shell = $, env?: NodeJS.ProcessEnv): Trans
       running.stdin.on('error', () => undefined);
       running.stdout.on('data', (part: Buffer) => onOutput?.(part.toString()));
       running.stderr.on('data', (part: Buffer) => onErrors?.(part.toString()));
-      return running;
+      const stop = () => {
+        if (running.pid !== undefined) void killCommand(running.pid);
+      };
+      end?.addEventListener('abort', stop);
+      try {
+        return await running;
+      } finally {
+        end?.removeEventListener('abort', stop);
+      }
     },
     spawn: (args, options) => spawn('docker', args, { ...options, env }),
     connect: ({ host, port }) => connect({ host, port }),

@@ -7,14 +7,14 @@ import { UserError } from './errors.js';
 if (!(Number(process.env['SHLVL']) >= 1)) process.env['SHLVL'] = '1';
 
 /** zx without output or exceptions: callers check the result. A command that timed out never has exit code 0. */
-export const $ = zx({ nothrow: true, quiet: true, kill: killAtTimeout });
+export const $ = zx({ nothrow: true, quiet: true, kill: killCommand });
 export type Shell = typeof $;
 
 /**
  * docker catches SIGTERM, and `docker exec` then exits with 0. So may a script whose child was killed, which is why the
  * command is stopped before zx kills its descendants.
  */
-async function killAtTimeout(pid: number | `${number}`): Promise<void> {
+export async function killCommand(pid: number | `${number}`): Promise<void> {
   const send = (signal: NodeJS.Signals) => {
     try {
       process.kill(Number(pid), signal);

@@ -1,5 +1,6 @@
 /** Servers whose volumes are directories. Their shell commands run in a real `sh`. */
 import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,11 +16,12 @@ import { container } from './fakes.js';
 
 /**
  * - `hung`: no command runs in its container, but one does in a temporary container.
+ * - `silent`: a command in its container does not end until it is killed.
  * - `broken`: neither does.
  * - `dying`: its engine stops answering after the listing.
  * - `cut`: a command gets half of its input.
  */
-export type Condition = 'running' | 'stopped' | 'hung' | 'broken' | 'dying' | 'cut';
+export type Condition = 'running' | 'stopped' | 'hung' | 'silent' | 'broken' | 'dying' | 'cut';
 
 export class FakeVolumes {
   readonly #directory = mkdtempSync(join(tmpdir(), 'pgraft-volumes-'));
@@ -54,8 +56,11 @@ export class FakeVolumes {
     const refuse = () => {
       throw new Error('the fake engine only runs commands');
     };
-    const run: Transport['run'] = async (args, { input = '' }) =>
-      Promise.resolve({ exitCode: 0, signal: null, stdout: '', stderr: '', duration: 1, ...this.#answer(args, input) });
+    const run: Transport['run'] = async (args, { input = '', end = new AbortController().signal }) => {
+      const ended = { exitCode: 0, signal: null, stdout: '', stderr: '', duration: 1, ...this.#answer(args, input) };
+      if (ended.signal !== null) await once(end, 'abort');
+      return ended;
+    };
     const engine = new Engine('Docker', { run, spawn: refuse, connect: refuse });
     const objects = async () => {
       const containers = [...this.conditions].map(([id, condition]) =>
@@ -78,6 +83,7 @@ export class FakeVolumes {
     if (id === undefined) return { exitCode: 1, stderr: 'Error response from daemon: No such container: it' };
     this.calls.push(`${verb} ${id}`);
     if (condition === 'dying') throw new UnreachableError(`machine ${id} does not answer`);
+    if (condition === 'silent' && verb === 'exec') return { exitCode: null, signal: 'SIGKILL' };
     if (condition === 'broken' || (condition === 'hung' && verb === 'exec'))
       return { exitCode: 126, stderr: 'OCI runtime failed' };
     if (condition === 'stopped' && verb === 'exec')

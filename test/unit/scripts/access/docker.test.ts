@@ -36,6 +36,16 @@ describe('a server', () => {
     expect(await docker.exec('server', ['configure'], { deadline: 15_000 })).toMatchObject({ ok: false });
   });
 
+  it('has not answered a command that its caller has ended, though docker would end with 0', async () => {
+    const docker = dockerThat('trap "exit 0" TERM\necho begun\nsleep 600');
+    const caller = new AbortController();
+    const onOutput = () => {
+      caller.abort();
+    };
+    const outcome = await docker.exec('server', ['state'], { deadline: 600_000, end: caller.signal, onOutput });
+    expect(outcome).toMatchObject({ ok: false, failure: 'unanswered' });
+  });
+
   it.each([
     ['Cannot connect to the Docker daemon at unix:///x.sock. Is the docker daemon running?'],
     ['failed to connect to the docker API at unix:///x.sock; check if the path is correct'],

@@ -52,6 +52,13 @@ describe('a record', () => {
     expect(servers.calls).toEqual(['exec 1', 'exec 2', 'exec 3']);
   });
 
+  it('is read without waiting for a silent server, once a majority has answered', async () => {
+    await write('known');
+    set({ 2: 'silent' });
+    expect(await read()).toBe('known');
+    expect(servers.calls).toEqual(['exec 1', 'exec 2', 'exec 3']);
+  });
+
   it('is not sent to a server that has it', async () => {
     await write('same');
     set({});
