@@ -1,6 +1,5 @@
 /** A cluster's objects in Docker, over all its engines. */
 import * as z from 'zod';
-import { commandName } from '../../base/commands.mjs';
 import { portOf, portsInside, publishedEndpoint, type Endpoint } from '../../cluster/endpoints.js';
 import { endpointLabel, healthLabel, type Machine } from '../../cluster/hosts.js';
 import {
@@ -19,6 +18,8 @@ import {
 import type { Leads } from '../../cluster/pooler.js';
 import { UserError } from '../lib/errors.js';
 import { required } from '../lib/shell.js';
+import { creatingCommand } from '../lib/own-stack.js';
+import { declaredMachines } from './declared-machines.js';
 import { backupFolderFix } from './backup-folder.js';
 import { UnreachableError, type DockerOutcome } from './docker-errors.js';
 import { dockerOn, type Engine } from './engine.js';
@@ -161,7 +162,7 @@ export function openDocker(engines: Engines = openEngines()): Docker {
     },
     async start(containers) {
       const fix = (docker: string) =>
-        `fix that; or remove the container ("${docker} rm <name>"): ${commandName('start')} recreates it and keeps the data`;
+        `fix that; or remove the container ("${docker} rm <name>"): ${creatingCommand(declaredMachines().prefix)} recreates it and keeps the data`;
       await change('start', containers, 60_000, (problem, docker) => backupFolderFix(problem) ?? fix(docker));
     },
     async stop(containers) {

@@ -1,5 +1,4 @@
 /** Builds a ClusterView from Docker and SQL, querying the servers in parallel with short deadlines. */
-import { commandName } from '../../base/commands.mjs';
 import { containerName, maximumNodes, networkName, nodeName, volumeName } from '../../cluster/topology.js';
 import { UserError } from '../lib/errors.js';
 import { UnreachableError } from './docker-errors.js';
@@ -9,6 +8,7 @@ import { noAnswer, readNode, type SqlAnswer } from './read-node.js';
 import type { Sql } from './sql.js';
 import type { ClusterView, DockerView, MemberView, NodeView } from './view.js';
 import type { Clock } from '../lib/clock.js';
+import { creatingCommand } from '../lib/own-stack.js';
 
 export interface Sources {
   readonly prefix: string;
@@ -62,7 +62,7 @@ export async function readCluster(sources: Sources, reading: Reading = {}): Prom
 export async function readExistingCluster(sources: Sources, reading: Reading = {}): Promise<ClusterView> {
   const view = await readCluster(sources, reading);
   if (view === undefined)
-    throw new UserError(`there is no cluster ${sources.prefix}; ${commandName('start')} makes one`);
+    throw new UserError(`there is no cluster ${sources.prefix}; ${creatingCommand(sources.prefix)} makes one`);
   return view;
 }
 

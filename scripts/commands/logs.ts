@@ -1,11 +1,11 @@
 /** npm run logs: merges the servers' logs in time order. */
 import { InvalidArgumentError } from 'commander';
-import { commandName } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
 import { containerName, nodeName } from '../../cluster/topology.js';
 import { openCommand, serverArgument } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
+import { creatingCommand } from '../lib/own-stack.js';
 import { answeringObjects, openDocker } from '../access/docker.js';
 import { mergeLines, readLogs, type LogLine } from '../access/follow-logs.js';
 import { paintFor } from '../status/format.js';
@@ -29,7 +29,7 @@ export async function run(): Promise<number> {
     problem === undefined ? [] : [{ id, name: nodeName(id), container: containerName(prefix, id), problem }],
   );
   if (containers.length + silent.length === 0)
-    throw new UserError(`there is no cluster ${prefix}; ${commandName('start')} makes one`);
+    throw new UserError(`there is no cluster ${prefix}; ${creatingCommand(prefix)} makes one`);
   const servers = containers.map(({ node, name, container }) => ({
     id: node,
     name,

@@ -8,6 +8,7 @@ import { authorityFile, credentialsDirectory } from '../../cluster/tls.js';
 import { cut, openCommand } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
+import { creatingCommand } from '../lib/own-stack.js';
 import { changedPassword, isPlaceholder, unknownPassword, type Secrets } from '../state/secrets.js';
 import { authorityPath, isInForce, writeAuthority } from '../state/tls-state.js';
 import {
@@ -21,7 +22,7 @@ import {
 import { answeringObjects, type ClusterObjects, type Container, type Pooler } from '../access/docker.js';
 import { withLive, type Live } from '../access/open.js';
 import { readExistingCluster } from '../access/read.js';
-import { borrowSecrets } from '../access/recover-secrets.js';
+import { borrowSecrets, ofCommand } from '../access/recover-secrets.js';
 import { findTls, mayHaveTls } from '../access/server-tls.js';
 import { tryApplication } from '../access/sql.js';
 import { primaryOf } from '../access/view.js';
@@ -71,14 +72,14 @@ export async function run(): Promise<number> {
     const objects = await answeringObjects(prefix, docker);
     const { containers, poolers = [] } = objects;
     if (containers.length === 0)
-      throw new UserError(`there is no cluster ${prefix}; ${commandName('start')} makes one`);
+      throw new UserError(`there is no cluster ${prefix}; ${creatingCommand(prefix)} makes one`);
     if (secrets === undefined)
-      throw new UserError(`cluster ${prefix} has no secrets yet; ${commandName('start')} finishes it`);
+      throw new UserError(`cluster ${prefix} has no secrets yet; ${creatingCommand(prefix)} finishes it`);
     const address = chooseAddress(poolers, wanted);
     const endpoints =
       address === 'servers'
         ? await serverEndpoints(objects, live, wanted)
-        : [poolerEndpoint(address, poolerAmong(poolers, wanted), prefix, wanted)];
+        : [poolerEndpoint(address, poolerAmong(poolers, prefix, wanted), prefix, wanted)];
     const session = readOnly ? 'prefer-standby' : 'read-write';
     const published = containers.flatMap(({ postgres }) => postgres ?? []);
     const authority = await authorityForClient(containers, live, wanted);
@@ -97,7 +98,10 @@ async function applicationPassword(secrets: Secrets, published: readonly Endpoin
   const cached = secrets.application_password;
   const outcome = await attempt(cached);
   if (outcome === 'accepted') return cached;
-  const password = (await borrowSecrets(docker, prefix))?.application_password ?? cached;
+  // servers that gave no answer to the login would be waited for again
+  const withVerifiers = outcome === 'refused' || isPlaceholder(cached);
+  const password =
+    (await borrowSecrets(docker, prefix, { ...ofCommand, withVerifiers }))?.application_password ?? cached;
   if (isPlaceholder(password)) {
     console.error(`this URL has no password: ${unknownPassword(prefix)}`);
     return undefined;
@@ -178,11 +182,11 @@ async function serverEndpoints(
   );
 }
 
-function poolerAmong(poolers: readonly Pooler[], { readOnly }: Wanted): Pooler {
+function poolerAmong(poolers: readonly Pooler[], prefix: string, { readOnly }: Wanted): Pooler {
   const pooler = poolers.find(({ leads }) => leads === (readOnly ? 'standby' : 'primary'));
   if (pooler === undefined)
     throw new UserError(
-      `this cluster has no poolers; set pooler to true (PGRAFT_POOLER=true), then ${commandName('start')}`,
+      `this cluster has no poolers; set pooler to true (PGRAFT_POOLER=true), then ${creatingCommand(prefix)}`,
     );
   return pooler;
 }
@@ -193,7 +197,7 @@ function poolerEndpoint(service: 'session' | 'pool', pooler: Pooler, prefix: str
   const published = service === 'session' ? pooler.session : pooler.postgres;
   if (published === undefined) {
     const lack = service === 'session' ? 'is of a version without the session address' : 'publishes no port';
-    throw new UserError(`${container} ${lack}; ${commandName('start')} replaces it`);
+    throw new UserError(`${container} ${lack}; ${creatingCommand(prefix)} replaces it`);
   }
   if (inside) return insideEndpoint(service, `${prefix}-${leads === 'primary' ? 'rw' : 'ro'}`);
   if (machine !== undefined)

@@ -1,17 +1,27 @@
 /** What the local files tell of whether a cluster belongs to a user's stack, for advice that must not wait for servers. */
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { commandName } from '../../base/commands.mjs';
 import { isOwnApp, rememberedSettingsPath } from '../../cluster/settings/load.js';
 import { statePath } from '../../cluster/state-path.js';
 import { projectDirectory } from './paths.js';
 
-/** Deploys a user's stack. */
-export const stackDeploy = 'npx cdktf deploy';
+/** Deploys a user's stack. Unlike cdktf, it is installed, and finds the cluster's stack among several. */
+export const stackDeploy = 'npx pgraft-cluster deploy';
+
+/** A destroy leaves an empty state behind, which does not count. A damaged one does. */
+export function seemsStandalone(prefix: string): boolean {
+  const path = statePath(projectDirectory, prefix);
+  try {
+    return (JSON.parse(readFileSync(path, 'utf8')) as { resources: unknown[] }).resources.length > 0;
+  } catch {
+    return existsSync(path);
+  }
+}
 
 /** A standalone cluster can be in the project of a user's app too, as after `restore --as`. It has files of its own. */
 export function seemsInOwnStack(prefix: string): boolean {
-  const ofStandalone = [statePath(projectDirectory, prefix), rememberedSettingsPath(projectDirectory, prefix)];
-  return isOwnApp(projectDirectory) && !ofStandalone.some((path) => existsSync(path));
+  const isRemembered = existsSync(rememberedSettingsPath(projectDirectory, prefix));
+  return isOwnApp(projectDirectory) && !seemsStandalone(prefix) && !isRemembered;
 }
 
 /** The command that has Terraform create what is missing. */

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { localEngine } from '../../scripts/access/engines.js';
 import { dayMs, firstIn, namesOf, validityOf } from '../../scripts/lib/certificates.js';
-import { readServerLines, serverLines } from '../../scripts/state/tls-state.js';
+import { poolerLines, readServerLines, serverLines } from '../../scripts/state/tls-state.js';
 import { issueCertificate, signerOf } from '../../scripts/operations/tls/issue.js';
 import { holdersOf } from '../support/docker-objects.js';
 import { eventually } from '../support/eventually.js';
@@ -12,7 +12,9 @@ import { OwnApp } from '../support/own-app.js';
 import { docker, mustRun, run, type Ended } from '../support/shell.js';
 
 const start = 'npx pgraft-cluster start';
-const commands = /npx pgraft-cluster [a-z-]+|npx cdktf deploy|docker (?:start|unpause|network connect \S+) [\w-]+/g;
+const stackDeploy = 'npx pgraft-cluster deploy';
+const commands =
+  /npx pgraft-cluster (?:psql (?:\w+ )?-- -c "[^"]*"|[a-z-]+(?: --[a-z-]+)?)|docker (?:start|unpause|network connect \S+) [\w-]+/g;
 const servers = ['primary', 'replica1', 'replica2'];
 const companions = ['rw', 'ro', 'exporter'];
 
@@ -30,13 +32,12 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
     else writeFileSync(join(app.directory, 'cdktf.json'), JSON.stringify(config));
   }
 
-  /** In a user's app, our commands get a new checkout without Terraform. */
+  /** In a user's app, the other commands get a new checkout without Terraform. */
   async function type(command: string): Promise<Ended> {
-    const isDeploy = command.includes('cdktf');
-    const isBare = kind === 'own' && !isDeploy;
+    const isBare = kind === 'own' && command !== stackDeploy;
     if (isBare) rmSync(join(app.directory, '.pgraft'), { recursive: true, force: true });
     const env = { ...app.env, PGRAFT_PREFIX: app.prefix, ...(isBare && { TERRAFORM_BINARY_NAME: 'no-terraform' }) };
-    return run('sh', ['-c', isDeploy ? `${command} --auto-approve` : command], { cwd: app.directory, env });
+    return run('sh', ['-c', command], { cwd: app.directory, env });
   }
 
   async function must(command: string): Promise<void> {
@@ -54,16 +55,19 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
     return lineIn(page)?.match(commands) ?? [];
   }
 
-  async function expectHealth(): Promise<void> {
-    await eventually('health', status, (page) => /^Cluster is healthy/m.test(page) && !page.includes(start), 60_000);
+  /** @param fault may be a warning, beside which the cluster is healthy */
+  async function expectHealth(fault = start): Promise<void> {
+    const isWell = (page: string) =>
+      /^Cluster is healthy/m.test(page) && !page.includes(start) && !page.includes(fault);
+    await eventually('health', status, isWell, 60_000);
     expect(await app.sql('select count(*) from kept')).toBe('1000');
   }
 
-  async function follow(fault: string, expected: readonly string[]): Promise<void> {
+  async function follow(fault: string, expected: readonly unknown[]): Promise<void> {
     const advice = await adviceFor(fault);
     expect(advice).toEqual(expected);
     for (const command of advice) await must(command);
-    await expectHealth();
+    await expectHealth(fault);
   }
 
   /** Runs `script` in the volume of a stopped server, and starts that again. */
@@ -153,10 +157,45 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
     await docker('rm', '--force', one('replica2'));
     if (kind === 'own') {
       const refused = await type(start);
-      expect(refused.stderr).toMatch(new RegExp(`only Terraform can recreate ${one('replica2')}.*npx cdktf deploy`));
+      expect(refused.stderr).toMatch(new RegExp(`only Terraform can recreate ${one('replica2')}.*${stackDeploy}`));
       expect(refused.status).toBe(1);
     }
-    await follow('the container is missing', [kind === 'own' ? 'npx cdktf deploy' : start]);
+    await follow('the container is missing', [kind === 'own' ? stackDeploy : start]);
+  });
+
+  it('a network that was removed is recreated', async () => {
+    await docker('stop', ...named(...companions, ...servers));
+    await docker('network', 'rm', one('network'));
+    if (kind === 'standalone') return follow('its network was removed', [start]);
+    expect(await adviceFor('its network was removed')).toEqual([start, stackDeploy]);
+    expect((await type(start)).stderr).toContain(stackDeploy);
+    await must(stackDeploy);
+    await expectHealth();
+  });
+
+  it("an outdated extension is updated, and a pooler's former certificate replaced", async () => {
+    const former = poolerLines(await tlsOfServers());
+    await must('npx pgraft-cluster rotate-tls');
+    await mustRun('sh', ['-c', 'printf %s "$1" | docker exec --interactive "$0" pgraft-pooler tls', one('rw'), former]);
+    await app.sql("drop extension pgraft; create extension pgraft version '1.0'");
+    expect(await adviceFor('extensions must be updated')).toEqual([start]);
+    await follow('shows a former certificate', [start]);
+  });
+
+  it('a lost archive is begun again', async () => {
+    await must('npx pgraft-cluster backup');
+    await docker('exec', one('primary'), 'sh', '-c', 'rm -r /var/lib/pgbackrest/*');
+    expect((await type('npx pgraft-cluster backup')).status).toBe(1);
+    await follow('the archive is missing', ['npx pgraft-cluster backup --new-archive']);
+  });
+
+  it('a lost majority is recovered', async () => {
+    await docker('stop', ...named('replica1', 'replica2'));
+    for (const name of ['replica1', 'replica2']) await damage(name, 'find . -mindepth 1 -delete');
+    expect(await adviceFor('no majority of 3 can come back')).toEqual(['npx pgraft-cluster recover']);
+    expect((await type('npx pgraft-cluster recover')).stderr).toContain('npx pgraft-cluster recover primary');
+    await must('npx pgraft-cluster recover primary');
+    await expectHealth();
   });
 
   it('start brings back no role that a deploy has given up', async () => {
@@ -179,7 +218,7 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
       await mustRun('mv', [config, `${config}.aside`]);
       for (const command of [['adopt'], ['destroy', '--yes']]) {
         const { status: exit, stderr } = await app.command(command);
-        expect(stderr).toMatch(/belongs to a stack of your own.*npx cdktf deploy/);
+        expect(stderr).toMatch(/belongs to a stack of your own.*npx pgraft-cluster deploy/);
         expect(exit).toBe(1);
       }
       await mustRun('mv', [`${config}.aside`, config]);

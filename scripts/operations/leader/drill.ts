@@ -4,6 +4,7 @@ import { noCancellation, orInterrupted, stoppableClock } from '../../lib/cancell
 import { InterruptedError, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { found, notYet, waitUntil, type ProbeResult } from '../../lib/wait.js';
+import { creatingCommand } from '../../lib/own-stack.js';
 import { problemsOf, votersOf } from '../../status/health.js';
 import type { Live } from '../../access/open.js';
 import { notYetIn } from '../../status/outlook.js';
@@ -37,7 +38,7 @@ async function runSteps(live: Live, report: Report): Promise<ClusterView> {
   const view = async () => {
     const seen = await look();
     if (seen === undefined)
-      throw new UserError(`there is no cluster ${live.prefix}; ${commandName('start')} makes one`);
+      throw new UserError(`there is no cluster ${live.prefix}; ${creatingCommand(live.prefix)} makes one`);
     return seen;
   };
   const waiting = { deadline: deadlines.healthy, fix, clock: live.clock };

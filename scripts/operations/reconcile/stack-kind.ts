@@ -42,12 +42,20 @@ async function hasStandaloneState(prefix: string): Promise<boolean> {
 }
 
 /** @throws UserError for a cluster of a user's stack, with what to do in place of `command` */
-export async function refuseOwnStack(prefix: string, command: 'adopt' | 'destroy', docker: Docker): Promise<void> {
+export async function refuseOwnStack(
+  prefix: string,
+  command: 'adopt' | 'deploy' | 'destroy',
+  docker: Docker,
+): Promise<void> {
   if (!(await isInOwnStack(prefix, docker))) return;
+  if (command === 'deploy')
+    throw new UserError(
+      `nothing was deployed: cluster ${prefix} belongs to a stack of your own; run ${stackDeploy} in the directory of its app`,
+    );
   const instead =
     command === 'adopt'
       ? `${commandName('start')} repairs it, and ${stackDeploy} changes it. If that stack has lost its state, put it back from its backend`
-      : `Delete its PgraftCluster from the code and run ${stackDeploy}, or remove the whole stack with npx cdktf destroy. ` +
+      : `Delete its PgraftCluster from the code and run ${stackDeploy} --allow-dangerous, or remove the whole stack with npx cdktf destroy <stack>. ` +
         `If that stack has lost its state, and the cluster may go with all its data, run: ${removalCommands(await findUnmanaged(prefix, docker)).join(' && ')}`;
   throw new UserError(
     `nothing was changed: cluster ${prefix} belongs to a stack of your own, and ${commandName(command)} is for standalone clusters. ${instead}`,
