@@ -1,6 +1,8 @@
 /** npm run deploy: plans, reviews, and deploys unless that is Dangerous. Exit status: 0 deployed, 3 Dangerous, 1 error. */
+import { isDeepStrictEqual } from 'node:util';
 import { loadSettings } from '../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
+import { openDocker } from '../access/docker.js';
 import { isAboutApp } from '../app/find-cluster.js';
 import { withAppPlan, type AppPlan } from '../app/plan-app.js';
 import { openCommand } from '../lib/command-line.js';
@@ -13,6 +15,7 @@ import { knownSecrets } from '../state/secrets.js';
 import { planReview } from '../operations/checks/plan-review.js';
 import { startCluster } from '../operations/deploy/start.js';
 import { finishedIn } from '../operations/deploy/deploy-lines.js';
+import { refuseOwnStack } from '../operations/reconcile/stack-kind.js';
 import { whyStop } from '../plan/gate.js';
 import { besideOthers } from '../plan/limits.js';
 import { reviewText } from '../plan/markdown.js';
@@ -74,12 +77,19 @@ async function deployApp(plan: AppPlan): Promise<void> {
   throw new UserError(`${terraform} apply of stack ${stack.name} failed; see the error above`);
 }
 
-/** As start, with a review in place of its question. The operation lock is held from the review to the end. */
+/**
+ * As start, with a review in place of its question. Terraform plans again, from the same state, since the operation
+ * lock is held from the review to the end, and from the same settings.
+ */
 async function deployStandalone(): Promise<void> {
   const settings = loadSettings(projectDirectory);
+  await refuseOwnStack(settings.prefix, 'deploy', openDocker());
   const report = openReport();
   const confirm = async (current: ClusterSettings) => {
+    const reviewed = loadSettings(projectDirectory);
     showAndCheck([(await planReview(current)).review], knownSecrets(settings.prefix));
+    if (!isDeepStrictEqual(loadSettings(projectDirectory), reviewed))
+      throw new UserError('nothing was deployed: the settings were edited during the review; run this again');
   };
   const output = (line: string) => {
     const finished = finishedIn(line, settings.prefix);
