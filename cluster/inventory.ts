@@ -3,6 +3,7 @@
  * environment, and the constructs write the answer to a file. Pure.
  */
 import type { Hosts } from './hosts.js';
+import type { ClusterSettings } from './settings/schema.js';
 
 /** Environment variable with an InventoryRequest, as JSON. */
 export const inventoryVariable = 'PGRAFT_HOOK_INVENTORY';
@@ -25,4 +26,5 @@ export interface DeclaredCluster {
   readonly home?: string | undefined;
   /** Its provider's engine, as hooks get it. @default - the cluster has `hosts` */
   readonly engine?: string | undefined;
+  readonly settings: ClusterSettings;
 }

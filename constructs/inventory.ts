@@ -16,17 +16,18 @@ const clusters: (() => DeclaredCluster)[] = [];
 /** @param root the project's directory */
 export function declareInventory(
   cluster: Construct,
-  { prefix, hosts }: ClusterSettings,
+  settings: ClusterSettings,
   { home, provider }: PgraftClusterProps,
   root: string,
 ): void {
   const asked = process.env[inventoryVariable];
   if (!asked) return;
   const { file, output, only } = JSON.parse(asked) as InventoryRequest;
+  const { prefix, hosts } = settings;
   const stack = stackOf(cluster).node.id;
   const directories = { root: realPath(resolve(root)), stack: realPath(join(output, 'stacks', stack)) };
   const engine = () => JSON.stringify(providerEngine(cluster, provider as TerraformProvider | undefined, directories));
-  clusters.push(() => ({ prefix, stack, hosts, home, engine: hosts === undefined ? engine() : undefined }));
+  clusters.push(() => ({ prefix, stack, hosts, home, engine: hosts === undefined ? engine() : undefined, settings }));
   declareLate(cluster, 'inventory', () => {
     writeFileSync(file, JSON.stringify(clusters.map((describe) => describe())));
     if (only) process.exit(0);

@@ -2,18 +2,22 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { hasOwnApp } from '../../base/own-app.mjs';
-import { providerVariables } from '../../base/provider-engine.mjs';
+import { defaultHost, providerVariables } from '../../base/provider-engine.mjs';
 import { readRecord, recordPath } from '../../cluster/cluster-record.js';
 import { inventoryVariable, type DeclaredCluster } from '../../cluster/inventory.js';
+import { SettingsError } from '../../cluster/settings/checks.js';
 import { projectEnvironment } from '../../cluster/settings/load.js';
-import { defaultOf } from '../../cluster/settings/schema.js';
-import { statePath } from '../../cluster/state-path.js';
+import { defaultOf, variableOf, type ClusterSettings, type Key } from '../../cluster/settings/schema.js';
+import { openDocker } from '../access/docker.js';
 import { UserError } from '../lib/errors.js';
+import { seemsStandalone } from '../lib/own-stack.js';
 import { clusterDirectory, projectDirectory } from '../lib/paths.js';
 import { choose } from './choose.js';
 import { listClusters } from './run-app.js';
 
-let isFound = false;
+/** The app runs once at most. */
+let declared: Promise<DeclaredCluster[]> | undefined;
+let place: Readonly<Record<string, string>> = {};
 
 /** The prefix that the environment or .env names. */
 export function namedPrefix(): string | undefined {
@@ -31,7 +35,7 @@ function usualPrefix(): string {
  */
 export function isAboutApp(stack?: string): boolean {
   if (!hasOwnApp(projectDirectory)) return false;
-  return stack !== undefined || !existsSync(statePath(projectDirectory, usualPrefix()));
+  return stack !== undefined || !seemsStandalone(usualPrefix());
 }
 
 /**
@@ -40,18 +44,48 @@ export function isAboutApp(stack?: string): boolean {
  * @throws UserError when the app has several clusters and none is chosen, or fails and nothing else names one
  */
 export async function findCluster(): Promise<void> {
-  // the app itself may run a command
-  if (!isAboutApp() || process.env[inventoryVariable] || isSettled()) return;
-  const clusters = await readableClusters();
+  if (!mayRunApp() || (await isSettled())) return;
+  const clusters = await (declared = readableClusters());
   const cluster = clusters.find(({ prefix }) => prefix === usualPrefix()) ?? (await chooseCluster(clusters));
+  const before = projectEnvironment(projectDirectory);
   if (cluster === undefined) pointToCopy(clusters);
   else pointTo(cluster);
-  isFound = cluster !== undefined;
+  place = Object.fromEntries(
+    ['PGRAFT_HOME', 'DOCKER_HOST', 'DOCKER_CONTEXT'].flatMap((name) => {
+      const value = process.env[name];
+      return value && value !== before[name] && value !== defaultHost ? [[name, value]] : [];
+    }),
+  );
 }
 
-/** Whether findCluster() has run the app, and that declares the cluster. */
-export function isFoundInApp(): boolean {
-  return isFound;
+/** The variables for a home and an engine that only the app names. A copy of its cluster is not found without them. */
+export function placeFromApp(): Readonly<Record<string, string>> {
+  return place;
+}
+
+/** What the app declares of this command's cluster. It runs the app if findCluster() has not needed to. */
+export async function clusterInApp(): Promise<DeclaredCluster | undefined> {
+  if (declared === undefined && mayRunApp()) declared = readableClusters();
+  return (await declared)?.find(({ prefix }) => prefix === usualPrefix());
+}
+
+/** The settings that choose the image. */
+export const imageSettings = ['packages', 'postgresRelease'] as const;
+
+/**
+ * `settings` with the app's values for `keys`, unless variables give them. These are not put into the environment,
+ * where a cluster of `restore --as` would have them for its first deploy only.
+ */
+export async function withAppSettings(settings: ClusterSettings, keys: readonly Key[]): Promise<ClusterSettings> {
+  const given = projectEnvironment(projectDirectory);
+  const wanted = keys.filter((key) => !given[variableOf(key)]);
+  const ofApp = (await clusterInApp())?.settings;
+  return { ...settings, ...(ofApp && Object.fromEntries(wanted.map((key) => [key, ofApp[key]]))) };
+}
+
+function mayRunApp(): boolean {
+  // the app itself may run a command
+  return isAboutApp() && !process.env[inventoryVariable];
 }
 
 async function chooseCluster([first, ...others]: readonly DeclaredCluster[]): Promise<DeclaredCluster | undefined> {
@@ -60,17 +94,32 @@ async function chooseCluster([first, ...others]: readonly DeclaredCluster[]): Pr
   return choose([first, ...others], { noun: 'cluster', nameOf: ({ prefix }) => prefix, way });
 }
 
-/** Whether the app has nothing to add, which saves the seconds that it takes. */
-function isSettled(): boolean {
+/** Whether the cluster is found without the app, which saves the seconds that it takes. */
+async function isSettled(): Promise<boolean> {
   const prefix = namedPrefix();
   if (prefix === undefined) return false;
   if (projectEnvironment(projectDirectory)['PGRAFT_HOSTS']) return true;
+  // its provider may name another engine
+  return beganOnOneMachine(prefix) && isInReach(prefix);
+}
+
+/** Such a cluster never gets hosts, whereas recorded hosts may be older than the code. */
+function beganOnOneMachine(prefix: string): boolean {
   try {
-    // a cluster that began on one machine never gets hosts, whereas recorded hosts may be older than the code
     const { firstDeploy, hosts } = readRecord(recordPath(projectDirectory, prefix));
     return firstDeploy?.finished === true && hosts === undefined;
   } catch {
     return false;
+  }
+}
+
+/** Whether the engine that the variables name has servers of the cluster. */
+async function isInReach(prefix: string): Promise<boolean> {
+  try {
+    return (await openDocker().objects(prefix)).containers.length > 0;
+  } catch (error) {
+    if (error instanceof UserError || error instanceof SettingsError) return false;
+    throw error;
   }
 }
 
@@ -80,13 +129,14 @@ async function readableClusters(): Promise<DeclaredCluster[]> {
     return await listClusters();
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
-    if (namedPrefix() === undefined && !existsSync(clusterDirectory(usualPrefix()))) {
+    const prefix = usualPrefix();
+    if (namedPrefix() === undefined && !existsSync(clusterDirectory(prefix)) && !(await isInReach(prefix))) {
       throw new UserError(
         `${error.message}\nCorrect it, or name the cluster with PGRAFT_PREFIX, and its machines, if it has hosts, with PGRAFT_HOSTS`,
       );
     }
     console.error(
-      `warning: the app of cdktf.json fails, so it does not tell where cluster ${usualPrefix()} is; if that has hosts, set PGRAFT_HOSTS`,
+      `warning: the app of cdktf.json fails, so it does not tell the machines and settings of cluster ${prefix}; if that has hosts, set PGRAFT_HOSTS`,
     );
     return [];
   }

@@ -15,7 +15,7 @@ import { $, outcomeOf } from '../lib/shell.js';
 import { changesOnly, terraformErrors, withDockerStandIn } from '../lib/terraform-plan.js';
 import { findTerraform, refreshesWhatItForgets } from '../lib/terraform.js';
 import { reviewsOf } from '../operations/checks/plan-review.js';
-import { otherChangesIn } from '../plan/clusters.js';
+import { clustersIn, otherChangesIn } from '../plan/clusters.js';
 import type { Review } from '../plan/review.js';
 import { choose } from './choose.js';
 import { namedPrefix } from './find-cluster.js';
@@ -24,6 +24,9 @@ import { synthesizeApp, type Stack } from './run-app.js';
 /** The user's other resources and providers may be slow. */
 const terraformLimit = 1_800_000;
 const engineLimit = 10_000;
+
+/** Neither the app nor the state of its stack has the cluster. */
+export class NotInAppError extends UserError {}
 
 export interface AppPlanOptions {
   /** @default - the one that has the cluster */
@@ -70,6 +73,7 @@ export async function withAppPlan<T>(options: AppPlanOptions, work: (plan: AppPl
     await run(['init', ...flags]);
     const text = await (lacksDocker ? withDockerStandIn(async (more) => run(planning, more)) : run(planning));
     const json = await run(['show', '-json', '-no-color', file]);
+    if (options.stack === undefined) expectCluster(json, stack);
     const unrefreshed = unreachable ?? (isBlind ? 'OpenTofu would ask the lost machine' : undefined);
     const { reviews, secrets } = await reviewsOf(json, { stateOnly, unrefreshed });
     const others = otherChangesIn(json);
@@ -89,15 +93,20 @@ async function chooseStack(stacks: readonly Stack[], wanted: string | undefined)
   }
   const prefix = namedPrefix();
   const having = stacks.filter(({ clusters }) => clusters.some((one) => (prefix ?? one.prefix) === one.prefix));
-  if (having.length === 0 && prefix !== undefined) {
-    throw new UserError(
-      `PGRAFT_PREFIX is ${cut(prefix)}, and this app declares no such cluster; unset it, or choose a stack with --stack`,
-    );
-  }
   // the state may still have a cluster that the code has lost
   const [first, ...others] = having.length > 0 ? having : stacks;
   if (first === undefined) throw new UserError('this app has no stack; declare one, with a PgraftCluster');
   return choose([first, ...others], { noun: 'stack', nameOf: ({ name }) => name, way: (name) => `--stack ${name}` });
+}
+
+function expectCluster(json: string, { name }: Stack): void {
+  const named = namedPrefix();
+  if (clustersIn(json).some(({ prefix }) => prefix === (named ?? prefix))) return;
+  throw new NotInAppError(
+    named === undefined
+      ? `stack ${name} has no PgraftCluster; declare one`
+      : `PGRAFT_PREFIX is ${cut(named)}, and this app has no such cluster; unset it, or choose a stack with --stack`,
+  );
 }
 
 function hasLostMachine(cluster: DeclaredCluster): boolean {

@@ -3,6 +3,7 @@ import { relative } from 'node:path';
 import { commandName } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
+import { imageSettings, withAppSettings } from '../app/find-cluster.js';
 import { archivesPath, readArchives } from '../state/archives.js';
 import { withCancellation } from '../lib/cancellation.js';
 import { openCommand } from '../lib/command-line.js';
@@ -41,7 +42,8 @@ export async function run(): Promise<number> {
   const { prefix } = settings;
   return withLive({ prefix }, async (live) => {
     const fromPrimary = from === undefined ? await askPrimary(live) : undefined;
-    const { backups, summary } = fromPrimary ?? (await askStore(live, settings));
+    const { backups, summary } =
+      fromPrimary ?? (await askStore(live, await withAppSettings(settings, ['backup', ...imageSettings])));
     if (json) {
       console.log(JSON.stringify(backups, undefined, 2));
       return 0;

@@ -2,9 +2,10 @@
 import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { loadSettings } from '../../cluster/settings/load.js';
+import { commandName } from '../../base/commands.mjs';
 import { readTextFile } from '../../base/text-file.mjs';
 import { isAboutApp } from '../app/find-cluster.js';
-import { withAppPlan } from '../app/plan-app.js';
+import { NotInAppError, withAppPlan } from '../app/plan-app.js';
 import { openCommand } from '../lib/command-line.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
@@ -45,7 +46,7 @@ export async function run(): Promise<number> {
     command.error('error: --from and --stack exclude each other; give one of them');
   try {
     if (from !== undefined) return await reviewFile(from);
-    return await (isAboutApp(stack) ? reviewApp() : reviewStandalone());
+    return await (isAboutApp(stack) ? reviewApp().catch(reviewBesideApp) : reviewStandalone());
   } catch (error) {
     writeError(error);
     throw error;
@@ -76,6 +77,16 @@ async function reviewApp(): Promise<number> {
     );
     return others.length === 0 ? status : Math.max(status, exitStatusOf('careful'));
   });
+}
+
+/** `start` makes a standalone cluster of a name that the app does not have. */
+async function reviewBesideApp(error: unknown): Promise<number> {
+  if (!(error instanceof NotInAppError) || command.opts<Options>().stateOnly === true) throw error;
+  const { prefix } = loadSettings(projectDirectory);
+  console.error(
+    `warning: this app has no cluster ${prefix}, so this reviews a standalone one, which ${commandName('start')} deploys`,
+  );
+  return reviewStandalone();
 }
 
 async function reviewFile(path: string): Promise<number> {

@@ -3,6 +3,7 @@ import { commandName } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
 import { machineName } from '../../cluster/hosts.js';
 import { clusterTopology } from '../../cluster/topology.js';
+import { withAppSettings } from '../app/find-cluster.js';
 import { openCommand, serverArgument } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
@@ -56,7 +57,8 @@ export async function run(): Promise<number> {
       );
       return 0;
     }
-    const cluster = { ...clusterTopology(settings), backup: settings.backup };
+    const declared = await withAppSettings(settings, ['nodes', 'postgresPort', 'raftPort', 'backup']);
+    const cluster = { ...clusterTopology(declared), backup: declared.backup };
     const lost = view.machines?.filter(({ state }) => state === 'lost').map(machineName) ?? [];
     if (lost.length > 0)
       report.note(

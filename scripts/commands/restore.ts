@@ -5,6 +5,7 @@ import { loadSettings } from '../../cluster/settings/load.js';
 import { restoreRequest } from '../../cluster/settings/restore.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { backupsVolume } from '../../cluster/topology.js';
+import { imageSettings, placeFromApp, withAppSettings } from '../app/find-cluster.js';
 import { withCancellation } from '../lib/cancellation.js';
 import { openCommand } from '../lib/command-line.js';
 import { projectDirectory } from '../lib/paths.js';
@@ -60,7 +61,11 @@ export async function run(): Promise<number> {
   const { to, as, from, allowPartial, restorePoint } = command.opts<Options>();
   const begun = performance.now();
   const moment = restorePoint ? parseRestorePoint(to) : parseRecoveryTarget(to);
-  const settings = loadSettings(projectDirectory);
+  const settings = await withAppSettings(loadSettings(projectDirectory), [
+    'backup',
+    'preloadLibraries',
+    ...imageSettings,
+  ]);
   expectNoDrops(settings);
   const report = openReport();
   report.note(restoreAnnouncement(moment));
@@ -82,7 +87,7 @@ export async function run(): Promise<number> {
   });
   console.log(`\n${statusPage(view, paintFor(process.stdout))}\n`);
   console.log(
-    `Cluster ${as} is ready after ${prettyMs(performance.now() - begun)}. Commands find it after: ${exportCommand(prepared.variables)}\n` +
+    `Cluster ${as} is ready after ${prettyMs(performance.now() - begun)}. Commands find it after: ${exportCommand({ ...prepared.variables, ...placeFromApp() })}\n` +
       `Connect with: psql "${commandOutput('url')}". ${commandName('destroy')} removes it${backupsLeft(prepared.settings)}.`,
   );
   return 0;

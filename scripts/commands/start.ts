@@ -6,7 +6,7 @@ import { hasOwnApp } from '../../base/own-app.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import type { ClusterView } from '../access/view.js';
-import { isFoundInApp } from '../app/find-cluster.js';
+import { clusterInApp } from '../app/find-cluster.js';
 import { openCommand } from '../lib/command-line.js';
 import { statusOf } from '../lib/command.js';
 import { programDirectory, projectDirectory } from '../lib/paths.js';
@@ -32,7 +32,7 @@ export async function run(): Promise<number> {
   const asks = !yes && !autoApprove && process.stdin.isTTY && process.stderr.isTTY;
   const begin = performance.now();
   // also without servers: a standalone cluster of that name would stand in for the app's, empty
-  const repairs = isFoundInApp() || (await isInOwnStack(loadSettings(projectDirectory).prefix));
+  const repairs = (await isInOwnStack(loadSettings(projectDirectory).prefix)) || (await clusterInApp()) !== undefined;
   // the launcher leaves that out in a user's app
   const setupStatus = !repairs && hasOwnApp(projectDirectory) ? await setUp() : 0;
   if (setupStatus !== 0) return setupStatus;

@@ -1,8 +1,10 @@
 /** npm run update-postgres: makes the next deploy install the newest minor release of PostgreSQL 17. */
 import { commandName } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
+import { clusterInApp, imageSettings, withAppSettings } from '../app/find-cluster.js';
 import { openCommand } from '../lib/command-line.js';
 import { withOperation } from '../lib/operation.js';
+import { stackDeploy } from '../lib/own-stack.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
 import { findReleases, requestRelease } from '../operations/deploy/update-postgres.js';
@@ -13,7 +15,7 @@ export const command = openCommand('update-postgres').description(
 );
 
 export async function run(): Promise<number> {
-  const settings = loadSettings(projectDirectory);
+  const settings = await withAppSettings(loadSettings(projectDirectory), imageSettings);
   return withOperation(settings.prefix, commandName('update-postgres'), async () => {
     const look = async () => findReleases(settings, await answeringEngines(openEngines()));
     const { installed, newest } = await openReport().step("Debian's packages were checked", look);
@@ -23,8 +25,14 @@ export async function run(): Promise<number> {
       );
       return 0;
     }
-    requestRelease(newest, settings.prefix);
     const before = installed === undefined ? '' : `; the image has ${installed}`;
+    if ((await clusterInApp()) !== undefined) {
+      console.log(
+        `PostgreSQL ${newest} is available${before}. Set the prop postgresRelease to '${newest}', then run ${stackDeploy}.`,
+      );
+      return 0;
+    }
+    requestRelease(newest, settings.prefix);
     console.log(
       `PostgreSQL ${newest} is available${before}. The next deploy builds an image with it and replaces the servers one by one, ` +
         `standbys first. See ${commandName('plan')}, then ${commandName('start')}.`,

@@ -26,7 +26,10 @@ export function recordSource({ prefix, server, backup }: Pick<HookCluster, 'pref
 }
 
 /** The recorded settings that `declared` leaves at their defaults. */
-export function inheritedSettings({ source }: Archive, declared: ClusterSettings): Partial<ClusterSettings> {
+export function inheritedSettings(
+  { source }: { readonly source?: Partial<ClusterSettings> | undefined },
+  declared: ClusterSettings,
+): Partial<ClusterSettings> {
   const defaults: Readonly<Record<string, unknown>> = parseSettings({});
   const isDefault = (key: string, value: unknown) => isDeepStrictEqual(value, defaults[key]);
   const missing = Object.entries(source ?? {}).filter(

@@ -1,21 +1,34 @@
 /** The commands in a user's own app, with nothing that names the cluster. The tests follow each other. */
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { ClusterProject } from '../support/cluster-project.js';
 import { OwnApp } from '../support/own-app.js';
-import { docker } from '../support/shell.js';
+import { docker, run } from '../support/shell.js';
 
 let app: OwnApp;
 let props: object;
+const ageKey = await generateIdentity();
 
 const command = async (...args: string[]) => app.command(args, '');
+const type = async (script: string) => run('sh', ['-c', script], { cwd: app.directory, env: app.env });
+const forget = () => {
+  rmSync(join(app.directory, 'secrets'), { recursive: true, force: true });
+};
 const cluster = (more = {}) => `new PgraftCluster(stack, '${app.prefix}', ${JSON.stringify({ ...props, ...more })});`;
 const hasShop = async () => (await app.sql("select count(*) from pg_database where datname = 'shop'")) === '1';
 
 beforeAll(async () => {
   app = await OwnApp.open();
-  props = { nodes: 1, home: 'secrets', databases: { shop: { owner: 'app' } }, ...(await app.clusterPorts()) };
+  props = {
+    nodes: 1,
+    home: 'secrets',
+    databases: { shop: { owner: 'app' } },
+    preloadLibraries: ['auto_explain'],
+    backup: { schedule: 'never', recipients: [await identityToRecipient(ageKey)] },
+    ...(await app.clusterPorts()),
+  };
 });
 afterAll(async () => {
   await app.close();
@@ -71,9 +84,52 @@ it('deploy stops at Dangerous unless that is allowed', async () => {
 
 it('deploy stops when the line of the cluster is deleted', async () => {
   app.write('');
-  const { status, output } = await command('deploy');
-  expect(status, output).toBe(3);
-  expect(output).toContain(`removes cluster ${app.prefix} and all its data`);
+  for (const { status, output } of [await command('deploy'), await app.command(['plan'])]) {
+    expect(status, output).toBe(3);
+    expect(output).toContain(`removes cluster ${app.prefix} and all its data`);
+  }
+});
+
+it('plan reviews a standalone cluster of a name that the app lacks, and deploy creates none', async () => {
+  app.write(cluster());
+  const planned = await app.command(['plan'], `${app.prefix}-s`);
+  expect(planned.status, planned.output).toBe(2);
+  expect(planned.stderr).toContain('reviews a standalone one');
+  expect(planned.stdout).toContain(`creates cluster ${app.prefix}-s`);
+  const { status, stderr } = await app.command(['deploy'], `${app.prefix}-s`);
+  expect(stderr).toContain('this app has no such cluster');
+  expect(status).toBe(1);
+});
+
+it('without cdktf.json, a command finds the cluster by its name, and deploy gives it no second state', async () => {
+  const config = join(app.directory, 'cdktf.json');
+  renameSync(config, `${config}.aside`);
+  onTestFinished(() => {
+    renameSync(`${config}.aside`, config);
+  });
+  expect(await app.command(['psql', '--', '-XAtc', 'select 1'])).toMatchObject({ status: 0, output: '1\n' });
+  const { status, stderr } = await type(
+    `PGRAFT_PREFIX=${app.prefix} node node_modules/pgraft-cluster/scripts/run.mjs deploy`,
+  );
+  expect(stderr).toContain('belongs to a stack of your own; run npx pgraft-cluster deploy in the directory of its app');
+  expect(status).toBe(1);
+});
+
+it('restore --as gives a copy the libraries from a new checkout, and prints what finds the copy', async () => {
+  const copy = `${app.prefix}-c`;
+  const made = await command('backup');
+  expect(made.status, made.output).toBe(0);
+  forget();
+  const { status, stdout, output } = await command('restore', '--to', 'latest', '--as', copy);
+  expect(status, output).toBe(0);
+  expect(await app.sql('show shared_preload_libraries', copy)).toContain('auto_explain');
+  const found = /Commands find it after: (.*)/.exec(stdout)?.[1] ?? '';
+  expect(found).toBe(`export PGRAFT_PREFIX=${copy} PGRAFT_HOME=secrets`);
+  const planned = await type(`${found}; npx pgraft-cluster plan`);
+  expect(planned.status, planned.output).toBe(0);
+  const destroyed = await type(`${found}; npx pgraft-cluster destroy --yes`);
+  expect(destroyed.status, destroyed.output).toBe(0);
+  expect(await app.servers(copy)).toEqual({});
 });
 
 it('several clusters are listed, and PGRAFT_PREFIX chooses', async () => {
@@ -92,23 +148,33 @@ it('several clusters are listed, and PGRAFT_PREFIX chooses', async () => {
 
 it('a broken app is reported, and keeps nobody from a cluster that is named', async () => {
   writeFileSync(join(app.directory, 'main.js'), "throw new Error('a typo');");
-  const { status, output } = await command('status');
+  // an engine that has a cluster pgraft would lead to that one
+  const { status, output } = await type(`DOCKER_HOST=unix://${app.directory}/no-engine.sock npx pgraft-cluster status`);
   expect(status).toBe(1);
   expect(output).toMatch(/a typo[^]*name the cluster with PGRAFT_PREFIX/);
   expect(await app.command(['psql', '--', '-XAtc', 'select 1'])).toMatchObject({ status: 0, stdout: '1\n' });
 });
 
-it('deploy creates no empty cluster in place of one that is lost', async () => {
+it('neither deploy nor start creates an empty cluster in place of one that is lost', async () => {
   app.write(cluster());
   await docker('rm', '--force', `${app.prefix}-primary`);
   await docker('volume', 'rm', `${app.prefix}-primary-data`);
   const { status, output } = await command('deploy', '--allow-dangerous');
   expect(status, output).toBe(1);
   expect(output).toMatch(/\*\*Dangerous\*\*[^]*restoreFrom[^]*nothing was deployed/);
+  const started = await type(`PGRAFT_PREFIX=${app.prefix} PGRAFT_HOME=secrets npx pgraft-cluster start`);
+  expect(started.stderr).toContain(`cluster ${app.prefix} has no server`);
   expect(await app.servers()).toEqual({});
 });
 
-it('deploy creates a standalone cluster too, and stops at Dangerous', async () => {
+it("backups finds a lost cluster's store in the app, and needs only the age key", async () => {
+  forget();
+  const { status, output } = await type(`PGRAFT_AGE_KEY=${ageKey} npx pgraft-cluster backups`);
+  expect(status, output).toBe(0);
+  expect(output).toMatch(/^\d{8}-\d{6}F .* full/m);
+});
+
+it('deploy creates a standalone cluster too, and stops at Dangerous or at an edit that it has not reviewed', async () => {
   const project = await ClusterProject.open({ nodes: 1, databases: { shop: { owner: 'app' } } });
   onTestFinished(async () => project.close());
   const created = await project.run('node', ['scripts/run.mjs', 'deploy']);
@@ -118,5 +184,19 @@ it('deploy creates a standalone cluster too, and stops at Dangerous', async () =
   project.configure({ nodes: 1, dropDatabases: ['shop'] });
   const stopped = await project.run('node', ['scripts/run.mjs', 'deploy']);
   expect(stopped.status, stopped.output).toBe(3);
+
+  // the dangerous edit is saved just after Terraform has planned without it
+  const [config, programs] = [join(project.directory, 'cdktf.json'), join(project.directory, 'editor')];
+  renameSync(config, `${config}.edited`);
+  project.configure({ nodes: 1 });
+  mkdirSync(programs);
+  const name = process.env['TERRAFORM_BINARY_NAME'] ?? 'terraform';
+  const real = (await run('sh', ['-c', `command -v ${name}`])).stdout.trim();
+  const script = `#!/bin/sh\ntest "$1" != show || cp '${config}.edited' '${config}'\nexec '${real}' "$@"\n`;
+  writeFileSync(join(programs, name), script, { mode: 0o755 });
+  const env = { PATH: `${programs}:${process.env['PATH'] ?? ''}` };
+  const edited = await project.run('node', ['scripts/run.mjs', 'deploy'], { env });
+  expect(edited.stderr).toContain('the settings were edited during the review');
+  expect(edited.status).toBe(1);
   expect((await project.npm('psql', '--', '-d', 'shop', '-c', 'select 1')).status).toBe(0);
 });

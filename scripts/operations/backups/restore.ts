@@ -102,7 +102,10 @@ export async function prepareRestore(
   const variables = { PGRAFT_PREFIX: as, ...Object.fromEntries(given) };
   Object.assign(process.env, variables);
   const load = () => loadSettings(projectDirectory, { ...process.env, ...ports.variables });
-  const inherited = withOwnCertificate(inheritedSettings(archive, load()), archive, as);
+  // the servers of a release do not have the archive's own
+  const { packages, preloadLibraries, postgresRelease } = settings;
+  const source = archive.source ?? { packages, preloadLibraries, postgresRelease };
+  const inherited = withOwnCertificate(inheritedSettings({ source }, load()), archive, as);
   const volume = volumeName(as, firstServerId(live.docker));
   const [engine] = live.docker.engines;
   // a lost cluster of that name may still be on record, and the new one must not write to its archive
