@@ -147,7 +147,9 @@ function choosePassword(role: StoredRole, servers: readonly HeldSecrets[], local
     role,
     servers.filter(({ isPrimary }) => isPrimary),
   );
-  const own = local.own?.[field];
+  // the lost cluster's folder may have what its archive lacked, and only a primary can tell
+  const isOpen = filed.length > 0 && filed.every(isPlaceholder) && !servers.some(({ isPrimary }) => isPrimary);
+  const own = (isOpen ? local.folder : local.own)?.[field];
   // it was put there by hand, and may be the only copy
   const onlyHere = own === undefined || isPlaceholder(own) || known.includes(own) ? undefined : own;
   const password =

@@ -1,11 +1,13 @@
 /** Gets the secrets from the running servers. secrets.json is their cache, and serves when no server can tell. */
 import { fileProblem } from '../../base/file-problem.mjs';
+import { containerName } from '../../cluster/topology.js';
 import { systemClock, type Clock } from '../lib/clock.js';
 import { UserError } from '../lib/errors.js';
 import { readSecrets, secretsPath, writeSecrets, type Secrets } from '../state/secrets.js';
 import { chooseSecrets, SecretsLostError, type ChosenSecrets } from './choose-secrets.js';
 import { answeringObjects, type Docker } from './docker.js';
-import { parseHeld, readingCommand } from './held-secrets.js';
+import { parseHeld, readingCommand, type HeldSecrets } from './held-secrets.js';
+import { inVolume, serverVolumes } from './server-volumes.js';
 
 export interface Patience {
   /** Milliseconds for each command in a container. */
@@ -14,10 +16,14 @@ export interface Patience {
   readonly retryFor?: number;
   /** Checks the passwords against their verifiers, for which a PostgreSQL that hangs takes seconds. @default true */
   readonly withVerifiers?: boolean;
+  /** The volumes to read in temporary containers, unless a member gives all secrets. @default - none */
+  readonly volumes?: 'silent' | 'all';
+  /** For those containers, beside the servers' images. */
+  readonly image?: string;
 }
 
 /** A deploy must not fail half-way because the machine is busy. */
-const ofDeploy: Patience = { deadline: 60_000, retryFor: 180_000 };
+const ofDeploy: Patience = { deadline: 60_000, retryFor: 180_000, volumes: 'silent' };
 /** On a busy machine, `docker exec` alone takes seconds. */
 export const ofCommand: Patience = { deadline: 10_000 };
 
@@ -46,8 +52,10 @@ export async function recoverFromServers(
   }
 }
 
-async function askServers(docker: Docker, prefix: string, { deadline, withVerifiers = true }: Patience) {
-  const { containers, machines = [] } = await answeringObjects(prefix, docker);
+async function askServers(docker: Docker, prefix: string, patience: Patience) {
+  const { deadline, withVerifiers = true, volumes, image } = patience;
+  const objects = await answeringObjects(prefix, docker);
+  const { containers, machines = [] } = objects;
   const doubts = machines.flatMap(({ state, problem }) => (state === 'lost' ? [] : (problem ?? [])));
   const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
   const command = readingCommand(withVerifiers);
@@ -55,7 +63,18 @@ async function askServers(docker: Docker, prefix: string, { deadline, withVerifi
     running.map(async (container) => ({ container, ...(await docker.exec(container, command, { deadline })) })),
   );
   const held = outcomes.flatMap(({ container, ok, stdout }) => (ok ? [parseHeld(container, stdout)] : []));
-  const silent = outcomes.filter(({ ok, failure }) => !ok && failure !== 'absent' && failure !== 'stopped');
+  const hasAnswered = (name: string) => held.some(({ container }) => container === name);
+  const failed = outcomes.filter(({ ok, failure }) => !ok && failure !== 'absent' && failure !== 'stopped');
+  if (volumes !== undefined && !held.some(isWhole)) {
+    const reads = serverVolumes(prefix, objects, image).map(async (server) => {
+      const name = containerName(prefix, server.id);
+      if (volumes === 'all' ? hasAnswered(name) : !failed.some(({ container }) => container === name)) return [];
+      const outcome = await inVolume({ ...server, container: undefined }, readingCommand(false).slice(1), 'ro', docker);
+      return outcome?.ok === true ? [parseHeld(name, outcome.stdout)] : [];
+    });
+    held.push(...(await Promise.all(reads)).flat());
+  }
+  const silent = failed.filter(({ container }) => !hasAnswered(container));
   if (silent.length > 0) {
     const cause = silent.find(({ timedOut }) => timedOut !== true)?.problem;
     doubts.push(
@@ -66,22 +85,26 @@ async function askServers(docker: Docker, prefix: string, { deadline, withVerifi
     );
   }
   // a server that did not answer may be the only member, or have the only intact copy
-  const isWhole = ({ formation, files }: (typeof held)[number]) =>
-    formation === 'consumed' && Object.values(files).filter(({ isIntact }) => isIntact).length === 4;
   if (doubts.length > 0 && !held.some(isWhole))
     throw new SecretsUnansweredError(`the secrets are with the servers, and ${doubts.join('; ')}`);
   // read last: a rotation may have saved its progress meanwhile
   return chooseSecrets(held, readSecrets(secretsPath(prefix)));
 }
 
+function isWhole({ formation, files }: HeldSecrets): boolean {
+  return formation === 'consumed' && Object.values(files).filter(({ isIntact }) => isIntact).length === 4;
+}
+
 /**
  * Call before a secret is sent or written anywhere. Not for a destroy, which removes secrets.json first.
  *
+ * @param image with it, the volumes of stopped and removed servers count too, as they must before a deploy starts one
  * @returns the secrets in force, which secrets.json has too if the cluster has formed
  * @throws as recoverFromServers
  */
-export async function refreshSecrets(docker: Docker, prefix: string): Promise<Secrets | undefined> {
-  const secrets = (await recoverFromServers(docker, prefix))?.secrets;
+export async function refreshSecrets(docker: Docker, prefix: string, image?: string): Promise<Secrets | undefined> {
+  const patience: Patience = image === undefined ? ofDeploy : { ...ofDeploy, volumes: 'all', image };
+  const secrets = (await recoverFromServers(docker, prefix, patience))?.secrets;
   if (secrets === undefined) return readSecrets(secretsPath(prefix));
   cacheSecrets(prefix, secrets, { creates: secrets.formed });
   return secrets;

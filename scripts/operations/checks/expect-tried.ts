@@ -116,7 +116,7 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
     await repairLogins(cluster, tools);
   }
   // the hooks that follow need them, and would fail half-way
-  await refreshSecrets(docker, cluster.prefix);
+  await refreshSecrets(docker, cluster.prefix, cluster.server.image);
   await copyTls(cluster.prefix, docker);
   expectNone(await tryTls(cluster, tools));
   // last, and never taken from an earlier deploy: the data changes, also during a build

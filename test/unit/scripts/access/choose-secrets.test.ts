@@ -135,6 +135,13 @@ describe('the folder', () => {
     expect(chooseSecrets([unknown], byHand)).toMatchObject({ secrets: byHand, confirmed: ['app'] });
   });
 
+  it('of the lost cluster keeps a password that the restored one lacks, until a primary has another', () => {
+    const lost = { ...generateSecrets(), formed: true, application_password: 'only copy' };
+    const files = { application_password: intact(placeholder()) };
+    expect(appOf([server(files)], lost)).toBe('only copy');
+    expect(appOf([server(files, primaryWith('other'))], lost)).toBe(files.application_password.lines[0]);
+  });
+
   it('keeps such a password until a primary has another', () => {
     expect(appOf([server()], byHand)).toBe('by hand');
     expect(appOf([server({}, primaryWith('app'))], byHand)).toBe('app');

@@ -1,11 +1,12 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { generateSecrets, readSecrets, secretsPath, writeSecrets } from '../../../../scripts/state/secrets.js';
 import type { Outcome } from '../../../../scripts/lib/shell.js';
 import { findArchive } from '../../../../scripts/operations/backups/backup-settings.js';
 import { borrowSecrets, recoverFromServers, refreshSecrets } from '../../../../scripts/access/recover-secrets.js';
+import { FakeVolumes, type Condition } from '../fake-volumes.js';
 import { container, failed, fakeClock, fakeDocker, ok, unanswered } from '../fakes.js';
 
 const timedOut: Outcome = { ...failed('took too long'), timedOut: true };
@@ -77,6 +78,33 @@ describe('secrets.json', () => {
     expect(readSecrets(path())).toBeUndefined();
     await refreshSecrets(servers(member), 'pgraft');
     expect(readSecrets(path())).toMatchObject({ raft_key: key, formed: true });
+  });
+
+  /** One member, in whose container no command runs. */
+  function memberThatIs(condition: Condition): FakeVolumes {
+    const volumes = new FakeVolumes('pgraft').add([1]);
+    onTestFinished(() => {
+      volumes.close();
+    });
+    mkdirSync(volumes.path(1, 'pgraft'));
+    writeFileSync(volumes.path(1, 'pgraft/formation.consumed'), '');
+    for (const name of ['superuser.password', 'replication.password', 'application.password', 'raft.key'])
+      writeFileSync(volumes.path(1, `cluster/${name}`), `${key}\n`);
+    volumes.conditions.set(1, condition);
+    return volumes;
+  }
+
+  it('is brought up to date from the volumes of stopped servers, at the start of a deploy', async () => {
+    writeSecrets(path(), stale);
+    await refreshSecrets(memberThatIs('stopped').docker, 'pgraft', 'image');
+    expect(readSecrets(path())).toMatchObject({ raft_key: key, formed: true });
+  });
+
+  it('is not needed by a deploy that replaces a server that hangs, unless its volume hangs too', async () => {
+    const recovering = async (condition: Condition) =>
+      recoverFromServers(memberThatIs(condition).docker, 'pgraft', undefined, fakeClock());
+    expect((await recovering('hung'))?.secrets.raft_key).toBe(key);
+    await expect(recovering('broken')).rejects.toThrow('pgraft-primary did not give them');
   });
 
   it('serves when the servers are empty, and a command that only looks also when they are silent', async () => {
