@@ -1,7 +1,7 @@
 /** Runs commands of `pgraft-node`, the entry point, in a server's container. */
 import type { NodeSpec } from '../../cluster/topology.js';
 import { debounce, type Clock } from '../lib/clock.js';
-import { UserError } from '../lib/errors.js';
+import { messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import { configureLines, type Secrets } from '../state/secrets.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../lib/wait.js';
@@ -62,9 +62,16 @@ export async function waitForState(container: string, docker: Docker, options: W
  * @throws UserError naming the container and its error
  */
 export async function sendSecrets(container: string, { docker, secrets, nodes, form = false }: SecretsToSend) {
-  const input = configureLines(secrets, { initialCluster: initialClusterOf(nodes), form });
+  const configure = async (input: string): Promise<void> =>
+    runNodeCommand(container, ['configure'], { docker, input }).catch(async (error: unknown) => {
+      // It was away during a rotation, and spreadPasswords() updates that file. The other secrets tell a foreign volume.
+      const [, field] = /another '(application_password|superuser_password)' is in use/.exec(messageOf(error)) ?? [];
+      const rest = input.replace(new RegExp(`^${field}=.*\n`, 'm'), '');
+      if (form || field === undefined || rest === input) throw error;
+      return configure(rest);
+    });
   await sendTls(container, docker);
-  await runNodeCommand(container, ['configure'], { docker, input });
+  await configure(configureLines(secrets, { initialCluster: initialClusterOf(nodes), form }));
 }
 
 /** A server's position in the list is its id, so the place of an absent id is empty. */

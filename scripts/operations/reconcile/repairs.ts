@@ -21,7 +21,7 @@ export async function resendSecrets({ cluster: { prefix, nodes }, docker, report
   await withLive(async ({ secrets }) => {
     if (secrets?.formed !== true) return;
     await copyTls(prefix, docker);
-    // a server refuses the secrets while it has an outdated password
+    // a server keeps an outdated password when it gets the secrets
     const current = (await spreadPasswords(prefix, { docker, report }))?.secrets ?? secrets;
     for (const { container } of unconfigured) {
       await report.step(`${container} gets the secrets again`, async () =>
