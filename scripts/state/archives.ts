@@ -144,10 +144,15 @@ function newArchive(prefix: string, now: Date): Archive {
   return { name: `${prefix}-${timestampOf(now)}`, encryption: randomBytes(32).toString('base64url') };
 }
 
-/** The newest of `archives` that existed at `time`, going by the timestamp that ends each name. */
+/** The newest of `archives` that existed at `time`. */
 export function archiveAt(archives: readonly Archive[], time: Date): Archive | undefined {
+  return archives.findLast(({ name }) => existedAt(name, time));
+}
+
+/** Goes by the timestamp that ends the name of an archive. */
+export function existedAt(name: string, time: Date): boolean {
   const timestamp = timestampOf(time);
-  return archives.findLast(({ name }) => name.slice(-timestamp.length) <= timestamp);
+  return name.slice(-timestamp.length) <= timestamp;
 }
 
 function timestampOf(time: Date): string {

@@ -1,7 +1,7 @@
 /** The archive that a restore reads. The command and restoreFrom both ask here, so neither takes older data for the latest. */
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { givePrivateKey } from '../../state/age-keys.js';
-import { archiveAt, archivesPath, readArchives, withCurrentKeys, type Archive } from '../../state/archives.js';
+import { archivesPath, existedAt, readArchives, withCurrentKeys, type Archive } from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
 import { endsOf } from '../../state/lineage.js';
 import type { RecoveryTarget } from './recovery-target.js';
@@ -13,6 +13,9 @@ import { openStores, readLastCommit, type StoreContent } from './store-files.js'
 import { declaredStore, isOfStore, unsealArchives } from './unseal-archives.js';
 
 type Cluster = Pick<ClusterSettings, 'prefix' | 'backup'>;
+
+/** Milliseconds for which servers may write to an archive after the next one got its name, by another clock. */
+const overlap = 3_600_000;
 
 export interface SelectOptions extends LocateOptions {
   readonly moment: RecoveryTarget;
@@ -57,12 +60,15 @@ export async function selectArchive(cluster: Cluster, options: SelectOptions): P
   const selected = (archive: Archive) => ({ archive, lastSegment: stored.get(archive.name)?.lastSegment });
   if (isChosen) return selected(guess);
 
-  const existed = ({ name }: Pick<Archive, 'name'>) =>
-    moment.kind !== 'time' || archiveAt([{ ...guess, name }], new Date(moment.at)) !== undefined;
+  const existed = ({ name }: Pick<Archive, 'name'>) => moment.kind !== 'time' || existedAt(name, new Date(moment.at));
   // the guess counts even if the store lacks it, so that a lost archive is an error and not a step back
   const ends = endsOf([...(stored.has(guess.name) ? [] : [{ name: guess.name }]), ...stored.values()].filter(existed));
   if (ends.length > 1) throw await forkError(ends, cluster, options);
   const [end = guess.name] = ends;
+  const isUnlinked = stored.has(end) && stored.get(end)?.continues === undefined;
+  const earlier = readArchives(prefix).findLast(({ name }) => name < end && stored.has(name))?.name;
+  if (isUnlinked && earlier !== undefined && (await hasOutlived(earlier, end, cluster, options)))
+    throw await forkError([earlier, end], cluster, options);
   if (end === guess.name) return selected(guess);
   const archive = await locateKnown(end, cluster, options);
   if (archive !== undefined) return selected(archive);
@@ -77,6 +83,19 @@ export async function selectArchive(cluster: Cluster, options: SelectOptions): P
 async function locateKnown(name: string, cluster: Cluster, options: LocateOptions): Promise<Archive | undefined> {
   const known = readArchives(cluster.prefix).find((one) => one.name === name);
   return known && locateArchive(withCurrentKeys(known, cluster.backup?.s3), cluster, options);
+}
+
+/** Whether `earlier` got commits long after `later` began. A release recorded no links, and its rehearsal began an archive. */
+async function hasOutlived(earlier: string, later: string, cluster: Cluster, options: SelectOptions): Promise<boolean> {
+  try {
+    const archive = await locateKnown(earlier, cluster, options);
+    const time = Date.parse((archive && (await readLastCommit(archive, cluster.prefix, options))) ?? '');
+    return !Number.isNaN(time) && existedAt(later, new Date(time - overlap));
+  } catch (error) {
+    if (!isOfStore(error)) throw error;
+    options.report.note(`warning: archive ${earlier} may have later commits than ${later}: ${error.message}`);
+    return false;
+  }
 }
 
 async function forkError(ends: readonly string[], cluster: Cluster, options: SelectOptions): Promise<UserError> {

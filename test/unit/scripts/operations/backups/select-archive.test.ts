@@ -10,10 +10,10 @@ import { seal } from '../../../../../scripts/state/sealed-keys.js';
 import { selectArchive, type SelectOptions } from '../../../../../scripts/operations/backups/select-archive.js';
 import { container, fakeDocker, ok, silentReport } from '../../fakes.js';
 
-const { read } = vi.hoisted(() => ({ read: vi.fn() }));
+const { read, lastCommits } = vi.hoisted(() => ({ read: vi.fn(), lastCommits: new Map<string, string>() }));
 vi.mock('../../../../../scripts/operations/backups/store-files.js', () => ({
   openStores: () => read,
-  readLastCommit: ({ name }: Archive) => Promise.resolve(`of ${name}`),
+  readLastCommit: ({ name }: Archive) => Promise.resolve(lastCommits.get(name) ?? `of ${name}`),
 }));
 vi.mock('../../../../../scripts/operations/backups/locate-archive.js', async (original) => ({
   ...(await original<object>()),
@@ -59,6 +59,7 @@ beforeEach(() => {
 });
 afterEach(() => {
   vi.unstubAllEnvs();
+  lastCommits.clear();
   rmSync(home, { recursive: true });
 });
 
@@ -94,6 +95,20 @@ it('a fork is refused, but not a time before it', async () => {
   );
   await expect(select({ moment: { kind: 'time', at: Date.parse('2026-12-11') } })).rejects.toThrow('fork');
   expect((await select({ moment: { kind: 'time', at: Date.parse('2026-12-05') } })).archive.name).toBe(first);
+});
+
+it.each([[[first]], [[first, second]]])("a release's rehearsal is a fork, with the keys of %j", async (known) => {
+  for (const name of known) keepArchive('one', archive(name));
+  await store([{ name: first }, { name: second }]);
+  lastCommits.set(first, '2027-03-01 12:00:00.123456 UTC');
+  await expect(select()).rejects.toThrow(new RegExp(`fork.*${first}: last commit 2027-03-01.*${second}: `, 's'));
+});
+
+it("a release's next archive is the latest, although the one before it got commits during the change", async () => {
+  for (const name of [first, second]) keepArchive('one', archive(name));
+  await store([{ name: first }, { name: second }]);
+  lastCommits.set(first, '2026-12-10 00:05:00.123456 UTC');
+  expect((await select()).archive.name).toBe(second);
 });
 
 it('a running cluster has the latest, whatever else the store has', async () => {
