@@ -6,11 +6,12 @@ import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import type { Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
-import { changeArchives } from './archive-record.js';
+import { changeArchives, type Servers } from './archive-record.js';
 import { backupLines, noteNewKey, sendBackupLines, tryNewS3Keys } from './backup-settings.js';
 import { backupServer } from './make-backup.js';
 import { chooseArchive } from './restore.js';
 import { sealArchives } from './seal-archives.js';
+import { storePasswords } from './stored-passwords.js';
 import { readSentSettings } from '../settings/sent-settings.js';
 
 /** @throws UserError when backups are off, a server is down, or the store cannot be used */
@@ -22,11 +23,21 @@ export async function beginNewArchive(live: Live, report: Report): Promise<void>
     await tryNewS3Keys(currentArchive(prefix), old, containers, docker);
     return rotateArchive(prefix, old);
   });
-  await sealArchives({ prefix, docker, containers }, { report });
+  const title = `${old.name} is closed, and backups go to ${archive.name}`;
+  await sendArchive({ prefix, docker, containers }, backupLines(archive, backup), { title, report });
   noteNewKey(prefix, report);
-  await report.step(`${old.name} is closed, and backups go to ${archive.name}`, async () =>
-    sendBackupLines(containers, backupLines(archive, backup), docker),
-  );
+}
+
+/** Has the servers write to the open archive of the record. That is a new one also after a command that was interrupted. */
+export async function sendArchive(
+  servers: Required<Servers>,
+  lines: readonly string[],
+  { title, report }: { readonly title: string; readonly report: Report },
+): Promise<void> {
+  const { prefix, docker, containers } = servers;
+  await sealArchives(servers, { report });
+  await report.step(title, async () => sendBackupLines(containers, lines, docker));
+  await storePasswords(prefix, docker, report);
 }
 
 /**

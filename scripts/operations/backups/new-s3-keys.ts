@@ -7,8 +7,8 @@ import { projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import type { Live } from '../../access/open.js';
 import { changeArchives } from './archive-record.js';
-import { backupLines, sendBackupLines, tryNewS3Keys } from './backup-settings.js';
-import { readBackupServers } from './new-archive.js';
+import { backupLines, tryNewS3Keys } from './backup-settings.js';
+import { readBackupServers, sendArchive } from './new-archive.js';
 
 /** Can be repeated. @throws UserError when the keys are not set, a server is down, or the store refuses them */
 export async function sendNewS3Keys(live: Live, report: Report): Promise<void> {
@@ -31,7 +31,6 @@ export async function sendNewS3Keys(live: Live, report: Report): Promise<void> {
     keepArchive(prefix, next);
     return next;
   });
-  await report.step('the servers get the S3 keys', async () =>
-    sendBackupLines(containers, backupLines(archive, backup), docker),
-  );
+  const title = 'the servers get the S3 keys';
+  await sendArchive({ prefix, docker, containers }, backupLines(archive, backup), { title, report });
 }

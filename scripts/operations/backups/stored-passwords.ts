@@ -1,13 +1,13 @@
 /** The passwords that an archive keeps (images/server/node/passwords.sh), and those that restored data has. */
-import { currentArchive } from '../../state/archives.js';
+import { commandName } from '../../../base/commands.mjs';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { isPlaceholder, placeholder, type Secrets } from '../../state/secrets.js';
 import { required } from '../../lib/shell.js';
-import { readTls } from '../../state/tls-state.js';
 import { fitsVerifier } from '../../lib/verifier.js';
 import type { Docker } from '../../access/docker.js';
 import { recoverFromServers } from '../../access/recover-secrets.js';
+import { findTls } from '../../access/server-tls.js';
 import { recordPasswords } from '../passwords/spread-passwords.js';
 import { authorityLines, isAuthorityLine } from '../tls/stored-authority.js';
 
@@ -15,15 +15,16 @@ const deadlines = { store: 30_000, verifiers: 120_000 };
 
 /**
  * Adds the present and the former passwords to the archive in use, and the cluster's CA. The primary stores those in its
- * own files within a minute, and no others. A failure is a warning: the data is not affected.
+ * own files within a minute, and no others, so call this whenever an archive has begun. A failure is a warning: the data
+ * is not affected.
  */
 export async function storePasswords(prefix: string, docker: Docker, report: Report): Promise<void> {
-  if (currentArchive(prefix) === undefined) return;
   const problem = await storeAll(prefix, docker).catch((error: unknown) => {
     if (error instanceof UserError) return error.message;
     throw error;
   });
-  if (problem !== undefined) report.note(`warning: the archive may lack the passwords: ${problem}`);
+  if (problem !== undefined)
+    report.note(`warning: the archive may lack the passwords: ${problem}; ${commandName('backup')} stores them`);
 }
 
 async function storeAll(prefix: string, docker: Docker): Promise<string | undefined> {
@@ -34,7 +35,8 @@ async function storeAll(prefix: string, docker: Docker): Promise<string | undefi
   if (chosen === undefined || server === undefined) return undefined;
   const { secrets, history } = chosen;
   const passwords = [secrets.application_password, secrets.superuser_password, ...Object.values(history).flat()];
-  return archivePasswords(server.container, [...passwords, ...authorityLines(readTls(prefix))], docker);
+  const { state, silent } = await findTls(prefix, docker, { servers: [server.container] });
+  return (await archivePasswords(server.container, [...passwords, ...authorityLines(state)], docker)) ?? silent[0];
 }
 
 /** @returns why they are not in the archive of server `container`; undefined if they are, or if it makes no backups */

@@ -88,7 +88,7 @@ async function protection(run: Run): Promise<void> {
 
 async function passwords({ cluster, docker, report }: Run): Promise<void> {
   await spreadPasswords(cluster.prefix, { docker, report });
-  await storePasswords(cluster.prefix, docker, report);
+  if (cluster.backup !== undefined) await storePasswords(cluster.prefix, docker, report);
 }
 
 async function restarts(run: Run): Promise<void> {
