@@ -4,10 +4,9 @@
  */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
-import { archivesPath } from '../state/archives.js';
 import { refuseWhileProtected } from '../access/protection.js';
 import { openReport } from '../lib/report.js';
-import { pullArchives } from '../operations/backups/archive-record.js';
+import { saveArchives } from '../operations/backups/archive-record.js';
 import { holdMachinesForRun } from '../operations/machines/lock.js';
 import { openDocker } from '../access/docker.js';
 import { refuseNewerCluster } from '../operations/version.js';
@@ -20,8 +19,6 @@ await main(async () => {
   await refuseWhileProtected(cluster, docker);
   // no later hook is sure to find the servers' volumes
   const { prefix, nodes } = cluster;
-  const { unanswered } = await pullArchives({ prefix, docker, containers: nodes.map(({ container }) => container) });
-  if (unanswered !== undefined)
-    openReport().note(`warning: ${archivesPath(prefix)} may lack keys of backups: ${unanswered.message}`);
+  await saveArchives({ prefix, docker, containers: nodes.map(({ container }) => container) }, openReport());
   return 0;
 });

@@ -1,4 +1,4 @@
-/** Makes one list of what the servers and this machine know of a cluster's archives. No key is dropped. Pure. */
+/** Makes one list of what the servers and this machine know of a cluster's archives. Pure. */
 import type { Archive } from './archives.js';
 
 export interface KnownArchives {
@@ -12,9 +12,14 @@ export interface KnownArchives {
   readonly local: readonly Archive[];
 }
 
-/** Oldest first, but the open one last. The servers decide which that is, and which S3 keys it has. */
-export function mergeArchives({ recorded, used, isOff, local }: KnownArchives): readonly Archive[] {
-  const listed = recorded === undefined ? local : including(recorded.map(withLocalFields), local);
+/**
+ * Oldest first, but the open one last. The servers decide which that is, and which S3 keys it has. Of the keys, it drops
+ * only those of disputedArchives().
+ */
+export function mergeArchives(known: KnownArchives): readonly Archive[] {
+  const { recorded, used, isOff } = known;
+  const local = known.local.filter((one) => !disputedArchives(known).includes(one));
+  const listed = recorded === undefined ? local : including(recorded.map(withLocalSource), local);
   const newest = used.toSorted((one, other) => one.name.localeCompare(other.name)).at(-1);
   if (newest === undefined) return recorded === undefined && isOff ? listed.map(closed) : listed;
   const all = including(listed, used);
@@ -24,20 +29,21 @@ export function mergeArchives({ recorded, used, isOff, local }: KnownArchives): 
   const rekeyed = all.map((one) => (isSame(one, newest) ? withS3KeysOf(newest, one) : one));
   if (isCurrent) return rekeyed;
   const inUse = rekeyed.find((one) => isSame(one, newest)) ?? newest;
-  return [...rekeyed.filter((one) => !isSame(one, newest)).map(closed), without(inUse, 'closed')];
+  return [...rekeyed.filter((one) => !isSame(one, newest)).map(closed), without(inUse, 'closed', 'nextContinues')];
 
-  function withLocalFields(archive: Archive): Archive {
-    const own = local.find((one) => isSame(one, archive)) ?? archive;
-    return { ...without(without(own, 'closed'), 's3'), ...archive };
+  /** A release recorded it only in backups.json. Other fields may be those of a rehearsal, or of a failed deploy. */
+  function withLocalSource(archive: Archive): Archive {
+    const source = archive.source ?? local.find((one) => isSame(one, archive))?.source;
+    return source === undefined ? archive : { ...archive, source };
   }
 }
 
-/** The name of an archive for which `local` has another key than `merged`. */
-export function disputedName(local: readonly Archive[], merged: readonly Archive[]): string | undefined {
-  const lacking = (all: readonly Archive[], some: readonly Archive[]) =>
-    some.filter((archive) => !all.some((one) => isSame(one, archive)));
-  const differing = [...lacking(merged, local), ...lacking(local, merged)];
-  return differing.find(({ name }) => local.some((own) => own.name === name))?.name;
+/** The archives of backups.json for which the servers have another key. */
+export function disputedArchives({ recorded = [], used, local }: KnownArchives): readonly Archive[] {
+  return local.filter((own) => {
+    const copies = [recorded, used].map((list) => list.filter(({ name }) => name === own.name));
+    return copies.find((found) => found.length > 0)?.some((one) => isSame(one, own)) === false;
+  });
 }
 
 /** `archives` with those of `others` whose names they lack, closed. */
@@ -45,7 +51,7 @@ export function including(archives: readonly Archive[], others: readonly Archive
   return others.reduce((all, other) => {
     if (all.some(({ name }) => name === other.name)) return all;
     const next = all.findIndex((one) => isOpen(one) || one.name > other.name);
-    return all.toSpliced(next === -1 ? all.length : next, 0, closed(other));
+    return all.toSpliced(next === -1 ? all.length : next, 0, closed(without(other, 'nextContinues')));
   }, archives);
 }
 
@@ -53,8 +59,8 @@ function withS3KeysOf({ s3 }: Archive, archive: Archive): Archive {
   return s3 && archive.s3 ? { ...archive, s3: { ...archive.s3, key: s3.key, secret: s3.secret } } : archive;
 }
 
-function without(archive: Archive, field: 'closed' | 's3'): Archive {
-  return Object.fromEntries(Object.entries(archive).filter(([name]) => name !== field)) as Archive;
+function without(archive: Archive, ...fields: ('closed' | 'nextContinues')[]): Archive {
+  return Object.fromEntries(Object.entries(archive).filter(([name]) => !fields.some((one) => one === name))) as Archive;
 }
 
 function isSame(one: Archive, other: Archive): boolean {

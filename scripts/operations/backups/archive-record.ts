@@ -11,8 +11,9 @@ import {
   writeArchives,
   type Archive,
 } from '../../state/archives.js';
-import { UserError } from '../../lib/errors.js';
-import { disputedName, mergeArchives } from '../../state/merge-archives.js';
+import { writePrivateFile } from '../../lib/paths.js';
+import { openReport, type Report } from '../../lib/report.js';
+import { disputedArchives, mergeArchives } from '../../state/merge-archives.js';
 import { isUnanswered } from '../../access/docker-errors.js';
 import { answeringObjects, type Docker } from '../../access/docker.js';
 import { readServerRecords, RecordsUnansweredError, updateServerRecord } from '../../access/server-records.js';
@@ -69,6 +70,13 @@ export async function pullArchives(
   return { silent: usage.silent, ...(!isRead && { unanswered: records }) };
 }
 
+/** pullArchives() before a destroy, which goes on whatever the servers answer. */
+export async function saveArchives(servers: Servers, report: Report): Promise<void> {
+  const { unanswered } = await pullArchives(servers);
+  if (unanswered !== undefined)
+    report.note(`warning: ${archivesPath(servers.prefix)} may lack keys of backups: ${unanswered.message}`);
+}
+
 /**
  * Brings backups.json up to date, lets `change` change it, and writes it to the servers. A key may be used once this has
  * returned. Call it only for a cluster that has data, and under its lock.
@@ -107,11 +115,15 @@ function asUnanswered(error: unknown): RecordsUnansweredError {
 
 function cache(prefix: string, recorded: readonly Archive[] | undefined, usage: Usage): void {
   const local = readArchives(prefix);
-  const merged = mergeArchives({ ...usage, recorded, local });
-  const disputed = disputedName(local, merged);
-  if (disputed !== undefined)
-    throw new UserError(
-      `${archivesPath(prefix)} has another key for archive ${disputed} than the servers; move that file away and keep it, then run this again`,
+  const known = { ...usage, recorded, local };
+  const disputed = disputedArchives(known).map(({ name }) => name);
+  if (disputed.length > 0) {
+    const aside = `${archivesPath(prefix)}.${Date.now()}`;
+    writePrivateFile(aside, `${JSON.stringify(local, undefined, 2)}\n`);
+    openReport(process.stderr).note(
+      `warning: backups.json had another key for ${disputed.join(', ')} than the servers, whose key counts; that file is kept as ${aside}`,
     );
+  }
+  const merged = mergeArchives(known);
   if (!isDeepStrictEqual(merged, local)) writeArchives(prefix, merged);
 }

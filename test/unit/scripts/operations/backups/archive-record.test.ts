@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { hookCluster } from '../../../../../cluster/container-definition.js';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import { RecordsUnansweredError } from '../../../../../scripts/access/server-records.js';
@@ -116,11 +116,31 @@ describe('the archives of a cluster', () => {
     expect(inUse()?.name).toBe(own?.name);
   });
 
-  it('never replace a key of backups.json with another one', async () => {
+  it.each(['a record', 'no record'])('have the key of servers with %s, and keep another one aside', async (has) => {
     await deploy(true);
-    const other = readArchives(prefix).map((one) => ({ ...one, encryption: 'other' }));
-    await expect(pulled(other)).rejects.toThrow('has another key for archive keys-20261202-000000 than the servers');
-    expect(readArchives(prefix)).toEqual(other);
+    const current = readArchives(prefix);
+    if (has === 'no record') servers.add([1, 2, 3]);
+    const other = current.map((one) => ({ ...one, encryption: 'other' }));
+    const printed = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+    onTestFinished(() => {
+      printed.mockRestore();
+    });
+    checkOut(other);
+    await deploy(true);
+    expect(keysOf([inUse(), ...(await pulled())])).toEqual(keysOf([...current, ...current]));
+    const aside = /is kept as (.*)/.exec(String(printed.mock.calls[0]?.[0]))?.[1] ?? '';
+    expect(JSON.parse(readFileSync(aside, 'utf8'))).toEqual(other);
+  });
+
+  it.each(['a record', 'no record'])("with %s keep their line when a rehearsal's folder deploys", async (has) => {
+    await deploy(true);
+    const { name = '' } = inUse() ?? {};
+    if (has === 'no record') servers.add([1, 2, 3]);
+    const nextContinues = { archive: name, after: '05' };
+    checkOut(readArchives(prefix).map((one) => ({ ...one, closed: true, nextContinues })));
+    await deploy(false);
+    await deploy(true);
+    expect((await pulled()).at(-1)?.continues).toEqual({ archive: name });
   });
 
   it('do not continue the archive that an old backups.json has of a former cluster', async () => {
