@@ -12,6 +12,7 @@ import { prepareBackupsForRecovery } from '../operations/backups/backup-settings
 import { changeCluster } from '../operations/change-cluster.js';
 import { describeSurvey, planRecovery } from '../operations/recovery/recover-plan.js';
 import { recover } from '../operations/recovery/recover.js';
+import { settlePasswords } from '../operations/recovery/settle-passwords.js';
 import { survey } from '../operations/recovery/survey.js';
 import { paintFor } from '../status/format.js';
 import { withLive, type Live } from '../access/open.js';
@@ -68,7 +69,8 @@ export async function run(): Promise<number> {
     await copyTls(live.prefix, live.docker);
     await prepareBackupsForRecovery(plan, cluster, { docker: live.docker, report });
     const secrets = await borrowSecrets(live.docker, live.prefix, { ...ofCommand, withVerifiers: false });
-    const recovered = await recover(plan, cluster, { ...live, secrets }, report);
+    const settle = async () => settlePasswords(live, plan.chosen.container, report);
+    const recovered = await recover(plan, cluster, { ...live, secrets }, report, settle);
     console.log(`\n${statusPage(recovered, paintFor(process.stdout))}\n`);
     return 0;
   };

@@ -32,15 +32,20 @@ const deadlines = {
 };
 const fix = `see ${commandName('status')} and ${commandName('logs')}, then run this command again: it resumes from here`;
 
-/** @throws UserError naming the server, the step, the last thing seen and what to do */
+/**
+ * @param whenServing runs once the chosen server accepts writes, since adding the others may take hours
+ * @throws UserError naming the server, the step, the last thing seen and what to do
+ */
 export async function recover(
   plan: Recovery | Adding,
   cluster: ClusterTopology,
   live: Live,
   report: Report,
+  whenServing?: () => Promise<void>,
 ): Promise<ClusterView> {
   const run = new Run(cluster, live, report);
   if (plan.kind === 'recover') await run.begin(plan);
+  await whenServing?.();
   for (const other of plan.others) await run.add(other, plan.chosen);
   return run.healthy([plan.chosen, ...plan.others]);
 }

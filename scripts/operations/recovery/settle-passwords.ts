@@ -1,0 +1,59 @@
+/**
+ * Puts the passwords of recovered data wherever they are needed. The chosen server may have missed a rotation, its new
+ * archive lacks the former passwords and the CA, and the other volumes may be empty.
+ */
+import { commandName } from '../../../base/commands.mjs';
+import { isClusterRole } from '../../../cluster/settings/catalog.js';
+import { answeringObjects } from '../../access/docker.js';
+import type { Live } from '../../access/open.js';
+import { spreadServerRecords } from '../../access/server-records.js';
+import { findPassword } from '../../catalog/passwords.js';
+import { awaitPrimary } from '../../catalog/session.js';
+import { InterruptedError, messageOf } from '../../lib/errors.js';
+import type { Report } from '../../lib/report.js';
+import { storePasswords } from '../backups/stored-passwords.js';
+import { updateRolePassword } from '../clients/write-credentials.js';
+import { spreadPasswords } from '../passwords/spread-passwords.js';
+
+const deadline = 60_000;
+
+/** A server that got the backup settings before it was the primary would take its time. */
+const openArchive = 'source "$(command -v pgraft-node)"; ! has_store || open_archive';
+
+/** A failure is a warning, because the recovery has to go on. */
+export async function settlePasswords(live: Live, primary: string, report: Report): Promise<void> {
+  const { prefix, docker } = live;
+  const attempt = async (risk: string, work: () => Promise<unknown>) =>
+    work().catch((error: unknown) => {
+      if (error instanceof InterruptedError) throw error;
+      report.note(`warning: ${risk}: ${messageOf(error)}`);
+    });
+  const rotate = commandName('rotate-password');
+  await attempt(`a credentials volume may have a password that does not work, until ${rotate}`, async () =>
+    updateCredentials(live, report),
+  );
+  await attempt('the archive may lack the passwords', async () => {
+    // storePasswords() names the cause if that fails
+    await docker.exec(primary, ['bash', '-c', openArchive], { deadline });
+    await storePasswords(prefix, docker, report);
+  });
+  await attempt(`some servers may lack the records until ${commandName('start')}`, async () =>
+    spreadServerRecords(prefix, docker),
+  );
+}
+
+async function updateCredentials(live: Live, report: Report): Promise<void> {
+  const { prefix, docker } = live;
+  const query = await awaitPrimary(live);
+  const chosen = await spreadPasswords(prefix, { docker, report });
+  if (chosen === undefined) throw new Error('no server gives its secrets');
+  const stored = Object.values(chosen.history).flat();
+  const logins = await query<{ role: string; verifier: string }>(
+    'select rolname as role, rolpassword as verifier from pg_authid where rolpassword is not null',
+  );
+  const { containers } = await answeringObjects(prefix, docker);
+  for (const { role, verifier } of logins.filter(({ role }) => role === 'app' || !isClusterRole(role))) {
+    const password = findPassword(stored, role, verifier);
+    if (password !== undefined) await updateRolePassword({ prefix, containers }, { role, password }, docker);
+  }
+}
