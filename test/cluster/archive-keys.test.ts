@@ -69,13 +69,14 @@ it('gives the servers new S3 keys only if the store accepts them', async () => {
   expect(await inServer('secret', 'backup')).toContain(nextStoreKeys.PGRAFT_S3_SECRET);
 });
 
-it('keeps the new archive and the new S3 keys when an old backups.json deploys', async () => {
+it('keeps the new archive and the new S3 keys when an old backups.json deploys a stopped server', async () => {
   const begun = await app.command(['backup', '--new-archive']);
   expect(begun.status, begun.output).toBe(0);
   const settings = await inServer('secret', 'backup');
   checkOut();
   mkdirSync(folder());
   writeFileSync(join(folder(), 'backups.json'), first);
+  await docker('stop', `${app.prefix}-primary`);
   declare({ backup, postgresSettings: { work_mem: '8MB' } });
   await app.mustDeploy();
   expect(await inServer('secret', 'backup')).toBe(settings);

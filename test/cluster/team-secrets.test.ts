@@ -9,7 +9,7 @@ import { ensureImage } from '../support/image.js';
 import { OwnApp } from '../support/own-app.js';
 import { docker, run } from '../support/shell.js';
 import { askInside, credentialsUrl } from './disaster/construct.js';
-import { Site } from './disaster/site.js';
+import { archivesIn, Site } from './disaster/site.js';
 
 const minutes = 60_000;
 
@@ -240,4 +240,43 @@ it('gives a new password to a server that was away', { timeout: 10 * minutes }, 
   await app.mustDeploy();
   expect(await onServer('replica2', 'application')).toBe(application_password);
   await expectApplicationLogsIn();
+});
+
+it(
+  'recovers from a server that missed a rotation, into an archive with all passwords',
+  { timeout: 10 * minutes },
+  async () => {
+    const name = (server: string) => `${app.prefix}-${server}`;
+    const [survivor, ...lost] = [name('replica2'), name('primary'), name('replica1')] as const;
+    const { superuser_password: former } = cached();
+    await succeeds('rotate-password', 'postgres');
+    const applicationUrl = await url();
+    await docker('stop', survivor);
+    await succeeds('rotate-password', 'app');
+    await docker('kill', ...lost);
+    for (const container of lost) {
+      const empty = ['--entrypoint', 'find', ensureImage(), '/volume', '-mindepth', '1', '-delete'];
+      await docker('run', '--rm', '--network', 'none', '--volume', `${container}-data:/volume`, ...empty);
+    }
+    await docker('start', survivor, ...lost);
+    rmSync(site.file(''), { recursive: true });
+    const advice = async () => (await app.command(['recover'])).output;
+    await eventually('the advice', advice, (text) => /recover (-- )?replica2/.test(text), 2 * minutes);
+    expect(await succeeds('recover', 'replica2')).not.toContain('warning');
+    expect(await url()).toBe(applicationUrl);
+    await expectApplicationLogsIn();
+    const list = 'pgraft-node secret backup | pgraft-node list-passwords';
+    expect((await docker('exec', survivor, 'sh', '-c', list)).split('\n')).toContain(former);
+  },
+);
+
+it('saves the keys of the archives in a destroy whose state has no Veto', { timeout: 10 * minutes }, async () => {
+  const archives = archivesIn(site.file('backups.json'));
+  const { stdout } = await app.inStack(['state', 'list']);
+  expect((await app.inStack(['state', 'rm', /^.*veto$/m.exec(stdout)?.[0] ?? ''])).status).toBe(0);
+  rmSync(site.file(''), { recursive: true });
+  const destroyed = await app.destroy();
+  expect(destroyed.status, destroyed.output).toBe(0);
+  const saved: unknown = JSON.parse(readFileSync(site.file('backups.json'), 'utf8'));
+  expect(saved).toMatchObject(archives.map((name) => ({ name, closed: true })));
 });
