@@ -173,6 +173,14 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
     await expectHealth();
   });
 
+  it('a paused replay and a changed password of postgres are undone', async () => {
+    const standby = await app.sql("select min(split_part(application_name, '_', 1)) from pg_stat_replication");
+    await docker('exec', one(standby), 'psql', '-U', 'postgres', '-c', 'select pg_wal_replay_pause()');
+    await follow('replay is paused', [`npx pgraft-cluster psql ${standby} -- -c "select pg_wal_replay_resume()"`]);
+    await app.sql("alter role postgres password 'by hand'");
+    await follow('the password of role postgres was changed', [expect.stringContaining('alter role postgres')]);
+  });
+
   it("an outdated extension is updated, and a pooler's former certificate replaced", async () => {
     const former = poolerLines(await tlsOfServers());
     await must('npx pgraft-cluster rotate-tls');
