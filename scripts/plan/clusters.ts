@@ -48,7 +48,12 @@ export function otherChangesIn(json: string): string[] {
   const prefixes = prefixesIn(plan);
   const own = new Set(prefixes.flatMap((prefix) => partsOf(prefix, plan)).map(({ change }) => change.address));
   const isOwn = (address: string) =>
-    own.has(address) || prefixes.some((prefix) => address.startsWith(`docker_volume.${prefix}-role-credentials`));
+    own.has(address) ||
+    prefixes.some(
+      (prefix) =>
+        address.startsWith(`docker_volume.${prefix}-role-credentials`) ||
+        address.replace(/-\d$/, '') === `terraform_data.${prefix}-machine`,
+    );
   return [...plan.resources.values()].flatMap(({ address, action }) =>
     action === 'none' || isOwn(address) ? [] : address,
   );

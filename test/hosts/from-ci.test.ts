@@ -141,6 +141,13 @@ it('refuses a machine whose host key is not the pinned one', async () => {
   expect(output).toContain('has another host key');
 });
 
+it('start creates no standalone cluster under its name, although variables name its machines', async () => {
+  const env = { PATH: rig.path, PGRAFT_PREFIX: 'shop-db', PGRAFT_HOSTS: JSON.stringify(constants['hosts']) };
+  const { status, output } = await newRunner().type('npx pgraft-cluster start', env);
+  expect(output).toContain("cluster shop-db has no server; in the cluster's app, run npx pgraft-cluster deploy");
+  expect(status).toBe(1);
+});
+
 it('creates the cluster, which a colleague finds from the code alone', async () => {
   const { status, output } = await newRunner().job('github', 'deploy');
   expect(status, output).toBe(0);
@@ -186,8 +193,13 @@ it('brings the cluster back after the loss of all machines, with only the age ke
   await rig.host(lost.length + 1).load(ensureImage());
   constants = { ...constants, hosts };
 
-  const runner = newRunner(`${setting} restoreFrom: { to: 'latest' },`);
-  const { status, output } = await runner.job('github', 'deploy', { PGRAFT_AGE_KEY: ageKey });
+  const restoring = `${setting} restoreFrom: { to: 'latest' },`;
+  const reviewer = newRunner(restoring);
+  const review = await reviewer.job('github', 'plan');
+  expect(review.status, review.output).toBe(0);
+  expect(reviewer.comment()).toContain('**Careful**: restores cluster shop-db');
+
+  const { status, output } = await newRunner(restoring).job('github', 'deploy', { PGRAFT_AGE_KEY: ageKey });
   expect(status, output).toBe(0);
   // the old password, and the old checkout's copy of the CA
   const moved = lost.reduce((text, { id, address }) => text.replace(address, rig.host(id + lost.length).address), url);

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { PgraftCluster, type PgraftClusterProps } from '../../index.js';
 import type { ClusterView } from '../../scripts/access/view.js';
 import { changesOf } from '../../scripts/plan/changes.js';
-import { clustersIn } from '../../scripts/plan/clusters.js';
+import { clustersIn, otherChangesIn } from '../../scripts/plan/clusters.js';
 import { reviewText } from '../../scripts/plan/markdown.js';
 import { review } from '../../scripts/plan/review.js';
 import { hostsIn, machinesIn, three, viewOn, withSilentMachine, type States } from '../unit/scripts/fake-machines.js';
@@ -24,7 +24,7 @@ function declare(states: States, props: PgraftClusterProps) {
   return { blocks: new Map(blocks), forgotten: removed.map(({ from }) => from) };
 }
 
-function reviewed(states: States, view: ClusterView, props: PgraftClusterProps = {}) {
+function planned(states: States, props: PgraftClusterProps): string {
   const pooled = { pooler: true, exporter: true };
   const [deployed, { blocks, forgotten }] = [declare(three, pooled).blocks, declare(states, { ...pooled, ...props })];
   const changes = [...new Set([...deployed.keys(), ...blocks.keys()])].map((address) => {
@@ -35,7 +35,11 @@ function reviewed(states: States, view: ClusterView, props: PgraftClusterProps =
     const [type, name] = address.split('.');
     return { address, type, name, change: { actions, before, after, after_unknown: {} } };
   });
-  const [cluster] = clustersIn(JSON.stringify({ format_version: '1.2', resource_changes: changes }));
+  return JSON.stringify({ format_version: '1.2', resource_changes: changes });
+}
+
+function reviewed(states: States, view: ClusterView, props: PgraftClusterProps = {}) {
+  const [cluster] = clustersIn(planned(states, props));
   if (cluster === undefined) throw new Error('the plan has no cluster');
   return review({
     ...{ prefix: 'pgraft', firstUnfinished: false, shrinkBelowMajority: false, others: [], obstacles: [], remarks: [] },
@@ -90,6 +94,15 @@ describe('the review of a cluster with hosts', () => {
       outcome: 'refused',
       dangers: [expect.stringContaining('recover first')],
     });
+  });
+
+  it("takes none of the cluster's resources for another one of the stack", () => {
+    const props = {
+      backup: { s3: { bucket: 'shop', endpoint: 's3.example.com' } },
+      protectData: true,
+      roles: { shop: {} },
+    };
+    expect(otherChangesIn(planned({ 1: 'active', 2: 'leaving', 3: 'lost', 4: 'active' }, props))).toEqual([]);
   });
 
   it('goes on beside a dead machine, and says that a deploy fails until it is marked', () => {

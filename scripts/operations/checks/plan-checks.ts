@@ -3,6 +3,7 @@ import { commandName } from '../../../base/commands.mjs';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { hookAddress } from '../../../cluster/hooks.js';
 import { companionTag } from '../../../cluster/image-tag.js';
+import type { RestoreRequest } from '../../../cluster/settings/restore.js';
 import { exportersOf } from '../../../cluster/topology.js';
 import { isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { UserError } from '../../lib/errors.js';
@@ -53,8 +54,12 @@ const nothing: Checks = { obstacles: [], refusals: [], unchecked: [], restarts: 
 export async function checkPlan(checked: Checked): Promise<Checks> {
   const { changes, cluster, withDocker } = checked;
   if (!changes.any || changes.declared.length === 0 || changes.loss !== undefined) return nothing;
+  const isLost = (id: number) => cluster?.machines?.some((one) => one.id === id && one.state === 'lost') === true;
+  // the code alone tells that no server is left
+  const request = changes.deployed.length > 0 && changes.deployed.every(isLost) ? cluster?.restoreFrom : undefined;
   const unchecked = (why: string) => ({
     ...nothing,
+    ...(request !== undefined && { restore: restoreOf(request) }),
     unchecked: [
       `Whether the deploy accepts the settings, the packages, the ports and the machine: ${why}.`,
       ...(cluster?.restoreFrom === undefined ? [] : ['Whether restoreFrom acts: it does if no volume has data.']),
@@ -130,7 +135,7 @@ async function checkRestore(cluster: HookCluster, docker: Docker): Promise<Parti
     if (!(error instanceof EmptyMembersError)) throw error;
     return { refusals: [error.message] };
   }
-  const asRequested = { acts: true, source: `its backups, up to ${request.to}` } as const;
+  const asRequested = restoreOf(request);
   if (!(await hasImage(cluster.server.image, docker)))
     return {
       restore: asRequested,
@@ -143,6 +148,11 @@ async function checkRestore(cluster: HookCluster, docker: Docker): Promise<Parti
     if (!(error instanceof UserError) || error instanceof UnreachableError) throw error;
     return { restore: asRequested, refusals: [error.message] };
   }
+}
+
+/** Before the store is read. */
+function restoreOf({ to }: RestoreRequest): PlannedRestore {
+  return { acts: true, source: `its backups, up to ${to}` };
 }
 
 function createsContainers({ resources }: TerraformPlan): boolean {
