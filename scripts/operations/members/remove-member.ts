@@ -12,6 +12,8 @@ import { openWatch, readCluster } from '../../access/read.js';
 import { findNode, primaryOf, type ClusterView } from '../../access/view.js';
 import { describeHolder, existing, type DepartureTools } from './departure-tools.js';
 import { isMember, whyLeavingIsDone } from './departure.js';
+import { findData } from '../backups/find-data.js';
+import { requestedRestore } from '../backups/pending-restore.js';
 import { spareStandby } from '../clients/hold-clients.js';
 import { endPause } from '../leader/pause.js';
 import { candidateFor, majorityGuard, stoppedFor, whyNotRemovable } from './remove-member-plan.js';
@@ -29,8 +31,7 @@ export async function removeMember(input: InputOf<'leave'>, tools: DepartureTool
   const { node: id, container } = input;
   const view = await readCluster(live);
   // after the loss of all machines, the new servers begin another group from a backup
-  const isOfFormerGroup =
-    isGivenUp(cluster.machines, id) && live.secrets?.formed === false && view?.members.length === 0;
+  const isOfFormerGroup = isGivenUp(cluster.machines, id) && view?.members.length === 0 && (await beginsAgain(tools));
   const member = input.present === 'yes' && !isOfFormerGroup && isMember(view, id, live.secrets?.formed);
   const done = whyLeavingIsDone(input, { member });
   if (done !== undefined) {
@@ -133,4 +134,11 @@ export async function removeMember(input: InputOf<'leave'>, tools: DepartureTool
     if (primary?.raft.available !== true) return notYet('no server accepts writes');
     return primary.raft.synchronousInForce ? found(true) : notYet('the synchronous setting is not in force yet');
   }
+}
+
+/** A checkout that had the lost cluster's secrets has marked them as not formed. A new one has none, and reads the volumes. */
+async function beginsAgain({ live, cluster }: DepartureTools): Promise<boolean> {
+  if (live.secrets !== undefined) return !live.secrets.formed;
+  const isRequested = requestedRestore(cluster) !== undefined || cluster.beginEmpty !== undefined;
+  return isRequested && (await findData(cluster, live.docker)) === undefined;
 }

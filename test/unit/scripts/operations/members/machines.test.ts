@@ -1,7 +1,9 @@
 /** Servers join and leave a cluster whose ids have gaps, and whose machines may be lost. */
 import { describe, expect, it } from 'vitest';
 import { containerName } from '../../../../../cluster/topology.js';
+import { Engine } from '../../../../../scripts/access/engine.js';
 import type { Live } from '../../../../../scripts/access/open.js';
+import { absentTransport } from '../../../../../scripts/access/ssh-transport.js';
 import { generateSecrets } from '../../../../../scripts/state/secrets.js';
 import { addMember } from '../../../../../scripts/operations/members/add-member.js';
 import { bootstrap } from '../../../../../scripts/operations/members/bootstrap.js';
@@ -137,6 +139,25 @@ describe('a lost machine', () => {
       docker: { ...tools.live.docker, exec: silent },
     };
     await expect(removeMember({ hook: 'leave', ...slot(2) }, { ...tools, live })).resolves.toBeUndefined();
+  });
+
+  it('is no member from a checkout without secrets either, if a restore is requested and no volume has data', async () => {
+    const tools = toolsOn(new FakeGroup(1), { 1: 'active', 2: 'lost' });
+    const leave = async (props: object, volumes: string[] = []) => {
+      const docker: Live['docker'] = {
+        ...tools.live.docker,
+        objects: async (prefix) => ({ ...(await tools.live.docker.objects(prefix)), volumes }),
+        exec: async () => Promise.resolve(failed('not yet')),
+        engineOf: () => new Engine('Docker', absentTransport('its volume cannot be read')),
+      };
+      const live = { ...tools.live, sql: undefined, secrets: undefined, docker };
+      return removeMember({ hook: 'leave', ...slot(2) }, { ...tools, live, cluster: { ...tools.cluster, ...props } });
+    };
+    const restore = { restoreFrom: { to: 'latest' } };
+    await expect(leave(restore)).resolves.toBeUndefined();
+    await expect(leave({ beginEmpty: 'all machines are gone' })).resolves.toBeUndefined();
+    await expect(leave({})).rejects.toThrow('cannot leave');
+    await expect(leave(restore, ['pgraft-primary-data'])).rejects.toThrow('cannot be read');
   });
 
   it('has no container to roll', async () => {
