@@ -10,7 +10,7 @@ import { UserError } from '../../lib/errors.js';
 import { refuseDuringDeploy, refuseDuringOperation } from '../../lib/operation.js';
 import { projectDirectory } from '../../lib/paths.js';
 import type { Progress } from '../../lib/progress.js';
-import { recoveryTargetLine, type RecoveryTarget } from './recovery-target.js';
+import { exactTime, type RecoveryTarget } from './recovery-target.js';
 import { progressReport } from '../../lib/report.js';
 import { openDocker } from '../../access/docker.js';
 import type { ClusterView } from '../../access/view.js';
@@ -37,7 +37,7 @@ export async function recoverFromDisaster(
   expectRestorable(moment, Date.now());
   await refuseNewerCluster(prefix, docker);
   // a resumed restore must have the same target, also after "10 minutes ago"
-  const to = moment.kind === 'time' ? recoveryTargetLine(moment).replace('to=time ', '') : given.to;
+  const to = moment.kind === 'time' ? exactTime(moment) : given.to;
   const request = { ...given, to };
   // recorded as soon as there is known to be no data: whatever fails later, npm start then creates no empty cluster
   const recordEarly = () => {

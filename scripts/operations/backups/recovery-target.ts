@@ -84,6 +84,10 @@ export function restoreAnnouncement(moment: RecoveryTarget, present = thisMachin
 export function recoveryTargetLine(moment: RecoveryTarget): string {
   if (moment.kind === 'latest') return 'to=latest';
   if (moment.kind !== 'time') return `to=${moment.kind} ${moment.name}`;
-  const utc = new Date(moment.at).toISOString().replace('T', ' ').replace('Z', '');
-  return `to=time ${utc}${moment.microseconds ?? ''}+00`;
+  return `to=time ${exactTime(moment)}`;
+}
+
+/** In UTC, in a form that both PostgreSQL and `--to` read. */
+export function exactTime({ at, microseconds = '' }: Extract<RecoveryTarget, { kind: 'time' }>): string {
+  return `${new Date(at).toISOString().replace('T', ' ').replace('Z', '')}${microseconds}+00`;
 }
