@@ -31,6 +31,8 @@ export interface Marker {
   readonly id: string;
   /** The prop beginEmpty is set, and no deploy has used up its value. */
   readonly mayBeginEmpty: boolean;
+  /** The ids of the cluster's Docker objects in the state. */
+  readonly objects: readonly string[];
 }
 
 export const beginEmptyReason = z
@@ -60,7 +62,32 @@ export function lossText({ prefix, ownStack, machines }: Named): string {
   );
 }
 
-/** Whether an error of Terraform has the words of lossText(). */
+/** Whether an error of Terraform, which wraps and frames it, has the words of lossText(). */
 export function reportsLoss(error: string): boolean {
-  return error.includes(lost);
+  return error.replaceAll(/[\s│]+/g, ' ').includes(lost);
+}
+
+/** Like lossText(), for servers that have the id `found`. */
+export function otherClusterText(cluster: Named, found: string, id: string): string {
+  const next = cluster.ownStack
+    ? undoRefresh
+    : `If you mean these servers, as when the cluster was made again, run ${commandName('adopt')}`;
+  return `the servers here belong to another cluster ${cluster.prefix} (id ${found}) than the Terraform state (id ${id}); ${checkPlace(cluster)}. ${next}`;
+}
+
+/** Like lossText(), for servers that have data and no id, and that the state has not created. */
+export function unmarkedText(cluster: Named, id: string): string {
+  const { prefix, ownStack } = cluster;
+  const address = ownStack ? `terraform_data.${prefix}-marker` : markerAddress('marker');
+  return (
+    `the volumes of cluster ${prefix} here have data, but not the id of the Terraform state (${id}); ${checkPlace(cluster)}. ` +
+    `${ownStack ? `${undoRefresh}. ` : ''}If they are an older copy that you mean to use, run terraform state rm ${address} in the stack's directory`
+  );
+}
+
+const undoRefresh =
+  'An apply drops the containers that it does not find from the state: put back the version of the state that preceded it';
+
+function checkPlace({ ownStack, machines }: Named): string {
+  return `check the ${machines === undefined ? 'Docker engine' : 'hosts'}${ownStack ? ' and the backend' : ''}`;
 }

@@ -101,7 +101,7 @@ function shellWord(path: string): string {
 function provisioner(scope: Construct, props: HookProps, when: Hook['when'], command: string): LocalExecProvisioner {
   const { context, input } = props;
   // Guard begins a first deploy, whose state has no marker
-  const readsMarker = hookTable[input.hook].rules !== undefined && input.hook !== 'guard';
+  const readsMarker = input.hook === 'veto' || (hookTable[input.hook].rules !== undefined && input.hook !== 'guard');
   const produce = () => terraformLiteral(JSON.stringify(context.settled()));
   return {
     type: 'local-exec',

@@ -3,14 +3,17 @@ import * as z from 'zod';
 import type { Docker } from './docker.js';
 import { readServerRecords, writeServerRecord, type RecordKind } from './server-records.js';
 
-const identity: RecordKind<{ id: string }> = { name: 'identity', schema: z.object({ id: z.string().min(1) }) };
+export const identityRecord: RecordKind<{ id: string }> = {
+  name: 'identity',
+  schema: z.object({ id: z.string().min(1) }),
+};
 
 /** @returns undefined if no server has one @throws as readServerRecords */
 export async function readIdentity(prefix: string, docker: Docker): Promise<string | undefined> {
-  return (await readServerRecords(prefix, docker)).get(identity)?.id;
+  return (await readServerRecords(prefix, docker)).get(identityRecord)?.id;
 }
 
 /** @throws as writeServerRecord */
 export async function writeIdentity(prefix: string, id: string, docker: Docker): Promise<void> {
-  await writeServerRecord(prefix, docker, identity, { id });
+  await writeServerRecord(prefix, docker, identityRecord, { id });
 }

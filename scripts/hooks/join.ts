@@ -8,6 +8,7 @@ import { readSecrets, secretsPath, writeSecrets } from '../state/secrets.js';
 import { backUpState, forgetFormerState } from '../state/terraform-state.js';
 import { bootstrap } from '../operations/members/bootstrap.js';
 import { expectTried } from '../operations/checks/expect-tried.js';
+import { carryMarkerOn } from '../operations/checks/marker-check.js';
 import {
   expectNoRestore,
   forgetLostCluster,
@@ -57,6 +58,7 @@ await main(async () => {
       return restoreFirstData(cluster, { source, secrets }, { docker, report });
     },
   });
+  if (source !== undefined || cluster.beginEmpty !== undefined) await carryMarkerOn(cluster, docker);
   await reconcileHook('join', report);
   recordMachines(cluster, { settled: true });
   return 0;

@@ -1,12 +1,13 @@
 /**
- * Veto runs first in a destroy. It fails while the cluster is protected, is newer than this program, or another
- * operator changes it. Terraform then touches none of it. Otherwise it saves the keys of the archives.
+ * Veto runs first in a destroy. It fails while the cluster is protected, is newer than this program or not the state's,
+ * or another operator changes it. Terraform then touches none of it. Otherwise it saves the keys of the archives.
  */
 import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { refuseWhileProtected } from '../access/protection.js';
 import { openReport } from '../lib/report.js';
 import { saveArchives } from '../operations/backups/archive-record.js';
+import { refuseOtherCluster } from '../operations/checks/marker-check.js';
 import { holdMachinesForRun } from '../operations/machines/lock.js';
 import { openDocker } from '../access/docker.js';
 import { refuseNewerCluster } from '../operations/version.js';
@@ -17,6 +18,7 @@ await main(async () => {
   await holdMachinesForRun(cluster, docker);
   await refuseNewerCluster(cluster.prefix, docker);
   await refuseWhileProtected(cluster, docker);
+  await refuseOtherCluster(cluster, docker);
   // no later hook is sure to find the servers' volumes
   const { prefix, nodes } = cluster;
   await saveArchives({ prefix, docker, containers: nodes.map(({ container }) => container) }, openReport());

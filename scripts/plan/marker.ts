@@ -6,7 +6,7 @@ import type { TerraformPlan } from './terraform-plan.js';
 /**
  * The servers, compared with the marker:
  * - `same`: they have its id
- * - `unmarked`: they have data and no id, as when a deploy has ended between Join and Identity
+ * - `unmarked`: they have data and no id, and the state has their containers, as when a deploy has ended between Join and Identity
  * - `restores`, `empty`: they have no data, and the declaration says what to begin with
  */
 export type MarkerVerdict =
@@ -20,7 +20,10 @@ export function markerIn({ resources }: Pick<TerraformPlan, 'resources'>): Marke
   const id = marker?.before?.['id'];
   if (typeof id !== 'string' || marker?.after === undefined) return undefined;
   const action = resources.get(markerAddress('begin-empty'))?.action;
-  return { id, mayBeginEmpty: action === 'create' || action === 'replace' };
+  const objects = [...resources.values()].flatMap(({ address, before }) =>
+    address.startsWith('docker_') && typeof before?.['id'] === 'string' ? before['id'] : [],
+  );
+  return { id, mayBeginEmpty: action === 'create' || action === 'replace', objects };
 }
 
 export function markerBlockers({ prefix, changes, marked, restore }: ReviewInput): Finding[] {
@@ -37,6 +40,17 @@ export function markerBlockers({ prefix, changes, marked, restore }: ReviewInput
   return changes.marker?.mayBeginEmpty === true && isOpen
     ? [finding(`beginEmpty is new: if the deploy finds no server with data, ${consequence}.`)]
     : [];
+}
+
+/** restoreFrom may stay in the code, and then nothing tells the wrong engine from a loss. */
+export function markerWarnings({ prefix, marked }: ReviewInput): Finding[] {
+  if (marked?.kind !== 'restores') return [];
+  return [
+    finding(
+      `Cluster ${prefix} has formed, and none of its data is here. Make sure that it is lost: if it still runs elsewhere, ` +
+        'the deploy makes a second one, and the state forgets the first.',
+    ),
+  ];
 }
 
 export function markerRemarks({ changes, marked }: ReviewInput): string[] {

@@ -9,6 +9,7 @@ import { keyWarnings } from './backups.js';
 import { settingChanges } from './causes.js';
 import { isTouched, type ClusterChanges, type NodeChange } from './changes.js';
 import { machineWarnings, silentMachines } from './machines.js';
+import { markerWarnings } from './marker.js';
 import { networkWarnings } from './network.js';
 import type { Procedure } from './procedure.js';
 import { withoutCredentials } from './redact.js';
@@ -34,6 +35,7 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
     ...(facts.first ? [] : weakenings(changes).map((text) => finding(text))),
     ...(changes.backups === undefined ? [] : keyWarnings(changes.backups).map((text) => finding(text))),
     ...restoreWarnings(input),
+    ...markerWarnings(input),
     ...healthWarnings(input, facts),
     ...verificationWarnings(input),
     ...networkWarnings(input),

@@ -1,4 +1,5 @@
 /** What holds for the cluster of any release after one deploy of this version. */
+import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import { programVersion } from '../../base/version.mjs';
 import type { ClusterProject } from './cluster-project.js';
@@ -29,6 +30,19 @@ export async function expectThisVersion(
   expect(stdout).toContain(`\nVersion: ${version}\n`);
   const said = await Promise.all(names.map(async (name) => project.sql(name, 'select pgraft_get_cluster_version()')));
   expect(said).toEqual(names.map(() => version));
+  const { resources } = JSON.parse(readFileSync(project.file('terraform.cluster.tfstate'), 'utf8')) as {
+    resources: { name: string; instances: { attributes: { id: string } }[] }[];
+  };
+  const marker = resources.find(({ name }) => name === 'marker')?.instances[0]?.attributes.id;
+  for (const name of names) {
+    const record = await docker(
+      'exec',
+      project.container(name),
+      'cat',
+      '/var/lib/postgresql/cluster/records/identity.json',
+    );
+    expect(JSON.parse(record), `the identity of ${name}`).toMatchObject({ value: { id: marker } });
+  }
 }
 
 export async function expectEmptyPlan(project: ClusterProject): Promise<void> {

@@ -5,9 +5,15 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { commandName } from '../../../base/commands.mjs';
 import { hookDirectoryVariable, type HookCluster } from '../../../cluster/hook-input.js';
-import { lossText, markerInput, type Marker, type MarkerPart } from '../../../cluster/marker.js';
+import {
+  lossText,
+  markerInput,
+  otherClusterText,
+  unmarkedText,
+  type Marker,
+  type MarkerPart,
+} from '../../../cluster/marker.js';
 import type { Docker } from '../../access/docker.js';
 import { readIdentity, writeIdentity } from '../../access/identity.js';
 import { RecordsUnansweredError } from '../../access/server-records.js';
@@ -17,7 +23,7 @@ import type { Report } from '../../lib/report.js';
 import type { MarkerVerdict } from '../../plan/marker.js';
 import { EmptyMembersError, findData } from '../backups/find-data.js';
 import { forgetLostCluster, requestedRestore } from '../backups/pending-restore.js';
-import { pullResources } from '../deploy/stack-state.js';
+import { objectsAmong, pullResources } from '../deploy/stack-state.js';
 
 /** Read-only. @throws UnreachableError */
 export async function compareMarker(cluster: HookCluster, marker: Marker, docker: Docker): Promise<MarkerVerdict> {
@@ -29,13 +35,13 @@ export async function compareMarker(cluster: HookCluster, marker: Marker, docker
     return { kind: 'unknown', problem: error.message };
   }
   if (id === undefined) return withoutId(cluster, marker, docker);
-  return id === marker.id ? { kind: 'same' } : { kind: 'refused', reason: otherClusterText(cluster, id, marker) };
+  return id === marker.id ? { kind: 'same' } : { kind: 'refused', reason: otherClusterText(cluster, id, marker.id) };
 }
 
 async function withoutId(cluster: HookCluster, marker: Marker, docker: Docker): Promise<MarkerVerdict> {
   let remnants: string | undefined;
   try {
-    if ((await findData(cluster, docker)) !== undefined) return { kind: 'unmarked' };
+    if ((await findData(cluster, docker)) !== undefined) return await withData(cluster, marker, docker);
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
     if (!(error instanceof EmptyMembersError)) return { kind: 'unknown', problem: error.message };
@@ -46,15 +52,12 @@ async function withoutId(cluster: HookCluster, marker: Marker, docker: Docker): 
   return remnants === undefined ? { kind: 'empty' } : { kind: 'refused', reason: remnants };
 }
 
-function otherClusterText({ prefix, ownStack, machines }: HookCluster, id: string, marker: Marker): string {
-  const place = machines === undefined ? 'Docker engine' : 'hosts';
-  const state = ownStack
-    ? 'An apply drops the containers that it does not find from the state: put back the version of the state that preceded it'
-    : `Remove the Terraform state, and run ${commandName('adopt')} where the cluster is that you mean`;
-  return (
-    `the servers here belong to another cluster ${prefix} (id ${id}) than the Terraform state (id ${marker.id}); ` +
-    `check the ${place} and the backend. ${state}`
-  );
+/** A volume's name proves nothing: a cluster that a release has made on another engine has the same. A container's id does. */
+async function withData(cluster: HookCluster, marker: Marker, docker: Docker): Promise<MarkerVerdict> {
+  const { containers } = await docker.objects(cluster.prefix);
+  return containers.some(({ id }) => marker.objects.includes(id))
+    ? { kind: 'unmarked' }
+    : { kind: 'refused', reason: unmarkedText(cluster, marker.id) };
 }
 
 /**
@@ -82,21 +85,43 @@ export async function expectMarkedCluster(
   return verdict.kind !== 'unknown';
 }
 
+/** For Join, once it has restored the cluster or begun it empty. Identity runs again only if a volume is new. */
+export async function carryMarkerOn(cluster: HookCluster, docker: Docker): Promise<void> {
+  const marker = await pullMarker(cluster);
+  if (marker !== undefined) await writeIdentity(cluster.prefix, marker.id, docker);
+}
+
+/**
+ * For Veto. Terraform knows a volume by its name, and would delete those of another cluster. Servers that do not tell
+ * their id block no destroy.
+ *
+ * @throws UserError
+ */
+export async function refuseOtherCluster(cluster: HookCluster, docker: Docker): Promise<void> {
+  const found = await readIdentity(cluster.prefix, docker).catch((error: unknown) => {
+    if (!(error instanceof RecordsUnansweredError)) throw error;
+  });
+  if (found === undefined) return;
+  const marker = await pullMarker(cluster);
+  if (marker !== undefined && marker.id !== found)
+    throw new UserError(`no server was removed: ${otherClusterText(cluster, found, marker.id)}`);
+}
+
 const storedPart = z.object({ id: z.string(), input: z.object({ value: markerInput }) });
 
 /** Undefined if the cluster has not formed, or a release has deployed it last. */
 async function pullMarker({ prefix, beginEmpty }: HookCluster): Promise<Marker | undefined> {
   const directory = process.env[hookDirectoryVariable];
   if (directory === undefined) return undefined;
-  const fix = 'only the state tells whether the servers are its own; deploy again when it can be read';
-  const parts = (await pullResources(callingTerraform(), resolve(directory), fix)).flatMap(
-    (attributes) => storedPart.safeParse(attributes).data ?? [],
-  );
+  const fix = 'only the state tells whether the servers are its own; run this again when it can be read';
+  const resources = await pullResources(callingTerraform(), resolve(directory), fix);
+  const parts = resources.flatMap((attributes) => storedPart.safeParse(attributes).data ?? []);
   const find = (part: MarkerPart) =>
     parts.find(({ input: { value } }) => value.prefix === prefix && value.part === part);
   const marker = find('marker');
   const isUsedUp = find('begin-empty')?.input.value.reason === beginEmpty;
-  return marker && { id: marker.id, mayBeginEmpty: beginEmpty !== undefined && !isUsedUp };
+  const objects = objectsAmong(resources).flatMap(({ cluster, id }) => (cluster === prefix ? id : []));
+  return marker && { id: marker.id, mayBeginEmpty: beginEmpty !== undefined && !isUsedUp, objects };
 }
 
 /** Its command line may have a relative path. See run.mjs for the arguments. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { lossText } from '../../../../cluster/marker.js';
+import { lossText, reportsLoss } from '../../../../cluster/marker.js';
 import { changesOf } from '../../../../scripts/plan/changes.js';
 import { review } from '../../../../scripts/plan/review.js';
 import type { ReviewInput } from '../../../../scripts/plan/situation.js';
@@ -31,6 +31,16 @@ describe('the review of a cluster whose data is lost', () => {
     const message = lossText({ prefix: 'pgraft' });
     const result = judged(failed(planOf(deployed, deployed, { gone }), message), absent);
     expect(result).toMatchObject({ level: 'dangerous', outcome: 'refused', dangers: [message], cares: [] });
+  });
+
+  it("knows that error in Terraform's frame", () => {
+    expect(reportsLoss(lossText({ prefix: 'pgraft' }).replaceAll(' ', '\n│ '))).toBe(true);
+  });
+
+  it('warns that a restore makes a second cluster if the engine is the wrong one', () => {
+    const restoring = { restore: { acts: true, source: 'an archive' }, marked: { kind: 'restores' } } as const;
+    const { cares } = judged(planOf(deployed, deployed, { gone }), { ...absent, ...restoring });
+    expect(cares.join()).toContain('if it still runs elsewhere');
   });
 
   it('is not made of a plan that another condition has stopped', () => {

@@ -32,7 +32,17 @@ it.each<[string, Docker, Partial<HookCluster>, boolean, string]>([
   ["only the lost cluster's secrets", server(undefined, state({ configured: 'yes' })), {}, true, 'refused'],
   ['a volume that cannot be read', server(null, state()), {}, true, 'unknown'],
 ])('judges a server that has %s', async (_, docker, declared, mayBeginEmpty, kind) => {
-  expect(await compareMarker({ ...cluster, ...declared }, { id: 'ours', mayBeginEmpty }, docker)).toMatchObject({
+  expect(
+    await compareMarker({ ...cluster, ...declared }, { id: 'ours', mayBeginEmpty, objects: [container(1).id] }, docker),
+  ).toMatchObject({
     kind,
+  });
+});
+
+it('refuses data without an id where the state knows only the name of the volume', async () => {
+  const marker = { id: 'ours', mayBeginEmpty: true, objects: ['pgraft-primary-data', 'on-another-engine'] };
+  expect(await compareMarker({ ...cluster, ...restoring }, marker, server(undefined, member))).toEqual({
+    kind: 'refused',
+    reason: expect.stringContaining('terraform state rm terraform_data.marker') as string,
   });
 });
