@@ -71,8 +71,8 @@ async function deploy(settings: ClusterSettings, progress: Progress, asks: boole
     const detail = progressIn(line);
     if (detail !== undefined) progress.detail(detail);
   };
-  const confirm = async (current: ClusterSettings) => {
-    if (asks) await confirmChange(current, progress);
+  const confirm = async (current: ClusterSettings, isNewHere: boolean) => {
+    if (asks) await confirmChange(current, progress, isNewHere);
     progress.working('Terraform creates what is missing, and the servers become one cluster');
   };
   return startCluster(settings, { report: progressReport(progress), confirm, output });

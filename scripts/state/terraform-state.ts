@@ -8,6 +8,7 @@ import { accessSync, constants, existsSync, readdirSync, readFileSync, rmSync, s
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { commandName } from '../../base/commands.mjs';
+import { markerAddress } from '../../cluster/marker.js';
 import { lockInfoPath, statePath } from '../../cluster/state-path.js';
 import { systemClock, type Clock } from '../lib/clock.js';
 import { terraformWithin } from '../lib/operation.js';
@@ -82,6 +83,14 @@ export async function stateRevision(path: string): Promise<{ lineage: string; se
   if (!existsSync(path) || isUnwritten(path)) return undefined;
   const { lineage, serial, resources } = await readCompleteState(path, systemClock, isTerraformWorking);
   return resources.length === 0 ? undefined : { lineage, serial };
+}
+
+/** The id of the marker in the state file `path`, if it has one. @throws UserError when the state is damaged */
+export async function deployedMarker(path: string): Promise<string | undefined> {
+  if (!existsSync(path) || isUnwritten(path)) return undefined;
+  const { resources } = await readCompleteState(path, systemClock, isTerraformWorking);
+  const marker = resources.find(({ type, name = '' }) => `${type}.${name}` === markerAddress('marker'));
+  return marker?.instances[0]?.attributes?.id ?? undefined;
 }
 
 /** Whether a destroy of cluster `prefix` runs the hook Teardown. @throws UserError when the state is damaged */

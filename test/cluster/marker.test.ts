@@ -1,5 +1,5 @@
 /** A state knows that its cluster has formed. */
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -72,27 +72,50 @@ describe('in a stack of your own, a deploy from a fresh checkout', () => {
     await app.close();
   });
 
-  it('gives a state without a marker one, and keeps its server', async () => {
+  it('gives a state without a marker one, although a deploy ends before Identity and the server is then down', async () => {
     expect(await idOfServer()).toBe(markerId());
     const parts = ['identity', 'marker', 'volumes'].map((name) => `terraform_data.${app.prefix}-${name}`);
     expect((await app.inStack(['state', 'rm', ...parts])).status).toBe(0);
     await docker('exec', server(), 'rm', record);
     const before = await app.servers();
     declare();
-    await app.mustDeploy();
-    id = await idOfServer();
-    expect(markerId()).toBe(id);
+    const partly = await app.terraform('apply', '-auto-approve', `-target=terraform_data.${app.prefix}-marker`);
+    expect(partly.status, partly.output).toBe(0);
     expect(await app.servers()).toEqual(before);
+    const made = markerId();
+    await expect(idOfServer()).rejects.toThrow('No such file');
+    await docker('stop', server());
+    declare();
+    await app.mustDeploy();
+    await docker('start', server());
+    expect([await idOfServer(), markerId()]).toEqual([made, made]);
     await expectEmptyPlan();
   });
 
-  it('refuses the servers of another cluster with the same name, as the review says', async () => {
+  it('refuses a volume of the same name that has data and no id, until the command that it names is run', async () => {
+    await docker('exec', server(), 'rm', record);
+    await docker('rm', '--force', server());
+    declare();
+    const message = 'here have data, but not the id of the Terraform state';
+    expect(await reviewed()).toMatchObject({ status: 3, stdout: expect.stringContaining(message) as string });
+    const refusal = words(await app.deploy());
+    expect(refusal).toContain(message);
+    expect(await app.servers()).toEqual({});
+    const [, advice = ''] = /run terraform (state rm \S+)/.exec(refusal) ?? [];
+    expect((await app.inStack(advice.split(' '))).status).toBe(0);
+    await app.mustDeploy();
+    id = await idOfServer();
+    expect(markerId()).toBe(id);
+  });
+
+  it('refuses the servers of another cluster with the same name, as the review says, and does not destroy them', async () => {
     await docker('exec', server(), 'sed', '-i', `s/${id}/another/`, record);
     declare({ postgresSettings: { work_mem: '7MB' } });
     const message = `belong to another cluster ${app.prefix} (id another)`;
     const review = await reviewed();
     expect(review).toMatchObject({ status: 3, stdout: expect.stringContaining(message) as string });
     expect(words(await app.deploy())).toContain(message);
+    expect(words(await app.destroy())).toContain(message);
     expect(await app.sql('show work_mem')).not.toBe('7MB');
     await docker('exec', server(), 'sed', '-i', `s/another/${id}/`, record);
   });
@@ -134,6 +157,12 @@ describe('in a stack of your own, a deploy from a fresh checkout', () => {
     const refused = await app.deploy();
     expect(words(refused)).toContain(`no server was changed: cluster ${app.prefix} has formed, and no declared server`);
     expect(await app.servers()).toEqual({});
+  });
+
+  it('gives its id to a cluster that begins in that volume, and refuses the loss after that', async () => {
+    declare({ beginEmpty: 'a second test' });
+    await app.mustDeploy();
+    expect(await idOfServer()).toBe(id);
     await removeObjectsWith(label());
     await expectRefusedAsLost();
   });
@@ -151,6 +180,7 @@ describe('in a stack of your own, a deploy from a fresh checkout', () => {
 describe('a standalone cluster', () => {
   let project: ClusterProject;
   const stored = async () => docker('exec', project.container('primary'), 'grep', '-o', '"id":.*', record);
+  const oldCopy = () => join(project.directory, 'old-copy');
 
   beforeAll(async () => {
     project = await ClusterProject.open({ nodes: 1, backup: { schedule: 'never' } });
@@ -172,6 +202,7 @@ describe('a standalone cluster', () => {
 
   it('is not started empty after a loss, as the review says, and keeps its id through the restore that they name', async () => {
     const before = await stored();
+    cpSync(project.file(''), oldCopy(), { recursive: true });
     await removeObjectsWith(`label=pgraft.cluster=${project.prefix}`);
     const advice = `npm run restore -- --to latest --as ${project.prefix}`;
     const review = await project.npm('plan');
@@ -180,11 +211,27 @@ describe('a standalone cluster', () => {
     const refused = await project.start();
     expect(refused.status, refused.output).toBe(1);
     expect(words(refused)).toContain(advice);
+    expect(refused.output).not.toContain('resumes from there');
     expect(await project.objects()).toEqual([]);
     const restored = await project.run('bash', ['-c', advice]);
     expect(restored.status, restored.output).toBe(0);
     expect(await project.sqlAtPrimary('table kept', 'app')).toBe('7');
     expect(await stored()).toBe(before);
     expect((await project.npm('plan')).status).toBe(0);
+  });
+
+  it('is neither changed nor destroyed with the state of another cluster, unless it is adopted', async () => {
+    const primary = project.container('primary');
+    const before = await docker('inspect', '--format', '{{.Id}}', primary);
+    rmSync(project.file(''), { recursive: true });
+    cpSync(oldCopy(), project.file(''), { recursive: true });
+    await docker('exec', primary, 'sed', '-i', 's/"id":"[^"]*"/"id":"another"/', record);
+    for (const refused of [await project.start(), await project.npm('plan'), await project.npm('destroy', '--yes')]) {
+      expect(words(refused)).toMatch(/belong to another cluster \S+ \(id another\).*npm run adopt/);
+      expect(refused.status).toBe(1);
+    }
+    const adopted = await project.npm('adopt');
+    expect(adopted.stdout, adopted.output).toContain('**No change**');
+    expect(await docker('inspect', '--format', '{{.Id}}', primary)).toBe(before);
   });
 });

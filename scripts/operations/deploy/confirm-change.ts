@@ -1,4 +1,5 @@
 /** Asks before npm start makes a change that is not Safe: a new shell may simply lack the variable of a setting. */
+import { projectNoun } from '../../../base/commands.mjs';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import { imageTag } from '../../../cluster/image-tag.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
@@ -17,21 +18,25 @@ import { planReview } from '../checks/plan-review.js';
 
 const stays = 'nothing was deployed';
 
-/** @throws UserError unless the change is Safe or the user agrees; InterruptedError */
-export async function confirmChange(settings: ClusterSettings, progress: Progress): Promise<void> {
+/**
+ * @param isNewHere the cluster may be another project's with the same prefix, so a Safe change is asked about too
+ * @throws UserError unless the change is Safe or the user agrees; InterruptedError
+ */
+export async function confirmChange(settings: ClusterSettings, progress: Progress, isNewHere: boolean): Promise<void> {
   const { prefix, packages, postgresRelease } = settings;
   const state = readTextFile(statePath(projectDirectory, prefix));
   if (state === undefined || isFirstDeployUnfinished(prefix)) return;
   const cluster = hookCluster(settings, imageTag(programDirectory, packages, postgresRelease));
-  if (!isDeclaredDifferently(state, cluster, settings)) return;
+  if (!isNewHere && !isDeclaredDifferently(state, cluster, settings)) return;
   progress.working('The change is reviewed');
   const { review } = await planReview(settings);
-  if (review.level === 'none' || review.level === 'safe') return;
+  if (review.level === 'none' || (review.level === 'safe' && !isNewHere)) return;
   progress.working('');
   // takes the spinner off the screen
   progress.print('');
   console.error(`${withoutSecrets(reviewText(review), knownSecrets(prefix))}\n`);
-  const answer = await ask('Deploy this? [y/N] ', { output: process.stderr, interrupted: stays });
+  const origin = isNewHere ? `Another ${projectNoun} has deployed cluster ${prefix}. ` : '';
+  const answer = await ask(`${origin}Deploy this? [y/N] `, { output: process.stderr, interrupted: stays });
   if (/^y(es)?$/i.test(answer)) return;
   throw new UserError(
     `${stays}. If this shell lacks a PGRAFT_ variable, put that setting into the context of cdktf.json`,

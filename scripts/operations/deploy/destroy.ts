@@ -52,7 +52,8 @@ export async function destroyCluster(
   await refuseWhileAttached(settings.prefix, docker);
   if (confirmed !== undefined && !(await confirmed(before))) return undefined;
   const what = commandName('destroy');
-  const removal = async () => remove(settings, before, { program, progress, docker });
+  const removal = async () =>
+    remove(settings, before, { program, progress, docker, isConfirmed: confirmed !== undefined });
   return withMachines(settings.prefix, what, async () => withOperation(settings.prefix, what, removal), docker);
 }
 
@@ -61,15 +62,16 @@ interface RemovalTools {
   readonly progress: Progress;
   /** Opened before the destroy, which forgets the machines. */
   readonly docker: Docker;
+  readonly isConfirmed: boolean;
 }
 
 async function remove(
   given: ClusterSettings,
   before: readonly RemovedObject[],
-  { program, progress, docker }: RemovalTools,
+  { program, progress, docker, isConfirmed }: RemovalTools,
 ): Promise<readonly RemovedObject[]> {
   await expectOwnStates(given.prefix);
-  const settings = await catchUpForDestroy(given, { docker, report: progressReport(progress) });
+  const settings = await catchUpForDestroy(given, { docker, report: progressReport(progress) }, { isConfirmed });
   // read it now: the Teardown hook changes the record
   const unfinished = isDeployUnfinished(settings.prefix);
   const output = (line: string) => {

@@ -9,6 +9,8 @@ import { withLive } from '../../access/open.js';
 import { readStatus } from '../../status/read-status.js';
 import { brokenCompanions } from '../../status/sidecars.js';
 import type { ClusterView } from '../../access/view.js';
+import { readStanding } from '../recovery/standing.js';
+import { confirmChange } from './confirm-change.js';
 import { startCluster } from './start.js';
 import { progressIn } from './deploy-lines.js';
 import { initLines, provenBy, type InitLine } from './init-page.js';
@@ -47,6 +49,9 @@ export async function initialize(settings: ClusterSettings, { progress, beforeDe
       beforeDeploy();
       page.complete('begin');
     },
+    confirm: async (current, isNewHere) => {
+      if (isNewHere && process.stdin.isTTY && process.stderr.isTTY) await confirmChange(current, progress, isNewHere);
+    },
     output: page.onLine,
   });
   page.completeAll();
@@ -62,8 +67,11 @@ async function inspectCluster(settings: ClusterSettings): Promise<Present | unde
   return withLive(settings, async (live) => {
     const view = await readStatus(live);
     if (view === undefined) return undefined;
-    const formed = view.members.length > 0 || live.secrets?.formed === true;
-    const known = view.members.length > 0 ? view.members.length : live.secrets?.members.length;
+    if (view.members.length > 0) return { view, formed: true, size: view.members.length };
+    // stopped servers have their declaration, and secrets.json may be missing or old
+    const { applied } = await readStanding(settings.prefix, live.docker);
+    const formed = applied !== undefined || live.secrets?.formed === true;
+    const known = applied?.cluster.nodes.length ?? live.secrets?.members.length;
     return { view, formed, size: known === undefined || known === 0 ? view.nodes.length : known };
   });
 }

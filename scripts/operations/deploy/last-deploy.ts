@@ -8,7 +8,7 @@ import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { readRemembered, rememberedSettingsPath } from '../../../cluster/settings/load.js';
 import { statePath } from '../../../cluster/state-path.js';
 import type { Docker } from '../../access/docker.js';
-import { RecordsUnansweredError, writeServerRecord, type RecordKind } from '../../access/server-records.js';
+import { RecordsUnansweredError, updateServerRecord, type RecordKind } from '../../access/server-records.js';
 import { changeRecord, isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { stateRevision } from '../../state/terraform-state.js';
@@ -17,6 +17,8 @@ const schema = z.object({
   id: z.string(),
   /** That folder's settings.json. */
   remembered: z.record(z.string(), z.unknown()),
+  /** The hash of the last declaration with which Join and Catalog have succeeded. They store it before they apply it. */
+  finished: z.string().optional(),
 });
 
 export type LastDeploy = Readonly<z.infer<typeof schema>>;
@@ -26,29 +28,58 @@ export const lastDeployRecord: RecordKind<LastDeploy> = { name: 'last-deploy', s
 /** The servers keep an earlier id if a write fails. */
 const idsKept = 8;
 
-/**
- * Call it under the lock: before Terraform begins, and again once it has created the servers, which puts a copy of the
- * folder from in between behind. It does nothing without a majority, because the deploy may be what brings one back.
- */
+/** Call it under the lock, after the folder has caught up and before Terraform begins. */
 export async function markDeploy(prefix: string, docker: Docker): Promise<void> {
+  await mark(prefix, docker, async (id, before) => {
+    await recordDeployHere(prefix, id);
+    return before?.finished;
+  });
+}
+
+/**
+ * For Version, which follows Join and Catalog. The new id puts a copy of the folder from during the deploy behind.
+ *
+ * @param declaration its hash
+ */
+export async function markFinished(prefix: string, declaration: string, docker: Docker): Promise<void> {
+  await mark(prefix, docker, async (id, before) => {
+    // Plain cdktf holds no lock while it asks. If another folder has deployed meanwhile, both states are old.
+    if (before === undefined || idsHere(prefix).includes(before.id)) await recordDeployHere(prefix, id);
+    return declaration;
+  });
+}
+
+/**
+ * Does nothing without a majority, because the deploy may be what brings one back.
+ *
+ * @param note records the new id in the folder, and returns `finished`
+ */
+async function mark(
+  prefix: string,
+  docker: Docker,
+  note: (id: string, before: LastDeploy | undefined) => Promise<string | undefined>,
+): Promise<void> {
   if (isFirstDeployUnfinished(prefix)) return;
+  if ((await stateRevision(statePath(projectDirectory, prefix))) === undefined) return;
   const id = randomUUID();
-  if (!(await recordDeployHere(prefix, id))) return;
   const remembered = readRemembered(rememberedSettingsPath(projectDirectory, prefix));
+  const update = async (before: LastDeploy | undefined) => ({ id, remembered, finished: await note(id, before) });
   try {
-    await writeServerRecord(prefix, docker, lastDeployRecord, { id, remembered });
+    await updateServerRecord(prefix, docker, lastDeployRecord, update);
   } catch (error) {
     if (!(error instanceof RecordsUnansweredError)) throw error;
   }
 }
 
-/** Notes that the present state is that of deploy `id`. @returns false if there is no state */
-export async function recordDeployHere(prefix: string, id: string): Promise<boolean> {
+/** Notes that the present state, if there is one, is that of deploy `id`. */
+export async function recordDeployHere(prefix: string, id: string): Promise<void> {
   const revision = await stateRevision(statePath(projectDirectory, prefix));
-  if (revision === undefined) return false;
-  const { ids = [] } = readRecord(recordPath(projectDirectory, prefix)).lastDeploy ?? {};
-  changeRecord(prefix, { lastDeploy: { ids: [...ids, id].slice(-idsKept), ...revision } });
-  return true;
+  if (revision === undefined) return;
+  changeRecord(prefix, { lastDeploy: { ids: [...idsHere(prefix), id].slice(-idsKept), ...revision } });
+}
+
+function idsHere(prefix: string): readonly string[] {
+  return readRecord(recordPath(projectDirectory, prefix)).lastDeploy?.ids ?? [];
 }
 
 /** Also false if only the state was put back from an older copy. */

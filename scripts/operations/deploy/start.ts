@@ -4,6 +4,7 @@ import { catalogOf } from '../../../cluster/catalog.js';
 import { hookCluster } from '../../../cluster/container-definition.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { imageTag } from '../../../cluster/image-tag.js';
+import { lossText, reportsLoss } from '../../../cluster/marker.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { clusterTopology } from '../../../cluster/topology.js';
 import { findShortages } from '../../preflight/capacity.js';
@@ -42,8 +43,11 @@ export interface StartOptions {
   readonly report: Report;
   /** Called after the preflight checks have passed, before anything is created. */
   readonly beforeDeploy?: () => void;
-  /** Called when stopped servers run again, before anything is changed. Throws to stop there. */
-  readonly confirm?: (settings: ClusterSettings) => Promise<void>;
+  /**
+   * Called when stopped servers run again, before anything is changed. Throws to stop there. `isNewHere` says that
+   * another checkout has deployed the cluster, and this one had no state of it.
+   */
+  readonly confirm?: (settings: ClusterSettings, isNewHere: boolean) => Promise<void>;
   /** Receives each line that Terraform prints. */
   readonly output: (line: string) => void;
 }
@@ -66,7 +70,7 @@ export async function startCluster(given: ClusterSettings, options: StartOptions
   return withMachines(prefix, commandName('start'), async () => {
     await refuseNewerCluster(prefix, openDocker());
     const tools = { docker: openDocker(), report: options.report };
-    const { settings, isLast } = await catchUpForDeploy(given, tools, { startsServers: true });
+    const { settings, isLast, isNewHere } = await catchUpForDeploy(given, tools, { startsServers: true });
     const cluster = clusterOf(settings);
     // Leftovers of a killed deploy would fail the preflight checks. Before the first deploy there are none, and the
     // directory for the record does not exist yet.
@@ -75,7 +79,7 @@ export async function startCluster(given: ClusterSettings, options: StartOptions
     const terraform = await preflight(settings, cluster, options.report);
     return withOperation(prefix, commandName('start'), async () => {
       if (!hasDeployed) await sweep(settings, isLast, options.report);
-      return startClusterLocked(settings, cluster, terraform, options);
+      return startClusterLocked(settings, cluster, terraform, { ...options, isNewHere });
     });
   });
 }
@@ -117,7 +121,7 @@ async function startClusterLocked(
   settings: ClusterSettings,
   cluster: HookCluster,
   terraform: string,
-  { report, beforeDeploy, confirm, output }: StartOptions,
+  { report, beforeDeploy, confirm, output, isNewHere }: StartOptions & { readonly isNewHere: boolean },
 ): Promise<ClusterView> {
   const { prefix } = settings;
   const docker = openDocker();
@@ -129,7 +133,7 @@ async function startClusterLocked(
   // a replaced server may need the replication role to rejoin
   await withDeployedLive(settings, async (live) => repairRole(await readCluster(live, reading), live, report));
   await expectMarkedMayGo(settings, docker);
-  await confirm?.(settings);
+  await confirm?.(settings, isNewHere);
   await markDeploy(prefix, docker);
   changeRecord(prefix, { unfinished: true });
   const { status, interruptedBy, cause, log } = await runStacks('deploy', settings, terraform, output);
@@ -139,6 +143,8 @@ async function startClusterLocked(
       `interrupted: what was made so far stays; ${commandName('start')} resumes from there, ${commandName('destroy')} removes it`,
     );
   }
+  // running it again would not help
+  if (status !== 0 && reportsLoss(cause)) throw new UserError(lossText(cluster));
   if (status !== 0) {
     const why = (await whyUnreachable(docker)) ?? cause;
     throw new UserError(`${why}\n${commandName('start')} resumes from there; the full Terraform output is in ${log}`);

@@ -21,6 +21,9 @@ export type AppliedDeclaration = Readonly<z.infer<typeof schema>>;
 /** A cluster has none until its first deploy by this version has formed it or reached its end. */
 export const declarationRecord: RecordKind<AppliedDeclaration> = { name: 'declaration', schema };
 
+/** The `dropDatabases` with which Catalog has last succeeded in a standalone cluster. A rebuilt state needs it. */
+export const droppedRecord: RecordKind<readonly string[]> = { name: 'dropped', schema: z.array(z.string()).readonly() };
+
 /** Call it under the cluster's lock. @throws RecordsUnansweredError */
 export async function storeDeclaration(declaration: Declaration, docker: Docker): Promise<void> {
   const { prefix } = declaration.cluster;

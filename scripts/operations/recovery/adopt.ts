@@ -83,7 +83,7 @@ interface Replacement {
  */
 export async function replaceState(
   { prefix, dockerProvider }: ClusterSettings,
-  { last, applied }: Standing,
+  { last, applied, dropped }: Standing,
   { docker, report, keepsActual, check }: Replacement,
 ): Promise<void> {
   const isUnformed = last === undefined && isFirstDeployUnfinished(prefix);
@@ -111,7 +111,7 @@ export async function replaceState(
       // plan in the deploy directory, because the state holds a path relative to it
       const directory = deployDirectory(prefix);
       const { json } = await planStack(settings, program, $, { refresh: true, directory, variables });
-      writePrivateFile(state, rebuildState(json, { ...present, applied }));
+      writePrivateFile(state, rebuildState(json, { ...present, members, applied, dropped, finished: last?.finished }));
     });
     await check?.(settings);
     // it would be restored after a killed Terraform

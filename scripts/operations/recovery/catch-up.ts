@@ -1,5 +1,5 @@
 /** Brings the folder of a standalone cluster up to its servers, before a deploy, a plan or a destroy relies on it. */
-import { commandName } from '../../../base/commands.mjs';
+import { commandName, projectNoun } from '../../../base/commands.mjs';
 import { loadSettings } from '../../../cluster/settings/load.js';
 import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { UnreachableError } from '../../access/docker-errors.js';
@@ -16,7 +16,7 @@ import { expectOwnStates } from '../../state/terraform-state.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
 import { withMachines } from '../machines/lock.js';
 import { takeRemembered } from './remembered-settings.js';
-import { readStanding, type Standing } from './standing.js';
+import { isNewToFolder, readStanding, type Standing } from './standing.js';
 
 interface Tools {
   readonly docker: Docker;
@@ -30,37 +30,56 @@ const startDeadline = 60_000;
  * The caller holds the lock.
  *
  * @param startsServers whether stopped servers may be started, in order to be asked
- * @returns the settings as they are now, and whether this folder has deployed last
- * @throws UserError when the state lacks objects of the cluster, and cannot be rebuilt
+ * @returns the settings as they are now, whether this folder has deployed last, and whether it had no state of the cluster
+ * @throws UserError when the state is another cluster's, or lacks objects of this one and cannot be rebuilt
  */
 export async function catchUpForDeploy(
   given: ClusterSettings,
   tools: Tools,
   { startsServers = false } = {},
-): Promise<{ settings: ClusterSettings; isLast: boolean }> {
+): Promise<{ settings: ClusterSettings; isLast: boolean; isNewHere: boolean }> {
   const { prefix } = given;
   const standing = await compare(prefix, tools);
   const settings = withRemembered(given, standing, tools);
-  if (standing.kind !== 'behind') return { settings, isLast: standing.kind === 'last' };
+  const { kind, isNewHere } = standing;
+  if (kind !== 'behind') return { settings, isLast: kind === 'last', isNewHere };
+  if (isNewHere)
+    tools.report.note(
+      `another ${projectNoun} has deployed cluster ${prefix}; a deploy gives it the settings of this one. For a second cluster, set PGRAFT_PREFIX`,
+    );
   try {
     if (startsServers) await startServers(settings, tools);
-    return { settings: await rebuild(settings, standing, tools), isLast: false };
+    return { settings: await rebuild(settings, standing, tools), isLast: false, isNewHere };
   } catch (error) {
     // a state that has every object still works, and this deploy may be what brings the servers back
     if (!isRefusal(error)) throw error;
     if ((await findUnmanaged(prefix, tools.docker)).length > 0) throw new UserError(notRebuilt(prefix, error));
     tools.report.note(`warning: ${notRebuilt(prefix, error)}`);
-    return { settings, isLast: false };
+    return { settings, isLast: false, isNewHere };
   }
 }
 
-/** The caller holds the lock. A destroy goes on whatever the servers answer. @returns the settings as they are now */
-export async function catchUpForDestroy(given: ClusterSettings, tools: Tools): Promise<ClusterSettings> {
+/**
+ * The caller holds the lock. A destroy goes on although the servers do not answer.
+ *
+ * @param isConfirmed whether the command asks, or was told not to
+ * @returns the settings as they are now
+ * @throws UserError when the state is another cluster's, or there is none and nobody confirms
+ */
+export async function catchUpForDestroy(
+  given: ClusterSettings,
+  tools: Tools,
+  { isConfirmed = true } = {},
+): Promise<ClusterSettings> {
   const { prefix } = given;
   // a state that has every object removes them all, however old it is
   if (!(await findUnmanaged(prefix, tools.docker)).some(({ kind }) => kind === 'container')) return given;
   const standing = await compare(prefix, tools);
   if (standing.kind !== 'behind') return given;
+  if (standing.isNewHere && !isConfirmed)
+    throw new UserError(
+      `nothing was removed: another ${projectNoun} has deployed cluster ${prefix}; if it may go with all its data, run ${commandName('destroy')}`,
+    );
   const settings = withRemembered(given, standing, tools);
   return orWarning(settings, tools, async () => rebuild(settings, standing, tools));
 }
@@ -82,9 +101,10 @@ export async function catchUpForPlan(given: ClusterSettings, tools: Tools): Prom
   );
 }
 
-async function compare(prefix: string, { docker }: Tools): Promise<Standing> {
+async function compare(prefix: string, { docker }: Tools): Promise<Standing & { readonly isNewHere: boolean }> {
   await expectOwnStates(prefix);
-  return readStanding(prefix, docker);
+  const standing = await readStanding(prefix, docker);
+  return { ...standing, isNewHere: await isNewToFolder(prefix, standing, docker) };
 }
 
 function withRemembered(settings: ClusterSettings, standing: Standing, { report }: Tools): ClusterSettings {

@@ -6,8 +6,10 @@
  * server that differs from its declaration is recorded as it is, so that the next deploy replaces it normally.
  */
 import { randomUUID } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { encodeCatalog } from '../../../cluster/catalog.js';
+import { trialHash } from '../../../cluster/container-definition.js';
 import { declarationHash, type Declaration } from '../../../cluster/declaration.js';
 import { hookAddress, hookAt, type HookName } from '../../../cluster/hooks.js';
 import { onMachine } from '../../../cluster/hosts.js';
@@ -69,6 +71,12 @@ export interface Present {
   readonly version?: string | undefined;
   /** What the last deploy has applied. @default - the servers do not tell, and are taken to be as declared */
   readonly applied?: Declaration | undefined;
+  /** The hash of the last declaration whose deploy has got past Join and Catalog. @default - none has */
+  readonly finished?: string | undefined;
+  /** The `dropDatabases` with which Catalog has last succeeded. @default - none */
+  readonly dropped?: readonly string[] | undefined;
+  /** The ids of the group's members. @default - those of the containers */
+  readonly members?: readonly number[];
   /** The marker's id. @default - the servers have none */
   readonly identity?: string | undefined;
 }
@@ -95,6 +103,7 @@ export function rebuildState(planJson: string, present: Present): string {
     const attributes = type === 'terraform_data' ? hook(planned, ids, present) : dockerObject(planned, present, alias);
     if (attributes === undefined) return [];
     const instance = {
+      ...(address === hookAddress('join') && isJoinDue(present) && { status: 'tainted' }),
       schema_version: versions.get(address) ?? 0,
       attributes,
       sensitive_attributes: [],
@@ -121,6 +130,14 @@ export function rebuildState(planJson: string, present: Present): string {
     check_results: null,
   };
   return `${JSON.stringify(state, undefined, 2)}\n`;
+}
+
+/** Whether a deploy has failed or was killed halfway, which only its own state would tell. */
+function isJoinDue({ containers, members = containers.map(({ node }) => node), applied, finished }: Present): boolean {
+  if (containers.some(({ node }) => !members.includes(node))) return true;
+  if (applied === undefined) return false;
+  const declared = applied.cluster.nodes.map(({ id }) => id);
+  return finished !== declarationHash(applied) || !isDeepStrictEqual(new Set(members), new Set(declared));
 }
 
 /** The attributes of a Docker resource; undefined when the object does not exist. */
@@ -154,7 +171,7 @@ function actualAttributes(declared: Values, { image, environment, definition }: 
 interface Actual {
   readonly input?: Values;
   /** An undefined value removes a declared trigger. */
-  readonly triggers?: Values;
+  readonly triggers?: Values | undefined;
 }
 
 /** @param ids of the hooks, by address @returns undefined to omit the hook, so that the next deploy runs it */
@@ -164,7 +181,7 @@ const asDeclared: Rebuild = () => ({});
 
 const rebuilds: Readonly<Record<HookName, Rebuild>> = {
   guard: asDeclared,
-  trial: asDeclared,
+  trial: (_declared, { applied }) => ({ triggers: applied && { settings: trialHash(applied.cluster) } }),
   leave: asDeclared,
   roll: (declared, present) => ofContainer(containerId(declared, present) ?? ''),
   check: (declared, present) => {
@@ -180,8 +197,10 @@ const rebuilds: Readonly<Record<HookName, Rebuild>> = {
     return identity === undefined ? undefined : { triggers: { marker: identity, volumes } };
   },
   // Docker does not show whether the roles and databases are as declared
-  catalog: (_declared, { applied }, ids) =>
-    applied?.catalog && { triggers: { declared: encodeCatalog(applied.catalog), join: ids.get(hookAddress('join')) } },
+  catalog: (_declared, { applied, dropped: drop = [] }, ids) =>
+    applied?.catalog && {
+      triggers: { declared: encodeCatalog({ ...applied.catalog, drop }), join: ids.get(hookAddress('join')) },
+    },
   credentials: asDeclared,
   'role-credentials': () => undefined,
   'pooler-image': asDeclared,
@@ -193,10 +212,10 @@ const rebuilds: Readonly<Record<HookName, Rebuild>> = {
     const actual = { protected: isProtected === true ? 'yes' : 'no' };
     return { input: actual, triggers: actual };
   },
-  version: (_declared, { version, containers, applied }) => {
+  version: (_declared, { version, containers, applied, finished }) => {
     if (version === undefined) return undefined;
     const ids = containers.map(({ id }) => id).join(',');
-    return { triggers: { version, containers: ids, ...(applied && { declaration: declarationHash(applied) }) } };
+    return { triggers: { version, containers: ids, ...(applied && { declaration: finished }) } };
   },
   veto: asDeclared,
   teardown: asDeclared,
@@ -206,6 +225,8 @@ const rebuilds: Readonly<Record<HookName, Rebuild>> = {
 function hook({ address, change }: Planned, ids: ReadonlyMap<string, string>, present: Present): Values | undefined {
   const after = change.after ?? {};
   const declared = after['input'] as Values;
+  // the next deploy makes one, and gives its id to the servers
+  if (address === markerAddress('marker') && present.identity === undefined) return undefined;
   const name = hookAt(address);
   const ofOther: Actual = address === markerAddress('volumes') ? { triggers: { kept: true } } : {};
   const actual = name === undefined ? ofOther : rebuilds[name](declared, present, ids);

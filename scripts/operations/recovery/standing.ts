@@ -1,14 +1,17 @@
 /** Compares the folder of a standalone cluster with its servers. Read-only. */
 import { existsSync } from 'node:fs';
+import { otherClusterText } from '../../../cluster/marker.js';
 import { lockInfoPath, statePath } from '../../../cluster/state-path.js';
 import type { Docker } from '../../access/docker.js';
+import { identityRecord } from '../../access/identity.js';
 import { readServerRecords, RecordsUnansweredError } from '../../access/server-records.js';
 import { isDeployUnfinished, isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { listObjects } from '../../preflight/guards.js';
+import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
-import { deployedIds } from '../../state/terraform-state.js';
+import { deployedIds, deployedMarker } from '../../state/terraform-state.js';
 import { isDeployedHere, lastDeployRecord, type LastDeploy } from '../deploy/last-deploy.js';
-import { declarationRecord, type AppliedDeclaration } from '../reconcile/declaration.js';
+import { declarationRecord, droppedRecord, type AppliedDeclaration } from '../reconcile/declaration.js';
 
 export interface Standing {
   /**
@@ -19,6 +22,10 @@ export interface Standing {
   readonly kind: 'last' | 'behind' | 'unknown';
   readonly last?: LastDeploy | undefined;
   readonly applied?: AppliedDeclaration | undefined;
+  /** The `dropDatabases` with which the hook Catalog has last succeeded. */
+  readonly dropped?: readonly string[] | undefined;
+  /** The marker's id. */
+  readonly identity?: string | undefined;
 }
 
 /** @throws UserError when the state is damaged; UnreachableError */
@@ -28,8 +35,28 @@ export async function readStanding(prefix: string, docker: Docker): Promise<Stan
   });
   const [last, applied] = [records?.get(lastDeployRecord), records?.get(declarationRecord)];
   if (applied?.cluster.ownStack === true || records?.hasServers === false) return { kind: 'unknown', applied };
-  if (last !== undefined) return { kind: (await isDeployedHere(prefix, last)) ? 'last' : 'behind', last, applied };
-  return { kind: await standingByFolder(prefix, applied !== undefined, docker), applied };
+  const held = { last, applied, dropped: records?.get(droppedRecord), identity: records?.get(identityRecord)?.id };
+  if (last !== undefined) return { kind: (await isDeployedHere(prefix, last)) ? 'last' : 'behind', ...held };
+  return { kind: await standingByFolder(prefix, applied !== undefined, docker), ...held };
+}
+
+/**
+ * Whether a folder that is behind has no state of these servers, not even an old one. A new checkout of their project
+ * cannot be told from another project that has the same prefix.
+ *
+ * @throws UserError if it has the state of another cluster with this prefix, as on the wrong engine
+ */
+export async function isNewToFolder(prefix: string, { kind, identity }: Standing, docker: Docker): Promise<boolean> {
+  if (kind !== 'behind') return false;
+  const state = statePath(projectDirectory, prefix);
+  const marker = await deployedMarker(state);
+  if (marker !== undefined && marker === identity) return false;
+  const deployed = await deployedIds(state);
+  // a volume's id is its name
+  if ((await listObjects(docker)).some((object) => object.kind !== 'volume' && deployed.has(object.id))) return false;
+  if (marker === undefined || identity === undefined) return true;
+  const reason = otherClusterText({ prefix, machines: docker.machines }, identity, marker);
+  throw new UserError(`nothing was changed: ${reason}`);
 }
 
 /** For a cluster of a release, or one without a majority. */

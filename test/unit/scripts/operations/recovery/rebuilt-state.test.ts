@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { catalogOf, encodeCatalog } from '../../../../../cluster/catalog.js';
-import { hookCluster } from '../../../../../cluster/container-definition.js';
+import { hookCluster, trialHash } from '../../../../../cluster/container-definition.js';
+import { declarationHash } from '../../../../../cluster/declaration.js';
 import { parseSettings } from '../../../../../cluster/settings/sources.js';
 import { rebuildState, type Present } from '../../../../../scripts/operations/recovery/rebuilt-state.js';
 import { mismatchWithHosts } from '../../../../../scripts/operations/recovery/adopt.js';
@@ -35,6 +36,8 @@ const plan = JSON.stringify({
     hook('check2', { hook: 'check', container: 'pgraft-replica1', node: 2 }, {}),
     hook('leave1', { hook: 'leave', container: 'pgraft-primary', node: 1 }, { present: 'yes' }),
     hook('join', { hook: 'join' }, { nodes: '1,2', settings: 'declared', backup: '{}' }),
+    hook('trial1', { hook: 'trial' }, { settings: 'declared' }),
+    hook('marker', { part: 'marker' }, undefined),
     hook('catalog', { hook: 'catalog' }, { declared: 'declared' }),
     hook('protect', { hook: 'protect', protected: 'no' }, { protected: 'no' }),
     hook('version', { hook: 'version' }, { version: '0.3.0' }),
@@ -66,7 +69,7 @@ interface Resource {
   readonly name: string;
   readonly provider: string;
   readonly instances: readonly [
-    { attributes: Record<string, unknown>; schema_version: number; dependencies: readonly string[] },
+    { attributes: Record<string, unknown>; schema_version: number; dependencies: readonly string[]; status?: string },
   ];
 }
 
@@ -85,6 +88,14 @@ function rebuilt(present: Partial<Present> = {}) {
   const attributes = (address: string) =>
     state.resources.find(({ type, name }) => `${type}.${name}` === address)?.instances[0].attributes;
   return { state, attributes };
+}
+
+function ofNodes(nodes: number) {
+  return { cluster: hookCluster(parseSettings({ context: { nodes } }), 'image') };
+}
+
+function settled(nodes: number): Partial<Present> {
+  return { applied: ofNodes(nodes), finished: declarationHash(ofNodes(nodes)) };
 }
 
 describe('adopting a cluster with hosts', () => {
@@ -178,6 +189,40 @@ describe('a rebuilt Terraform state', () => {
       join: join?.['id'],
     });
     expect(rebuilt().attributes('terraform_data.catalog')).toBeUndefined();
+  });
+
+  it('has the drops that are done, so that a database which has come back stays', () => {
+    const catalog = catalogOf(parseSettings({ context: { dropDatabases: ['old'] } }));
+    const applied = { ...ofNodes(1), catalog: catalog && { ...catalog, drop: [] } };
+    expect(rebuilt({ applied, dropped: ['old'] }).attributes('terraform_data.catalog')).toHaveProperty(
+      'triggers_replace.value.declared',
+      catalog && encodeCatalog(catalog),
+    );
+  });
+
+  it.each<[string, Partial<Present>, string | undefined]>([
+    ['has ended', {}, undefined],
+    ['has ended, and a container was lost since', { ...settled(2), members: [1, 2] }, undefined],
+    ['has failed in Join or Catalog', { finished: 'of the deploy before' }, 'tainted'],
+    ['has created a server and not added it', { containers: [container(1), container(2)] }, 'tainted'],
+    ['has added a member and not finished', { containers: [container(1), container(2)], members: [1, 2] }, 'tainted'],
+    ['has removed a member and not finished', settled(2), 'tainted'],
+  ])('has Join run again unless all is done, after a deploy that %s', (_, present, status) => {
+    const { state } = rebuilt({ ...settled(1), members: [1], ...present });
+    expect(state.resources.find(({ name }) => name === 'join')?.instances[0].status).toBe(status);
+  });
+
+  it('has the trial of what was applied, so that another memory limit is tried', () => {
+    const applied = ofNodes(1);
+    expect(rebuilt({ applied }).attributes('terraform_data.trial1')).toHaveProperty(
+      'triggers_replace.value.settings',
+      trialHash(applied.cluster),
+    );
+  });
+
+  it('has a marker only if the servers have its id', () => {
+    expect(rebuilt({ identity: 'theirs' }).attributes('terraform_data.marker')).toMatchObject({ id: 'theirs' });
+    expect(rebuilt().attributes('terraform_data.marker')).toBeUndefined();
   });
 
   it('records a protection that is not declared here, so that the next plan shows its end', () => {

@@ -7,9 +7,9 @@ import { changeRecord, rememberSettings } from '../../../../../scripts/state/dep
 import { openPauseNote } from '../../../../../scripts/access/pause-record.js';
 import { clusterDirectory, projectDirectory, writePrivateFile } from '../../../../../scripts/lib/paths.js';
 import { lineReport } from '../../../../../scripts/lib/report.js';
-import { markDeploy } from '../../../../../scripts/operations/deploy/last-deploy.js';
+import { markDeploy, markFinished } from '../../../../../scripts/operations/deploy/last-deploy.js';
 import { takeRemembered } from '../../../../../scripts/operations/recovery/remembered-settings.js';
-import { readStanding } from '../../../../../scripts/operations/recovery/standing.js';
+import { isNewToFolder, readStanding } from '../../../../../scripts/operations/recovery/standing.js';
 import { dockerAnswering } from '../../fakes.js';
 
 vi.mock('../../../../../scripts/access/server-records.js', { spy: true });
@@ -26,8 +26,10 @@ const docker = dockerAnswering(([command]) => {
 });
 const kind = async () => (await readStanding(prefix, docker)).kind;
 
-function writeState(serial: number, ids = ['network-id', 'server-id'], lineage = 'first'): void {
-  const resources = ids.map((id) => ({ type: 'docker_container', instances: [{ attributes: { id } }] }));
+function writeState(serial: number, ids = ['network-id', 'server-id'], lineage = 'first', marker?: string): void {
+  const resource = (type: string, name: string, id: string) => ({ type, name, instances: [{ attributes: { id } }] });
+  const resources = ids.map((id) => resource('docker_container', id, id));
+  if (marker !== undefined) resources.push(resource('terraform_data', 'marker', marker));
   writePrivateFile(state, JSON.stringify({ lineage, serial, resources }));
 }
 
@@ -47,6 +49,9 @@ beforeEach(() => {
   });
   vi.mocked(records.writeServerRecord).mockImplementation(async (_prefix, _docker, { name }, value) =>
     Promise.resolve(void onServers.set(name, value)),
+  );
+  vi.mocked(records.updateServerRecord).mockImplementation(async (_prefix, _docker, kind, update) =>
+    records.writeServerRecord(prefix, docker, kind, await update(onServers.get(kind.name))),
   );
   writeState(10);
 });
@@ -80,11 +85,43 @@ describe('a folder', () => {
     expect(await kind()).toBe('behind');
   });
 
+  it('is behind, as is the other, if that has deployed between its plan and its apply', async () => {
+    await markDeploy(prefix, docker);
+    await markFinished(prefix, 'hash', docker);
+    expect(await kind()).toBe('last');
+    await markDeploy(prefix, docker);
+    await elsewhere(async () => markDeploy(prefix, docker));
+    const other = (await readStanding(prefix, docker)).last;
+    expect(other).toMatchObject({ finished: 'hash' });
+    await markFinished(prefix, 'hash', docker);
+    expect(await kind()).toBe('behind');
+    expect((await readStanding(prefix, docker)).last?.id).not.toBe(other?.id);
+  });
+
   it("is never behind a cluster of a user's stack", async () => {
     await markDeploy(prefix, docker);
     onServers.set('declaration', { cluster: { ownStack: true } });
     rmSync(folder, { recursive: true });
     expect(await kind()).toBe('unknown');
+  });
+});
+
+describe('a folder that is behind', () => {
+  const isNew = async () => isNewToFolder(prefix, { kind: 'behind', identity: 'theirs' }, docker);
+
+  it.each([
+    ['their marker', false, ['former-id'], 'theirs'],
+    ['their network', false, ['network-id'], 'never given to them'],
+    ['neither, and no marker', true, ['former-id'], undefined],
+    ['nothing', true, [], undefined],
+  ])('and has %s is new to the servers: %s', async (_, expected, ids, marker) => {
+    writeState(10, ids, undefined, marker);
+    expect(await isNew()).toBe(expected);
+  });
+
+  it('is refused with the state of another cluster', async () => {
+    writeState(10, ['former-id'], undefined, 'ours');
+    await expect(isNew()).rejects.toThrow(/another cluster .* \(id theirs\) .* \(id ours\).* npm run adopt/);
   });
 });
 
