@@ -6,7 +6,7 @@ import { projectDirectory } from '../lib/paths.js';
 import { openReport, type Report } from '../lib/report.js';
 import { noCancellation, withCancellation, type Cancellation } from '../lib/cancellation.js';
 import { withLive, type Live } from '../access/open.js';
-import { withMachines } from './machines/lock.js';
+import { lockMachines } from './machines/lock.js';
 import { refuseNewerCluster } from './version.js';
 
 export interface ChangeTools {
@@ -37,8 +37,9 @@ export async function changeCluster<T>(
   return withOperation(settings.prefix, what, async () => {
     refuseDuringDeploy(settings.prefix);
     refuseDuringRollingUpdate(settings.prefix);
-    return withMachines(settings.prefix, what, async () =>
-      stoppable ? withCancellation(opened) : opened(noCancellation),
-    );
+    const lock = await lockMachines(settings.prefix, what);
+    // The release takes a moment. A signal then, such as npm's copy of a Ctrl-C, must not hide the outcome.
+    const locked = async (cancellation: Cancellation) => opened(cancellation).finally(async () => lock.release());
+    return stoppable ? withCancellation(locked) : locked(noCancellation);
   });
 }

@@ -13,7 +13,7 @@ import { ownerOfRun } from '../../lib/rolling-update-lock.js';
 import { holdLock, isLockUnusable } from './hold-lock.js';
 import { keeperIsReady, type KeeperOrder } from './keeper-order.js';
 import { holderHere } from './lock-container.js';
-import { hasFreeParts } from './take-lock.js';
+import { hasFreeParts, type Lock } from './take-lock.js';
 
 /**
  * Runs `work` while no other operator can change the cluster. If the lock is lost, this process gets SIGTERM, which
@@ -28,16 +28,22 @@ export async function withMachines<T>(
   work: () => Promise<T>,
   docker: Engines = openEngines(),
 ): Promise<T> {
-  const lock = await holdLock(prefix, docker, holderHere(what, ownerOf(process.pid)), console.error);
-  void lock.lost.then(() => {
-    console.error(`error: the lock on the machines of cluster ${prefix} is lost, so "${what}" stops`);
-    process.kill(process.pid, 'SIGTERM');
-  });
+  const lock = await lockMachines(prefix, what, docker);
   try {
     return await work();
   } finally {
     await lock.release();
   }
+}
+
+/** Like withMachines(), for a caller that releases the lock itself. */
+export async function lockMachines(prefix: string, what: string, docker: Engines = openEngines()): Promise<Lock> {
+  const lock = await holdLock(prefix, docker, holderHere(what, ownerOf(process.pid)), console.error);
+  void lock.lost.then(() => {
+    console.error(`error: the lock on the machines of cluster ${prefix} is lost, so "${what}" stops`);
+    process.kill(process.pid, 'SIGTERM');
+  });
+  return lock;
 }
 
 /**
