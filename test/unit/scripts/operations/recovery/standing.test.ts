@@ -1,5 +1,7 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { programVersion } from '../../../../../base/version.mjs';
+import { readRecord, recordPath } from '../../../../../cluster/cluster-record.js';
 import { rememberedSettingsPath } from '../../../../../cluster/settings/load.js';
 import { lockInfoPath, statePath } from '../../../../../cluster/state-path.js';
 import * as records from '../../../../../scripts/access/server-records.js';
@@ -54,6 +56,7 @@ beforeEach(() => {
     records.writeServerRecord(prefix, docker, kind, await update(onServers.get(kind.name))),
   );
   writeState(10);
+  changeRecord(prefix, { version: programVersion() });
 });
 afterEach(() => {
   for (const directory of [folder, copy]) rmSync(directory, { recursive: true, force: true });
@@ -126,6 +129,14 @@ describe('a folder that is behind', () => {
 });
 
 describe('the folder of a cluster of a release', () => {
+  it('stays readable for that release until the checks of an upgrade have passed', async () => {
+    changeRecord(prefix, { version: undefined, unmanaged: [] });
+    await markDeploy(prefix, docker);
+    expect(readRecord(recordPath(projectDirectory, prefix))).toEqual({ unmanaged: [] });
+    await markFinished(prefix, 'hash', docker);
+    expect(await kind()).toBe('last');
+  });
+
   it('is behind if its state lacks a container, unless a deploy was killed here', async () => {
     expect(await kind()).toBe('unknown');
     writeState(10, ['network-id']);
