@@ -79,7 +79,7 @@ describe('a server whose data uses its packages, libraries and limits', () => {
   it('is replaced from a checkout without secrets, although Docker is slow to give them', async () => {
     const [directory, asked] = [join(app.directory, 'slow'), join(app.directory, 'asked')];
     const real = (await mustRun('sh', ['-c', 'command -v docker'])).stdout.trim();
-    const slow = `case "$*" in *raft.key*) test -e '${asked}' || { echo asked >'${asked}'; sleep 11; } ;; esac`;
+    const slow = `case "$*" in *superuser.password*) test -e '${asked}' || { echo asked >'${asked}'; sleep 11; } ;; esac`;
     mkdirSync(directory);
     writeFileSync(join(directory, 'docker'), `#!/bin/sh\n${slow}\nexec '${real}' "$@"\n`, { mode: 0o755 });
     rmSync(join(app.directory, '.pgraft'), { recursive: true });
