@@ -4,18 +4,13 @@ import { readRecord, recordPath } from '../../cluster/cluster-record.js';
 import { projectDirectory } from '../lib/paths.js';
 import { changeRecord } from '../state/deploy-record.js';
 import { openDocker } from './docker.js';
-import { readServerRecords, RecordsUnansweredError, writeServerRecord, type RecordKind } from './server-records.js';
+import { ifMajority, readServerRecords, writeServerRecord, type RecordKind } from './server-records.js';
 
 const pauseRecord: RecordKind<boolean> = { name: 'failover-paused', schema: z.boolean() };
 
 /** Undefined if the servers have no such record, or no majority of them answers. */
 async function readPauseRecord(prefix: string): Promise<boolean | undefined> {
-  try {
-    return (await readServerRecords(prefix, openDocker())).get(pauseRecord);
-  } catch (error) {
-    if (error instanceof RecordsUnansweredError) return undefined;
-    throw error;
-  }
+  return (await ifMajority(readServerRecords(prefix, openDocker())))?.get(pauseRecord);
 }
 
 /** @throws RecordsUnansweredError */

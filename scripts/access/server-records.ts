@@ -47,6 +47,16 @@ type Holdings = ServerVolume &
 /** No majority of the servers could be read or written. */
 export class RecordsUnansweredError extends UserError {}
 
+/** Undefined if `work` finds no majority. For callers that have to go on without one. */
+export async function ifMajority<T>(work: Promise<T>): Promise<T | undefined> {
+  try {
+    return await work;
+  } catch (error) {
+    if (error instanceof RecordsUnansweredError) return undefined;
+    throw error;
+  }
+}
+
 export interface ServerRecords {
   /** False if the cluster has no volume at all. */
   readonly hasServers: boolean;

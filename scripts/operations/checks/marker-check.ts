@@ -16,7 +16,7 @@ import {
 } from '../../../cluster/marker.js';
 import type { Docker } from '../../access/docker.js';
 import { readIdentity, writeIdentity } from '../../access/identity.js';
-import { RecordsUnansweredError } from '../../access/server-records.js';
+import { ifMajority, RecordsUnansweredError } from '../../access/server-records.js';
 import { UserError } from '../../lib/errors.js';
 import { describeProcess } from '../../lib/processes.mjs';
 import type { Report } from '../../lib/report.js';
@@ -98,9 +98,7 @@ export async function carryMarkerOn(cluster: HookCluster, docker: Docker): Promi
  * @throws UserError
  */
 export async function refuseOtherCluster(cluster: HookCluster, docker: Docker): Promise<void> {
-  const found = await readIdentity(cluster.prefix, docker).catch((error: unknown) => {
-    if (!(error instanceof RecordsUnansweredError)) throw error;
-  });
+  const found = await ifMajority(readIdentity(cluster.prefix, docker));
   if (found === undefined) return;
   const marker = await pullMarker(cluster);
   if (marker !== undefined && marker.id !== found)

@@ -8,12 +8,7 @@ import { readRecord, recordPath } from '../../../cluster/cluster-record.js';
 import { readRemembered, rememberedSettingsPath } from '../../../cluster/settings/load.js';
 import { statePath } from '../../../cluster/state-path.js';
 import type { Docker } from '../../access/docker.js';
-import {
-  readServerRecords,
-  RecordsUnansweredError,
-  updateServerRecord,
-  type RecordKind,
-} from '../../access/server-records.js';
+import { ifMajority, readServerRecords, updateServerRecord, type RecordKind } from '../../access/server-records.js';
 import { changeRecord, isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { projectDirectory } from '../../lib/paths.js';
 import { stateRevision } from '../../state/terraform-state.js';
@@ -46,9 +41,7 @@ export async function markDeploy(prefix: string, docker: Docker): Promise<void> 
 /** Whether no deploy from here has recorded a version, and no other folder is known to have left an id. */
 async function isOfRelease(prefix: string, docker: Docker): Promise<boolean> {
   if (readRecord(recordPath(projectDirectory, prefix)).version !== undefined) return false;
-  const records = await readServerRecords(prefix, docker).catch((error: unknown) => {
-    if (!(error instanceof RecordsUnansweredError)) throw error;
-  });
+  const records = await ifMajority(readServerRecords(prefix, docker));
   return records?.get(lastDeployRecord) === undefined;
 }
 
@@ -80,11 +73,7 @@ async function mark(
   const id = randomUUID();
   const remembered = readRemembered(rememberedSettingsPath(projectDirectory, prefix));
   const update = async (before: LastDeploy | undefined) => ({ id, remembered, finished: await note(id, before) });
-  try {
-    await updateServerRecord(prefix, docker, lastDeployRecord, update);
-  } catch (error) {
-    if (!(error instanceof RecordsUnansweredError)) throw error;
-  }
+  await ifMajority(updateServerRecord(prefix, docker, lastDeployRecord, update));
 }
 
 /** Notes that the present state, if there is one, is that of deploy `id`. */

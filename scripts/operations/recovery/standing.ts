@@ -4,7 +4,7 @@ import { otherClusterText } from '../../../cluster/marker.js';
 import { lockInfoPath, statePath } from '../../../cluster/state-path.js';
 import type { Docker } from '../../access/docker.js';
 import { identityRecord } from '../../access/identity.js';
-import { readServerRecords, RecordsUnansweredError } from '../../access/server-records.js';
+import { ifMajority, readServerRecords } from '../../access/server-records.js';
 import { isDeployUnfinished, isFirstDeployUnfinished } from '../../state/deploy-record.js';
 import { listObjects } from '../../preflight/guards.js';
 import { UserError } from '../../lib/errors.js';
@@ -30,9 +30,7 @@ export interface Standing {
 
 /** @throws UserError when the state is damaged; UnreachableError */
 export async function readStanding(prefix: string, docker: Docker): Promise<Standing> {
-  const records = await readServerRecords(prefix, docker).catch((error: unknown) => {
-    if (!(error instanceof RecordsUnansweredError)) throw error;
-  });
+  const records = await ifMajority(readServerRecords(prefix, docker));
   const [last, applied] = [records?.get(lastDeployRecord), records?.get(declarationRecord)];
   if (applied?.cluster.ownStack === true || records?.hasServers === false) return { kind: 'unknown', applied };
   const held = { last, applied, dropped: records?.get(droppedRecord), identity: records?.get(identityRecord)?.id };
