@@ -1,11 +1,19 @@
 /** Each command that the status advises brings health, typed as printed, in both kinds of stack. */
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { localEngine } from '../../scripts/access/engines.js';
 import { dayMs, firstIn, namesOf, validityOf } from '../../scripts/lib/certificates.js';
-import { poolerLines, readServerLines, serverLines } from '../../scripts/state/tls-state.js';
+import {
+  exporterLines,
+  poolerLines,
+  readServerLines,
+  serverLines,
+  type TlsState,
+} from '../../scripts/state/tls-state.js';
 import { issueCertificate, signerOf } from '../../scripts/operations/tls/issue.js';
+import { fill } from '../faults/verification/tamper.js';
 import { holdersOf } from '../support/docker-objects.js';
 import { eventually } from '../support/eventually.js';
 import { OwnApp } from '../support/own-app.js';
@@ -14,14 +22,22 @@ import { docker, mustRun, run, type Ended } from '../support/shell.js';
 const start = 'npx pgraft-cluster start';
 const stackDeploy = 'npx pgraft-cluster deploy';
 const commands =
-  /npx pgraft-cluster (?:psql (?:\w+ )?-- -c "[^"]*"|[a-z-]+(?: --[a-z-]+)?)|docker (?:start|unpause|network connect \S+) [\w-]+/g;
+  /npx pgraft-cluster (?:psql (?:\w+ )?-- (?:-d \w+ )?-c "[^"]*"|[a-z-]+(?: --[a-z-]+)?)|docker (?:start|unpause|network connect \S+) [\w-]+|docker exec \S+ pgraft-node reinit|install -d [^;]+/g;
+/** The status reports some conditions only once they are old by its own clock. */
+const anHourLater = `--import=data:text/javascript,${encodeURIComponent(
+  'globalThis.Date = class extends Date { constructor(...given) { super(...(given.length ? given : [Date.now() + 3_600_000])); } }',
+)}`;
 const servers = ['primary', 'replica1', 'replica2'];
 const companions = ['rw', 'ro', 'exporter'];
+const library = { packages: ['postgresql-17-pg-qualstats'], preloadLibraries: ['pg_qualstats'] };
+/** Needs a restart, and is no part of a container's definition. */
+const ofLibrary = 'pg_qualstats.max';
 
 describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
   let app: OwnApp;
   let props: object;
   let image: string;
+  let backupFolder: string;
   const named = (...names: string[]) => names.map((name) => `${app.prefix}-${name}`);
   const one = (name: string) => `${app.prefix}-${name}`;
   const catalog = { roles: { shop: { connectionLimit: 7 } }, databases: { shop: { owner: 'shop' } } };
@@ -49,9 +65,9 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
   const status = async () => (await type('npx pgraft-cluster status')).stdout;
 
   /** The commands in the line of the status that names `fault`. */
-  async function adviceFor(fault: string): Promise<string[]> {
+  async function adviceFor(fault: string, look = status): Promise<string[]> {
     const lineIn = (page: string) => page.split('\n').find((line) => line.startsWith('- ') && line.includes(fault));
-    const page = await eventually(fault, status, (text) => lineIn(text) !== undefined, 60_000);
+    const page = await eventually(fault, look, (text) => lineIn(text) !== undefined, 60_000);
     return lineIn(page)?.match(commands) ?? [];
   }
 
@@ -70,6 +86,19 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
     await expectHealth(fault);
   }
 
+  async function sendTls(state: TlsState, names: readonly string[]): Promise<void> {
+    const programs = {
+      server: ['node', serverLines],
+      pooler: ['pooler', poolerLines],
+      exporter: ['exporter', exporterLines],
+    } as const;
+    for (const name of names) {
+      const [program, lines] = programs[servers.includes(name) ? 'server' : name === 'exporter' ? name : 'pooler'];
+      const send = `printf %s "$1" | docker exec --interactive "$0" pgraft-${program} tls`;
+      await mustRun('sh', ['-c', send, one(name), lines(state)]);
+    }
+  }
+
   /** Runs `script` in the volume of a stopped server, and starts that again. */
   async function damage(name: string, script: string): Promise<void> {
     await docker('stop', one(name));
@@ -86,7 +115,20 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
 
   beforeAll(async () => {
     app = await OwnApp.open();
-    const features = { backup: true, tls: true, protectData: true, postgresSettings: { work_mem: '9MB' } };
+    backupFolder = mkdtempSync(join(tmpdir(), `${app.prefix}-backups-`));
+    await mustRun('chown', ['999', backupFolder]);
+    const bind = ['type=none', 'o=bind', `device=${backupFolder}`].flatMap((option) => ['--opt', option]);
+    await docker('volume', 'create', ...bind, one('backups'));
+    const postgresSettings = { work_mem: '9MB', max_prepared_transactions: 2, [ofLibrary]: 2000 };
+    const features = {
+      backup: true,
+      tls: true,
+      requireTls: true,
+      protectData: true,
+      logicalReplication: true,
+      postgresSettings,
+      ...library,
+    };
     const [port, sessionPort, metrics] = [await app.takePorts(), await app.takePorts(), await app.takePorts()];
     const beside = { pooler: { port, sessionPort }, exporter: { port: metrics } };
     props = { ...(await app.clusterPorts()), prefix: app.prefix, nodes: 3, ...features, ...beside };
@@ -97,6 +139,7 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
   }, 600_000);
   afterAll(async () => {
     await app.close();
+    rmSync(backupFolder, { recursive: true, force: true });
   });
 
   it('a stopped cluster comes back', async () => {
@@ -145,11 +188,80 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
     const state = await tlsOfServers();
     const order = { prefix: app.prefix, names: namesOf(firstIn(state.certificate)), signer: signerOf(state) };
     const old = await issueCertificate({ ...order, now: Date.now() - 720 * dayMs }, image, localEngine());
-    const send = ['-c', 'printf %s "$1" | docker exec --interactive "$0" pgraft-node tls'];
-    for (const server of named(...servers)) await mustRun('sh', [...send, server, serverLines({ ...state, ...old })]);
+    await sendTls({ ...state, ...old }, servers);
     expect(await adviceFor('the TLS certificate expires')).toEqual(['npx pgraft-cluster rotate-tls']);
     await must(command);
     expect(validityOf(firstIn((await tlsOfServers()).certificate)).to).toBeGreaterThan(Date.now() + 700 * dayMs);
+    await expectHealth();
+  });
+
+  it('a CA that expires soon is replaced', async () => {
+    const state = await tlsOfServers();
+    const order = { prefix: app.prefix, names: namesOf(firstIn(state.certificate)) };
+    const signer = await issueCertificate({ ...order, now: Date.now() - 7300 * dayMs }, image, localEngine());
+    const old = await issueCertificate({ ...order, signer }, image, localEngine());
+    await sendTls({ ...state, ...old }, [...servers, ...companions]);
+    await follow('the CA of the TLS certificate expires', ['npx pgraft-cluster rotate-tls --new-ca']);
+  });
+
+  it('a server and a pooler that admit clients without TLS refuse them again', async () => {
+    await sendTls({ ...(await tlsOfServers()), clients: 'allow' }, ['replica1', 'rw']);
+    expect(await adviceFor(`${one('rw')} accepts clients without TLS`)).toEqual([start]);
+    await follow(`${one('replica1')} accepts clients without TLS`, [start]);
+  });
+
+  it('a declared setting that waits for a restart comes into force', async () => {
+    const standby = one(await app.sql("select min(split_part(application_name, '_', 1)) from pg_stat_replication"));
+    const set = async (value: number) =>
+      docker('exec', standby, 'sh', '-c', `echo "${ofLibrary} = ${value}" | pgraft-node settings`);
+    const shown = async () => (await run('docker', ['exec', standby, 'psql', '-XAtc', `show ${ofLibrary}`])).stdout;
+    await set(1500);
+    await docker('restart', standby);
+    await eventually('the other value', shown, (value) => value === '1500\n', 60_000);
+    await set(2000);
+    await follow(`setting ${ofLibrary} waits for a restart`, [start]);
+    expect(await shown()).toBe('2000\n');
+  });
+
+  it('slots that hold WAL back, or would not survive a failover, are dropped', async () => {
+    const drop = (slot: string): unknown => expect.stringContaining(`pg_drop_replication_slot('${slot}')`);
+    await app.sql("select pg_create_logical_replication_slot('plain', 'pgoutput')");
+    await follow('can lose the logical slot plain', [drop('plain')]);
+    await app.sql("select pg_create_physical_replication_slot('left_over', true)");
+    await app.sql("select pg_logical_emit_message(false, 'test', ''), pg_switch_wal() from generate_series(1, 18)");
+    await follow('the replication slot left_over holds', [drop('left_over')]);
+  });
+
+  it('old transactions are ended', async () => {
+    const later = async () => (await type(`NODE_OPTIONS="${anHourLater}" npx pgraft-cluster status`)).stdout;
+    await app.sql("begin; delete from kept; prepare transaction 'it''s old'");
+    const session = app.sql('select pg_sleep(600)').then(String, String);
+    for (const fault of ['the prepared transaction', 'has had a transaction open']) {
+      const advice = await adviceFor(fault, later);
+      expect(advice).toHaveLength(1);
+      for (const command of advice) await must(command);
+      expect(await later()).not.toContain(fault);
+    }
+    expect(await session).toContain('terminating connection due to administrator command');
+    await expectHealth();
+  });
+
+  it('damaged pages of the primary are replaced, and the backup and the verification that found them', async () => {
+    await app.sql('vacuum freeze kept');
+    await app.sql('checkpoint');
+    const [primary, file] = [await app.primary(), await app.sql("select pg_relation_filepath('kept')")];
+    await docker('exec', primary, 'sh', '-c', fill(4096, 64)(`/var/lib/postgresql/17/main/${file}`));
+    const [backup, verify] = ['npx pgraft-cluster backup --full', 'npx pgraft-cluster verify'];
+    for (const command of [backup, verify]) expect((await type(command)).status).toBe(1);
+    expect(await adviceFor('has pages with wrong checksums')).toEqual([backup]);
+    expect(await adviceFor('the last verification of the data failed')).toEqual([verify]);
+    const advice = await adviceFor('pages of its data are damaged');
+    expect(advice).toEqual(['npx pgraft-cluster switchover', `docker exec ${primary} pgraft-node reinit`]);
+    const since = new Date().toISOString();
+    for (const command of advice) await must(command);
+    const log = async () => (await run('docker', ['logs', '--since', since, primary])).output;
+    await eventually('a new copy', log, (text) => text.includes('the data is a new copy'), 120_000);
+    for (const command of [backup, verify]) await must(command);
     await expectHealth();
   });
 
@@ -182,9 +294,9 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
   });
 
   it("an outdated extension is updated, and a pooler's former certificate replaced", async () => {
-    const former = poolerLines(await tlsOfServers());
+    const former = await tlsOfServers();
     await must('npx pgraft-cluster rotate-tls');
-    await mustRun('sh', ['-c', 'printf %s "$1" | docker exec --interactive "$0" pgraft-pooler tls', one('rw'), former]);
+    await sendTls(former, ['rw']);
     await app.sql("drop extension pgraft; create extension pgraft version '1.0'");
     expect(await adviceFor('extensions must be updated')).toEqual([start]);
     await follow('shows a former certificate', [start]);
@@ -194,6 +306,20 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
     await must('npx pgraft-cluster backup');
     await docker('exec', one('primary'), 'sh', '-c', 'rm -r /var/lib/pgbackrest/*');
     expect((await type('npx pgraft-cluster backup')).status).toBe(1);
+    await follow('the archive is missing', ['npx pgraft-cluster backup --new-archive']);
+  });
+
+  it('a cluster whose backup folder is gone goes on, with a new archive', async () => {
+    await docker('stop', ...named(...servers), ...(await holdersOf(app.prefix)));
+    rmSync(backupFolder, { recursive: true });
+    for (const server of named(...servers)) expect((await run('docker', ['start', server])).status).toBe(1);
+    for (const server of named(...servers)) {
+      const advice = await adviceFor(`${server}: the container is exited`);
+      expect(advice).toEqual([`install -d -o 999 ${backupFolder}`, `docker start ${server}`]);
+      for (const command of advice) await must(command);
+    }
+    expect(await adviceFor('no running container protects')).toEqual([start]);
+    await must(start);
     await follow('the archive is missing', ['npx pgraft-cluster backup --new-archive']);
   });
 

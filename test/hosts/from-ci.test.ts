@@ -206,3 +206,29 @@ it('brings the cluster back after the loss of all machines, with only the age ke
   const answer = await psql((command) => rig.asOperator(command), moved, 'select id from orders');
   expect(answer).toMatchObject({ status: 0, output: '42\n' });
 });
+
+it('goes on after two of three machines have died, by the advice of the status', async () => {
+  const former = constants['hosts'] as Record<number, unknown>;
+  const running = rig.hosts.filter(({ id }) => typeof former[id] === 'string');
+  while (running.length < 3) running.push(await rig.addHost());
+  constants = { ...constants, hosts: Object.fromEntries(running.map(({ id, ssh: target }) => [id, target])) };
+  const grown = await newRunner(setting).job('github', 'deploy');
+  expect(grown.status, grown.output).toBe(0);
+
+  await Promise.all(running.slice(1).map(async (host) => host.powerOff()));
+  const type = async (command: string) => newRunner(setting).type(command, { PATH: rig.path });
+  const { output } = await type('npx pgraft-cluster status');
+  const [command = '', marked = ''] = /PGRAFT_HOSTS='(.*)' npx pgraft-cluster recover$/m.exec(output) ?? [];
+  expect(command, output).not.toBe('');
+  const asked = await type(command);
+  const server = /npx pgraft-cluster recover (\w+)/.exec(asked.stderr)?.[1];
+  expect(server, asked.output).toBeDefined();
+  const recovered = await type(`${command} ${server ?? ''}`);
+  expect(recovered.status, recovered.output).toBe(0);
+
+  constants = { ...constants, hosts: JSON.parse(marked) };
+  const deployed = await newRunner(setting).job('github', 'deploy');
+  expect(deployed.status, deployed.output).toBe(0);
+  expect(await colleague('status')).toContain('Cluster is healthy');
+  expect(await sql('select id from orders')).toBe('42');
+});
