@@ -3,6 +3,7 @@ import { latestImage } from '../../cluster/image-tag.js';
 import { maximumNodes, volumeName } from '../../cluster/topology.js';
 import type { DockerOutcome } from './docker-errors.js';
 import { answeringObjects, type ClusterObjects, type Container, type Docker } from './docker.js';
+import type { Engine } from './engine.js';
 import { volumeDirectory } from './server-facts.js';
 
 /** Milliseconds. A server that hangs must not hold up a switchover for long. */
@@ -12,7 +13,7 @@ export interface ServerVolume {
   readonly id: number;
   readonly volume: string;
   readonly container: Container | undefined;
-  /** Where it has no running container, the first of these that its engine has runs a temporary one. */
+  /** Where it has no running container, a temporary one prefers these. */
   readonly images: readonly string[];
 }
 
@@ -31,7 +32,7 @@ export function serverVolumes(prefix: string, { containers, volumes }: ClusterOb
     const [volume, container] = [volumeName(prefix, id), containers.find(({ node }) => node === id)];
     // a volume that was recreated by hand has no label
     if (container === undefined && !volumes.includes(volume)) return [];
-    const images = [container?.image, image, ...containers.map((one) => one.image), latestImage];
+    const images = [container?.image, image, ...containers.map((one) => one.image)];
     return [{ id, volume, container, images: [...new Set(images.filter((tag) => tag !== undefined))] }];
   });
 }
@@ -62,9 +63,20 @@ export async function inVolume(
   if (own !== undefined && own.failure === undefined) return own;
   const engine = docker.engineOf(server.volume);
   const volumes = [`${server.volume}:${volumeDirectory}:${mode}`];
-  for (const image of server.images) {
-    if (!(await engine.hasImage(image))) continue;
-    return engine.runContainer({ image, entrypoint: 'sh', command, volumes }, { deadline: deadlines.temporary, input });
-  }
-  return own;
+  const image = await imageOn(engine, server.images);
+  if (image === undefined) return own;
+  return engine.runContainer({ image, entrypoint: 'sh', command, volumes }, { deadline: deadlines.temporary, input });
+}
+
+/** Any image of the servers has a shell. One that was loaded or pulled lacks the tag of the latest. */
+async function imageOn(engine: Engine, preferred: readonly string[]): Promise<string | undefined> {
+  for (const image of [...preferred, latestImage]) if (await engine.hasImage(image)) return image;
+  const [[newest] = []] = await engine.rows([
+    'image',
+    'ls',
+    '--format',
+    '{{.Repository}}:{{.Tag}}',
+    `${latestImage}-*`,
+  ]);
+  return newest;
 }

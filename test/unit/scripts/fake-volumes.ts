@@ -28,6 +28,8 @@ export class FakeVolumes {
   readonly conditions = new Map<number, Condition>();
   /** Each as `exec 1` or `run 1`. */
   readonly calls: string[] = [];
+  /** The tags of the engine. @default - every one that is asked for */
+  images: readonly string[] | undefined;
   /** Answers `pgraft-node`. */
   node: (id: number, command: readonly string[], input: string) => Partial<Ended> = () => ({ exitCode: 127 });
 
@@ -76,7 +78,11 @@ export class FakeVolumes {
 
   #answer(args: readonly string[], input: string): Partial<Ended> {
     const [verb = ''] = args;
-    if (verb === 'image') return { stdout: 'id' };
+    if (verb === 'image' && args[1] === 'ls') return { stdout: (this.images ?? []).join('\n') };
+    if (verb === 'image')
+      return this.images?.includes(args.at(-1) ?? '') === false
+        ? { exitCode: 1, stderr: 'Error: No such image: it' }
+        : { stdout: 'id' };
     const isOf = (id: number) =>
       args.some((arg) => arg === containerName(this.prefix, id) || arg.startsWith(`${volumeName(this.prefix, id)}:`));
     const [id, condition] = [...this.conditions].find(([one]) => isOf(one)) ?? [];

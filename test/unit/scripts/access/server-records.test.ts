@@ -59,6 +59,15 @@ describe('a record', () => {
     expect(servers.calls).toEqual(['exec 1', 'exec 2', 'exec 3']);
   });
 
+  it('is read from a volume with any image of the servers, as on a machine whose image was loaded by hand', async () => {
+    await write('known');
+    set({ 1: 'stopped', 2: 'stopped', 3: 'stopped' });
+    servers.images = [];
+    await expect(read()).rejects.toThrow('its engine has no image of the servers');
+    servers.images = ['postgres-pgraft:17-0123456789ab'];
+    expect(await read()).toBe('known');
+  });
+
   it('is not sent to a server that has it', async () => {
     await write('same');
     set({});

@@ -50,6 +50,7 @@ function servers(
     container(id, { container: name, status: stopped.includes(id) ? 'exited' : 'running' }),
   );
   const docker = dockerAnswering((args) => {
+    if (args[0] === 'image' && args[1] === 'ls') return '';
     if (args[0] === 'image') return hasImage ? 'id' : { exitCode: 1, stderr: 'Error: No such image: image' };
     const { id = 0 } = cluster.nodes.find((node) => args.some((arg) => arg.startsWith(node.container))) ?? {};
     if (silent.includes(id)) return { exitCode: 126, stderr: error };
