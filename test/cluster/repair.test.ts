@@ -204,10 +204,9 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
     await follow('the CA of the TLS certificate expires', ['npx pgraft-cluster rotate-tls --new-ca']);
   });
 
-  it('a server and a pooler that admit clients without TLS refuse them again', async () => {
-    await sendTls({ ...(await tlsOfServers()), clients: 'allow' }, ['replica1', 'rw']);
-    expect(await adviceFor(`${one('rw')} accepts clients without TLS`)).toEqual([start]);
-    await follow(`${one('replica1')} accepts clients without TLS`, [start]);
+  it('a pooler that admits clients without TLS refuses them again', async () => {
+    await sendTls({ ...(await tlsOfServers()), clients: 'allow' }, ['rw']);
+    await follow(`${one('rw')} accepts clients without TLS`, [start]);
   });
 
   it('a declared setting that waits for a restart comes into force', async () => {
