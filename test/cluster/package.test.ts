@@ -64,7 +64,8 @@ it('has what a user needs, and neither tests nor benchmarks', () => {
   const parts = readdirSync(join(directory, 'node_modules', 'pgraft-cluster'));
   expect(parts).toEqual(expect.arrayContaining(['README.md', 'dist', 'images', 'provider', 'pgraft_cluster.mjs']));
   expect(parts).not.toEqual(expect.arrayContaining(['test']));
-  expect(parts).not.toEqual(expect.arrayContaining(['bench']));
+  // the page is linked from the manual
+  expect(readdirSync(join(directory, 'node_modules', 'pgraft-cluster', 'bench'))).toEqual(['README.md']);
 });
 
 const commands: readonly [line: string, says: string][] = [
