@@ -2,7 +2,7 @@
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { localEngine } from '../../scripts/access/engines.js';
 import { dayMs, firstIn, namesOf, validityOf } from '../../scripts/lib/certificates.js';
 import {
@@ -141,6 +141,11 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
     await app.close();
     rmSync(backupFolder, { recursive: true, force: true });
   });
+  beforeEach(({ onTestFailed }) => {
+    onTestFailed(async () => {
+      console.info(await status());
+    });
+  });
 
   it('a stopped cluster comes back', async () => {
     await docker('stop', ...named(...companions, ...servers));
@@ -212,7 +217,7 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
   it('a declared setting that waits for a restart comes into force', async () => {
     const standby = one(await app.sql("select min(split_part(application_name, '_', 1)) from pg_stat_replication"));
     const set = async (value: number) =>
-      docker('exec', standby, 'sh', '-c', `echo "${ofLibrary} = ${value}" | pgraft-node settings`);
+      docker('exec', standby, 'sh', '-c', `echo "${ofLibrary} = '${value}'" | pgraft-node settings`);
     const shown = async () => (await run('docker', ['exec', standby, 'psql', '-XAtc', `show ${ofLibrary}`])).stdout;
     await set(1500);
     await docker('restart', standby);
@@ -227,7 +232,10 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
     await app.sql("select pg_create_logical_replication_slot('plain', 'pgoutput')");
     await follow('can lose the logical slot plain', [drop('plain')]);
     await app.sql("select pg_create_physical_replication_slot('left_over', true)");
-    await app.sql("select pg_logical_emit_message(false, 'test', ''), pg_switch_wal() from generate_series(1, 18)");
+    const segments = "pg_size_bytes('272MB') / pg_size_bytes(current_setting('wal_segment_size'))";
+    await app.sql(
+      `select pg_logical_emit_message(false, 'test', ''), pg_switch_wal() from generate_series(1, ${segments})`,
+    );
     await follow('the replication slot left_over holds', [drop('left_over')]);
   });
 
@@ -250,6 +258,11 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
     await app.sql('checkpoint');
     const [primary, file] = [await app.primary(), await app.sql("select pg_relation_filepath('kept')")];
     await docker('exec', primary, 'sh', '-c', fill(4096, 64)(`/var/lib/postgresql/17/main/${file}`));
+    // PostgreSQL counts only the damage that it reads itself
+    await app.sql(`create extension pg_buffercache;
+      select pg_buffercache_evict(bufferid) from pg_buffercache where relfilenode = pg_relation_filenode('kept');
+      drop extension pg_buffercache`);
+    await expect(app.sql('select count(*) from kept')).rejects.toThrow('invalid page');
     const [backup, verify] = ['npx pgraft-cluster backup --full', 'npx pgraft-cluster verify'];
     for (const command of [backup, verify]) expect((await type(command)).status).toBe(1);
     expect(await adviceFor('has pages with wrong checksums')).toEqual([backup]);
