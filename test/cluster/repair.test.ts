@@ -330,9 +330,11 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
       expect(advice).toEqual([`install -d -o 999 ${backupFolder}`, `docker start ${server}`]);
       for (const command of advice) await must(command);
     }
-    expect(await adviceFor('no running container protects')).toEqual([start]);
-    await must(start);
-    await follow('the archive is missing', ['npx pgraft-cluster backup --new-archive']);
+    // first, since start fails while the cluster is not healthy
+    const newArchive = 'npx pgraft-cluster backup --new-archive';
+    expect(await adviceFor('the archive is missing')).toEqual([newArchive]);
+    await must(newArchive);
+    await follow('no running container protects', [start]);
   });
 
   it('a lost majority is recovered', async () => {
