@@ -322,6 +322,8 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
   });
 
   it('a cluster whose backup folder is gone goes on, with a new archive', async () => {
+    // an archive without a backup is begun again unasked
+    await must('npx pgraft-cluster backup');
     await docker('stop', ...named(...servers), ...(await holdersOf(app.prefix)));
     rmSync(backupFolder, { recursive: true });
     for (const server of named(...servers)) expect((await run('docker', ['start', server])).status).toBe(1);
