@@ -136,6 +136,8 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
     await deploy();
     image = await docker('inspect', '--format', '{{.Config.Image}}', one('primary'));
     await app.sql('create table kept as select generate_series(1, 1000) as id');
+    // before that, a lost archive is begun again without a command
+    await eventually('the first backup', status, (page) => /^Last backup: .* ago/m.test(page), 120_000);
   }, 600_000);
   afterAll(async () => {
     await app.close();
@@ -322,8 +324,6 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
   });
 
   it('a cluster whose backup folder is gone goes on, with a new archive', async () => {
-    // an archive without a backup is begun again unasked
-    await must('npx pgraft-cluster backup');
     await docker('stop', ...named(...servers), ...(await holdersOf(app.prefix)));
     rmSync(backupFolder, { recursive: true });
     for (const server of named(...servers)) expect((await run('docker', ['start', server])).status).toBe(1);
