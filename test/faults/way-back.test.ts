@@ -40,6 +40,7 @@ describe('after a failover', () => {
 
   it('the new primary forces no checkpoint, and the old one is rewound before it has one of its own', async () => {
     const primary = await cluster.primary();
+    await shareCheckpoint(primary);
     // so much to write that PostgreSQL would take minutes for it
     await primary.query(
       "CREATE TABLE changed AS SELECT g AS id, repeat('x', 1000) AS line FROM generate_series(1, 20000) AS g",
