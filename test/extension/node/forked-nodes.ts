@@ -81,6 +81,8 @@ export async function fork({ meanwhile, abandoned = false }: Fork = {}): Promise
   target.exec(['pgraft-node', 'clone', source.hostname, '5432']);
   await target.reaches({ phase: 'running' }, 60_000);
   source.sql("SELECT pg_drop_replication_slot('pgraft_node_1_clone')"); // as a primary does
+  // As the consensus worker does. A clone that the entry point asks for by itself names no primary.
+  target.exec(['sh', '-c', 'cat >pgraft/members && sync'], `2 ${source.hostname} 5432\n`);
   await demoteSource();
   await catchUp(target, source);
   const history = abandoned ? [...promotions] : promotions;
