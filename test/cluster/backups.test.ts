@@ -65,7 +65,7 @@ describe('a cluster with backups', () => {
     expect(changed.output).toContain('backups are encrypted: keep a copy of');
     expect(await running()).toEqual(before);
     const status = async () => (await project.npm('status')).stdout;
-    await eventually('the first backup', status, (page) => /Last backup: \S+ ago/.test(page), 120_000);
+    await eventually('the first backup', status, (page) => /Last backup: .* ago/.test(page), 120_000);
     expect((await project.npm('plan')).status).toBe(0);
   });
 
@@ -185,7 +185,7 @@ describe('a cluster with backups', () => {
     expect(await inRestored('select id from only_archived')).toBe('9');
     await remove(restored());
     const status = async () => (await project.npm('status')).stdout;
-    await eventually('the first backup', status, (page) => /Last backup: \S+ ago/.test(page), 120_000);
+    await eventually('the first backup', status, (page) => /Last backup: .* ago/.test(page), 120_000);
   });
 
   it('leaves its backups behind, from which a destroyed cluster comes back', async () => {

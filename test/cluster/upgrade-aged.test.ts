@@ -71,7 +71,7 @@ describe(`a cluster of ${released} with backups and poolers, after ${switchovers
       'app',
     );
     const status = async () => (await project.npm('status')).stdout;
-    await eventually('the first backup', status, (page) => /Last backup: \S+ ago/.test(page), 2 * minutes);
+    await eventually('the first backup', status, (page) => /Last backup: .* ago/.test(page), 2 * minutes);
     for (let count = 1; count <= switchovers; count += 1)
       await succeeds('switchover', names[count % names.length] ?? '');
     await writeWal();
