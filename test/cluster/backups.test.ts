@@ -1,12 +1,9 @@
 import { readFileSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProject } from '../support/cluster-project.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { docker, dockerLines, mustRun } from '../support/shell.js';
-
-// a test may recover one cluster, and then restore and destroy another
-vi.setConfig({ testTimeout: 600_000 });
 
 const context = { nodes: 3, backup: true };
 
