@@ -39,7 +39,7 @@ export function declaredTls(settings: ClusterSettings, topology: ClusterTopology
   if (certificate === undefined || key === undefined || ca === undefined)
     return { names: named([...printedNames(topology), ...possibleNames(topology)]).sort(), required: requireTls };
   // without the key, which a plan must not need; a new one has a new certificate
-  const files = [readTlsFile('ca', ca), readTlsFile('certificate', certificate)].map(shortHash).join(' ');
+  const files = [readTlsFile('ca', ca), readTlsFile('certificate', certificate)].map(hashOfCertificates).join(' ');
   return {
     names: named(printedNames(topology)).sort(),
     required: requireTls,
@@ -108,6 +108,17 @@ export function readTlsTrigger(trigger: unknown): TlsTrigger | undefined {
   if (typeof trigger !== 'string') return undefined;
   const [clients, authority = '', certificate = ''] = trigger.split(' ');
   return { required: clients === 'required', authority, certificate };
+}
+
+/** Of the certificates as OpenSSL writes them, so that line ends and comments change no plan. */
+function hashOfCertificates(pem: string): string {
+  const blocks = [...pem.matchAll(/(-----BEGIN CERTIFICATE-----)([^-]*)(-----END CERTIFICATE-----)/g)];
+  const lines = blocks.flatMap(([, begin, body = '', end]) => [
+    begin,
+    ...(body.replaceAll(/\s/g, '').match(/.{1,64}/g) ?? []),
+    end,
+  ]);
+  return shortHash(`${lines.join('\n')}\n`);
 }
 
 function shortHash(text: string): string {

@@ -70,6 +70,8 @@ export interface TlsView {
   readonly issuer: 'cluster' | 'user';
   /** ISO 8601. Of several above the certificate, the CA that expires first. */
   readonly expires: { readonly certificate: string; readonly authority?: string };
+  /** From when on each should be replaced. */
+  readonly due: TlsView['expires'];
   /** The servers and poolers that answer, and are not known to show that certificate. */
   readonly deviations: readonly Deviation[];
 }

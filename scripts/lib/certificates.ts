@@ -2,10 +2,16 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 
-/** Status warns of an expiry this long before it, and a deploy renews a certificate of the cluster's CA. */
-export const warningDays = 60;
-
 export const dayMs = 86_400_000;
+
+/**
+ * When the status begins to warn of the expiry, and a deploy renews a certificate of the cluster's CA: 60 days before, or
+ * for the last quarter of a short life. ACME clients renew when a third is left.
+ */
+export function dueAt(certificate: X509Certificate): number {
+  const { from, to } = validityOf(certificate);
+  return to - Math.min(60 * dayMs, (to - from) / 4);
+}
 
 /** The certificates in a PEM text, in their order. Other blocks are skipped. @throws Error when one is malformed */
 export function certificatesIn(pem: string): X509Certificate[] {
@@ -20,6 +26,13 @@ export function pemOf(certificates: readonly X509Certificate[]): string {
 /** The server's own certificate of a chain, or the first of a bundle. @throws Error when there is none */
 export function firstIn(pem: string): X509Certificate {
   return new X509Certificate(pem);
+}
+
+/** The order in which a server sends its chain: `leaf`, then each one's issuer, then the others as they are. */
+export function chainFrom(leaf: X509Certificate, all: readonly X509Certificate[]): X509Certificate[] {
+  const others = all.filter((one) => one !== leaf);
+  const issuer = others.find((one) => leaf.checkIssued(one));
+  return [leaf, ...(issuer === undefined ? others : chainFrom(issuer, others))];
 }
 
 /** Milliseconds since 1970. */

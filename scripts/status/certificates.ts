@@ -1,7 +1,7 @@
 /** Status of TLS: when the certificates expire, and whether each server and pooler shows one that clients accept. */
 import type { X509Certificate } from 'node:crypto';
 import { commandName } from '../../base/commands.mjs';
-import { certificatesIn, dayMs, dayOf, firstIn, pathToRoot, validityOf, warningDays } from '../lib/certificates.js';
+import { certificatesIn, dayOf, dueAt, firstIn, pathToRoot, validityOf } from '../lib/certificates.js';
 import { messageOf } from '../lib/errors.js';
 import { isInForce, trustedBy, type TlsState } from '../state/tls-state.js';
 import type { ClusterObjects, Docker } from '../access/docker.js';
@@ -45,14 +45,18 @@ export async function readTlsView(
     }
   });
   const leaf = firstIn(state.certificate);
-  const above = (pathOf(leaf, state) ?? []).slice(1).map((one) => validityOf(one).to);
+  const [authority] = (pathOf(leaf, state) ?? [])
+    .slice(1)
+    .sort((one, other) => validityOf(one).to - validityOf(other).to);
+  const times = (of: (one: X509Certificate) => number) => ({
+    certificate: new Date(of(leaf)).toISOString(),
+    ...(authority !== undefined && { authority: new Date(of(authority)).toISOString() }),
+  });
   return {
     required: state.clients === 'require',
     issuer: state.authorityKey === undefined ? 'user' : 'cluster',
-    expires: {
-      certificate: new Date(validityOf(leaf).to).toISOString(),
-      ...(above.length > 0 && { authority: new Date(Math.min(...above)).toISOString() }),
-    },
+    expires: times((one) => validityOf(one).to),
+    due: times(dueAt),
     deviations: (await Promise.all(asked)).flat(),
   };
 }
@@ -95,7 +99,7 @@ export function tlsProblems(view: ClusterView): string[] {
 export function tlsRemarks(view: ClusterView): string[] {
   return [
     ...expiries(view)
-      .filter(({ left }) => left > 0 && left <= warningDays * dayMs)
+      .filter(({ left, isDue }) => left > 0 && isDue)
       .map(({ what, day, fix }) => `${what} expires on ${day}, and clients that verify it fail from then on; ${fix}`),
     ...(view.tls?.deviations ?? []).flatMap(({ container, shows, problem = '' }) => {
       if (shows === 'unknown') return `${container}: could not check its TLS: ${problem}`;
@@ -109,13 +113,15 @@ const resend = `${commandName('start')} sends it the cluster's`;
 function expiries({ tls, takenAt }: ClusterView) {
   if (tls === undefined) return [];
   const kinds = [
-    { time: tls.expires.certificate, what: 'the TLS certificate', options: [] },
-    { time: tls.expires.authority, what: 'the CA of the TLS certificate', options: ['--new-ca'] },
-  ];
-  return kinds.flatMap(({ time, what, options }) => {
-    if (time === undefined) return [];
+    { kind: 'certificate', what: 'the TLS certificate', options: [] },
+    { kind: 'authority', what: 'the CA of the TLS certificate', options: ['--new-ca'] },
+  ] as const;
+  const now = Date.parse(takenAt);
+  return kinds.flatMap(({ kind, what, options }) => {
+    const [time, due] = [tls.expires[kind], tls.due[kind]];
+    if (time === undefined || due === undefined) return [];
     const own = `${commandName('rotate-tls', ...options)} replaces it`;
     const fix = tls.issuer === 'user' ? 'replace the files that tls names, then deploy' : own;
-    return [{ what, fix, day: dayOf(Date.parse(time)), left: Date.parse(time) - Date.parse(takenAt) }];
+    return [{ what, fix, day: dayOf(Date.parse(time)), left: Date.parse(time) - now, isDue: Date.parse(due) <= now }];
   });
 }

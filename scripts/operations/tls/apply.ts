@@ -8,7 +8,7 @@ import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { declaredTls, type DeclaredTls } from '../../../cluster/tls.js';
 import { clusterTopology } from '../../../cluster/topology.js';
 import { currentArchive, type Archive } from '../../state/archives.js';
-import { dayMs, firstIn, namesMissing, namesOf, newestOf, validityOf, warningDays } from '../../lib/certificates.js';
+import { dueAt, firstIn, namesMissing, namesOf, newestOf } from '../../lib/certificates.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { readSecrets, secretsPath } from '../../state/secrets.js';
@@ -205,7 +205,7 @@ async function wantedIdentity(
 function isCurrent({ certificate }: Identity, { names }: DeclaredTls): boolean {
   const leaf = firstIn(certificate);
   const hasTheNames = namesMissing(leaf, names).length === 0 && namesOf(leaf).length === names.length;
-  return hasTheNames && validityOf(leaf).to > Date.now() + warningDays * dayMs;
+  return hasTheNames && Date.now() < dueAt(leaf);
 }
 
 async function archived(archive: Archive, cluster: HookCluster, docker: Docker): Promise<Authority[]> {

@@ -3,7 +3,15 @@ import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:cry
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { SettingsError } from '../../../cluster/settings/checks.js';
 import { readTlsFile, type DeclaredTls } from '../../../cluster/tls.js';
-import { certificatesIn, dayOf, namesMissing, pathToRoot, pemOf, validityOf } from '../../lib/certificates.js';
+import {
+  certificatesIn,
+  chainFrom,
+  dayOf,
+  namesMissing,
+  pathToRoot,
+  pemOf,
+  validityOf,
+} from '../../lib/certificates.js';
 import { readTls, serverLines, type Identity } from '../../state/tls-state.js';
 import type { Docker } from '../../access/docker.js';
 import { merged, type Findings } from '../../preflight/findings.js';
@@ -21,8 +29,9 @@ type Field = 'certificate' | 'key' | 'ca';
 export function usersIdentity(tls: DeclaredTls, present: Identity | undefined, now = Date.now()): Identity | undefined {
   const { certificate, key, ca, names } = tls;
   if (certificate === undefined || key === undefined || ca === undefined) return undefined;
-  const [chain, trusted] = [readCertificates('certificate', certificate), readCertificates('ca', ca)];
-  const [leaf] = chain;
+  const [given, trusted] = [readCertificates('certificate', certificate), readCertificates('ca', ca)];
+  const leaf = given.find((one) => namesMissing(one, names).length === 0) ?? given.find((one) => !one.ca) ?? given[0];
+  const chain = chainFrom(leaf, given);
   const missing = namesMissing(leaf, names);
   if (missing.length > 0) {
     const cause = `its subject alternative names lack ${missing.join(', ')}, by which clients reach the cluster`;
@@ -30,10 +39,12 @@ export function usersIdentity(tls: DeclaredTls, present: Identity | undefined, n
   }
   // written anew, so that a key in one of these files goes no further
   const certificates = { certificate: pemOf(chain), authority: pemOf(trusted) };
-  if (present?.certificate === certificates.certificate && present.authority === certificates.authority) return present;
+  // earlier versions sent the chain in the file's order
+  const isPresent = [certificates.certificate, pemOf(given)].some((text) => text === present?.certificate);
+  if (isPresent && present?.authority === certificates.authority) return present;
   const path = pathToRoot(leaf, chain, trusted);
   if (path === undefined) {
-    const fix = `put the intermediate certificates after the server's into ${certificate}, and the root into this file`;
+    const fix = `put the intermediate certificates into ${certificate}, and the root into this file`;
     throw mistake('ca', ca, `it has no root certificate that vouches for ${certificate}; ${fix}`);
   }
   for (const one of path) {
@@ -44,7 +55,7 @@ export function usersIdentity(tls: DeclaredTls, present: Identity | undefined, n
   }
   const privateKey = readKey(key);
   if (!leaf.checkPrivateKey(privateKey))
-    throw mistake('key', key, `not the key of the first certificate in ${certificate}; give that one's`);
+    throw mistake('key', key, `not the key of the server's certificate in ${certificate}; give that one's`);
   return { ...certificates, key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString() };
 }
 

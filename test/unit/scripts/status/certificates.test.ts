@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import pg from 'pg';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { localEngine, openEngines } from '../../../../scripts/access/engines.js';
@@ -8,7 +9,7 @@ import { driverUrl } from '../../../../scripts/status/driver-urls.js';
 import { problemsOf } from '../../../../scripts/status/health.js';
 import { remarksOf } from '../../../../scripts/status/remarks.js';
 import { statusPage } from '../../../../scripts/status/status-page.js';
-import { issued, writeIdentity } from '../../../support/certificates.js';
+import { companyCertificate, issued, writeIdentity } from '../../../support/certificates.js';
 import { fakeDocker, healthyView, ok } from '../fakes.js';
 import { newHome } from '../operations/tls/world.js';
 import { playPostgres } from '../played-postgres.js';
@@ -22,9 +23,9 @@ beforeEach(() => {
 });
 
 /** The status from a machine without tls.json. @param shown by each server */
-async function status(stored: Identity | undefined, shown = [stored, stored, stored]) {
+async function status(stored: Identity | undefined, shown = [stored, stored, stored], now = takenAt) {
   const played = await Promise.all(shown.map(async (identity) => playPostgres(identity)));
-  const healthy = healthyView(3);
+  const healthy = { ...healthyView(3), takenAt: new Date(now).toISOString() };
   const view = { ...healthy, nodes: healthy.nodes.map((node, i) => ({ ...node, endpoint: played[i]?.endpoint })) };
   const answer = () => {
     if (stored === undefined) throw new Error('no container has to be asked');
@@ -48,6 +49,17 @@ describe('the status', () => {
       problems: [],
       remarks: [expect.stringMatching(/certificate expires on 2026-03-03.*npm run rotate-tls replaces it/)],
     });
+  });
+
+  it('warns of a short certificate in the last quarter of its life', async () => {
+    const files = companyCertificate(home, ['IP:127.0.0.1']);
+    const [certificate = '', key = '', authority = ''] = [files.certificate, files.key, files.ca].map((file) =>
+      readFileSync(file, 'utf8'),
+    );
+    const remarksWith = async (days: number) =>
+      (await status({ certificate, key, authority }, undefined, Date.now() + (90 - days) * dayMs)).remarks;
+    expect(await remarksWith(23)).toEqual([]);
+    expect(await remarksWith(22)).toContainEqual(expect.stringMatching(/^the TLS certificate expires on/));
   });
 
   it('asks the containers when no server completes a handshake', async () => {

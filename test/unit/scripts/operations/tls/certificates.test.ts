@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { createPrivateKey } from 'node:crypto';
+import { createHash, createPrivateKey } from 'node:crypto';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
@@ -80,6 +80,7 @@ describe("a user's certificate", () => {
     const findings = await tryTls(declared({ tls, ...settings }), { docker: openDocker(openEngines(engine)) });
     return { ...findings, sent: inputs.map(readServerLines) };
   }
+  const textOf = (name: string) => readFileSync(join(home, name), 'utf8');
   const company = () =>
     companyCertificate(
       home,
@@ -97,6 +98,42 @@ describe("a user's certificate", () => {
     ]);
   });
 
+  it.each([
+    ['intermediate leaf', 'leaf intermediate'],
+    ['root intermediate leaf', 'leaf intermediate root'],
+    ['leaf root intermediate', 'leaf intermediate root'],
+  ])('is sent in the right order from a file with %s', async (given, sent) => {
+    const files = company();
+    const joined = (names: string) => names.replaceAll(/(\w+) ?/g, (_, name) => textOf(`${name}.crt`));
+    writeFileSync(files.certificate, joined(given));
+    expect(await tried(files)).toMatchObject({ refusals: [], sent: [{ certificate: joined(sent) }] });
+    const { refusals } = await tried({ ...files, names: ['db.example.com'] });
+    expect(refusals).toEqual([expect.stringContaining('names lack db.example.com, by which')]);
+  });
+
+  it("stays on servers that have it in its file's order", async () => {
+    const files = company();
+    const certificate = ['leaf.crt', 'root.crt', 'intermediate.crt'].map(textOf).join('');
+    writeFileSync(files.certificate, certificate);
+    const identity = { certificate, key: textOf('leaf.key'), authority: textOf('root.crt') };
+    writeTls('pgraft', { ...identity, links: 'require', clients: 'allow' });
+    expect(await tried(files)).toMatchObject({ refusals: [], sent: [] });
+  });
+
+  it('changes the plan by its certificates, not by how its files are saved', () => {
+    const files = company();
+    const hashes = () => declared({ tls: files }).tls?.files;
+    const [before, root] = [hashes(), textOf('root.crt')];
+    // as in the states of released versions
+    expect(before).toMatch(createHash('sha256').update(root).digest('hex').slice(0, 12));
+    for (const saved of [`\uFEFF${root}`, root.replaceAll('\n', '\r\n'), root.trim(), `subject=CN=root\n${root}\n`]) {
+      writeFileSync(files.ca, saved);
+      expect(hashes()).toBe(before);
+    }
+    writeFileSync(files.ca, textOf('intermediate.crt'));
+    expect(hashes()).not.toBe(before);
+  });
+
   it('is refused, before any trial, with the file and the cause', async () => {
     const files = company();
     const file = (name: string) => join(home, name);
@@ -107,7 +144,7 @@ describe("a user's certificate", () => {
       [{ certificate: file('leaf.crt') }, /"ca" = .*no root certificate that vouches/],
       [{ ca: file('intermediate.crt') }, /"ca" = .*no root certificate that vouches/],
       [{ certificate: files.key }, /"certificate" = .*no readable certificate/],
-      [{ key: file('root.key') }, /"key" = .*not the key of the first certificate/],
+      [{ key: file('root.key') }, /"key" = .*not the key of the server's certificate/],
       [{ key: file('locked.key') }, /"key" = .*without a passphrase/],
       [{ key: file('absent.key') }, /"key" = .*cannot be read \(ENOENT\)/],
     ];
