@@ -8,7 +8,7 @@ import { backupChange, parseBackupSettings, type BackupChange } from './backups.
 import { causesOf, postgresCauses, type Cause } from './causes.js';
 import { hooksOf, type PlannedHooks } from './hooks.js';
 import { markerIn } from './marker.js';
-import { companionsOf, cutOffBy, displacedBy, exporterSentence, poolersSentence } from './sidecars.js';
+import { companionsOf, cutOffBy, displacedBy, exporterSentence, openedBy, poolersSentence } from './sidecars.js';
 import { field, type Attributes, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
 import { tlsChanges, type TlsChanges } from './tls.js';
 
@@ -57,6 +57,8 @@ export interface ClusterChanges {
   readonly protection: { readonly before: boolean; readonly after: boolean };
   /** Poolers and exporter that are removed or move to another port; one sentence each. */
   readonly cutOff: readonly string[];
+  /** Who can reach the poolers or the exporter afterwards, and cannot now. */
+  readonly opened: readonly string[];
   /** Which of `the poolers` and `the exporter` lose their containers. No hook precedes that. */
   readonly displaced: readonly string[];
   /** Undefined where nothing changes for clients of the poolers. */
@@ -133,6 +135,7 @@ export function changesOf(prefix: string, plan: TerraformPlan, running?: SentSet
       after: field(protect?.after, 'protected') === 'yes',
     },
     cutOff: cutOffBy(companions),
+    opened: openedBy(companions),
     displaced: displacedBy(companions),
     poolers,
     exporter,
@@ -349,5 +352,7 @@ function storesDeclaration({ action, before, after }: ResourceChange): boolean {
 function addressesOf({ outputs }: TerraformPlan): ClusterChanges['addresses'] {
   const change = outputs['read_write'];
   if (typeof change?.before !== 'string' || typeof change.after !== 'string') return undefined;
-  return change.before === change.after ? undefined : { from: change.before, to: change.after };
+  // each checkout has the CA's certificate at a path of its own
+  const [from, to] = [change.before, change.after].map((url) => url.replace(/&sslrootcert=[^&]*/, ''));
+  return from === to ? undefined : { from: change.before, to: change.after };
 }

@@ -59,6 +59,30 @@ export function cutOffBy({ resources }: Pick<TerraformPlan, 'resources'>): strin
   });
 }
 
+/** One sentence for each of them that gets an address beyond loopback which it does not have now. */
+export function openedBy({ resources }: Pick<TerraformPlan, 'resources'>): string[] {
+  const kinds = {
+    rw: ['The poolers are', 'try passwords there'],
+    exporter: ['The exporter is', 'read its metrics without a password'],
+  } as const;
+  return Object.entries(kinds).flatMap(([name, [subject, access]]) => {
+    const change = resources.get(`docker_container.${name}`);
+    const address = exposedAddress(change?.after);
+    if (address === undefined || address === exposedAddress(change?.before)) return [];
+    return [
+      `${subject} published on ${address}: any host that reaches the machine there can ${access}. ` +
+        "Docker's ports bypass the input rules of a firewall.",
+    ];
+  });
+}
+
+/** An address beyond loopback on which a container publishes a port. */
+export function exposedAddress(attributes: ResourceChange['after']): string | undefined {
+  const ports = attributes?.['ports'];
+  const addresses = (Array.isArray(ports) ? (ports as readonly { ip?: unknown }[]) : []).map(({ ip }) => ip);
+  return addresses.filter((ip) => typeof ip === 'string').find((ip) => !/^(127\.|::1$|::ffff:7f)/.test(ip));
+}
+
 function movedSessionAddress({ before, after }: ResourceChange): string[] {
   const [from, to] = [sessionPortOf(before), sessionPortOf(after)];
   if (from === undefined || to === undefined || from === to) return [];

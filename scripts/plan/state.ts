@@ -6,6 +6,7 @@ import { trialHash } from '../../cluster/container-definition.js';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { hookResource, type HookName } from '../../cluster/hooks.js';
 import { onMachine } from '../../cluster/hosts.js';
+import { settingTriggers } from '../../cluster/join-triggers.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { definitionLabel, exportersOf } from '../../cluster/topology.js';
 
@@ -16,7 +17,7 @@ const attributes = z.object({
   triggers_replace: dynamic,
   labels: z.array(z.object({ label: z.string(), value: z.string() })).nullish(),
   env: z.array(z.string()).nullish(),
-  ports: z.array(z.object({ external: z.number() })).nullish(),
+  ports: z.array(z.object({ external: z.number(), ip: z.string().optional() })).nullish(),
 });
 const instance = z.object({ status: z.string().optional(), attributes });
 const schema = z.object({
@@ -49,6 +50,7 @@ export function isDeclaredDifferently(state: string, cluster: HookCluster, setti
     [triggers('join')['nodes'], nodes.map(({ id }) => id).join(',')],
     [triggers('join')['settings'], reloadable],
     [triggers('join')['backup'], JSON.stringify(backup)],
+    [triggers('join')['tls'], settingTriggers(cluster)['tls']],
     // has the memory limit, which is no part of a container's definition
     [triggers('trial', first)['settings'], trialHash(cluster)],
     [hookNamed('protect')?.input?.value['protected'] === 'yes', protectData],
@@ -61,6 +63,8 @@ export function isDeclaredDifferently(state: string, cluster: HookCluster, setti
     [container(rw)?.ports?.[1]?.external, poolers?.[0]?.sessionPort],
     [container(rw)?.env?.includes(`PGRAFT_POOL_SIZE=${settings.pooler?.connections ?? ''}`), poolers && true],
     [port(metrics), exportersOf(cluster)[0]?.port],
+    // with hosts, no server's definition has it
+    ...[rw, metrics].flatMap((name) => container(name)?.ports ?? []).map(({ ip }) => [ip, settings.bindAddress]),
   ];
   return pairs.some(([deployed, declared]) => !isDeepStrictEqual(deployed, declared));
 }

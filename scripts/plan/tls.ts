@@ -1,7 +1,8 @@
 /** What a deploy means for TLS, and for ports that have none. Pure. */
 import { hookAddress } from '../../cluster/hooks.js';
 import { credentialsDirectory, readTlsTrigger, type TlsTrigger } from '../../cluster/tls.js';
-import { field, type Attributes, type TerraformPlan } from './terraform-plan.js';
+import { exposedAddress } from './sidecars.js';
+import { field, type TerraformPlan } from './terraform-plan.js';
 
 export interface TlsChanges {
   /** For the verdict, such as "turns TLS on"; undefined if TLS does not change. */
@@ -65,11 +66,4 @@ function changeOf(before?: TlsTrigger, after?: TlsTrigger): { clause?: string; w
     ...(clauses.length > 0 && { clause: clauses.join(', and ') }),
     ...(warnings.length > 0 && { warning: warnings.join(' ') }),
   };
-}
-
-/** An address beyond loopback on which a container publishes a port. */
-function exposedAddress(attributes: Attributes | undefined): string | undefined {
-  const ports = attributes?.['ports'];
-  const addresses = (Array.isArray(ports) ? (ports as readonly { ip?: unknown }[]) : []).map(({ ip }) => ip);
-  return addresses.filter((ip) => typeof ip === 'string').find((ip) => !/^(127\.|::1$|::ffff:7f)/.test(ip));
 }

@@ -14,14 +14,15 @@ const [cluster] = declared({});
 const resource = (type: string, name: string, attributes: object) => ({ type, name, instances: [{ attributes }] });
 const hook = (name: string, value: object) =>
   resource('terraform_data', name, { input: { value }, triggers_replace: { value } });
+const port = (external?: number) => ({ external, ip: '127.0.0.1' });
 const resources = [
   hook('join', { nodes: '1', settings: cluster.reloadable, backup: JSON.stringify(cluster.backup) }),
   hook('trial1', { settings: trialHash(cluster) }),
   hook('protect', { protected: 'yes' }),
   resource('docker_volume', 'primary_data', {}),
   resource('docker_container', 'primary', { labels: [{ label: 'pgraft.definition', value: cluster.definitions[1] }] }),
-  resource('docker_container', 'rw', { ports: [{ external: 6432 }, { external: 6777 }], env: ['PGRAFT_POOL_SIZE=20'] }),
-  resource('docker_container', 'exporter', { ports: [{ external: cluster.exporter?.port }] }),
+  resource('docker_container', 'rw', { ports: [6432, 6777].map(port), env: ['PGRAFT_POOL_SIZE=20'] }),
+  resource('docker_container', 'exporter', { ports: [port(cluster.exporter?.port)] }),
 ];
 const state = JSON.stringify({ resources });
 
@@ -43,10 +44,15 @@ describe('the quick comparison with the state', () => {
     { pooler: { sessionPort: 6000 } },
     { exporter: false },
     { protectData: false },
+    { tls: true },
     { roles: { shop: {} } },
     { dropDatabases: ['shop'] },
   ])('finds %j', (changes) => {
     expect(isDeclaredDifferently(state, ...declared(changes))).toBe(true);
+  });
+
+  it("finds another address of the poolers or the exporter, which with hosts is no server's", () => {
+    expect(isDeclaredDifferently(state.replace('127.0.0.1', '0.0.0.0'), ...declared({}))).toBe(true);
   });
 
   it('finds nothing in deployed roles, but in a database to drop', () => {

@@ -25,6 +25,41 @@ function judged(changes: ReviewInput['changes'], more: Partial<ReviewInput> = {}
   });
 }
 
+describe('an address beyond loopback', () => {
+  const caresOf = (address: string, from: string | undefined, to: string) => {
+    const on = (ip?: string) => (ip === undefined ? undefined : { ports: [{ internal: 5432, external: 6432, ip }] });
+    const plan = readPlan(planOf(deployed, deployed));
+    const action = from === undefined ? 'create' : 'replace';
+    const change = { address, action, before: on(from), after: on(to), unknown: {}, reason: undefined } as const;
+    const resources = new Map([...plan.resources, [address, change]]);
+    return judged(changesOf('pgraft', { ...plan, resources })).cares.filter((care) => care.includes('firewall'));
+  };
+
+  it.each([
+    ['docker_container.rw', 'The poolers are published on 0.0.0.0'],
+    ['docker_container.rw-2', 'The poolers are published on 0.0.0.0'],
+    ['docker_container.exporter-1', 'The exporter is published on 0.0.0.0'],
+  ])('is Careful when %s gets it, although no server changes', (address, said) => {
+    for (const from of ['127.0.0.1', undefined])
+      expect(caresOf(address, from, '0.0.0.0')).toEqual([expect.stringContaining(said)]);
+    for (const to of ['127.0.0.1', '0.0.0.0']) expect(caresOf(address, '0.0.0.0', to)).toEqual([]);
+  });
+});
+
+describe('the addresses of clients', () => {
+  it("are the same in a checkout that has the CA's certificate at another path", () => {
+    const url = (port: number, folder: string) =>
+      `postgresql://app@127.0.0.1:${port}/app?sslmode=verify-full&sslrootcert=${folder}/.pgraft/pgraft/ca.crt`;
+    const addressesWith = (after: string) => {
+      const read_write = { actions: ['update'], before: url(5432, '/laptop'), after, after_unknown: false };
+      const plan = { ...(JSON.parse(planOf(deployed, deployed)) as object), output_changes: { read_write } };
+      return changesOf('pgraft', readPlan(JSON.stringify(plan))).addresses;
+    };
+    expect(addressesWith(url(5432, '/runner'))).toBeUndefined();
+    expect(addressesWith(url(5532, '/runner'))?.to).toBe(url(5532, '/runner'));
+  });
+});
+
 describe('a change that weakens the cluster', () => {
   const rows: readonly [before: Partial<World>, after: Partial<World>, said: string][] = [
     [{ backup }, {}, 'backup goes from on (made at 02:00, 14:00 UTC, kept for 14 days) to off'],
