@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { startDaemon, untilReady } from './daemon.mjs';
 import { SetupError } from '../base/setup-error.mjs';
 import { aptInstall, mayInstall } from './apt.mjs';
-import { baseImage, permissionFix } from '../base/docker.mjs';
+import { baseImage, permissionFix, versionFix } from '../base/docker.mjs';
 import { attempt, run, tail, which } from '../base/subprocess.mjs';
 
 const readySeconds = 60;
@@ -90,7 +90,7 @@ async function currentContext() {
  * @param {{ host: string | undefined, context: string, mayInstall: boolean }} machine
  */
 export function describeFix(problem, { host, context, mayInstall }) {
-  const fix = permissionFix(problem);
+  const fix = permissionFix(problem) ?? versionFix(problem);
   if (fix !== undefined) return fix;
   if (host) return `start the engine that DOCKER_HOST (${host}) names, or unset DOCKER_HOST`;
   if (context !== 'default') {

@@ -1,5 +1,5 @@
 /** Tells docker's failures apart, and turns them into messages with a cause and a fix. Pure. */
-import { permissionFix } from '../../base/docker.mjs';
+import { permissionFix, versionFix } from '../../base/docker.mjs';
 import type { Machine } from '../../cluster/hosts.js';
 import { UserError } from '../lib/errors.js';
 import type { Ended, Outcome } from '../lib/shell.js';
@@ -62,6 +62,8 @@ export const engineFix = 'start Docker, or see "docker info" for what is wrong w
 export function engineProblem(engine: string, problem: string): string | undefined {
   const right = permissionFix(problem);
   if (right !== undefined) return `this user has no right to use ${engine}: ${problem}; ${right}`;
+  const version = versionFix(problem);
+  if (version !== undefined) return `the docker command here does not fit ${engine}: ${problem}; ${version}`;
   return unreachableEngine.test(problem) ? silence(engine, problem) : undefined;
 }
 

@@ -1,5 +1,6 @@
 /** The way to the engine of a machine in `hosts`: the local docker CLI, on a socket that SSH forwards. */
 import { Socket } from 'node:net';
+import { versionFix } from '../../base/docker.mjs';
 import { addressOf } from '../../cluster/endpoints.js';
 import { machineName, type Machine } from '../../cluster/hosts.js';
 import { $, outcomeOf } from '../lib/shell.js';
@@ -18,7 +19,8 @@ export function sshTransport(machine: Machine, tunnel: Tunnel = tunnelTo(machine
     async run(args, options) {
       const ended = await transportAt(await tunnel.open()).run(args, options);
       const { ok, problem } = outcomeOf(ended, 'docker', options.deadline);
-      if (ok || engineProblem('Docker', problem) === undefined) return ended;
+      const hasAnswered = ok || versionFix(problem) !== undefined || engineProblem('Docker', problem) === undefined;
+      if (hasAnswered) return ended;
       // ssh's reason comes first, if the machine has gone
       await tunnel.open();
       throw new UnreachableError(

@@ -123,6 +123,12 @@ describe('the tunnel to a machine', () => {
     expect(await version()).toBe(mockVersion);
   });
 
+  it('blames neither sshd nor the engine for a docker command that is too new', async () => {
+    await remote.startSshd();
+    vi.stubEnv('DOCKER_API_VERSION', '1.99');
+    expect(await engine.whyUnreachable()).toMatch(/^the docker command here does not fit machine 2: .* is too new/);
+  });
+
   it('names an sshd that forwards nothing', async () => {
     await remote.startSshd('DisableForwarding yes');
     expect(await engine.whyUnreachable()).toContain('sshd must forward sockets and ports');

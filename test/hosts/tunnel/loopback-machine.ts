@@ -114,6 +114,11 @@ export class LoopbackMachine {
   async startEngine(): Promise<void> {
     this.#engine = createServer((request, response) => {
       response.setHeader('Api-Version', '1.41').setHeader('Content-Type', 'application/json');
+      if (request.url?.startsWith('/v1.99/') === true) {
+        const message = 'client version 1.99 is too new. Maximum supported API version is 1.41';
+        response.writeHead(400).end(JSON.stringify({ message }));
+        return;
+      }
       response.end(request.url?.endsWith('/_ping') ? 'OK' : JSON.stringify({ Version: mockVersion, ID: 'mock' }));
     }).listen(this.file('engine'));
     await once(this.#engine, 'listening');

@@ -201,6 +201,8 @@ describe('a Docker engine that cannot be used', () => {
 
   test('is ours to start as root on Debian, and only there', () => {
     expect(describeFix(cannotConnect, machine({}))).toBeUndefined();
+    const tooNew = 'Error response from daemon: client version 1.53 is too new. Maximum supported API version is 1.41';
+    expect(describeFix(tooNew, machine({}))).toContain('upgrade the engine');
     expect(describeFix(cannotConnect, machine({ host: '' }))).toBeUndefined();
     expect(describeFix(cannotConnect, machine({ mayInstall: false }))).toContain('start Docker');
   });

@@ -56,6 +56,17 @@ describe('an engine that does not answer', () => {
     await expect(asked).rejects.not.toThrow('start Docker');
   });
 
+  it.each([
+    ['1.53 is too new. Maximum supported API version is 1.41', 'upgrade the engine'],
+    [
+      '1.41 is too old. Minimum supported API version is 1.44, please upgrade your client',
+      'upgrade the docker command',
+    ],
+  ])('is not to be started when the client version %s', async (problem, fix) => {
+    const why = await fakeEngine(() => failing(`${daemon} client version ${problem}`)).whyUnreachable();
+    expect(why).toMatch(new RegExp(`^the docker command here does not fit Docker: .*${problem}; .* or ${fix}`));
+  });
+
   it("gets no permission fix for ssh's refusal", async () => {
     const problem = 'error during connect: ssh: Permission denied (publickey).';
     const asked = fakeEngine(() => failing(problem)).rows(['ps']);
