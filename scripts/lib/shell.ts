@@ -2,6 +2,9 @@ import { $ as zx, kill, type ProcessOutput } from 'zx/core';
 import { serverMessage } from '../../base/commands.mjs';
 import { UserError } from './errors.js';
 
+/** A word of a command that the user is to type into bash or zsh. */
+export { quote } from 'zx/core';
+
 // When its input is a socket, as Node's pipes are, bash assumes a remote login and reads ~/.bashrc, which may be slow
 // or block. It does not do so as a nested shell.
 if (!(Number(process.env['SHLVL']) >= 1)) process.env['SHLVL'] = '1';

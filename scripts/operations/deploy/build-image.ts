@@ -12,10 +12,10 @@ import { UserError } from '../../lib/errors.js';
 import { programDirectory, projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import { deployedObjects } from '../../state/terraform-state.js';
-import { required } from '../../lib/shell.js';
+import { quote, required } from '../../lib/shell.js';
 import { activeEngines, type Engines } from '../../access/engines.js';
 import type { Build, Engine } from '../../access/engine.js';
-import { copyImage, localSource } from '../machines/copy-image.js';
+import { architectureOf, copyImage, localSource } from '../machines/copy-image.js';
 
 /** How many lines of a failed build are shown. */
 const shownLines = 40;
@@ -89,11 +89,25 @@ async function buildOn(engine: Engine, wanted: Build, progress: (line: string) =
       if (what !== undefined) progress(`waiting for the image: ${what}`);
     }
   });
-  if (!ok) throw new UserError(`the image cannot be built${engine.machine ? ` on ${engine.name}` : ''}:${endOf(log)}`);
+  if (!ok && engine.machine === undefined) throw new UserError(`the image cannot be built:${endOf(log)}`);
+  if (!ok)
+    throw new UserError(
+      `the image cannot be built on ${engine.name}:${endOf(log)}\n${await buildHere(engine, wanted)}`,
+    );
   if (!(await engine.hasImage(wanted.image)))
     throw new UserError(
       `docker build has left no image ${wanted.image}; run docker buildx use default, then deploy again`,
     );
+}
+
+/** Advice for machines without the internet. This computer's own images may be for another architecture. */
+async function buildHere(engine: Engine, { image, options, context }: Build): Promise<string> {
+  const architecture = await architectureOf(engine);
+  const words = ['docker', 'build', '--platform', `linux/${architecture}`, '--tag', image, ...options, context];
+  return (
+    `  If it cannot reach Debian's packages, build the image for ${architecture} on this computer, and deploy again:\n` +
+    `    ${words.map(quote).join(' ')}`
+  );
 }
 
 /** The last lines of the output, indented for an error message. */

@@ -11,9 +11,14 @@ import { sizeText } from '../../status/format.js';
 /** Milliseconds. An engine unpacks the image after its last byte, without a sign of life. */
 const deadlines = { silence: 600_000, progress: 2_000 };
 
+/** As images name it, such as `amd64`. */
+export async function architectureOf(engine: Engine): Promise<string> {
+  return (await engine.rows(['version', '--format', '{{.Server.Arch}}'])).flat().join();
+}
+
 /** The local engine, if it has `image` for the architecture of `target`. The operator's machine needs no engine. */
 export async function localSource(image: string, target: Engine, local = localEngine()): Promise<Engine | undefined> {
-  const [[wanted] = []] = await target.rows(['version', '--format', '{{.Server.Arch}}']);
+  const wanted = await architectureOf(target);
   try {
     const [[actual] = []] = await local.rows(['image', 'inspect', '--format', '{{.Architecture}}', image]);
     return actual === wanted ? local : undefined;

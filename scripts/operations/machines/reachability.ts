@@ -27,7 +27,7 @@ interface Probe {
   readonly use: string;
 }
 
-/** Logins at one machine at a time. From ten on, sshd drops some (MaxStartups). */
+/** Logins at a time, at all machines together: they may share a bastion, and from ten on sshd drops some (MaxStartups). */
 const parallel = 7;
 
 /** The ports that the server of `machine` listens on. */
@@ -45,11 +45,12 @@ export async function findBlockedPorts(
   const listeners = async () =>
     new Map(await Promise.all(ends.map(async (end) => [end, await listenersOn(end.engine)] as const)));
   const before = await listeners();
-  const results = await Promise.all(ends.map(async (from) => tryAll(probesFrom(from, ends, cluster), reach)));
+  const probes = ends.flatMap((from) => probesFrom(from, ends, cluster));
+  const results = await tryAll(probes, reach);
   const after = await listeners();
   const blocked = new Map<string, { probe: Probe; cause: string; ports: string[] }>();
   const unanswered: string[] = [];
-  for (const { probe, result } of results.flat()) {
+  for (const { probe, result } of results) {
     const { from, to, endpoint, use } = probe;
     if (result.kind === 'unknown')
       unanswered.push(`the ports cannot be tried from ${from.engine.name}: ${result.cause}`);

@@ -41,6 +41,14 @@ describe('the image on the machines', () => {
     expect([machines.ran('build'), machines.ran('save')]).toEqual([built, saved]);
   });
 
+  it("can be built here for the machines' architecture, by the command that a failed build prints", async () => {
+    const machines = new ScriptedMachines(threeMachines).put('offline', [1]);
+    machines.put('image', [0]).put('architecture', [0], 'arm64');
+    await expect(provide(machines)).rejects.toThrow(
+      /on machine 1 [^]*failure resolving[^]*\n {4}docker build --platform linux\/amd64 --tag image:1 .*images\/server$/,
+    );
+  });
+
   it.each([[[2]], [[2, 3]]])('names the machines %j that cannot take it, and reaches the others', async (full) => {
     const machines = new ScriptedMachines(threeMachines).put('full', full);
     await expect(provide(machines)).rejects.toThrow(

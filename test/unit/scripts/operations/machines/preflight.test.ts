@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { Machine } from '../../../../../cluster/hosts.js';
 import type { Reach } from '../../../../../scripts/access/ssh-command.js';
@@ -54,6 +55,17 @@ describe('the check of the machines', () => {
     const reach = reaching();
     expect(await checkMachines(cluster, dockerWith(), reach)).toEqual({ refusals: [], unanswered: [], unchecked: [] });
     expect(new Set(reach.tried).size).toBe(3 * (2 * 3 + 1));
+  });
+
+  it('logs in fewer times at once than a bastion admits by default', async () => {
+    const logins = { now: 0, most: 0 };
+    await checkMachines(cluster, dockerWith(), async () => {
+      logins.most = Math.max(logins.most, (logins.now += 1));
+      await setImmediate();
+      logins.now -= 1;
+      return { kind: 'refused' };
+    });
+    expect(logins.most).toBeLessThan(10);
   });
 
   it.each<[string, Deviations, RegExp]>([
