@@ -23,7 +23,7 @@ export const systemClock: Clock = {
 export async function within<T>(ms: number, what: string, work: Promise<T>): Promise<T> {
   const controller = new AbortController();
   const late = sleep(ms, undefined, { signal: controller.signal }).then(() => {
-    throw new Error(`${what} did not answer within ${ms} ms`);
+    throw new Error(`${what} did not answer within ${Math.round(ms)} ms`);
   });
   try {
     return await Promise.race([work, late]);

@@ -83,7 +83,7 @@ describe('waitUntil', () => {
 
 describe('within', () => {
   it('gives up on work that hangs and says what did not answer', async () => {
-    await expect(within(20, 'PostgreSQL', new Promise(() => undefined))).rejects.toThrow(
+    await expect(within(20.04, 'PostgreSQL', new Promise(() => undefined))).rejects.toThrow(
       'PostgreSQL did not answer within 20 ms',
     );
   });
