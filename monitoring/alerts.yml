@@ -159,25 +159,48 @@ groups:
             or says why that fails.
 
       - alert: PgraftDiskNearlyFull
-        expr: node_filesystem_avail_bytes{job="pgraft-disk"} / node_filesystem_size_bytes{job="pgraft-disk"} < 0.1
+        expr: pgraft_volume_free_bytes / pgraft_volume_size_bytes < 0.1
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: The disk of {{ $labels.instance }} in cluster {{ $labels.cluster }} has {{ $value | humanizePercentage }} left
           description: >-
-            Every server on that machine stops when it is full. docker system df shows what Docker has there, and
-            docker image prune frees the room of old images. Never delete files in pg_wal.
+            Every server on that machine stops when it is full. docker system df shows what Docker has there.
+            Never delete files in pg_wal.
 
       - alert: PgraftDiskFills
         expr: >-
-          predict_linear(node_filesystem_avail_bytes{job="pgraft-disk"}[6h], 24 * 3600) < 0
-          and node_filesystem_avail_bytes{job="pgraft-disk"} / node_filesystem_size_bytes{job="pgraft-disk"} < 0.4
+          predict_linear(pgraft_volume_free_bytes[6h], 24 * 3600) < 0
+          and pgraft_volume_free_bytes / pgraft_volume_size_bytes < 0.4
         for: 1h
         labels: { severity: warning }
         annotations:
           summary: The disk of {{ $labels.instance }} in cluster {{ $labels.cluster }} will be full within a day
           description: >-
             At the pace of the last hours. See which database grows (pg_database_size_bytes), and whether WAL waits for the archive.
+
+      - alert: PgraftTransactionAge
+        expr: max by (cluster) (pgraft_transaction_age) > 1e9
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: Cluster {{ $labels.cluster }} has unfrozen rows that are {{ $value | humanize }} transactions old
+          description: >-
+            Writes stop at two billion. npm run status names what holds vacuum back: an open or prepared transaction, or a slot.
+            End that, then vacuum the database with the highest age(datfrozenxid).
+
+      - alert: PgraftCertificateExpires
+        # 60 days before, or in the last quarter of a short life, as the status warns
+        expr: >-
+          min by (cluster) (pgraft_certificate_expiry_timestamp_seconds - time() <
+          clamp_max((pgraft_certificate_expiry_timestamp_seconds - pgraft_certificate_start_timestamp_seconds) / 4, 60 * 86400))
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: The TLS certificate of cluster {{ $labels.cluster }} expires in {{ $value | humanizeDuration }}
+          description: >-
+            Clients that verify it fail from then on. npm start renews one of the cluster's CA. For your own, replace the files
+            that tls names, then deploy.
 
       - alert: PgraftConnectionsNearlyUsedUp
         expr: >-
@@ -201,5 +224,5 @@ groups:
         annotations:
           summary: PostgreSQL's metrics of {{ $labels.instance }} are missing
           description: >-
-            The server serves, but alerts about archiving, backups, disk and connections are blind. npm start starts the exporter,
+            The server serves, but alerts about archiving, backups and connections are blind. npm start starts the exporter,
             or configures it again with a new password; the log of its container has the error.

@@ -18,6 +18,8 @@ FROM compilers AS build
 COPY pgraft /src/pgraft
 RUN make -C /src/pgraft with_llvm=no \
  && make -C /src/pgraft with_llvm=no DESTDIR=/out install
+# The classic builder leaves this stage behind as an image (scripts/operations/machines/old-images.ts).
+LABEL pgraft.stage="server"
 
 FROM ${BASE}
 # Files that the server never uses are left out: LLVM (jit is off), Perl beyond perl-base (only Debian's cluster
@@ -69,6 +71,7 @@ COPY --from=build /out/ /
 COPY node /usr/local/lib/pgraft-node
 RUN ln -s ../lib/pgraft-node/pgraft-node /usr/local/bin/pgraft-node \
  && ln -s ../lib/pgraft-node/pgraft-archive /usr/local/bin/pgraft-archive \
+ && ln -s ../lib/pgraft-node/pgraft-pgbackrest /usr/local/bin/pgbackrest \
  && mkdir -p /etc/pgbackrest \
  && ln -s /usr/local/lib/pgraft-node/pgbackrest.conf /etc/pgbackrest/pgbackrest.conf \
  && ln -s /var/lib/postgresql/cluster/backup.d /etc/pgbackrest/conf.d

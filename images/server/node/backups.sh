@@ -51,6 +51,7 @@ read_store() {
     [[ "$line" == *=?* ]] || fail "'$line' is no backup setting; give name=value"
     case "$line" in
       repo1-*) store+="$line"$'\n' ;;
+      metadata_service=*) store+="#$line"$'\n' ;; # for pgraft-pgbackrest
       certificate=*) certificate="${line#*=}" ;;
       *) others+=("$line") ;;
     esac

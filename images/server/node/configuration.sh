@@ -48,6 +48,7 @@ setting() {
 postgresql_conf() {
   printf '# Made by pgraft-node at every start: edits are lost. Use the cluster settings instead.\n'
   place_settings
+  keepalive_settings
   replication_settings
   log_settings
   pgraft_settings

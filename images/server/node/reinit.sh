@@ -135,6 +135,5 @@ reinit_requested() {
 
 # reinit_remedy: what to do about damaged data.
 reinit_remedy() {
-  local name="${PGRAFT_ADVERTISE_ADDRESS:-$HOSTNAME}"
-  printf 'docker exec %s pgraft-node reinit gets a new copy from the primary' "${name%:*}"
+  printf 'npm run reinit -- %s gets a new copy from the primary' "${PGRAFT_NAME:-$HOSTNAME}"
 }

@@ -19,8 +19,8 @@ command_run() {
   write_tls_configuration  # a clone and pgraft-voter come before the first start of PostgreSQL
   schedule_backups {volume_lock}<&- &
   backups_pid=$!
-  follow_disk {volume_lock}<&- &
-  follow_disk_pid=$!
+  run_upkeep {volume_lock}<&- &
+  upkeep_pid=$!
   while ((!stopping)); do
     run_iteration
   done
@@ -31,7 +31,7 @@ command_run() {
 # drain_log: the EXIT trap. Flushes the last log lines before the container ends.
 drain_log() {
   stop_voter
-  kill "${backups_pid:-}" "${follow_disk_pid:-}" 2>/dev/null || true
+  kill "${backups_pid:-}" "${upkeep_pid:-}" 2>/dev/null || true
   exec >/dev/null 2>&1
   wait_gone "$pump_pid" 2000 || true
 }

@@ -164,7 +164,7 @@ command_secret() {
   case "$1" in
     backup)
       has_store || fail "this node has no backup settings"
-      sed 1d "$store_file"
+      sed '1d; s/^#//' "$store_file"
       [[ ! -f "$store_certificate_file" ]] || printf 'certificate=%s\n' "$(base64 -w 0 "$store_certificate_file")"
       return
       ;;

@@ -7,18 +7,66 @@
 
 readonly sized_buffers_file="$configuration_dir/sized-buffers.conf"
 readonly sized_wal_file="$configuration_dir/sized-wal.conf"
+readonly data_sizing_file="$data_dir/pgraft.sizing" # a clone copies it, and a restore removes it
+
+# command_sizing <own|shared>: whether the servers of a new cluster have their machines to themselves. A cluster that
+# was never told keeps the sizes of shared machines, so that no upgrade takes memory which something else may have.
+command_sizing() {
+  [[ "$1" == own || "$1" == shared ]] || fail "'$1' is no sizing; say own or shared"
+  make_private_directory "$cluster_dir"
+  durable_write "$sizing_file" "$1"$'\n'
+}
+
+# sizing: prints own, shared, or nothing.
+sizing() {
+  local given
+  given="$(read_line "$sizing_file")"
+  printf '%s' "${given:-$(read_line "$data_sizing_file")}"
+}
+
+# may_take_machine: a memory limit says that the machine has other work.
+may_take_machine() {
+  [[ -n "${PGRAFT_POSTGRES_ADDRESS:-}" && "$(memory_limit)" == 0 ]]
+}
+
+has_own_machine() {
+  [[ "$(sizing)" == own ]] && may_take_machine
+}
 
 write_sized_settings() {
+  if [[ -s "$sizing_file" && -e "$data_dir/PG_VERSION" && ! -s "$data_sizing_file" ]]; then
+    durable_write "$data_sizing_file" "$(sizing)"$'\n'
+  fi
   atomic_write "$sized_buffers_file" "$(sized_buffers)"
   local room
-  room="$(room_for_wal)" || room=0 # follow_disk corrects it
+  room="$(room_for_wal)" || room=0 # update_wal_limits corrects it
   atomic_write "$sized_wal_file" "$(wal_limits "$room")"
 }
 
 sized_buffers() {
   local megabytes=128 # PostgreSQL's own, which is what huge pages were reserved for
-  requires_huge_pages || megabytes="$(buffers_for "$(memory_limit)" "$(memory_of_machine)" "$(count_servers)")"
+  if requires_huge_pages; then
+    :
+  elif has_own_machine; then
+    megabytes="$(buffers_of_machine)"
+  else
+    megabytes="$(buffers_for "$(memory_limit)" "$(memory_of_machine)" "$(count_servers)")"
+  fi
   setting shared_buffers "${megabytes}MB"
+}
+
+buffers_of_machine() {
+  local quarter=$(($(memory_of_machine) / 4))
+  printf '%s' $((quarter > 128 ? quarter : 128))
+}
+
+# advised_buffers: prints what a cluster from before `sizing` would get as a new one; 0 for any other.
+advised_buffers() {
+  if [[ -z "$(sizing)" ]] && may_take_machine && ! requires_huge_pages; then
+    buffers_of_machine
+  else
+    printf 0
+  fi
 }
 
 # buffers_for <limit, or 0> <memory of the machine> <servers>: the limits may add up to more than the machine has.
@@ -65,14 +113,15 @@ count_servers() {
   printf '%s' $((${#servers[@]} > 0 ? ${#servers[@]} : 1))
 }
 
-# room_for_wal: what pg_wal has now, and this server's share of the free space. Every server is taken to be on the same
-# disk and to keep as much, so the result does not change as WAL grows. False if the disk cannot be asked.
+# room_for_wal: what pg_wal has now, and this server's share of the free space. On a shared machine, every server is taken
+# to be on the same disk and to keep as much, so the result does not change as WAL grows. False if the disk cannot be asked.
 room_for_wal() {
-  local free used
+  local free used sharers=1
+  has_own_machine || sharers="$(count_servers)"
   free="$(df --output=avail -BM "$data_dir/pg_wal" 2>/dev/null)" || return 1
   used="$(du --summarize -BM "$data_dir/pg_wal/" 2>/dev/null)" || true # a checkpoint removes files meanwhile
   [[ "$used" == [0-9]* ]] || return 1
-  printf '%s' $((${used%%M*} + 10#${free//[^0-9]/} / $(count_servers)))
+  printf '%s' $((${used%%M*} + 10#${free//[^0-9]/} / sharers))
 }
 
 # wal_limits <room>: a slot is dropped only at a checkpoint, so pg_wal can reach max_slot_wal_keep_size plus
@@ -95,16 +144,7 @@ clamp() {
   printf '%s' $((value > $2 ? value : $2))
 }
 
-# follow_disk: a child of the entry point, because the members and the free space change while PostgreSQL runs.
-follow_disk() {
-  trap - ERR EXIT TERM
-  open_idle_pipe
-  while true; do
-    tick 10
-    update_wal_limits || true # the next round tries again
-  done
-}
-
+# update_wal_limits: the members and the free space change while PostgreSQL runs.
 update_wal_limits() {
   local room limits
   postgresql_runs && room="$(room_for_wal)" || return 0

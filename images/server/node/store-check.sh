@@ -61,7 +61,7 @@ s3_problem() {
       ;;
     *RequestTimeTooSkewed*) printf "the store's clock and this machine's differ too much; set the wrong one" ;;
     *'request failed with 40'[13]*)
-      printf 'the store refuses access%s; correct PGRAFT_S3_KEY and PGRAFT_S3_SECRET, or their rights to the bucket' "$path"
+      printf 'the store refuses access%s; correct PGRAFT_S3_KEY and PGRAFT_S3_SECRET, or the rights of those keys or of the role to the bucket' "$path"
       ;;
     *'request failed with 40'[04]*'list-type='*)
       printf 'the store does not list the bucket%s; correct backup.s3.bucket, or backup.s3.endpoint if that is not its S3 port' "$path"

@@ -31,7 +31,17 @@ typedef struct PgraftServerFacts
 	int64_t started_ms;		/* Unix time */
 	int version;			/* 170006 */
 	const char *extension_version;
+	uint32_t transaction_age; /* transactions since the oldest that a database may have unfrozen */
 } PgraftServerFacts;
+
+/* What the entry point has measured (node/gauges.sh).  Zero: unknown. */
+typedef struct PgraftGauges
+{
+	int64_t free_bytes; /* of the data's disk; known if size_bytes is */
+	int64_t size_bytes;
+	int64_t certificate_from; /* Unix time, in seconds */
+	int64_t certificate_until;
+} PgraftGauges;
 
 typedef struct PgraftHealthMember
 {
@@ -49,6 +59,7 @@ typedef struct PgraftHealth
 	int32_t node_id;
 	uint64_t system_identifier;
 	PgraftServerFacts server;
+	PgraftGauges gauges;
 
 	/* Raft state */
 	uint64_t term;

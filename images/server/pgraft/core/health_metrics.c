@@ -115,6 +115,30 @@ write_outage(PgraftText *text, const PgraftHealth *health)
 				  health->outage_began_ms);
 }
 
+static void
+write_storage(PgraftText *text, const PgraftHealth *health)
+{
+	if (health->server.running)
+		write_number(text, "transaction_age", "gauge",
+					 "Transactions since the oldest unfrozen one. Writes stop at two billion.",
+					 health->server.transaction_age);
+	if (health->gauges.size_bytes == 0)
+		return;
+	write_number(text, "volume_free_bytes", "gauge", "Free space on the disk of the data.", health->gauges.free_bytes);
+	write_number(text, "volume_size_bytes", "gauge", "Size of that disk.", health->gauges.size_bytes);
+}
+
+static void
+write_certificate(PgraftText *text, const PgraftGauges *gauges)
+{
+	if (gauges->certificate_until == 0)
+		return;
+	write_number(text, "certificate_start_timestamp_seconds", "gauge",
+				 "When the TLS certificate became valid, in Unix time.", gauges->certificate_from);
+	write_number(text, "certificate_expiry_timestamp_seconds", "gauge", "When it expires, in Unix time.",
+				 gauges->certificate_until);
+}
+
 void
 pgraft_write_metrics(PgraftText *text, const PgraftHealth *health)
 {
@@ -124,4 +148,6 @@ pgraft_write_metrics(PgraftText *text, const PgraftHealth *health)
 	write_failover(text, health);
 	write_links(text, health);
 	write_outage(text, health);
+	write_storage(text, health);
+	write_certificate(text, &health->gauges);
 }

@@ -4,6 +4,7 @@
  */
 #include "postgres.h"
 
+#include "access/transam.h"
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
 #include "miscadmin.h"
@@ -20,6 +21,17 @@ static int64_t
 unix_ms(TimestampTz at)
 {
 	return at / 1000 + (int64_t) (POSTGRES_EPOCH_JDATE - UNIX_EPOCH_JDATE) * SECS_PER_DAY * 1000;
+}
+
+/* Without XidGenLock, whose holder may wait for the disk.  The oldest is read first, so that it is not the newer one. */
+static uint32_t
+transaction_age(void)
+{
+	const volatile TransamVariablesData *variables = TransamVariables;
+	const TransactionId oldest = variables->oldestXid;
+
+	pg_read_barrier();
+	return (TransactionId) variables->nextXid.value - oldest;
 }
 
 static void
@@ -60,6 +72,7 @@ pgraft_describe_server(PgraftServerFacts *server)
 	server->started_ms = unix_ms(PgStartTime);
 	server->version = PG_VERSION_NUM;
 	server->extension_version = PGRAFT_VERSION;
+	server->transaction_age = transaction_age();
 	if (server->in_recovery)
 		describe_recovery(server);
 	else

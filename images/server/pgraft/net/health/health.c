@@ -165,6 +165,12 @@ pgraft_health_now(void)
 }
 
 void
+pgraft_health_measure(void)
+{
+	health.gauges = pgraft_read_gauges();
+}
+
+void
 pgraft_health_update(const PgraftRaftStatus *status, const PgraftState *state)
 {
 	raft = status;

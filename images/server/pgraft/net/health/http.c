@@ -246,6 +246,8 @@ http_respond(HttpConnection *c, const PgraftHttpRequest *request)
 
 	pgraft_text_begin(&head, head_bytes, sizeof head_bytes);
 	pgraft_text_begin(&body, body_bytes, sizeof body_bytes);
+	if (pgraft_span_is(request->path, "/metrics"))
+		pgraft_health_measure();
 	answer = pgraft_health_respond(pgraft_health_now(), request, &body);
 	if (answer.streams && get && count_streams() >= MAX_STREAMS)
 	{

@@ -1,0 +1,14 @@
+# shellcheck shell=bash
+#
+# The periodic work beside the main loop, in a child of the entry point. What fails is tried again in the next round.
+
+run_upkeep() {
+  trap - ERR EXIT TERM
+  open_idle_pipe
+  while true; do
+    write_gauges || true
+    tick 10
+    update_wal_limits || true
+    end_dead_clients || true
+  done
+}
