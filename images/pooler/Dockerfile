@@ -10,6 +10,7 @@ COPY relay /src
 RUN gcc -std=gnu11 -Wall -Wextra -Werror -O2 -o /src/pgraft-relay /src/*.c -luv -lssl -lcrypto
 COPY lookup /src/lookup
 RUN gcc -std=gnu11 -Wall -Wextra -Werror -O2 -I/usr/include/postgresql -o /src/pgraft-lookup /src/lookup/*.c -lpq
+LABEL pgraft.stage="pooler"
 
 FROM ${BASE}
 # postgresql-common comes with PgBouncer, and nothing here uses what it brings.

@@ -10,14 +10,15 @@ readonly authority_file="$home/authority.pem"
 # PgBouncer keeps the value of a setting that a reload omits.
 readonly without_tls=$'client_tls_sslmode = disable\nclient_tls_cert_file =\nclient_tls_key_file ='
 tls_configuration="$without_tls" # lines of pgbouncer.ini
+verified_name=''                 # what the relay expects of the servers' certificate
 
 command_tls() {
   local line text='' given=''
   while IFS= read -r line; do
-    [[ "$line" =~ ^((certificate|key|authority)=[A-Za-z0-9+/]+=?=?|clients=(allow|require))$ ]] ||
+    [[ "$line" =~ ^((certificate|key|authority)=[A-Za-z0-9+/]+=?=?|clients=(allow|require)|name=[A-Za-z0-9_.-]+)$ ]] ||
       fail "a line is no TLS setting; give certificate, key and authority as base64, and clients=allow or clients=require"
     text+="$line"$'\n'
-    given+="${line%%=*}"$'\n'
+    [[ "$line" == name=* ]] || given+="${line%%=*}"$'\n'
   done
   if [[ -z "$text" ]]; then
     [[ "${PGRAFT_TLS:-}" != required ]] || fail "TLS cannot be turned off with PGRAFT_TLS=required"
@@ -48,6 +49,8 @@ load_tls() {
     [[ "${PGRAFT_TLS:-}" != required ]] || tls[clients]=require
     printf -v tls_configuration 'client_tls_sslmode = %s\nclient_tls_cert_file = %s\nclient_tls_key_file = %s' \
       "${tls[clients]}" "$certificate_file" "$certificate_file"
+    [[ "${tls[name]:-}" == "$verified_name" ]] || printf 'verify %s\n' "${tls[name]:-}" >&"$relay"
+    verified_name="${tls[name]:-}"
     printf 'tls %s\n' "$authority_file" >&"$relay"
     # the pool's connections from before would stay in plain text for an hour
     [[ "$before" != "$without_tls" ]] || begin_reconnect tls

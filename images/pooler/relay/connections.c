@@ -244,8 +244,10 @@ fail_unreachable(void)
 	for (Connection *connection = TAILQ_FIRST(&queues[OPEN]), *next; connection != NULL; connection = next)
 	{
 		next = TAILQ_NEXT(connection, link);
-		if (is_unreachable(&connection->postgres.u.tcp))
+		if (serves_pool && is_unreachable(&connection->postgres.u.tcp))
 			server_failed(connection);
+		else if (!serves_pool && is_dead_client(&connection->client.u.tcp))
+			close_connection(connection);
 	}
 }
 
@@ -392,8 +394,7 @@ watch_connections(uv_timer_t *unused)
 	accept_deferred();
 	expire(STARTING, is_crowded() ? CROWDED_STARTUP_MS : STARTUP_MS, close_connection);
 	expire(LINGERING, LINGER_MS, close_connection);
-	if (serves_pool)
-		fail_unreachable();
+	fail_unreachable();
 }
 
 void

@@ -106,6 +106,6 @@ listen_on_port(const char *host, int port)
 		expect_done(bind_to("0.0.0.0", port), host);
 	/* Accepted sockets inherit both. */
 	expect_done(uv_tcp_nodelay(&listener.tcp, 1), host);
-	enable_patient_keepalive(&listener.tcp);
+	enable_client_keepalive(&listener.tcp);
 	start_listening(host);
 }

@@ -10,7 +10,8 @@
 
 #include "relay.h"
 
-#define SILENCE_MS 3000
+#define SILENCE_MS		  3000
+#define CLIENT_SILENCE_MS 40000
 
 static void
 enable_keepalive(uv_tcp_t *tcp, int idle_seconds, int interval_seconds, int probes)
@@ -38,8 +39,14 @@ enable_patient_keepalive(uv_tcp_t *tcp)
 	enable_keepalive(tcp, 60, 10, 6);
 }
 
-bool
-is_unreachable(const uv_tcp_t *tcp)
+void
+enable_client_keepalive(uv_tcp_t *tcp)
+{
+	enable_keepalive(tcp, 20, 5, 4);
+}
+
+static bool
+is_silent(const uv_tcp_t *tcp, uint32_t milliseconds)
 {
 	struct tcp_info info;
 	socklen_t size = sizeof info;
@@ -47,6 +54,18 @@ is_unreachable(const uv_tcp_t *tcp)
 
 	if (uv_fileno((const uv_handle_t *) tcp, &fd) != 0 || getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0)
 		return false;
-	/* A live server acknowledges each window probe, so at most one is outstanding. */
-	return info.tcpi_last_ack_recv > SILENCE_MS && (info.tcpi_retransmits > 0 || info.tcpi_probes > 1);
+	/* A live peer acknowledges each window probe, so at most one is outstanding. */
+	return info.tcpi_last_ack_recv > milliseconds && (info.tcpi_retransmits > 0 || info.tcpi_probes > 1);
+}
+
+bool
+is_unreachable(const uv_tcp_t *tcp)
+{
+	return is_silent(tcp, SILENCE_MS);
+}
+
+bool
+is_dead_client(const uv_tcp_t *tcp)
+{
+	return is_silent(tcp, CLIENT_SILENCE_MS);
 }

@@ -14,6 +14,7 @@
  *	 outdate				like the last "lead", but the open connections count as ones to another server
  *	 port <number>			the servers' port, from the next "lead" on
  *	 tls [<authority>]		new connections use TLS and trust that PEM file; without one they are plain (first form only)
+ *	 verify [<name>]		their certificates must have that name; without one, the name of each server
  *
  * After the n-th "lead" or "outdate" the first form prints "drained <n>" as soon as no connection to another server is
  * left.
@@ -70,6 +71,11 @@ execute(char *line)
 		tls_trust(strtok_r(NULL, "", &rest));
 		if (tls_is_on())
 			close_plain_lookups();
+		return;
+	}
+	if (word != NULL && strcmp(word, "verify") == 0)
+	{
+		tls_expect_name(strtok_r(NULL, " ", &rest));
 		return;
 	}
 	if (word != NULL && strcmp(word, "outdate") == 0)

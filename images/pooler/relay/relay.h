@@ -104,7 +104,10 @@ typedef enum Handshake
 extern void tls_trust(const char *authority);
 extern bool tls_is_on(void);
 
-/* The server's certificate must have this name.  Returns NULL on a failure. */
+/* The name that every server's certificate must have from now on.  NULL: each has its own. */
+extern void tls_expect_name(const char *name);
+
+/* Returns NULL on a failure. */
 extern Tls *tls_begin(const char *server);
 extern void tls_end(Tls *tls);
 
@@ -131,6 +134,10 @@ extern bool is_unreachable(const uv_tcp_t *tcp);
 
 /* Two minutes: a session has state to lose, and a change of the primary cuts it anyway. */
 extern void enable_patient_keepalive(uv_tcp_t *tcp);
+
+/* The two checks for a client of the session address: 40 s, as the servers have it, because it may hold locks. */
+extern void enable_client_keepalive(uv_tcp_t *tcp);
+extern bool is_dead_client(const uv_tcp_t *tcp);
 
 /* --- listener.c: admitting clients --- */
 

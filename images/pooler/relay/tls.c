@@ -18,6 +18,7 @@
 
 static bool is_on;
 static SSL_CTX *context; /* NULL while is_on: the authority is unreadable, and no server is reached */
+static char expected_name[256];
 
 /* A server that is rejected is tried again every second. */
 static void
@@ -70,6 +71,12 @@ tls_trust(const char *authority)
 	context = is_on ? new_context(authority) : NULL;
 }
 
+void
+tls_expect_name(const char *name)
+{
+	snprintf(expected_name, sizeof expected_name, "%s", name == NULL ? "" : name);
+}
+
 bool
 tls_is_on(void)
 {
@@ -80,13 +87,14 @@ Tls *
 tls_begin(const char *server)
 {
 	SSL *tls = context == NULL ? NULL : SSL_new(context);
+	const char *name = expected_name[0] == '\0' ? server : expected_name;
 
 	if (tls == NULL)
 		return NULL;
 	SSL_set_bio(tls, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
 	SSL_set_connect_state(tls);
 	/* SSL_set1_host() recognizes IP addresses, too. */
-	if (SSL_get_rbio(tls) != NULL && SSL_get_wbio(tls) != NULL && SSL_set1_host(tls, server) == 1)
+	if (SSL_get_rbio(tls) != NULL && SSL_get_wbio(tls) != NULL && SSL_set1_host(tls, name) == 1)
 		return tls;
 	SSL_free(tls);
 	return NULL;
