@@ -37,7 +37,7 @@ export function declarationHash(declaration: Declaration): string {
   const lasting = {
     ...cluster,
     tls: cluster.tls && tlsTrigger(cluster.tls),
-    machines: cluster.machines?.map(({ id, address }) => [id, address]),
+    machines: cluster.machines?.map(({ id, address, name = [] }) => [id, address, name].flat()),
     poolers: cluster.poolers?.map((pooler) => ({ ...pooler, sessionChoice: undefined })),
     catalog,
   };

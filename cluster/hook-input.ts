@@ -71,6 +71,7 @@ export const hookClusterSchema = z.strictObject({
         id: nodeId,
         ssh: z.string(),
         address: z.string(),
+        name: z.string().optional(),
         state: z.enum(['active', 'leaving', 'lost']),
       }),
     )
@@ -123,6 +124,8 @@ export const hookClusterSchema = z.strictObject({
       key: z.string().optional(),
       ca: z.string().optional(),
       files: z.string().optional(),
+      clusterName: z.string().optional(),
+      lacks: z.array(z.string()).readonly().optional(),
     })
     .optional(),
   /** The declared settings that must be at least as high on a standby as on the primary (R20). */

@@ -46,6 +46,8 @@ const slot = {
 const entries = {
   // the first to be created, and the last to be destroyed
   guard: { when: 'create', onDestroy: 'sweep', rules: 'first', alone: 'unfinished' },
+  // with hosts: once for each machine, before anything is made there
+  admit: { when: 'create', rules: 'first', alone: 'nothing', input: { node: nodeId } },
   trial: { when: 'create', rules: 'first', alone: 'nothing', input: slot },
   leave: { when: 'destroy', idleInTeardown: true, rules: 'first', input: { ...slot, present: yesOrNo } },
   roll: {
@@ -67,7 +69,10 @@ const entries = {
   catalog: { when: 'create' },
   credentials: { when: 'create' },
   'role-credentials': { when: 'create' },
-  'pooler-image': { when: 'create' },
+  // with hosts, each machine has these three
+  'pooler-image': { when: 'create', input: { node: nodeId.optional() } },
+  'pooler-roll': { when: 'destroy', idleInTeardown: true, input: { node: nodeId } },
+  'pooler-start': { when: 'create', input: { node: nodeId } },
   // destroyed before the poolers, and never tainted: its own script reports a failure and goes on
   'pooler-resume': { when: 'create', onDestroy: 'pooler-check', idleInTeardown: true },
   pooler: { when: 'create' },

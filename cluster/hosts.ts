@@ -5,7 +5,7 @@ export type HostState = 'active' | 'leaving' | 'lost';
 
 /** The setting `hosts` once it is checked, by the servers' ids. */
 export type Hosts = Readonly<
-  Record<string, { readonly ssh: string; readonly address: string; readonly state?: 'leaving' | 'lost' | undefined }>
+  Record<string, Pick<Machine, 'ssh' | 'address' | 'name'> & { readonly state?: 'leaving' | 'lost' | undefined }>
 >;
 
 export interface Machine {
@@ -15,16 +15,18 @@ export interface Machine {
   readonly ssh: string;
   /** IPv4: where the other machines and clients reach its server. */
   readonly address: string;
+  /** The DNS name by which clients reach it. @default - they use the address */
+  readonly name?: string | undefined;
   readonly state: HostState;
 }
 
-/** For every ssh, the provider's too: no question is asked, and a dead machine fails within seconds. */
-export const sshOptions = [
-  ...['-o', 'BatchMode=yes'],
-  ...['-o', 'ConnectTimeout=5'],
-  ...['-o', 'ServerAliveInterval=2'],
-  ...['-o', 'ServerAliveCountMax=3'],
-];
+/** The value of `bindAddress` with which each machine publishes its companions on its own `address`. */
+export const eachMachine = 'machine';
+
+/** The address on which `machine` publishes its companions. */
+export function boundAddress(bindAddress: string, machine: Pick<Machine, 'address'> | undefined): string {
+  return bindAddress === eachMachine && machine !== undefined ? machine.address : bindAddress;
+}
 
 /** Docker label of a server's container with `hosts`; its value is PostgreSQL's `address:port`. */
 export const endpointLabel = 'pgraft.endpoint';
@@ -36,15 +38,18 @@ export const healthLabel = 'pgraft.health';
 export function machinesOf({ hosts }: { readonly hosts?: Hosts | undefined }): readonly Machine[] | undefined {
   if (hosts === undefined) return undefined;
   // integer keys are enumerated in rising order
-  return Object.entries(hosts).map(([id, { ssh, address, state }]) => {
-    return { id: Number(id), ssh, address, state: state ?? 'active' };
+  return Object.entries(hosts).map(([id, { state, ...host }]) => {
+    return { id: Number(id), ...host, state: state ?? 'active' };
   });
 }
 
 /** The reverse of machinesOf(). */
 export function hostsOf(machines: readonly Machine[]): Hosts {
   return Object.fromEntries(
-    machines.map(({ id, ssh, address, state }) => [id, { ssh, address, ...(state !== 'active' && { state }) }]),
+    machines.map(({ id, ssh, address, name, state }) => [
+      id,
+      { ssh, address, ...(name !== undefined && { name }), ...(state !== 'active' && { state }) },
+    ]),
   );
 }
 
@@ -72,6 +77,12 @@ export function sshTarget(ssh: string): { user?: string; host: string; port?: nu
   const [, user, host, port] = /^(?:(\w[\w.-]*)@)?(\w[\w.-]*)(?::([1-9]\d{0,4}))?$/.exec(ssh) ?? [];
   if (host === undefined || Number(port ?? 22) > 65_535) return undefined;
   return { host, ...(user !== undefined && { user }), ...(port !== undefined && { port: Number(port) }) };
+}
+
+/** The last arguments of ssh before the remote command. */
+export function destinationOf({ ssh }: Pick<Machine, 'ssh'>): string[] {
+  const { user, host = ssh, port } = sshTarget(ssh) ?? {};
+  return [...(port === undefined ? [] : ['-p', String(port)]), '--', user === undefined ? host : `${user}@${host}`];
 }
 
 /** The machine of a server, of its volume or that volume's holder, or of a companion; undefined for names that every machine has. */

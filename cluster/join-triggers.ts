@@ -1,10 +1,20 @@
 /** The triggers of the hook Join that no container shows, so that a rebuilt state needs the applied declaration. Pure. */
 import type { HookCluster } from './hook-input.js';
+import { isActive } from './hosts.js';
 import { postgresConfLines, restartSettingsIn } from './settings/postgres.js';
 import { tlsTrigger } from './tls.js';
 
 /** An undefined value is no trigger. */
-export function settingTriggers({ reloadable, server, backup, tls }: HookCluster): Record<string, string | undefined> {
+export function settingTriggers({
+  reloadable,
+  server,
+  backup,
+  tls,
+  machines = [],
+}: HookCluster): Record<string, string | undefined> {
+  const names = machines.filter(isActive).flatMap(({ name }) => name ?? []);
+  // the URLs in the credentials follow these, and the review tells which hosts they lose
+  const clusterName = tls?.lacks === undefined ? [] : (tls.clusterName ?? []);
   return {
     // Join sends reloadable settings to the running servers
     settings: reloadable,
@@ -12,5 +22,7 @@ export function settingTriggers({ reloadable, server, backup, tls }: HookCluster
     restart: postgresConfLines(restartSettingsIn(server.environment)) || undefined,
     backup: backup && JSON.stringify(backup),
     tls: tls && tlsTrigger(tls),
+    names: names.concat(clusterName).join() || undefined,
+    lacks: tls?.lacks?.join(),
   };
 }

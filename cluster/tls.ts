@@ -1,14 +1,17 @@
 /** TLS as declared: the names that the cluster's one certificate must have, and whether plaintext is refused. */
-import { createHash } from 'node:crypto';
+import { createHash, type X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { projectDirectory } from '../base/directories.mjs';
 import { fileProblem } from '../base/file-problem.mjs';
-import { publishedEndpoint } from './endpoints.js';
+import { certificatesIn, namesMissing, rootOf } from './certificates.js';
+import { namingOf, waysToPooler, waysToServer, type Naming } from './client-hosts.js';
+import { isActive } from './hosts.js';
 import { SettingsError } from './settings/checks.js';
 import type { ClusterSettings } from './settings/schema.js';
 import type { TlsSettings } from './settings/tls.js';
-import { containerName, maximumNodes, peerEndpoint, type ClusterTopology } from './topology.js';
+import { isDnsName } from './settings/types.js';
+import { containerName, maximumNodes, type ClusterTopology } from './topology.js';
 
 /** The CA's certificate, in the cluster's directory and in the credentials volume. */
 export const authorityFile = 'ca.crt';
@@ -23,6 +26,10 @@ export interface DeclaredTls extends Omit<TlsSettings, 'names'> {
   readonly required: boolean;
   /** The hashes of `ca` and `certificate`, so that a renewed file changes the plan. @default - the cluster issues them */
   readonly files?: string | undefined;
+  /** The first host name of `tls.names`. */
+  readonly clusterName?: string | undefined;
+  /** The addresses and container names that the user's certificate lacks, so that URLs use DNS names. @default - none */
+  readonly lacks?: readonly string[] | undefined;
 }
 
 /**
@@ -35,38 +42,63 @@ export function declaredTls(settings: ClusterSettings, topology: ClusterTopology
   const { tls = isSpread ? {} : undefined, requireTls = isSpread } = settings;
   if (tls === undefined) return undefined;
   const { names: further = [], certificate, key, ca } = tls;
-  const named = (names: readonly string[]) => [...new Set([...names, ...further].map((name) => name.toLowerCase()))];
-  if (certificate === undefined || key === undefined || ca === undefined)
-    return { names: named([...printedNames(topology), ...possibleNames(topology)]).sort(), required: requireTls };
+  const all = (names: readonly string[]) =>
+    [...new Set([...names, ...further].map((name) => name.toLowerCase()))].sort();
+  const clusterName = further.find(isDnsName)?.toLowerCase();
+  const common = { required: requireTls, ...(clusterName !== undefined && { clusterName }) };
+  if (certificate === undefined || key === undefined)
+    return { names: all([...printedNames(topology, namingOf(common)), ...possibleNames(topology)]), ...common };
   // without the key, which a plan must not need; a new one has a new certificate
-  const files = [readTlsFile('ca', ca), readTlsFile('certificate', certificate)].map(hashOfCertificates).join(' ');
+  const [authority, chain] = [ca && readTlsFile('ca', ca), readTlsFile('certificate', certificate)];
+  const given = readableIn(chain);
+  const files = [authority ?? rootOf(given)?.toString() ?? '', chain].map(hashOfCertificates).join(' ');
+  const isLacking = (host: string) => given.length > 0 && given.every((one) => namesMissing(one, [host]).length > 0);
+  const names = printedNames(topology, { has: (host) => !isLacking(host), clusterName });
+  const lacks = ownHosts(topology).filter((host) => isLacking(host) && !names.includes(host));
+  const machineNames = topology.machines?.filter(isActive).flatMap(({ name }) => name ?? []) ?? [];
   return {
-    names: named(printedNames(topology)).sort(),
-    required: requireTls,
+    names: all([...names, ...machineNames]),
+    ...common,
     certificate,
     key,
-    ca,
+    ...(ca !== undefined && { ca }),
     files,
+    ...(lacks.length > 0 && { lacks }),
   };
 }
 
+/** A deploy names what is wrong with the file. */
+function readableIn(pem: string): X509Certificate[] {
+  try {
+    return certificatesIn(pem);
+  } catch {
+    return [];
+  }
+}
+
 /** The hosts in the URLs that the commands print and the credentials hold. */
-function printedNames({ prefix, bindAddress, nodes, machines, poolers }: ClusterTopology): string[] {
-  const isPublished = machines === undefined || poolers !== undefined;
-  return [
-    ...(isPublished ? [publishedEndpoint(bindAddress, 0).host] : []),
-    ...nodes.map((node) => peerEndpoint(node).host),
-    ...(poolers === undefined ? [] : poolerNames(prefix)),
+function printedNames(topology: ClusterTopology, naming: Naming): string[] {
+  const { nodes, poolers = [] } = topology;
+  const ways = [
+    ...nodes.map((node) => waysToServer(topology, node, naming)),
+    ...poolers.map((pooler) => waysToPooler(topology, pooler, 'pool', naming)),
   ];
+  return ways.flatMap(({ outside, inside }) => [outside.host, inside.host]);
+}
+
+/** The same without any DNS name of the user's. */
+function ownHosts(topology: ClusterTopology): string[] {
+  const machines = topology.machines?.map((machine) => ({ ...machine, name: undefined }));
+  return [...new Set(printedNames({ ...topology, machines }, namingOf(undefined)))].sort();
 }
 
 /** So that neither a new server nor the poolers need another certificate, and a leaving server keeps its clients. */
-function possibleNames({ prefix, alias, bindAddress, machines = [] }: ClusterTopology): string[] {
+function possibleNames({ prefix, alias, machines = [] }: ClusterTopology): string[] {
   return [
-    ...['localhost', '127.0.0.1', '::1', publishedEndpoint(bindAddress, 0).host, alias],
+    ...['localhost', '127.0.0.1', '::1', alias],
     ...Array.from({ length: maximumNodes }, (_, index) => containerName(prefix, index + 1)),
     ...poolerNames(prefix).flatMap((name) => [name, ...machines.map(({ id }) => `${name}-${id}`)]),
-    ...machines.map(({ address }) => address),
+    ...machines.flatMap(({ address, name = [] }) => [address, name].flat()),
   ];
 }
 

@@ -4,12 +4,12 @@
  * Names are a contract with users and with the state on disk: node i keeps its names whatever N is.
  */
 
+import { namingOf, waysToPooler, waysToServer } from './client-hosts.js';
 import {
   addressOf,
   endpointUrl,
   insideEndpoint,
   portsInside,
-  publishedEndpoint,
   serverPort,
   serversUrl,
   type Endpoint,
@@ -263,15 +263,20 @@ export function sharedPorts(one: ClusterTopology, other: ClusterTopology): numbe
 }
 
 /** The libpq URL of all declared nodes, for role and database `app`, without the password. */
-export function connectionUrl({ bindAddress, nodes }: ClusterTopology, targetSession: TargetSession): string {
-  const endpoints = nodes.map(({ address, postgresPort }) => publishedEndpoint(address ?? bindAddress, postgresPort));
+export function connectionUrl(
+  topology: ClusterTopology,
+  targetSession: TargetSession,
+  naming = namingOf(undefined),
+): string {
+  const endpoints = topology.nodes.map((node) => waysToServer(topology, node, naming).outside);
   return serversUrl('app', endpoints, targetSession);
 }
 
 /** The URL of the session address on the host, for role and database `app`, without the password; undefined without poolers. */
-export function sessionUrl({ bindAddress, poolers = [] }: ClusterTopology): string | undefined {
-  const port = poolers.find(({ leads }) => leads === 'primary')?.sessionPort;
-  return port === undefined ? undefined : endpointUrl('app', publishedEndpoint(bindAddress, port));
+export function sessionUrl(topology: ClusterTopology, naming = namingOf(undefined)): string | undefined {
+  const pooler = topology.poolers?.find(({ leads }) => leads === 'primary');
+  if (pooler?.sessionPort === undefined) return undefined;
+  return endpointUrl('app', waysToPooler(topology, pooler, 'session', naming).outside);
 }
 
 function nodeSpec(props: TopologyProps, id: number): NodeSpec {

@@ -77,7 +77,8 @@ export function declareMoves(
     const produce = () => (rival() === undefined ? usualNetwork : formerNetwork);
     const network = declare(coreOf(cluster).Lazy.stringValue({ produce }));
     lateNames.set(network, produce);
-    network.lifecycle = { ...network.lifecycle, postcondition: [beingOwnNetwork(prefix, usualNetwork)] };
+    const { postcondition = [], ...rest } = network.lifecycle ?? {};
+    network.lifecycle = { ...rest, postcondition: [beingOwnNetwork(prefix, usualNetwork), ...postcondition] };
     return network;
   };
 }

@@ -2,7 +2,7 @@
 import type { TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
 import { portsInside } from '../cluster/endpoints.js';
-import { onMachine } from '../cluster/hosts.js';
+import { boundAddress, onMachine } from '../cluster/hosts.js';
 import { type Companion, companionTag } from '../cluster/image-tag.js';
 import type { PoolerSettings } from '../cluster/pooler.js';
 import { yieldsSessionPort } from '../cluster/session-port.js';
@@ -44,57 +44,15 @@ export class Companions extends Construct {
   /** The hook that completes when the containers serve clients. */
   readonly ready: TerraformResource;
 
-  constructor(
-    scope: Construct,
-    id: string,
-    { context, settings: { prefix, bindAddress }, guard, networks, join }: CompanionSite,
-    { companion, containers }: { readonly companion: Companion; readonly containers: readonly CompanionContainer[] },
-  ) {
+  constructor(scope: Construct, id: string, site: CompanionSite, kind: Kind) {
     super(scope, id);
-    const tag = companionTag(companion, context.program);
-    const nodes = context.cluster.nodes.map((node) => node.id).join(',');
-    const hasHosts = context.cluster.machines !== undefined;
-    const image = declareHook(this, {
-      context,
-      input: { hook: `${companion}-image`, prefix },
-      // it also copies the image to a new machine, and to none before the machines are checked
-      triggers: { image: tag, ...(hasHosts && { nodes }) },
-      dependsOn: hasHosts ? [guard] : [],
-    });
-    const declared = containers.map(({ name, container, machine, environment, labels, ports }) =>
-      declareResource(this, container, {
-        type: 'docker_container',
-        name: context.named(onMachine(name, machine)),
-        attributes: {
-          name: container,
-          hostname: container,
-          image: tag,
-          env: [...environment, ...(hasHosts ? ['PGRAFT_TLS=required'] : [])],
-          restart: 'unless-stopped',
-          must_run: false,
-          stop_timeout: stopSeconds,
-          destroy_grace_seconds: stopSeconds,
-          log_driver: 'json-file',
-          log_opts: { 'max-size': '10m', 'max-file': '3' },
-          labels: [{ label: clusterLabel, value: prefix }, ...labels],
-          ports: ports.map((port) => ({ ...port, ip: bindAddress, protocol: 'tcp' })),
-          // an application finds the companions of its own machine under the same names everywhere
-          networks_advanced: [
-            {
-              name: networks.get(machine)?.getStringAttribute('name'),
-              ...(hasHosts && { aliases: [`${prefix}-${name}`] }),
-            },
-          ],
-        },
-        dependsOn: [image],
-        provider: providerOf(context.named, machine),
-        // no client is cut off only because a session port is now declared
-        lifecycle: { ignoreChanges: ['log_opts', 'ulimit', 'labels'] },
-      }),
-    );
-    const ids = declared.map((container) => container.getStringAttribute('id')).join(',');
-    const triggers = { containers: ids, nodes };
-    const resume = { context, triggers, dependsOn: declared };
+    const { context, join } = site;
+    const { prefix, nodes, machines } = context.cluster;
+    const { companion } = kind;
+    const { declared, hooks } =
+      companion === 'pooler' && machines !== undefined ? this.#oneMachineAtATime(site, kind) : this.#atOnce(site, kind);
+    const triggers = { containers: idsOf(declared), nodes: nodes.map((node) => node.id).join(',') };
+    const resume = { context, triggers, dependsOn: [...declared, ...hooks] };
     const resumed =
       companion === 'pooler' ? [declareHook(this, { ...resume, input: { hook: 'pooler-resume', prefix } })] : [];
     this.ready = declareHook(this, {
@@ -104,6 +62,106 @@ export class Companions extends Construct {
       dependsOn: [join, ...declared, ...resumed],
     });
   }
+
+  #atOnce(site: CompanionSite, { companion, containers }: Kind): Declared {
+    const { context, guard } = site;
+    const { prefix, nodes, machines } = context.cluster;
+    const tag = companionTag(companion, context.program);
+    const image = declareHook(this, {
+      context,
+      input: { hook: `${companion}-image`, prefix },
+      // it also copies the image to a new machine, and to none before the machines are checked
+      triggers: { image: tag, ...(machines && { nodes: nodes.map((node) => node.id).join(',') }) },
+      dependsOn: machines ? [guard] : [],
+    });
+    return { declared: containers.map((one) => declareContainer(this, site, one, { tag, image })), hooks: [] };
+  }
+
+  /**
+   * A machine's poolers must depend on nothing that a deploy replaces, unless it is theirs alone: Terraform would remove
+   * all dependents first (decision 0002). Each Pooler-roll depends on the one before, so that only one waits at a time,
+   * and Terraform's ten workers suffice beside nine Rolls.
+   */
+  #oneMachineAtATime(site: CompanionSite, { containers }: Kind): Declared {
+    const { context, guard } = site;
+    const { prefix, nodes } = context.cluster;
+    const tag = companionTag('pooler', context.program);
+    const rolls: TerraformResource[] = [];
+    const parts = nodes.map(({ id: node }) => {
+      const scope = new Construct(this, onMachine('hooks', node));
+      const image = declareHook(scope, {
+        context,
+        input: { hook: 'pooler-image', prefix, node },
+        triggers: { image: tag },
+        dependsOn: [guard],
+      });
+      const own = containers.filter(({ machine }) => machine === node);
+      const declared = own.map((one) => declareContainer(this, site, one, { tag, image }));
+      const hookNamed = (hook: 'pooler-roll' | 'pooler-start', dependsOn: readonly TerraformResource[]) =>
+        declareHook(scope, {
+          context,
+          input: { hook, prefix, node },
+          triggers: { containers: idsOf(declared) },
+          dependsOn,
+        });
+      rolls.push(hookNamed('pooler-roll', [...declared, ...rolls.slice(-1)]));
+      return { declared, start: hookNamed('pooler-start', declared) };
+    });
+    return {
+      declared: parts.flatMap(({ declared }) => declared),
+      hooks: [...rolls, ...parts.map(({ start }) => start)],
+    };
+  }
+}
+
+interface Kind {
+  readonly companion: Companion;
+  readonly containers: readonly CompanionContainer[];
+}
+
+interface Declared {
+  readonly declared: readonly TerraformResource[];
+  /** Those that run around the containers' replacement. */
+  readonly hooks: readonly TerraformResource[];
+}
+
+function idsOf(containers: readonly TerraformResource[]): string {
+  return containers.map((container) => container.getStringAttribute('id')).join(',');
+}
+
+function declareContainer(
+  scope: Construct,
+  { context, settings: { prefix, bindAddress }, networks }: CompanionSite,
+  { name, container, machine, environment, labels, ports }: CompanionContainer,
+  { tag, image }: { readonly tag: string; readonly image: TerraformResource },
+): TerraformResource {
+  const host = context.cluster.machines?.find(({ id }) => id === machine);
+  return declareResource(scope, container, {
+    type: 'docker_container',
+    name: context.named(onMachine(name, machine)),
+    attributes: {
+      name: container,
+      hostname: container,
+      image: tag,
+      env: [...environment, ...(host ? ['PGRAFT_TLS=required'] : [])],
+      restart: 'unless-stopped',
+      must_run: false,
+      stop_timeout: stopSeconds,
+      destroy_grace_seconds: stopSeconds,
+      log_driver: 'json-file',
+      log_opts: { 'max-size': '10m', 'max-file': '3' },
+      labels: [{ label: clusterLabel, value: prefix }, ...labels],
+      ports: ports.map((port) => ({ ...port, ip: boundAddress(bindAddress, host), protocol: 'tcp' })),
+      // an application finds the companions of its own machine under the same names everywhere
+      networks_advanced: [
+        { name: networks.get(machine)?.getStringAttribute('name'), ...(host && { aliases: [`${prefix}-${name}`] }) },
+      ],
+    },
+    dependsOn: [image],
+    provider: providerOf(context.named, machine),
+    // no client is cut off only because a session port is now declared
+    lifecycle: { ignoreChanges: ['log_opts', 'ulimit', 'labels'] },
+  });
 }
 
 /** One container that exports the metrics of all servers to Prometheus; with `hosts`, one for each server. */

@@ -1,5 +1,5 @@
 /** What each engine of a cluster has once: the network and the servers' image. `machine` is undefined without `hosts`. */
-import type { TerraformResource } from 'cdktf';
+import type { Postcondition, TerraformResource } from 'cdktf';
 import type { Construct } from 'constructs';
 import { onMachine } from '../cluster/hosts.js';
 import { clusterLabel } from '../cluster/topology.js';
@@ -7,23 +7,55 @@ import type { HookContext } from './hook.js';
 import { providerOf } from './machines.js';
 import { declareResource } from './resource.js';
 
-/** @param checked the hook or pin after which the engine may be changed */
+export interface NetworkProps {
+  /** The hook or pin after which the engine may be changed. */
+  readonly checked: TerraformResource;
+  /** @default - Docker chooses it */
+  readonly subnet: string | undefined;
+  readonly machine?: number;
+  /** In Terraform. */
+  readonly name?: string | undefined;
+}
+
 export function declareNetwork(
   scope: Construct,
   { cluster, named }: HookContext,
-  checked: TerraformResource,
-  machine?: number,
-  name = named(onMachine('network', machine)),
+  props: NetworkProps,
 ): TerraformResource {
+  const { checked, subnet, machine, name = named(onMachine('network', machine)) } = props;
   return declareResource(scope, onMachine('network', machine), {
     type: 'docker_network',
     name,
-    attributes: { name: cluster.network, driver: 'bridge', labels: [{ label: clusterLabel, value: cluster.prefix }] },
+    attributes: {
+      name: cluster.network,
+      driver: 'bridge',
+      labels: [{ label: clusterLabel, value: cluster.prefix }],
+      ipam_config: subnet && [{ subnet }],
+    },
     dependsOn: [checked],
     provider: providerOf(named, machine),
     // the engine may add options such as IPv6, and replacing the network would require removing all containers
-    lifecycle: { ignoreChanges: 'all' },
+    lifecycle: { ignoreChanges: 'all', ...(subnet && { postcondition: [havingSubnet(cluster, subnet, machine)] }) },
   });
+}
+
+/** Docker cannot change the subnet of a network, and the deploy must not succeed without it. */
+function havingSubnet(
+  { prefix, network, machines }: HookContext['cluster'],
+  subnet: string,
+  id?: number,
+): Postcondition {
+  const machine = machines?.find((one) => one.id === id);
+  const docker = machine ? `docker -H ssh://${machine.ssh}` : 'docker';
+  const subnets = '[for range in self.ipam_config : range.subnet]';
+  const cost = machine ? 'cuts off the clients of its poolers' : `stops cluster ${prefix}, and keeps its data,`;
+  return {
+    condition: `\${contains(${subnets}, "${subnet}")}`,
+    errorMessage:
+      `Network ${network} has \${join(", ", ${subnets})}, and subnet is ${subnet}. Set it back, or remove the network with ` +
+      `its containers, which ${cost} until the next deploy: for name in $(${docker} ps -aq -f network=${network}); ` +
+      `do ${docker} stop $name; ${docker} rm $name; done; ${docker} network rm ${network}`,
+  };
 }
 
 /**

@@ -3,12 +3,14 @@ import type { TerraformProvider } from 'cdktf';
 import type { Construct } from 'constructs';
 import { registrySource, registryVersion } from '../base/docker-provider.mjs';
 import { isOlder } from '../base/requirements.mjs';
-import { onMachine, sshOptions, type Machine } from '../cluster/hosts.js';
+import { onMachine, type Machine } from '../cluster/hosts.js';
 import { lostAddresses } from '../cluster/machine-addresses.js';
 import { SettingsError } from '../cluster/settings/checks.js';
+import { sshSetupFor } from '../cluster/ssh-options.js';
 import type { HookContext } from './hook.js';
 import { deployedPlacements } from './local-state.js';
 import { coreOf, declareLate, stackOf } from './resource.js';
+import { sharingOptions } from './shared-ssh.js';
 
 type Named = HookContext['named'];
 
@@ -40,14 +42,23 @@ export function declareMachines(
 ): ReadonlyMap<number, TerraformProvider> {
   const removed = lostAddresses(machines, named).map((from) => ({ from, lifecycle: { destroy: false } }));
   declareLate(cluster, 'machines', () => ({ ...providerRequirement(cluster), ...(removed.length > 0 && { removed }) }));
+  const sharing = sharingOptions(cluster);
   return new Map(
-    machines.map((machine) => [machine.id, declareProvider(cluster, machine, aliasOf(named, machine.id))]),
+    machines.map((machine) => {
+      const options = [...sshSetupFor(machine).options, ...sharing(machine.ssh)];
+      return [machine.id, declareProvider(cluster, machine, aliasOf(named, machine.id), options)];
+    }),
   );
 }
 
-function declareProvider(scope: Construct, { id, ssh }: Machine, alias: string): TerraformProvider {
+function declareProvider(
+  scope: Construct,
+  { id, ssh }: Machine,
+  alias: string,
+  options: readonly string[],
+): TerraformProvider {
   // left out, the empty ones would come from DOCKER_CONTEXT and DOCKER_CERT_PATH, and win over the host
-  const block = { alias, host: `ssh://${ssh}`, ssh_opts: sshOptions, context: '', cert_path: '' };
+  const block = { alias, host: `ssh://${ssh}`, ssh_opts: options, context: '', cert_path: '' };
   class MachineProvider extends coreOf(scope).TerraformProvider {
     override get alias() {
       return alias;

@@ -15,7 +15,7 @@ export interface MembershipProps {
   readonly slots: readonly NodeHooks[];
   /** The servers' volumes. */
   readonly volumes: readonly TerraformResource[];
-  /** The machines' networks, on which no server depends. */
+  /** The machines' networks. */
   readonly networks: readonly TerraformResource[];
 }
 

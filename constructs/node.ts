@@ -6,6 +6,7 @@ import type { Machine } from '../cluster/hosts.js';
 import type { ClusterSettings } from '../cluster/settings/schema.js';
 import { declareResource, terraformLiteral } from './resource.js';
 import { backupsDirectory, backupsVolume, clusterLabel, type NodeSpec } from '../cluster/topology.js';
+import { declareNetwork } from './engine-objects.js';
 import { declareHook, type HookContext } from './hook.js';
 import { providerOf } from './machines.js';
 import { declarePin } from './pin.js';
@@ -33,8 +34,8 @@ export class Node extends Construct {
   readonly spec: NodeSpec;
   readonly volume: TerraformResource;
   readonly container: TerraformResource;
-  /** Nothing is created on the server's machine before it. */
-  readonly cleared: TerraformResource;
+  /** That of its machine; undefined without `hosts`. */
+  readonly network: TerraformResource | undefined;
 
   constructor(scope: Construct, id: string, props: NodeProps) {
     super(scope, id);
@@ -44,12 +45,13 @@ export class Node extends Construct {
     const machine = context.cluster.machines?.find((one) => one.id === spec.id);
     const provider = providerOf(context.named, machine?.id);
     const trial = this.#trial(context, guard, machine);
-    this.cleared = machine === undefined ? trial : declarePin(this, spec, context, trial);
+    this.network = machine && this.#machineNetwork(props);
     this.volume = declareResource(this, 'data', {
       type: 'docker_volume',
       name: context.named(`${spec.name}_data`),
       attributes: { name: spec.volume, labels: [{ label: clusterLabel, value: prefix }] },
-      dependsOn: [this.cleared],
+      // A refresh then asks the machine for one thing first, and the provider shares that login (shared-ssh.ts).
+      dependsOn: [trial, ...(this.network ? [this.network] : [])],
       provider,
       // a volume recreated by hand, as from a backup, must not be replaced and emptied because its labels differ
       lifecycle: { ignoreChanges: ['labels'], ...(protectData && { preventDestroy: true }) },
@@ -77,6 +79,13 @@ export class Node extends Construct {
       // every server at each deploy. Our own changes still take effect through the definition label.
       lifecycle: { ignoreChanges: ['log_opts', 'ulimit', ...Object.keys(context.cluster.server.attributes ?? {})] },
     });
+  }
+
+  /** It does not wait for the trial, which is replaced with the server: the poolers would then wait for the roll. */
+  #machineNetwork({ spec, settings, context, guard }: NodeProps): TerraformResource {
+    const input = { hook: 'admit', prefix: settings.prefix, node: spec.id } as const;
+    const pin = declarePin(this, spec, context, declareHook(this, { context, input, dependsOn: [guard] }));
+    return declareNetwork(this, context, { checked: pin, subnet: settings.subnet, machine: spec.id });
   }
 
   /**

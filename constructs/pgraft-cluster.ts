@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import type { ITerraformDependable, TerraformProvider, TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
 import { catalogOf, type Catalog } from '../cluster/catalog.js';
+import { namingOf } from '../cluster/client-hosts.js';
 import { verifyFull, withOptions } from '../cluster/endpoints.js';
 import { hookStackVariable, type HookCluster } from '../cluster/hook-input.js';
 import { imageTag } from '../cluster/image-tag.js';
@@ -115,6 +116,7 @@ export class PgraftCluster extends Construct {
   #isUnsettled: boolean;
   /** The path of the CA's certificate; undefined without TLS. */
   readonly #authority: string | undefined;
+  #naming = namingOf(undefined);
   readonly #declareCredentials: () => PgraftCredentials;
   #credentials: PgraftCredentials | undefined;
   readonly #declared: Catalog | undefined;
@@ -163,6 +165,7 @@ export class PgraftCluster extends Construct {
       ...(props.restoreFrom !== undefined && { restoreFrom: restoreRequest.parse(props.restoreFrom) }),
       ...(props.beginEmpty !== undefined && { beginEmpty: props.beginEmpty }),
     };
+    this.#naming = namingOf(cluster.tls);
     const context: HookContext = {
       cluster,
       catalog: this.#declared,
@@ -176,14 +179,13 @@ export class PgraftCluster extends Construct {
     // no version with other addresses had hosts
     const naming = hasProvider ? declareMoves(this, settings.prefix, () => this.#neighbours()) : undefined;
     const guard = this.#declareGuard(context, attempt, props.dependsOn ?? []);
-    const declareOwn = (name?: string) => declareNetwork(this, context, guard, undefined, name);
+    const declareOwn = (name?: string) =>
+      declareNetwork(this, context, { checked: guard, subnet: settings.subnet, name });
     const network = machines === undefined ? (naming?.(declareOwn) ?? declareOwn()) : undefined;
     const nodes = this.#topology.nodes.map(
       (spec) => new Node(this, spec.name, { spec, settings, context, network, guard }),
     );
-    const ofMachines = (machines === undefined ? [] : nodes).map(
-      ({ spec, cleared }) => [spec.id, declareNetwork(this, context, cleared, spec.id)] as const,
-    );
+    const ofMachines = nodes.flatMap(({ spec, network: own }) => (own ? [[spec.id, own] as const] : []));
     const slots = Array.from({ length: maximumNodes }, (_, index) => {
       const node = nodes.find(({ spec }) => spec.id === index + 1);
       return new NodeHooks(this, `slot${index + 1}`, { context, slot: index + 1, node });
@@ -249,7 +251,7 @@ export class PgraftCluster extends Construct {
 
   /** A libpq URL for clients on the host: all servers, role and database `app`, without the password. */
   url(target: 'read-write' | 'prefer-standby' = 'read-write', options: PgraftUrlOptions = {}): string {
-    return this.#verified(connectionUrl(this.#topology, target), options);
+    return this.#verified(connectionUrl(this.#topology, target, this.#naming), options);
   }
 
   /**
@@ -259,7 +261,7 @@ export class PgraftCluster extends Construct {
    * @throws SettingsError unless `pooler` is set
    */
   sessionUrl(options: PgraftUrlOptions = {}): string {
-    const url = sessionUrl(this.#settle());
+    const url = sessionUrl(this.#settle(), this.#naming);
     if (url !== undefined) return this.#verified(url, options);
     throw new SettingsError([`PgraftCluster ${this.node.path} has no session address; set the prop pooler to true`]);
   }

@@ -10,20 +10,20 @@ import { declareResource } from './resource.js';
  * The machine's resources must depend on it. Terraform would otherwise look for them at the new address, and take them
  * for deleted.
  *
- * @param trial it comes first, so that an address which the checks have refused can still be corrected
+ * @param checked it comes first, so that an address which the checks have refused can still be corrected
  */
 export function declarePin(
   scope: Construct,
   { id, address = '', postgresPort, raftPort, healthPort }: NodeSpec,
   { named, cluster: { prefix } }: HookContext,
-  trial: ITerraformDependable,
+  checked: ITerraformDependable,
 ): TerraformResource {
   const ports = `postgresPort ${postgresPort}, raftPort ${raftPort} and healthPort ${String(healthPort)}`;
   return declareResource(scope, 'pin', {
     type: 'terraform_data',
     name: named(onMachine('machine', id)),
     attributes: { input: { address, ports } },
-    dependsOn: [trial],
+    dependsOn: [checked],
     lifecycle: {
       ignoreChanges: ['input'],
       postcondition: [

@@ -37,10 +37,17 @@ export interface PgraftSettings {
    */
   readonly healthPort?: number | undefined;
   /**
-   * Address of this machine that the ports are published on. With `hosts`, only those of the poolers and the exporter.
+   * Address of this machine that the ports are published on. With `hosts`, only those of the poolers and the exporter:
+   * `127.0.0.1`, `0.0.0.0`, or `machine` for the `address` of each.
    * @default 127.0.0.1
    */
   readonly bindAddress?: string | undefined;
+  /**
+   * IPv4 range of the cluster's Docker network, such as `172.30.7.0/24`, or `auto`. Clients with an address in it get
+   * no answers.
+   * @default - Docker's choice
+   */
+  readonly subnet?: string | undefined;
   /**
    * Memory limit of each server in MiB, 256 or more. `shared_buffers` follows it from a server's next start.
    * @default - none
@@ -166,7 +173,7 @@ export interface PgraftBackup {
   readonly recipients?: readonly string[] | undefined;
 }
 
-/** An S3-compatible store. Its keys come from the variables PGRAFT_S3_KEY and PGRAFT_S3_SECRET. */
+/** An S3-compatible store. Static keys come from the variables PGRAFT_S3_KEY and PGRAFT_S3_SECRET. */
 export interface PgraftS3Store {
   readonly bucket: string;
   /**
@@ -187,6 +194,11 @@ export interface PgraftS3Store {
    * @default - Debian's trusted CAs
    */
   readonly certificate?: string | undefined;
+  /**
+   * The `host[:port]` of a metadata service (IMDSv2) that gives each server the temporary keys of its machine's role.
+   * @default - static keys
+   */
+  readonly metadataService?: string | undefined;
 }
 
 export interface PgraftPooler {
@@ -217,7 +229,8 @@ export interface PgraftExporter {
 
 export interface PgraftTls {
   /**
-   * Further host names and IP addresses by which clients reach the cluster.
+   * Further host names and IP addresses by which clients reach the cluster. The first host name is that of the whole
+   * cluster.
    * @default - none
    */
   readonly names?: readonly string[] | undefined;
@@ -233,7 +246,7 @@ export interface PgraftTls {
   readonly key?: string | undefined;
   /**
    * PEM file with the root certificate by which clients verify `certificate`.
-   * @default - none
+   * @default - the root in the file `certificate`, or else the public one that it leads to
    */
   readonly ca?: string | undefined;
 }
@@ -249,6 +262,11 @@ export interface PgraftHost {
    * @default - the host of `ssh`, if that is an IPv4 address
    */
   readonly address?: string | undefined;
+  /**
+   * A DNS name that leads clients to the machine. URLs and certificates use it, and a replacement can take it over.
+   * @default - clients use `address`
+   */
+  readonly name?: string | undefined;
   /**
    * `leaving` removes the server and its data from a machine that answers. `lost` gives up a dead machine without
    * asking it. Delete the line after that deploy.

@@ -51,9 +51,20 @@ const s3 = objectLike('{"bucket": "…", "endpoint": "…"}', {
   certificate: text('the path of a PEM file')
     .optional()
     .meta({ description: "PEM file with the store's CA certificate", propDefault: "Debian's trusted CAs" }),
+  metadataService: text('the address of the metadata service')
+    .transform((address) => address.replace(/^http:\/\//i, '').replace(/\/+$/, ''))
+    .refine((address) => /^[A-Za-z0-9][A-Za-z0-9.-]*(:[1-9]\d{0,4})?$/.test(address), {
+      error: "not host[:port]; write the address of your cloud's metadata service, without a path",
+    })
+    .optional()
+    .meta({
+      description:
+        "The `host[:port]` of a metadata service (IMDSv2) that gives each server the temporary keys of its machine's role",
+      propDefault: 'static keys',
+    }),
 }).meta({
   title: 'PgraftS3Store',
-  description: 'An S3-compatible store. Its keys come from the variables PGRAFT_S3_KEY and PGRAFT_S3_SECRET',
+  description: 'An S3-compatible store. Static keys come from the variables PGRAFT_S3_KEY and PGRAFT_S3_SECRET',
 });
 
 const settings = objectLike('{"schedule": "02:00"}, or true', {

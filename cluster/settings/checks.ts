@@ -3,11 +3,12 @@ import type { z } from 'zod';
 import { commandName } from '../../base/commands.mjs';
 import { withoutAgeKeys } from '../../base/env-syntax.mjs';
 import { portsInside } from '../endpoints.js';
-import { isActive, machineIdOf, machinesOf } from '../hosts.js';
+import { eachMachine, isActive, machineIdOf, machinesOf } from '../hosts.js';
 import { clusterTopology, hostPorts, type HostPort } from '../topology.js';
 import { archivingSettings } from './backup.js';
 import { referenceMistakes } from './catalog.js';
 import { isSetting, schema, settingNames, type ClusterSettings, type Key } from './schema.js';
+import { isInRange } from './subnet.js';
 import { lastPort } from './types.js';
 
 export interface Given {
@@ -65,6 +66,7 @@ export function check(given: ReadonlyMap<string, Given>, mistakes: string[], { i
     ...logicalMistakes(settings, given),
     ...hostsMistakes(settings, given, inCode),
     ...tlsMistakes(settings, given),
+    ...subnetMistakes(settings, given),
     ...referenceMistakes(settings).map(({ path: [key, ...rest], value, cause }) =>
       mistake([key, ...rest.map((name) => JSON.stringify(name))].join(' '), value, given.get(key)?.source, cause),
     ),
@@ -146,10 +148,23 @@ function tlsMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Given
   ];
 }
 
+function subnetMistakes({ subnet, dockerProvider }: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {
+  if (subnet === undefined || dockerProvider !== 'embedded') return [];
+  const cause =
+    "the embedded provider cannot choose one; remove it, and set default-address-pools in Docker's daemon.json";
+  return [mistake('subnet', subnet, given.get('subnet')?.source, cause)];
+}
+
 /** What does not go with `hosts`. */
 function hostsMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Given>, inCode: boolean): string[] {
-  const { hosts, nodes, backup, bindAddress, dockerProvider, shrinkBelowMajority } = settings;
-  if (hosts === undefined) return [];
+  const { hosts, nodes, backup, bindAddress, subnet, dockerProvider, shrinkBelowMajority } = settings;
+  if (hosts === undefined) {
+    const cause = 'that is for hosts; write an address of this machine, such as 127.0.0.1';
+    return bindAddress === eachMachine
+      ? [mistake('bindAddress', bindAddress, given.get('bindAddress')?.source, cause)]
+      : [];
+  }
+  const hidden = machinesOf(settings)?.find(({ address }) => subnet !== undefined && isInRange(address, subnet));
   const counted = given.get('nodes');
   // an unchanged checkout has nodes in its cdktf.json
   const isCounted = counted !== undefined && !/(cdktf|settings)\.json/.test(counted.source);
@@ -168,8 +183,11 @@ function hostsMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Giv
       backup.s3 === undefined &&
       'with hosts, a volume would scatter the archive over the machines; add "s3" with a bucket and an endpoint',
     bindAddress:
-      !['127.0.0.1', '0.0.0.0'].includes(bindAddress) &&
-      'with hosts it is for the poolers and the exporter of every machine; choose 127.0.0.1 or 0.0.0.0',
+      !['127.0.0.1', '0.0.0.0', eachMachine].includes(bindAddress) &&
+      'with hosts it is for the poolers and the exporter of every machine; choose 127.0.0.1 or 0.0.0.0, or "machine" for the address of each',
+    subnet:
+      hidden !== undefined &&
+      `it has ${hidden.address} of machine ${hidden.id}, which the others would no longer reach; choose another range`,
     dockerProvider:
       dockerProvider === 'embedded' &&
       'hosts needs the provider kreuzwerker/docker, and the embedded one has no SSH; choose registry, and run node setup.mjs ' +

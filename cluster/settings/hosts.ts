@@ -3,13 +3,14 @@ import { isIP } from 'node:net';
 import * as z from 'zod';
 import { sshTarget, type Hosts } from '../hosts.js';
 import { maximumNodes } from '../topology.js';
-import { objectLike } from './types.js';
+import { isDnsName, objectLike } from './types.js';
 
 const isIPv4 = (text: string) => isIP(text) === 4;
 
 const sshMistake = 'not [user@]host[:port]; write it as for ssh, such as root@10.0.0.1';
 const addressMistake =
   "not an IPv4 address; write the machine's address in the network of the others, such as 10.0.0.1";
+const nameMistake = 'not a DNS name; write it without scheme, port and wildcard, such as db1.example.com';
 
 /** The long form of a machine. The interface `PgraftHost` is generated from it. */
 export const hostSettings = objectLike('"root@10.0.0.1", or {"ssh": "root@db1", "address": "10.0.0.1"}', {
@@ -21,6 +22,16 @@ export const hostSettings = objectLike('"root@10.0.0.1", or {"ssh": "root@db1", 
     description: 'The IPv4 address that the server listens on. The other machines and the clients must reach it',
     propDefault: 'the host of `ssh`, if that is an IPv4 address',
   }),
+  name: z
+    .string({ error: nameMistake })
+    .refine(isDnsName, { error: nameMistake })
+    .transform((text) => text.toLowerCase())
+    .optional()
+    .meta({
+      description:
+        'A DNS name that leads clients to the machine. URLs and certificates use it, and a replacement can take it over',
+      propDefault: 'clients use `address`',
+    }),
   state: z
     .enum(['leaving', 'lost'], { error: 'no such state; choose leaving or lost, or leave it out' })
     .optional()
@@ -49,6 +60,7 @@ export const hostsSettings = z
     });
     if (Object.keys(given).length === 0) report('no machine; name one at least, or leave hosts out');
     reportDuplicates(entries, report);
+    reportSharedNames(entries, report);
     for (const mistake of mistakes) context.addIssue({ code: 'custom', ...mistake });
     return mistakes.length > 0 ? z.NEVER : Object.fromEntries(entries);
   })
@@ -63,11 +75,11 @@ function checkedHost(id: string, value: unknown, report: Report): Hosts[string] 
   const { data, error } = hostSettings.safeParse(isShort ? { ssh: value } : value);
   for (const { message, path } of error?.issues ?? []) report(message, isShort ? [] : path);
   if (data === undefined) return undefined;
-  const { ssh, address = sshTarget(ssh)?.host ?? '', state } = data;
+  const { ssh, address = sshTarget(ssh)?.host ?? '', name, state } = data;
   const example = `{"ssh": "${ssh}", "address": "10.0.0.${id}"}`;
   if (!isIPv4(address)) report(`${address} is a name, and servers need an IPv4 address; write ${example}`);
   else if (!isReachable(address)) report(`no other machine reaches it at ${address}; write ${example}`);
-  else return { ssh, address, ...(state !== undefined && { state }) };
+  else return { ssh, address, ...(name !== undefined && { name }), ...(state !== undefined && { state }) };
   return undefined;
 }
 
@@ -87,5 +99,18 @@ function reportDuplicates(entries: readonly (readonly [string, Hosts[string]])[]
       report(`${host[key]} is given twice, also for machine ${twin}; each server needs a machine of its own`, [id]);
       return;
     }
+  });
+}
+
+/** The URL would lack one of the two servers. A machine that goes leaves its name to its replacement. */
+function reportSharedNames(entries: readonly (readonly [string, Hosts[string]])[], report: Report): void {
+  const named = entries.filter(([, { name, state }]) => name !== undefined && state === undefined);
+  named.forEach(([id, { name }], index) => {
+    const [twin] = named.slice(0, index).find(([, other]) => other.name === name) ?? [];
+    if (twin !== undefined)
+      report(`machine ${twin} has that name too; choose another one, or mark that machine leaving or lost`, [
+        id,
+        'name',
+      ]);
   });
 }

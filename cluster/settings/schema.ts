@@ -21,11 +21,12 @@ import {
   type Form,
 } from './forms.js';
 import { hostsSettings } from './hosts.js';
+import { subnetSetting } from './subnet.js';
 import { tlsSettings } from './tls.js';
 import { inLabel, inLimit, inPort, inVariable, type Trace } from './traces.js';
 import {
+  bindAddress,
   flag,
-  ipAddress,
   libraryList,
   packageList,
   port,
@@ -105,11 +106,20 @@ const entries = {
   },
   bindAddress: {
     variable: 'PGRAFT_BIND_ADDRESS',
-    schema: ipAddress.default('127.0.0.1'),
+    schema: bindAddress.default('127.0.0.1'),
     form: asText,
     description:
-      'Address of this machine that the ports are published on. With `hosts`, only those of the poolers and the exporter',
+      'Address of this machine that the ports are published on. With `hosts`, only those of the poolers and the exporter: `127.0.0.1`, `0.0.0.0`, or `machine` for the `address` of each',
     review: inPort('postgres', 'ip'),
+  },
+  subnet: {
+    variable: 'PGRAFT_SUBNET',
+    schema: subnetSetting,
+    form: asText,
+    description:
+      "IPv4 range of the cluster's Docker network, such as `172.30.7.0/24`, or `auto`. Clients with an address in it get no answers",
+    propDefault: "Docker's choice",
+    see: 'hosts.md#the-subnet',
   },
   memory: {
     variable: 'PGRAFT_MEMORY',

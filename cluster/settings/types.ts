@@ -2,6 +2,7 @@
 import { isIP } from 'node:net';
 import * as z from 'zod';
 import { ownedPostgresSetting, refusedValue } from './postgres.js';
+import { eachMachine } from '../hosts.js';
 
 /** The longest prefix for which the longest host name, `<prefix>-replica8`, still has at most 63 characters. */
 const longestPrefix = 63 - '-replica8'.length;
@@ -80,10 +81,15 @@ export const port = wholeNumber(1, lastPort, 'a port');
 
 export const flag = z.boolean({ error: 'neither true nor false; choose one of them' });
 
-export const ipAddress = z
+/** Without a wildcard. */
+export function isDnsName(text: string): boolean {
+  return /^(?=.{1,253}$)([a-z0-9_][a-z0-9_-]{0,62}\.)*(?!\d+$)[a-z0-9_][a-z0-9_-]{0,62}$/i.test(text);
+}
+
+export const bindAddress = z
   .string({ error: 'not an IP address; choose one of this machine, such as 127.0.0.1' })
   // Docker cannot publish ports on an address with a zone
-  .refine((value) => isIP(value) !== 0 && !value.includes('%'), {
+  .refine((value) => value === eachMachine || (isIP(value) !== 0 && !value.includes('%')), {
     error: 'not an IP address; choose one of this machine, such as 127.0.0.1',
   })
   .transform(canonicalAddress);

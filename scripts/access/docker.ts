@@ -84,6 +84,8 @@ export interface Exporter extends Pick<Container, 'container' | 'status' | 'lost
   readonly host: string | undefined;
   /** Host port; undefined when not published. */
   readonly port: number | undefined;
+  /** With `hosts`: other machines do not reach it. @default false */
+  readonly isOnLoopback?: boolean;
 }
 
 /** A machine of `hosts`, as it was found. */
@@ -106,6 +108,11 @@ export interface ClusterObjects {
   readonly machines?: readonly MachineView[];
   readonly volumes: readonly string[];
   readonly networks: readonly string[];
+}
+
+/** The host by which the poolers and the exporter reach a server. */
+export function hostForCompanions({ container, machine, postgres }: Container): string {
+  return (machine === undefined ? undefined : postgres?.host) ?? container;
 }
 
 /** All containers, the servers first. */
@@ -286,7 +293,7 @@ export function readContainers(json: string, networks: NetworkIds, machine?: num
   return {
     containers: servers.map((one) => ({ ...container(one), ...place(one) })).sort((a, b) => a.node - b.node),
     poolers: poolers.map((one) => ({ ...pooler(one), ...place(one) })),
-    exporter: exporters.map((one) => ({ ...exporter(one), ...place(one) }))[0],
+    exporter: exporters.map((one) => ({ ...exporter(one, machine), ...place(one) }))[0],
   };
 }
 
@@ -300,10 +307,17 @@ function hasLostNetwork({ Config, State, NetworkSettings }: z.infer<typeof inspe
   return State.Status === 'exited' && own !== networks.get(name);
 }
 
-function exporter(one: z.infer<typeof inspected>): Exporter {
+function exporter(one: z.infer<typeof inspected>, machine: number | undefined): Exporter {
   const { container: name, status } = container(one);
   const { host, port } = publishedAt(one, portsInside.exporter) ?? {};
-  return { container: name, status, host, port };
+  const bound = one.HostConfig.PortBindings?.[`${portsInside.exporter}/tcp`]?.[0]?.HostIp;
+  return {
+    container: name,
+    status,
+    host,
+    port,
+    ...(machine !== undefined && bound === '127.0.0.1' && { isOnLoopback: true }),
+  };
 }
 
 function publishedAt({ HostConfig }: z.infer<typeof inspected>, port: number): Endpoint | undefined {

@@ -49,10 +49,36 @@ export interface Login {
   readonly boot: string;
   /** The id of the engine that its own docker command reaches, as Terraform's provider does; undefined if that fails. */
   readonly engine: string | undefined;
+  /** systemd says that it does not start Docker at boot. @default - it does, or there is no systemd to say so */
+  readonly isDockerDisabled?: true;
 }
 
+const printBoot = 'echo "boot=$(cat /proc/sys/kernel/random/boot_id)"';
+
 export async function readLogin(engine: Engine): Promise<Login> {
-  const script = `echo "boot=$(cat /proc/sys/kernel/random/boot_id)"; id=$(docker info --format '{{.ID}}' </dev/null) && echo "engine=$id"; true`;
-  const text = await engine.shell(script);
-  return { boot: /^boot=(.*)$/m.exec(text)?.[1] ?? '', engine: /^engine=(.+)$/m.exec(text)?.[1] };
+  const text = await engine.shell(`${printBoot}
+    echo "unit=$(systemctl is-enabled docker.service 2>/dev/null </dev/null)"
+    id=$(docker info --format '{{.ID}}' </dev/null) && echo "engine=$id"; true`);
+  const isDisabled = /^unit=disabled$/m.test(text);
+  return {
+    boot: bootIn(text),
+    engine: /^engine=(.+)$/m.exec(text)?.[1],
+    ...(isDisabled && { isDockerDisabled: true }),
+  };
+}
+
+/** The id of the kernel's boot; empty if it does not tell. */
+export async function readBoot(engine: Engine): Promise<string> {
+  return bootIn(await engine.shell(printBoot));
+}
+
+function bootIn(text: string): string {
+  return /^boot=(.*)$/m.exec(text)?.[1] ?? '';
+}
+
+/** The IPv4 addresses that the machine finds for a DNS name; undefined if it cannot be asked for them. */
+export async function resolveOn(engine: Engine, name: string): Promise<string[] | undefined> {
+  const text = await engine.shell(`timeout 5 getent ahostsv4 ${name} </dev/null; echo "status=$?"`);
+  // 2: there is no such name
+  return /^status=[02]$/m.test(text) ? [...new Set(text.match(/^\d+(\.\d+){3}/gm))] : undefined;
 }

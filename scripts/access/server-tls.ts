@@ -1,6 +1,6 @@
 /** Reads a cluster's TLS from its servers. Another operator may have changed it, and this machine may never have had it. */
 import type { Endpoint } from '../../cluster/endpoints.js';
-import { certificatesIn, newestOf, pemOf } from '../lib/certificates.js';
+import { certificatesIn, newestOf, pemOf } from '../../cluster/certificates.js';
 import { readServerLines, readTls, stageOf, stages, writeTls, type TlsState } from '../state/tls-state.js';
 import { answeringObjects, type Docker } from './docker.js';
 import { isUnanswered, UnreachableError } from './docker-errors.js';

@@ -1,22 +1,21 @@
-/** The arguments of our ssh commands, and what their failures mean. Pure. */
-import { machineName, sshOptions, sshTarget, type Machine } from '../../cluster/hosts.js';
+/** The arguments of our ssh commands, and what their failures mean. */
+import { destinationOf, machineName, type Machine } from '../../cluster/hosts.js';
+import { sshSetupFor, type SshSetup } from '../../cluster/ssh-options.js';
 
 type Target = Pick<Machine, 'id' | 'ssh'>;
 
-/** The user's configuration chooses the way and the keys. What it sets up for their own sessions is turned off. */
-export const loginOptions = [
-  ...sshOptions,
-  ...['-T', '-a', '-x'],
-  ...['ClearAllForwardings=yes', 'RemoteCommand=none', 'PermitLocalCommand=no', 'LogLevel=INFO'].flatMap((option) => [
-    '-o',
-    option,
-  ]),
-];
+export interface LoginSetup extends Pick<SshSetup, 'configuration'> {
+  /** All of ssh's, with the destination. */
+  readonly arguments: readonly string[];
+  /** Milliseconds. ssh itself gives up a connection, but not a login or a proxy that hangs. */
+  readonly deadline: number;
+}
 
-/** The last arguments before the remote command. */
-export function destinationOf({ ssh }: Target): string[] {
-  const { user, host = ssh, port } = sshTarget(ssh) ?? {};
-  return [...(port === undefined ? [] : ['-p', String(port)]), '--', user === undefined ? host : `${user}@${host}`];
+/** The user's configuration chooses the way, the keys and the timeouts. */
+export function loginSetupFor(machine: Target): LoginSetup {
+  const { options, connectSeconds, configuration } = sshSetupFor(machine);
+  const args = [...options, '-T', '-a', '-x', '-o', 'LogLevel=INFO', ...destinationOf(machine)];
+  return { arguments: args, deadline: (connectSeconds + 15) * 1000, configuration };
 }
 
 /** The command with which the user logs in. */
@@ -45,7 +44,10 @@ export function sshProblem(machine: Target, printed: string): string {
   if (/Permission denied \(|Too many authentication failures/.test(printed)) {
     return `${name} refuses your SSH key: ${cause}; "${login}" must log in without a question: see ssh-add and ssh-copy-id`;
   }
-  return `${name} does not answer: ${cause}; see whether it runs, and try: ${login}`;
+  const slow = /banner exchange|login took longer/.test(printed)
+    ? '. A slow way there needs a ConnectTimeout in your SSH configuration'
+    : '';
+  return `${name} does not answer: ${cause}; see whether it runs, and try: ${login}${slow}`;
 }
 
 /** What a machine finds when it connects to a port. */

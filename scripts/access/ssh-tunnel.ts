@@ -1,43 +1,27 @@
-/**
- * One SSH connection to a machine, which forwards its Docker socket and its ports to Unix sockets in a private directory.
- * It uses the user's own configuration and host keys. It never keeps this process alive, and ends with it.
- */
-import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
-import { mkdtempSync } from 'node:fs';
-import type { Socket } from 'node:net';
-import { tmpdir } from 'node:os';
+/** Forwards a machine's Docker socket and its ports to Unix sockets, over the connection of ssh-master.ts. */
+import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { machineName, type Machine } from '../../cluster/hosts.js';
 import { within } from '../lib/clock.js';
 import { messageOf } from '../lib/errors.js';
 import { $, outcomeOf, type Outcome } from '../lib/shell.js';
 import { UnreachableError } from './docker-errors.js';
-import { destinationOf, isCrowded, loginOptions, sshProblem } from './ssh-command.js';
+import { sshProblem } from './ssh-command.js';
+import { controlSocketOf, holdMaster, type Master as Held } from './ssh-master.js';
 
 /** Where the engine listens on the machine. */
 export const dockerSocket = '/var/run/docker.sock';
 
-/** Milliseconds. ssh itself gives up a connection after 5 s, but not a login or a proxy that hangs. */
-const deadlines = { login: 20_000, forward: 10_000 };
+/** Milliseconds. */
+const forwardDeadline = 10_000;
 /** For this many milliseconds after a failure callers get it at once, so that a dead machine slows no polling. */
 const remembered = 10_000;
 const retryPause = 1_000;
-/** sshd drops some of many simultaneous logins (MaxStartups), and Terraform starts many hooks at once. */
-const crowdedAttempts = 4;
 
-/** The machine's `cat` returns this line, which shows that the login is complete. */
-const greeting = 'pgraft-cluster tunnel';
-/** The shell outlives this process, also a killed one, to remove the directory. */
-const cleaningUp = 'trap : TERM; directory=$1; shift; ssh "$@"; rm -rf "$directory"';
-
-interface Master {
-  readonly directory: string;
-  readonly child: ChildProcessWithoutNullStreams;
+interface Master extends Held {
   /** The local socket of each forwarded target. */
   readonly forwards: Map<string, Promise<string>>;
-  /** Counts the local sockets, which need short names. */
-  sockets: number;
 }
 
 export class Tunnel {
@@ -72,7 +56,7 @@ export class Tunnel {
 
   /** The next call opens it again. */
   close(): void {
-    if (this.#master !== undefined) terminate(this.#master);
+    this.#master?.release();
     this.#master = undefined;
   }
 
@@ -85,7 +69,7 @@ export class Tunnel {
       throw failure.error;
     }
     // nothing of an attempt keeps the process alive, so a caller that waits has to
-    const waiting = setInterval(() => undefined, deadlines.login);
+    const waiting = setInterval(() => undefined, remembered);
     try {
       return await this.#begin();
     } finally {
@@ -98,6 +82,9 @@ export class Tunnel {
       .then(
         (master) => {
           this.#failure = undefined;
+          void master.ended.then(() => {
+            if (this.#master === master) this.#master = undefined;
+          });
           return (this.#master = master);
         },
         (cause: unknown) => {
@@ -110,44 +97,21 @@ export class Tunnel {
   }
 
   async #connect(): Promise<Master> {
-    for (let attempt = 1; ; attempt += 1) {
-      const master = this.#start();
-      try {
-        await loggedIn(master);
-        await requestForward(master, engineSocketOf(master), dockerSocket);
-        return master;
-      } catch (error) {
-        terminate(master);
-        if (attempt === crowdedAttempts || !isCrowded(messageOf(error))) throw error;
-        await sleep(attempt * (100 + Math.random() * 300), undefined, { ref: false });
-      }
+    const master = { ...(await holdMaster(this.machine)), forwards: new Map<string, Promise<string>>() };
+    try {
+      await requestForward(master, engineSocketOf(master), dockerSocket);
+    } catch (error) {
+      master.release();
+      throw error;
     }
-  }
-
-  #start(): Master {
-    const directory = mkdtempSync(join(socketsParent(), 'pgraft-'));
-    const args = [
-      ...loginOptions,
-      ...['-o', 'ControlMaster=yes', '-o', 'ControlPersist=no', '-S', controlSocketOf(directory)],
-      ...destinationOf(this.machine),
-      // it ends, and ssh with it, when this process closes the pipe
-      'cat',
-    ];
-    // detached: after Ctrl-C a command still needs the machine to finish its step
-    const child = spawn('sh', ['-c', cleaningUp, 'sh', directory, ...args], { detached: true });
-    child.unref();
-    for (const pipe of [child.stdin, child.stdout, child.stderr]) (pipe as Socket).on('error', () => undefined).unref();
-    const master = { directory, child, forwards: new Map<string, Promise<string>>(), sockets: 0 };
-    child.once('exit', () => {
-      if (this.#master === master) this.#master = undefined;
-    });
     return master;
   }
 
   async #forward(master: Master, target: string): Promise<string> {
     const known = master.forwards.get(target);
     if (known !== undefined) return known;
-    const path = join(master.directory, `p${(master.sockets += 1)}`);
+    // every process asks for the same socket, and ssh confirms one that it has
+    const path = join(master.directory, createHash('sha256').update(target).digest('hex').slice(0, 12));
     const requested = requestForward(master, path, target).then(
       () => path,
       (error: unknown) => {
@@ -170,46 +134,13 @@ export function tunnelTo({ id, ssh }: Machine): Tunnel {
   return tunnel;
 }
 
-/** A socket's path has at most 103 bytes on macOS, and ssh gives ":" and "%" in it a meaning. */
-function socketsParent(): string {
-  return /^[\w./-]{1,60}$/.test(tmpdir()) ? tmpdir() : '/tmp';
-}
-
 function engineSocketOf({ directory }: Master): string {
   return join(directory, 'docker');
-}
-
-function controlSocketOf(directory: string): string {
-  return join(directory, 'ssh');
 }
 
 /** For an ssh that only talks to the master. Without the master it would make a connection of its own. */
 function clientOptions({ directory }: Master): string[] {
   return ['-F', '/dev/null', '-S', controlSocketOf(directory), '-o', 'ProxyCommand=false'];
-}
-
-/** @throws Error with what ssh has printed */
-async function loggedIn({ child }: Master): Promise<void> {
-  let [output, errors] = ['', ''];
-  return new Promise((resolve, reject) => {
-    const late = () => {
-      reject(new Error(`the login took longer than ${deadlines.login / 1000} s`));
-    };
-    const timer = setTimeout(late, deadlines.login).unref();
-    // it reports each refused forward for as long as it runs
-    child.stderr.setEncoding('utf8').on('data', (text: string) => (errors = (errors + text).slice(-4096)));
-    child.stdout.setEncoding('utf8').on('data', (text: string) => {
-      output += text;
-      if (!output.includes(greeting)) return;
-      clearTimeout(timer);
-      resolve();
-    });
-    child.once('error', reject).once('close', () => {
-      clearTimeout(timer);
-      reject(new Error(errors.trim() || output.trim() || 'the session ended at once'));
-    });
-    child.stdin.write(`${greeting}\n`);
-  });
 }
 
 /** The master only begins to listen: whether the target accepts shows at each connection. */
@@ -220,17 +151,8 @@ async function requestForward(master: Master, path: string, target: string): Pro
   child.stderr.setEncoding('utf8').on('data', (text: string) => (errors += text));
   const ended = new Promise((resolve, reject) => child.once('error', reject).once('close', resolve));
   try {
-    if ((await within(deadlines.forward, 'ssh', ended)) !== 0) throw new Error(errors);
+    if ((await within(forwardDeadline, 'ssh', ended)) !== 0) throw new Error(errors);
   } finally {
     child.kill();
-  }
-}
-
-function terminate({ child }: Master): void {
-  if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
-  try {
-    process.kill(-child.pid, 'SIGTERM');
-  } catch {
-    // it has just ended by itself
   }
 }

@@ -141,6 +141,12 @@ export const pressure = z.object({
     /** The setting max_wal_size. */
     maximum: bytes,
   }),
+  /** Transactions since the oldest that a database may have unfrozen. */
+  transactionAge: z.number().optional(),
+  /** The disk of its data; null if its image does not measure that. */
+  volume: z.object({ freeBytes: bytes, sizeBytes: bytes }).nullish(),
+  /** In MiB, if the default `shared_buffers` is at most half of what a new cluster would get on this machine. */
+  advisedBuffers: z.number().nullish(),
   /** Replication slots other than the cluster's own, and than a standby's copies of the primary's. */
   slots: z.array(
     z.object({

@@ -1,18 +1,22 @@
 /** npm run rotate-tls: replaces the cluster's certificate and its key while the servers run. */
 import { relative } from 'node:path';
 import { commandName } from '../../base/commands.mjs';
-import { dayOf, firstIn, validityOf } from '../lib/certificates.js';
+import { dayOf, firstIn, validityOf } from '../../cluster/certificates.js';
 import { openCommand } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
 import { authorityPath } from '../state/tls-state.js';
 import { storePasswords } from '../operations/backups/stored-passwords.js';
 import { changeCluster } from '../operations/change-cluster.js';
 import { updateCredentialsAuthority } from '../operations/clients/write-credentials.js';
-import { rotateTls } from '../operations/tls/rotate.js';
+import { isRenewalDue, rotateTls } from '../operations/tls/rotate.js';
+import { loadSettings } from '../../cluster/settings/load.js';
+import { openDocker } from '../access/docker.js';
+import { projectDirectory } from '../lib/paths.js';
 
 export const command = openCommand('rotate-tls')
   .description("Give the servers and poolers a new key and a certificate for two years, from the cluster's CA.")
   .option('--new-ca', 'also replace the CA: clients cannot connect until they have the new ca.crt')
+  .option('--if-due', "only if the cluster's own certificate is near its expiry")
   .addHelpText(
     'after',
     '\nNo session ends. It also works after the certificate has expired. After an interruption, run it again.\n' +
@@ -20,7 +24,8 @@ export const command = openCommand('rotate-tls')
   );
 
 export async function run(): Promise<number> {
-  const { newCa: newAuthority = false } = command.opts<{ newCa?: boolean }>();
+  const { newCa: newAuthority = false, ifDue = false } = command.opts<{ newCa?: boolean; ifDue?: boolean }>();
+  if (ifDue && !(await isRenewalDue(loadSettings(projectDirectory).prefix, openDocker()))) return 0;
   const rotate: Parameters<typeof changeCluster<number>>[1] = async ({ prefix, docker, clock }, { report }) => {
     const { state, image, missed } = await rotateTls(prefix, { newAuthority }, { docker, clock, report });
     if (missed.length > 0) {

@@ -1,6 +1,7 @@
 /** npm run url: prints a role's connection URL with its password. No other command prints a secret. */
 import { InvalidArgumentError } from 'commander';
 import { commandName } from '../../base/commands.mjs';
+import { forContainers, namedPooler, namedServer, type Naming } from '../../cluster/client-hosts.js';
 import { insideEndpoint, type Endpoint } from '../../cluster/endpoints.js';
 import { isActive } from '../../cluster/hosts.js';
 import { loadSettings } from '../../cluster/settings/load.js';
@@ -10,14 +11,17 @@ import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
 import { creatingCommand } from '../lib/own-stack.js';
 import { changedPassword, isPlaceholder, unknownPassword, type Secrets } from '../state/secrets.js';
-import { authorityPath, isInForce, writeAuthority } from '../state/tls-state.js';
+import { authorityPath, isInForce, writeAuthority, type TlsState } from '../state/tls-state.js';
 import {
   authorityVariableOf,
   drivers,
   driverUrl,
+  plainUrl,
   takesSeveralHosts,
+  takesUserTimeout,
   type Address,
   type Driver,
+  type Target,
 } from '../status/driver-urls.js';
 import { answeringObjects, type ClusterObjects, type Container, type Pooler } from '../access/docker.js';
 import { withLive, type Live } from '../access/open.js';
@@ -28,6 +32,7 @@ import { tryApplication } from '../access/sql.js';
 import { primaryOf } from '../access/view.js';
 import { findLogin } from '../catalog/find-login.js';
 import { unknownRolePassword } from '../catalog/passwords.js';
+import { readNaming } from '../operations/clients/read-naming.js';
 
 interface Options {
   readonly readOnly?: boolean;
@@ -36,12 +41,13 @@ interface Options {
   readonly pooler?: boolean;
   readonly session?: boolean;
   readonly ca?: string;
+  readonly tcpUserTimeout?: number;
   readonly role?: string;
   readonly database?: string;
 }
 
 /** Milliseconds. */
-const tlsDeadline = 5_000;
+const deadlines = { tls: 5_000, slowServer: 5_000 };
 
 export const command = openCommand('url')
   .description('Print the read-write URL, password included, for libpq and drivers that take several hosts.')
@@ -56,15 +62,24 @@ export const command = openCommand('url')
   .option('--session', 'the one address that always leads to the primary, for every driver and tool')
   .option('--pooler', 'the transaction pool, for many short connections that keep no session state')
   .option('--ca <path>', "with TLS: where the client has its copy of the CA's certificate")
+  .option(
+    '--tcp-user-timeout <seconds>',
+    'with a --driver on libpq: give up a server that takes no data for that long, even one whose COPY waits for a lock',
+    seconds,
+  )
   .addHelpText('after', '\nWhat each driver does at a failover: docs/guide/clients.md');
 
 export async function run(): Promise<number> {
   const wanted = readOptions();
-  const { readOnly, driver, pooled, wantsSession, role, database } = wanted;
+  const { readOnly, driver, isDriverGiven, pooled, wantsSession, role, database, tcpUserTimeout } = wanted;
   if (wantsSession && pooled) command.error('error: --session and --pooler are two addresses; choose one of them');
   if (wantsSession && readOnly)
     command.error(
       'error: the session address leads only to the primary; for reads leave out --session, or use --pooler',
+    );
+  if (tcpUserTimeout !== undefined && !(isDriverGiven && takesUserTimeout(driver)))
+    command.error(
+      `error: --tcp-user-timeout is an option of libpq; give one of ${drivers.filter(takesUserTimeout).join(', ')} as --driver`,
     );
   const settings = loadSettings(projectDirectory);
   return withLive(settings, async (live) => {
@@ -76,17 +91,21 @@ export async function run(): Promise<number> {
     if (secrets === undefined)
       throw new UserError(`cluster ${prefix} has no secrets yet; ${creatingCommand(prefix)} finishes it`);
     const address = chooseAddress(poolers, wanted);
+    const pooler = address === 'servers' ? undefined : poolerAmong(poolers, prefix, wanted);
+    const tls = await tlsInForce(containers, live);
+    const naming = await readNaming(live, objects, tls);
     const endpoints =
-      address === 'servers'
-        ? await serverEndpoints(objects, live, wanted)
-        : [poolerEndpoint(address, poolerAmong(poolers, prefix, wanted), prefix, wanted)];
+      address === 'servers' || pooler === undefined
+        ? await serverEndpoints(objects, live, { ...wanted, naming })
+        : [poolerEndpoint(address, pooler, live, { ...wanted, naming })];
     const session = readOnly ? 'prefer-standby' : 'read-write';
     const published = containers.flatMap(({ postgres }) => postgres ?? []);
-    const authority = await authorityForClient(containers, live, wanted);
+    const authority = authorityForClient(tls, prefix, wanted);
     const login = role === 'app' && (database ?? 'app') === 'app' ? undefined : await roleLogin(role, database, live);
     const password =
       role === 'app' ? await applicationPassword(secrets, published, live, authority !== undefined) : login?.password;
-    console.log(driverUrl(driver, { address, endpoints, session, ...login, password, authority }));
+    const target: Target = { address, endpoints, session, ...login, password, authority, tcpUserTimeout };
+    console.log(isDriverGiven ? driverUrl(driver, target) : plainUrl(target));
     return 0;
   });
 }
@@ -119,19 +138,19 @@ async function roleLogin(role: string, wanted: string | undefined, live: Live) {
   return { role, database, password };
 }
 
-/** The path by which the client finds the CA; undefined without TLS. Writes this machine's copy if it is missing. */
-async function authorityForClient(
-  containers: readonly Container[],
-  { prefix, docker }: Live,
-  { inside, driver, ca }: Wanted,
-) {
+async function tlsInForce(containers: readonly Container[], { prefix, docker }: Live): Promise<TlsState | undefined> {
   const servers = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
   const endpoints = containers.flatMap(({ postgres }) => postgres ?? []);
   const asks = await mayHaveTls(prefix, docker, endpoints);
-  const { state, silent = [] } = asks ? await findTls(prefix, docker, { servers, deadline: tlsDeadline }) : {};
+  const { state, silent = [] } = asks ? await findTls(prefix, docker, { servers, deadline: deadlines.tls }) : {};
   if (state === undefined && silent.length > 0 && silent.length === servers.length)
     console.error('this URL is for a cluster without TLS: no server answers whether this one has it');
-  if (!isInForce(state)) {
+  return isInForce(state) ? state : undefined;
+}
+
+/** The path by which the client finds the CA; undefined without TLS. Writes this machine's copy if it is missing. */
+function authorityForClient(state: TlsState | undefined, prefix: string, { inside, driver, ca }: Wanted) {
+  if (state === undefined) {
     if (ca === undefined) return undefined;
     throw new UserError(`--ca ${cut(ca)}: cluster ${prefix} has no TLS; leave it out, or set tls to true and deploy`);
   }
@@ -143,19 +162,20 @@ async function authorityForClient(
 }
 
 type Wanted = ReturnType<typeof readOptions>;
+type Named = Wanted & { readonly naming: Naming };
 
 function readOptions() {
   const {
     readOnly = false,
-    driver = 'libpq',
+    driver,
     container = false,
     pooler = false,
     session = false,
     role = 'app',
-    database,
-    ca,
+    ...rest
   } = command.opts<Options>();
-  return { readOnly, driver, inside: container, pooled: pooler, wantsSession: session, role, database, ca };
+  const address = { readOnly, inside: container, pooled: pooler, wantsSession: session };
+  return { ...rest, ...address, driver: driver ?? 'libpq', isDriverGiven: driver !== undefined, role };
 }
 
 function chooseAddress(poolers: readonly Pooler[], { readOnly, driver, pooled, wantsSession }: Wanted): Address {
@@ -170,16 +190,20 @@ function chooseAddress(poolers: readonly Pooler[], { readOnly, driver, pooled, w
 async function serverEndpoints(
   { containers, machines }: ClusterObjects,
   live: Live,
-  wanted: Wanted,
+  wanted: Named,
 ): Promise<Endpoint[]> {
-  const { driver, inside } = wanted;
+  const { driver, inside, naming } = wanted;
   const port = containers[0]?.postgres?.port;
   if (machines !== undefined && port !== undefined && takesSeveralHosts(driver))
-    return machines.filter(isActive).map(({ address: host }) => ({ host, port }));
+    return machines.filter(isActive).map((machine) => namedServer(naming, { host: machine.address, port }, machine));
   const servers = takesSeveralHosts(driver) ? containers : [await serverNow(containers, live, wanted)];
-  return servers.flatMap(({ container, postgres }) =>
-    inside && machines === undefined ? insideEndpoint('postgres', container) : (postgres ?? []),
-  );
+  return servers.flatMap(({ container, postgres }) => {
+    const { machine } = live.docker.engineOf(container);
+    const outside = postgres && namedServer(naming, postgres, machine);
+    if (!inside || machine !== undefined) return outside ?? [];
+    const own = insideEndpoint('postgres', container);
+    return forContainers(naming, own, outside ?? own);
+  });
 }
 
 function poolerAmong(poolers: readonly Pooler[], prefix: string, { readOnly }: Wanted): Pooler {
@@ -191,18 +215,34 @@ function poolerAmong(poolers: readonly Pooler[], prefix: string, { readOnly }: W
   return pooler;
 }
 
-/** With `hosts`, the same address leads to the pooler of whichever machine the client runs on. */
-function poolerEndpoint(service: 'session' | 'pool', pooler: Pooler, prefix: string, { inside }: Wanted): Endpoint {
-  const { container, leads, machine } = pooler;
+function poolerEndpoint(
+  service: 'session' | 'pool',
+  pooler: Pooler,
+  { prefix, docker }: Live,
+  { inside, naming }: Named,
+): Endpoint {
+  const { container, leads } = pooler;
   const published = service === 'session' ? pooler.session : pooler.postgres;
   if (published === undefined) {
     const lack = service === 'session' ? 'is of a version without the session address' : 'publishes no port';
     throw new UserError(`${container} ${lack}; ${creatingCommand(prefix)} replaces it`);
   }
-  if (inside) return insideEndpoint(service, `${prefix}-${leads === 'primary' ? 'rw' : 'ro'}`);
-  if (machine !== undefined)
-    console.error("this URL is for clients on the cluster's machines: each reaches its own machine's pooler by it");
-  return published;
+  const { machine } = docker.engineOf(container);
+  const outside = namedPooler(naming, published, machine);
+  if (inside)
+    return forContainers(naming, insideEndpoint(service, `${prefix}-${leads === 'primary' ? 'rw' : 'ro'}`), outside);
+  if (machine !== undefined && outside.host !== naming.clusterName)
+    console.error(
+      published.host === machine.address
+        ? `this URL depends on machine ${machine.id}. Each machine has that port: put the name of your load balancer into tls.names`
+        : "this URL is for clients on the cluster's machines: each reaches its own machine's pooler by it",
+    );
+  return outside;
+}
+
+function seconds(text: string): number {
+  if (/^[1-9]\d{0,4}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('write whole seconds from 1 to 99999, such as 10');
 }
 
 function driverName(text: string): Driver {
@@ -214,7 +254,12 @@ function driverName(text: string): Driver {
 
 /** The server that currently has the wanted role, for a driver that takes only one host. */
 async function serverNow(containers: readonly Container[], live: Live, wanted: Wanted): Promise<Container> {
-  const view = await readExistingCluster(live, { askEntryPoint: false });
+  const reading = { askEntryPoint: false };
+  const first = await readExistingCluster(live, reading);
+  // on a busy machine the primary may only have answered late
+  const view = primaryOf(first)
+    ? first
+    : await readExistingCluster({ ...live, deadline: deadlines.slowServer }, reading);
   const primary = primaryOf(view)?.id;
   const standby = view.nodes.find(({ id, postgres }) => id !== primary && postgres.accepting)?.id;
   const id = wanted.readOnly ? (standby ?? primary) : primary;

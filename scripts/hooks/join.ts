@@ -20,6 +20,7 @@ import { openDocker } from '../access/docker.js';
 import { openClusterSql } from '../access/open.js';
 import { recoverFromServers } from '../access/recover-secrets.js';
 import { reconcileHook } from '../operations/reconcile/reconcile.js';
+import { sendSizing } from '../operations/machines/sizing.js';
 
 await main(async () => {
   const { cluster } = readHookCall('join', process.env);
@@ -50,6 +51,7 @@ await main(async () => {
     },
     beforeFirstData: async (secrets) => {
       await stopAbandonedRestore(prefix, docker);
+      await sendSizing(cluster, docker, report);
       if (source === undefined) {
         expectNoRestore(cluster);
         return secrets;

@@ -6,22 +6,16 @@ import { readHookCall } from '../../cluster/hook-input.js';
 import { main } from '../lib/command.js';
 import { messageOf } from '../lib/errors.js';
 import { openReport } from '../lib/report.js';
-import { configurePoolers } from '../operations/clients/companions.js';
+import { resumePoolers, withPoolersLocked } from '../operations/clients/resume-poolers.js';
 import { withDeployedLive } from '../access/open.js';
 
 await main(async () => {
   const { cluster } = readHookCall('pooler-resume', process.env);
   const report = openReport();
   // this deploy may be the one that repairs the cluster, so a failure must not stop it
-  await withDeployedLive(cluster, async (live) => {
-    if (live.secrets?.formed !== true) return;
-    // a server that this deploy removes may still be the primary
-    const { containers } = await live.docker.objects(cluster.prefix);
-    const deployed = containers.map(
-      ({ container, machine, postgres }) => (machine === undefined ? undefined : postgres?.host) ?? container,
-    );
-    await configurePoolers(cluster, live, report, deployed);
-  }).catch((error: unknown) => {
+  await withPoolersLocked(cluster.prefix, async () =>
+    withDeployedLive(cluster, async (live) => resumePoolers(cluster, live, report)),
+  ).catch((error: unknown) => {
     report.note(`the poolers are configured at the end of this deploy instead: ${messageOf(error)}`);
   });
   return 0;

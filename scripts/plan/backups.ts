@@ -16,7 +16,15 @@ const schema = z.object({
   schedule: z.string(),
   days: z.number(),
   waiting: z.number(),
-  s3: z.object({ bucket: z.string(), endpoint: z.string(), region: z.string(), path: z.string() }).optional(),
+  s3: z
+    .object({
+      bucket: z.string(),
+      endpoint: z.string(),
+      region: z.string(),
+      path: z.string(),
+      metadataService: z.string().optional(),
+    })
+    .optional(),
   recipients: z.array(z.string()).optional(),
 });
 
@@ -43,12 +51,18 @@ export function backupSentence({ before, after }: BackupChange): string {
     return `turned on, to ${placeText(after)}: ${plan}. ${first}; nothing can be restored until it is made.`;
   if (placeText(before) === placeText(after))
     return removedRecipients({ before, after }).length === 0
-      ? `${plan}.`
+      ? `${plan}.${accessSentence({ before, after })}`
       : `go to a new archive, beginning with a full one: ${plan}. ${first}; moments between the deploy and its end cannot be restored.`;
   return (
     `go to ${placeText(after)} instead of ${placeText(before)}, beginning with a full one: ${plan}. ` +
     `Older ones stay where they are, and can be restored. ${first}; moments between the deploy and its end cannot be restored.`
   );
+}
+
+function accessSentence({ before, after }: BackupChange): string {
+  const [from, to] = [before, after].map((side) => side?.s3?.metadataService);
+  if (from === to) return '';
+  return ` The servers reach the store by ${to === undefined ? 'static keys' : `their machines' role, from ${to}`}.`;
 }
 
 /** One sentence for each way in which less can be restored afterwards. */

@@ -1,8 +1,15 @@
 /** What a deploy means for clients of the poolers, and for Prometheus. Pure. */
 import { portsInside } from '../../cluster/endpoints.js';
+import { hookAddress } from '../../cluster/hooks.js';
 import { onMachine } from '../../cluster/hosts.js';
-import { maximumNodes } from '../../cluster/topology.js';
+import { isInRange } from '../../cluster/settings/subnet.js';
+import { maximumNodes, nodeName } from '../../cluster/topology.js';
 import type { ResourceChange, TerraformPlan } from './terraform-plan.js';
+
+const machineIds = Array.from({ length: maximumNodes }, (_, index) => index + 1);
+
+/** RFC 1918, and the shared range that VPNs use. */
+const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10'];
 
 /**
  * With `hosts`, the companions of one machine stand for all, under the addresses that they have without. A machine that
@@ -13,8 +20,7 @@ export function companionsOf({ resources }: Pick<TerraformPlan, 'resources'>): P
     const network = resources.get(`docker_network.${onMachine('network', id)}`);
     return network?.before !== undefined && network.after !== undefined;
   };
-  const all = Array.from({ length: maximumNodes }, (_, index) => index + 1);
-  const ids = all.some(stays) ? all.filter(stays) : all;
+  const ids = machineIds.some(stays) ? machineIds.filter(stays) : machineIds;
   const standing = ['rw', 'ro', 'exporter'].flatMap((name) => {
     const changes = ids.flatMap((id) => resources.get(`docker_container.${onMachine(name, id)}`) ?? []);
     const change = changes.find(({ action }) => action !== 'none') ?? changes[0];
@@ -28,12 +34,26 @@ export function poolersSentence(plan: Pick<TerraformPlan, 'resources'>): string 
   const words = sentence(plan, ['rw', 'ro'], {
     create: (port) => `created: clients reach the cluster at port ${port}, too.`,
     delete: (port) => `removed: clients that connect to port ${port} are cut off.`,
-    replace: (port) =>
-      `replaced: clients that connect through them are cut off, and can connect to port ${port} again after some seconds.`,
+    replace: (port) => {
+      const way = replacementOf(plan);
+      const how = { together: '', 'by machine': ' one machine at a time', 'with the roll': ' all at once' }[way];
+      const when = way === 'with the roll' ? "once their machine's server is replaced" : 'after some seconds';
+      return `replaced${how}: clients that connect through them are cut off, and can connect to port ${port} again ${when}.`;
+    },
   });
   const writes = plan.resources.get('docker_container.rw');
   const session = writes?.action === 'none' ? undefined : sessionPortOf(writes?.after);
   return words === undefined || session === undefined ? words : `${words} The session address is port ${session}.`;
+}
+
+/** The state of an earlier version lacks the hook Pooler-roll, and has the poolers of `hosts` depend on the servers' trials. */
+function replacementOf({ resources }: Pick<TerraformPlan, 'resources'>): 'together' | 'by machine' | 'with the roll' {
+  const had = (address: string) => resources.get(address)?.before !== undefined;
+  const goes = (address: string) => resources.get(address)?.action === 'replace';
+  const ids = machineIds.filter((id) => ['rw', 'ro'].some((name) => goes(`docker_container.${onMachine(name, id)}`)));
+  if (ids.length > 0 && ids.every((id) => had(hookAddress('pooler-roll', id)))) return 'by machine';
+  const waits = (id: number) => !had(hookAddress('admit', id)) && goes(`docker_container.${nodeName(id)}`);
+  return ids.some(waits) ? 'with the roll' : 'together';
 }
 
 /** Undefined where nothing changes for Prometheus. */
@@ -48,27 +68,50 @@ export function exporterSentence(plan: Pick<TerraformPlan, 'resources'>): string
 /** One sentence for each of them that its clients will no longer find where it is now. */
 export function cutOffBy({ resources }: Pick<TerraformPlan, 'resources'>): string[] {
   const users = { rw: ['pooler', 'Clients'], exporter: ['exporter', 'Prometheus and its alerts'] } as const;
-  return Object.entries(users).flatMap(([name, [setting, who]]) => {
+  const moved = Object.entries(users).flatMap(([name, [setting, who]]) => {
     const change = resources.get(`docker_container.${name}`);
     if (change?.before === undefined) return [];
     const [from, to] = [portOf(change.before), portOf(change.after)];
     // a stopped container publishes no port
-    if (change.after !== undefined && (from === undefined || from === to)) return movedSessionAddress(change);
+    if (change.after !== undefined && (from === undefined || from === to))
+      return [...movedSessionAddress(change), ...movedOnMachine(change, setting, who)];
     const values = `from ${from === undefined ? 'on' : `port ${from}`} to ${to === undefined ? 'off' : `port ${to}`}`;
     return [`${setting} goes ${values}. ${who} are cut off${to === undefined ? '' : ' until they use the new port'}.`];
   });
+  const together =
+    "All poolers stop at once, and those of a machine return only when its server is replaced, because an earlier version has deployed them. The servers' own URL goes on working.";
+  return [...moved, ...(replacementOf({ resources }) === 'with the roll' ? [together] : [])];
 }
 
-/** One sentence for each of them that gets an address beyond loopback which it does not have now. */
+/** On one machine the servers move too, and the review says so of all ports. 0.0.0.0 has every address. */
+function movedOnMachine({ address, before, after }: ResourceChange, setting: string, who: string): string[] {
+  const [[from], [to]] = [addressesIn(before), addressesIn(after)];
+  if (!/-\d$/.test(address) || from === undefined || to === undefined || [from, '0.0.0.0'].includes(to)) return [];
+  const words = (ip: string) => (['127.0.0.1', '0.0.0.0'].includes(ip) ? ip : "each machine's address");
+  return [`${setting} goes from ${words(from)} to ${words(to)}. ${who} are cut off unless they use that.`];
+}
+
+/** One sentence for each of them that gets a new address beyond loopback, or with `hosts` beyond the private network. */
 export function openedBy({ resources }: Pick<TerraformPlan, 'resources'>): string[] {
   const kinds = {
     rw: ['The poolers are', 'try passwords there'],
     exporter: ['The exporter is', 'read its metrics without a password'],
   } as const;
   return Object.entries(kinds).flatMap(([name, [subject, access]]) => {
-    const change = resources.get(`docker_container.${name}`);
-    const address = exposedAddress(change?.after);
-    if (address === undefined || address === exposedAddress(change?.before)) return [];
+    const opened = (change: ResourceChange | undefined) => {
+      const address = exposedAddress(change?.after);
+      return address === undefined || address === exposedAddress(change?.before) ? [] : [address];
+    };
+    const ofMachines = machineIds.flatMap((id) => resources.get(`docker_container.${onMachine(name, id)}`) ?? []);
+    // the servers listen there anyway
+    const isWide = (ip: string) => !privateRanges.some((range) => isInRange(ip, range));
+    const hadAll = ofMachines.some(({ before }) => exposedAddress(before) === '0.0.0.0');
+    const addresses =
+      ofMachines.length === 0
+        ? opened(resources.get(`docker_container.${name}`))
+        : ofMachines.flatMap(opened).filter(isWide);
+    if (addresses.length === 0 || hadAll) return [];
+    const address = [...new Set(addresses)].join(', ');
     return [
       `${subject} published on ${address}: any host that reaches the machine there can ${access}. ` +
         "Docker's ports bypass the input rules of a firewall.",
@@ -78,9 +121,13 @@ export function openedBy({ resources }: Pick<TerraformPlan, 'resources'>): strin
 
 /** An address beyond loopback on which a container publishes a port. */
 export function exposedAddress(attributes: ResourceChange['after']): string | undefined {
+  return addressesIn(attributes).find((ip) => !/^(127\.|::1$|::ffff:7f)/.test(ip));
+}
+
+function addressesIn(attributes: ResourceChange['after']): string[] {
   const ports = attributes?.['ports'];
   const addresses = (Array.isArray(ports) ? (ports as readonly { ip?: unknown }[]) : []).map(({ ip }) => ip);
-  return addresses.filter((ip) => typeof ip === 'string').find((ip) => !/^(127\.|::1$|::ffff:7f)/.test(ip));
+  return addresses.filter((ip) => typeof ip === 'string');
 }
 
 function movedSessionAddress({ before, after }: ResourceChange): string[] {

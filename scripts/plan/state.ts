@@ -5,7 +5,7 @@ import { catalogOf, encodeCatalog } from '../../cluster/catalog.js';
 import { trialHash } from '../../cluster/container-definition.js';
 import type { HookCluster } from '../../cluster/hook-input.js';
 import { hookResource, type HookName } from '../../cluster/hooks.js';
-import { onMachine } from '../../cluster/hosts.js';
+import { boundAddress, onMachine } from '../../cluster/hosts.js';
 import { settingTriggers } from '../../cluster/join-triggers.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
 import { definitionLabel, exportersOf } from '../../cluster/topology.js';
@@ -44,6 +44,10 @@ export function isDeclaredDifferently(state: string, cluster: HookCluster, setti
   const [rw = '', metrics = ''] = ['rw', 'exporter'].map((name) => onMachine(name, cluster.machines && first));
   const port = (name: string) => container(name)?.ports?.[0]?.external;
   const { nodes, definitions, reloadable, backup, protectData, poolers } = cluster;
+  const bound = boundAddress(
+    settings.bindAddress,
+    cluster.machines?.find(({ id }) => id === first),
+  );
   const catalog = catalogOf(settings);
   if (catalog !== undefined && catalog.drop.length > 0) return true;
   const pairs = [
@@ -64,7 +68,8 @@ export function isDeclaredDifferently(state: string, cluster: HookCluster, setti
     [container(rw)?.env?.includes(`PGRAFT_POOL_SIZE=${settings.pooler?.connections ?? ''}`), poolers && true],
     [port(metrics), exportersOf(cluster)[0]?.port],
     // with hosts, no server's definition has it
-    ...[rw, metrics].flatMap((name) => container(name)?.ports ?? []).map(({ ip }) => [ip, settings.bindAddress]),
+    ...[rw, metrics].flatMap((name) => container(name)?.ports ?? []).map(({ ip }) => [ip, bound]),
+    ...(['names', 'lacks'] as const).map((name) => [triggers('join')[name], settingTriggers(cluster)[name]]),
   ];
   return pairs.some(([deployed, declared]) => !isDeepStrictEqual(deployed, declared));
 }

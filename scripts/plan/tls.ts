@@ -2,7 +2,7 @@
 import { hookAddress } from '../../cluster/hooks.js';
 import { credentialsDirectory, readTlsTrigger, type TlsTrigger } from '../../cluster/tls.js';
 import { exposedAddress } from './sidecars.js';
-import { field, type TerraformPlan } from './terraform-plan.js';
+import { field, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
 
 export interface TlsChanges {
   /** For the verdict, such as "turns TLS on"; undefined if TLS does not change. */
@@ -31,11 +31,32 @@ export function tlsChanges({ resources }: Pick<TerraformPlan, 'resources'>, isKn
         ];
   const isNew = before !== undefined || exposed('before') === undefined;
   const { clause, warning } = isKnown && join?.after !== undefined ? changeOf(before, after) : {};
+  const lost = isKnown && before !== undefined && after !== undefined ? lostHosts(join) : [];
+  const loss = `The certificate or the URLs lose ${lost.join(', ')}: clients that connect by that fail until they have the new URL.`;
   return {
     clause,
-    warnings: [...(warning === undefined ? [] : [warning]), ...(isNew ? exposure : [])],
+    warnings: [
+      ...(warning === undefined ? [] : [warning]),
+      ...(lost.length > 0 ? [loss] : []),
+      ...(isNew ? exposure : []),
+    ],
     remarks: isNew ? [] : exposure,
   };
+}
+
+/** The DNS names that no machine keeps, and the addresses that a certificate of the user's no longer has. */
+function lostHosts(join: ResourceChange | undefined): string[] {
+  const listed = (side: 'before' | 'after', name: string) => {
+    const text = field(join?.[side], name, 'triggers_replace');
+    return typeof text === 'string' ? text.split(',') : [];
+  };
+  // with the same one, only new servers add to what it lacks
+  const hasNewCertificate =
+    field(join?.before, 'tls', 'triggers_replace') !== field(join?.after, 'tls', 'triggers_replace');
+  return [
+    ...listed('before', 'names').filter((name) => !listed('after', 'names').includes(name)),
+    ...listed('after', 'lacks').filter((host) => hasNewCertificate && !listed('before', 'lacks').includes(host)),
+  ];
 }
 
 function changeOf(before?: TlsTrigger, after?: TlsTrigger): { clause?: string; warning?: string } {

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { readTextFile } from '../../base/text-file.mjs';
 import { authorityFile } from '../../cluster/tls.js';
-import { certificatesIn, pemOf } from '../lib/certificates.js';
+import { certificatesIn, firstIn, namesMissing, pemOf, someNameOf } from '../../cluster/certificates.js';
 import { UserError } from '../lib/errors.js';
 import { clusterDirectory, removePrivateFile, writePrivateFile } from '../lib/paths.js';
 
@@ -143,16 +143,24 @@ export function readServerLines(text: string): TlsState | undefined {
   }).data;
 }
 
-/** The input of `pgraft-pooler tls`. It holds secrets, but not the CA's key. */
-export function poolerLines(state: TlsState): string {
+/** The input of `pgraft-pooler tls`. It holds secrets, but not the CA's key. @param servers their hosts */
+export function poolerLines(state: TlsState, servers: readonly string[] = []): string {
   if (!isInForce(state)) return '';
   const { certificate, key, clients } = state;
-  return `${encodedLines({ certificate, key, authority: trustedBy(state) })}clients=${clients}\n`;
+  const pems = encodedLines({ certificate, key, authority: trustedBy(state) });
+  return `${pems}clients=${clients}\n${nameLine(state, servers)}`;
 }
 
-/** The input of `pgraft-exporter tls`. */
-export function exporterLines(state: TlsState): string {
-  return isInForce(state) ? encodedLines({ authority: trustedBy(state) }) : '';
+/** The input of `pgraft-exporter tls`. @param servers their hosts */
+export function exporterLines(state: TlsState, servers: readonly string[] = []): string {
+  return isInForce(state) ? `${encodedLines({ authority: trustedBy(state) })}${nameLine(state, servers)}` : '';
+}
+
+/** All servers share the certificate, so any of its names proves one. Older companions know no such line, and need none. */
+function nameLine({ certificate, authorityKey }: TlsState, servers: readonly string[]): string {
+  const leaf = firstIn(certificate);
+  const name = authorityKey === undefined && namesMissing(leaf, servers).length > 0 ? someNameOf(leaf) : undefined;
+  return name === undefined ? '' : `name=${name}\n`;
 }
 
 function encodedLines(pems: Readonly<Record<string, string | undefined>>): string {

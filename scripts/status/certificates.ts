@@ -1,7 +1,7 @@
 /** Status of TLS: when the certificates expire, and whether each server and pooler shows one that clients accept. */
 import type { X509Certificate } from 'node:crypto';
 import { commandName } from '../../base/commands.mjs';
-import { certificatesIn, dayOf, dueAt, firstIn, pathToRoot, validityOf } from '../lib/certificates.js';
+import { certificatesIn, dayOf, dueAt, firstIn, pathToRoot, validityOf } from '../../cluster/certificates.js';
 import { messageOf } from '../lib/errors.js';
 import { isInForce, trustedBy, type TlsState } from '../state/tls-state.js';
 import type { ClusterObjects, Docker } from '../access/docker.js';

@@ -27,6 +27,8 @@ export interface Target {
   readonly password: string | undefined;
   /** The path of the CA's certificate, where the client runs. @default - the cluster has no TLS */
   readonly authority?: string | undefined;
+  /** Seconds, for a driver of which takesUserTimeout() holds. @default - the system's, about 15 minutes */
+  readonly tcpUserTimeout?: number | undefined;
 }
 
 /** Where a driver differs from libpq. */
@@ -104,12 +106,26 @@ interface Forms {
   readonly authorityVariable?: string;
   /** The option without which the driver demands TLS. @default - it does not */
   readonly withoutTls?: string;
+  /** Adds the options by which an open connection notices a dead machine. @default - its string takes none */
+  readonly keepingAlive?: (text: string, target: Target) => string;
 }
+
+/** Seconds. The kernel of a live server answers each probe, however long a query runs. */
+const keepalive = { idle: 5, interval: 1, count: 5 };
+
+function withLibpqKeepalive(url: string, { tcpUserTimeout }: Target): string {
+  const options = Object.entries(keepalive).map(([name, value]) => `keepalives_${name}=${value}`);
+  const timeout = tcpUserTimeout === undefined ? [] : [`tcp_user_timeout=${tcpUserTimeout * 1000}`];
+  return withOptions(url, [...options, ...timeout].join('&'));
+}
+
+const onLibpq = { keepingAlive: withLibpqKeepalive };
 
 /** By the driver's common name. */
 const forms = {
-  libpq: { servers: libpqUrl },
-  psycopg: { servers: libpqUrl },
+  libpq: { servers: libpqUrl, ...onLibpq },
+  psycopg: { servers: libpqUrl, ...onLibpq },
+  // pgx would send libpq's keepalive options to the server.
   pgx: { servers: libpqUrl },
   // asyncpg mistakes connect_timeout for a server setting.
   asyncpg: { servers: (target) => libpqUrl(target, { timesOut: false }) },
@@ -120,6 +136,7 @@ const forms = {
     // It would send sslrootcert to the server as a setting.
     verifying: (url) => withOptions(url, 'sslmode=verify-full'),
     authorityVariable: 'NODE_EXTRA_CA_CERTS',
+    keepingAlive: (url) => withOptions(url, `keep_alive=${keepalive.idle}`),
   },
   'node-postgres': {},
   // The client connects by node-postgres. The engine for migrations knows no verify-full, and reads its own two options.
@@ -129,8 +146,8 @@ const forms = {
       return withOptions(url, `${options}&sslaccept=strict&sslcert=${options.replace(/.*=/, '')}`);
     },
   },
-  django: { servers: (target) => `${hostsInQuery(target)}&${connectTimeout}` },
-  sqlalchemy: { servers: (target) => `${hostsInQuery(target)}&${connectTimeout}` },
+  django: { servers: (target) => `${hostsInQuery(target)}&${connectTimeout}`, ...onLibpq },
+  sqlalchemy: { servers: (target) => `${hostsInQuery(target)}&${connectTimeout}`, ...onLibpq },
   'sqlalchemy-asyncpg': {
     servers: (target) => forAsyncpg(hostsInQuery(target)),
     oneHost: (target) => forAsyncpg(oneHostUrl(target)),
@@ -138,11 +155,13 @@ const forms = {
     verifying: (url) => withOptions(url, 'ssl=verify-full'),
     authorityVariable: 'PGSSLROOTCERT',
   },
-  jdbc: { servers: jdbcUrl, oneHost: jdbcUrl },
+  jdbc: { servers: jdbcUrl, oneHost: jdbcUrl, keepingAlive: (url) => withOptions(url, 'tcpKeepAlive=true') },
   npgsql: {
     servers: npgsqlString,
     oneHost: npgsqlString,
     verifying: (text, authority) => `${text};SSL Mode=VerifyFull;Root Certificate=${dotNetValue(authority)}`,
+    keepingAlive: (text) =>
+      `${text};Tcp Keepalive=true;Tcp Keepalive Time=${keepalive.idle};Tcp Keepalive Interval=${keepalive.interval}`,
   },
 } satisfies Record<string, Forms>;
 
@@ -152,6 +171,12 @@ export const drivers = Object.keys(forms) as Driver[];
 
 export function takesSeveralHosts(driver: Driver): boolean {
   return 'servers' in forms[driver];
+}
+
+/** Whether its string can have `tcp_user_timeout`. */
+export function takesUserTimeout(driver: Driver): boolean {
+  const { keepingAlive }: Forms = forms[driver];
+  return keepingAlive === withLibpqKeepalive;
 }
 
 /** The environment variable that has to name the CA's file; undefined if the driver's URL does. */
@@ -166,8 +191,18 @@ export function authorityVariableOf(driver: Driver): string | undefined {
  * @throws Error when there is no endpoint
  */
 export function driverUrl(driver: Driver, target: Target): string {
+  const form: Forms = forms[driver];
+  const text = stringOf(form, target);
+  return form.keepingAlive?.(text, target) ?? text;
+}
+
+/** For a reader that is not known: many drivers send an option that they lack to the server. @throws as driverUrl */
+export function plainUrl(target: Target): string {
+  return stringOf(forms.libpq, target);
+}
+
+function stringOf({ oneHost = oneHostUrl, servers = oneHost, verifying, withoutTls }: Forms, target: Target): string {
   if (target.endpoints.length === 0) throw new Error('no server publishes its port');
-  const { oneHost = oneHostUrl, servers = oneHost, verifying, withoutTls }: Forms = forms[driver];
   const { address = 'servers', authority } = target;
   const text = address === 'servers' ? servers(target) : oneHost(target);
   if (authority !== undefined) return verifying?.(text, authority) ?? withOptions(text, verifyFull(authority));

@@ -10,6 +10,7 @@ import { answeringServers, primaryOf, type ClusterView } from '../access/view.js
 import type { Engines } from '../access/engines.js';
 import { dockerFor } from './machine-advice.js';
 import type { ExporterView, PoolerView } from '../access/view-details.js';
+import { dockerAt } from '../access/docker-errors.js';
 
 /** Milliseconds. The exporter adds up the sizes of all databases. */
 const scrapeDeadline = 5_000;
@@ -30,7 +31,10 @@ function stoppedProblem({ container, status }: Pick<Exporter, 'container' | 'sta
 
 /** The problem of a pooler or exporter that runs and does not serve. */
 function brokenProblem(container: string, why: string, docker: string): string {
-  return `${why}; ${commandName('start')} configures it again, and ${docker} logs ${container} tells more`;
+  // only a machine of hosts has a firewall by our guide
+  const flushed =
+    docker === dockerAt(undefined) ? '' : '. If the rules of its firewall were flushed, restart Docker there';
+  return `${why}; ${commandName('start')} configures it again, and ${docker} logs ${container} tells more${flushed}`;
 }
 
 /** Asks each pooler for its targets, and logs in through each address; undefined if the cluster has no poolers. */
@@ -55,7 +59,7 @@ async function readPooler(docker: Docker, pooler: Pooler, deadline: number): Pro
   });
   const engine = docker.engineOf(container);
   if (status !== 'running') return viewOf([], stoppedProblem(pooler, engine), stoppedProblem(pooler, engine));
-  const before = await readState(docker, container, deadline);
+  const before = await readPoolerState(docker, container, deadline);
   const logIn = async (address: Endpoint | undefined, what: string) => {
     const why = address === undefined ? unpublished : await whyNoLogin(engine, address, before.password, deadline);
     return why && `${what}: ${why}`;
@@ -65,7 +69,7 @@ async function readPooler(docker: Docker, pooler: Pooler, deadline: number): Pro
     before.serves && session ? logIn(session, 'clients of the session address cannot log in') : undefined,
   ]);
   // a login waits, as it should, if a switchover or a failover has begun since
-  const now = (atPool ?? atSession) === undefined ? before : await readState(docker, container, deadline);
+  const now = (atPool ?? atSession) === undefined ? before : await readPoolerState(docker, container, deadline);
   const isUnchanged = now.serves && String(now.to) === String(before.to);
   const problemOf = (atLogin: string | undefined) => {
     const why = now.failure ?? (isUnchanged ? atLogin : undefined);
@@ -75,7 +79,7 @@ async function readPooler(docker: Docker, pooler: Pooler, deadline: number): Pro
 }
 
 /** One docker exec, which is what takes the time. The poolers of all versions have the password in this file. */
-async function readState(docker: Docker, container: string, deadline: number) {
+export async function readPoolerState(docker: Docker, container: string, deadline: number) {
   const command = ['sh', '-c', 'pgraft-pooler state && cat /var/lib/pgraft-pooler/pgpass'];
   const { ok, problem, stdout } = await docker.exec(container, command, { deadline });
   const to = /^target=(.+)$/m.exec(stdout)?.[1]?.split(' ') ?? [];

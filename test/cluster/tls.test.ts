@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { dayMs, firstIn, namesOf } from '../../scripts/lib/certificates.js';
+import { dayMs, firstIn, namesOf } from '../../cluster/certificates.js';
 import { poolerLines, serverLines, type TlsState } from '../../scripts/state/tls-state.js';
 import { signerOf } from '../../scripts/operations/tls/issue.js';
 import { companyCertificate, issued, writeIdentity } from '../support/certificates.js';

@@ -71,7 +71,7 @@ export function refuseUnlessAgreed(result: Verification, declared: readonly stri
   const next = differ
     ? 'Then deploy again.'
     : `Fix that and deploy again. ${skipVariable}=true deploys without comparing.`;
-  const details = [...detailLines(result, docker), next].map((line) => `    ${line}`);
+  const details = [...detailLines(result), next].map((line) => `    ${line}`);
   throw new UserError([`the servers ${what}, so the deploy stops before leadership moves`, ...details].join('\n'));
 }
 

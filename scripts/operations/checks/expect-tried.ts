@@ -80,7 +80,9 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
     if (reasons.length > 0) throw new UserError(`no server was changed: ${reasons.join('\n       ')}`);
     for (const sentence of unchecked) report.note(`not checked: ${sentence}`);
   };
-  expectNone(await checkMachines(cluster, docker));
+  const { remarks = [], ...ofMachines } = await checkMachines(cluster, docker);
+  expectNone(ofMachines);
+  for (const remark of remarks) report.note(`warning: ${remark}`);
   await holdMachinesForRun(cluster, docker);
   const isIdentified = await expectMarkedCluster(cluster, tools);
   await expectMarkedMayGo(cluster, docker);

@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { commandName } from '../../../base/commands.mjs';
 import type { Companion } from '../../../cluster/image-tag.js';
 import { exportersOf, peerEndpoint, type ClusterTopology } from '../../../cluster/topology.js';
-import { UserError } from '../../lib/errors.js';
+import { InterruptedError, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { scramRounds, verifierOf } from '../../lib/verifier.js';
 import { found, notYet, waitUntil, type WaitOptions } from '../../lib/wait.js';
@@ -27,11 +27,18 @@ interface CompanionSetup {
   readonly containers: readonly { readonly container: string; readonly lines: readonly string[] }[];
   /** SQL that grants the role its privileges. */
   readonly grants: string;
+  /** The hosts in those lines. */
+  readonly servers: readonly string[];
+  /** @default - a new one */
+  readonly password?: string | undefined;
 }
 
+/** No companion was touched. */
+export class NoPrimaryError extends UserError {}
+
 /** @throws UserError when no server accepts writes, or a container rejects the configuration */
-async function provisionCompanions({ companion, containers, grants }: CompanionSetup, live: Live): Promise<void> {
-  const password = randomBytes(24).toString('hex');
+async function provisionCompanions(setup: CompanionSetup, live: Live): Promise<void> {
+  const { companion, containers, grants, servers, password = randomBytes(24).toString('hex') } = setup;
   const { sql, docker, clock } = live;
   // several hooks run at once, so a single look can miss its short deadline
   const look = async () => {
@@ -39,14 +46,20 @@ async function provisionCompanions({ companion, containers, grants }: CompanionS
     return sql === undefined || endpoint === undefined ? notYet('no server accepts writes') : found({ sql, endpoint });
   };
   const fix = `${commandName('status')} tells why; deploy again when one does`;
-  const primary = await waitUntil('the primary', look, { deadline: deadlines.primary, fix, clock });
+  const primary = await waitUntil('the primary', look, { deadline: deadlines.primary, fix, clock }).catch(
+    (error: unknown) => {
+      throw error instanceof UserError && !(error instanceof InterruptedError)
+        ? new NoPrimaryError(error.message)
+        : error;
+    },
+  );
   // the hooks of both companions run at once, and PostgreSQL fails the second of two concurrent grants on a database
   const statements = `
     select pg_advisory_xact_lock(hashtextextended('pgraft-cluster companions', 0));
     ${companionRoleSql(`pgraft_${companion}`, verifierOf(password, randomBytes(16), scramRounds))};
     ${grants}`;
   const names = containers.map(({ container }) => container);
-  await sendCompanionTls(companion, names, live);
+  await sendCompanionTls(companion, { containers: names, servers }, live);
   await primary.sql.query(primary.endpoint, statements, { deadline: deadlines.query });
   for (const { container, lines } of containers) {
     const input = [`password=${password}`, ...lines].map((line) => `${line}\n`).join('');
@@ -119,19 +132,20 @@ const poolerGrants = `
  * Lets the poolers find the servers and check passwords.
  *
  * @param further the hosts of servers besides the declared ones
+ * @param password that of other poolers, which are to go on working
  * @throws UserError when clients cannot connect through them
  */
 export async function configurePoolers(
   { poolers = [], nodes }: Pick<ClusterTopology, 'poolers' | 'nodes'>,
   live: Live,
   report: Report,
-  further: readonly string[] = [],
+  { further = [], password }: { readonly further?: readonly string[]; readonly password?: string | undefined } = {},
 ): Promise<void> {
   const hosts = [...nodes.map((node) => peerEndpoint(node).host), ...further];
   const lines = [...portLines('pooler', nodes), ...serverLines(hosts)];
   const containers = poolers.map(({ container }) => ({ container, lines }));
   await report.step('the poolers know the servers', async () =>
-    provisionCompanions({ companion: 'pooler', containers, grants: poolerGrants }, live),
+    provisionCompanions({ companion: 'pooler', containers, grants: poolerGrants, servers: hosts, password }, live),
   );
   const leads = { isReady: (state: string) => state.includes('held=no'), unready: 'clients wait' };
   for (const { container, port } of poolers) {
@@ -219,7 +233,8 @@ export async function configureExporter(
   });
   const who = exporters.length === 1 ? `${first.container} has` : 'the exporters have';
   await report.step(`${who} the servers' metrics for Prometheus at port ${first.port}`, async (progress) => {
-    await provisionCompanions({ companion: 'exporter', containers, grants: exporterGrants }, live);
+    const servers = cluster.nodes.map((node) => peerEndpoint(node).host);
+    await provisionCompanions({ companion: 'exporter', containers, grants: exporterGrants, servers }, live);
     // one server is enough: the exporter queries the others when they are back
     const answers = { isReady: (state: string) => state.includes('=1'), unready: 'no server answers it' };
     for (const { container } of exporters) {

@@ -2,15 +2,15 @@
  * Fills the volumes that application containers read: `url` and `password` of one role, with poolers `session_url` and
  * `pooler_url`, and with TLS `ca.crt`. With `hosts`, each machine has these volumes.
  */
-import { insideEndpoint } from '../../../cluster/endpoints.js';
+import { namingOf, waysToPooler, waysToServer } from '../../../cluster/client-hosts.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { isRoleVolume } from '../../../cluster/role-credentials.js';
 import { authorityFile, credentialsDirectory } from '../../../cluster/tls.js';
-import { credentialsVolume, peerEndpoint } from '../../../cluster/topology.js';
+import { credentialsVolume } from '../../../cluster/topology.js';
 import { UserError } from '../../lib/errors.js';
 import type { Secrets } from '../../state/secrets.js';
 import { trustedBy, type TlsState } from '../../state/tls-state.js';
-import { driverUrl } from '../../status/driver-urls.js';
+import { plainUrl } from '../../status/driver-urls.js';
 import type { Container, Docker } from '../../access/docker.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import { activeEngines, type Engines } from '../../access/engines.js';
@@ -60,11 +60,9 @@ export async function writeCredentials(
 }
 
 /** @throws UserError when Docker cannot write them, or no server tells the CA */
-export async function writeLogins(
-  { prefix, nodes, poolers, server, tls }: HookCluster,
-  logins: readonly VolumeLogin[],
-  docker: Docker,
-): Promise<void> {
+export async function writeLogins(cluster: HookCluster, logins: readonly VolumeLogin[], docker: Docker): Promise<void> {
+  const { prefix, nodes, poolers, server, tls } = cluster;
+  const naming = namingOf(tls);
   const state = tls && (await findTls(prefix, docker)).state;
   if (tls !== undefined && state === undefined)
     throw new UserError(`no server of ${prefix} gives its CA; start the servers, then deploy again`);
@@ -75,17 +73,23 @@ export async function writeLogins(
       session: 'read-write',
       authority: tls && `${credentialsDirectory}/${authorityFile}`,
     } as const;
-    const pooled = (service: 'session' | 'pool') =>
-      poolers && driverUrl('node-postgres', { ...target, endpoints: [insideEndpoint(service, `${prefix}-rw`)] });
-    const files = {
-      // before the URLs that name it. Without TLS it stays, for clients that have yet to read theirs again
-      ...(state && { [authorityFile]: trustedBy(state) }),
-      url: driverUrl('libpq', { ...target, endpoints: nodes.map(peerEndpoint) }),
-      password: login.password,
-      session_url: pooled('session'),
-      pooler_url: pooled('pool'),
+    const filesOn = ({ machine }: Engine) => {
+      const pooler = poolers?.find((one) => one.leads === 'primary' && one.machine === machine?.id);
+      const pooled = (service: 'session' | 'pool') =>
+        pooler &&
+        plainUrl({ ...target, address: service, endpoints: [waysToPooler(cluster, pooler, service, naming).inside] });
+      return {
+        // before the URLs that name it. Without TLS it stays, for clients that have yet to read theirs again
+        ...(state && { [authorityFile]: trustedBy(state) }),
+        url: plainUrl({ ...target, endpoints: nodes.map((node) => waysToServer(cluster, node, naming).inside) }),
+        password: login.password,
+        session_url: pooled('session'),
+        pooler_url: pooled('pool'),
+      };
     };
-    await Promise.all(engines.map(async (engine) => writeFiles(files, { volume, image: server.image }, engine)));
+    await Promise.all(
+      engines.map(async (engine) => writeFiles(filesOn(engine), { volume, image: server.image }, engine)),
+    );
   }
 }
 

@@ -8,7 +8,7 @@ import type { ClusterSettings } from '../../../cluster/settings/schema.js';
 import { declaredTls, type DeclaredTls } from '../../../cluster/tls.js';
 import { clusterTopology } from '../../../cluster/topology.js';
 import { currentArchive, type Archive } from '../../state/archives.js';
-import { dueAt, firstIn, namesMissing, namesOf, newestOf } from '../../lib/certificates.js';
+import { dueAt, firstIn, namesMissing, namesOf, newestOf } from '../../../cluster/certificates.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { readSecrets, secretsPath } from '../../state/secrets.js';

@@ -1,7 +1,7 @@
 /** Issues the cluster's certificate, and its CA if there is none. OpenSSL of the servers' image does the work. */
 import { randomBytes } from 'node:crypto';
 import { isIP } from 'node:net';
-import { dayMs } from '../../lib/certificates.js';
+import { dayMs } from '../../../cluster/certificates.js';
 import { UserError } from '../../lib/errors.js';
 import type { Identity } from '../../state/tls-state.js';
 import type { Engine } from '../../access/engine.js';

@@ -1,12 +1,12 @@
 /** Gives a running cluster a new key and certificate for the same names. */
 import { commandName } from '../../../base/commands.mjs';
 import { machineName } from '../../../cluster/hosts.js';
-import { firstIn, namesOf } from '../../lib/certificates.js';
+import { dueAt, firstIn, namesOf } from '../../../cluster/certificates.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import { isInForce, type TlsState } from '../../state/tls-state.js';
-import { answeringObjects, containersOf } from '../../access/docker.js';
-import { copyTls } from '../../access/server-tls.js';
+import { answeringObjects, containersOf, type Docker } from '../../access/docker.js';
+import { copyTls, findTls } from '../../access/server-tls.js';
 import { spread, withIdentity } from './apply.js';
 import { issueCertificate, signerOf } from './issue.js';
 import type { SendTools } from './send.js';
@@ -17,6 +17,14 @@ export interface Rotated {
   readonly image: string;
   /** The containers that do not run and the machines that do not answer. They keep the former certificate. */
   readonly missed: readonly string[];
+}
+
+/** False for a certificate of the user's. Changes nothing. @throws UserError when that cannot be told */
+export async function isRenewalDue(prefix: string, docker: Docker): Promise<boolean> {
+  const { state, silent } = await findTls(prefix, docker);
+  if (state === undefined && silent.length > 0)
+    throw new UserError(`the certificate's expiry is not known: ${silent.join('; ')}; see ${commandName('status')}`);
+  return isInForce(state) && signerOf(state) !== undefined && Date.now() >= dueAt(firstIn(state.certificate));
 }
 
 /**

@@ -1,11 +1,11 @@
 /** Sends TLS to a cluster's containers. No session of a client ends for it. */
 import type { Companion } from '../../../cluster/image-tag.js';
-import { firstIn } from '../../lib/certificates.js';
+import { firstIn } from '../../../cluster/certificates.js';
 import type { Clock } from '../../lib/clock.js';
 import { UserError } from '../../lib/errors.js';
 import { exporterLines, isInForce, poolerLines, readTls, serverLines, type TlsState } from '../../state/tls-state.js';
 import { found, notYet, waitUntil } from '../../lib/wait.js';
-import type { ClusterObjects, Docker, Pooler } from '../../access/docker.js';
+import { hostForCompanions, type ClusterObjects, type Docker, type Pooler } from '../../access/docker.js';
 import { isUnanswered, type DockerOutcome } from '../../access/docker-errors.js';
 import { dockerOn } from '../../access/engine.js';
 import { servedCertificate } from '../../access/served-certificate.js';
@@ -14,6 +14,12 @@ import { findTls } from '../../access/server-tls.js';
 export interface SendTools {
   readonly docker: Docker;
   readonly clock: Clock;
+}
+
+interface Given {
+  readonly state: TlsState;
+  /** The hosts by which the companions reach them. */
+  readonly servers: readonly string[];
 }
 
 const deadlines = { server: 60_000, companion: 20_000, handshake: 5_000, served: 30_000 };
@@ -45,34 +51,37 @@ export async function sendToServers(
 /** Gives companions what the servers have now. Call it before `configure`, so that they serve nobody without. */
 export async function sendCompanionTls(
   companion: Companion,
-  containers: readonly string[],
+  { containers, servers }: { readonly containers: readonly string[]; readonly servers: readonly string[] },
   { prefix, docker }: { readonly prefix: string; readonly docker: Docker },
 ): Promise<void> {
   const { state } = await findTls(prefix, docker);
   if (state === undefined) return;
-  for (const container of containers) expectSent(container, await send(companion, container, state, docker), docker);
+  for (const container of containers)
+    expectSent(container, await send(companion, container, { state, servers }, docker), docker);
 }
 
 /** Returns when each running pooler shows its clients the new state. @throws UserError */
 export async function sendToCompanions(objects: ClusterObjects, state: TlsState, tools: SendTools): Promise<void> {
   const { poolers = [], exporter, exporters = exporter === undefined ? [] : [exporter] } = objects;
   const runs = ({ status }: { readonly status: string }) => status === 'running';
+  const given = { state, servers: objects.containers.map(hostForCompanions) };
   await Promise.all([
-    ...poolers.filter(runs).map(async (pooler) => sendToRunning('pooler', pooler, state, tools)),
-    ...exporters.filter(runs).map(async ({ container }) => sendToRunning('exporter', { container }, state, tools)),
+    ...poolers.filter(runs).map(async (pooler) => sendToRunning('pooler', pooler, given, tools)),
+    ...exporters.filter(runs).map(async ({ container }) => sendToRunning('exporter', { container }, given, tools)),
   ]);
 }
 
 async function sendToRunning(
   companion: Companion,
   { container, postgres }: Pick<Pooler, 'container'> & Partial<Pick<Pooler, 'postgres'>>,
-  state: TlsState,
+  given: Given,
   { docker, clock }: SendTools,
 ) {
+  const { state } = given;
   const wanted = isInForce(state) ? firstIn(state.certificate).fingerprint256 : undefined;
   // sent at each attempt, because the hook that configures a new pooler may send an earlier state meanwhile
   const probe = async () => {
-    const outcome = await send(companion, container, state, docker);
+    const outcome = await send(companion, container, given, docker);
     if (isReplaced(outcome)) return found(true);
     // a container that is stopped kills the command
     if (isUnanswered(outcome)) return notYet(outcome.problem);
@@ -85,8 +94,13 @@ async function sendToRunning(
   await waitUntil(`${container} to take its TLS settings`, probe, { deadline: deadlines.served, fix, clock });
 }
 
-async function send(companion: Companion, container: string, state: TlsState, docker: Docker): Promise<DockerOutcome> {
-  const input = companion === 'pooler' ? poolerLines(state) : exporterLines(state);
+async function send(
+  companion: Companion,
+  container: string,
+  { state, servers }: Given,
+  docker: Docker,
+): Promise<DockerOutcome> {
+  const input = (companion === 'pooler' ? poolerLines : exporterLines)(state, servers);
   return docker.exec(container, [`pgraft-${companion}`, 'tls'], { input, deadline: deadlines.companion });
 }
 

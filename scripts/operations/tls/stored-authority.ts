@@ -1,7 +1,7 @@
 /** The cluster's CA as a line among the passwords of an archive, so that clients trust a restored cluster. Pure. */
 import { createPrivateKey } from 'node:crypto';
 import * as z from 'zod';
-import { firstIn } from '../../lib/certificates.js';
+import { firstIn } from '../../../cluster/certificates.js';
 import type { Identity } from '../../state/tls-state.js';
 import { signerOf, type Authority } from './issue.js';
 

@@ -1,5 +1,6 @@
 /** Reads the certificate that the setting `tls` names, and tries it before any server gets it. */
 import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { SettingsError } from '../../../cluster/settings/checks.js';
 import { readTlsFile, type DeclaredTls } from '../../../cluster/tls.js';
@@ -10,8 +11,9 @@ import {
   namesMissing,
   pathToRoot,
   pemOf,
+  rootOf,
   validityOf,
-} from '../../lib/certificates.js';
+} from '../../../cluster/certificates.js';
 import { readTls, serverLines, type Identity } from '../../state/tls-state.js';
 import type { Docker } from '../../access/docker.js';
 import { merged, type Findings } from '../../preflight/findings.js';
@@ -28,14 +30,19 @@ type Field = 'certificate' | 'key' | 'ca';
  */
 export function usersIdentity(tls: DeclaredTls, present: Identity | undefined, now = Date.now()): Identity | undefined {
   const { certificate, key, ca, names } = tls;
-  if (certificate === undefined || key === undefined || ca === undefined) return undefined;
-  const [given, trusted] = [readCertificates('certificate', certificate), readCertificates('ca', ca)];
+  if (certificate === undefined || key === undefined) return undefined;
+  const given = readCertificates('certificate', certificate);
+  const trusted = ca === undefined ? [rootOf(given) ?? []].flat() : readCertificates('ca', ca);
   const leaf = given.find((one) => namesMissing(one, names).length === 0) ?? given.find((one) => !one.ca) ?? given[0];
   const chain = chainFrom(leaf, given);
   const missing = namesMissing(leaf, names);
   if (missing.length > 0) {
     const cause = `its subject alternative names lack ${missing.join(', ')}, by which clients reach the cluster`;
-    throw mistake('certificate', certificate, `${cause}; have it issued for ${names.join(', ')}`);
+    const isPrivate = missing.some((name) => isIP(name) !== 0 || !name.includes('.'));
+    const other = isPrivate
+      ? '. For a public CA, put the DNS name of the cluster into tls.names; with hosts, also give each machine a name'
+      : '';
+    throw mistake('certificate', certificate, `${cause}; have it issued for ${names.join(', ')}${other}`);
   }
   // written anew, so that a key in one of these files goes no further
   const certificates = { certificate: pemOf(chain), authority: pemOf(trusted) };
@@ -44,6 +51,12 @@ export function usersIdentity(tls: DeclaredTls, present: Identity | undefined, n
   if (isPresent && present?.authority === certificates.authority) return present;
   const path = pathToRoot(leaf, chain, trusted);
   if (path === undefined) {
+    if (ca === undefined)
+      throw mistake(
+        'certificate',
+        certificate,
+        'it leads to no public root; add its intermediate certificates, or name its root in ca',
+      );
     const fix = `put the intermediate certificates into ${certificate}, and the root into this file`;
     throw mistake('ca', ca, `it has no root certificate that vouches for ${certificate}; ${fix}`);
   }

@@ -4,7 +4,7 @@ import { enginesFor, localEngine, openEngines } from '../../../../scripts/access
 import { whyNoLogin } from '../../../../scripts/access/sidecar-probes.js';
 import { openSql } from '../../../../scripts/access/sql.js';
 import { localTransport } from '../../../../scripts/access/transport.js';
-import { dayMs } from '../../../../scripts/lib/certificates.js';
+import { dayMs } from '../../../../cluster/certificates.js';
 import { issued } from '../../../support/certificates.js';
 import { prefix, threeMachines } from '../fake-machines.js';
 import { playPostgres, type PlayedPostgres } from '../played-postgres.js';

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import pg from 'pg';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { localEngine, openEngines } from '../../../../scripts/access/engines.js';
-import { dayMs } from '../../../../scripts/lib/certificates.js';
+import { dayMs } from '../../../../cluster/certificates.js';
 import { serverLines, type Identity } from '../../../../scripts/state/tls-state.js';
 import { readTlsView } from '../../../../scripts/status/certificates.js';
 import { driverUrl } from '../../../../scripts/status/driver-urls.js';

@@ -47,7 +47,7 @@ describe('the companions of hosts', () => {
 
   it('are poolers that know every server by address, and share one password', async () => {
     const { live, configured } = clusterWith(() => 'held=no\n');
-    await configurePoolers(cluster, live, silentReport(), ['192.0.2.1', '192.0.2.3']);
+    await configurePoolers(cluster, live, silentReport(), { further: ['192.0.2.1', '192.0.2.3'] });
     expect([...configured.keys()]).toEqual(['pgraft-rw-1', 'pgraft-ro-1', 'pgraft-rw-2', 'pgraft-ro-2']);
     expect(new Set([...configured.values()].map(String)).size).toBe(1);
     expect(configured.get('pgraft-ro-2')?.slice(1)).toEqual([

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { dayMs, firstIn, namesMissing } from '../../../../../scripts/lib/certificates.js';
+import { dayMs, firstIn, namesMissing } from '../../../../../cluster/certificates.js';
 import { generateSecrets, knownSecrets, removeSecrets, secretsPath } from '../../../../../scripts/state/secrets.js';
 import { authorityPath, readTls, serverLines, tlsPath } from '../../../../../scripts/state/tls-state.js';
 import { sendSecrets } from '../../../../../scripts/operations/node-commands.js';

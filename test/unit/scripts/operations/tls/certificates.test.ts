@@ -6,7 +6,7 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { openDocker } from '../../../../../scripts/access/docker.js';
 import { openEngines } from '../../../../../scripts/access/engines.js';
 import type { Archive } from '../../../../../scripts/state/archives.js';
-import { dayMs, firstIn, namesMissing, validityOf } from '../../../../../scripts/lib/certificates.js';
+import { dayMs, firstIn, namesMissing, validityOf } from '../../../../../cluster/certificates.js';
 import { readServerLines, writeTls } from '../../../../../scripts/state/tls-state.js';
 import { prepareTls } from '../../../../../scripts/operations/tls/apply.js';
 import { authoritiesIn, authorityLines } from '../../../../../scripts/operations/tls/stored-authority.js';

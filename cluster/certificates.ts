@@ -1,6 +1,7 @@
 /** Reads X.509 certificates. Pure. */
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
+import { rootCertificates } from 'node:tls';
 
 export const dayMs = 86_400_000;
 
@@ -86,4 +87,26 @@ export function pathToRoot(
     path.push(issuer);
     last = issuer;
   }
+}
+
+/**
+ * The root of a chain that is given without one, as ACME clients deliver it; undefined if there is none.
+ *
+ * @param publicRoots as PEM. @default - Mozilla's, which come with Node.js
+ */
+export function rootOf(
+  chain: readonly X509Certificate[],
+  publicRoots: readonly string[] = rootCertificates,
+): X509Certificate | undefined {
+  const leaf = chain.find(({ ca }) => !ca) ?? chain[0];
+  if (leaf === undefined) return undefined;
+  const own = chain.filter(({ issuer, subject }) => issuer === subject);
+  return (pathToRoot(leaf, chain, own) ?? pathToRoot(leaf, chain, publicRoots.map(firstIn)))?.at(-1);
+}
+
+/** A DNS name for which a client accepts `certificate`; undefined if it has only addresses. */
+export function someNameOf(certificate: X509Certificate): string | undefined {
+  const names = namesOf(certificate).filter((name) => isIP(name) === 0 && /^(\*\.)?[\w.-]+$/.test(name));
+  // anybody may have a certificate of that CA for a name such as localhost
+  return (names.find((name) => name.includes('.')) ?? names[0])?.replace('*', 'pgraft');
 }
