@@ -23,6 +23,7 @@ import { withoutCredentials, withoutSecrets } from '../plan/redact.js';
 import type { Review } from '../plan/review.js';
 import { paintFor } from '../status/format.js';
 import { statusPage } from '../status/status-page.js';
+import { renewCertificates } from '../app/renew-certificates.js';
 
 interface Options {
   readonly allowDangerous?: boolean;
@@ -71,7 +72,7 @@ async function deployApp(plan: AppPlan): Promise<void> {
     { program: terraform, args, cwd: stack.directory, env, terraform },
     console.error,
   );
-  if (status === 0) return;
+  if (status === 0) return renewCertificates(stack.clusters);
   if (interruptedBy !== undefined)
     throw new InterruptedError(interruptedBy, 'interrupted: what was made so far stays; the next deploy resumes');
   throw new UserError(`${terraform} apply of stack ${stack.name} failed; see the error above`);

@@ -3,10 +3,14 @@ import { spawn } from 'node:child_process';
 import { commandName } from '../../base/commands.mjs';
 import { openCommand, serverArgument } from '../lib/command-line.js';
 import { waitForExit } from '../lib/command.js';
-import { UserError } from '../lib/errors.js';
+import { messageOf, UserError } from '../lib/errors.js';
 import { $ } from '../lib/shell.js';
 import { changeCluster } from '../operations/change-cluster.js';
 import { maintain, maintainedSentence, type RunCommand } from '../operations/leader/maintain.js';
+import { readExistingCluster } from '../access/read.js';
+import { pickNode } from '../access/view.js';
+import { remainingServers } from '../operations/leader/maintain-plan.js';
+import { expectRebootable } from '../operations/machines/reboot.js';
 
 const runProgram: RunCommand = async ([program = '', ...args], environment) => {
   const child = spawn(program, args, { stdio: 'inherit', env: { ...process.env, ...environment } });
@@ -21,10 +25,12 @@ const runProgram: RunCommand = async ([program = '', ...args], environment) => {
 };
 
 export const command = openCommand('maintain')
-  .description('Take one server out of service, run a command, and bring the server back.')
-  .usage('[--force] <node> [-- command]')
-  .argument('<node>', 'name, container or id of the server', serverArgument)
+  .description('Take one server out of service, or each in turn, run a command, and bring the server back.')
+  .usage('[--force] [--reboot] (<node> | --all) [-- command]')
+  .argument('[node]', 'name, container or id of the server')
   .argument('[command...]', 'what to run on this machine while its container is stopped; without it, it is restarted')
+  .option('--all', 'every server, one after the other and the primary last; it stops at the first command that fails')
+  .option('--reboot', "with hosts: reboot the server's machine after the command, and wait for its new boot")
   .option('--force', 'end the long transactions of the pool that keep a leader from switching over, and name them')
   .addHelpText(
     'after',
@@ -41,23 +47,65 @@ It refuses if writes would stop. A leader switches over first. The command gets
 and no shell; give one where it is needed. Whatever the command does, and also after Ctrl-C, the server is started again; the exit
 status is the command's. Take the server out of your connection poolers before: this ends no session until the server stops.
 
-Example: ${commandName('maintain')} replica1 -- sh -c 'docker run --rm --volumes-from $MAINTAIN_CONTAINER alpine du -sh /var/lib/postgresql'`,
+Example: ${commandName('maintain')} replica1 -- sh -c 'docker run --rm --volumes-from $MAINTAIN_CONTAINER alpine du -sh /var/lib/postgresql'
+Patch day: ${commandName('maintain', '--all --reboot')} -- sh -c 'ssh $MAINTAIN_MACHINE sudo apt-get -y upgrade'`,
   )
   .passThroughOptions();
 
+const flags = ['all', 'force', 'reboot'] as const;
+
+type Flags = Readonly<Partial<Record<(typeof flags)[number], boolean>>>;
+
 export async function run(): Promise<number> {
-  const [node = '', ...after] = command.args;
-  // commander passes on all that follows the server
-  const rest = after[0] === '--force' ? after.slice(1) : after;
-  const force = after[0] === '--force' || command.opts<{ force?: boolean }>().force === true;
-  // npm takes the first -- away, and leaves a second one
-  const given = rest[0] === '--' ? rest.slice(1) : rest;
+  const { node, given, force = false, reboot: reboots = false } = readArguments();
   await expectProgram(given[0]);
-  return changeCluster(`${commandName('maintain')} ${node}`, async (live, { report, cancellation }) => {
-    const maintained = await maintain(live, { node, command: given, force, run: runProgram, report, cancellation });
-    console.log(maintainedSentence(maintained));
-    return maintained.status;
-  });
+  const done: number[] = [];
+  // The lock is taken anew for each server: a reboot ends its part on that machine.
+  for (;;) {
+    const { status, left } = await changeCluster(
+      `${commandName('maintain')} ${node ?? '--all'}`,
+      async (live, tools) => {
+        const view = await readExistingCluster(live);
+        const [next, ...later] = node === undefined ? remainingServers(view, done) : [pickNode(view.nodes, node)];
+        if (next === undefined) return { status: 0, left: [] };
+        if (reboots && done.length === 0)
+          await expectRebootable([
+            ...new Set([next, ...later].map(({ container }) => live.docker.engineOf(container))),
+          ]);
+        const maintained = await maintain(live, {
+          node: next.container,
+          command: given,
+          force,
+          reboots,
+          run: runProgram,
+          ...tools,
+        });
+        console.log(maintainedSentence(maintained));
+        done.push(next.id);
+        return { status: maintained.status, left: later.map(({ container }) => container) };
+      },
+    );
+    if (status !== 0 && left.length > 0) console.log(`Not touched: ${left.join(', ')}.`);
+    if (status !== 0 || left.length === 0) return status;
+  }
+}
+
+/** `node` is undefined for all servers. */
+function readArguments(): Flags & { readonly node: string | undefined; readonly given: readonly string[] } {
+  const words = [...command.args];
+  const chosen = { ...command.opts<Flags>() };
+  const node = chosen.all ? undefined : words.shift();
+  // commander passes on all that follows the server
+  for (let flag; (flag = flags.find((name) => words[0] === `--${name}`)); words.shift()) chosen[flag] = true;
+  if (node === undefined && !chosen.all) command.error("error: missing required argument 'node', or --all");
+  if (node !== undefined && chosen.all) command.error(`error: --all is every server; leave out it or '${node}'`);
+  try {
+    if (node !== undefined) serverArgument(node);
+  } catch (error) {
+    command.error(`error: command-argument value '${node ?? ''}' is invalid for argument 'node'. ${messageOf(error)}`);
+  }
+  // npm takes the first -- away, and leaves a second one
+  return { ...chosen, node, given: words[0] === '--' ? words.slice(1) : words };
 }
 
 /** Checks the command first, so that no server is stopped in vain. */

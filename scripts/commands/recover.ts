@@ -21,6 +21,7 @@ import { borrowSecrets, ofCommand } from '../access/recover-secrets.js';
 import { statusPage } from '../status/status-page.js';
 import { copyTls } from '../access/server-tls.js';
 import { pickNode } from '../access/view.js';
+import { shareSettings } from '../operations/recovery/share-settings.js';
 
 export const command = openCommand('recover')
   .description(
@@ -69,7 +70,10 @@ export async function run(): Promise<number> {
     await copyTls(live.prefix, live.docker);
     await prepareBackupsForRecovery(plan, cluster, { docker: live.docker, report });
     const secrets = await borrowSecrets(live.docker, live.prefix, { ...ofCommand, withVerifiers: false });
-    const settle = async () => settlePasswords(live, plan.chosen.container, report);
+    const settle = async () => {
+      await settlePasswords(live, plan.chosen.container, report);
+      await shareSettings(plan.chosen.container, plan.others, { docker: live.docker, report });
+    };
     const recovered = await recover(plan, cluster, { ...live, secrets }, report, settle);
     console.log(`\n${statusPage(recovered, paintFor(process.stdout))}\n`);
     return 0;

@@ -80,7 +80,7 @@ export async function run(): Promise<number> {
     const finished = finishedIn(line, as);
     if (finished !== undefined) report.note(finished);
   };
-  const view = await startCluster(prepared.settings, { report, output });
+  const view = await startCluster(prepared.settings, { report, output, isRestored: true });
   await withLive(prepared.settings, async (live) => {
     const source = { prefix: settings.prefix, server: prepared.server };
     await inheritPasswords(live, async () => askStore('list-passwords', prepared.archive, source, live.docker), report);

@@ -61,7 +61,7 @@ function print(result: Verification, docker: Engines): number {
     outcome === 'failed'
       ? [`Then run ${commandName('verify')} again: the cluster counts as not healthy until it passes.`]
       : [];
-  const text = ['', ...detailLines(result, docker), ...again, `Verification ${verdictOf(result)}`].join('\n');
+  const text = ['', ...detailLines(result), ...again, `Verification ${verdictOf(result)}`].join('\n');
   console.log(json ? JSON.stringify({ outcome, ...result }, undefined, 2) : text);
   return statuses[outcome];
 }

@@ -17,6 +17,7 @@ import { onTheirEngines, rowsOfAll, type Engines } from '../access/engines.js';
 import { dockerAt } from '../access/docker-errors.js';
 import type { Engine } from '../access/engine.js';
 import { isListenedOn, listenersOn } from '../access/machine-facts.js';
+import { boundAddress } from '../../cluster/hosts.js';
 
 /** A running container that has ports on the host. */
 export interface Publisher {
@@ -104,7 +105,9 @@ export async function findPortObstacles(
   const yielding = publishers.filter(({ cluster }) => cluster === prefix || deleted.includes(cluster));
   const available = new Set(yielding.flatMap(({ ports }) => ports));
   const toTry = hostPorts(topology).flatMap(({ port, container }) => {
-    const host = nodes.find((node) => node.container === container)?.address ?? bindAddress;
+    const host =
+      nodes.find((node) => node.container === container)?.address ??
+      boundAddress(bindAddress, docker.engines[0].machine);
     return available.has(port) ? [] : [{ host, port }];
   });
   return portObstacles(await busyPorts(toTry, docker.engines[0], publishers), topology);

@@ -24,8 +24,10 @@ const store = z.strictObject({
   path: z.string(),
   /** The CA certificate of the store: a PEM file in base64. */
   certificate: z.string().optional(),
+  /** Both are empty with `metadataService`. */
   key: z.string(),
   secret: z.string(),
+  metadataService: z.string().optional(),
 });
 
 const archive = z.strictObject({
@@ -60,6 +62,19 @@ const archive = z.strictObject({
 export const archiveList = z.array(archive);
 
 export type Archive = Readonly<z.infer<typeof archive>>;
+
+type Store = NonNullable<Archive['s3']>;
+
+/** How the store admits us: by static keys, or by a role. */
+export type StoreAccess = Pick<Store, 'key' | 'secret' | 'metadataService'>;
+
+/** `place` with the access of another store, and nothing of its own. */
+export function withAccess(place: Omit<Store, 'key' | 'secret'>, { key, secret, metadataService }: StoreAccess): Store {
+  const changed = { ...place, key, secret };
+  if (metadataService !== undefined) return { ...changed, metadataService };
+  delete changed.metadataService;
+  return changed;
+}
 
 /** The file with the archives of cluster `prefix`. */
 export function archivesPath(prefix: string): string {
@@ -163,7 +178,7 @@ function timestampOf(time: Date): string {
 export function withCurrentKeys(saved: Archive, declared: S3Store | undefined): Archive {
   const { s3 } = saved;
   if (s3 === undefined || s3.endpoint !== declared?.endpoint || s3.bucket !== declared.bucket) return saved;
-  return { ...saved, s3: { ...s3, ...keysOf(saved) } };
+  return { ...saved, s3: withAccess(s3, accessTo(declared, saved) ?? s3) };
 }
 
 /**
@@ -208,6 +223,7 @@ export function archiveOf(lines: string): Archive | undefined {
   if (option('type') !== 's3') return { name, encryption };
   const port = option('storage-port');
   const certificate = values.get('certificate');
+  const metadataService = values.get('metadata_service');
   const s3 = {
     bucket: option('s3-bucket'),
     endpoint: `${option('s3-endpoint')}${port === '' ? '' : `:${port}`}`,
@@ -216,6 +232,7 @@ export function archiveOf(lines: string): Archive | undefined {
     ...(certificate !== undefined && { certificate }),
     key: option('s3-key'),
     secret: option('s3-key-secret'),
+    ...(metadataService !== undefined && { metadataService }),
   };
   return { name, encryption, s3 };
 }
@@ -224,7 +241,7 @@ export function archiveOf(lines: string): Archive | undefined {
 export function writeArchives(prefix: string, archives: readonly Archive[]): void {
   const rekeyed = archives.map((one) => {
     const newest = archives.findLast(({ s3 }) => sameLocation(s3, one.s3))?.s3;
-    return one.s3 && newest ? { ...one, s3: { ...one.s3, key: newest.key, secret: newest.secret } } : one;
+    return one.s3 && newest ? { ...one, s3: withAccess(one.s3, newest) } : one;
   });
   writePrivateFile(archivesPath(prefix), `${JSON.stringify(rekeyed, undefined, 2)}\n`);
 }
@@ -234,8 +251,13 @@ function sameLocation(known: Archive['s3'], declared: S3Store | undefined): bool
   return (['bucket', 'endpoint', 'path'] as const).every((part) => known[part] === declared[part]);
 }
 
-function storeOf({ certificate, ...s3 }: S3Store, current: Archive | undefined): NonNullable<Archive['s3']> {
-  return { ...s3, ...(certificate !== undefined && { certificate: readCertificate(certificate) }), ...keysOf(current) };
+function storeOf({ certificate, ...s3 }: S3Store, current: Archive | undefined): Store {
+  const place = { ...s3, ...(certificate !== undefined && { certificate: readCertificate(certificate) }) };
+  const access = accessTo(s3, current);
+  if (access !== undefined) return withAccess(place, access);
+  throw new UserError(
+    'the keys of the backup store are not known; set PGRAFT_S3_KEY and PGRAFT_S3_SECRET in the environment or in .env, then deploy again',
+  );
 }
 
 function readCertificate(path: string): string {
@@ -247,12 +269,11 @@ function readCertificate(path: string): string {
 }
 
 /** Keys in the environment or in .env override the saved ones; that is how users rotate them. */
-function keysOf(current: Archive | undefined): { key: string; secret: string } {
+function accessTo({ metadataService }: S3Store, current: Archive | undefined): StoreAccess | undefined {
+  if (metadataService !== undefined) return { key: '', secret: '', metadataService };
+  const saved = current?.s3?.metadataService === undefined ? current?.s3 : undefined;
   const environment = projectEnvironment(projectDirectory);
-  const key = environment['PGRAFT_S3_KEY'] || current?.s3?.key;
-  const secret = environment['PGRAFT_S3_SECRET'] || current?.s3?.secret;
-  if (key !== undefined && secret !== undefined) return { key, secret };
-  throw new UserError(
-    'the keys of the backup store are not known; set PGRAFT_S3_KEY and PGRAFT_S3_SECRET in the environment or in .env, then deploy again',
-  );
+  const key = environment['PGRAFT_S3_KEY'] || saved?.key;
+  const secret = environment['PGRAFT_S3_SECRET'] || saved?.secret;
+  return key === undefined || secret === undefined ? undefined : { key, secret };
 }

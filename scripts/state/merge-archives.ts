@@ -1,5 +1,5 @@
 /** Makes one list of what the servers and this machine know of a cluster's archives. Pure. */
-import type { Archive } from './archives.js';
+import { withAccess, type Archive } from './archives.js';
 
 export interface KnownArchives {
   /** The record `archives` of the servers; undefined if they have none, or it cannot be read. */
@@ -56,7 +56,7 @@ export function including(archives: readonly Archive[], others: readonly Archive
 }
 
 function withS3KeysOf({ s3 }: Archive, archive: Archive): Archive {
-  return s3 && archive.s3 ? { ...archive, s3: { ...archive.s3, key: s3.key, secret: s3.secret } } : archive;
+  return s3 && archive.s3 ? { ...archive, s3: withAccess(archive.s3, s3) } : archive;
 }
 
 function without(archive: Archive, ...fields: ('closed' | 'nextContinues')[]): Archive {

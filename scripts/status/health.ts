@@ -202,13 +202,13 @@ function roleProblem({ raft }: NodeView): string | undefined {
 }
 
 /** Only queries that read a damaged page fail; the server keeps serving the rest. */
-function pagesProblem(view: ClusterView, { id, container, postgres }: NodeView): string | undefined {
+function pagesProblem(view: ClusterView, { id, name, postgres }: NodeView): string | undefined {
   const failures = postgres.accepting ? (postgres.checksumFailures ?? 0) : 0;
   if (failures === 0) return undefined;
   const before = primaryOf(view)?.id === id ? `${commandName('switchover')}, and then ` : '';
-  const command = `${dockerFor(view, id)} exec ${container} pgraft-node reinit`;
+  const command = commandName('reinit', name);
   const times = failures === 1 ? 'once' : `${failures} times`;
-  return `pages of its data are damaged (a wrong checksum was read ${times}): ${before}${command} gets a new copy from the primary (older images call it copy-anew)`;
+  return `pages of its data are damaged (a wrong checksum was read ${times}): ${before}${command} gets a new copy from the primary`;
 }
 
 function streamProblem(view: ClusterView, node: NodeView): string | undefined {

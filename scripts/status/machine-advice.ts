@@ -29,8 +29,12 @@ export function lostAdvice(machines: readonly Machine[], ids: readonly number[])
 }
 
 /** The shortest form of a machine in `hosts`. */
-function asWritten({ ssh, address, state }: Machine) {
-  const more = { ...(sshTarget(ssh)?.host !== address && { address }), ...(state !== 'active' && { state }) };
+function asWritten({ ssh, address, name, state }: Machine) {
+  const more = {
+    ...(sshTarget(ssh)?.host !== address && { address }),
+    ...(name !== undefined && { name }),
+    ...(state !== 'active' && { state }),
+  };
   return Object.keys(more).length === 0 ? ssh : { ssh, ...more };
 }
 

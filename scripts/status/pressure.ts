@@ -10,6 +10,9 @@ const query = `
     select slot_name as name, active, wal_status is not distinct from 'lost' as lost, greatest(pg_wal_lsn_diff(lsn, restart_lsn), 0) as bytes,
            standby and synced as copied
       from pg_replication_slots, here where (restart_lsn is not null or wal_status = 'lost') and not temporary
+  ), gauges as (
+    -- images/server/node/gauges.sh
+    select string_to_array(rtrim(pg_read_file('/dev/shm/pgraft-node.gauges', true), e'\\n'), ' ')::bigint[] as gauge
   ), sessions as (
     select * from pg_stat_activity where backend_type = 'client backend' and pid <> pg_backend_pid() and xact_start is not null
   ), startup as (
@@ -44,7 +47,14 @@ const query = `
       select json_build_object('pid', s.pid, 'user', s.usename, 'writesToClient', s.wait_event is not distinct from 'ClientWrite', 'since', s.xact_start)
         from startup, sessions s where blockers = '{}' or s.pid = any (blockers)
        order by s.wait_event is not distinct from 'ClientWrite' desc, s.xact_start limit 1)) where standby
-  ) as replay
+  ) as replay, (
+    select max(age(datfrozenxid)) from pg_database
+  ) as "transactionAge", (
+    select json_build_object('freeBytes', gauge[1], 'sizeBytes', gauge[2]) from gauges where gauge[2] > 0
+  ) as volume, (
+    select gauge[5]::int from gauges, pg_settings
+     where name = 'shared_buffers' and sourcefile like '%/sized-buffers.conf' and gauge[5] * 1024 * 1024 >= 2 * pg_size_bytes(current_setting(name))
+  ) as "advisedBuffers"
   from here`;
 
 /**

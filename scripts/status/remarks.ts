@@ -15,6 +15,7 @@ import { logicalSlotRemarks } from './slot-lines.js';
 import { uncheckedRemarks } from './unchecked.js';
 import { findNode, primaryOf, streamOf, type ClusterView, type SettingDifference } from '../access/view.js';
 import { versionRemarks } from './version.js';
+import { storageRemarks } from './storage.js';
 
 /** Report a standby that lags by at least this many bytes. */
 const notableLag = 16 * 1024 * 1024;
@@ -28,6 +29,7 @@ export function remarksOf(view: ClusterView): string[] {
     ...failoverRemarks(view),
     ...lagRemarks(view),
     ...pressureRemarks(view),
+    ...storageRemarks(view),
     ...logicalSlotRemarks(view),
     ...passwordRemarks(view),
     ...exporterRemarks(view),

@@ -21,6 +21,7 @@ import {
   type Promotion,
 } from '../access/view.js';
 import { versionLines } from './version.js';
+import { storageLines } from './storage.js';
 
 /**
  * The page as text, without a final line feed.
@@ -28,6 +29,7 @@ import { versionLines } from './version.js';
  * @param paint colours; without them, the first three blocks match the reference exactly
  */
 export function statusPage(view: ClusterView, paint: Paint = plain): string {
+  const storage = storageLines(view);
   const blocks = [
     [paint.heading('=== Container Status ==='), ...containerLines(view, paint)],
     [paint.heading('=== PostgreSQL Status ==='), ...postgresLines(view, paint)],
@@ -39,6 +41,7 @@ export function statusPage(view: ClusterView, paint: Paint = plain): string {
       ? []
       : [[paint.heading('=== Logical Slots ==='), ...slotLines(view, view.logicalSlots, paint)]]),
     ...(view.machines === undefined ? [] : [[paint.heading('=== Machines ==='), ...machineLines(view, paint)]]),
+    ...(storage.length === 0 ? [] : [[paint.heading('=== Storage ==='), ...storage]]),
     ...(view.backups === undefined ? [] : [[paint.heading('=== Backups ==='), ...backupLines(view, view.backups)]]),
     ...(view.tls === undefined ? [] : [[paint.heading('=== TLS ==='), ...tlsLines(view.tls)]]),
     ...(view.poolers === undefined ? [] : [[paint.heading('=== Poolers ==='), ...poolerLines(view.poolers)]]),

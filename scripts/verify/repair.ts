@@ -1,16 +1,14 @@
 /** Says how to repair what a verification found. Nothing is done by itself: the majority can be the wrong side. Pure. */
 import { commandName } from '../../base/commands.mjs';
-import { dockerAt } from '../access/docker-errors.js';
-import type { Engines } from '../access/engines.js';
 import type { Finding, Gap, Verification } from '../access/verification.js';
 
 /** The line with the command that replaces a server's data. */
-type Reinit = (server: string) => string;
+function reinit(server: string): string {
+  return `  ${commandName('reinit', server)}`;
+}
 
 /** The lines that follow the findings. The last step, running the check again, is the caller's. */
-export function repairLines({ findings, gaps, primary, servers }: Verification, docker?: Engines): string[] {
-  const reinit = (server: string) =>
-    `  ${dockerAt(docker?.engineOf(server).machine)} exec ${server} pgraft-node reinit`;
+export function repairLines({ findings, gaps, primary, servers }: Verification): string[] {
   const of = (...checks: readonly Finding['check'][]) => findings.filter(({ check }) => checks.includes(check));
   const damage = of('table', 'wal', 'pages').filter((one) => !of('index').some((index) => isSameRelation(index, one)));
   // what could not be checked on the primary either makes no standby the worse choice
@@ -20,11 +18,11 @@ export function repairLines({ findings, gaps, primary, servers }: Verification, 
   const differing = serversOf(of('contents'));
   const sound = servers.filter((server) => !unsound.includes(server));
   const agreeing = sound.filter((server) => server !== primary && !differing.includes(server));
-  const lines = [
+  return [
     ...inspectionLines(of('contents'), agreeing, primary),
     // a copy of a damaged primary would replace the only readable data
-    ...(serversOf(damage).includes(primary) ? [] : differenceLines(differing, sound, primary, reinit)),
-    ...damageLines(serversOf(damage), { primary, sound: [...agreeing, ...sound], differing }, reinit),
+    ...(serversOf(damage).includes(primary) ? [] : differenceLines(differing, sound, primary)),
+    ...damageLines(serversOf(damage), { primary, sound: [...agreeing, ...sound], differing }),
     // an index is built from the primary's rows
     ...indexLines(of('index'), damage.length + differing.length > 0),
     ...(of('links').length > 0
@@ -34,8 +32,6 @@ export function repairLines({ findings, gaps, primary, servers }: Verification, 
       ? [`If backups are on, the archive may have such WAL: afterwards run ${commandName('backup', '--full')}`]
       : []),
   ];
-  const note = `Reinit one server at a time, and wait until ${commandName('status')} shows it streaming. (Older images call it copy-anew.)`;
-  return lines.some((line) => line.includes(' reinit')) ? [...lines, note] : lines;
 }
 
 /** The primary is not asked: a read there can overwrite the standbys' pages with its own. */
@@ -53,12 +49,7 @@ function inspectionLines([first]: readonly Finding[], [agreeing]: readonly strin
   ];
 }
 
-function differenceLines(
-  differing: readonly string[],
-  sound: readonly string[],
-  primary: string,
-  reinit: Reinit,
-): string[] {
+function differenceLines(differing: readonly string[], sound: readonly string[], primary: string): string[] {
   const candidate = differing.find((server) => sound.includes(server)) ?? differing[0];
   if (candidate === undefined) return [];
   return [
@@ -86,7 +77,7 @@ interface Sides {
   readonly differing: readonly string[];
 }
 
-function damageLines(damaged: readonly string[], { primary, sound, differing }: Sides, reinit: Reinit): string[] {
+function damageLines(damaged: readonly string[], { primary, sound, differing }: Sides): string[] {
   if (damaged.length === 0) return [];
   if (!damaged.includes(primary)) {
     const replace = differing.length > 0 ? 'When the right server is the primary, replace' : 'Replace';

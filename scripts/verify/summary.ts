@@ -1,22 +1,19 @@
 /** The text of a verification's result. Pure. */
 import { commandName } from '../../base/commands.mjs';
-import type { Engines } from '../access/engines.js';
 import { repairLines } from './repair.js';
 import { sentenceOf, type Verification } from '../access/verification.js';
 
 /** Of each list; --json has all. */
 const mostLines = 20;
 
-/** What was found, what was not checked, and how to repair it. @param docker names the machines in the advice */
-export function detailLines(result: Verification, docker?: Engines): string[] {
+/** What was found, what was not checked, and how to repair it. */
+export function detailLines(result: Verification): string[] {
   const { findings, gaps, limits } = result;
   return [
     ...listed('Found:', findings.map(sentenceOf)),
     ...listed('Could not be checked:', gaps.map(sentenceOf)),
     ...listed('Not covered:', limits),
-    ...(findings.length === 0
-      ? []
-      : ['To repair it (nothing was changed or discarded):', ...repairLines(result, docker)]),
+    ...(findings.length === 0 ? [] : ['To repair it (nothing was changed or discarded):', ...repairLines(result)]),
   ];
 }
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { localEngine } from '../../scripts/access/engines.js';
-import { dayMs, firstIn, namesOf, validityOf } from '../../scripts/lib/certificates.js';
+import { dayMs, firstIn, namesOf, validityOf } from '../../cluster/certificates.js';
 import {
   exporterLines,
   poolerLines,

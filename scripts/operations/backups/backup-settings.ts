@@ -14,6 +14,7 @@ import {
   readArchives,
   rotateArchive,
   type Archive,
+  type StoreAccess,
 } from '../../state/archives.js';
 import { UserError } from '../../lib/errors.js';
 import { projectDirectory } from '../../lib/paths.js';
@@ -121,13 +122,16 @@ export async function tryNewS3Keys(
   containers: readonly string[],
   docker: Docker,
 ): Promise<void> {
-  if (inUse?.name !== next.name || (inUse.s3?.key === next.s3?.key && inUse.s3?.secret === next.s3?.secret)) return;
+  const accessOf = ({ s3 }: Archive) => s3 && accessLines(s3).join();
+  if (inUse?.name !== next.name || accessOf(inUse) === accessOf(next)) return;
+  const tried =
+    next.s3?.metadataService === undefined ? 'those of the environment or .env' : "those of the machine's role";
   const input = archiveLines(next).join('\n');
   for (const container of containers) {
     const { ok, problem } = await docker.exec(container, ['pgraft-node', 'try-backups'], { input, deadline });
     if (!ok)
       throw new UserError(
-        `the servers keep their S3 keys, because those of the environment or .env failed on ${container}: ${problem.replace(/^.*pgraft-node: /, '')}`,
+        `the servers keep their S3 keys, because ${tried} failed on ${container}: ${problem.replace(/^.*pgraft-node: /, '')}`,
       );
   }
 }
@@ -228,11 +232,15 @@ export function archiveLines({ name, encryption, s3 }: Archive): string[] {
     `repo1-s3-endpoint=${host}`,
     `repo1-s3-region=${s3.region}`,
     `repo1-s3-uri-style=${style}`,
-    `repo1-s3-key=${s3.key}`,
-    `repo1-s3-key-secret=${s3.secret}`,
+    ...accessLines(s3),
     ...(port === undefined ? [] : [`repo1-storage-port=${port}`]),
     ...(s3.certificate === undefined ? [] : [`certificate=${s3.certificate}`]),
   ];
+}
+
+function accessLines({ key, secret, metadataService }: StoreAccess): string[] {
+  if (metadataService !== undefined) return [`metadata_service=${metadataService}`];
+  return [`repo1-s3-key=${key}`, `repo1-s3-key-secret=${secret}`];
 }
 
 /** The options of a server that also writes to the archive. */

@@ -67,6 +67,7 @@ export async function recoverFromDisaster(
   return startCluster(settings, {
     report,
     output,
+    isRestored: true,
     confirm: async () => {
       // again, now that no other command can deploy
       await expectNoData();

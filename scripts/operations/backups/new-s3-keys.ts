@@ -22,6 +22,10 @@ export async function sendNewS3Keys(live: Live, report: Report): Promise<void> {
   const { containers, backup } = await readBackupServers(live, 'keys');
   if (backup.s3 === undefined)
     throw new UserError(`the backups of cluster ${prefix} go to a volume, which has no keys; backup.s3 names a bucket`);
+  if (backup.s3.metadataService !== undefined)
+    throw new UserError(
+      `the servers of cluster ${prefix} use their machines' role; take backup.s3.metadataService out, and deploy with the keys`,
+    );
   const archive = await changeArchives({ prefix, docker, containers }, async () => {
     const inUse = currentArchive(prefix);
     const next = inUse && withCurrentKeys(inUse, backup.s3);

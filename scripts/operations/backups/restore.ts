@@ -5,6 +5,7 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { imageTag } from '../../../cluster/image-tag.js';
 import { loadSettings } from '../../../cluster/settings/load.js';
 import { variableOf, type ClusterSettings } from '../../../cluster/settings/schema.js';
+import { anySubnet } from '../../../cluster/settings/subnet.js';
 import {
   clusterLabel,
   clusterTopology,
@@ -98,6 +99,9 @@ export async function prepareRestore(
   if (archived !== undefined) await expectInRange(live, moment, report);
   const ports = await freePorts({ ...settings, prefix: as }, live.docker);
   // environment variables override remembered settings, also in child processes, so those that are set must change
+  // two networks of one engine cannot have the same range
+  const subnet = settings.subnet !== undefined && { subnet: anySubnet };
+  if (subnet) ports.variables[variableOf('subnet')] = anySubnet;
   const given = Object.entries(ports.variables).filter(([name]) => Boolean(process.env[name]));
   const variables = { PGRAFT_PREFIX: as, ...Object.fromEntries(given) };
   Object.assign(process.env, variables);
@@ -112,7 +116,7 @@ export async function prepareRestore(
   closeArchives(as);
   // a certificate of the user's does not name the new cluster's containers
   const tls = as !== prefix && settings.tls?.certificate !== undefined && { tls: {} };
-  rememberSettings(as, { ...inherited, ...ports.settings, ...tls });
+  rememberSettings(as, { ...inherited, ...ports.settings, ...subnet, ...tls });
   changeRecord(as, { unfinished: true, restore: undefined, hosts: settings.hosts });
   try {
     const wanted = load();
@@ -167,7 +171,8 @@ export function serverOnce(settings: ClusterSettings, report: Report): () => Pro
 
 /** The new cluster backs up to the same bucket, and the user may not have its keys at hand. */
 function reuseS3Keys({ s3 }: Archive, { backup }: ClusterSettings): void {
-  if (s3 === undefined || backup?.s3?.bucket !== s3.bucket || backup.s3.endpoint !== s3.endpoint) return;
+  if (s3 === undefined || s3.key === '' || backup?.s3?.bucket !== s3.bucket || backup.s3.endpoint !== s3.endpoint)
+    return;
   process.env['PGRAFT_S3_KEY'] ||= s3.key;
   process.env['PGRAFT_S3_SECRET'] ||= s3.secret;
 }

@@ -6,6 +6,7 @@ import {
   closeArchives,
   inDeclaredStore,
   readArchives,
+  withAccess,
   withCurrentKeys,
   writeArchives,
   type Archive,
@@ -72,8 +73,7 @@ export function isOfStore(error: unknown): error is UserError {
 
 /** An archive of another bucket can be read once the environment has the keys of that. */
 function withPlace({ s3: written, ...rest }: SealedKey, store: Store, isHere: boolean): Archive {
-  const { key = '', secret = '' } = store.s3 ?? {};
-  const s3 = isHere ? store.s3 : written && { ...written, key, secret };
+  const s3 = isHere ? store.s3 : written && withAccess(written, store.s3 ?? { key: '', secret: '' });
   // no digest is empty, so the next deploy seals it for the recipients that it declares
   return { ...rest, sealed: '', ...(s3 !== undefined && { s3 }) };
 }

@@ -8,7 +8,7 @@ import {
   type Companion,
 } from '../../../cluster/image-tag.js';
 import { statePath } from '../../../cluster/state-path.js';
-import { UserError } from '../../lib/errors.js';
+import { messageOf, UserError } from '../../lib/errors.js';
 import { programDirectory, projectDirectory } from '../../lib/paths.js';
 import type { Report } from '../../lib/report.js';
 import { deployedObjects } from '../../state/terraform-state.js';
@@ -16,6 +16,10 @@ import { quote, required } from '../../lib/shell.js';
 import { activeEngines, type Engines } from '../../access/engines.js';
 import type { Build, Engine } from '../../access/engine.js';
 import { architectureOf, copyImage, localSource } from '../machines/copy-image.js';
+import { declaredMachines } from '../../access/declared-machines.js';
+import { withLive } from '../../access/open.js';
+import { readCluster } from '../../access/read.js';
+import { primaryOf } from '../../access/view.js';
 
 /** How many lines of a failed build are shown. */
 const shownLines = 40;
@@ -27,7 +31,14 @@ interface BuildTools {
   readonly report: Report;
   /** With `hosts`, an image is copied from here if no machine has it. @default - this machine's engine */
   readonly local?: Engine;
+  /** The machine that should not build. @default - that of the cluster's primary */
+  readonly busyMachine?: () => Promise<number | undefined>;
 }
+
+/** Beside a server, a build gets the processor time that is left over. BuildKit ignores both limits. */
+const limits = ['--cpu-shares', '2', '--memory', '2g'];
+/** apt's words, and the engine's for the base image. */
+const noInternet = /Failed to fetch|Temporary failure resolving|dial tcp/;
 
 /** Builds the server image unless it exists. @throws UserError with the end of the build output */
 export async function buildImage({ image, buildArguments }: HookCluster['server'], tools: BuildTools): Promise<void> {
@@ -60,19 +71,36 @@ export async function buildCompanionImage(companion: Companion, tools: BuildTool
  *
  * @returns the engines that got a copy
  */
-async function provide(subject: string, wanted: Build, { docker, report, local }: BuildTools): Promise<Engine[]> {
+async function provide(subject: string, wanted: Build, tools: BuildTools): Promise<Engine[]> {
+  const { docker, report, local, busyMachine = machineOfPrimary } = tools;
   const { image } = wanted;
   const has = await Promise.all(docker.engines.map(async (engine) => engine.hasImage(image)));
   const having = docker.engines.filter((_, index) => has[index]);
   const lacking = activeEngines(docker).engines.filter((engine) => !having.includes(engine));
   const [first] = lacking;
   if (first === undefined) return [];
-  const perform = async (title: string, work: (progress: (line: string) => void) => Promise<void>) =>
+  const perform = async <T>(title: string, work: (progress: (line: string) => void) => Promise<T>) =>
     report.step(title, work).catch((error: unknown) => {
       throw error instanceof UserError ? new UserError(`no server was changed: ${error.message}`) : error;
     });
-  const source = having[0] ?? (first.machine && (await localSource(image, first, local))) ?? first;
-  if (source === first) await perform(`${subject} is built`, async (progress) => buildOn(first, wanted, progress));
+  const build = async (progress: (line: string) => void) => {
+    const busy = lacking.length > 1 ? await busyMachine() : undefined;
+    const builder = lacking.find(({ machine }) => machine?.id !== busy) ?? first;
+    try {
+      return await buildOn(builder, wanted, progress);
+    } catch (error) {
+      // the first machine is the one that needs the internet
+      if (builder === first || !noInternet.test(messageOf(error))) throw error;
+      report.note(
+        `warning: ${builder.name} cannot reach Debian's packages, so the primary's machine builds ${subject}`,
+      );
+      return buildOn(first, wanted, progress);
+    }
+  };
+  const source =
+    having[0] ??
+    (first.machine && (await localSource(image, first, local))) ??
+    (await perform(`${subject} is built`, build));
   const targets = lacking.filter((engine) => engine !== source);
   if (targets.length === 0) return [];
   const names = targets.map(({ machine }) => machine?.id).join(', ');
@@ -82,8 +110,20 @@ async function provide(subject: string, wanted: Build, { docker, report, local }
   return targets;
 }
 
-async function buildOn(engine: Engine, wanted: Build, progress: (line: string) => void): Promise<void> {
-  const { ok, log } = await engine.build(wanted, (text) => {
+/** Undefined if there is none, or that cannot be told: a build may be part of the repair. */
+async function machineOfPrimary(): Promise<number | undefined> {
+  try {
+    const view = await withLive(declaredMachines(), async (live) => readCluster(live, { askEntryPoint: false }));
+    return view && primaryOf(view)?.id;
+  } catch (error) {
+    if (error instanceof UserError) return undefined;
+    throw error;
+  }
+}
+
+async function buildOn(engine: Engine, wanted: Build, progress: (line: string) => void): Promise<Engine> {
+  const options = [...wanted.options, ...(engine.machine === undefined ? [] : limits)];
+  const { ok, log } = await engine.build({ ...wanted, options }, (text) => {
     for (const line of text.split('\n')) {
       const [, what] = step.exec(line) ?? [];
       if (what !== undefined) progress(`waiting for the image: ${what}`);
@@ -98,6 +138,7 @@ async function buildOn(engine: Engine, wanted: Build, progress: (line: string) =
     throw new UserError(
       `docker build has left no image ${wanted.image}; run docker buildx use default, then deploy again`,
     );
+  return engine;
 }
 
 /** Advice for machines without the internet. This computer's own images may be for another architecture. */

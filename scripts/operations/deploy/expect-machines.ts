@@ -41,9 +41,10 @@ export async function expectMarkedMayGo(
   if (problem !== undefined) throw new UserError(`no server was changed: ${problem}`);
 }
 
-/** The checks of the machines themselves. Does nothing without `hosts`. @throws UserError with all that they find */
-export async function expectFitMachines(cluster: HookCluster, docker: Docker): Promise<void> {
-  const { refusals, unanswered } = await checkMachines(cluster, docker);
+/** The checks of the machines themselves. Does nothing without `hosts`. @returns the warnings @throws UserError with all refusals */
+export async function expectFitMachines(cluster: HookCluster, docker: Docker): Promise<readonly string[]> {
+  const { refusals, unanswered, remarks = [] } = await checkMachines(cluster, docker);
   const reasons = [...refusals, ...unanswered];
   if (reasons.length > 0) throw new UserError(`nothing was created: ${reasons.join('\n       ')}`);
+  return remarks;
 }

@@ -16,6 +16,8 @@ export interface VerdictTools {
   /** Configures the companion again, with a new password. */
   readonly repair: (companion: Companion) => Promise<void>;
   readonly clock: Clock;
+  /** Lost slots do not count. The view still has them. */
+  readonly isRestored?: boolean | undefined;
   readonly progress?: (line: string) => void;
 }
 
@@ -27,7 +29,7 @@ const deadlines = {
 };
 
 /** Call once the servers have settled. @throws UserError with the problems that npm run status names */
-export async function reachVerdict({ look, repair, clock, progress }: VerdictTools): Promise<ClusterView> {
+export async function reachVerdict({ look, repair, clock, progress, isRestored }: VerdictTools): Promise<ClusterView> {
   const wait = { deadline: deadlines.healthy, every: 250, fix: `see ${commandName('status')}`, clock };
   const read = async () => {
     const view = await look();
@@ -35,6 +37,10 @@ export async function reachVerdict({ look, repair, clock, progress }: VerdictToo
       throw new UserError(`no container of the cluster is left; run ${commandName('start')} again`);
     return view;
   };
+  const judged = ({ logicalSlots, ...view }: ClusterView): ClusterView => ({
+    ...view,
+    logicalSlots: isRestored && logicalSlots ? { ...logicalSlots, lost: [] } : logicalSlots,
+  });
   const lasts = debounce(deadlines.starting, clock);
   const started = async () => {
     const view = await read();
@@ -43,16 +49,17 @@ export async function reachVerdict({ look, repair, clock, progress }: VerdictToo
   };
   const before = await waitUntil('the poolers and the exporter to start', started, wait);
   const broken = brokenCompanions(before);
-  if (broken.length === 0 && problemsOf(before).length === 0) return before;
+  if (broken.length === 0 && problemsOf(judged(before)).length === 0) return before;
   for (const companion of broken) await repair(companion);
   const healthy = async () => {
-    const view = await read();
+    const whole = await read();
+    const view = judged(whole);
     // only another verification, or an operator's acknowledgement, ends these problems
     const isLost = view.logicalSlots?.lost.some(({ reason }) => reason !== null) === true;
     const [failed] = [...verificationProblems(view), ...(isLost ? [slotProblems(view).join('; ')] : [])];
     if (failed !== undefined) throw new UserError(`all servers run, but ${failed}`);
     const problems = problemsOf(view);
-    return problems.length === 0 ? found(view) : notYet(problems.join('; '));
+    return problems.length === 0 ? found(whole) : notYet(problems.join('; '));
   };
   return waitUntil('a healthy cluster', healthy, { ...wait, ...(progress && { progress }) });
 }

@@ -48,6 +48,8 @@ export interface StartOptions {
    * another checkout has deployed the cluster, and this one had no state of it.
    */
   readonly confirm?: (settings: ClusterSettings, isNewHere: boolean) => Promise<void>;
+  /** The data is from a backup, which has no slots. Their loss is then no failure. @default false */
+  readonly isRestored?: boolean;
   /** Receives each line that Terraform prints. */
   readonly output: (line: string) => void;
 }
@@ -62,10 +64,11 @@ export async function startCluster(given: ClusterSettings, options: StartOptions
   refuseDuringOperation(prefix);
   refuseDuringDeploy(prefix);
   if (given.hosts !== undefined) {
-    await options.report.step('the machines answer, and reach each other', async () => {
+    const remarks = await options.report.step('the machines answer, and reach each other', async () => {
       await expectAnswering(prefix, openDocker());
-      await expectFitMachines(clusterOf(given), openDocker());
+      return expectFitMachines(clusterOf(given), openDocker());
     });
+    for (const remark of remarks) options.report.note(`warning: ${remark}`);
   }
   return withMachines(prefix, commandName('start'), async () => {
     await refuseNewerCluster(prefix, openDocker());
@@ -121,7 +124,7 @@ async function startClusterLocked(
   settings: ClusterSettings,
   cluster: HookCluster,
   terraform: string,
-  { report, beforeDeploy, confirm, output, isNewHere }: StartOptions & { readonly isNewHere: boolean },
+  { report, beforeDeploy, confirm, output, isRestored, isNewHere }: StartOptions & { readonly isNewHere: boolean },
 ): Promise<ClusterView> {
   const { prefix } = settings;
   const docker = openDocker();
@@ -151,7 +154,7 @@ async function startClusterLocked(
   }
   changeRecord(prefix, { unfinished: undefined });
   const { dockerProvider } = settings;
-  return reconcileAll({ cluster, catalog: catalogOf(settings) }, { report, dockerProvider });
+  return reconcileAll({ cluster, catalog: catalogOf(settings) }, { report, dockerProvider, isRestored });
 }
 
 /** Terraform would recreate a stopped container because it publishes no ports (provider/README.md). */

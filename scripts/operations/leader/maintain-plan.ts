@@ -7,6 +7,13 @@ import { problemOf, problemsOf, votersOf } from '../../status/health.js';
 import { primaryOf, type ClusterView, type NodeView } from '../../access/view.js';
 import { wayToThree } from './three-servers.js';
 
+/** For the maintenance of all servers. The primary comes last, so that it moves once. @param done by id */
+export function remainingServers(view: ClusterView, done: readonly number[]): NodeView[] {
+  const left = view.nodes.filter(({ id }) => !done.includes(id));
+  const isPrimary = ({ id }: NodeView) => id === primaryOf(view)?.id;
+  return [...left.filter((node) => !isPrimary(node)), ...left.filter(isPrimary)];
+}
+
 /** @throws UserError when writes would stop without `node`, or the cluster is unhealthy */
 export function expectCanStop(view: ClusterView, node: NodeView): void {
   const reason = whyNeeded(view, node);

@@ -24,8 +24,12 @@ import { spareStandby } from '../clients/hold-clients.js';
 import { expectCanStop } from './maintain-plan.js';
 import { settle } from '../deploy/settle.js';
 import { switchover } from './switchover.js';
+import { UnreachableError } from '../../access/docker-errors.js';
+import { answeringObjects } from '../../access/docker.js';
+import { readPoolers } from '../../status/sidecars.js';
+import { reboot } from '../machines/reboot.js';
 
-const deadlines = { query: 900, clients: 10_000, caughtUp: 60_000, machine: 900_000 };
+const deadlines = { query: 900, clients: 10_000, caughtUp: 60_000, pooler: 5_000, machine: 900_000 };
 const fix = `see ${commandName('status')} and ${commandName('logs')}`;
 
 /** Runs a command on this machine. @returns its exit status */
@@ -37,6 +41,8 @@ export interface MaintainOptions {
   /** Runs while the server is stopped; empty for a plain restart. */
   readonly command: readonly string[];
   readonly run: RunCommand;
+  /** Reboots the server's machine, unless the command fails. See expectRebootable(). @default false */
+  readonly reboots?: boolean;
   /** End the pool's transactions that keep a primary from switching over. @default false */
   readonly force?: boolean;
   readonly report: Report;
@@ -108,13 +114,15 @@ class Maintenance {
 
   async perform(node: NodeView): Promise<Maintained> {
     const { docker, clock } = this.live;
-    const { command } = this.options;
+    const { command, reboots = false } = this.options;
+    const poolers = reboots ? await this.#servingPoolers(node) : [];
     const begun = clock.now();
     let ended: number | undefined;
     try {
       await this.#step(`4. ${node.container} is out of service`, async () => docker.stop([node.container]));
       const nothing = command.length === 0 || this.#cancellation.end.aborted;
       ended = nothing ? 0 : await this.#run(node);
+      if (reboots && ended === 0 && !this.#cancellation.end.aborted) await this.#reboot(node);
     } catch (error) {
       // in a terminal, Ctrl-C also ends the docker command
       if (!(await isAborted(this.#cancellation.end))) throw error;
@@ -127,6 +135,7 @@ class Maintenance {
       const { signal } = end.reason as InterruptedError;
       throw new InterruptedError(signal, `interrupted: ${node.container} is back, streams and counts`);
     }
+    if (poolers.length > 0) await this.#awaitPoolers(node, poolers);
     return { node, status: ended ?? 0, steps: this.#steps, away };
   }
 
@@ -206,15 +215,10 @@ class Maintenance {
   }
 
   async #rejoin({ id, container }: NodeView, ended: number | undefined): Promise<void> {
-    const { docker, clock } = this.live;
+    const { clock } = this.live;
     try {
       await this.#step(`5. ${container} streams and counts again`, async (progress) => {
-        await this.#awaitMachine(container, progress);
-        await docker.start([container]).catch((problem: unknown) => {
-          throw new UserError(
-            `${container} could not be started again: ${messageOf(problem)}; ${commandName('start')} then brings it back`,
-          );
-        });
+        await this.#start(container, progress);
         const watch = openWatch(this.live, clock);
         const look = async () =>
           watch().catch(async (error: unknown) => {
@@ -235,23 +239,60 @@ class Maintenance {
     }
   }
 
-  /** The command may have rebooted it. */
-  async #awaitMachine(container: string, progress: (line: string) => void): Promise<void> {
-    const engine = this.live.docker.engineOf(container);
-    if (engine.machine === undefined) return;
-    const answers = async () => {
-      const problem = await engine.whyUnreachable();
-      return problem === undefined ? found(true) : notYet(problem);
+  /** The command may have rebooted its machine, and may return while that still answers. */
+  async #start(container: string, progress: (line: string) => void): Promise<void> {
+    const { docker } = this.live;
+    const engine = docker.engineOf(container);
+    const started = async () => {
+      const silence = engine.machine && (await engine.whyUnreachable());
+      if (silence !== undefined) return notYet(silence);
+      try {
+        await docker.start([container]);
+        return found(true);
+      } catch (problem) {
+        if (engine.machine !== undefined && problem instanceof UnreachableError) return notYet(problem.message);
+        throw new UserError(
+          `${container} could not be started again: ${messageOf(problem)}; ${commandName('start')} then brings it back`,
+        );
+      }
     };
+    await waitUntil(`${engine.name} to answer`, started, this.#forMachine(container, progress));
+  }
+
+  async #reboot({ container }: NodeView): Promise<void> {
+    const engine = this.live.docker.engineOf(container);
+    await this.#step(`${engine.name} has booted`, async (progress) =>
+      reboot(engine, this.#forMachine(container, progress)),
+    );
+  }
+
+  #forMachine(container: string, progress: (line: string) => void): WaitOptions {
     const clock = stoppableClock(this.live.clock, this.#cancellation.insist);
     const afterwards = `once it does, ${commandName('start')} brings ${container} back`;
-    await waitUntil(`${engine.name} to answer`, answers, {
-      deadline: deadlines.machine,
-      every: 1_000,
-      fix: afterwards,
-      clock,
-      progress,
-    });
+    return { deadline: deadlines.machine, every: 1_000, fix: afterwards, clock, progress };
+  }
+
+  /** Those on the server's machine. */
+  async #servingPoolers({ id }: NodeView): Promise<string[]> {
+    const { prefix, docker } = this.live;
+    const { poolers = [] } = await answeringObjects(prefix, docker);
+    const own = { poolers: poolers.filter(({ machine }) => machine === id) };
+    const views = (await readPoolers(docker, own, deadlines.pooler)) ?? [];
+    return views
+      .filter(({ to, problem, session }) => to.length > 0 && !problem && !session?.problem)
+      .map(({ container }) => container);
+  }
+
+  /** Their clients must have them back before the next machine goes. */
+  async #awaitPoolers(node: NodeView, wanted: readonly string[]): Promise<void> {
+    const serve = async () => {
+      const serving = await this.#servingPoolers(node);
+      const lacking = wanted.filter((container) => !serving.includes(container));
+      return lacking.length === 0 ? found(true) : notYet(`clients cannot use ${lacking.join(', ')}`);
+    };
+    await this.#step(`${wanted.join(' and ')} serve again`, async (progress) =>
+      waitUntil('the poolers', serve, this.#waiting(deadlines.caughtUp, progress)),
+    );
   }
 
   async #step<T>(title: string, work: (progress: (line: string) => void) => Promise<T>): Promise<T> {

@@ -19,6 +19,8 @@ export interface Examined {
   readonly login: Login;
   /** Empty if they are not known. */
   readonly addresses: readonly string[];
+  /** What it finds for its DNS name. @default - it has none, or cannot tell */
+  readonly resolved?: readonly string[] | undefined;
   /** All on its engine, also those of others. */
   readonly objects: readonly NamedObject[];
 }
@@ -70,4 +72,21 @@ export function faultsAmong(all: readonly Examined[]): string[] {
         'the servers share one image and one format of their data, so choose machines of one architecture',
     ];
   });
+}
+
+/** What does not keep a server from running today, and keeps clients from it later. @param machines in all states */
+export function remarksOn({ machine, login, resolved }: Examined, machines: readonly Machine[]): string[] {
+  const name = `${machine.name ?? ''}, the name of ${machineName(machine)},`;
+  const fix = `point it to ${machine.address}, or clients cannot write while that server is the primary`;
+  // any other address may be this machine's behind a NAT
+  const other = machines.find(({ address }) => address !== machine.address && resolved?.includes(address));
+  return [
+    ...(login.isDockerDisabled ? [disabledDocker(machine)] : []),
+    ...(resolved?.length === 0 ? [`${name} is not found there; ${fix}`] : []),
+    ...(other === undefined ? [] : [`${name} leads to machine ${other.id}; ${fix}`]),
+  ];
+}
+
+export function disabledDocker(machine: Machine): string {
+  return `Docker does not start when ${machineName(machine)} boots, so its server would stay down; run there as root: systemctl enable docker`;
 }

@@ -9,13 +9,13 @@ import { UnreachableError } from '../../access/docker-errors.js';
 import type { Docker } from '../../access/docker.js';
 import type { Engine } from '../../access/engine.js';
 import { openEngines } from '../../access/engines.js';
-import { addressesOf, readLogin } from '../../access/machine-facts.js';
+import { addressesOf, readLogin, resolveOn } from '../../access/machine-facts.js';
 import { reachFrom } from '../../access/ssh-reach.js';
 import { listObjects } from '../../preflight/guards.js';
 import { lostAdvice } from '../../status/machine-advice.js';
 import { merged, type Findings } from '../../preflight/findings.js';
 import { findLeftovers } from './leftovers.js';
-import { faultsAmong, faultsOf, isNew, type Examined } from './machine-faults.js';
+import { faultsAmong, faultsOf, isNew, remarksOn, type Examined } from './machine-faults.js';
 import { findBlockedPorts } from './reachability.js';
 
 const info = z.object({
@@ -27,7 +27,11 @@ const info = z.object({
 });
 
 /** Without `hosts` it finds nothing. A machine that does not answer is a refusal, not an error. */
-export async function checkMachines(cluster: HookCluster, docker: Docker, reach = reachFrom): Promise<Findings> {
+export async function checkMachines(
+  cluster: HookCluster,
+  docker: Docker,
+  reach = reachFrom,
+): Promise<Findings & { readonly remarks?: readonly string[] }> {
   const { prefix, machines } = cluster;
   if (machines === undefined) return merged();
   const answers = await Promise.all(
@@ -49,22 +53,35 @@ export async function checkMachines(cluster: HookCluster, docker: Docker, reach 
     ...faultsAmong(active),
     ...leftovers,
   ];
-  return merged({ refusals }, ports);
+  const remarks = active.flatMap((one) => remarksOn(one, machines));
+  return { ...merged({ refusals }, ports), ...(remarks.length > 0 && { remarks }) };
 }
 
 async function examine(engine: Engine, machine: Machine): Promise<Examined | { machine: Machine; problem: string }> {
   try {
     const [json = ''] = (await engine.rows(['info', '--format', '{{json .}}'])).flat();
     const { ID, OSType, OperatingSystem, Architecture, SecurityOptions } = info.parse(JSON.parse(json));
-    const [login, addresses, objects] = await Promise.all([
+    const [login, addresses, resolved, objects] = await Promise.all([
       readLogin(engine),
       addressesOf(engine),
+      machine.name === undefined ? undefined : resolveOn(engine, machine.name),
       listObjects(openEngines(engine)),
     ]);
     const isRootless = SecurityOptions?.includes('name=rootless') === true;
     const isNative = OSType === 'linux' && !OperatingSystem.includes('Docker Desktop') && !isRootless;
     const system = isRootless ? 'rootless Docker' : OperatingSystem;
-    return { engine, machine, id: ID, system, isNative, architecture: Architecture, login, addresses, objects };
+    return {
+      engine,
+      machine,
+      id: ID,
+      system,
+      isNative,
+      architecture: Architecture,
+      login,
+      addresses,
+      resolved,
+      objects,
+    };
   } catch (error) {
     if (error instanceof UnreachableError) return { machine, problem: error.message };
     throw error;

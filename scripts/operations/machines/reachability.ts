@@ -27,7 +27,7 @@ interface Probe {
   readonly use: string;
 }
 
-/** Logins at a time, at all machines together: they may share a bastion, and from ten on sshd drops some (MaxStartups). */
+/** At all machines together: sshd allows ten sessions on a connection, and a bastion ten logins at a time. */
 const parallel = 7;
 
 /** The ports that the server of `machine` listens on. */

@@ -32,7 +32,7 @@ export async function awaitVerdict(run: Run): Promise<ClusterView> {
   // in new sessions, as status does: ours have loaded PL/pgSQL on the primary, whose settings would seem to differ
   const look = async () => run.withLive(readStatus);
   return run.report.step('the cluster is healthy', async (progress) =>
-    reachVerdict({ look, repair, clock: systemClock, progress }),
+    reachVerdict({ look, repair, clock: systemClock, progress, isRestored: run.isRestored }),
   );
 }
 

@@ -16,7 +16,7 @@ export async function reconcileHook(hook: HookName, report: Report = openReport(
   await runSteps({ ...openRun(declaration, { report }), hook }, ({ hooks }) => hooks.includes(hook));
 }
 
-export interface ReconcileOptions extends Partial<Pick<Run, 'storedBy'>> {
+export interface ReconcileOptions extends Partial<Pick<Run, 'storedBy' | 'isRestored'>> {
   readonly report: Report;
   /** For the status page. */
   readonly dockerProvider?: ClusterView['provider'];
@@ -41,7 +41,7 @@ export async function reconcileBeforeDeploy(declaration: Declaration, options: R
   await runSteps(openRun(lastingPart(declaration), options), ({ beforeDeploy }) => beforeDeploy === true);
 }
 
-function openRun({ cluster, catalog }: Declaration, { report, storedBy, dockerProvider }: ReconcileOptions): Run {
+function openRun({ cluster, catalog }: Declaration, { dockerProvider, storedBy, ...rest }: ReconcileOptions): Run {
   let hasSecrets = false;
   const connect: Run['withLive'] = async (work) => {
     // the servers are asked for them once
@@ -49,7 +49,7 @@ function openRun({ cluster, catalog }: Declaration, { report, storedBy, dockerPr
     hasSecrets = true;
     return open({ prefix: cluster.prefix, dockerProvider }, work);
   };
-  return { cluster, catalog, hook: undefined, storedBy, docker: openDocker(), report, withLive: connect };
+  return { cluster, catalog, hook: undefined, storedBy, docker: openDocker(), withLive: connect, ...rest };
 }
 
 async function runSteps(run: Run, isDue: (step: Step) => boolean): Promise<void> {

@@ -15,6 +15,8 @@ export interface Run extends Declaration {
    * its files nor its version are applied.
    */
   readonly storedBy: string | undefined;
+  /** See StartOptions. */
+  readonly isRestored?: boolean | undefined;
   readonly docker: Docker;
   readonly report: Report;
   /** Opens new sessions, since an earlier step may have changed what a login needs. */

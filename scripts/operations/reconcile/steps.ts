@@ -21,6 +21,7 @@ import { storeDeclaration } from './declaration.js';
 import { awaitServers, configureCompanions } from './health.js';
 import { repairReplication, resendSecrets, resendSettings } from './repairs.js';
 import type { Run, Step } from './step.js';
+import { removeOldImages } from '../machines/old-images.js';
 
 export const steps: readonly Step[] = [
   // no hook runs when a volume is emptied or damaged while its container stays
@@ -44,6 +45,7 @@ export const steps: readonly Step[] = [
   // a roll alone does not run Join
   { name: 'extensions', hooks: ['join', 'version'], run: extensions },
   { name: 'catalog', hooks: ['catalog'], run: catalog },
+  { name: 'images', hooks: ['version'], run: images },
 ];
 
 /** A repair by a newer program must not lock out the version that deploys the cluster. */
@@ -109,4 +111,9 @@ async function catalog({ cluster, catalog: declared, docker, report, withLive }:
     !cluster.protectData &&
     (await readProtection(cluster.prefix, docker)).held.length === 0;
   await withLive(async (live) => applyCatalog(declared, live, report, !mayDrop));
+}
+
+/** Only the program that has deployed the cluster knows its companions' images. */
+async function images({ cluster, storedBy, docker, report }: Run): Promise<void> {
+  if (storedBy === undefined) await removeOldImages(cluster, docker, report);
 }

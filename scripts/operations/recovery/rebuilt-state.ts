@@ -181,6 +181,7 @@ const asDeclared: Rebuild = () => ({});
 
 const rebuilds: Readonly<Record<HookName, Rebuild>> = {
   guard: asDeclared,
+  admit: asDeclared,
   trial: (_declared, { applied }) => ({ triggers: applied && { settings: trialHash(applied.cluster) } }),
   leave: asDeclared,
   roll: (declared, present) => ofContainer(containerId(declared, present) ?? ''),
@@ -204,6 +205,8 @@ const rebuilds: Readonly<Record<HookName, Rebuild>> = {
   credentials: asDeclared,
   'role-credentials': () => undefined,
   'pooler-image': asDeclared,
+  'pooler-roll': ofCompanions('rw', 'ro'),
+  'pooler-start': ofCompanions('rw', 'ro'),
   'pooler-resume': ofCompanions('rw', 'ro'),
   pooler: ofCompanions('rw', 'ro'),
   'exporter-image': asDeclared,
@@ -254,7 +257,8 @@ function ofContainer(id: string): Actual {
 /** @param names the containers that the hook configures on each machine, in declaration order */
 function ofCompanions(...names: string[]): Rebuild {
   return (declared, { objects }) => {
-    const machines = [...new Set(objects.map(({ machine }) => machine?.id))].sort();
+    const all = [...new Set(objects.map(({ machine }) => machine?.id))].sort();
+    const machines = all.filter((id) => id === (declared['node'] ?? id));
     const ids = machines
       .flatMap((id) => names.map((name) => onMachine(`${String(declared['prefix'])}-${name}`, id)))
       .flatMap((name) => objects.find((one) => one.kind === 'container' && one.name === name)?.id ?? []);

@@ -1,0 +1,60 @@
+/** Reboots a machine of `hosts` over SSH. */
+import { UnreachableError } from '../../access/docker-errors.js';
+import type { Engine } from '../../access/engine.js';
+import { readBoot, readLogin } from '../../access/machine-facts.js';
+import { loginCommand } from '../../access/ssh-command.js';
+import { UserError } from '../../lib/errors.js';
+import { found, notYet, waitUntil, type WaitOptions } from '../../lib/wait.js';
+import { disabledDocker } from './machine-faults.js';
+
+const withSystemPrograms = 'PATH=$PATH:/usr/sbin:/sbin';
+
+/** sudo also lists a command that needs a password, once any other needs none. */
+const askForRight = `${withSystemPrograms}
+  if [ "$(id -u)" = 0 ]; then command -v reboot
+  else sudo -n -l reboot && sudo -n -l | grep -Eq 'NOPASSWD:.*(ALL|reboot)|!authenticate'
+  fi </dev/null >/dev/null 2>&1 && echo may; true`;
+
+const askForReboot = `${withSystemPrograms}
+  if [ "$(id -u)" = 0 ]; then reboot; else sudo -n reboot; fi </dev/null 2>&1; echo "status=$?"`;
+
+/** From this status on, a signal has ended the command, as a shutdown does. */
+const bySignal = 129;
+
+/** Changes nothing. @throws UserError naming each machine that could not be rebooted, or would not come back */
+export async function expectRebootable(engines: readonly Engine[]): Promise<void> {
+  const obstacles = (await Promise.all(engines.map(obstaclesOn))).flat();
+  if (obstacles.length > 0) throw new UserError(`nothing was changed: ${obstacles.join('\n       ')}`);
+}
+
+async function obstaclesOn(engine: Engine): Promise<string[]> {
+  const { machine, name } = engine;
+  if (machine === undefined) return ['--reboot needs hosts: here all servers share one machine; leave it out'];
+  const [right, login] = await Promise.all([engine.shell(askForRight), readLogin(engine)]);
+  const rule = 'give that user the line "<user> ALL=(root) NOPASSWD: /usr/sbin/reboot" in /etc/sudoers.d';
+  return [
+    ...(/^may$/m.test(right) ? [] : [`"${loginCommand(machine)}" may not reboot ${name} without a password; ${rule}`]),
+    ...(login.boot === '' ? [`${name} has no /proc/sys/kernel/random/boot_id, so its new boot could not be told`] : []),
+    ...(login.isDockerDisabled ? [disabledDocker(machine)] : []),
+  ];
+}
+
+/** Returns when the machine answers with another boot: `reboot` ends while the old one still does. @throws UserError */
+export async function reboot(engine: Engine, wait: WaitOptions): Promise<void> {
+  const unlessUnreachable = (error: unknown) => {
+    if (error instanceof UnreachableError) return error;
+    throw error;
+  };
+  const bootOtherThan = (old?: string) => async () => {
+    const boot = await readBoot(engine).catch(unlessUnreachable);
+    if (typeof boot !== 'string') return notYet(boot.message);
+    return boot === old || boot === '' ? notYet('it has not gone down yet') : found(boot);
+  };
+  const before = await waitUntil(`${engine.name} to answer`, bootOtherThan(), wait);
+  // the shutdown may cut the answer off
+  const answer = await engine.shell(askForReboot).catch(unlessUnreachable);
+  const [, printed = '', status = '0'] = (typeof answer === 'string' && /^([^]*)status=(\d+)$/m.exec(answer)) || [];
+  if (Number(status) > 0 && Number(status) < bySignal)
+    throw new UserError(`${engine.name} refuses to reboot: ${printed.trim() || `status ${status}`}`);
+  await waitUntil(`${engine.name} to boot`, bootOtherThan(before), wait);
+}

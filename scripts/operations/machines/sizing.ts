@@ -1,0 +1,22 @@
+/** Tells the servers of a new cluster with `hosts` whether to size themselves by their whole machines. */
+import type { HookCluster } from '../../../cluster/hook-input.js';
+import { clusterLabel, nodeLabel } from '../../../cluster/topology.js';
+import type { Docker } from '../../access/docker.js';
+import { activeEngines, rowsOfAll } from '../../access/engines.js';
+import type { Report } from '../../lib/report.js';
+import { runNodeCommand } from '../node-commands.js';
+
+/** Call before the first data. They share the machines if one has another cluster's server, as beside a restored copy. */
+export async function sendSizing(
+  { prefix, nodes, machines }: HookCluster,
+  docker: Docker,
+  report: Report,
+): Promise<void> {
+  if (machines === undefined) return;
+  const list = ['ps', '--all', '--filter', `label=${nodeLabel}`, '--format', `{{.Label "${clusterLabel}"}}`];
+  const other = (await rowsOfAll(activeEngines(docker), list)).flat().find((cluster) => cluster !== prefix);
+  if (other !== undefined)
+    report.note(`cluster ${other} has these machines too, so the buffers and the WAL limits stay small`);
+  const sizing = other === undefined ? 'own' : 'shared';
+  await Promise.all(nodes.map(async ({ container }) => runNodeCommand(container, ['sizing', sizing], { docker })));
+}

@@ -1,0 +1,63 @@
+/** Replaces a standby's data by a copy of the primary's. The server itself refuses where that would do harm. */
+import { commandName, serverMessage } from '../../../base/commands.mjs';
+import { isUnanswered } from '../../access/docker-errors.js';
+import type { Live } from '../../access/open.js';
+import { openWatch, readExistingCluster } from '../../access/read.js';
+import { pickNode, type NodeView } from '../../access/view.js';
+import { UserError } from '../../lib/errors.js';
+import type { Report } from '../../lib/report.js';
+import { found, notYet, waitUntil } from '../../lib/wait.js';
+import { problemOf } from '../../status/health.js';
+import { notYetIn } from '../../status/outlook.js';
+import { spareStandby } from '../clients/hold-clients.js';
+
+/** Clone time grows with the data. */
+const deadlines = { command: 60_000, begun: 300_000, copied: 24 * 3_600_000 };
+/** It exists from the request until the old data can no longer start (images/server/node/reinit.sh). */
+const requestFile = '/var/lib/postgresql/cluster/copy_anew';
+
+/** @param given name, container or id of the server @throws UserError when it refuses, or does not come back */
+export async function reinit(live: Live, given: string, report: Report): Promise<NodeView> {
+  const { docker, clock } = live;
+  const node = pickNode((await readExistingCluster(live)).nodes, given);
+  const { id, container } = node;
+  if (node.docker.status !== 'running')
+    throw new UserError(`${container} does not run, so it cannot copy anything; ${commandName('start')} starts it`);
+  const fix = `the server goes on by itself; see ${commandName('status')} and ${commandName('logs')}`;
+  await report.step(`${container} gives up its data`, async (progress) => {
+    if (node.postgres.accepting && node.postgres.inRecovery) await spareStandby(live, node);
+    await request(container, live);
+    const begun = async () => {
+      const command = ['sh', '-c', `test -e ${requestFile} || echo begun`];
+      const { stdout, problem } = await docker.exec(container, command, { deadline: deadlines.command });
+      return stdout.includes('begun') ? found(true) : notYet(problem || 'it stops, or waits for a primary');
+    };
+    await waitUntil('the copy to begin', begun, { deadline: deadlines.begun, fix, clock, progress });
+  });
+  await report.step(`${container} has the primary's data, streams and votes`, async (progress) => {
+    const look = openWatch(live, clock);
+    const isBack = async () => {
+      const view = await look();
+      if (view === undefined) throw new UserError(`no container of cluster ${live.prefix} is left`);
+      const problem = problemOf(view, id);
+      return problem === undefined ? found(true) : notYetIn(view, problem, [id]);
+    };
+    await waitUntil(`${container} to come back`, isBack, {
+      deadline: deadlines.copied,
+      every: 500,
+      fix,
+      clock,
+      progress,
+    });
+  });
+  return node;
+}
+
+async function request(container: string, { docker }: Live): Promise<void> {
+  // the one name that the images of all versions know
+  const outcome = await docker.exec(container, ['pgraft-node', 'copy-anew'], { deadline: deadlines.command });
+  if (outcome.ok) return;
+  const cause = serverMessage(outcome.problem.replace(/^.*pgraft-node: /, ''));
+  const doubt = isUnanswered(outcome) ? `; ${commandName('status')} tells whether the copy has begun` : '';
+  throw new UserError(`${container}: ${cause}${doubt}`);
+}

@@ -1,0 +1,46 @@
+/** Each server's free space and transaction age on the status page, and buffers that leave a machine unused. Pure. */
+import { commandName } from '../../base/commands.mjs';
+import { findNode, type ClusterView } from '../access/view.js';
+import { sizeText } from './format.js';
+
+/** As the alerts in monitoring/alerts.yml. */
+const limits = { freeShare: 0.1, transactionAge: 1e9 };
+
+/** The Storage block; empty if no server was asked. */
+export function storageLines(view: ClusterView): string[] {
+  const width = Math.max(0, ...view.nodes.map(({ container }) => container.length));
+  return readingsOf(view).flatMap(({ container, volume, transactionAge }) => {
+    if (transactionAge === undefined) return [];
+    const room = volume
+      ? `${sizeText(volume.freeBytes)} of ${sizeText(volume.sizeBytes)} free`
+      : 'free space not known';
+    return `${container.padEnd(width)} : ${room}, transaction age ${countText(transactionAge)}`;
+  });
+}
+
+export function storageRemarks(view: ClusterView): string[] {
+  const readings = readingsOf(view);
+  const full = readings.flatMap(({ container, volume }) =>
+    volume && volume.freeBytes < limits.freeShare * volume.sizeBytes
+      ? `${container}: its disk has ${sizeText(volume.freeBytes)} of ${sizeText(volume.sizeBytes)} left, and the server stops when it is full; make room, but never in pg_wal`
+      : [],
+  );
+  // the catalog is the same on all
+  const age = Math.max(0, ...readings.map(({ transactionAge = 0 }) => transactionAge));
+  const find = `${commandName('psql', '-- -c')} "select datname, age(datfrozenxid) from pg_database"`;
+  const old = `the transaction age is ${countText(age)}, and writes stop at two billion; end what holds vacuum back, then vacuum the oldest database of ${find}`;
+  const advised = Math.min(...readings.map(({ advisedBuffers }) => advisedBuffers ?? Infinity));
+  const small = `shared_buffers is sized for shared machines; if the servers have theirs to themselves, write into postgresSettings: "shared_buffers": "${advised}MB"`;
+  return [...full, ...(age >= limits.transactionAge ? [old] : []), ...(advised === Infinity ? [] : [small])];
+}
+
+function readingsOf(view: ClusterView) {
+  return (view.pressures ?? []).flatMap((pressure) => {
+    const container = findNode(view, pressure.id)?.container;
+    return container === undefined ? [] : { ...pressure, container };
+  });
+}
+
+function countText(count: number): string {
+  return count.toLocaleString('en-US');
+}
