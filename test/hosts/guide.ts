@@ -7,14 +7,15 @@ export function blockOf(heading: string, language?: string): string {
   return blockIn('guide/production.md', heading, language);
 }
 
-/** Loads its firewall on `hosts`, which it admits to each other. @param ports by those of the page */
+/** Loads its firewall, which admits `hosts` to each other. @param ports by those of the page @param on where it is loaded */
 export async function closePorts(
   hosts: readonly TestHost[],
   ports: Readonly<Record<number, number>> = {},
+  on = hosts,
 ): Promise<void> {
   const rules = blockOf('2. Close the ports', 'nft')
     .replace('10.0.0.1, 10.0.0.2, 10.0.0.3', hosts.map(({ address }) => address).join(', '))
     .replace('10.0.1.0/24', operatorAddress)
     .replaceAll(/\b\d{4}\b/g, (port) => String(ports[Number(port)] ?? port));
-  await Promise.all(hosts.map(async (host) => host.run(['nft', '--file', '-'], rules)));
+  await Promise.all(on.map(async (host) => host.run(['nft', '--file', '-'], rules)));
 }

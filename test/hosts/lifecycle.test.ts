@@ -151,7 +151,8 @@ describe('three empty hosts behind the firewall of the guide', () => {
   it('have nothing left after a destroy, not even a login', async () => {
     await operator.must('destroy', '--yes');
     expect(await objectsOn(hosts)).toEqual([]);
+    // that of Terraform's provider stays for half a minute
     const logins = async () => (await rig.run(['ss', '-Htn', 'state', 'established', 'dport', '22'])).output;
-    await eventually('every ssh to end', logins, (open) => open === '', 15_000);
+    await eventually('every ssh to end', logins, (open) => open === '', 60_000);
   });
 });

@@ -1,5 +1,5 @@
 /** Test hosts on this machine, and an operator who reaches them by SSH. It needs Linux and root. */
-import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import type { Endpoint } from '../../cluster/endpoints.js';
@@ -55,6 +55,24 @@ export class Rig {
     return this.network.operator.enter(['env', `PATH=${this.path}`, ...command]);
   }
 
+  /** The command in the operator's network, where it finds the names of setNames(). */
+  asApplication(command: readonly string[]): Command {
+    const withNames = ['sh', '-c', 'mount --bind "$0" /etc/hosts && exec "$@"', join(this.directory, 'hosts')];
+    return this.network.operator.enter(['unshare', '--mount', ...withNames, ...command]);
+  }
+
+  /** The DNS of the hosts and of applications. */
+  setNames(names: Readonly<Record<string, TestHost>>): void {
+    const lines = Object.entries(names).map(([name, { address }]) => `${address} ${name}\n`);
+    // in place, because it is mounted
+    writeFileSync(join(this.directory, 'hosts'), ['127.0.0.1 localhost\n', ...lines].join(''));
+  }
+
+  /** Adds to the operator's SSH configuration. */
+  configureSsh(...lines: string[]): void {
+    appendFileSync(join(this.directory, 'ssh_config'), `${lines.join('\n')}\n`);
+  }
+
   /** Runs as the operator. `env` is added to this process's environment. */
   async run(command: readonly string[], options: RunOptions = {}): Promise<Ended> {
     const [program, ...args] = this.asOperator(command);
@@ -85,6 +103,7 @@ export async function openRig(count: number, options: HostOptions = {}): Promise
   mkdirSync(directory, { mode: 0o700 });
   const path = [await equipOperator(directory), process.env['PATH']].join(delimiter);
   const rig = new Rig(name, directory, await Network.open(directory), path);
+  rig.setNames({});
   try {
     await allEnded(Array.from({ length: count }, async () => rig.addHost(options)));
   } catch (error) {

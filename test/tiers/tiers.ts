@@ -80,6 +80,8 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   disk: { long: ['faults/disk'] },
   hangs: { long: ['faults/hung-processes'] },
   hosts: { long: inside('hosts', 'encryption move operate returned rig roles') },
+  company: { long: ['hosts/company'] },
+  'dead-machines': { long: ['hosts/dead-machines'] },
   'broken-links': { long: ['faults/broken-links'] },
   large: { long: ['faults/large'] },
   provider: { long: ['provider'] },

@@ -1,6 +1,7 @@
 /** A test host: namespaces with an address, an sshd and a Docker engine of its own. */
-import { closeSync, mkdirSync, readFileSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../../../scripts/lib/errors.js';
 import { makeLoopDisk, removeDisks } from '../../faults/disks.js';
 import { cutPower, isMounted, openDisk } from '../../faults/power.js';
@@ -22,6 +23,8 @@ export interface HostOptions {
 
 const mountPoints = { volumes: '/var/lib/docker/volumes', engine: '/var/lib/docker' };
 const deadline = 120_000;
+/** Milliseconds for which a machine still answers after `reboot`. */
+const shutdownTime = 3_000;
 
 export class TestHost {
   readonly address: string;
@@ -132,6 +135,21 @@ export class TestHost {
         throw new Error([messageOf(error), tail('sshd.log'), tail('dockerd.log')].join('\n'));
       },
     );
+  }
+
+  /** Resolves when something has run `reboot` there, and it has booted again. */
+  async rebootWhenAsked(patience: number): Promise<void> {
+    const request = join(this.directory, 'reboot');
+    await eventually(`a reboot of host ${this.id}`, () => existsSync(request), Boolean, patience);
+    rmSync(request);
+    await sleep(shutdownTime);
+    await this.powerOff();
+    await this.powerOn();
+  }
+
+  /** How often its sshd has admitted somebody. */
+  logins(): number {
+    return readFileSync(join(this.directory, 'sshd.log'), 'utf8').match(/Accepted publickey/g)?.length ?? 0;
   }
 
   /** For the rig, once. */
