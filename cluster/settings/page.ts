@@ -35,7 +35,12 @@ export function settingsPage(): string {
           'at the next start',
         ],
         [
-          '`shared_buffers`, without',
+          '`shared_buffers`, on a machine of its own',
+          "a quarter of the machine's memory: 128 MB or more",
+          'at the next start',
+        ],
+        [
+          '`shared_buffers`, otherwise',
           "a quarter of the machine's memory, divided by the servers: 128 MB to 1 GB",
           'at the next start',
         ],
@@ -44,8 +49,10 @@ export function settingsPage(): string {
         ['`min_wal_size`', 'a sixteenth of `max_wal_size`: 32 MB or more', 'within 10 s'],
       ],
     ),
-    "The room is a server's `pg_wal` plus the free space of its disk, divided by the members. It is divided even if each server has a disk of its own. " +
-      'Three servers with 30 GB free get a `max_wal_size` of 1 GB, and keep up to 4 GB for a slot. The limits shrink as the disk fills.',
+    "The room is a server's `pg_wal` plus the free space of its disk, which is divided by the members unless the server has a machine of its own. " +
+      'Three servers that share 30 GB get a `max_wal_size` of 1 GB, and keep up to 4 GB for a slot. The limits shrink as the disk fills.',
+    "A server has _a machine of its own_ with `hosts` and without `memory`, if none of the machines had another cluster's server when the cluster was created. " +
+      'So a restored copy beside a cluster stays small. A cluster that `7b03924` created keeps its sizes too; if a new one would get twice the buffers or more, `npm run status` prints the line for `postgresSettings`.',
     'A larger `max_wal_size` means fewer checkpoints and less WAL, but a longer replay after a crash. If you raise it, set `wal_keep_size` to the same ' +
       'and `max_slot_wal_keep_size` to four times as much. Otherwise a former primary may be cloned instead of rewound ([decision 0026](../internals/decisions/0026-a-returning-server-has-little-to-replay.md)).',
     'A deploy changes `memory` without a restart, unless it sets the first limit or lifts it. It refuses a limit of which the running buffers would take more than two thirds: set `shared_buffers` in the same deploy. ' +
