@@ -52,8 +52,9 @@ function havingSubnet(
   return {
     condition: `\${contains(${subnets}, "${subnet}")}`,
     errorMessage:
-      `Network ${network} has \${join(", ", ${subnets})}, and subnet is ${subnet}. Set it back, or remove the network with ` +
-      `its containers, which ${cost} until the next deploy: for name in $(${docker} ps -aq -f network=${network}); ` +
+      `Network ${network} has \${join(", ", ${subnets})}, and subnet is ${subnet}. Set it back, or disconnect your own ` +
+      `containers and remove the network with the cluster's, which ${cost} until the next deploy: ` +
+      `for name in $(${docker} ps -aq -f network=${network} -f label=${clusterLabel}=${prefix}); ` +
       `do ${docker} stop $name; ${docker} rm $name; done; ${docker} network rm ${network}`,
   };
 }
