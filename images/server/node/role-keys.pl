@@ -14,10 +14,14 @@ sub fail {
 }
 
 sub ask {
-  my ($method, $path, $header) = @_;
+  my ($method, $path, $header, $attempt) = @_;
   my $socket = IO::Socket::INET->new($service =~ /:/ ? $service : "$service:80") or fail("cannot be reached ($@); $unreachable");
   print $socket "$method $path HTTP/1.0\r\nHost: $service\r\nContent-Length: 0\r\n$header\r\n\r\n";
   my ($status, $body) = join('', <$socket>) =~ m{\AHTTP/\S+ (\d+).*?\r\n\r\n(.*)}s;
+  if (($status == 429 || $status >= 500) && ++$attempt < 4) { # the service throttles
+    select(undef, undef, undef, 0.2 * $attempt);
+    return ask($method, $path, $header, $attempt);
+  }
   fail('knows no role of this machine; give it one that may use the bucket') if $status == 404 && $path eq $roles;
   fail("answers $path with status " . ($status // 'none') . '; correct backup.s3.metadataService') if $status != 200;
   return $body;
