@@ -4,12 +4,15 @@ import { commandName } from '../../base/commands.mjs';
 import { openCommand, serverArgument } from '../lib/command-line.js';
 import { waitForExit } from '../lib/command.js';
 import { messageOf, UserError } from '../lib/errors.js';
+import type { Report } from '../lib/report.js';
 import { $ } from '../lib/shell.js';
 import { changeCluster } from '../operations/change-cluster.js';
 import { maintain, maintainedSentence, type RunCommand } from '../operations/leader/maintain.js';
 import { readExistingCluster } from '../access/read.js';
-import { pickNode } from '../access/view.js';
+import type { Live } from '../access/open.js';
+import { pickNode, type NodeView } from '../access/view.js';
 import { remainingServers } from '../operations/leader/maintain-plan.js';
+import { otherClusters } from '../operations/machines/other-clusters.js';
 import { expectRebootable } from '../operations/machines/reboot.js';
 
 const runProgram: RunCommand = async ([program = '', ...args], environment) => {
@@ -48,7 +51,7 @@ and no shell; give one where it is needed. Whatever the command does, and also a
 status is the command's. Take the server out of your connection poolers before: this ends no session until the server stops.
 
 Example: ${commandName('maintain')} replica1 -- sh -c 'docker run --rm --volumes-from $MAINTAIN_CONTAINER alpine du -sh /var/lib/postgresql'
-Patch day: ${commandName('maintain', '--all --reboot')} -- sh -c 'ssh $MAINTAIN_MACHINE sudo apt-get -y upgrade'`,
+Patch day: ${commandName('maintain', '--all --reboot')} -- sh -c 'ssh $MAINTAIN_MACHINE "apt-get update && apt-get -y upgrade"'`,
   )
   .passThroughOptions();
 
@@ -62,32 +65,43 @@ export async function run(): Promise<number> {
   const done: number[] = [];
   // The lock is taken anew for each server: a reboot ends its part on that machine.
   for (;;) {
-    const { status, left } = await changeCluster(
+    const { status, left, end } = await changeCluster(
       `${commandName('maintain')} ${node ?? '--all'}`,
       async (live, tools) => {
         const view = await readExistingCluster(live);
         const [next, ...later] = node === undefined ? remainingServers(view, done) : [pickNode(view.nodes, node)];
-        if (next === undefined) return { status: 0, left: [] };
-        if (reboots && done.length === 0)
-          await expectRebootable([
-            ...new Set([next, ...later].map(({ container }) => live.docker.engineOf(container))),
-          ]);
+        const { end } = tools.cancellation;
+        if (next === undefined) return { status: 0, left: [], end };
+        if (reboots && done.length === 0) await checkMachines([next, ...later], live, tools.report);
         const maintained = await maintain(live, {
           node: next.container,
           command: given,
           force,
           reboots,
+          isFollowed: later.length > 0,
           run: runProgram,
           ...tools,
         });
         console.log(maintainedSentence(maintained));
         done.push(next.id);
-        return { status: maintained.status, left: later.map(({ container }) => container) };
+        return { status: maintained.status, left: later.map(({ container }) => container), end };
       },
     );
-    if (status !== 0 && left.length > 0) console.log(`Not touched: ${left.join(', ')}.`);
-    if (status !== 0 || left.length === 0) return status;
+    if (left.length === 0) return status;
+    if (status === 0 && !end.aborted) continue;
+    console.log(`Not touched: ${left.join(', ')}.`);
+    end.throwIfAborted();
+    return status;
   }
+}
+
+async function checkMachines(servers: readonly NodeView[], { docker, prefix }: Live, report: Report): Promise<void> {
+  const engines = [...new Set(servers.map(({ container }) => docker.engineOf(container)))];
+  await expectRebootable(engines);
+  for (const other of await otherClusters(prefix, { ...docker, engines }))
+    report.note(
+      `cluster ${other} has servers on these machines too: they go down without a switchover, and are not waited for`,
+    );
 }
 
 /** `node` is undefined for all servers. */

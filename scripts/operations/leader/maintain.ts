@@ -27,7 +27,7 @@ import { switchover } from './switchover.js';
 import { UnreachableError } from '../../access/docker-errors.js';
 import { answeringObjects } from '../../access/docker.js';
 import { readPoolers } from '../../status/sidecars.js';
-import { reboot } from '../machines/reboot.js';
+import { expectNoShutdown, reboot } from '../machines/reboot.js';
 
 const deadlines = { query: 900, clients: 10_000, caughtUp: 60_000, pooler: 5_000, machine: 900_000 };
 const fix = `see ${commandName('status')} and ${commandName('logs')}`;
@@ -43,6 +43,8 @@ export interface MaintainOptions {
   readonly run: RunCommand;
   /** Reboots the server's machine, unless the command fails. See expectRebootable(). @default false */
   readonly reboots?: boolean;
+  /** Another server is maintained next. @default false */
+  readonly isFollowed?: boolean;
   /** End the pool's transactions that keep a primary from switching over. @default false */
   readonly force?: boolean;
   readonly report: Report;
@@ -114,8 +116,8 @@ class Maintenance {
 
   async perform(node: NodeView): Promise<Maintained> {
     const { docker, clock } = this.live;
-    const { command, reboots = false } = this.options;
-    const poolers = reboots ? await this.#servingPoolers(node) : [];
+    const { command, reboots = false, isFollowed = false } = this.options;
+    const poolers = reboots || isFollowed ? await this.#servingPoolers(node) : [];
     const begun = clock.now();
     let ended: number | undefined;
     try {
@@ -136,6 +138,7 @@ class Maintenance {
       throw new InterruptedError(signal, `interrupted: ${node.container} is back, streams and counts`);
     }
     if (poolers.length > 0) await this.#awaitPoolers(node, poolers);
+    if (isFollowed && ended === 0) await expectNoShutdown(docker.engineOf(node.container));
     return { node, status: ended ?? 0, steps: this.#steps, away };
   }
 

@@ -18,6 +18,9 @@ const askForRight = `${withSystemPrograms}
 const askForReboot = `${withSystemPrograms}
   if [ "$(id -u)" = 0 ]; then reboot; else sudo -n reboot; fi </dev/null 2>&1; echo "status=$?"`;
 
+const askForShutdown = `[ -e /run/systemd/shutdown/scheduled ] || [ "$(systemctl is-system-running 2>&1 </dev/null)" = stopping ] &&
+  echo pending; true`;
+
 /** From this status on, a signal has ended the command, as a shutdown does. */
 const bySignal = 129;
 
@@ -37,6 +40,14 @@ async function obstaclesOn(engine: Engine): Promise<string[]> {
     ...(login.boot === '' ? [`${name} has no /proc/sys/kernel/random/boot_id, so its new boot could not be told`] : []),
     ...(login.isDockerDisabled ? [disabledDocker(machine)] : []),
   ];
+}
+
+/** A command that orders a reboot returns before it, and the next machine would be down at the same time. @throws UserError */
+export async function expectNoShutdown(engine: Engine): Promise<void> {
+  if (engine.machine === undefined || !/^pending$/m.test(await engine.shell(askForShutdown))) return;
+  throw new UserError(
+    `${engine.name} is about to shut down, so no further server was touched; leave the reboot out of the command, and use --reboot`,
+  );
 }
 
 /** Returns when the machine answers with another boot: `reboot` ends while the old one still does. @throws UserError */

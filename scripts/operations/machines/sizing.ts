@@ -1,10 +1,10 @@
 /** Tells the servers of a new cluster with `hosts` whether to size themselves by their whole machines. */
 import type { HookCluster } from '../../../cluster/hook-input.js';
-import { clusterLabel, nodeLabel } from '../../../cluster/topology.js';
 import type { Docker } from '../../access/docker.js';
-import { activeEngines, rowsOfAll } from '../../access/engines.js';
+import { activeEngines } from '../../access/engines.js';
 import type { Report } from '../../lib/report.js';
 import { runNodeCommand } from '../node-commands.js';
+import { otherClusters } from './other-clusters.js';
 
 /** Call before the first data. They share the machines if one has another cluster's server, as beside a restored copy. */
 export async function sendSizing(
@@ -13,8 +13,7 @@ export async function sendSizing(
   report: Report,
 ): Promise<void> {
   if (machines === undefined) return;
-  const list = ['ps', '--all', '--filter', `label=${nodeLabel}`, '--format', `{{.Label "${clusterLabel}"}}`];
-  const other = (await rowsOfAll(activeEngines(docker), list)).flat().find((cluster) => cluster !== prefix);
+  const [other] = await otherClusters(prefix, activeEngines(docker));
   if (other !== undefined)
     report.note(`cluster ${other} has these machines too, so the buffers and the WAL limits stay small`);
   const sizing = other === undefined ? 'own' : 'shared';
