@@ -11,6 +11,8 @@ const machineIds = Array.from({ length: maximumNodes }, (_, index) => index + 1)
 /** RFC 1918, and the shared range that VPNs use. */
 const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10'];
 
+const bypass = "Docker's ports bypass the input rules of a firewall.";
+
 /**
  * With `hosts`, the companions of one machine stand for all, under the addresses that they have without. A machine that
  * comes or goes beside others that stay does not count: that changes nothing for the clients of those.
@@ -43,7 +45,8 @@ export function poolersSentence(plan: Pick<TerraformPlan, 'resources'>): string 
   });
   const writes = plan.resources.get('docker_container.rw');
   const session = writes?.action === 'none' ? undefined : sessionPortOf(writes?.after);
-  return words === undefined || session === undefined ? words : `${words} The session address is port ${session}.`;
+  const address = session === undefined ? '' : ` The session address is port ${session}.`;
+  return words && `${words}${address}${privateRemark(plan, 'rw')}`;
 }
 
 /** The state of an earlier version lacks the hook Pooler-roll, and has the poolers of `hosts` depend on the servers' trials. */
@@ -58,11 +61,24 @@ function replacementOf({ resources }: Pick<TerraformPlan, 'resources'>): 'togeth
 
 /** Undefined where nothing changes for Prometheus. */
 export function exporterSentence(plan: Pick<TerraformPlan, 'resources'>): string | undefined {
-  return sentence(plan, ['exporter'], {
+  const words = sentence(plan, ['exporter'], {
     create: (port) => `created: Prometheus gets PostgreSQL's metrics at port ${port}.`,
     delete: (port) => `removed: Prometheus gets no metrics at port ${port} any more.`,
     replace: (port) => `replaced: Prometheus gets no metrics for some seconds, and then at port ${port}.`,
   });
+  return words && `${words}${privateRemark(plan, 'exporter')}`;
+}
+
+/** No care, since the servers listen there too. But a firewall that protects those may not protect these. */
+function privateRemark({ resources }: Pick<TerraformPlan, 'resources'>, name: string): string {
+  const change = resources.get(`docker_container.${name}`);
+  const [from, to] = [exposedAddress(change?.before), exposedAddress(change?.after)];
+  if (!/-\d$/.test(change?.address ?? '') || from !== undefined || to === undefined || isWide(to)) return '';
+  return ` It is published on each machine's address. ${bypass}`;
+}
+
+function isWide(ip: string): boolean {
+  return !privateRanges.some((range) => isInRange(ip, range));
 }
 
 /** One sentence for each of them that its clients will no longer find where it is now. */
@@ -103,8 +119,6 @@ export function openedBy({ resources }: Pick<TerraformPlan, 'resources'>): strin
       return address === undefined || address === exposedAddress(change?.before) ? [] : [address];
     };
     const ofMachines = machineIds.flatMap((id) => resources.get(`docker_container.${onMachine(name, id)}`) ?? []);
-    // the servers listen there anyway
-    const isWide = (ip: string) => !privateRanges.some((range) => isInRange(ip, range));
     const hadAll = ofMachines.some(({ before }) => exposedAddress(before) === '0.0.0.0');
     const addresses =
       ofMachines.length === 0
@@ -112,10 +126,7 @@ export function openedBy({ resources }: Pick<TerraformPlan, 'resources'>): strin
         : ofMachines.flatMap(opened).filter(isWide);
     if (addresses.length === 0 || hadAll) return [];
     const address = [...new Set(addresses)].join(', ');
-    return [
-      `${subject} published on ${address}: any host that reaches the machine there can ${access}. ` +
-        "Docker's ports bypass the input rules of a firewall.",
-    ];
+    return [`${subject} published on ${address}: any host that reaches the machine there can ${access}. ${bypass}`];
   });
 }
 
