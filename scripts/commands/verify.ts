@@ -7,7 +7,6 @@ import { projectDirectory } from '../lib/paths.js';
 import { openProgress } from '../lib/progress.js';
 import { progressReport } from '../lib/report.js';
 import { answeringObjects } from '../access/docker.js';
-import type { Engines } from '../access/engines.js';
 import { withLive } from '../access/open.js';
 import { noClusterMessage } from '../status/show-status.js';
 import { AbandonedError } from '../verify/replay.js';
@@ -45,7 +44,7 @@ export async function run(): Promise<number> {
       const verifying = withCancellation(async ({ end }) =>
         verifyCluster(live, { report: progressReport(progress), end }),
       );
-      return print(await verifying.finally(progress.end), live.docker);
+      return print(await verifying.finally(progress.end));
     } catch (error) {
       if (!(error instanceof AbandonedError)) throw error;
       console.error(`error: ${error.message}`);
@@ -54,7 +53,7 @@ export async function run(): Promise<number> {
   });
 }
 
-function print(result: Verification, docker: Engines): number {
+function print(result: Verification): number {
   const { json = false } = command.opts<Options>();
   const outcome = outcomeOf(result);
   const again =

@@ -90,7 +90,7 @@ export function keyRemarks({ backups }: ClusterView): string[] {
 
 /** The problem of a backup with damaged pages, and its fix. */
 export function damageSentence({ name }: Backup): string {
-  return `backup ${name} has pages with wrong checksums; switch over, run pgraft-node reinit on the former primary, then ${commandName('backup', '--full')}`;
+  return `backup ${name} has pages with wrong checksums; switch over, run ${commandName('reinit')} for the former primary, then ${commandName('backup', '--full')}`;
 }
 
 /** Problems that prevent point-in-time recovery; empty if there are none or backups were not read. */

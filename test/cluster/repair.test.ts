@@ -22,7 +22,7 @@ import { docker, mustRun, run, type Ended } from '../support/shell.js';
 const start = 'npx pgraft-cluster start';
 const stackDeploy = 'npx pgraft-cluster deploy';
 const commands =
-  /npx pgraft-cluster (?:psql (?:\w+ )?-- (?:-d \w+ )?-c "[^"]*"|[a-z-]+(?: --[a-z-]+)?)|docker (?:start|unpause|network connect \S+) [\w-]+|docker exec \S+ pgraft-node reinit|install -d [^;]+/g;
+  /npx pgraft-cluster (?:psql (?:\w+ )?-- (?:-d \w+ )?-c "[^"]*"|reinit \w+(?= gets)|[a-z-]+(?: --[a-z-]+)?)|docker (?:start|unpause|network connect \S+) [\w-]+|install -d [^;]+/g;
 /** The status reports some conditions only once they are old by its own clock. */
 const anHourLater = `--import=data:text/javascript,${encodeURIComponent(
   'globalThis.Date = class extends Date { constructor(...given) { super(...(given.length ? given : [Date.now() + 3_600_000])); } }',
@@ -267,14 +267,16 @@ describe.each(['own', 'standalone'] as const)('in the %s stack,', (kind) => {
     await expect(app.sql('select count(*) from kept')).rejects.toThrow('invalid page');
     const [backup, verify] = ['npx pgraft-cluster backup --full', 'npx pgraft-cluster verify'];
     for (const command of [backup, verify]) expect((await type(command)).status).toBe(1);
-    expect(await adviceFor('has pages with wrong checksums')).toEqual([backup]);
+    expect(await adviceFor('has pages with wrong checksums')).toEqual(['npx pgraft-cluster reinit', backup]);
     expect(await adviceFor('the last verification of the data failed')).toEqual([verify]);
     const advice = await adviceFor('pages of its data are damaged');
-    expect(advice).toEqual(['npx pgraft-cluster switchover', `docker exec ${primary} pgraft-node reinit`]);
+    expect(advice).toEqual([
+      'npx pgraft-cluster switchover',
+      `npx pgraft-cluster reinit ${primary.slice(app.prefix.length + 1)}`,
+    ]);
     const since = new Date().toISOString();
     for (const command of advice) await must(command);
-    const log = async () => (await run('docker', ['logs', '--since', since, primary])).output;
-    await eventually('a new copy', log, (text) => text.includes('the data is a new copy'), 120_000);
+    expect((await run('docker', ['logs', '--since', since, primary])).output).toContain('the data is a new copy');
     for (const command of [backup, verify]) await must(command);
     await expectHealth();
   });

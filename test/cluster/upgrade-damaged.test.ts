@@ -4,7 +4,7 @@ import { rewindUnreplayedWal, sqlIn } from '../faults/unreplayed-wal.js';
 import { ClusterProject } from '../support/cluster-project.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
-import { docker, mustRun, run } from '../support/shell.js';
+import { docker, run } from '../support/shell.js';
 import { expectThisVersion } from '../support/taken-over.js';
 
 /** Its rewind skips WAL that a standby has received and not replayed. */
@@ -78,11 +78,10 @@ describe(`a cluster of ${released} in which a rewound standby lacks acknowledged
   it(
     'is upgraded after the repair that it prints, also while it grows, and has every row on every server',
     async () => {
-      const commands = new Set(refusal.match(/(?<=^ +)docker exec .*$/gm));
-      expect([...commands]).toEqual([`docker exec ${damaged} pgraft-node reinit`]);
-      for (const command of commands) await mustRun('sh', ['-c', command]);
-      const log = async () => (await run('docker', ['logs', damaged])).output;
-      await eventually('a new copy', log, (text) => text.includes('the data is a new copy'), 2 * minutes);
+      expect([...new Set(refusal.match(/(?<=^ +)npm run reinit .*$/gm))]).toEqual([`npm run reinit -- ${damaged}`]);
+      const { status: ended, output: told } = await project.npm('reinit', damaged);
+      expect(ended, told).toBe(0);
+      expect((await run('docker', ['logs', damaged])).output).toContain('the data is a new copy');
       await streams();
       project.configure({ nodes: nodes + 1, postgresSettings });
       containers.push(project.container(nodeName(nodes + 1)));

@@ -4,7 +4,7 @@ import { hintCommitted, renewChecksums } from '../faults/verification/tamper.js'
 import { ClusterProject } from '../support/cluster-project.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
-import { docker, mustRun, run } from '../support/shell.js';
+import { docker, run } from '../support/shell.js';
 
 /** Its rewind keeps the hint bits of an abandoned commit. */
 const released = '7b03924';
@@ -115,11 +115,10 @@ describe(`a cluster of ${released} in which a standby has the hint bits of an ab
   it(
     'is upgraded after the repair that it prints, and then compared no more',
     async () => {
-      const commands = new Set(refusal.match(/(?<=^ +)docker exec .*$/gm));
-      expect([...commands]).toEqual([`docker exec ${damaged} pgraft-node reinit`]);
-      for (const command of commands) await mustRun('sh', ['-c', command]);
-      const log = async () => (await run('docker', ['logs', damaged])).output;
-      await eventually('a new copy', log, (text) => text.includes('the data is a new copy'), 2 * minutes);
+      expect([...new Set(refusal.match(/(?<=^ +)npm run reinit .*$/gm))]).toEqual([`npm run reinit -- ${damaged}`]);
+      const { status: ended, output: told } = await project.npm('reinit', damaged);
+      expect(ended, told).toBe(0);
+      expect((await run('docker', ['logs', damaged])).output).toContain('the data is a new copy');
       await streams();
       const { stdout } = await project.mustStart({}, { deadline: 10 * minutes });
       expect(stdout).toContain('Cluster is healthy: 3 of 3 servers up');

@@ -14,7 +14,6 @@ import { ownerOfRun } from '../../lib/rolling-update-lock.js';
 import type { Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
 import { newestTerm } from '../../access/view.js';
-import type { Engines } from '../../access/engines.js';
 import { mayDiffer, mayShareWal } from '../../verify/older-images.js';
 import { readVerification } from '../../access/verification-record.js';
 import { disagreementsOf, type Verification } from '../../access/verification.js';
@@ -48,13 +47,13 @@ export async function expectAgreement(live: Live, report: Report, { declared, re
     const deploy = `${pid} ${started}`;
     // only an election leads to a rewind
     if (last?.deploy === deploy && last.term === newestTerm(view)) {
-      refuseUnlessAgreed(last, declared, live.docker);
+      refuseUnlessAgreed(last, declared);
       return;
     }
     await report.step('the servers hold the same data', async (progress) => {
       const repairsWal = mayShareWal(objects.containers);
       const options = { report: throttledReport(progress), end: noCancellation.end, deploy, repairsWal };
-      refuseUnlessAgreed(await verifyCluster(live, options), declared, live.docker);
+      refuseUnlessAgreed(await verifyCluster(live, options), declared);
     });
   };
   await withLock(join(clusterDirectory(live.prefix), 'verify.lock'), check, () => undefined, comparisonLimit / 1000);
@@ -64,7 +63,7 @@ export async function expectAgreement(live: Live, report: Report, { declared, re
  * Damage that all servers share is no reason to stop: no choice of the primary makes it worse. Nor is a server that is
  * down and being removed, unless it was seen to differ.
  */
-export function refuseUnlessAgreed(result: Verification, declared: readonly string[], docker?: Engines): void {
+export function refuseUnlessAgreed(result: Verification, declared: readonly string[]): void {
   const differ = disagreementsOf(result).length > 0;
   if (!differ && !result.gaps.some(({ server, check }) => check !== undefined || declared.includes(server))) return;
   const what = differ ? 'do not hold the same data' : 'could not be compared completely';

@@ -14,7 +14,7 @@ export type Ending =
   | { readonly kind: 'told'; readonly says: string; readonly mend: Mend };
 
 /** `npm start` hands secrets over again; the other is run in the container. */
-export type Mend = 'npm start' | 'pgraft-node reinit';
+export type Mend = 'npm start' | 'npm run reinit';
 
 export interface Damage {
   readonly file: string;

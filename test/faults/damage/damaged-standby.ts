@@ -132,7 +132,7 @@ async function restarts({ container }: FaultServer): Promise<string> {
 
 /** Its copy has the cluster's data, but not its identity. */
 function isCopied(ending: Ending): boolean {
-  return ending.kind === 'told' && ending.mend === 'pgraft-node reinit';
+  return ending.kind === 'told' && ending.mend === 'npm run reinit';
 }
 
 /** As `npm start` does with a server that says so. */

@@ -27,7 +27,7 @@ const pgraftsOwn: readonly Damage[] = [
   },
 ];
 
-const reinit = 'pgraft-node reinit';
+const reinit = 'npm run reinit';
 const restartpoint: Needs = 'a restartpoint of its timeline';
 const data: readonly Damage[] = [
   { file: 'PG_VERSION', damage: 'missing', script: 'rm 17/main/PG_VERSION', ending: told('PG_VERSION', reinit) },

@@ -41,7 +41,7 @@ it('R23: a standby that crashes in replay at every start is cloned when it is it
   expect(await one.log()).toContain('clone 3 in a row');
 
   await breakReplay(primary, one, 3);
-  await one.node.reaches({ message: /3 clones in a row have not helped.*pgraft-node reinit/ }, 40_000);
+  await one.node.reaches({ message: /3 clones in a row have not helped.*npm run reinit -- / }, 40_000);
   await one.exec('pgraft-node', 'reinit');
   await whole(cluster, 60_000);
   await becomesTrue(one, '(SELECT count(*) = 3 FROM note)');

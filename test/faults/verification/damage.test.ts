@@ -1,7 +1,6 @@
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.js';
-import { mustRun } from '../../support/shell.js';
 import { application, FaultCluster, superuser, type FaultServer } from '../fault-cluster.js';
 import { saveLogsOfFailed } from '../saved-logs.js';
 import type { Scripts } from '../scripts-on.js';
@@ -26,12 +25,10 @@ describe('npm run verify, after the files of one standby were changed,', () => {
     first.findings.filter((one) => one.relation === relation).map(({ check, server }) => `${check} ${server}`);
   /** Runs the commands that verify prints for a repair, and waits until the data is replaced. */
   const reinit = async (server: FaultServer, output: string) => {
-    const command = `docker exec ${server.container} pgraft-node reinit`;
-    expect(output).toContain(`\n  ${command}\n`);
+    expect(output).toContain(`\n  npm run reinit -- ${server.container}\n`);
     const since = new Date();
-    await mustRun('sh', ['-c', command]);
-    const log = async () => server.log(since);
-    await eventually('a new copy', log, (text) => text.includes('the data is a new copy'), 60_000);
+    expect(await scripts.npm('reinit', server.container)).toMatchObject({ status: 0 });
+    expect(await server.log(since)).toContain('the data is a new copy');
     await whole(cluster, 60_000);
   };
 
@@ -167,7 +164,7 @@ describe('npm run verify, after the files of one standby were changed,', () => {
       );
     }
     expect(stdout).toContain(`- ${primary.container}: public.tickets in database app: the sequence is at`);
-    expect(stdout).not.toContain(`${primary.container} pgraft-node reinit`);
+    expect(stdout).not.toContain(`reinit -- ${primary.container}`);
     expect(stdout).toContain(`- ${primary.container}: public.torn in database app: the primary cannot read it`);
     expect([await line(damaged), await line(primary)]).toEqual([[{ line: 'line XXXXX' }], [{ line: 'line 04321' }]]);
 

@@ -1,8 +1,6 @@
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../support/eventually.js';
 import { everyStandbyReplayed } from '../../support/missing-rows.js';
-import { mustRun } from '../../support/shell.js';
 import { application, FaultCluster, superuser, type FaultServer } from '../fault-cluster.js';
 import { saveLogsOfFailed } from '../saved-logs.js';
 import type { Scripts } from '../scripts-on.js';
@@ -106,17 +104,16 @@ describe("npm run verify, where one server has wrong hint bits and another relat
     await everyStandbyReplayed(damaged, [primary, sound], 60_000);
     expect([await value(primary, countsSql), await value(sound, countsSql)]).toEqual([right, right]);
 
-    const reinit = `docker exec ${damaged.container} pgraft-node reinit`;
-    expect(stdout.match(/(?<=^ {2})(docker|npm run switchover).*$/gm)).toEqual([
+    const reinit = `npm run reinit -- ${damaged.container}`;
+    expect(stdout.match(/(?<=^ {2})npm run (reinit|switchover).*$/gm)).toEqual([
       `npm run switchover -- ${primary.container}`,
       reinit,
     ]);
     expect(stdout).not.toContain(`npm run psql -- ${damaged.container}`);
     await switchTo(primary);
     const since = new Date();
-    await mustRun('sh', ['-c', reinit]);
-    const log = async () => damaged.log(since);
-    await eventually('a new copy', log, (text) => text.includes('the data is a new copy'), 60_000);
+    expect(await scripts.npm('reinit', damaged.container)).toMatchObject({ status: 0 });
+    expect(await damaged.log(since)).toContain('the data is a new copy');
     await whole(cluster, 60_000);
     expect(await runVerify(scripts)).toMatchObject({ status: 0, findings: [], gaps: [] });
     expect(await value(damaged, countsSql)).toBe(right);

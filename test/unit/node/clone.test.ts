@@ -181,6 +181,6 @@ describe('a start of incomplete data that fails after a long time', () => {
     node.write(clones, '3\n');
     expect(startFourTimes('invalid page')).toBe('100 200 400 800');
     expect(node.read(rejoinFile)).toContain('state done');
-    expect(node.state()['message']).toMatch(/3 clones in a row have not helped: .*invalid page.*pgraft-node reinit/);
+    expect(node.state()['message']).toMatch(/3 clones in a row have not helped: .*invalid page.*npm run reinit -- /);
   });
 });

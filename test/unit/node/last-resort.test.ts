@@ -64,7 +64,7 @@ describe('the last resort', () => {
 
   it('forget keeps damaged data as its own, so that a reinit can replace it', () => {
     node.write(`${data}/PG_VERSION`, '');
-    expect(node.call('forget_all; is_own_data && refusal').stdout).toContain('pgraft-node reinit');
+    expect(node.call('forget_all; is_own_data && refusal').stdout).toContain('npm run reinit -- ');
   });
 
   it('forget wakes a server that is already refused', () => {

@@ -126,7 +126,7 @@ describe('pgraft-node reinit', () => {
 });
 
 describe("a server's own data that is damaged", () => {
-  const remedy = 'docker exec pgraft-primary pgraft-node reinit gets a new copy from the primary';
+  const remedy = 'npm run reinit -- primary gets a new copy from the primary';
   const control = (more: string) =>
     `echo "Database system identifier:           ${ownSystem}"
      echo "Bytes per WAL segment:                16777216"

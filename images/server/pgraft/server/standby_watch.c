@@ -92,7 +92,7 @@ pgraft_watch_standby(PgraftTick *tick, uint64_t term, XLogRecPtr primary_end)
 	if (clone && clones_in_a_row() >= MOST_CLONES_IN_A_ROW)
 	{
 		clone = false;
-		remedy = "; clones have not helped: fix the cause, then run pgraft-node reinit";
+		remedy = "; clones have not helped: fix the cause, then run npm run reinit for this server";
 	}
 	else if (clone)
 	{

@@ -39,7 +39,7 @@ describe('an earlier finding', () => {
 describe('the repair', () => {
   const commands = (findings: readonly Finding[], gaps: Gap[] = []) =>
     repairLines(result({ findings: [...findings], gaps })).flatMap((line) => /^ {2}(.*)/.exec(line)?.[1] ?? []);
-  const reinit = (server: string) => `docker exec ${server} pgraft-node reinit`;
+  const reinit = (server: string) => `npm run reinit -- ${server}`;
 
   it('of a damaged standby is a new copy', () => {
     expect(commands([finding('pages', first)])).toEqual([reinit(first)]);

@@ -88,13 +88,13 @@ describe('pages whose checksum is wrong', () => {
     expect(damaged(healthyView(3), 3, 0)).toEqual([]);
     expect(damaged(healthyView(3), 3, 2)).toEqual([
       'pgraft-replica2: pages of its data are damaged (a wrong checksum was read 2 times): ' +
-        'docker exec pgraft-replica2 pgraft-node reinit gets a new copy from the primary (older images call it copy-anew)',
+        'npm run reinit -- replica2 gets a new copy from the primary',
     ]);
   });
 
   it('of the primary are left to it only when another server leads', () => {
     expect(damaged(healthyView(3), 1, 1).join()).toContain(
-      'once): npm run switchover, and then docker exec pgraft-primary',
+      'once): npm run switchover, and then npm run reinit -- primary',
     );
   });
 });

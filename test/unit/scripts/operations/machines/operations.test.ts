@@ -7,7 +7,6 @@ import { applyProtection, releaseVolume } from '../../../../../scripts/operation
 import { noAnswer } from '../../../../../scripts/access/read-node.js';
 import { planSwitchover } from '../../../../../scripts/operations/leader/switchover-plan.js';
 import { saveVerification } from '../../../../../scripts/access/verification-record.js';
-import { repairLines } from '../../../../../scripts/verify/repair.js';
 import type { Verification } from '../../../../../scripts/access/verification.js';
 import { clusterOn, dockerOver, machinesIn, prefix, threeMachines } from '../../fake-machines.js';
 import { healthyView, silentReport, withNode } from '../../fakes.js';
@@ -84,11 +83,5 @@ describe('a verification with hosts', () => {
 
   it('is recorded beside a dead machine', async () => {
     expect(await saveVerification(withoutFirst, result)).toBeUndefined();
-  });
-
-  it('names the machine in its repair', () => {
-    expect(repairLines(result, withoutFirst)).toContain(
-      `  docker -H ssh://root@192.0.2.3 exec ${damaged} pgraft-node reinit`,
-    );
   });
 });
