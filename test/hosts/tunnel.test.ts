@@ -7,12 +7,13 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { Endpoint } from '../../cluster/endpoints.js';
 import { UnreachableError } from '../../scripts/access/docker-errors.js';
 import { Engine } from '../../scripts/access/engine.js';
 import { addressesOf, isListenedOn, listenersOn, readLogin, roomOn } from '../../scripts/access/machine-facts.js';
 import { streamTo } from '../../scripts/access/sql.js';
 import { logInAt } from '../../scripts/access/sql.js';
-import { reachFrom } from '../../scripts/access/ssh-reach.js';
+import { reachBySshd, reachFrom } from '../../scripts/access/ssh-reach.js';
 import { sshTransport } from '../../scripts/access/ssh-transport.js';
 import { Tunnel } from '../../scripts/access/ssh-tunnel.js';
 import { eventually } from '../support/eventually.js';
@@ -132,7 +133,7 @@ describe('the tunnel to a machine', () => {
   it('names an sshd that forwards nothing', async () => {
     await remote.startSshd('DisableForwarding yes');
     expect(await engine.whyUnreachable()).toContain('sshd must forward sockets and ports');
-    expect(await reachFrom(remote.machine, endpoint(1))).toEqual({
+    expect(await reachBySshd(remote.machine, endpoint(1))).toEqual({
       kind: 'unknown',
       cause: 'its sshd forwards no ports (AllowTcpForwarding)',
     });
@@ -187,6 +188,34 @@ describe('the tunnel to a machine', () => {
     expect(await once(owner, 'close')).toEqual(how === 'ends' ? [0, null] : [null, 'SIGKILL']);
     await noTunnel();
   });
+
+  it('is shared by processes that begin at once, and outlives the one that logged in', async () => {
+    await remote.startSshd();
+    const args = ['--import', 'tsx', join(import.meta.dirname, 'tunnel/owner.ts'), JSON.stringify(remote.machine)];
+    const owners = [1, 2, 3].map(() => spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] }));
+    onTestFinished(() => {
+      for (const owner of owners) owner.kill();
+    });
+    await Promise.all(owners.map(async (owner) => once(owner.stdout, 'data')));
+    await version();
+    const ended = owners.map(async (owner) => once(owner, 'close'));
+    for (const owner of owners) owner.kill('SIGKILL');
+    await Promise.all(ended);
+    expect(await version()).toBe(mockVersion);
+    expect(await engine.shell('echo here')).toBe('here\n');
+    expect(remote.logins()).toBe(1);
+    tunnel.close();
+    await noTunnel();
+  });
+
+  it("waits for a slow proxy as long as the user's ConnectTimeout allows, and names that setting", async () => {
+    await remote.startSshd();
+    const proxy = `ProxyCommand bash -c 'sleep 7; exec 3<>/dev/tcp/%h/%p; cat <&3 & cat >&3; kill $!'`;
+    remote.configureUser({ more: [proxy] });
+    await expect(new Tunnel(remote.machine).open()).rejects.toThrow('needs a ConnectTimeout in your SSH configuration');
+    remote.configureUser({ more: [proxy, 'ConnectTimeout 30'] });
+    expect(await version()).toBe(mockVersion);
+  });
 });
 
 describe('the keeper of the lock', () => {
@@ -201,7 +230,7 @@ describe('the keeper of the lock', () => {
     onTestFinished(() => void run.kill());
     const ended = once(run, 'close');
     await Promise.race([once(run.stdout, 'data'), ended]);
-    expect([machines.locked(), remote.logins()]).toEqual([[2], 2]);
+    expect([machines.locked(), remote.logins()]).toEqual([[2], 1]);
     if (how === 'is killed') run.kill('SIGKILL');
     else process.kill(Number(readFileSync(machines.file(2, 'pid'), 'utf8')));
     expect(await ended).toEqual([null, how === 'is killed' ? 'SIGKILL' : 'SIGINT']);
@@ -210,10 +239,13 @@ describe('the keeper of the lock', () => {
   });
 });
 
-describe('a port that a machine tries', () => {
+describe.each([
+  ['bash', async (one: Endpoint) => reachFrom(remote.machine, one, tunnel)],
+  ['sshd', async (one: Endpoint) => reachBySshd(remote.machine, one)],
+])('a port that a machine tries by %s', (_, reach) => {
   it('is open or refused', async () => {
     await Promise.all([remote.startSshd(), serveHttp()]);
-    const results = await Promise.all([endpoint(1), endpoint(2)].map(async (one) => reachFrom(remote.machine, one)));
+    const results = await Promise.all([endpoint(1), endpoint(2)].map(reach));
     expect(results).toEqual([{ kind: 'open' }, { kind: 'refused' }]);
   });
 
@@ -229,6 +261,6 @@ describe('a port that a machine tries', () => {
       listener.kill();
     });
     await once(filler, 'connect');
-    expect(await reachFrom(remote.machine, endpoint(1))).toEqual({ kind: 'silent' });
+    expect(await reach(endpoint(1))).toEqual({ kind: 'silent' });
   });
 });

@@ -121,7 +121,7 @@ describe('the review of a cluster with hosts', () => {
 
   it('tells of a change of the poolers once for all machines', () => {
     const result = reviewed(three, viewOn(three), { pooler: { port: 7432 } });
-    expect(result.poolers).toMatch(/^replaced: .* port 7432 and 7433 again/);
+    expect(result.poolers).toMatch(/^replaced one machine at a time: .* port 7432 and 7433 again/);
     expect(result.cares.join()).toContain('pooler goes from port 6432 to port 7432');
   });
 });

@@ -5,7 +5,7 @@ import { Container } from '@cdktf/provider-docker/lib/container/index.js';
 import { DockerProvider } from '@cdktf/provider-docker/lib/provider/index.js';
 import { LocalBackend, type TerraformProvider, type TerraformStack } from 'cdktf';
 import { describe, expect, it } from 'vitest';
-import { sshOptions } from '../../cluster/hosts.js';
+import { sshSetupFor } from '../../cluster/ssh-options.js';
 import { statePath } from '../../cluster/state-path.js';
 import { PgraftCluster, type PgraftClusterProps } from '../../index.js';
 import { hostsIn, three, type States } from '../unit/scripts/fake-machines.js';
@@ -53,7 +53,17 @@ describe('the stack of a cluster with hosts', () => {
     expect(topLevel(template).provider.docker).toContainEqual({
       alias: 'machine-2',
       host: 'ssh://root@192.0.2.2',
-      ssh_opts: sshOptions,
+      ssh_opts: [
+        ...sshSetupFor({ ssh: 'root@192.0.2.2' }).options,
+        ...[
+          '-o',
+          'ControlMaster=auto',
+          '-o',
+          'ControlPersist=30',
+          '-o',
+          expect.stringMatching(/^ControlPath=ssh-\w+$/),
+        ],
+      ],
       context: '',
       cert_path: '',
     });
@@ -96,11 +106,12 @@ describe('the stack of a cluster with hosts', () => {
     });
   });
 
-  it('makes nothing on a machine before its trial and its pin', () => {
+  it('makes nothing on a machine before its checks and its pin, and no server or volume before its trial', () => {
     for (const address of onEngines(template)) {
       const id = String(blockAt(template, address)['provider']).at(-1) ?? '';
+      const trial = /primary|replica/.test(address) ? [`terraform_data.trial${id}`] : [];
       expect([...upstreamOf(template, address)], address).toEqual(
-        expect.arrayContaining([`terraform_data.trial${id}`, `terraform_data.machine-${id}`]),
+        expect.arrayContaining([...trial, `terraform_data.admit${id}`, `terraform_data.machine-${id}`]),
       );
     }
   });

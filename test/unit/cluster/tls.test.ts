@@ -38,7 +38,7 @@ describe('the setting tls', () => {
     [{ hosts, tls: false }, 'tls = false (test): with hosts TLS is always required'],
     [{ hosts, requireTls: false }, 'requireTls = false (test): with hosts'],
     [{ tls: true, postgresSettings: { ssl_cert_file: 'x' } }, 'postgresSettings has ssl_cert_file'],
-    [{ tls: { certificate: 'a.crt' } }, 'give all three'],
+    [{ tls: { certificate: 'a.crt' } }, 'give the first two at least'],
     [{ tls: { certificate: 'absent.crt', key: 'a.key', ca: 'absent-ca.crt' } }, 'tls "ca" = "absent-ca.crt": '],
     [{ tls: { names: ['db.example.com:5432'] } }, 'neither a host name nor an IP address'],
     [{ tls: { names: ['10.0.0.256'] } }, 'neither a host name nor an IP address'],

@@ -64,6 +64,6 @@ describe('a URL with odd names', () => {
   it('has them in the forms of JDBC and Npgsql', () => {
     const odd = { ...target, role: 'a&b', database: 'c+;d' };
     expect(driverUrl('jdbc', odd)).toContain('/c%2B%3Bd?user=a%26b&password=p&');
-    expect(driverUrl('npgsql', odd)).toBe('Host=db:1;Username=a&b;Password=p;Database="c+;d"');
+    expect(driverUrl('npgsql', odd)).toContain('Host=db:1;Username=a&b;Password=p;Database="c+;d";');
   });
 });

@@ -3,6 +3,7 @@ import {
   authorityVariableOf,
   driverUrl,
   drivers,
+  plainUrl,
   takesSeveralHosts,
   type Driver,
 } from '../../../../scripts/status/driver-urls.js';
@@ -14,6 +15,23 @@ const endpoints = [
 const target = { endpoints, session: 'read-write', password: 'a/b' } as const;
 const usual = 'postgresql://app:a%2Fb@127.0.0.1:5432,[::1]:5433/app?target_session_attrs=read-write&connect_timeout=2';
 const inQuery = 'app:a%2Fb@/app?host=127.0.0.1,::1&port=5432,5433&target_session_attrs=read-write';
+const libpqKeepalive = 'keepalives_idle=5&keepalives_interval=1&keepalives_count=5';
+/** Any other driver would refuse these options, or send them to the server. */
+const keepalives: Partial<Record<Driver, string>> = {
+  ...{ libpq: libpqKeepalive, psycopg: libpqKeepalive, django: libpqKeepalive, sqlalchemy: libpqKeepalive },
+  postgres: 'keep_alive=5',
+  jdbc: 'tcpKeepAlive=true',
+  npgsql: 'Tcp Keepalive=true;Tcp Keepalive Time=5;Tcp Keepalive Interval=1',
+};
+
+function keptAlive(driver: Driver, text: string): string {
+  const separator = driver === 'npgsql' ? ';' : text.includes('?') ? '&' : '?';
+  return [text, keepalives[driver] ?? []].flat().join(separator);
+}
+
+function withoutKeepalive(driver: Driver, text: string): string {
+  return text.slice(0, text.length - keptAlive(driver, '').length);
+}
 
 describe('the connection URL of', () => {
   it.each<[Driver, string]>([
@@ -40,7 +58,17 @@ describe('the connection URL of', () => {
       'Host=127.0.0.1:5432,[::1]:5433;Username=app;Password=a/b;Database=app;Target Session Attributes=read-write;Host Recheck Seconds=1;Timeout=2',
     ],
   ])('%s', (driver, url) => {
-    expect(driverUrl(driver, target)).toBe(url);
+    expect(driverUrl(driver, target)).toBe(keptAlive(driver, url));
+  });
+
+  it('an unknown driver has no option that it might send to the server', () => {
+    expect(plainUrl(target)).toBe(usual);
+  });
+
+  it('psycopg has tcp_user_timeout, in milliseconds, if it is asked for', () => {
+    expect(driverUrl('psycopg', { ...target, tcpUserTimeout: 10 })).toBe(
+      `${usual}&${libpqKeepalive}&tcp_user_timeout=10000`,
+    );
   });
 
   it('every driver leads to standbys, too', () => {
@@ -65,7 +93,9 @@ describe.each(['session', 'pool'] as const)('the connection URL of the %s addres
   };
 
   it.each(drivers)('for %s', (driver) => {
-    expect(driverUrl(driver, { ...target, address, endpoints: endpoints.slice(1) })).toBe(special[driver] ?? plain);
+    expect(driverUrl(driver, { ...target, address, endpoints: endpoints.slice(1) })).toBe(
+      keptAlive(driver, special[driver] ?? plain),
+    );
   });
 });
 
@@ -74,7 +104,7 @@ describe('the connection string of Npgsql', () => {
 
   it.each(['read-write', 'prefer-standby'] as const)('asks one server for no role: %s', (session) => {
     expect(driverUrl('npgsql', { ...oneServer, session })).toBe(
-      'Host=127.0.0.1:5432;Username=app;Password=a/b;Database=app',
+      keptAlive('npgsql', 'Host=127.0.0.1:5432;Username=app;Password=a/b;Database=app'),
     );
   });
 
@@ -104,8 +134,9 @@ describe('with TLS', () => {
 
   it.each(drivers)('%s verifies the server at every address, and is told of the CA', (driver) => {
     for (const address of ['servers', 'session', 'pool'] as const) {
-      const plain = driverUrl(driver, { ...target, address, authority: undefined }).replace(/.sslmode=disable/, '');
-      const added = driverUrl(driver, { ...target, address }).slice(plain.length);
+      const url = (more: object) => withoutKeepalive(driver, driverUrl(driver, { ...target, address, ...more }));
+      const plain = url({ authority: undefined }).replace(/.sslmode=disable/, '');
+      const added = url({}).slice(plain.length);
       const separator = driver === 'npgsql' ? ';' : plain.includes('?') ? '&' : '?';
       expect(added).toBe(separator + (others[driver] ?? `sslmode=verify-full&sslrootcert=${path}`));
       expect(authorityVariableOf(driver) === undefined).toBe(added.includes('files'));

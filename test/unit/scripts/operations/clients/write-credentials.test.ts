@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, it, vi } from 'vitest';
+import type { Machine } from '../../../../../cluster/hosts.js';
 import type { Docker } from '../../../../../scripts/access/docker.js';
 import type { Engine } from '../../../../../scripts/access/engine.js';
 import { serverLines } from '../../../../../scripts/state/tls-state.js';
@@ -17,8 +18,11 @@ beforeEach(() => {
 });
 
 /** An engine whose credentials volume is the directory `name`. */
-function engineWith(name: string): Engine {
-  const engine = fakeEngine(() => '');
+function engineWith(name: string, machine?: Machine): Engine {
+  const engine = Object.assign(
+    fakeEngine(() => ''),
+    { machine },
+  );
   mkdirSync(join(home, name));
   vi.spyOn(engine, 'runContainer').mockImplementation(async ({ command }, { input }) => {
     const args = command.map((word) => word.replace('/credentials', join(home, name)));
@@ -46,8 +50,9 @@ it("gives each machine the CA, the servers' addresses and its own poolers", asyn
   const servers = fakeDocker([container(1)], () =>
     ok(serverLines({ ...identity, links: 'require', clients: 'require' })),
   );
-  const docker: Docker = { ...servers, engines: [engineWith('one'), engineWith('two')] };
   const cluster = declared({ hosts: { 1: 'root@10.0.0.1', 2: 'root@10.0.0.2' }, postgresPort: 5500 });
+  const [first, second] = cluster.machines ?? [];
+  const docker: Docker = { ...servers, engines: [engineWith('one', first), engineWith('two', second)] };
   await writeCredentials(cluster, { application_password: 'x' }, docker);
   const options = 'sslmode=verify-full&sslrootcert=/run/db/ca.crt';
   expect(filesIn('one')).toEqual({
