@@ -1,0 +1,121 @@
+import { execFileSync } from 'node:child_process';
+import { describe, expect, it } from 'vitest';
+import { UnreachableError } from '../../../../../scripts/access/docker-errors.js';
+import { maintain } from '../../../../../scripts/operations/leader/maintain.js';
+import { expectRebootable, reboot } from '../../../../../scripts/operations/machines/reboot.js';
+import { fakeLive } from '../../fake-cluster.js';
+import { dockerOver, threeMachines } from '../../fake-machines.js';
+import { fakeClock, idleEngines, silentReport } from '../../fakes.js';
+
+/** Gives the next of `items` each time, and then stays at the last. */
+const inTurn =
+  <T>(items: T[]) =>
+  () =>
+    items.length > 1 ? items.shift() : items[0];
+
+/** @param boots what it has each time it is asked; undefined while it is down @param answer to `reboot` */
+function rebooting(boots: (string | undefined)[], answer: string | undefined, done: string[] = []) {
+  const next = inTurn(boots);
+  const [engine] = dockerOver(threeMachines, (_, command) => {
+    if (command.startsWith('version')) return '28.0.0';
+    const isOrder = command.includes('reboot');
+    const boot = isOrder ? undefined : next();
+    done.push(isOrder ? 'reboot' : (boot ?? 'down'));
+    return isOrder ? answer : boot && `boot=${boot}\n`;
+  }).engines;
+  const wait = { deadline: 60_000, fix: 'look at its console', clock: fakeClock() };
+  return { engine, done, run: async () => reboot(engine, wait) };
+}
+
+describe('the right to reboot', () => {
+  /** Each machine is a shell in which functions stand for the programs. @param rules what `sudo -l` lists */
+  async function asked({ user = 1000, rules = '', unit = 'enabled' }) {
+    const programs = `
+      id() { echo ${user}; }; systemctl() { echo ${unit}; }; docker() { echo engine; }; cat() { echo boot; }
+      reboot() { exit 1; }
+      sudo() { [ "$1 $2" = '-n -l' ] || exit 1; echo '${rules}' | grep -E "ALL$|$3"; }`;
+    const shell = (script: string) => execFileSync('sh', ['-c', `${programs}\n${script}`], { encoding: 'utf8' });
+    await expectRebootable(dockerOver(threeMachines, (_, command) => shell(command.replace(/^sh /, ''))).engines);
+  }
+
+  it.each([{ user: 0 }, { rules: '(ALL) NOPASSWD: ALL' }, { rules: '(root) NOPASSWD: /usr/sbin/reboot' }])(
+    'is there with %j',
+    async (login) => {
+      await expect(asked(login)).resolves.toBeUndefined();
+    },
+  );
+
+  it.each(['', '(root) NOPASSWD: /usr/bin/apt', '(ALL : ALL) ALL\n(root) NOPASSWD: /usr/bin/apt'])(
+    'is missed on each machine with the rules %j',
+    async (rules) => {
+      await expect(asked({ rules })).rejects.toThrow(
+        /^nothing was changed: .*may not reboot machine 1[^]*machine 3.*NOPASSWD: \/usr\/sbin\/reboot/,
+      );
+    },
+  );
+
+  it('is not enough where Docker would not start again', async () => {
+    await expect(asked({ user: 0, unit: 'disabled' })).rejects.toThrow('systemctl enable');
+  });
+
+  it("is never used on the user's own computer", async () => {
+    await expect(expectRebootable(idleEngines.engines)).rejects.toThrow('--reboot needs hosts');
+  });
+});
+
+describe('a reboot', () => {
+  it.each(['status=0\n', 'status=143\n', undefined])('that answers %j is over only with a new boot', async (answer) => {
+    const { run, done } = rebooting([undefined, 'old', 'old', undefined, 'new'], answer);
+    await run();
+    expect(done).toEqual(['down', 'old', 'reboot', 'old', 'down', 'new']);
+  });
+
+  it.each([
+    [
+      ['old'],
+      'sudo: a password is required\nstatus=1\n',
+      /machine 1.* refuses to reboot: sudo: a password is required$/,
+    ],
+    [['old'], 'status=0\n', /to boot; last seen: it has not gone down yet; look at its console/],
+    [['old', undefined], 'status=0\n', /to boot; last seen: machine 1.* does not answer/],
+  ])('fails with the boots %j and the answer %j', async (boots, answer, cause) => {
+    await expect(rebooting(boots, answer).run()).rejects.toThrow(cause);
+  });
+});
+
+describe('maintain on a machine', () => {
+  /** @param starts the error of each `docker start` @returns what was done, and the error */
+  async function maintained({ reboots = false, status = 0, answer = 'status=0', starts = [] as Error[] }) {
+    const { engine, done } = rebooting(['old', 'old', undefined, 'new'], answer);
+    const { opened } = fakeLive(3, (text) => {
+      if (text.includes('as sessions')) return [{ sessions: 0, now: '2026-01-02' }];
+      if (text.includes('as transactions')) return [{ transactions: 0 }];
+      return text.includes('pg_wal_lsn_diff($1') ? [{ lag: '0' }] : undefined;
+    });
+    const act = async (what: string, error?: Error) => {
+      done.push(what);
+      return error === undefined ? Promise.resolve() : Promise.reject(error);
+    };
+    const docker = {
+      ...opened.docker,
+      engineOf: () => engine,
+      stop: async () => act('stop'),
+      start: async () => act('start', starts.shift()),
+    };
+    const run = async () => act('patch').then(() => status);
+    const options = { node: 'replica1', command: ['patch'], run, reboots, report: silentReport() };
+    await maintain({ ...opened, docker }, options).catch((error: unknown) => done.push(`(${String(error)})`));
+    return done.join(' ');
+  }
+  const cut = new UnreachableError('the connection was closed');
+
+  it.each<[string, Parameters<typeof maintained>[0], RegExp]>([
+    ['starts the server after the new boot', { reboots: true }, /^stop patch old reboot old down new start$/],
+    ['does not reboot after a command that failed', { reboots: true, status: 3 }, /^stop patch start$/],
+    ['starts the server after a refused reboot', { reboots: true, answer: 'status=1' }, /reboot start \(.*refuses/],
+    ['tries the start again while the machine goes down', { starts: [cut, cut] }, /^stop patch start start start$/],
+    ['does not try again what Docker refuses', { starts: [new Error('no space')] }, /^stop patch start \(.*no space/],
+  ])('%s', async (_, given, expected) => {
+    expect(await maintained(given)).toMatch(expected);
+  });
+});
