@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import type { Construct } from 'constructs';
 
 /** Seconds for which an idle connection stays: from a plan to its apply. */
-const persistence = 30;
+const persistence = 60;
 
 /** What ssh does with its socket. It exits where that fails, as on a Windows drive under WSL. */
 const probe = `

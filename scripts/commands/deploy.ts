@@ -14,6 +14,7 @@ import { openReport } from '../lib/report.js';
 import { knownSecrets } from '../state/secrets.js';
 import { planReview } from '../operations/checks/plan-review.js';
 import { startCluster } from '../operations/deploy/start.js';
+import { handOverLogins } from '../operations/deploy/hand-over-logins.js';
 import { finishedIn } from '../operations/deploy/deploy-lines.js';
 import { refuseOwnStack } from '../operations/reconcile/stack-kind.js';
 import { whyStop } from '../plan/gate.js';
@@ -91,6 +92,7 @@ async function deployStandalone(): Promise<void> {
     showAndCheck([(await planReview(current)).review], knownSecrets(settings.prefix));
     if (!isDeepStrictEqual(loadSettings(projectDirectory), reviewed))
       throw new UserError('nothing was deployed: the settings were edited during the review; run this again');
+    handOverLogins(settings.prefix);
   };
   const output = (line: string) => {
     const finished = finishedIn(line, settings.prefix);

@@ -212,7 +212,7 @@ it.each([
   ['cdktf deploy', async () => operator.deploy()],
 ])('%s with nothing to do logs in to each machine twice at most', async (name, deploy) => {
   const connections = async () => (await rig.run(['ss', '-Htn', 'state', 'established', 'dport', '22'])).output;
-  await eventually('every ssh to end', connections, (open) => open === '', 60_000);
+  await eventually('every ssh to end', connections, (open) => open === '', 120_000);
   const [before, containers] = [members.map((host) => host.logins()), await containersOn(members)];
   await deploy();
   const logins = members.map((host, index) => host.logins() - (before[index] ?? 0));

@@ -59,7 +59,7 @@ describe('the stack of a cluster with hosts', () => {
           '-o',
           'ControlMaster=auto',
           '-o',
-          'ControlPersist=30',
+          'ControlPersist=60',
           '-o',
           expect.stringMatching(/^ControlPath=ssh-\w+$/),
         ],
