@@ -12,7 +12,7 @@ const withSystemPrograms = 'PATH=$PATH:/usr/sbin:/sbin';
 /** sudo also lists a command that needs a password, once any other needs none. */
 const askForRight = `${withSystemPrograms}
   if [ "$(id -u)" = 0 ]; then command -v reboot
-  else sudo -n -l reboot && sudo -n -l | grep -Eq 'NOPASSWD:.*(ALL|reboot)|!authenticate'
+  else sudo -n -l reboot && sudo -n -l | grep -Eq '\\((root|ALL)[^)]*\\).*NOPASSWD:(.*[,:])? (ALL|[^ ]*/reboot)( "")?(,|$)|!authenticate'
   fi </dev/null >/dev/null 2>&1 && echo may; true`;
 
 const askForReboot = `${withSystemPrograms}

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { UnreachableError } from '../../../../../scripts/access/docker-errors.js';
 import { maintain } from '../../../../../scripts/operations/leader/maintain.js';
-import { expectRebootable, reboot } from '../../../../../scripts/operations/machines/reboot.js';
+import { expectNoShutdown, expectRebootable, reboot } from '../../../../../scripts/operations/machines/reboot.js';
 import { fakeLive } from '../../fake-cluster.js';
 import { dockerOver, threeMachines } from '../../fake-machines.js';
 import { fakeClock, idleEngines, silentReport } from '../../fakes.js';
@@ -38,21 +38,25 @@ describe('the right to reboot', () => {
     await expectRebootable(dockerOver(threeMachines, (_, command) => shell(command.replace(/^sh /, ''))).engines);
   }
 
-  it.each([{ user: 0 }, { rules: '(ALL) NOPASSWD: ALL' }, { rules: '(root) NOPASSWD: /usr/sbin/reboot' }])(
-    'is there with %j',
-    async (login) => {
-      await expect(asked(login)).resolves.toBeUndefined();
-    },
-  );
+  it.each([
+    { user: 0 },
+    { rules: '(ALL) NOPASSWD: ALL' },
+    { rules: '(root) NOPASSWD: /usr/bin/apt, /usr/sbin/reboot' },
+  ])('is there with %j', async (login) => {
+    await expect(asked(login)).resolves.toBeUndefined();
+  });
 
-  it.each(['', '(root) NOPASSWD: /usr/bin/apt', '(ALL : ALL) ALL\n(root) NOPASSWD: /usr/bin/apt'])(
-    'is missed on each machine with the rules %j',
-    async (rules) => {
-      await expect(asked({ rules })).rejects.toThrow(
-        /^nothing was changed: .*may not reboot machine 1[^]*machine 3.*NOPASSWD: \/usr\/sbin\/reboot/,
-      );
-    },
-  );
+  it.each([
+    '',
+    '(root) NOPASSWD: /usr/bin/apt',
+    ...['(root) NOPASSWD: /usr/bin/apt', '(root) NOPASSWD: /usr/bin/systemctl reboot', '(postgres) NOPASSWD: ALL'].map(
+      (rule) => `(ALL : ALL) ALL\n${rule}`,
+    ),
+  ])('is missed on each machine with the rules %j', async (rules) => {
+    await expect(asked({ rules })).rejects.toThrow(
+      /^nothing was changed: .*may not reboot machine 1[^]*machine 3.*NOPASSWD: \/usr\/sbin\/reboot/,
+    );
+  });
 
   it('is not enough where Docker would not start again', async () => {
     await expect(asked({ user: 0, unit: 'disabled' })).rejects.toThrow('systemctl enable');
@@ -60,6 +64,19 @@ describe('the right to reboot', () => {
 
   it("is never used on the user's own computer", async () => {
     await expect(expectRebootable(idleEngines.engines)).rejects.toThrow('--reboot needs hosts');
+  });
+});
+
+describe('the next server', () => {
+  async function after(state: string) {
+    const shell = (script: string) =>
+      execFileSync('sh', ['-c', `systemctl() { echo ${state}; }\n${script}`], { encoding: 'utf8' });
+    await expectNoShutdown(dockerOver(threeMachines, (_, command) => shell(command.replace(/^sh /, ''))).engines[0]);
+  }
+
+  it('is not touched while the machine before it shuts down', async () => {
+    await expect(after('degraded')).resolves.toBeUndefined();
+    await expect(after('stopping')).rejects.toThrow(/machine 1.* is about to shut down.* --reboot/);
   });
 });
 
