@@ -10,11 +10,12 @@ export function settingTriggers({
   server,
   backup,
   tls,
+  bindAddress,
   machines = [],
 }: HookCluster): Record<string, string | undefined> {
   const names = machines.filter(isActive).flatMap(({ name }) => name ?? []);
   // the URLs in the credentials follow these, and the review tells which hosts they lose
-  const clusterName = tls?.lacks === undefined ? [] : (tls.clusterName ?? []);
+  const clusterName = tls?.lacks === undefined && bindAddress !== 'machine' ? [] : (tls?.clusterName ?? []);
   return {
     // Join sends reloadable settings to the running servers
     settings: reloadable,

@@ -48,6 +48,11 @@ describe('the review warns of the hosts by which clients can no longer connect',
     expect(lost({ tls }, { tls: { ...tls, names: ['sql.example.com'] } })).toEqual(['db.example.com']);
   });
 
+  it("for the poolers' name in the cluster's own certificate", () => {
+    const site = { hosts, bindAddress: 'machine' };
+    expect(lost({ ...site, tls: { names: ['db.example.com'] } }, site)).toEqual(['db.example.com']);
+  });
+
   it('but not for its renewal, or for a new machine under it', async () => {
     const tls = await own(['*.example.com']);
     expect(lost({ hosts, tls }, { hosts, tls: await own(['*.example.com']) })).toEqual([]);
