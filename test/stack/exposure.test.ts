@@ -21,7 +21,7 @@ function declare(props: PgraftClusterProps): ReadonlyMap<string, Block> {
     const { resource } = synthesizeOwn((stack) => new PgraftCluster(stack, 'pgraft', all));
     return new Map(
       Object.entries(resource).flatMap(([type, named]) =>
-        Object.entries(named).map(([name, block]) => [`${type}.${name}`, block] as const),
+        Object.entries(named).map(([name, block]) => [`${type}.${name}`, block as Block] as const),
       ),
     );
   };
@@ -84,6 +84,11 @@ describe('bindAddress', () => {
     const cares = reviewed(from, machine).cares.join('\n');
     expect(cares).not.toContain('published on');
     expect(cares).toContain(`pooler goes from ${address} to each machine's address. Clients are cut off unless`);
+  });
+
+  it('on the private addresses is told with what it means for a firewall', () => {
+    const { poolers, exporter } = reviewed(loopback, machine);
+    for (const words of [poolers, exporter]) expect(words).toContain("each machine's address. Docker's ports bypass");
   });
 
   it('is no reason for care when the poolers are replaced on the private addresses', () => {

@@ -11,7 +11,8 @@ const keys =
   '{\n  "Code" : "Success",\n  "Token" : "to\\/ken==",\n  "AccessKeyId" : "ASIA1",\n  "SecretAccessKey" : "se/c+ret"\n}';
 
 /** Asks a mock of IMDSv2 on loopback. @param changes its answers by path: a body, a status, or null to hang up */
-async function asked(changes: Readonly<Record<string, string | number | null>> = {}) {
+async function asked(changes: Readonly<Record<string, string | number | null>> = {}, throttled = 0) {
+  let requests = 0;
   const answers: typeof changes = { [token]: 'session', [roles]: 'backups\n', [`${roles}backups`]: keys, ...changes };
   const server = createServer(({ method, url = '', headers }, response) => {
     const isAdmitted =
@@ -19,7 +20,9 @@ async function asked(changes: Readonly<Record<string, string | number | null>> =
         ? method === 'PUT' && 'x-aws-ec2-metadata-token-ttl-seconds' in headers
         : headers['x-aws-ec2-metadata-token'] === 'session';
     const { [url]: answer = 404 } = isAdmitted ? answers : { [url]: 401 };
-    if (answer === null) response.destroy();
+    requests += 1;
+    if (requests <= throttled) response.writeHead(429).end();
+    else if (answer === null) response.destroy();
     else if (typeof answer === 'number') response.writeHead(answer).end();
     else response.end(answer);
   }).listen(0, '127.0.0.1');
@@ -35,6 +38,11 @@ async function asked(changes: Readonly<Record<string, string | number | null>> =
 describe("the keys of a machine's role", () => {
   it('are read with a session token', async () => {
     expect(await asked()).toEqual({ status: 0, stdout: 'ASIA1 se/c+ret to/ken==\n', stderr: '' });
+  });
+
+  it('are asked for again where the service throttles, but not for ever', async () => {
+    expect(await asked({}, 3)).toMatchObject({ status: 0 });
+    expect((await asked({}, 4)).stderr).toContain('with status 429');
   });
 
   it.each([

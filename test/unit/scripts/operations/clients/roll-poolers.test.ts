@@ -17,7 +17,10 @@ let lock: RollingUpdateLock;
 
 beforeEach(() => {
   lock = openRollingUpdateLock('pgraft', ownerOf(process.pid), newHome());
+  state = '';
 });
+
+let state = '';
 
 /** The poolers of machine 3 are stopped. @param meanwhile runs when it has to wait @returns whether it had to */
 async function prepare(machine: number, meanwhile: () => unknown = () => undefined, expectRun = () => undefined) {
@@ -32,7 +35,7 @@ async function prepare(machine: number, meanwhile: () => unknown = () => undefin
     // a wait that nothing ends soon runs into its deadline
     await clock.sleep(ms * 10_000);
   };
-  const docker = fakeDocker([], () => ok(), { poolers });
+  const docker = fakeDocker([], () => ok(state), { poolers });
   const live = { ...fakeLive(1, () => undefined).opened, docker, clock: { ...clock, sleep } };
   await preparePoolerReplacement(machine, { live, lock, report, expectRun, now: Date.now });
   return clock.slept.length > 0;
@@ -74,6 +77,12 @@ describe("a machine's poolers", () => {
     await prepare(1);
     await expect(finish(1, new UserError('it exits'))).rejects.toThrow('it exits; no other pooler and no server');
     await expect(prepare(2)).rejects.toThrow(/pgraft-rw-1 .*failed: it exits; pgraft-rw-2 was not touched/);
+  });
+
+  it('keep serving when a later deploy finds those before them out of service', async () => {
+    state = 'target=10.0.0.1\n';
+    await expect(prepare(2)).rejects.toThrow(/clients cannot use pgraft-rw-3; pgraft-rw-2 keeps running/);
+    expect(lock.holder()).toBeUndefined();
   });
 
   it('do not hold up a deploy that may bring a primary back', async () => {
