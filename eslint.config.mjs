@@ -58,7 +58,7 @@ const accessLayer = {
     const value = `ImportDeclaration${source}[importKind!="type"] > [type=/Specifier$/][importKind!="type"]`;
     return {
       // these open no connection
-      [`${value}:not([imported.name=/^(isIP|createServer)$/])`]: report,
+      [`${value}:not([imported.name=/^(isIP|BlockList|rootCertificates|createServer)$/])`]: report,
       [`:matches(ImportExpression, ExportNamedDeclaration, ExportAllDeclaration)${source}`]: report,
       'CallExpression[callee.name="fetch"]': report,
       'TaggedTemplateExpression TemplateElement[value.raw=/(^|[;&|(])\\s*docker(\\s|$)/]': report,
@@ -93,7 +93,7 @@ const folderOrder = {
   },
 };
 
-const transports = ['scripts/access/transport.ts', 'scripts/access/ssh-{reach,transport,tunnel}.ts'];
+const transports = ['scripts/access/transport.ts', 'scripts/access/ssh-{master,reach,transport,tunnel}.ts'];
 
 export default tseslint.config(
   { ignores: ['node_modules/', 'dist/', 'cdktf.out/', '.pgraft/', '.gen/', 'test/cluster/clients/programs/'] },
@@ -152,11 +152,13 @@ export default tseslint.config(
     ignores: transports,
     rules: { 'access/layer': ['error', 'pg', 'http', 'tls'] },
   },
-  // these start Terraform, ps, our own programs or the user's command
+  // these start Terraform, ps, ssh -G, our own programs or the user's command
   {
     files: [
       'base/lock.mjs',
       'base/subprocess.mjs',
+      'cluster/ssh-options.ts',
+      'constructs/shared-ssh.ts',
       'scripts/lib/interruption.ts',
       'scripts/lib/processes.mjs',
       'scripts/commands/maintain.ts',

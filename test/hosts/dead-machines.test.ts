@@ -119,7 +119,9 @@ describe("when the primary's machine loses power", () => {
 
   it('pools with open connections write again in seconds, and no acknowledged row is lost', async () => {
     const applications: PooledApplication[] = [];
-    onTestFinished(async () => void (await Promise.all(applications.map(async (one) => one.stop()))));
+    onTestFinished(async () => {
+      await Promise.all(applications.map(async (one) => one.stop()));
+    });
     for (const driver of ['node-postgres', 'psycopg', 'pgx', 'jdbc'] satisfies PooledDriver[]) {
       const options = ['--driver', driver, ...(driver === 'psycopg' ? ['--tcp-user-timeout', '10'] : [])];
       applications.push(

@@ -21,7 +21,7 @@ function declare(props: PgraftClusterProps): ReadonlyMap<string, Block> {
     const { resource } = synthesizeOwn((stack) => new PgraftCluster(stack, 'pgraft', all));
     return new Map(
       Object.entries(resource).flatMap(([type, named]) =>
-        Object.entries(named).map(([name, block]) => [`${type}.${name}`, block as Block] as const),
+        Object.entries(named).map(([name, block]) => [`${type}.${name}`, block] as const),
       ),
     );
   };

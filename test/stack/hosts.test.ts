@@ -61,7 +61,7 @@ describe('the stack of a cluster with hosts', () => {
           '-o',
           'ControlPersist=60',
           '-o',
-          expect.stringMatching(/^ControlPath=ssh-\w+$/),
+          expect.stringMatching(/^ControlPath=ssh-\w+$/) as string,
         ],
       ],
       context: '',

@@ -1,5 +1,4 @@
 /** Three workers write through a pool of node-postgres until it is ended. Each acknowledged row is printed, with the time. */
-/* eslint-disable @typescript-eslint/no-empty-function -- the guide's lines, as they stand there */
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 
