@@ -237,7 +237,10 @@ it('new images are built beside a standby, and poolers and servers are replaced 
   expect((await operator.npm('plan')).stdout).toContain('replaced one machine at a time');
   const [busy, events] = [await primary(), members.map(eventsOn)];
   await unnoticed(async () => operator.must('start', '--yes'));
-  const builders = members.filter((_, index) => events[index]?.some(({ action }) => action === 'commit'));
+  // a copied image has no parent
+  const inspect = ['image', 'inspect', '--format', '{{.Parent}}', imageTag(operator.project.directory)];
+  const parents = await Promise.all(members.map(async (host) => host.docker(...inspect)));
+  const builders = members.filter((_, index) => parents[index] !== '');
   expect(builders).toHaveLength(1);
   expect(builders).not.toContain(busy);
   const outages = events.flatMap((all) =>
