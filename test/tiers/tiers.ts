@@ -79,7 +79,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   damage: { long: inside('faults', 'damage standby') },
   disk: { long: ['faults/disk'] },
   hangs: { long: ['faults/hung-processes'] },
-  hosts: { long: inside('hosts', 'encryption move operate returned rig roles') },
+  hosts: { long: inside('hosts', 'encryption move operate returned rig roles upgrade') },
   company: { long: ['hosts/company'] },
   'dead-machines': { long: ['hosts/dead-machines'] },
   'broken-links': { long: ['faults/broken-links'] },
