@@ -20,6 +20,7 @@ func main() {
 		log.Fatal(err)
 	}
 	dialer := net.Dialer{
+		Timeout:         2 * time.Second,
 		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: time.Second, Count: 5},
 		Control: func(_, _ string, conn syscall.RawConn) error {
 			return conn.Control(func(fd uintptr) {
@@ -28,6 +29,7 @@ func main() {
 		},
 	}
 	config.ConnConfig.DialFunc = dialer.DialContext
+	config.PingTimeout = time.Second
 	config.MinConns, config.MaxConns = 4, 4
 	pool, err := pgxpool.NewWithConfig(context.Background(), config)
 	if err != nil {
