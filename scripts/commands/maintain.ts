@@ -98,7 +98,7 @@ export async function run(): Promise<number> {
 async function checkMachines(servers: readonly NodeView[], { docker, prefix }: Live, report: Report): Promise<void> {
   const engines = [...new Set(servers.map(({ container }) => docker.engineOf(container)))];
   await expectRebootable(engines);
-  for (const other of await otherClusters(prefix, { ...docker, engines }))
+  for (const other of await otherClusters(prefix, engines))
     report.note(
       `cluster ${other} has servers on these machines too: they go down without a switchover, and are not waited for`,
     );

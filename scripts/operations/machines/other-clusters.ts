@@ -1,9 +1,10 @@
 /** Finds the clusters that share a cluster's machines. */
 import { clusterLabel, nodeLabel } from '../../../cluster/topology.js';
-import { rowsOfAll, type Engines } from '../../access/engines.js';
+import type { Engine } from '../../access/engine.js';
 
 /** @returns the prefixes of those with a server there, running or not */
-export async function otherClusters(prefix: string, engines: Engines): Promise<string[]> {
+export async function otherClusters(prefix: string, engines: readonly Engine[]): Promise<string[]> {
   const list = ['ps', '--all', '--filter', `label=${nodeLabel}`, '--format', `{{.Label "${clusterLabel}"}}`];
-  return [...new Set((await rowsOfAll(engines, list)).flat())].filter((cluster) => cluster !== prefix);
+  const rows = await Promise.all(engines.map(async (engine) => engine.rows(list)));
+  return [...new Set(rows.flat(2))].filter((cluster) => cluster !== prefix);
 }

@@ -13,7 +13,7 @@ export async function sendSizing(
   report: Report,
 ): Promise<void> {
   if (machines === undefined) return;
-  const [other] = await otherClusters(prefix, activeEngines(docker));
+  const [other] = await otherClusters(prefix, activeEngines(docker).engines);
   if (other !== undefined)
     report.note(`cluster ${other} has these machines too, so the buffers and the WAL limits stay small`);
   const sizing = other === undefined ? 'own' : 'shared';
