@@ -18,6 +18,8 @@ export interface Membership {
   readonly grantor: string;
   /** It inherits, and has no admin option. */
   readonly isPlain: boolean;
+  /** Those of GRANT that are on. */
+  readonly options: readonly ('inherit' | 'set' | 'admin')[];
 }
 
 export interface ExistingRole extends Attributes {
@@ -77,7 +79,10 @@ const rolesSql = `
          rolconnlimit as "connectionLimit", rolinherit as inherit, rolsuper as superuser, rolcreaterole as "createRole",
          rolbypassrls as "bypassRls", rolpassword is not null as "hasPassword",
          (select coalesce(json_agg(json_build_object('group', pg_get_userbyid(roleid), 'grantor', pg_get_userbyid(grantor),
-                                                     'isPlain', inherit_option and not admin_option)), '[]')
+                                                     'isPlain', inherit_option and not admin_option,
+                                                     'options', array_remove(array[case when inherit_option then 'inherit' end,
+                                                                                   case when set_option then 'set' end,
+                                                                                   case when admin_option then 'admin' end], null))), '[]')
             from pg_auth_members where member = r.oid) as memberships,
          coalesce((select setconfig from pg_db_role_setting where setrole = r.oid and setdatabase = 0), '{}') as settings
     from pg_authid r order by rolname`;

@@ -36,7 +36,9 @@ function inForce(analyst: Partial<ExistingRole> = {}, shop: Partial<ExistingData
       ...more,
     },
   ];
-  const memberships = [{ group: 'pgraft_read_shop', grantor: 'postgres', isPlain: true }];
+  const memberships = [
+    { group: 'pgraft_read_shop', grantor: 'postgres', isPlain: true, options: ['inherit'] },
+  ] as const;
   const connecting = ['pgraft_connect', 'pgraft_read_shop'];
   const database = {
     ...{ name: 'shop', owner: 'shop', allowsConnections: true, isInvalid: false, isBusy: false },
