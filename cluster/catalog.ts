@@ -8,6 +8,7 @@ const names = z.array(z.string()).readonly();
 const role = z.object({
   name: z.string(),
   login: z.boolean(),
+  clientCertificate: z.literal(true).optional(),
   createDatabase: z.boolean(),
   replication: z.boolean(),
   /** -1 for none, as in PostgreSQL. */
@@ -39,6 +40,7 @@ export function catalogOf({ roles = {}, databases = {}, dropDatabases }: Catalog
     roles: sortedEntries(roles).map(([name, given]) => ({
       name,
       login: given.login ?? true,
+      ...(given.clientCertificate === true && { clientCertificate: true as const }),
       createDatabase: given.createDatabase ?? false,
       replication: given.replication ?? false,
       connectionLimit: given.connectionLimit ?? -1,

@@ -293,6 +293,11 @@ export interface PgraftRole {
    */
   readonly login?: boolean | undefined;
   /**
+   * It logs in only by a client certificate, and not through the pools. Needs `tls`.
+   * @default - false
+   */
+  readonly clientCertificate?: boolean | undefined;
+  /**
    * The most connections that it may have to each server.
    * @default - no limit
    */

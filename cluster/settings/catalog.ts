@@ -100,6 +100,10 @@ export const roleSettings = objectLike('{}, or {"readOnly": ["shop"]}', {
     "Roles whose rights it has: declared ones, `app`, `pgraft_admin`, or PostgreSQL's own such as `pg_monitor`",
   ),
   login: flag.optional().meta({ description: '`false` makes a group, which gets no password', propDefault: 'true' }),
+  clientCertificate: flag.optional().meta({
+    description: 'It logs in only by a client certificate, and not through the pools. Needs `tls`',
+    propDefault: 'false',
+  }),
   connectionLimit: numberBetween(0, 2 ** 31 - 1, 'its connections to each server')
     .optional()
     .meta({ description: 'The most connections that it may have to each server', propDefault: 'no limit' }),

@@ -137,8 +137,17 @@ function logicalMistakes(settings: ClusterSettings, given: ReadonlyMap<string, G
 function tlsMistakes(settings: ClusterSettings, given: ReadonlyMap<string, Given>): string[] {
   const about = (key: Key, cause: string) => mistake(key, given.get(key)?.written, given.get(key)?.source, cause);
   const { hosts, tls, requireTls, postgresSettings } = settings;
-  if (hosts === undefined && tls === undefined)
-    return requireTls === true ? [about('requireTls', 'without tls no client could connect; set tls, too')] : [];
+  if (hosts === undefined && tls === undefined) {
+    const cause = 'a certificate is presented over TLS, which the cluster does not have; set tls, too';
+    return [
+      ...(requireTls === true ? [about('requireTls', 'without tls no client could connect; set tls, too')] : []),
+      ...Object.entries(settings.roles ?? {})
+        .filter(([, { clientCertificate }]) => clientCertificate === true)
+        .map(([role]) =>
+          mistake(`roles ${JSON.stringify(role)} "clientCertificate"`, true, given.get('roles')?.source, cause),
+        ),
+    ];
+  }
   const turnedOff = (['tls', 'requireTls'] as const).filter((key) => given.get(key)?.value === false);
   const own = Object.keys(postgresSettings).filter((name) => /^ssl(_|$)/.test(name));
   const clash = `postgresSettings has ${own.join(', ')}, and the cluster sets up TLS by itself; remove those, and name a certificate of your own in tls`;

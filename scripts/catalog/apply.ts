@@ -45,18 +45,24 @@ export async function reconcile(declared: Catalog, tools: ReconcileTools): Promi
       const left = changes.flatMap((change) => describeChange(change) ?? []).join('; ');
       throw new UserError(`these changes do not last: ${left}; stop what undoes them, then deploy again`);
     }
-    await applyChanges(changes, tools);
+    await applyChanges(changes, declared, tools);
   }
 }
 
-async function applyChanges(changes: readonly Change[], { query, key, report }: ReconcileTools): Promise<void> {
+async function applyChanges(
+  changes: readonly Change[],
+  declared: Catalog,
+  { query, key, report }: ReconcileTools,
+): Promise<void> {
   const tell = (change: Change) => {
     const line = describeChange(change);
     if (line !== undefined) report.note(line);
   };
   const ofRoles = changes.filter((change) => 'role' in change);
   if (ofRoles.length > 0) {
-    const statements = ofRoles.map((change) => roleSql(change, (role) => newPassword(key, role).verifier));
+    const newVerifier = (role: string) =>
+      newPassword(key, role, declared.roles.find(({ name }) => name === role)?.clientCertificate).verifier;
+    const statements = ofRoles.map((change) => roleSql(change, newVerifier));
     await explained('the roles cannot be changed', query(statements.join(';\n'), { deadline, hasVerifier: true }));
     ofRoles.forEach(tell);
   }

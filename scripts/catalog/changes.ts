@@ -27,6 +27,8 @@ export type RoleChange =
     }
   /** The role exists, and has no password. */
   | { readonly kind: 'set-password'; readonly role: string }
+  /** The role gets a new certificate in place of its password, or the reverse. */
+  | { readonly kind: 'change-login'; readonly role: string; readonly to: 'certificate' | 'password' }
   /** `reads` is the database, if the group is a read group. */
   | { readonly kind: 'grant'; readonly role: string; readonly group: string; readonly reads?: string }
   | {
@@ -131,6 +133,9 @@ function attributeChanges(declared: DeclaredRole, existing: ExistingRole | undef
   return [
     ...(keys.length > 0
       ? [{ kind: 'alter-role', role, from: differing(existing), to: differing(attributes) } as const]
+      : []),
+    ...(login && existing.hasPassword && (existing.hasCertificate ?? false) !== (declared.clientCertificate ?? false)
+      ? [{ kind: 'change-login', role, to: declared.clientCertificate ? 'certificate' : 'password' } as const]
       : []),
     ...(login && !existing.hasPassword ? [{ kind: 'set-password', role } as const] : []),
   ];

@@ -15,6 +15,10 @@ export function describeChange(change: Change): string | undefined {
       return `changes role ${subject} to ${attributeWords(change.to)}`;
     case 'set-password':
       return `gives role ${subject} a password`;
+    case 'change-login':
+      return change.to === 'certificate'
+        ? `${subject} logs in only by a client certificate, and its password stops working`
+        : `${subject} logs in by a new password, and its client certificate stops working`;
     case 'grant':
       if (change.group === connectGroup) return `${subject} may connect to every declared database`;
       if (change.reads !== undefined) return `${subject} may read ${shownName(change.reads)}`;

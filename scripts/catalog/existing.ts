@@ -1,5 +1,6 @@
 /** Reads the roles and databases that exist, as far as a declaration concerns them. It changes nothing. */
 import { connectGroup, readDatabases, readGroup, type Catalog } from '../../cluster/catalog.js';
+import { hasCertificateSql } from './passwords.js';
 import { inEachDatabase, type Query } from './session.js';
 
 export interface Attributes {
@@ -25,6 +26,8 @@ export interface Membership {
 export interface ExistingRole extends Attributes {
   readonly name: string;
   readonly hasPassword: boolean;
+  /** Its password is only the secret of its client certificate. @default false */
+  readonly hasCertificate?: boolean;
   readonly memberships: readonly Membership[];
   /** Those for all databases, as `name=value`. */
   readonly settings: readonly string[];
@@ -78,6 +81,7 @@ const rolesSql = `
   select rolname as name, rolcanlogin as login, rolcreatedb as "createDatabase", rolreplication as replication,
          rolconnlimit as "connectionLimit", rolinherit as inherit, rolsuper as superuser, rolcreaterole as "createRole",
          rolbypassrls as "bypassRls", rolpassword is not null as "hasPassword",
+         ${hasCertificateSql} as "hasCertificate",
          (select coalesce(json_agg(json_build_object('group', pg_get_userbyid(roleid), 'grantor', pg_get_userbyid(grantor),
                                                      'isPlain', inherit_option and not admin_option,
                                                      'options', array_remove(array[case when inherit_option then 'inherit' end,

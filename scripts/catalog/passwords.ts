@@ -12,14 +12,32 @@ import type { Live } from '../access/open.js';
 import { ofCommand, recoverFromServers } from '../access/recover-secrets.js';
 import type { Query } from './session.js';
 
+/**
+ * Begins the salt of a role that logs in by a certificate, so that one ALTER ROLE changes the way and the secret together.
+ * Its 12 bytes are whole characters of base64.
+ */
+const certificateMark = Buffer.from('certificate.');
+
+/** SQL: whether the role whose verifier is `rolpassword` logs in by a certificate. */
+export const hasCertificateSql = `starts_with(split_part(coalesce(rolpassword, ''), '$', 2), '${scramRounds}:${certificateMark.toString('base64')}')`;
+
 /** Every deployed role depends on this exact formula. */
 function derived(key: string, role: string, salt: Buffer): string {
-  return createHmac('sha256', key).update(`pgraft-cluster role password\0${role}\0`).update(salt).digest('base64url');
+  const mark = salt.subarray(0, certificateMark.length).equals(certificateMark) ? certificateMark.toString() : '';
+  const hmac = createHmac('sha256', key).update(`pgraft-cluster role password\0${role}\0`).update(salt);
+  return `${mark}${hmac.digest('base64url')}`;
 }
 
-/** @param key the superuser's password */
-export function newPassword(key: string, role: string): { readonly password: string; readonly verifier: string } {
-  const salt = randomBytes(16);
+/**
+ * @param key the superuser's password
+ * @param forCertificate the password is shown to nobody, and is the secret of the role's certificate
+ */
+export function newPassword(
+  key: string,
+  role: string,
+  forCertificate = false,
+): { readonly password: string; readonly verifier: string } {
+  const salt = Buffer.concat([...(forCertificate ? [certificateMark] : []), randomBytes(16)]);
   const password = derived(key, role, salt);
   return { password, verifier: verifierOf(password, salt, scramRounds) };
 }

@@ -42,6 +42,7 @@ export function roleSql(change: RoleChange, newVerifier: (role: string) => strin
     case 'alter-role':
       return `alter role ${role} ${attributeWords(change.to)}`;
     case 'set-password':
+    case 'change-login':
       return passwordSql(change.role, newVerifier(change.role));
     case 'grant': {
       // nobody is to own anything in the name of one of our groups

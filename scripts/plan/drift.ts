@@ -53,6 +53,8 @@ export function describeDrift(change: Change): string | undefined {
       return `${subject} has ${attributeWords(change.from)}`;
     case 'set-password':
       return `${subject} has no password`;
+    case 'change-login':
+      return `${subject} has ${change.to === 'certificate' ? 'a password' : 'a client certificate'}`;
     case 'grant':
       return `${subject} has lost ${rightOf(change)}`;
     case 'revoke':

@@ -67,6 +67,7 @@ export function catalogWeakening(change: Change, deployed: Catalog['roles']): st
     case 'restrict-database':
       return when(change.rights.length > 0);
     case 'revoke':
+    case 'change-login':
     case 'change-owner':
       return describeChange(change);
     case 'create-group':
