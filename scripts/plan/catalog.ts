@@ -6,10 +6,15 @@ import { decodeLogins } from '../../cluster/role-credentials.js';
 import { changesOf, type Change } from '../catalog/changes.js';
 import { describeChange } from '../catalog/describe.js';
 import { nothingExists, type Existing } from '../catalog/existing.js';
+import type { Owned } from '../catalog/owned.js';
+import { ownershipWarnings } from './demotions.js';
 import { describeDrift, driftOf } from './drift.js';
 import { count, list, listSome } from './format.js';
+import { renameWarnings } from './renames.js';
+import { loginsUsing, worldAfter, worldOf, type World } from './rights.js';
 import { field, type Attributes, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
 import { catalogWeakening } from './weakening.js';
+import { widenings } from './widening.js';
 
 export interface PlannedCatalog {
   /** As last deployed, and as declared now. */
@@ -69,11 +74,14 @@ export interface CatalogFacts {
   /** Undefined if it could not be read. */
   readonly existing: Existing | undefined;
   readonly obstacles: readonly string[];
+  /** What the roles of demotions() own. @default - nothing is known of */
+  readonly owned?: readonly Owned[] | undefined;
   /** The command that reverts changes by hand when Terraform has nothing to do. */
   readonly repair: string;
 }
 
-export function reviewCatalog(planned: PlannedCatalog, { existing, obstacles, repair }: CatalogFacts): CatalogReview {
+export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): CatalogReview {
+  const { existing, obstacles, owned = [], repair } = facts;
   const { after, runs } = planned;
   const due = existing === undefined ? editsOf(planned) : changesOf(after, existing);
   const drift = existing === undefined || planned.hasFailed ? [] : driftOf(planned.before, existing, due);
@@ -81,13 +89,14 @@ export function reviewCatalog(planned: PlannedCatalog, { existing, obstacles, re
   const changes = runs ? due : [];
   const dropped = changes.filter(({ kind }) => kind === 'drop-database');
   const released = releasedBy(planned, existing);
+  const [now, then] = worldsOf(planned, existing);
   const lines = [
     ...[...dropped, ...changes.filter(({ kind }) => kind === 'create-database'), ...changes].flatMap(
       (change) => describeChange(change) ?? [],
     ),
     ...(runs && existing !== undefined ? adoptions(planned, existing) : []),
-    ...released.databases.map((name) => `no longer manages database ${name}`),
-    ...released.roles.map((name) => `no longer manages role ${name}`),
+    ...released.databases.map((name) => `no longer manages database ${shownName(name)}`),
+    ...released.roles.map((name) => `no longer manages role ${shownName(name)}`),
   ];
   const names = dropped.flatMap((change) => ('database' in change ? shownName(change.database) : []));
   const weakenings = changes.flatMap((change) => catalogWeakening(change, planned.before.roles) ?? []);
@@ -104,13 +113,25 @@ export function reviewCatalog(planned: PlannedCatalog, { existing, obstacles, re
     warnings: [
       ...(runs && byHand.length > 0 ? [`${sentence} The deploy reverts that; to keep it, declare it.`] : []),
       ...(weakenings.length > 0 ? [`Rights or guarantees change: ${listSome(weakenings)}.`] : []),
+      ...widenings(now, then),
+      ...ownershipWarnings(owned, then),
+      ...renameWarnings(planned, existing),
     ],
     remarks: [
       ...(!runs && byHand.length > 0 ? [`${sentence} This plan leaves that as it is; ${repair} reverts it.`] : []),
-      ...releaseRemarks(released),
+      ...releaseRemarks(released, then),
+      ...lockRemarks(now, then),
     ],
     obstacles: runs ? obstacles : [],
   };
+}
+
+/** The rights before and after the deploy. Without the cluster, the declarations stand for it. */
+export function worldsOf({ before, after, runs }: PlannedCatalog, existing: Existing | undefined): [World, World] {
+  const present = existing ?? nothingExists;
+  const made = (declared: Catalog) => worldAfter(worldOf(present), changesOf(declared, present));
+  const now = existing === undefined ? made(before) : worldOf(existing);
+  return [now, runs ? made(after) : now];
 }
 
 /** Without the cluster, only what the edit adds can be named. */
@@ -139,24 +160,40 @@ function releasedBy({ before, after }: PlannedCatalog, existing: Existing | unde
   const of = (kind: keyof Released, dropped: readonly string[] = []) => {
     const named = new Set([...after[kind].map(({ name }) => name), ...dropped]);
     const names = before[kind].map(({ name }) => name);
-    return names.filter((name) => !named.has(name) && existing?.[kind].has(name) !== false).map(shownName);
+    return names.filter((name) => !named.has(name) && existing?.[kind].has(name) !== false);
   };
   return { roles: of('roles'), databases: of('databases', after.drop) };
 }
 
-function releaseRemarks({ roles, databases }: Released): string[] {
+function releaseRemarks({ roles, databases }: Released, world: World): string[] {
+  const logins = roles.filter((role) => world.roles.get(role)?.login !== false).map(shownName);
+  const members = roles.flatMap((role) => membersOf(role, world));
   return [
     ...(databases.length === 0
       ? []
       : [
-          `A deleted line drops no database: the data of ${listSome(databases)} stays. To drop one, name it in dropDatabases.`,
+          `A deleted line drops no database: the data of ${listSome(databases.map(shownName))} stays. To drop one, name it in dropDatabases.`,
         ]),
-    ...(roles.length === 0
+    ...(logins.length === 0
       ? []
       : [
-          `A deleted line locks nobody out: the password and the rights of ${listSome(roles)} stay valid. To end them, deploy login: false first.`,
+          `A deleted line locks nobody out: the password and the rights of ${listSome(logins)} stay valid. To end a role's logins and sessions, deploy login: false first.`,
         ]),
+    ...(members.length === 0
+      ? []
+      : [`A deleted line ends no membership, and neither does login: false: ${listSome(members)}.`]),
   ];
+}
+
+function lockRemarks(now: World, then: World): string[] {
+  const members = [...then.roles]
+    .filter(([name, { login }]) => login === false && now.roles.get(name)?.login === true)
+    .flatMap(([name]) => membersOf(name, then));
+  return members.length === 0 ? [] : [`login: false locks no member out: ${listSome(members)}.`];
+}
+
+function membersOf(group: string, world: World): string[] {
+  return loginsUsing(group, world).map((name) => `${shownName(name)} keeps the rights of ${shownName(group)}`);
 }
 
 /** The verdict stays one sentence. */

@@ -33,31 +33,16 @@ export function weakenings(changes: ClusterChanges): string[] {
   ];
 }
 
-/** Their members control the cluster, reach the data of every owner, or can make themselves superusers. */
-const powerfulGroups = [
-  'pgraft_admin',
-  'pg_read_all_data',
-  'pg_write_all_data',
-  'pg_execute_server_program',
-  'pg_read_server_files',
-  'pg_write_server_files',
-];
-
 /**
- * Undefined unless `change` takes something that clients may be using, or gives a right over the whole cluster.
+ * Undefined unless `change` takes something that clients may be using. What a deploy gives is judged in widening.ts.
  *
  * @param deployed the roles that were declared before; the others' settings were made by hand
  */
 export function catalogWeakening(change: Change, deployed: Catalog['roles']): string | undefined {
   const when = (holds: boolean) => (holds ? describeChange(change) : undefined);
-  const copies = (role: string) => `${shownName(role)} may copy all data of the cluster, as replication allows`;
   switch (change.kind) {
-    case 'create-role':
-      return change.attributes.replication ? copies(change.role) : undefined;
     case 'alter-role':
-      return when(takesRights(change.from, change.to)) ?? (change.to.replication ? copies(change.role) : undefined);
-    case 'grant':
-      return when(powerfulGroups.includes(change.group));
+      return when(takesRights(change.from, change.to));
     case 'set':
       return change.name === 'synchronous_commit' && !/^(on|t.*|y.*|1|remote_apply)$/i.test(change.to)
         ? `a failover can lose the commits of ${shownName(change.role)}, whose synchronous_commit is ${change.to}`
@@ -71,6 +56,8 @@ export function catalogWeakening(change: Change, deployed: Catalog['roles']): st
     case 'change-owner':
       return describeChange(change);
     case 'create-group':
+    case 'create-role':
+    case 'grant':
     case 'set-password':
     case 'create-database':
     case 'create-extension':

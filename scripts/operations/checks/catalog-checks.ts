@@ -8,6 +8,7 @@ import { withLive, type Live } from '../../access/open.js';
 import { primaryOf } from '../../access/view.js';
 import { changesOf, obstaclesOf, type Change } from '../../catalog/changes.js';
 import { nothingExists, readExisting, type Existing } from '../../catalog/existing.js';
+import { readOwned, type Owned } from '../../catalog/owned.js';
 import { readLogins, unknownRolePassword } from '../../catalog/passwords.js';
 import { queryOf, type Query } from '../../catalog/session.js';
 import { roleSql } from '../../catalog/statements.js';
@@ -15,9 +16,11 @@ import {
   plannedCatalog,
   reviewCatalog,
   rolesToWrite,
+  worldsOf,
   type CatalogReview,
   type PlannedCatalog,
 } from '../../plan/catalog.js';
+import { demotions } from '../../plan/demotions.js';
 import { withoutCredentials } from '../../plan/redact.js';
 import { factsOf, type ReviewInput } from '../../plan/situation.js';
 import type { Checked } from './plan-checks.js';
@@ -28,6 +31,7 @@ type Found = Pick<ReviewInput, 'prefix' | 'changes' | 'situation' | 'firstUnfini
 interface Reading {
   readonly existing: Existing | undefined;
   readonly obstacles?: readonly string[];
+  readonly owned?: readonly Owned[];
   readonly unwritable?: readonly string[];
   readonly unchecked?: readonly string[];
 }
@@ -42,10 +46,11 @@ export async function checkCatalog(
   // without `cluster`, the hooks are another version's or there are none
   const planned = cluster && changes.declared.length > 0 ? plannedCatalog(plan) : undefined;
   if (planned === undefined) return { unchecked: [] };
-  const { existing, obstacles = [], unwritable = [], unchecked = [] } = await read(planned, found, context);
+  const { existing, owned, obstacles = [], unwritable = [], unchecked = [] } = await read(planned, found, context);
   const isProtected = changes.protection.after || (held === undefined ? changes.protection.before : held.length > 0);
   const catalog = reviewCatalog(planned, {
     existing,
+    owned,
     obstacles: [...(existing ? obstaclesOf(planned.after, existing, isProtected) : []), ...obstacles],
     repair: commandName('start'),
   });
@@ -88,11 +93,12 @@ async function beforeFirstDeploy(declared: Catalog, context: Context): Promise<R
 }
 
 async function readPrimary(
-  { before, after, runs }: PlannedCatalog,
+  planned: PlannedCatalog,
   query: Query,
   { changes }: Found,
   context: Context,
 ): Promise<Reading> {
+  const { before, after, runs } = planned;
   const both = {
     ...after,
     roles: [...before.roles, ...after.roles],
@@ -104,6 +110,7 @@ async function readPrimary(
   return {
     existing: mayChangeImage ? { ...existing, available: await extensionsInImage(after, context) } : existing,
     obstacles: await refusedSettings(changesOf(after, existing), query),
+    owned: await readOwned(demotions(...worldsOf(planned, existing)), existing, query),
   };
 }
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { catalogOf, encodeCatalog } from '../../../../cluster/catalog.js';
 import type { CatalogSettings } from '../../../../cluster/settings/catalog.js';
-import { obstaclesOf } from '../../../../scripts/catalog/changes.js';
+import { changesOf as catalogChanges, obstaclesOf } from '../../../../scripts/catalog/changes.js';
 import {
   nothingExists,
   type Existing,
@@ -12,6 +12,7 @@ import { plannedCatalog, reviewCatalog } from '../../../../scripts/plan/catalog.
 import { changesOf } from '../../../../scripts/plan/changes.js';
 import { reviewText } from '../../../../scripts/plan/markdown.js';
 import { review } from '../../../../scripts/plan/review.js';
+import { worldAfter, worldOf } from '../../../../scripts/plan/rights.js';
 import { readPlan } from '../../../../scripts/plan/terraform-plan.js';
 import { healthyView } from '../fakes.js';
 import { deployed, plannedFrom, planOf } from './worlds.js';
@@ -54,6 +55,25 @@ function inForce(analyst: Partial<ExistingRole> = {}, shop: Partial<ExistingData
     databases: new Map(shop === null ? [] : [['shop', database]]),
     contents: new Map(shop === null ? [] : [['shop', contents]]),
     available: ['pg_trgm'],
+  };
+}
+
+/** The roles and the databases' owners after a first deploy. */
+function asDeployed(settings: CatalogSettings): Existing {
+  const declared = catalogOf(settings);
+  const world = worldAfter(worldOf(nothingExists), declared ? catalogChanges(declared, nothingExists) : []);
+  const { roles, databases } = inForce();
+  const [role, database] = [roles.get('shop'), databases.get('shop')];
+  if (role === undefined || database === undefined) throw new Error('the example has no shop');
+  return {
+    ...nothingExists,
+    roles: new Map(
+      [...world.roles].map(([name, one]) => {
+        const memberships = one.memberships.map((membership) => ({ ...membership, isPlain: true }));
+        return [name, { ...role, login: false, ...one, name, memberships }];
+      }),
+    ),
+    databases: new Map([...world.owners].map(([name, owner]) => [name, { ...database, name, owner }])),
   };
 }
 
@@ -128,6 +148,64 @@ describe('the review of roles and databases', () => {
     expect(result.catalog).toHaveLength(400);
     expect(reviewText(result).length).toBeLessThan(10_000);
   });
+});
+
+describe.each(['read', 'not read'])('the rights of a role, if the cluster is %s', (how) => {
+  const ops = { login: false, memberOf: ['pg_execute_server_program'] };
+  const caresOf = (from: CatalogSettings, to: CatalogSettings) =>
+    reviewed(from, to, how === 'read' ? asDeployed(from) : undefined).cares.join('\n');
+
+  it.each([
+    [{ ops }, { intern: { memberOf: ['ops'] } }, 'intern becomes a member of pg_execute_server_program through ops'],
+    [{ cdc: { replication: true } }, { helper: { memberOf: ['cdc'] } }, 'helper may use REPLICATION as cdc'],
+    [{ ops: {}, team: { memberOf: ['ops'] }, intern: { memberOf: ['team'] } }, { ops }, /intern [^,]* through team/],
+    [{ ops }, { ops: { ...ops, login: true } }, 'ops, which can log in again, becomes a member of pg_execute'],
+    [{ cdc: { replication: true, connectionLimit: 0 } }, { cdc: { replication: true } }, 'cdc, which can log in'],
+    [{}, { cdc: { replication: true } }, /cdc may copy all data of the cluster, .* logical connection\.$/m],
+    [{}, { web: { memberOf: ['app'] } }, /web may drop database app\..* needs readWrite/],
+  ])('are followed from %j with %j', (roles, edit, words) => {
+    expect(caresOf({ roles }, { roles: { ...roles, ...edit } })).toMatch(words);
+  });
+
+  it('are not named again while it keeps them', () => {
+    const roles = { ops, intern: { memberOf: ['ops'] } };
+    const direct = { ...roles, intern: { memberOf: ['ops', 'pg_execute_server_program'] } };
+    expect(caresOf({ roles }, { roles: direct })).not.toContain('whole cluster');
+  });
+
+  it.each([
+    [
+      { ...example, roles: { shop: {}, reports: { readOnly: ['shop'], connectionLimit: 5 } } },
+      /rename of role analyst to reports, .*ALTER ROLE "analyst" RENAME TO "reports"/,
+    ],
+    [
+      { roles: { store: {}, analyst: { readOnly: ['store'] } }, databases: { store: { owner: 'store' } } },
+      /ALTER DATABASE "shop" RENAME TO "store".*\n.*ALTER ROLE "shop" RENAME TO "store"/,
+    ],
+    [
+      { roles: { store: {}, analyst: example.roles.analyst }, databases: { shop: { owner: 'store' } } },
+      /rename of role shop to store,/,
+    ],
+  ])('are not moved by a rename to %j', (to, words) => {
+    expect(caresOf(example, to)).toMatch(words);
+  });
+
+  it('are no rename if the lines have nothing in common', () => {
+    const other = { roles: { shop: {}, bare: {} }, databases: { crm: { owner: 'app' } } };
+    expect(caresOf(example, other)).not.toContain('rename');
+  });
+});
+
+it('says whom login: false does not lock out', () => {
+  const roles = { shop: {}, web: { memberOf: ['shop'] } };
+  const locked = { roles: { ...roles, shop: { login: false } } };
+  expect(reviewed({ roles }, locked, asDeployed({ roles })).remarks).toEqual([
+    'login: false locks no member out: web keeps the rights of shop.',
+  ]);
+  expect(reviewed(locked, {}, asDeployed(locked)).remarks).toEqual([
+    expect.stringContaining('the rights of web stay valid'),
+    expect.stringContaining('neither does login: false: web keeps the rights of shop.'),
+  ]);
 });
 
 describe('a change by hand', () => {

@@ -1,0 +1,48 @@
+/** The roles that are to have other rights than an owner's in a database, and what they still own there. Pure. */
+import { readGroup, shownName } from '../../cluster/catalog.js';
+import { escapeIdentifier as quoted } from '../access/sql.js';
+import type { Owned, Standing } from '../catalog/owned.js';
+import { count, list, listSome } from './format.js';
+import { rightsOf, type Rights, type World } from './rights.js';
+
+/** Former owners and members of one, and roles that begin or cease to be readers or writers. */
+export function demotions(before: World, after: World): Standing[] {
+  return [...before.roles.keys()].flatMap((role) => {
+    const [had, has] = [rightsOf(role, before), rightsOf(role, after)];
+    return [...before.owners.keys()]
+      .filter((database) => after.owners.has(database) && !has.owns.includes(database))
+      .filter((database) => rankOf(had, database) !== rankOf(has, database))
+      .map((database) => ({ role, database }));
+  });
+}
+
+function rankOf({ owns, uses }: Rights, database: string): string {
+  if (owns.includes(database)) return 'owner';
+  return uses.has(readGroup(database)) ? 'reader' : 'none';
+}
+
+/** A comment has a size limit. */
+const mostWarnings = 10;
+
+export function ownershipWarnings(owned: readonly Owned[], after: World): string[] {
+  const rest = owned.slice(mostWarnings).map(({ role, database }) => `${shownName(role)} in ${shownName(database)}`);
+  return [
+    ...owned.slice(0, mostWarnings).map((one) => ownershipWarning(one, after)),
+    ...(rest.length === 0 ? [] : [`REASSIGN OWNED is also needed for ${listSome(rest)}.`]),
+  ];
+}
+
+function ownershipWarning({ role, database, number, examples }: Owned, { owners }: World): string {
+  const more = number - examples.length;
+  const objects = list([
+    ...examples,
+    ...(more > 0 ? [count(more, examples.length > 0 ? 'more object' : 'object')] : []),
+  ]);
+  const others = [...owners].filter(([, owner]) => owner === role).map(([name]) => shownName(name));
+  const fix = `REASSIGN OWNED BY ${quoted(role)} TO ${quoted(owners.get(database) ?? '')}`;
+  return [
+    `${shownName(role)} still owns ${objects} in database ${shownName(database)}, and no deploy takes an owner's right to change and drop them.`,
+    `After the deploy, run ${fix} there as the superuser.`,
+    ...(others.length === 0 ? [] : [`That also moves database ${listSome(others)}; give it back with ALTER DATABASE.`]),
+  ].join(' ');
+}
