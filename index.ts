@@ -5,7 +5,12 @@ export {
   type PgraftServer,
   type PgraftUrlOptions,
 } from './constructs/pgraft-cluster.js';
-export type { PgraftClusterProps, PgraftDependency, PgraftProvider } from './constructs/props.js';
+export type {
+  PgraftClusterProps,
+  PgraftCredentialsOptions,
+  PgraftDependency,
+  PgraftProvider,
+} from './constructs/props.js';
 export type {
   PgraftBackup,
   PgraftDatabase,

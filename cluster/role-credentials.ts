@@ -4,16 +4,19 @@ import * as z from 'zod';
 import { inertJson } from './catalog.js';
 import { credentialsVolume } from './topology.js';
 
-const logins = z.array(z.object({ role: z.string(), database: z.string() }));
+const logins = z.array(z.object({ role: z.string(), database: z.string(), uid: z.int().optional() }));
 
 export type RoleLogin = Readonly<z.infer<typeof logins>[number]>;
 
 const hashOf = (name: string) => createHash('sha256').update(name).digest('hex').slice(0, 12);
 
-/** Docker takes few characters in a name, so the hashes tell the volumes apart. */
-export function roleVolume(prefix: string, { role, database }: RoleLogin): string {
-  const readable = role.replaceAll(/\W/g, '_').slice(0, 20);
-  return `${credentialsVolume(prefix)}-${readable}-${hashOf(role)}-${hashOf(database)}`;
+/** Docker and file systems take few characters in a name, so the hash tells the roles apart. */
+export function roleFolder(role: string): string {
+  return `${role.replaceAll(/\W/g, '_').slice(0, 20)}-${hashOf(role)}`;
+}
+
+export function roleVolume(prefix: string, { role, database, uid }: RoleLogin): string {
+  return `${credentialsVolume(prefix)}-${roleFolder(role)}-${hashOf(uid === undefined ? database : `${database}\0${uid}`)}`;
 }
 
 /** @param role @default - any */

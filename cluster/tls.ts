@@ -16,6 +16,9 @@ import { containerName, maximumNodes, type ClusterTopology } from './topology.js
 /** The CA's certificate, in the cluster's directory and in the credentials volume. */
 export const authorityFile = 'ca.crt';
 
+/** A role's client certificate and its key, wherever they are written. */
+export const clientFiles = { certificate: 'client.crt', key: 'client.key' } as const;
+
 /** Where the URLs for containers expect the credentials volume: they have to name the CA by its path. */
 export const credentialsDirectory = '/run/db';
 

@@ -41,7 +41,7 @@ import { Membership } from './membership.js';
 import { Node } from './node.js';
 import { Exporter, Poolers } from './companions.js';
 import { NodeHooks } from './node-hooks.js';
-import type { PgraftClusterProps, PgraftProvider } from './props.js';
+import type { PgraftClusterProps, PgraftCredentialsOptions, PgraftProvider } from './props.js';
 import { Protection } from './protection.js';
 import { useProvider } from './provider.js';
 import { loginMistake, RoleCredentials } from './role-credentials.js';
@@ -238,8 +238,9 @@ export class PgraftCluster extends Construct {
    * @param database a declared one, or `app`. @default - the one that has the role's name
    * @throws SettingsError unless both are declared
    */
-  credentialsFor(role: string, database: string = role): PgraftCredentials {
-    const login = { role, database };
+  credentialsFor(role: string, database: string = role, options: PgraftCredentialsOptions = {}): PgraftCredentials {
+    const { uid } = options;
+    const login = { role, database, ...(uid !== undefined && { uid }) };
     const mistake = loginMistake(login, this.#declared);
     if (mistake !== undefined) {
       const call = `credentialsFor(${JSON.stringify(role)}, ${JSON.stringify(database)})`;

@@ -11,6 +11,15 @@ export interface PgraftDependency {
   readonly fqn: string;
 }
 
+/** The options of `credentialsFor()`. */
+export interface PgraftCredentialsOptions {
+  /**
+   * The user who gets the key of a role with `clientCertificate`. libpq refuses a key that every user can read.
+   * @default - root, and the users in group 0
+   */
+  readonly uid?: number | undefined;
+}
+
 /**
  * The props of `PgraftCluster`. docs/reference/settings.md lists the same settings for cdktf.json. Their values must be known at
  * synthesis, so none may be a token.

@@ -65,7 +65,9 @@ export class RoleCredentials extends Construct {
 }
 
 /** Why there can be no credentials for `login`; undefined if there can. */
-export function loginMistake({ role, database }: RoleLogin, declared: Catalog | undefined): string | undefined {
+export function loginMistake({ role, database, uid }: RoleLogin, declared: Catalog | undefined): string | undefined {
+  if (uid !== undefined && !(Number.isInteger(uid) && uid >= 0 && uid < 2 ** 31))
+    return `uid is ${JSON.stringify(uid)}; give the number of the container's user, such as 1000`;
   const found = declared?.roles.find(({ name }) => name === role);
   if (found === undefined) return 'no such role; declare it in roles. Those of app are in the property credentials';
   if (!found.login) return 'the role has login: false; choose one of its members';

@@ -35,9 +35,9 @@ export async function findLogin(role: string, wanted: string | undefined, live: 
   if (endpoint === undefined)
     throw new UserError(`no server answers, and only they know the roles; ${commandName('status')} tells why`);
   const query = queryOf(live, endpoint);
-  const { password } = expectLogin(role, await readLogins([role], live, query));
+  const { password, hasCertificate } = expectLogin(role, await readLogins([role], live, query));
   const database = chooseDatabase(role, wanted, await query<Access>(accessSql, { values: [role] }));
-  return { database, password, isFromStandby: primary === undefined };
+  return { database, password, hasCertificate, isFromStandby: primary === undefined };
 }
 
 /** `wanted`, or else the role's namesake, or else the only database that it was given. @throws UserError */

@@ -21,6 +21,11 @@ const certificateMark = Buffer.from('certificate.');
 /** SQL: whether the role whose verifier is `rolpassword` logs in by a certificate. */
 export const hasCertificateSql = `starts_with(split_part(coalesce(rolpassword, ''), '$', 2), '${scramRounds}:${certificateMark.toString('base64')}')`;
 
+/** Whether `password` is the secret of a certificate. No password that was ever shown is, so no client can derive a CA. */
+export function isCertificateSecret(password: string | undefined): password is `certificate.${string}` {
+  return password?.startsWith(certificateMark.toString()) === true;
+}
+
 /** Every deployed role depends on this exact formula. */
 function derived(key: string, role: string, salt: Buffer): string {
   const mark = salt.subarray(0, certificateMark.length).equals(certificateMark) ? certificateMark.toString() : '';
@@ -62,12 +67,15 @@ export interface Login {
   readonly mayLogIn: boolean;
   /** Undefined if the role has none, or one that was not made here. */
   readonly password: string | undefined;
+  /** It logs in by a certificate, and `password` is the secret of that. @default false */
+  readonly hasCertificate?: boolean;
 }
 
 /** Those of `roles` that exist, by name. */
 export async function readLogins(roles: readonly string[], live: Live, query: Query): Promise<Map<string, Login>> {
-  const rows = await query<{ role: string; mayLogIn: boolean; verifier: string }>(
-    `select rolname as role, rolcanlogin as "mayLogIn", coalesce(rolpassword, '') as verifier
+  const rows = await query<{ role: string; mayLogIn: boolean; hasCertificate: boolean; verifier: string }>(
+    `select rolname as role, rolcanlogin as "mayLogIn", coalesce(rolpassword, '') as verifier,
+            ${hasCertificateSql} as "hasCertificate"
        from pg_authid where rolname::text = any ($1::text[])`,
     { values: [roles] },
   );
@@ -76,7 +84,12 @@ export async function readLogins(roles: readonly string[], live: Live, query: Qu
   // a role keeps its password when the superuser's is rotated
   const chosen = own.includes(undefined) ? await recoverFromServers(live.docker, live.prefix, ofCommand) : undefined;
   const former = known(chosen === undefined ? [] : [...chosen.history.postgres, ...chosen.history.others]);
-  return new Map(rows.map(({ role, mayLogIn }, index) => [role, { mayLogIn, password: own[index] ?? former[index] }]));
+  return new Map(
+    rows.map(({ role, mayLogIn, hasCertificate }, index) => [
+      role,
+      { mayLogIn, hasCertificate, password: own[index] ?? former[index] },
+    ]),
+  );
 }
 
 /** @throws UserError unless `role` is among `logins`, and may log in */

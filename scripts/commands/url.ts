@@ -1,6 +1,8 @@
 /** npm run url: prints a role's connection URL with its password. No other command prints a secret. */
+import { dirname } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { commandName } from '../../base/commands.mjs';
+import { shownName } from '../../cluster/catalog.js';
 import { forContainers, namedPooler, namedServer, type Naming } from '../../cluster/client-hosts.js';
 import { insideEndpoint, type Endpoint } from '../../cluster/endpoints.js';
 import { isActive } from '../../cluster/hosts.js';
@@ -10,10 +12,12 @@ import { cut, openCommand } from '../lib/command-line.js';
 import { UserError } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
 import { creatingCommand } from '../lib/own-stack.js';
+import { writeClientFiles } from '../state/client-files.js';
 import { changedPassword, isPlaceholder, unknownPassword, type Secrets } from '../state/secrets.js';
 import { authorityPath, isInForce, writeAuthority, type TlsState } from '../state/tls-state.js';
 import {
   authorityVariableOf,
+  certificateAdviceFor,
   drivers,
   driverUrl,
   plainUrl,
@@ -30,8 +34,9 @@ import { borrowSecrets, ofCommand } from '../access/recover-secrets.js';
 import { findTls, mayHaveTls } from '../access/server-tls.js';
 import { tryApplication } from '../access/sql.js';
 import { primaryOf } from '../access/view.js';
+import { clientIdentity } from '../catalog/client-certificate.js';
 import { findLogin } from '../catalog/find-login.js';
-import { unknownRolePassword } from '../catalog/passwords.js';
+import { isCertificateSecret, unknownRolePassword } from '../catalog/passwords.js';
 import { readNaming } from '../operations/clients/read-naming.js';
 
 interface Options {
@@ -101,7 +106,8 @@ export async function run(): Promise<number> {
     const session = readOnly ? 'prefer-standby' : 'read-write';
     const published = containers.flatMap(({ postgres }) => postgres ?? []);
     const authority = authorityForClient(tls, prefix, wanted);
-    const login = role === 'app' && (database ?? 'app') === 'app' ? undefined : await roleLogin(role, database, live);
+    const login =
+      role === 'app' && (database ?? 'app') === 'app' ? undefined : await roleLogin(wanted, live, authority);
     const password =
       role === 'app' ? await applicationPassword(secrets, published, live, authority !== undefined) : login?.password;
     const target: Target = { address, endpoints, session, ...login, password, authority, tcpUserTimeout };
@@ -130,12 +136,42 @@ async function applicationPassword(secrets: Secrets, published: readonly Endpoin
   return password;
 }
 
-async function roleLogin(role: string, wanted: string | undefined, live: Live) {
-  const { database, password, isFromStandby } = await findLogin(role, wanted, live);
+async function roleLogin(wanted: Wanted, live: Live, authority: string | undefined) {
+  const { role } = wanted;
+  const { database, password, hasCertificate, isFromStandby } = await findLogin(role, wanted.database, live);
   if (isFromStandby)
     console.error('no server accepts writes: this URL is from a standby, which may lack a recent rotation');
+  if (hasCertificate === true) {
+    const certificateDirectory = certificateForClient(password, wanted, { prefix: live.prefix, authority });
+    return { role, database, password: undefined, certificateDirectory };
+  }
   if (password === undefined && role !== 'app') console.error(`this URL has no password: ${unknownRolePassword(role)}`);
   return { role, database, password };
+}
+
+/** The directory in which the client finds its certificate. Writes this machine's copy, unless a volume has it. */
+function certificateForClient(
+  secret: string | undefined,
+  { role, driver, pooled, inside, ca }: Wanted,
+  { prefix, authority }: { readonly prefix: string; readonly authority: string | undefined },
+): string {
+  const refusal = (rest: string) => new UserError(`role ${shownName(role)} logs in by a client certificate, ${rest}`);
+  if (pooled) throw refusal('which a pool cannot pass on to PostgreSQL; use --session, or leave out --pooler');
+  if (authority === undefined) throw refusal(`and cluster ${prefix} has no TLS; set tls to true, and deploy`);
+  if (!isCertificateSecret(secret))
+    throw refusal(`whose key is not known here; ${commandName('rotate-password')} with that role gives it a new one`);
+  // its engine reads sslcert as the CA, and its client as the certificate
+  if (driver === 'prisma')
+    throw refusal(
+      'which no URL of prisma can name; give its adapter that of --driver node-postgres, and migrate as a role with a password',
+    );
+  const own = inside && ca === undefined ? undefined : writeClientFiles(prefix, role, clientIdentity(role, secret));
+  const directory = ca === undefined ? (own ?? credentialsDirectory) : dirname(ca);
+  if (ca !== undefined)
+    console.error(`copy the files in ${own} to ${directory}; only the client's user may read the key`);
+  const advice = certificateAdviceFor(driver, directory);
+  if (advice !== undefined) console.error(`${driver} takes no client certificate in its URL: ${advice}`);
+  return directory;
 }
 
 async function tlsInForce(containers: readonly Container[], { prefix, docker }: Live): Promise<TlsState | undefined> {

@@ -6,6 +6,7 @@ import { readTextFile } from '../../base/text-file.mjs';
 import { readArchives } from './archives.js';
 import { UserError } from '../lib/errors.js';
 import { clusterDirectory, removePrivateFile, writePrivateFile } from '../lib/paths.js';
+import { removeClientFiles } from './client-files.js';
 import { removeTls, tlsSecrets } from './tls-state.js';
 
 /** As `pgraft-node raft-key` takes it. */
@@ -143,6 +144,7 @@ export function writeSecrets(path: string, secrets: Secrets): void {
 export function removeSecrets(path: string): void {
   removePrivateFile(path);
   removeTls(dirname(path));
+  removeClientFiles(dirname(path));
 }
 
 /** The `key=value` input of `pgraft-node configure`. It holds secrets: pass it only on standard input. */

@@ -1,4 +1,5 @@
 /** Connection strings for each client driver. Pure. */
+import { clientFiles } from '../../cluster/tls.js';
 import {
   addressOf,
   connectTimeoutSeconds,
@@ -27,6 +28,8 @@ export interface Target {
   readonly password: string | undefined;
   /** The path of the CA's certificate, where the client runs. @default - the cluster has no TLS */
   readonly authority?: string | undefined;
+  /** Where the client has its certificate and key, for a driver that takes them. @default - it has a password */
+  readonly certificateDirectory?: string | undefined;
   /** Seconds, for a driver of which takesUserTimeout() holds. @default - the system's, about 15 minutes */
   readonly tcpUserTimeout?: number | undefined;
 }
@@ -95,6 +98,18 @@ function dotNetValue(text: string): string {
 
 const forAsyncpg = (url: string) => url.replace('postgresql:', 'postgresql+asyncpg:');
 
+type ClientPaths = Readonly<Record<keyof typeof clientFiles, string>>;
+
+function pathsIn(directory: string): ClientPaths {
+  return { certificate: `${directory}/${clientFiles.certificate}`, key: `${directory}/${clientFiles.key}` };
+}
+
+const withLibpqCertificate = (url: string, { certificate, key }: ClientPaths) =>
+  withOptions(
+    url,
+    `sslcert=${encodeURIComponent(certificate)}&sslkey=${encodeURIComponent(key)}`.replaceAll('%2F', '/'),
+  );
+
 interface Forms {
   /** For the list of all servers. Absent if the driver takes only one host. */
   readonly servers?: (target: Target) => string;
@@ -104,6 +119,10 @@ interface Forms {
   readonly verifying?: (text: string, authority: string) => string;
   /** The environment variable by which the driver has to be given the CA. @default - the string names it */
   readonly authorityVariable?: string;
+  /** Makes a connection string present a client certificate. @default - libpq's options */
+  readonly presenting?: (text: string, files: ClientPaths) => string;
+  /** The driver has to be given a client certificate in another way. @default - the string names it */
+  readonly certificateAdvice?: (files: ClientPaths) => string;
   /** The option without which the driver demands TLS. @default - it does not */
   readonly withoutTls?: string;
   /** Adds the options by which an open connection notices a dead machine. @default - its string takes none */
@@ -136,6 +155,8 @@ const forms = {
     // It would send sslrootcert to the server as a setting.
     verifying: (url) => withOptions(url, 'sslmode=verify-full'),
     authorityVariable: 'NODE_EXTRA_CA_CERTS',
+    certificateAdvice: ({ certificate, key }) =>
+      `give it the option ssl, with the text of ${certificate} as cert and of ${key} as key`,
     keepingAlive: (url) => withOptions(url, `keep_alive=${keepalive.idle}`),
   },
   'node-postgres': {},
@@ -154,12 +175,20 @@ const forms = {
     // SQLAlchemy passes the options as arguments of asyncpg's connect(), which has none for a file.
     verifying: (url) => withOptions(url, 'ssl=verify-full'),
     authorityVariable: 'PGSSLROOTCERT',
+    certificateAdvice: ({ certificate, key }) => `give the client PGSSLCERT=${certificate} and PGSSLKEY=${key}`,
   },
-  jdbc: { servers: jdbcUrl, oneHost: jdbcUrl, keepingAlive: (url) => withOptions(url, 'tcpKeepAlive=true') },
+  jdbc: {
+    servers: jdbcUrl,
+    oneHost: jdbcUrl,
+    presenting: (url, files) => withOptions(withLibpqCertificate(url, files), 'pemKeyAlgorithm=EC'),
+    keepingAlive: (url) => withOptions(url, 'tcpKeepAlive=true'),
+  },
   npgsql: {
     servers: npgsqlString,
     oneHost: npgsqlString,
     verifying: (text, authority) => `${text};SSL Mode=VerifyFull;Root Certificate=${dotNetValue(authority)}`,
+    presenting: (text, { certificate, key }) =>
+      `${text};SSL Certificate=${dotNetValue(certificate)};SSL Key=${dotNetValue(key)}`,
     keepingAlive: (text) =>
       `${text};Tcp Keepalive=true;Tcp Keepalive Time=${keepalive.idle};Tcp Keepalive Interval=${keepalive.interval}`,
   },
@@ -185,6 +214,12 @@ export function authorityVariableOf(driver: Driver): string | undefined {
   return authorityVariable;
 }
 
+/** How `driver` gets the client certificate in `directory`; undefined if its URL names that. */
+export function certificateAdviceFor(driver: Driver, directory: string): string | undefined {
+  const { certificateAdvice }: Forms = forms[driver];
+  return certificateAdvice?.(pathsIn(directory));
+}
+
 /**
  * A driver that takes only one host gets the first endpoint.
  *
@@ -201,7 +236,17 @@ export function plainUrl(target: Target): string {
   return stringOf(forms.libpq, target);
 }
 
-function stringOf({ oneHost = oneHostUrl, servers = oneHost, verifying, withoutTls }: Forms, target: Target): string {
+function stringOf(form: Forms, target: Target): string {
+  const { presenting = withLibpqCertificate, certificateAdvice } = form;
+  const { certificateDirectory: directory } = target;
+  const text = withoutCertificate(form, target);
+  return directory === undefined || certificateAdvice !== undefined ? text : presenting(text, pathsIn(directory));
+}
+
+function withoutCertificate(
+  { oneHost = oneHostUrl, servers = oneHost, verifying, withoutTls }: Forms,
+  target: Target,
+): string {
   if (target.endpoints.length === 0) throw new Error('no server publishes its port');
   const { address = 'servers', authority } = target;
   const text = address === 'servers' ? servers(target) : oneHost(target);

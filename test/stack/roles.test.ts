@@ -20,6 +20,13 @@ describe('declared roles and databases', () => {
     expect({ ...after.resource, terraform_data: unchanged }).toEqual(before.resource);
   });
 
+  it('need tls for a client certificate', () => {
+    const roles = { billing: { clientCertificate: true } };
+    expect(() => synthesize({ roles })).toThrow(/roles "billing" "clientCertificate" = true .*; set tls, too/);
+    expect(synthesize({ roles, tls: true }).text).toContain('clientCertificate');
+    expect(synthesize({ roles: { billing: { clientCertificate: false } } }).text).not.toContain('clientCertificate');
+  });
+
   it('are there before a resource that depends on the cluster', () => {
     const template = synthesizeOwn((stack) => {
       const dependsOn = [new PgraftCluster(stack, 'db', example)];
@@ -45,6 +52,21 @@ describe('credentialsFor()', () => {
       { role: 'analyst', database: 'shop' },
       { role: 'shop', database: 'shop' },
     ]);
+  });
+
+  it('gives each user of a key a volume of its own, and refuses what is no user', () => {
+    const volumes = new Set<string>();
+    const template = withCluster({}, (db) => {
+      for (const uid of [undefined, 33, 1000]) volumes.add(db.credentialsFor('shop', 'shop', { uid }).volume);
+    });
+    expect(volumes.size).toBe(3);
+    const triggers = resources(template, 'terraform_data')['db-role-credentials']?.['triggers_replace'];
+    expect(
+      decodeLogins((triggers as { declared: string }).declared)
+        .map(({ uid }) => uid)
+        .sort(),
+    ).toEqual([1000, 33, undefined]);
+    expect(() => withCluster({}, (db) => db.credentialsFor('shop', 'shop', { uid: -1 }))).toThrow('uid is -1');
   });
 
   it("has the volumes on each active machine, and forgets a lost machine's", () => {

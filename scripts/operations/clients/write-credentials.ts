@@ -1,12 +1,15 @@
 /**
  * Fills the volumes that application containers read: `url` and `password` of one role, with poolers `session_url` and
- * `pooler_url`, and with TLS `ca.crt`. With `hosts`, each machine has these volumes.
+ * `pooler_url`, and with TLS `ca.crt`. A role with a certificate has `client.crt` and `client.key`, and neither `password`
+ * nor `pooler_url`. With `hosts`, each machine has these volumes.
  */
 import { namingOf, waysToPooler, waysToServer } from '../../../cluster/client-hosts.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { isRoleVolume } from '../../../cluster/role-credentials.js';
-import { authorityFile, credentialsDirectory } from '../../../cluster/tls.js';
+import { authorityFile, clientFiles, credentialsDirectory } from '../../../cluster/tls.js';
 import { credentialsVolume } from '../../../cluster/topology.js';
+import { clientIdentity, type ClientIdentity } from '../../catalog/client-certificate.js';
+import { isCertificateSecret } from '../../catalog/passwords.js';
 import { UserError } from '../../lib/errors.js';
 import type { Secrets } from '../../state/secrets.js';
 import { trustedBy, type TlsState } from '../../state/tls-state.js';
@@ -20,15 +23,21 @@ const deadline = 60_000;
 
 /**
  * Each file is replaced atomically, and one without a value is removed. Every user of a container that mounts the volume
- * can read it.
+ * can read it, except the key: libpq takes that only if it is private, or root's and its group's. Its owner is the
+ * argument, or else that of the former key.
  */
-const write = `cd /credentials && umask 022 &&
+const write = `cd /credentials && umask 022 && owner="\${1:-$(stat -c %u ${clientFiles.key} 2>/dev/null || echo 0)}" &&
+  protect() { chown "$owner:0" "$1" && if [ "$owner" = 0 ]; then chmod 640 "$1"; else chmod 600 "$1"; fi; } &&
   while read -r name value; do
-    if [ -z "$value" ]; then rm -f "$name"; else printf %b "$value" >"$name.new" && mv "$name.new" "$name"; fi || exit 1
+    if [ -z "$value" ]; then rm -f "$name"; else
+      : >"$name.new" && { [ "$name" != ${clientFiles.key} ] || protect "$name.new"; } &&
+        printf %b "$value" >>"$name.new" && mv "$name.new" "$name"
+    fi || exit 1
   done`;
 
 /** Role and password are escaped in a URL, so its first `@` ends the password, and the `:` before that begins it. */
 const replacePassword = `cd /credentials && umask 022 && read -r password &&
+  { [ ! -e ${clientFiles.key} ] || { echo 'it has a client certificate until the next deploy' >&2; exit 1; }; } &&
   for name in url session_url pooler_url password; do
     [ -e "$name" ] || continue
     text="$(cat "$name")" && login="\${text%%@*}" &&
@@ -46,7 +55,10 @@ interface VolumeLogin {
   readonly volume: string;
   readonly role: string;
   readonly database: string;
+  /** Or the secret of its certificate. */
   readonly password: string;
+  /** The owner of the certificate's key. @default - root */
+  readonly uid?: number | undefined;
 }
 
 /** Those of role `app`. @throws as writeLogins */
@@ -67,9 +79,11 @@ export async function writeLogins(cluster: HookCluster, logins: readonly VolumeL
   if (tls !== undefined && state === undefined)
     throw new UserError(`no server of ${prefix} gives its CA; start the servers, then deploy again`);
   const { engines } = activeEngines(docker);
-  for (const { volume, ...login } of logins) {
+  for (const { volume, uid, ...login } of logins) {
+    const identity = isCertificateSecret(login.password) ? clientIdentity(login.role, login.password) : undefined;
     const target = {
       ...login,
+      ...(identity && { password: undefined, certificateDirectory: credentialsDirectory }),
       session: 'read-write',
       authority: tls && `${credentialsDirectory}/${authorityFile}`,
     } as const;
@@ -81,16 +95,21 @@ export async function writeLogins(cluster: HookCluster, logins: readonly VolumeL
       return {
         // before the URLs that name it. Without TLS it stays, for clients that have yet to read theirs again
         ...(state && { [authorityFile]: trustedBy(state) }),
+        ...filesOf(identity),
         url: plainUrl({ ...target, endpoints: nodes.map((node) => waysToServer(cluster, node, naming).inside) }),
-        password: login.password,
+        password: target.password,
         session_url: pooled('session'),
-        pooler_url: pooled('pool'),
+        pooler_url: identity === undefined ? pooled('pool') : undefined,
       };
     };
     await Promise.all(
-      engines.map(async (engine) => writeFiles(filesOn(engine), { volume, image: server.image }, engine)),
+      engines.map(async (engine) => writeFiles(filesOn(engine), { volume, image: server.image, uid }, engine)),
     );
   }
+}
+
+function filesOf(identity: ClientIdentity | undefined) {
+  return { [clientFiles.key]: identity?.key, [clientFiles.certificate]: identity?.certificate };
 }
 
 /** Replaces the CA's certificate in the volumes that exist. @throws UserError when Docker cannot write it */
@@ -108,7 +127,7 @@ export async function updateCredentialsAuthority(
 }
 
 /**
- * Replaces the password in the volumes of `role`, on every machine that answers.
+ * Replaces the password, or the certificate, in the volumes of `role`, on every machine that answers.
  *
  * @param containers the servers, of which one lends its image
  * @returns the volumes' names
@@ -127,7 +146,9 @@ export async function updateRolePassword(
     for (const volume of volumes) {
       if (image === undefined)
         throw new UserError(`no server runs beside volume ${volume}, whose image could write it`);
-      await runWriter(replacePassword, `${password}\n`, { volume, image }, engine);
+      if (isCertificateSecret(password))
+        await writeFiles(filesOf(clientIdentity(role, password)), { volume, image }, engine);
+      else await runWriter(replacePassword, `${password}\n`, { volume, image }, engine);
     }
     return volumes;
   };
@@ -144,6 +165,7 @@ async function volumesOn(engine: Engine, prefix: string): Promise<string[]> {
 interface Writing {
   readonly volume: string;
   readonly image: string;
+  readonly uid?: number | undefined;
 }
 
 async function writeFiles(files: Record<string, string | undefined>, writing: Writing, engine: Engine) {
@@ -153,12 +175,12 @@ async function writeFiles(files: Record<string, string | undefined>, writing: Wr
   await runWriter(write, input, writing, engine);
 }
 
-async function runWriter(script: string, input: string, { volume, image }: Writing, engine: Engine) {
+async function runWriter(script: string, input: string, { volume, image, uid }: Writing, engine: Engine) {
   const writer = {
     image,
     user: 'root',
     entrypoint: 'sh',
-    command: ['-c', script],
+    command: ['-c', script, ...(uid === undefined ? [] : ['write', String(uid)])],
     volumes: [`${volume}:/credentials`],
   };
   const { ok, problem } = await engine.runContainer(writer, { input, deadline });
