@@ -15,6 +15,7 @@ export type {
   PgraftBackup,
   PgraftDatabase,
   PgraftExporter,
+  PgraftExtension,
   PgraftHost,
   PgraftPooler,
   PgraftRestore,

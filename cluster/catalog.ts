@@ -15,11 +15,19 @@ const role = z.object({
   connectionLimit: z.int(),
   memberOf: names,
   readOnly: names,
+  readWrite: names.optional(),
   /** Names in small letters, and values. */
   settings: z.array(z.tuple([z.string(), z.string()])).readonly(),
 });
 
-const database = z.object({ name: z.string(), owner: z.string(), extensions: names });
+const extension = z.object({ name: z.string(), schema: z.string().optional(), version: z.string().optional() });
+
+const database = z.object({
+  name: z.string(),
+  owner: z.string(),
+  /** One without a schema and a version is its name, as in the triggers of earlier versions. See extensionsOf(). */
+  extensions: z.array(z.union([z.string(), extension])).readonly(),
+});
 
 export const catalogSchema = z.object({
   roles: z.array(role).readonly(),
@@ -30,6 +38,7 @@ export const catalogSchema = z.object({
 
 export type DeclaredRole = z.infer<typeof role>;
 export type DeclaredDatabase = z.infer<typeof database>;
+export type DeclaredExtension = z.infer<typeof extension>;
 
 /** Sorted by name, so that the order in the code is no change. */
 export type Catalog = z.infer<typeof catalogSchema>;
@@ -37,27 +46,65 @@ export type Catalog = z.infer<typeof catalogSchema>;
 /** Undefined if the settings declare nothing. */
 export function catalogOf({ roles = {}, databases = {}, dropDatabases }: CatalogSettings): Catalog | undefined {
   const declared: Catalog = {
-    roles: sortedEntries(roles).map(([name, given]) => ({
-      name,
-      login: given.login ?? true,
-      ...(given.clientCertificate === true && { clientCertificate: true as const }),
-      createDatabase: given.createDatabase ?? false,
-      replication: given.replication ?? false,
-      connectionLimit: given.connectionLimit ?? -1,
-      memberOf: sorted(given.memberOf),
-      readOnly: sorted(given.readOnly),
-      settings: sortedEntries(
-        Object.fromEntries(Object.entries(given.settings ?? {}).map(([key, value]) => [key.toLowerCase(), value])),
-      ),
-    })),
+    roles: sortedEntries(roles).map(([name, { loginFor, ...given }]) =>
+      loginFor === undefined
+        ? roleOf(name, given)
+        : roleOf(name, { ...secondLoginOf(loginFor, roles[loginFor]), login: given.login }),
+    ),
     databases: sortedEntries(databases).map(([name, { owner, extensions }]) => ({
       name,
       owner,
-      extensions: sorted(extensions),
+      extensions: entriesOf(extensions),
     })),
     drop: sorted(dropDatabases),
   };
   return declared.roles.length + declared.databases.length + declared.drop.length === 0 ? undefined : declared;
+}
+
+type GivenRole = NonNullable<CatalogSettings['roles']>[string];
+
+function roleOf(name: string, given: GivenRole): DeclaredRole {
+  const readWrite = sorted(given.readWrite);
+  return {
+    name,
+    login: given.login ?? true,
+    ...(given.clientCertificate === true && { clientCertificate: true as const }),
+    createDatabase: given.createDatabase ?? false,
+    replication: given.replication ?? false,
+    connectionLimit: given.connectionLimit ?? -1,
+    memberOf: sorted(given.memberOf),
+    readOnly: sorted(given.readOnly),
+    ...(readWrite.length > 0 && { readWrite }),
+    settings: sortedEntries(
+      Object.fromEntries(Object.entries(given.settings ?? {}).map(([key, value]) => [key.toLowerCase(), value])),
+    ),
+  };
+}
+
+/**
+ * PostgreSQL passes rights on to a member, but no attribute and no setting. With the setting `role`, what the member
+ * creates belongs to `first`, or to the role that `first` itself works as.
+ */
+function secondLoginOf(first: string, given: GivenRole = {}): GivenRole {
+  const settings = Object.entries(given.settings ?? {}).filter(
+    ([name, value]) => name.toLowerCase() !== 'role' || value !== 'none',
+  );
+  return {
+    ...given,
+    memberOf: [first],
+    readOnly: [],
+    readWrite: [],
+    settings: { role: first, ...Object.fromEntries(settings) },
+  };
+}
+
+function entriesOf(extensions: DeclaredDatabase['extensions'] = []): DeclaredDatabase['extensions'] {
+  const byName = Object.fromEntries(extensions.map((one) => [typeof one === 'string' ? one : one.name, one]));
+  return sortedEntries(byName).map(([, one]) => one);
+}
+
+export function extensionsOf({ extensions }: DeclaredDatabase): DeclaredExtension[] {
+  return extensions.map((one) => (typeof one === 'string' ? { name: one } : one));
 }
 
 function sorted(list: readonly string[] = []): string[] {
@@ -87,17 +134,31 @@ export function decodeCatalog(text: string): Catalog {
 /** The group that may connect to every declared database. Its members are the roles with `replication`. */
 export const connectGroup = 'pgraft_connect';
 
-/** The group that may read `database`. Its members are the roles that have it in `readOnly`. */
+/** The group that may read `database`. Its members are the roles that have it in `readOnly` or `readWrite`. */
 export function readGroup(database: string): string {
-  const name = `pgraft_read_${database}`;
-  // a name of the greatest length is always a hash, so no two databases share a group
-  if (Buffer.byteLength(name) < longestName) return name;
-  return `pgraft_read_${createHash('sha256').update(database).digest('hex')}`.slice(0, longestName);
+  return groupName('pgraft_read_', database);
 }
 
-/** The databases that some role has in `readOnly`. `app` may be among them. */
+/** The group that may change the rows of `database`. Its members are the roles that have it in `readWrite`. */
+export function writeGroup(database: string): string {
+  return groupName('pgraft_write_', database);
+}
+
+function groupName(prefix: string, database: string): string {
+  const name = `${prefix}${database}`;
+  // a name of the greatest length is always a hash, so no two databases share a group
+  if (Buffer.byteLength(name) < longestName) return name;
+  return `${prefix}${createHash('sha256').update(database).digest('hex')}`.slice(0, longestName);
+}
+
+/** The databases that some role has in `readOnly` or `readWrite`. `app` may be among them. */
 export function readDatabases({ roles }: Catalog): string[] {
-  return sorted(roles.flatMap(({ readOnly }) => readOnly));
+  return sorted(roles.flatMap(({ readOnly, readWrite = [] }) => [...readOnly, ...readWrite]));
+}
+
+/** The databases that some role has in `readWrite`. */
+export function writtenDatabases({ roles }: Catalog): string[] {
+  return sorted(roles.flatMap(({ readWrite = [] }) => readWrite));
 }
 
 /** A name in a message: in quotes, unless SQL takes it without. */

@@ -283,6 +283,12 @@ export interface PgraftRole {
    */
   readonly readOnly?: readonly string[] | undefined;
   /**
+   * Databases that it may read, and whose rows it may insert, update and delete, without owning anything: declared
+   * ones, or `app`.
+   * @default - none
+   */
+  readonly readWrite?: readonly string[] | undefined;
+  /**
    * Roles whose rights it has: declared ones, `app`, `pgraft_admin`, or PostgreSQL's own such as `pg_monitor`.
    * @default - none
    */
@@ -292,6 +298,12 @@ export interface PgraftRole {
    * @default - true
    */
   readonly login?: boolean | undefined;
+  /**
+   * A declared role that it stands in for, as a second login with the same rights, settings and limits. Only `login`
+   * can be given beside it.
+   * @default - none
+   */
+  readonly loginFor?: string | undefined;
   /**
    * It logs in only by a client certificate, and not through the pools. Needs `tls`.
    * @default - false
@@ -329,7 +341,25 @@ export interface PgraftDatabase {
    * Extensions to create in it, with those that they require.
    * @default - none
    */
-  readonly extensions?: readonly string[] | undefined;
+  readonly extensions?: readonly (string | PgraftExtension)[] | undefined;
+}
+
+/** An extension with its schema or its version. */
+export interface PgraftExtension {
+  /**
+   * As in `CREATE EXTENSION`.
+   */
+  readonly name: string;
+  /**
+   * The schema of its objects, which is created if it is missing. A change moves the extension.
+   * @default - it is created in `public` or in the schema that it prescribes, and never moved
+   */
+  readonly schema?: string | undefined;
+  /**
+   * A change updates the extension.
+   * @default - it is created at its default version, and never updated
+   */
+  readonly version?: string | undefined;
 }
 
 /** A backup of the cluster itself. Its key is unsealed with PGRAFT_AGE_KEY or PGRAFT_AGE_KEY_FILE, or read from `.pgraft/<prefix>/backups.json`. */

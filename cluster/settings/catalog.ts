@@ -34,7 +34,8 @@ function passwordMistake(role: unknown): string | undefined {
 }
 
 function reservedDatabase(name: string): string | undefined {
-  if (name === 'app') return 'the cluster manages database app; remove it here. It can still be in readOnly';
+  if (name === 'app')
+    return 'the cluster manages database app; remove it here. It can still be in readOnly or readWrite';
   if (!['postgres', 'template0', 'template1'].includes(name)) return undefined;
   return 'postgres, template0 and template1 belong to the cluster; choose another name';
 }
@@ -96,10 +97,18 @@ export const roleSettings = objectLike('{}, or {"readOnly": ["shop"]}', {
   readOnly: names('shop').describe(
     'Databases whose tables, views and sequences it may read, future ones too: declared ones, or `app`',
   ),
+  readWrite: names('shop').describe(
+    'Databases that it may read, and whose rows it may insert, update and delete, without owning anything: declared ones, or `app`',
+  ),
   memberOf: names('pg_monitor').describe(
     "Roles whose rights it has: declared ones, `app`, `pgraft_admin`, or PostgreSQL's own such as `pg_monitor`",
   ),
   login: flag.optional().meta({ description: '`false` makes a group, which gets no password', propDefault: 'true' }),
+  loginFor: name
+    .optional()
+    .describe(
+      'A declared role that it stands in for, as a second login with the same rights, settings and limits. Only `login` can be given beside it',
+    ),
   clientCertificate: flag.optional().meta({
     description: 'It logs in only by a client certificate, and not through the pools. Needs `tls`',
     propDefault: 'false',
@@ -119,10 +128,53 @@ export const roleSettings = objectLike('{}, or {"readOnly": ["shop"]}', {
   }),
 }).meta({ title: 'PgraftRole', description: 'A role of PostgreSQL, with a generated password' });
 
+/** The interface `PgraftExtension` is generated from it. */
+export const extensionSettings = objectLike('"pg_trgm", or {"name": "pg_trgm", "schema": "extensions"}', {
+  name: name.describe('As in `CREATE EXTENSION`'),
+  schema: name
+    .refine((schema) => schema === 'pg_catalog' || !schema.startsWith('pg_'), {
+      error: 'PostgreSQL reserves the schemas that begin with pg_; choose another name',
+    })
+    .optional()
+    .meta({
+      description: 'The schema of its objects, which is created if it is missing. A change moves the extension',
+      propDefault: 'it is created in `public` or in the schema that it prescribes, and never moved',
+    }),
+  version: z
+    .string({ error: 'not a version; write it as text, such as "1.6"' })
+    .regex(/^(?!.*--)\w([\w.+~-]*\w)?$/, { error: 'not a version; write one such as "1.6"' })
+    .optional()
+    .meta({
+      description: 'A change updates the extension',
+      propDefault: 'it is created at its default version, and never updated',
+    }),
+}).meta({ title: 'PgraftExtension', description: 'An extension with its schema or its version' });
+
+const extensions = z
+  .array(
+    z.preprocess((given) => (typeof given === 'string' ? { name: given } : given), extensionSettings),
+    { error: 'not a list of names; write ["pg_trgm"]' },
+  )
+  .superRefine((all, context) => {
+    for (const [index, one] of all.entries()) {
+      const first = all.find((other) => other.name === one.name);
+      if (first?.schema === one.schema && first?.version === one.version) continue;
+      const message = 'the extension is listed twice, with another schema or version; keep one entry';
+      context.addIssue({ code: 'custom', message, path: [index] });
+    }
+  })
+  .transform((all): readonly (string | z.output<typeof extensionSettings>)[] =>
+    all.map((one) => (one.schema === undefined && one.version === undefined ? one.name : one)),
+  )
+  .optional();
+
 /** The interface `PgraftDatabase` is generated from it. */
 export const databaseSettings = objectLike('{"owner": "shop"}', {
   owner: name.describe('A declared role, or `app`'),
-  extensions: names('pg_trgm').describe('Extensions to create in it, with those that they require'),
+  extensions: extensions.meta({
+    title: 'readonly (string | PgraftExtension)[]',
+    description: 'Extensions to create in it, with those that they require',
+  }),
 }).meta({
   title: 'PgraftDatabase',
   description: 'A database that only the roles with a declared right can connect to',
@@ -188,15 +240,18 @@ export function referenceMistakes({
   const isRole = (role: string) => role === 'app' || Object.hasOwn(roles, role);
   const isGroup = (role: string) => isRole(role) || role === 'pgraft_admin' || predefinedRoles.includes(role);
   const groups = new Map(Object.entries(roles).map(([role, { memberOf = [] }]) => [role, memberOf]));
-  const ofRoles = Object.entries(roles).flatMap(([role, { readOnly = [], memberOf = [] }]) => {
+  const ofRoles = Object.entries(roles).flatMap(([role, given]) => {
+    const { memberOf = [] } = given;
     const about = (field: string, value: unknown, cause: string) =>
       ({ path: ['roles', role, field], value, cause }) as const;
     const noGroup =
       'no such role; declare it in roles, or choose app, pgraft_admin or a predefined one like pg_monitor';
     return [
-      ...readOnly
-        .filter((database) => database !== 'app' && !Object.hasOwn(databases, database))
-        .map((database) => about('readOnly', database, 'no such database; declare it in databases, or choose app')),
+      ...(['readOnly', 'readWrite'] as const).flatMap((field) =>
+        (given[field] ?? [])
+          .filter((database) => database !== 'app' && !Object.hasOwn(databases, database))
+          .map((database) => about(field, database, 'no such database; declare it in databases, or choose app')),
+      ),
       ...memberOf.filter((group) => !isGroup(group)).map((group) => about('memberOf', group, noGroup)),
       ...(groupsOf(role, groups).has(role)
         ? [about('memberOf', memberOf, 'the role would be a member of itself; remove a membership of that circle')]
@@ -211,7 +266,33 @@ export function referenceMistakes({
   const ofDrops = dropDatabases
     .filter((database) => Object.hasOwn(databases, database))
     .map((database) => ({ path: ['dropDatabases'], value: database, cause: both }) as const);
-  return [...ofRoles, ...ofDatabases, ...ofDrops];
+  return [...ofRoles, ...ofDatabases, ...ofDrops, ...secondLoginMistakes({ roles, databases })];
+}
+
+/** A role with `loginFor` works as the role that it stands in for, so it can have nothing of its own. */
+function secondLoginMistakes({ roles = {}, databases = {} }: CatalogSettings): ReferenceMistake[] {
+  const firstOf = (role: string) => (Object.hasOwn(roles, role) ? roles[role]?.loginFor : undefined);
+  const named = (path: ReferenceMistake['path'], role: string): ReferenceMistake[] => {
+    const first = firstOf(role);
+    if (first === undefined) return [];
+    return [{ path, value: role, cause: `that role is only a login for ${JSON.stringify(first)}; name that one` }];
+  };
+  const ofRoles = Object.entries(roles).flatMap(([role, given]): ReferenceMistake[] => {
+    const { loginFor, memberOf = [] } = given;
+    if (loginFor === undefined) return memberOf.flatMap((group) => named(['roles', role, 'memberOf'], group));
+    const path = ['roles', role, 'loginFor'] as const;
+    if (loginFor === role || !Object.hasOwn(roles, loginFor))
+      return [{ path, value: loginFor, cause: 'not another declared role; name one that is in roles' }];
+    const cause = `a role with loginFor takes that from ${JSON.stringify(loginFor)}; declare it there`;
+    return [
+      ...named(path, loginFor),
+      ...Object.entries<unknown>(given)
+        .filter(([field, value]) => value !== undefined && field !== 'loginFor' && field !== 'login')
+        .map(([field, value]) => ({ path: ['roles', role, field], value, cause }) as const),
+    ];
+  });
+  const ofOwners = Object.entries(databases).flatMap(([name, { owner }]) => named(['databases', name, 'owner'], owner));
+  return [...ofRoles, ...ofOwners];
 }
 
 /** The roles that `role` is a member of, directly or not. */

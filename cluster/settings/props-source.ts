@@ -3,7 +3,7 @@
  * put zod into the package's public types. Pure.
  */
 import { z } from 'zod';
-import { databaseSettings, roleSettings } from './catalog.js';
+import { databaseSettings, extensionSettings, roleSettings } from './catalog.js';
 import { hostSettings } from './hosts.js';
 import { restoreRequest } from './restore.js';
 import { settingNames, settingTable } from './schema.js';
@@ -33,6 +33,7 @@ export function propsSource(): string {
       hostSettings,
       roleSettings,
       databaseSettings,
+      extensionSettings,
       restoreRequest,
     ].flatMap(interfacesIn),
   ].join('\n');

@@ -1,6 +1,7 @@
 /** What a deploy changes so that the roles and databases are as declared. The hook and the review share it. Pure. */
 import {
   connectGroup,
+  extensionsOf,
   readDatabases,
   readGroup,
   shownName,
@@ -89,12 +90,13 @@ export function changesOf(declared: Catalog, existing: Existing): Change[] {
  */
 export function obstaclesOf(declared: Catalog, existing: Existing, isProtected = true): string[] {
   const { roles, databases, available } = existing;
-  const unavailable = declared.databases.flatMap(({ name, extensions }) =>
-    extensions
+  const unavailable = declared.databases.flatMap((database) =>
+    extensionsOf(database)
+      .map(({ name }) => name)
       .filter((extension) => available?.includes(extension) === false)
       .map(
         (extension) =>
-          `database ${shownName(name)} declares the extension ${shownName(extension)}, which the servers do not have; correct its name, or add its Debian package to packages`,
+          `database ${shownName(database.name)} declares the extension ${shownName(extension)}, which the servers do not have; correct its name, or add its Debian package to packages`,
       ),
   );
   const invalid = declared.databases
@@ -190,7 +192,8 @@ function databaseChanges(
   existing: Existing,
 ): DatabaseChange[] {
   const present = existing.databases.get(database);
-  const creations = extensions
+  const creations = extensionsOf({ name: database, owner, extensions })
+    .map(({ name }) => name)
     .filter((extension) => existing.contents.get(database)?.extensions.includes(extension) !== true)
     .map((extension) => ({ kind: 'create-extension', database, extension }) as const);
   if (present === undefined) return [{ kind: 'create-database', database, owner }, ...creations];
