@@ -12,7 +12,7 @@ import { readExistingCluster } from '../access/read.js';
 import type { Live } from '../access/open.js';
 import { pickNode, type NodeView } from '../access/view.js';
 import { remainingServers } from '../operations/leader/maintain-plan.js';
-import { otherClusters } from '../operations/machines/other-clusters.js';
+import { clustersBeside } from '../operations/machines/other-clusters.js';
 import { expectRebootable } from '../operations/machines/reboot.js';
 
 const runProgram: RunCommand = async ([program = '', ...args], environment) => {
@@ -63,7 +63,7 @@ export async function run(): Promise<number> {
   const { node, given, force = false, reboot: reboots = false } = readArguments();
   await expectProgram(given[0]);
   const done: number[] = [];
-  // The lock is taken anew for each server: a reboot ends its part on that machine.
+  // The lock is taken again for each server: a reboot ends its part on that machine.
   for (;;) {
     const { status, left, end } = await changeCluster(
       `${commandName('maintain')} ${node ?? '--all'}`,
@@ -98,7 +98,7 @@ export async function run(): Promise<number> {
 async function checkMachines(servers: readonly NodeView[], { docker, prefix }: Live, report: Report): Promise<void> {
   const engines = [...new Set(servers.map(({ container }) => docker.engineOf(container)))];
   await expectRebootable(engines);
-  for (const other of await otherClusters(prefix, engines))
+  for (const other of await clustersBeside(prefix, engines))
     report.note(
       `cluster ${other} has servers on these machines too: they go down without a switchover, and are not waited for`,
     );

@@ -79,8 +79,8 @@ describe(`a cluster of ${released} in which a rewound standby lacks acknowledged
     'is upgraded after the repair that it prints, also while it grows, and has every row on every server',
     async () => {
       expect([...new Set(refusal.match(/(?<=^ +)npm run reinit .*$/gm))]).toEqual([`npm run reinit -- ${damaged}`]);
-      const { status: ended, output: told } = await project.npm('reinit', damaged);
-      expect(ended, told).toBe(0);
+      const { status: ended, output: printed } = await project.npm('reinit', damaged);
+      expect(ended, printed).toBe(0);
       expect((await run('docker', ['logs', damaged])).output).toContain('the data is a new copy');
       await streams();
       project.configure({ nodes: nodes + 1, postgresSettings });

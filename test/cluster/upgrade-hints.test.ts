@@ -116,8 +116,8 @@ describe(`a cluster of ${released} in which a standby has the hint bits of an ab
     'is upgraded after the repair that it prints, and then compared no more',
     async () => {
       expect([...new Set(refusal.match(/(?<=^ +)npm run reinit .*$/gm))]).toEqual([`npm run reinit -- ${damaged}`]);
-      const { status: ended, output: told } = await project.npm('reinit', damaged);
-      expect(ended, told).toBe(0);
+      const { status: ended, output: printed } = await project.npm('reinit', damaged);
+      expect(ended, printed).toBe(0);
       expect((await run('docker', ['logs', damaged])).output).toContain('the data is a new copy');
       await streams();
       const { stdout } = await project.mustStart({}, { deadline: 10 * minutes });

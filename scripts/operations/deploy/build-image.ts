@@ -110,7 +110,7 @@ async function provide(subject: string, wanted: Build, tools: BuildTools): Promi
   return targets;
 }
 
-/** Undefined if there is none, or that cannot be told: a build may be part of the repair. */
+/** Undefined if there is none, or it is unknown: a build may be part of the repair. */
 async function machineOfPrimary(): Promise<number | undefined> {
   try {
     const view = await withLive(declaredMachines(), async (live) => readCluster(live, { askEntryPoint: false }));

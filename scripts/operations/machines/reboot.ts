@@ -37,7 +37,7 @@ async function obstaclesOn(engine: Engine): Promise<string[]> {
   const rule = 'give that user the line "<user> ALL=(root) NOPASSWD: /usr/sbin/reboot" in /etc/sudoers.d';
   return [
     ...(/^may$/m.test(right) ? [] : [`"${loginCommand(machine)}" may not reboot ${name} without a password; ${rule}`]),
-    ...(login.boot === '' ? [`${name} has no /proc/sys/kernel/random/boot_id, so its new boot could not be told`] : []),
+    ...(login.boot === '' ? [`${name} has no /proc/sys/kernel/random/boot_id, so a reboot cannot be detected`] : []),
     ...(login.isDockerDisabled ? [disabledDocker(machine)] : []),
   ];
 }

@@ -4,7 +4,7 @@ import type { Docker } from '../../access/docker.js';
 import { activeEngines } from '../../access/engines.js';
 import type { Report } from '../../lib/report.js';
 import { runNodeCommand } from '../node-commands.js';
-import { otherClusters } from './other-clusters.js';
+import { clustersBeside } from './other-clusters.js';
 
 /** Call before the first data. They share the machines if one has another cluster's server, as beside a restored copy. */
 export async function sendSizing(
@@ -13,7 +13,7 @@ export async function sendSizing(
   report: Report,
 ): Promise<void> {
   if (machines === undefined) return;
-  const [other] = await otherClusters(prefix, activeEngines(docker).engines);
+  const [other] = await clustersBeside(prefix, activeEngines(docker).engines);
   if (other !== undefined)
     report.note(`cluster ${other} has these machines too, so the buffers and the WAL limits stay small`);
   const sizing = other === undefined ? 'own' : 'shared';
