@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { depth } from '../support/depth.js';
 import { eventually } from '../support/eventually.js';
 import { showLogsOfFailed } from '../support/failed-logs.js';
 import { stackTrace } from '../support/shell.js';
@@ -100,12 +101,13 @@ describe('three empty hosts behind the firewall of the guide', () => {
     }
   }
 
-  it('are a healthy cluster after one command, within three minutes', async () => {
+  it('are a healthy cluster after one command, at the full depth within three minutes', async () => {
     const { status, output, milliseconds } = await operator.npm('start');
     console.info(`three empty hosts to healthy: ${(milliseconds / 1_000).toFixed(1)} s`);
     expect(status, output).toBe(0);
     expect(output).toContain('Cluster is healthy: 3 of 3');
-    expect(milliseconds).toBeLessThan(180_000);
+    // four machines share the cores of this one, so on a shared runner the time is that of its neighbours
+    if (depth === 'full') expect(milliseconds).toBeLessThan(180_000);
     for (const host of hosts) expect(await containersOn([host])).toHaveLength(1);
     expect(await operator.project.objects()).toEqual([]);
     url = await operator.must('url');

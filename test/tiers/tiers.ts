@@ -42,6 +42,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
       'bad-input examples first-steps foreign-files hardening package page pooler pooler-page pooler-switchover shared-defaults terminals',
     ),
   },
+  identity: { long: inside('cluster', 'identity protection') },
   clients: { long: ['cluster/clients', 'cluster/tls'] },
   team: {
     long: [
@@ -77,6 +78,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   'docker-away': { long: ['faults/interruption/docker'] },
   'killed-deploys': { long: ['faults/kills'] },
   damage: { long: inside('faults', 'damage standby') },
+  wal: { long: inside('faults', 'archive-faults archive-promotions cut-record damaged-wal stalls way-back') },
   disk: { long: ['faults/disk'] },
   hangs: { long: ['faults/hung-processes'] },
   hosts: { long: inside('hosts', 'encryption move operate returned rig roles upgrade') },
@@ -86,9 +88,9 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   large: { long: ['faults/large'] },
   provider: { long: ['provider'] },
   'crash-steps': { deeper: inside('unit/node', 'rejoin loss last-resort') },
-  repeats: { deeper: ['extension/schedules', 'faults/membership', 'faults/strangers', 'extension/restore/damage'] },
+  repeats: { long: ['faults/membership', 'faults/strangers', 'extension/restore/damage'] },
   variants: {
-    deeper: ['faults/losses', 'faults/archive-faults', 'extension/server/three-servers'],
+    deeper: ['faults/losses', 'extension/server/three-servers', 'extension/schedules', 'hosts/lifecycle'],
   },
   review: { deeper: ['cluster/review'] },
   steps: { deeper: ['cluster/steps'] },
