@@ -144,6 +144,27 @@ export function writeGroup(database: string): string {
   return groupName('pgraft_write_', database);
 }
 
+/**
+ * A group for the undeclared roles that could connect to `database` before it was adopted.
+ *
+ * @param isTaken a database that has had this name before may still have its group
+ */
+export function newKeptGroup(database: string, isTaken: (group: string) => boolean): string {
+  for (let number = 1; ; number++) {
+    const group = groupName(`pgraft_kept${number === 1 ? '' : number}_`, database);
+    if (!isTaken(group)) return group;
+  }
+}
+
+export function isKeptGroup(role: string): boolean {
+  return /^pgraft_kept\d*_/.test(role);
+}
+
+/** Whether members may SET ROLE to `group`. Nobody is to own anything in the name of one through which we give rights. */
+export function maySetRole(group: string): boolean {
+  return group !== connectGroup && !isKeptGroup(group) && !/^pgraft_(read|write)_/.test(group);
+}
+
 function groupName(prefix: string, database: string): string {
   const name = `${prefix}${database}`;
   // a name of the greatest length is always a hash, so no two databases share a group

@@ -3,7 +3,7 @@ import { shownName, type Catalog } from '../../cluster/catalog.js';
 import { messageOf, UserError } from '../lib/errors.js';
 import type { Report } from '../lib/report.js';
 import type { Live } from '../access/open.js';
-import { changesOf, obstaclesOf, type Change } from './changes.js';
+import { changesOf, obstaclesOf, type Change, type DatabaseChange } from './changes.js';
 import { describeChange } from './describe.js';
 import { readExisting } from './existing.js';
 import { newPassword } from './passwords.js';
@@ -58,6 +58,17 @@ async function applyChanges(
     const line = describeChange(change);
     if (line !== undefined) report.note(line);
   };
+  const inDatabases = async (some: readonly DatabaseChange[]) =>
+    inEachDatabase([...new Set(some.map(({ database }) => database))], async (name) => {
+      for (const change of some.filter(({ database }) => database === name)) {
+        for (const { text, database } of databaseSteps(change))
+          await explained(`database ${shownName(name)} cannot be changed`, query(text, { database, deadline }));
+        tell(change);
+      }
+    });
+  const ofDatabases = changes.filter((change) => 'database' in change);
+  // before a group gets a new member, who must not have those rights for a moment
+  await inDatabases(ofDatabases.filter(({ kind }) => kind === 'unshare'));
   const ofRoles = changes.filter((change) => 'role' in change);
   if (ofRoles.length > 0) {
     const newVerifier = (role: string) =>
@@ -66,14 +77,7 @@ async function applyChanges(
     await explained('the roles cannot be changed', query(statements.join(';\n'), { deadline, hasVerifier: true }));
     ofRoles.forEach(tell);
   }
-  const ofDatabases = changes.filter((change) => 'database' in change);
-  await inEachDatabase([...new Set(ofDatabases.map(({ database }) => database))], async (name) => {
-    for (const change of ofDatabases.filter(({ database }) => database === name)) {
-      for (const { text, database } of databaseSteps(change))
-        await explained(`database ${shownName(name)} cannot be changed`, query(text, { database, deadline }));
-      tell(change);
-    }
-  });
+  await inDatabases(ofDatabases.filter(({ kind }) => kind !== 'unshare'));
 }
 
 async function explained<T>(what: string, work: Promise<T>): Promise<T> {

@@ -1,21 +1,41 @@
 /** What a deploy changes so that the roles and databases are as declared. The hook and the review share it. Pure. */
 import {
   connectGroup,
-  extensionsOf,
+  isKeptGroup,
+  maySetRole,
+  newKeptGroup,
   readDatabases,
   readGroup,
   shownName,
+  writeGroup,
   type Catalog,
   type DeclaredDatabase,
   type DeclaredRole,
 } from '../../cluster/catalog.js';
-import { groupsOf, isClusterRole } from '../../cluster/settings/catalog.js';
+import { isClusterRole } from '../../cluster/settings/catalog.js';
 import { databasesToDrop, dropObstacles } from './drops.js';
 import { isAdopted, type Attributes, type Existing, type ExistingRole } from './existing.js';
+import { extensionChanges, extensionObstacles, type ExtensionChange } from './extension-changes.js';
 import { isSameValue } from './setting-values.js';
+import { sharingChanges, sharingGroups, unsharingChanges, type SharingChange } from './sharing.js';
+
+/** The database that `group` is about, if it is one of the cluster's: it gives one of these rights there. */
+export interface GroupRight {
+  readonly group: string;
+  readonly reads?: string;
+  readonly writes?: string;
+  readonly enters?: string;
+}
+
+interface SettingChange {
+  readonly role: string;
+  readonly name: string;
+  /** All declared settings, if they replace the present ones at once. */
+  readonly rewrite?: DeclaredRole['settings'];
+}
 
 export type RoleChange =
-  /** One of the cluster's own groups, through which `readOnly` and `replication` give their rights. */
+  /** One of the cluster's own groups, through which `readOnly`, `readWrite` and `replication` give their rights. */
   | { readonly kind: 'create-group'; readonly role: string }
   /** With a password, if it may log in. */
   | { readonly kind: 'create-role'; readonly role: string; readonly attributes: Attributes }
@@ -30,47 +50,41 @@ export type RoleChange =
   | { readonly kind: 'set-password'; readonly role: string }
   /** The role gets a new certificate in place of its password, or the reverse. */
   | { readonly kind: 'change-login'; readonly role: string; readonly to: 'certificate' | 'password' }
-  /** `reads` is the database, if the group is a read group. */
-  | { readonly kind: 'grant'; readonly role: string; readonly group: string; readonly reads?: string }
-  | {
-      readonly kind: 'revoke';
-      readonly role: string;
-      readonly group: string;
-      readonly grantor: string;
-      readonly reads?: string;
-    }
-  | { readonly kind: 'set'; readonly role: string; readonly name: string; readonly from?: string; readonly to: string }
-  | { readonly kind: 'reset'; readonly role: string; readonly name: string; readonly from: string };
+  /** It may not log in, and a password that has leaked must not come back with the next login. */
+  | { readonly kind: 'remove-password'; readonly role: string }
+  | (GroupRight & { readonly kind: 'grant'; readonly role: string })
+  | (GroupRight & { readonly kind: 'revoke'; readonly role: string; readonly grantor: string })
+  | (SettingChange & { readonly kind: 'set'; readonly from?: string; readonly to: string })
+  | (SettingChange & { readonly kind: 'reset'; readonly from: string });
 
 export type DatabaseChange =
   | { readonly kind: 'create-database'; readonly database: string; readonly owner: string }
-  | { readonly kind: 'drop-database'; readonly database: string }
+  /** Its read and write groups go with it, and the groups `kept`. */
+  | { readonly kind: 'drop-database'; readonly database: string; readonly kept?: readonly string[] }
   | { readonly kind: 'change-owner'; readonly database: string; readonly from: string; readonly to: string }
-  /** PUBLIC loses its rights. The undeclared roles `keeping` get `rights` in their own name, so that none is locked out. */
+  /** PUBLIC loses its rights. The undeclared roles `keeping` get `rights` through the new `keptGroup`, so that none is locked out. */
   | {
       readonly kind: 'restrict-database';
       readonly database: string;
       readonly rights: readonly string[];
       readonly keeping: readonly string[];
+      readonly keptGroup: string;
       /** No deploy has managed it before. */
       readonly adopts: boolean;
     }
-  | { readonly kind: 'create-extension'; readonly database: string; readonly extension: string }
-  /** Its read group gets what exists, and what `creators` will create. */
-  | { readonly kind: 'share-tables'; readonly database: string; readonly creators: readonly string[] };
+  | ExtensionChange
+  | SharingChange;
 
 export type Change = RoleChange | DatabaseChange;
 
 /** In the order in which they are applied; empty if all is as declared. */
 export function changesOf(declared: Catalog, existing: Existing): Change[] {
-  const read = readDatabases(declared);
   const needsConnect = declared.databases.length > 0 || declared.roles.some(({ replication }) => replication);
-  const groups = [...(needsConnect ? [connectGroup] : []), ...read.map(readGroup)];
-  const databases = new Map([...read, ...existing.databases.keys()].map((name) => [readGroup(name), name]));
-  const memberships = declared.roles.flatMap((role) =>
-    membershipChanges(role, existing.roles.get(role.name), databases),
-  );
+  const groups = [...(needsConnect ? [connectGroup] : []), ...sharingGroups(declared)];
+  const rights = groupRights(declared, existing);
+  const memberships = declared.roles.flatMap((role) => membershipChanges(role, existing.roles.get(role.name), rights));
   return [
+    ...unsharingChanges(declared, existing),
     ...groups.filter((role) => !existing.roles.has(role)).map((role) => ({ kind: 'create-group', role }) as const),
     ...declared.roles.flatMap((role) => attributeChanges(role, existing.roles.get(role.name))),
     // revocations first: two roles may swap their membership
@@ -78,8 +92,11 @@ export function changesOf(declared: Catalog, existing: Existing): Change[] {
     ...memberships.filter(({ kind }) => kind === 'grant'),
     ...declared.roles.flatMap((role) => settingChanges(role, existing.roles.get(role.name))),
     ...declared.databases.flatMap((database) => databaseChanges(database, declared, existing)),
-    ...read.flatMap((database) => sharingChanges(database, declared, existing)),
-    ...databasesToDrop(declared, existing).map((database) => ({ kind: 'drop-database', database }) as const),
+    ...sharingChanges(declared, existing),
+    ...databasesToDrop(declared, existing).map((database) => {
+      const kept = existing.databases.get(database)?.connecting.filter(isKeptGroup) ?? [];
+      return { kind: 'drop-database', database, ...(kept.length > 0 && { kept }) } as const;
+    }),
   ];
 }
 
@@ -89,16 +106,7 @@ export function changesOf(declared: Catalog, existing: Existing): Change[] {
  * @param isProtected protectData is declared, or still holds the volumes
  */
 export function obstaclesOf(declared: Catalog, existing: Existing, isProtected = true): string[] {
-  const { roles, databases, available } = existing;
-  const unavailable = declared.databases.flatMap((database) =>
-    extensionsOf(database)
-      .map(({ name }) => name)
-      .filter((extension) => available?.includes(extension) === false)
-      .map(
-        (extension) =>
-          `database ${shownName(database.name)} declares the extension ${shownName(extension)}, which the servers do not have; correct its name, or add its Debian package to packages`,
-      ),
-  );
+  const { roles, databases } = existing;
   const invalid = declared.databases
     .filter(({ name }) => databases.get(name)?.isInvalid === true)
     .map(({ name }) => `database ${shownName(name)} is half dropped; finish that with DROP DATABASE`);
@@ -106,9 +114,9 @@ export function obstaclesOf(declared: Catalog, existing: Existing, isProtected =
   return [
     ...dropObstacles(declared, existing, isProtected),
     ...passedOn(declared, roles),
-    ...unavailable,
+    ...declared.databases.flatMap((database) => extensionObstacles(database, existing)),
     ...invalid,
-    ...(isAppGone ? ['database app was dropped; remove it from readOnly'] : []),
+    ...(isAppGone ? ['database app was dropped; remove it from readOnly and readWrite'] : []),
   ];
 }
 
@@ -140,22 +148,36 @@ function attributeChanges(declared: DeclaredRole, existing: ExistingRole | undef
       ? [{ kind: 'change-login', role, to: declared.clientCertificate ? 'certificate' : 'password' } as const]
       : []),
     ...(login && !existing.hasPassword ? [{ kind: 'set-password', role } as const] : []),
+    ...(!login && existing.hasPassword ? [{ kind: 'remove-password', role } as const] : []),
   ];
 }
 
-/** @param databases by their read groups */
+/** By group. */
+function groupRights(declared: Catalog, { databases }: Existing): Map<string, GroupRight> {
+  const rights = [...readDatabases(declared), ...databases.keys()].flatMap((name): GroupRight[] => [
+    { group: readGroup(name), reads: name },
+    { group: writeGroup(name), writes: name },
+    ...(databases.get(name)?.connecting ?? []).filter(isKeptGroup).map((group) => ({ group, enters: name })),
+  ]);
+  return new Map(rights.map((right) => [right.group, right]));
+}
+
 function membershipChanges(
-  { name: role, memberOf, readOnly, replication }: DeclaredRole,
+  { name: role, memberOf, readOnly, readWrite = [], replication }: DeclaredRole,
   existing: ExistingRole | undefined,
-  databases: ReadonlyMap<string, string>,
+  rights: ReadonlyMap<string, GroupRight>,
 ): RoleChange[] {
-  const wanted = [...memberOf, ...readOnly.map(readGroup), ...(replication ? [connectGroup] : [])];
+  const wanted = [
+    ...memberOf,
+    ...[...new Set([...readOnly, ...readWrite])].map(readGroup),
+    ...readWrite.map(writeGroup),
+    ...(replication ? [connectGroup] : []),
+  ];
   const present = existing?.memberships ?? [];
-  const kept = present.filter(({ group, isPlain }) => isPlain && wanted.includes(group));
-  const about = (group: string) => {
-    const reads = databases.get(group);
-    return { role, group, ...(reads !== undefined && { reads }) };
-  };
+  const kept = present.filter(
+    ({ group, isPlain, options }) => isPlain && options.includes('set') === maySetRole(group) && wanted.includes(group),
+  );
+  const about = (group: string) => ({ role, group, ...rights.get(group) });
   return [
     ...present
       .filter((membership) => !kept.includes(membership))
@@ -174,38 +196,36 @@ function settingChanges({ name: role, settings }: DeclaredRole, existing: Existi
     ]),
   );
   const wanted = new Map(settings);
+  // PostgreSQL finds a custom setting of a role only by the spelling that the session has met first
+  const hasCustom = [...present.keys()].some((name) => name.includes('.'));
+  const about = (name: string) => ({ role, name, ...(hasCustom && { rewrite: settings }) });
   return [
     ...[...present]
       .filter(([name]) => !wanted.has(name))
-      .map(([name, from]) => ({ kind: 'reset', role, name, from }) as const),
+      .map(([name, from]) => ({ kind: 'reset', ...about(name), from }) as const),
     ...settings.flatMap(([name, to]) => {
       const from = present.get(name);
       if (from !== undefined && isSameValue(name, from, to)) return [];
-      return [{ kind: 'set', role, name, to, ...(from !== undefined && { from }) } as const];
+      return [{ kind: 'set', ...about(name), to, ...(from !== undefined && { from }) } as const];
     }),
   ];
 }
 
-function databaseChanges(
-  { name: database, owner, extensions }: DeclaredDatabase,
-  declared: Catalog,
-  existing: Existing,
-): DatabaseChange[] {
+function databaseChanges(wanted: DeclaredDatabase, declared: Catalog, existing: Existing): DatabaseChange[] {
+  const { name: database, owner } = wanted;
   const present = existing.databases.get(database);
-  const creations = extensionsOf({ name: database, owner, extensions })
-    .map(({ name }) => name)
-    .filter((extension) => existing.contents.get(database)?.extensions.includes(extension) !== true)
-    .map((extension) => ({ kind: 'create-extension', database, extension }) as const);
-  if (present === undefined) return [{ kind: 'create-database', database, owner }, ...creations];
+  const ofExtensions = extensionChanges(wanted, existing);
+  if (present === undefined) return [{ kind: 'create-database', database, owner }, ...ofExtensions];
   const { publicRights: rights, allowsConnections } = present;
   const adopts = !isAdopted(present);
   // nobody has used one that an interrupted deploy left closed
   const keeping = adopts && allowsConnections && rights.length > 0 ? undeclaredLogins(declared, existing) : [];
+  const keptGroup = newKeptGroup(database, (group) => existing.roles.has(group));
   const isRestricted = !adopts && allowsConnections && rights.length === 0;
   return [
     ...(present.owner === owner ? [] : [{ kind: 'change-owner', database, from: present.owner, to: owner } as const]),
-    ...(isRestricted ? [] : [{ kind: 'restrict-database', database, rights, keeping, adopts } as const]),
-    ...creations,
+    ...(isRestricted ? [] : [{ kind: 'restrict-database', database, rights, keeping, keptGroup, adopts } as const]),
+    ...ofExtensions,
   ];
 }
 
@@ -214,25 +234,4 @@ function undeclaredLogins(declared: Catalog, { roles }: Existing): string[] {
   return [...roles.values()]
     .filter(({ name, login, superuser }) => login && !superuser && !names.has(name) && !isClusterRole(name))
     .map(({ name }) => name);
-}
-
-/** Default privileges are by creator, so they are set for each role that is known to create objects in `database`. */
-function sharingChanges(database: string, declared: Catalog, existing: Existing): DatabaseChange[] {
-  const present = existing.databases.get(database);
-  const contents = existing.contents.get(database);
-  const owner = declared.databases.find(({ name }) => name === database)?.owner ?? present?.owner ?? 'app';
-  const direct = new Map<string, readonly string[]>([
-    ...[...existing.roles.values()].map(
-      ({ name, memberships }) => [name, memberships.map(({ group }) => group)] as const,
-    ),
-    ...declared.roles.map(({ name, memberOf }) => [name, memberOf] as const),
-  ]);
-  const members = [...direct.keys()].filter((role) => groupsOf(role, direct).has(owner));
-  const owners = contents?.owners.filter((role) => !role.startsWith('pg_')) ?? [];
-  const creators = [...new Set([owner, 'postgres', ...members, ...owners])];
-  const isShared =
-    contents?.unreadable === 0 &&
-    creators.every((role) => contents.covered.includes(role)) &&
-    present?.connecting.includes(readGroup(database)) === true;
-  return isShared ? [] : [{ kind: 'share-tables', database, creators }];
 }

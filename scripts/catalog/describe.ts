@@ -19,13 +19,19 @@ export function describeChange(change: Change): string | undefined {
       return change.to === 'certificate'
         ? `${subject} logs in only by a client certificate, and its password stops working`
         : `${subject} logs in by a new password, and its client certificate stops working`;
+    case 'remove-password':
+      return `removes the password of role ${subject} for good`;
     case 'grant':
       if (change.group === connectGroup) return `${subject} may connect to every declared database`;
       if (change.reads !== undefined) return `${subject} may read ${shownName(change.reads)}`;
+      if (change.writes !== undefined) return `${subject} may write ${shownName(change.writes)}`;
       return `${subject} becomes a member of ${shownName(change.group)}`;
     case 'revoke':
       if (change.group === connectGroup) return `${subject} may no longer connect to every declared database`;
       if (change.reads !== undefined) return `${subject} may no longer read ${shownName(change.reads)}`;
+      if (change.writes !== undefined) return `${subject} may no longer write ${shownName(change.writes)}`;
+      if (change.enters !== undefined)
+        return `${subject} loses the access to ${shownName(change.enters)} that it kept as an undeclared role`;
       return `${subject} loses its membership of ${shownName(change.group)}`;
     case 'set':
       return `sets ${change.name} for role ${subject}`;
@@ -41,8 +47,21 @@ export function describeChange(change: Change): string | undefined {
       const kept = change.keeping.length === 0 ? '' : `; still open to ${change.keeping.map(shownName).join(', ')}`;
       return `closes database ${subject} to PUBLIC${kept}`;
     }
-    case 'create-extension':
-      return `creates extension ${shownName(change.extension)} in ${subject}`;
+    case 'create-extension': {
+      const version = change.version === undefined ? '' : ` ${change.version}`;
+      const schema = change.schema === undefined ? '' : `, in schema ${shownName(change.schema)}`;
+      return `creates extension ${shownName(change.extension)}${version} in ${subject}${schema}`;
+    }
+    case 'move-extension':
+      return `moves extension ${shownName(change.extension)} in ${subject} from schema ${shownName(change.from)} to ${shownName(change.to)}`;
+    case 'update-extension':
+      return `updates extension ${shownName(change.extension)} in ${subject} from ${change.from} to ${change.to}`;
+    case 'share-extension':
+      return `lets the owner of ${subject} use extension ${shownName(change.extension)}`;
+    case 'share-rows':
+      return `lets the writers of ${subject} write all its tables, future ones too`;
+    case 'unshare':
+      return `takes the rights in ${subject} from ${shownName(change.group)}, the group of another database`;
     case 'share-tables':
       return `lets the readers of ${subject} read all its tables, future ones too`;
   }

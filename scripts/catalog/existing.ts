@@ -1,7 +1,16 @@
 /** Reads the roles and databases that exist, as far as a declaration concerns them. It changes nothing. */
-import { connectGroup, readDatabases, readGroup, type Catalog } from '../../cluster/catalog.js';
+import {
+  connectGroup,
+  extensionsOf,
+  readDatabases,
+  readGroup,
+  writeGroup,
+  type Catalog,
+} from '../../cluster/catalog.js';
+import { offersSql, readInstalled, type InstalledExtension, type Offer } from './installed-extensions.js';
 import { hasCertificateSql } from './passwords.js';
 import { inEachDatabase, type Query } from './session.js';
+import { contentsSql, holdingsSql } from './sharing-sql.js';
 
 export interface Attributes {
   readonly login: boolean;
@@ -49,13 +58,24 @@ export interface ExistingDatabase {
 
 /** What is inside a database. */
 export interface Contents {
-  readonly extensions: readonly string[];
   /** How many schemas, tables, views and sequences its read group cannot read. */
   readonly unreadable: number;
   /** The roles that own any of those, readable or not. */
   readonly owners: readonly string[];
   /** The roles whose future schemas, tables and sequences its read group can read. */
   readonly covered: readonly string[];
+  /** How many tables, views and sequences its write group lacks a right on. */
+  readonly unwritable: number;
+  /** The roles whose future tables and sequences its write group can write. */
+  readonly coveredForWrites: readonly string[];
+  /** The functions with SECURITY DEFINER that only their schema keeps from PUBLIC. */
+  readonly privateDefiners: readonly string[];
+}
+
+/** A read or write group has a right on a database, or inside it. */
+interface Holding {
+  readonly group: string;
+  readonly database: string;
 }
 
 export interface Existing {
@@ -63,10 +83,15 @@ export interface Existing {
   readonly roles: ReadonlyMap<string, ExistingRole>;
   /** All of them, by name. */
   readonly databases: ReadonlyMap<string, ExistingDatabase>;
-  /** Of the databases that have declared extensions or readers, and allow connections. */
+  /** Of the databases that have declared readers, and allow connections. */
   readonly contents: ReadonlyMap<string, Contents>;
+  readonly holdings: readonly Holding[];
+  /** The declared ones that are installed, by database, if that allows connections. */
+  readonly extensions: ReadonlyMap<string, readonly InstalledExtension[]>;
   /** The extensions that the primary's image has; undefined if there is no server to ask. */
   readonly available: readonly string[] | undefined;
+  /** Their versions; undefined if they are not known, or if no schema and no version is declared. */
+  readonly offers: readonly Offer[] | undefined;
 }
 
 /** Stands for a cluster that is yet to be made. */
@@ -74,7 +99,10 @@ export const nothingExists: Existing = {
   roles: new Map(),
   databases: new Map(),
   contents: new Map(),
+  holdings: [],
+  extensions: new Map(),
   available: undefined,
+  offers: undefined,
 };
 
 const rolesSql = `
@@ -101,46 +129,31 @@ const databasesSql = `
                 where grantee <> 0 and privilege_type = 'CONNECT') as connecting
     from pg_database, coalesce(datacl, acldefault('d', datdba)) acl`;
 
-/** The schemas and relations of the current database that `readOnly` is about, and whether the role `reader` can read each. */
-export function objectsSql(reader: string): string {
-  return `
-    with schemas as (select oid, nspname, nspowner from pg_namespace
-                      where nspname !~ '^pg_' and nspname <> 'information_schema')
-    select 'usage' as privilege, format('schema %I', nspname) as object, nspowner as owner,
-           has_schema_privilege(${reader}, oid, 'usage') as readable
-      from schemas
-    union all
-    select 'select', format('table %I.%I', nspname, relname), relowner, has_table_privilege(${reader}, c.oid, 'select')
-      from pg_class c join schemas s on s.oid = relnamespace where relkind in ('r', 'p', 'v', 'm', 'f', 'S')`;
-}
-
-const contentsSql = `
-  with reader as (select oid from pg_roles where rolname = $1), objects as (${objectsSql('(table reader)')})
-  select array(select extname::text from pg_extension) as extensions,
-         (select count(*)::int from objects where readable is not true) as unreadable,
-         array(select distinct pg_get_userbyid(owner)::text from objects) as owners,
-         array(select pg_get_userbyid(defaclrole)::text from pg_default_acl, aclexplode(defaclacl)
-                where defaclnamespace = 0 and grantee = (table reader)
-                  and (defaclobjtype, privilege_type) in (('r', 'SELECT'), ('S', 'SELECT'), ('n', 'USAGE'))
-                group by defaclrole having count(distinct defaclobjtype) = 3) as covered`;
-
 /** @throws Error when a query fails: what could not be read never counts as absent */
 export async function readExisting(declared: Catalog, query: Query): Promise<Existing> {
   const byName = <T extends { name: string }>(rows: readonly T[]) => new Map(rows.map((row) => [row.name, row]));
   const roles = byName(await query<ExistingRole>(rolesSql));
   const databases = byName(await query<ExistingDatabase>(databasesSql));
   const available = await query<{ name: string }>('select name from pg_available_extensions');
-  const extended = declared.databases.filter(({ extensions }) => extensions.length > 0).map(({ name }) => name);
-  const open = [...new Set([...extended, ...readDatabases(declared)])].filter((name) => {
-    const database = databases.get(name);
-    return database?.allowsConnections === true && !database.isInvalid;
-  });
+  const holdings = await query<Holding>(holdingsSql);
+  const isDetailed = declared.databases.some(({ extensions }) => extensions.some((one) => typeof one !== 'string'));
+  const offers = isDetailed ? await query<Offer>(offersSql) : undefined;
+  const open = [...databases.values()].filter(({ allowsConnections, isInvalid }) => allowsConnections && !isInvalid);
+  const read = readDatabases(declared);
   const contents = new Map<string, Contents>();
-  await inEachDatabase(open, async (database) => {
-    const [row] = await query<Contents>(contentsSql, { database, values: [readGroup(database)] });
-    if (row !== undefined) contents.set(database, row);
-  });
-  return { roles, databases, contents, available: available.map(({ name }) => name) };
+  const extensions = new Map<string, InstalledExtension[]>();
+  await inEachDatabase(
+    open.map(({ name }) => name),
+    async (database) => {
+      const wanted = declared.databases.filter(({ name }) => name === database).flatMap(extensionsOf);
+      if (wanted.length > 0) extensions.set(database, await readInstalled(database, wanted, query));
+      if (!read.includes(database)) return;
+      const values = [readGroup(database), writeGroup(database)];
+      const [row] = await query<Contents>(contentsSql, { database, values });
+      if (row !== undefined) contents.set(database, row);
+    },
+  );
+  return { roles, databases, contents, holdings, extensions, available: available.map(({ name }) => name), offers };
 }
 
 /** Whether a deploy has taken `database` over. */

@@ -1,9 +1,11 @@
 /** The SQL that makes and changes roles and databases. A password reaches it only as a verifier. Pure. */
-import { connectGroup, readGroup } from '../../cluster/catalog.js';
+import { connectGroup, maySetRole, readGroup, writeGroup } from '../../cluster/catalog.js';
 import { escapeIdentifier as quoted, escapeLiteral as literal, sessionSettings } from '../access/sql.js';
 import type { DatabaseChange, RoleChange } from './changes.js';
-import { objectsSql, type Attributes } from './existing.js';
+import type { Attributes } from './existing.js';
+import { extensionSql } from './extension-sql.js';
 import { elementsOf } from './setting-values.js';
+import { sharingSteps } from './sharing-sql.js';
 
 const listed = (names: readonly string[]) => names.map(quoted).join(', ');
 
@@ -44,17 +46,19 @@ export function roleSql(change: RoleChange, newVerifier: (role: string) => strin
     case 'set-password':
     case 'change-login':
       return passwordSql(change.role, newVerifier(change.role));
-    case 'grant': {
-      // nobody is to own anything in the name of one of our groups
-      const maySet = change.reads === undefined && change.group !== connectGroup;
-      return `grant ${quoted(change.group)} to ${role} with inherit true, set ${String(maySet)}`;
-    }
+    case 'remove-password':
+      return `alter role ${role} password null`;
+    case 'grant':
+      return `grant ${quoted(change.group)} to ${role} with inherit true, set ${String(maySetRole(change.group))}`;
     case 'revoke':
       return `revoke ${quoted(change.group)} from ${role} granted by ${quoted(change.grantor)}`;
     case 'set':
-      return `alter role ${role} set ${quoted(change.name)} = ${elementsOf(change.name, change.to).map(literal).join(', ')}`;
-    case 'reset':
-      return `alter role ${role} reset ${quoted(change.name)}`;
+    case 'reset': {
+      const set = ([name, value]: readonly [string, string]) =>
+        `alter role ${role} set ${quoted(name)} = ${elementsOf(name, value).map(literal).join(', ')}`;
+      if (change.rewrite !== undefined) return [`alter role ${role} reset all`, ...change.rewrite.map(set)].join(';\n');
+      return change.kind === 'set' ? set([change.name, change.to]) : `alter role ${role} reset ${quoted(change.name)}`;
+    }
   }
 }
 
@@ -75,29 +79,33 @@ export function databaseSteps(change: DatabaseChange): Step[] {
         { text: `create database ${name} owner ${quoted(change.owner)} allow_connections false` },
         { text: restrictionSql(database) },
       ];
-    case 'drop-database':
+    case 'drop-database': {
+      const groups = [readGroup(database), writeGroup(database), ...(change.kept ?? [])];
       // the poolers keep sessions open
-      return [{ text: `drop database ${name} with (force)` }, { text: disbandingSql(readGroup(database)) }];
+      return [{ text: `drop database ${name} with (force)` }, { text: groups.map(disbandingSql).join(';\n') }];
+    }
     case 'change-owner':
       return [{ text: `alter database ${name} owner to ${quoted(change.to)}` }];
     case 'restrict-database': {
       const { rights, keeping } = change;
-      const kept = keeping.length === 0 ? '' : `; grant ${rights.join(', ')} on database ${name} to ${listed(keeping)}`;
-      return [{ text: `${restrictionSql(database)}${kept}` }];
+      const group = quoted(change.keptGroup);
+      // a role that is declared later leaves the group, like every other that is not declared for it
+      const kept = [
+        `create role ${group}`,
+        `grant ${rights.join(', ')} on database ${name} to ${group}`,
+        `grant ${group} to ${listed(keeping)} with inherit true, set false`,
+      ];
+      return [{ text: [restrictionSql(database), ...(keeping.length === 0 ? [] : kept)].join(';\n') }];
     }
     case 'create-extension':
-      return [
-        {
-          database,
-          text: `set local search_path = public; create extension if not exists ${quoted(change.extension)} cascade`,
-        },
-      ];
+    case 'move-extension':
+    case 'update-extension':
+    case 'share-extension':
+      return [{ database, text: extensionSql(change) }];
     case 'share-tables':
-      // the defaults are committed first, so that they cover a table that is created during the second step
-      return [
-        { database, text: futureObjectsSql(database, change.creators) },
-        { database, text: presentObjectsSql(database) },
-      ];
+    case 'share-rows':
+    case 'unshare':
+      return sharingSteps(change);
   }
 }
 
@@ -109,7 +117,7 @@ function restrictionSql(database: string): string {
     alter database ${name} allow_connections true`;
 }
 
-/** Its members must not read a later database of the same name. The group stays while a copy of the database names it. */
+/** Its members must not use a later database of the same name. The group stays while a copy of the database names it. */
 function disbandingSql(group: string): string {
   const body = `
     declare one record;
@@ -122,27 +130,6 @@ function disbandingSql(group: string): string {
       end loop;
     end`;
   return `do ${literal(body)}`;
-}
-
-function futureObjectsSql(database: string, creators: readonly string[]): string {
-  return ['usage on schemas', 'select on tables', 'select on sequences']
-    .map(
-      (right) =>
-        `alter default privileges for role ${listed(creators)} grant ${right} to ${quoted(readGroup(database))}`,
-    )
-    .join(';\n');
-}
-
-function presentObjectsSql(database: string): string {
-  const group = literal(readGroup(database));
-  const body = `
-    declare lacking record;
-    begin
-      for lacking in select * from (${objectsSql(`${group}::name`)}) objects where not readable loop
-        execute format('grant %s on %s to %I', lacking.privilege, lacking.object, ${group});
-      end loop;
-    end`;
-  return `do ${literal(body)}; grant connect on database ${quoted(database)} to ${quoted(readGroup(database))}`;
 }
 
 /**

@@ -8,8 +8,9 @@ import { describeChange } from '../catalog/describe.js';
 import { nothingExists, type Existing } from '../catalog/existing.js';
 import type { Owned } from '../catalog/owned.js';
 import { ownershipWarnings } from './demotions.js';
-import { describeDrift, driftOf } from './drift.js';
+import { describeDrift, driftOf, isLeftOver } from './drift.js';
 import { count, list, listSome } from './format.js';
+import { accessRemarks, definerWarnings } from './other-access.js';
 import { renameWarnings } from './renames.js';
 import { loginsUsing, worldAfter, worldOf, type World } from './rights.js';
 import { field, type Attributes, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
@@ -86,6 +87,7 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
   const due = existing === undefined ? editsOf(planned) : changesOf(after, existing);
   const drift = existing === undefined || planned.hasFailed ? [] : driftOf(planned.before, existing, due);
   const byHand = [...new Set(drift.flatMap((change) => describeDrift(change) ?? []))];
+  const left = drift.filter(isLeftOver).flatMap((change) => describeChange(change) ?? []);
   const changes = runs ? due : [];
   const dropped = changes.filter(({ kind }) => kind === 'drop-database');
   const released = releasedBy(planned, existing);
@@ -114,11 +116,14 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
       ...(runs && byHand.length > 0 ? [`${sentence} The deploy reverts that; to keep it, declare it.`] : []),
       ...(weakenings.length > 0 ? [`Rights or guarantees change: ${listSome(weakenings)}.`] : []),
       ...widenings(now, then),
+      ...(existing === undefined ? [] : definerWarnings(changes, existing)),
       ...ownershipWarnings(owned, then),
       ...renameWarnings(planned, existing),
     ],
     remarks: [
       ...(!runs && byHand.length > 0 ? [`${sentence} This plan leaves that as it is; ${repair} reverts it.`] : []),
+      ...(runs || left.length === 0 ? [] : [`Unlike this plan, ${repair} also ${listSome(left)}.`]),
+      ...(runs && existing !== undefined ? accessRemarks(planned.before, after, existing) : []),
       ...releaseRemarks(released, then),
       ...lockRemarks(now, then),
     ],

@@ -1,6 +1,6 @@
 /** What was changed by hand in the declared roles and databases. Pure. */
 import { connectGroup, shownName, type Catalog } from '../../cluster/catalog.js';
-import { changesOf, type Change } from '../catalog/changes.js';
+import { changesOf, type Change, type GroupRight } from '../catalog/changes.js';
 import type { Existing } from '../catalog/existing.js';
 import { attributeWords } from '../catalog/statements.js';
 
@@ -38,12 +38,20 @@ function subjectOf(change: Change): string {
   return JSON.stringify([kind, ownerOf(change), part]);
 }
 
+/** Whether `change` may be due without anybody's fault: after an earlier version, a rename or a copy. */
+export function isLeftOver({ kind }: Change): boolean {
+  return kind === 'remove-password' || kind === 'share-extension' || kind === 'unshare';
+}
+
 /** What somebody did, so that `change` is needed; undefined if another change tells that. */
 export function describeDrift(change: Change): string | undefined {
   const subject = ownerOf(change);
   switch (change.kind) {
     case 'create-group':
     case 'drop-database':
+    case 'remove-password':
+    case 'share-extension':
+    case 'unshare':
       return undefined;
     case 'create-role':
       return `${subject} is gone (it comes back with a new password)`;
@@ -69,12 +77,19 @@ export function describeDrift(change: Change): string | undefined {
       return change.rights.length > 0 ? `${subject} is open to PUBLIC` : `${subject} refuses declared connections`;
     case 'create-extension':
       return `${subject} has lost the extension ${shownName(change.extension)}`;
+    case 'move-extension':
+      return `${subject} has the extension ${shownName(change.extension)} in schema ${shownName(change.from)}`;
+    case 'update-extension':
+      return `${subject} has the extension ${shownName(change.extension)} at version ${change.from}`;
+    case 'share-rows':
+      return `${subject} has tables or owners that readWrite does not cover`;
     case 'share-tables':
       return `${subject} has tables or owners that readOnly does not cover`;
   }
 }
 
-function rightOf({ group, reads }: { readonly group: string; readonly reads?: string }): string {
+function rightOf({ group, reads, writes }: GroupRight): string {
+  if (writes !== undefined) return `the right to write ${shownName(writes)}`;
   if (group === connectGroup) return 'the right to connect to every declared database';
   return reads === undefined ? `the membership of ${shownName(group)}` : `the right to read ${shownName(reads)}`;
 }

@@ -1,5 +1,5 @@
 /** What a role can do, through any chain of groups, by PostgreSQL's rules. Pure. */
-import { connectGroup } from '../../cluster/catalog.js';
+import { maySetRole } from '../../cluster/catalog.js';
 import type { Change } from '../catalog/changes.js';
 import type { Attributes, Existing, Membership } from '../catalog/existing.js';
 
@@ -37,6 +37,7 @@ function changed(role: Role, change: Change): Role {
   if (change.kind === 'create-role') return { ...role, ...change.attributes, hasPassword: change.attributes.login };
   if (change.kind === 'alter-role') return { ...role, ...change.to };
   if (change.kind === 'set-password') return { ...role, hasPassword: true };
+  if (change.kind === 'remove-password') return { ...role, hasPassword: false };
   if (change.kind === 'revoke') {
     const others = role.memberships.filter(
       ({ group, grantor }) => group !== change.group || grantor !== change.grantor,
@@ -44,8 +45,7 @@ function changed(role: Role, change: Change): Role {
     return { ...role, memberships: others };
   }
   if (change.kind !== 'grant') return role;
-  const maySet = change.reads === undefined && change.group !== connectGroup;
-  const options = maySet ? (['inherit', 'set'] as const) : (['inherit'] as const);
+  const options = maySetRole(change.group) ? (['inherit', 'set'] as const) : (['inherit'] as const);
   return { ...role, memberships: [...role.memberships, { group: change.group, grantor: 'postgres', options }] };
 }
 

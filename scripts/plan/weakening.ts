@@ -53,6 +53,10 @@ export function catalogWeakening(change: Change, deployed: Catalog['roles']): st
       return when(change.rights.length > 0);
     case 'revoke':
     case 'change-login':
+    case 'remove-password':
+    case 'move-extension':
+    case 'update-extension':
+    case 'unshare':
     case 'change-owner':
       return describeChange(change);
     case 'create-group':
@@ -61,6 +65,8 @@ export function catalogWeakening(change: Change, deployed: Catalog['roles']): st
     case 'set-password':
     case 'create-database':
     case 'create-extension':
+    case 'share-extension':
+    case 'share-rows':
     case 'share-tables':
     case 'drop-database':
       return undefined;

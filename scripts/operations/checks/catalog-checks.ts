@@ -108,7 +108,9 @@ async function readPrimary(
   if (!runs) return { existing };
   const mayChangeImage = changes.nodes.some(({ action }) => action === 'replaced');
   return {
-    existing: mayChangeImage ? { ...existing, available: await extensionsInImage(after, context) } : existing,
+    existing: mayChangeImage
+      ? { ...existing, available: await extensionsInImage(after, context), offers: undefined }
+      : existing,
     obstacles: await refusedSettings(changesOf(after, existing), query),
     owned: await readOwned(demotions(...worldsOf(planned, existing)), existing, query),
   };

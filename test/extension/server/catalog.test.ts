@@ -1,59 +1,16 @@
 /** The SQL of declared roles and databases, against the image's PostgreSQL without a cluster around it. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { catalogOf, type Catalog } from '../../../cluster/catalog.js';
-import { checkSettings } from '../../../cluster/settings/checks.js';
-import { openSql } from '../../../scripts/access/sql.js';
-import { reconcile, type ReconcileTools } from '../../../scripts/catalog/apply.js';
+import { describe, expect, it } from 'vitest';
 import { changesOf } from '../../../scripts/catalog/changes.js';
 import { readExisting } from '../../../scripts/catalog/existing.js';
-import { passwordOf } from '../../../scripts/catalog/passwords.js';
-import { queryAt, type Query } from '../../../scripts/catalog/session.js';
-import { example, expectRightsOfExample, oddNames, outcomeOf, type Ask } from '../../support/declared-roles.js';
+import type { Query } from '../../../scripts/catalog/session.js';
+import { byHand, declare, useCatalogServer } from '../../support/catalog-server.js';
+import { example, expectRightsOfExample, oddNames } from '../../support/declared-roles.js';
 import { eventually } from '../../support/eventually.js';
-import { ensureImage } from '../../support/image.js';
-import { docker, run } from '../../support/shell.js';
+import { run } from '../../support/shell.js';
 
-const key = 'the-superusers';
-/** That of the roles which the test makes by hand. */
-const byHand = 'by-hand';
-const container = `pgtest-${process.pid}-catalog`;
-const endpoint = { host: '127.0.0.1', port: 0 };
-const query = queryAt(endpoint, (options) => openSql(key, options));
-
-beforeAll(async () => {
-  const script = `echo ${key} >/tmp/password && initdb -D /tmp/data --no-sync -U postgres --pwfile /tmp/password -E UTF8 &&
-    echo 'host all all all scram-sha-256' >/tmp/data/pg_hba.conf &&
-    exec postgres -D /tmp/data -c listen_addresses='*' -c fsync=off -c log_statement=all -c shared_preload_libraries=pg_stat_statements`;
-  const options = ['--detach', '--rm', '--name', container, '--publish', '127.0.0.1::5432', '--entrypoint', 'sh'];
-  await docker('run', ...options, ensureImage(), '-c', script);
-  endpoint.port = Number((await docker('port', container, '5432')).split(':').at(-1));
-  await eventually('PostgreSQL', async () => query('select 1'), Boolean, 60_000);
-  await query(`create role app login password '${byHand}'`);
-  await query('create database app owner app');
+const { container, query, deploy, generatedPassword, ask } = useCatalogServer('catalog', {
+  settings: ['log_statement=all', 'shared_preload_libraries=pg_stat_statements'],
 });
-afterAll(async () => {
-  await run('docker', ['rm', '--force', '--volumes', container]);
-});
-
-function declare(settings: object): Catalog {
-  return catalogOf(checkSettings({ ...settings }, 'test')) ?? expect.unreachable();
-}
-
-/** @returns what it reports */
-async function deploy(settings: object, tools: Partial<ReconcileTools> = {}): Promise<string[]> {
-  const lines: string[] = [];
-  await reconcile(declare(settings), { query, key, report: { note: (line) => lines.push(line) }, ...tools });
-  return lines;
-}
-
-async function generatedPassword(role: string): Promise<string | undefined> {
-  const text = 'select rolpassword from pg_authid where rolname = $1';
-  const [row] = await query<{ rolpassword: string | null }>(text, { values: [role] });
-  return passwordOf(key, role, row?.rolpassword ?? '');
-}
-
-const ask: Ask = async (user, database, text) =>
-  outcomeOf({ ...endpoint, user, database, password: (await generatedPassword(user)) ?? byHand }, text);
 
 describe('the example', () => {
   it('is made, and then there is nothing to change', async () => {

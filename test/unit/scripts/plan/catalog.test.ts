@@ -45,8 +45,21 @@ function inForce(analyst: Partial<ExistingRole> = {}, shop: Partial<ExistingData
     ...{ name: 'shop', owner: 'shop', allowsConnections: true, isInvalid: false, isBusy: false },
     ...{ publicRights: [], connecting, ...shop },
   };
-  const contents = { extensions: ['pg_trgm'], unreadable: 0, owners: [], covered: ['shop', 'postgres'] };
+  const contents = {
+    ...{ unreadable: 0, owners: [], covered: ['shop', 'postgres'] },
+    ...{ unwritable: 0, coveredForWrites: [], privateDefiners: [] },
+  };
+  const trgm = {
+    name: 'pg_trgm',
+    schema: 'public',
+    version: '1.6',
+    reachable: ['1.6'],
+    refusedMoves: [],
+    isShared: true,
+  };
   return {
+    ...nothingExists,
+    extensions: new Map(shop === null ? [] : [['shop', [trgm]]]),
     roles: new Map([
       role('shop'),
       role('analyst', { memberships, ...analyst }),
