@@ -1,6 +1,7 @@
 /** The declared roles and databases, and how they travel through Terraform to their hook and to the review. Pure. */
 import { createHash } from 'node:crypto';
 import * as z from 'zod';
+import { normalized } from './address-ranges.js';
 import { longestName, type CatalogSettings } from './settings/catalog.js';
 
 const names = z.array(z.string()).readonly();
@@ -9,6 +10,7 @@ const role = z.object({
   name: z.string(),
   login: z.boolean(),
   clientCertificate: z.literal(true).optional(),
+  allowFrom: names.optional(),
   createDatabase: z.boolean(),
   replication: z.boolean(),
   /** -1 for none, as in PostgreSQL. */
@@ -34,6 +36,8 @@ export const catalogSchema = z.object({
   databases: z.array(database).readonly(),
   /** The databases to drop. */
   drop: names,
+  /** For the roles without a list of their own. @default - anywhere */
+  allowFrom: names.optional(),
 });
 
 export type DeclaredRole = z.infer<typeof role>;
@@ -44,7 +48,12 @@ export type DeclaredExtension = z.infer<typeof extension>;
 export type Catalog = z.infer<typeof catalogSchema>;
 
 /** Undefined if the settings declare nothing. */
-export function catalogOf({ roles = {}, databases = {}, dropDatabases }: CatalogSettings): Catalog | undefined {
+export function catalogOf({
+  roles = {},
+  databases = {},
+  dropDatabases,
+  allowFrom,
+}: CatalogSettings): Catalog | undefined {
   const declared: Catalog = {
     roles: sortedEntries(roles).map(([name, { loginFor, ...given }]) =>
       loginFor === undefined
@@ -57,7 +66,9 @@ export function catalogOf({ roles = {}, databases = {}, dropDatabases }: Catalog
       extensions: entriesOf(extensions),
     })),
     drop: sorted(dropDatabases),
+    ...(allowFrom && { allowFrom: normalized(allowFrom) }),
   };
+  if (allowFrom !== undefined) return declared;
   return declared.roles.length + declared.databases.length + declared.drop.length === 0 ? undefined : declared;
 }
 
@@ -69,6 +80,7 @@ function roleOf(name: string, given: GivenRole): DeclaredRole {
     name,
     login: given.login ?? true,
     ...(given.clientCertificate === true && { clientCertificate: true as const }),
+    ...(given.allowFrom && { allowFrom: normalized(given.allowFrom) }),
     createDatabase: given.createDatabase ?? false,
     replication: given.replication ?? false,
     connectionLimit: given.connectionLimit ?? -1,

@@ -107,6 +107,11 @@ export interface PgraftSettings {
    */
   readonly dropDatabases?: readonly string[] | undefined;
   /**
+   * Addresses and CIDR ranges from which roles may log in, unless they have an `allowFrom` of their own.
+   * @default - none
+   */
+  readonly allowFrom?: readonly string[] | undefined;
+  /**
    * Backups with point-in-time recovery; `true` for all defaults.
    * @default - none
    */
@@ -309,6 +314,11 @@ export interface PgraftRole {
    * @default - false
    */
   readonly clientCertificate?: boolean | undefined;
+  /**
+   * Addresses and CIDR ranges from which it may log in, in place of the cluster's `allowFrom`.
+   * @default - the cluster's
+   */
+  readonly allowFrom?: readonly string[] | undefined;
   /**
    * The most connections that it may have to each server.
    * @default - no limit

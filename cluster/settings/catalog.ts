@@ -1,5 +1,6 @@
 /** The settings `roles` and `databases`. Pure. */
 import * as z from 'zod';
+import { allowFromSetting } from './allow-from.js';
 import { flag, numberBetween, objectLike, postgresSettingMistake } from './types.js';
 
 /** PostgreSQL would cut a longer name short. */
@@ -113,6 +114,11 @@ export const roleSettings = objectLike('{}, or {"readOnly": ["shop"]}', {
     description: 'It logs in only by a client certificate, and not through the pools. Needs `tls`',
     propDefault: 'false',
   }),
+  allowFrom: allowFromSetting.meta({
+    title: 'readonly string[]',
+    description: "Addresses and CIDR ranges from which it may log in, in place of the cluster's `allowFrom`",
+    propDefault: "the cluster's",
+  }),
   connectionLimit: numberBetween(0, 2 ** 31 - 1, 'its connections to each server')
     .optional()
     .meta({ description: 'The most connections that it may have to each server', propDefault: 'no limit' }),
@@ -204,6 +210,7 @@ export const dropDatabasesSettings = z
 export interface CatalogSettings {
   readonly roles?: z.output<typeof rolesSettings>;
   readonly databases?: z.output<typeof databasesSettings>;
+  readonly allowFrom?: readonly string[] | undefined;
   readonly dropDatabases?: readonly string[] | undefined;
 }
 

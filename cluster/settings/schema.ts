@@ -7,6 +7,7 @@ import { defaultPorts, portsInside } from '../endpoints.js';
 import { exporterSettings } from '../exporter.js';
 import { poolerSettings } from '../pooler.js';
 import { maximumNodes, packagesLabel, releaseLabel } from '../topology.js';
+import { allowFromSetting } from './allow-from.js';
 import { backupSettings } from './backup.js';
 import { databasesSettings, dropDatabasesSettings, rolesSettings } from './catalog.js';
 import {
@@ -213,6 +214,13 @@ const entries = {
     form: asNames,
     description: 'Formerly declared databases that a deploy drops, with their data. `protectData` refuses that',
     see: 'roles.md#drop-a-database',
+  },
+  allowFrom: {
+    variable: 'PGRAFT_ALLOW_FROM',
+    schema: allowFromSetting,
+    form: { ...asNames, inText: ': a JSON array, or comma-separated' },
+    description: 'Addresses and CIDR ranges from which roles may log in, unless they have an `allowFrom` of their own',
+    see: '../guide/access.md',
   },
   backup: {
     variable: 'PGRAFT_BACKUP',

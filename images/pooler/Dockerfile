@@ -23,7 +23,7 @@ RUN printf 'path-exclude=%s\n' '/usr/share/locale/*' '/usr/share/man/*' '/usr/sh
       /usr/share/perl/5* /usr/lib/*/perl/5* /usr/lib/*/libperl.so* /usr/share/i18n /usr/share/postgresql* /usr/lib/postgresql \
  && install -d -o postgres -g postgres -m 0700 /var/lib/pgraft-pooler
 COPY --from=build /src/pgraft-relay /src/pgraft-lookup /usr/local/bin/
-COPY pgraft-pooler lag.sh tls.sh /usr/local/bin/
+COPY pgraft-pooler access.sh lag.sh tls.sh /usr/local/bin/
 
 LABEL org.opencontainers.image.title="postgres-pgraft-pooler" \
       org.opencontainers.image.description="PgBouncer that follows a pgraft cluster" \

@@ -300,7 +300,8 @@ export async function logInAt(
  * @throws Error when there is no answer
  */
 export async function acceptsPlaintext(engine: Engine, endpoint: Endpoint, deadline: number): Promise<boolean> {
-  const login = { user: 'app', database: 'app', password: 'none', connectionTimeoutMillis: deadline };
+  // no access rule refuses this role, which would look the same
+  const login = { user: 'pgraft_pooler', database: 'none', password: 'none', connectionTimeoutMillis: deadline };
   try {
     (await logInOn(streamTo(endpoint, engine), endpoint, login, false)).stream.destroy();
     return true;

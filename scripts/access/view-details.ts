@@ -242,6 +242,7 @@ export type Detail =
   | 'logicalSlots'
   | 'protection'
   | 'preloadProblems'
+  | 'accessProblems'
   | 'verification'
   | 'missing'
   | 'extensions'

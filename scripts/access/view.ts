@@ -58,6 +58,8 @@ export interface ClusterView {
   readonly poolers?: readonly PoolerView[] | undefined;
   /** Libraries that end the sessions of all the poolers' clients at login; undefined if not read. */
   readonly preloadProblems?: readonly string[];
+  /** Access rules that are damaged, or differ between the servers; undefined if not read. */
+  readonly accessProblems?: readonly string[];
   /** The first of `exporters`. */
   readonly exporter?: ExporterView | undefined;
   /** With `hosts`, those of the machines that answer. @default - there is only `exporter` */

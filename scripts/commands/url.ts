@@ -2,6 +2,7 @@
 import { dirname } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { commandName } from '../../base/commands.mjs';
+import { poolersRefuse } from '../../cluster/access.js';
 import { shownName } from '../../cluster/catalog.js';
 import { forContainers, namedPooler, namedServer, type Naming } from '../../cluster/client-hosts.js';
 import { insideEndpoint, type Endpoint } from '../../cluster/endpoints.js';
@@ -31,6 +32,7 @@ import { answeringObjects, type ClusterObjects, type Container, type Pooler } fr
 import { withLive, type Live } from '../access/open.js';
 import { readExistingCluster } from '../access/read.js';
 import { borrowSecrets, ofCommand } from '../access/recover-secrets.js';
+import { readAccess } from '../access/server-access.js';
 import { findTls, mayHaveTls } from '../access/server-tls.js';
 import { tryApplication } from '../access/sql.js';
 import { primaryOf } from '../access/view.js';
@@ -95,7 +97,7 @@ export async function run(): Promise<number> {
       throw new UserError(`there is no cluster ${prefix}; ${creatingCommand(prefix)} makes one`);
     if (secrets === undefined)
       throw new UserError(`cluster ${prefix} has no secrets yet; ${creatingCommand(prefix)} finishes it`);
-    const address = chooseAddress(poolers, wanted);
+    const address = chooseAddress(await poolersServing(poolers, live, wanted), wanted);
     const pooler = address === 'servers' ? undefined : poolerAmong(poolers, prefix, wanted);
     const tls = await tlsInForce(containers, live);
     const naming = await readNaming(live, objects, tls);
@@ -212,6 +214,18 @@ function readOptions() {
   } = command.opts<Options>();
   const address = { readOnly, inside: container, pooled: pooler, wantsSession: session };
   return { ...rest, ...address, driver: driver ?? 'libpq', isDriverGiven: driver !== undefined, role };
+}
+
+/** None if they refuse the role. @throws UserError when the wanted URL could not work then */
+async function poolersServing(poolers: readonly Pooler[], { prefix, docker }: Live, wanted: Wanted) {
+  const { role, pooled, wantsSession, inside } = wanted;
+  if (poolers.length === 0 || role === 'app') return poolers;
+  if (!poolersRefuse(await readAccess(prefix, docker, deadlines.slowServer), role, 'session')) return poolers;
+  const cause = `the poolers refuse role ${shownName(role)}, whose allowFrom does not cover the cluster's`;
+  if (pooled || wantsSession) throw new UserError(`${cause}; leave out ${pooled ? '--pooler' : '--session'}`);
+  if (inside && docker.machines !== undefined)
+    throw new UserError(`${cause}, and the containers of a machine have their address; leave out --container`);
+  return [];
 }
 
 function chooseAddress(poolers: readonly Pooler[], { readOnly, driver, pooled, wantsSession }: Wanted): Address {

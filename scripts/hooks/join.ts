@@ -1,11 +1,13 @@
 /** Join runs after all servers are created. It forms the cluster, or verifies that it has formed and runs as declared. */
-import { readHookCall } from '../../cluster/hook-input.js';
+import { declaredPolicy, hasRules } from '../../cluster/access.js';
+import { readHookCall, readHookCatalog } from '../../cluster/hook-input.js';
 import { systemClock } from '../lib/clock.js';
 import { main } from '../lib/command.js';
 import { finishFirstDeploy, recordMachines } from '../state/deploy-record.js';
 import { openReport } from '../lib/report.js';
 import { readSecrets, secretsPath, writeSecrets } from '../state/secrets.js';
 import { backUpState, forgetFormerState } from '../state/terraform-state.js';
+import { closeServers } from '../operations/access/send.js';
 import { bootstrap } from '../operations/members/bootstrap.js';
 import { expectTried } from '../operations/checks/expect-tried.js';
 import { carryMarkerOn } from '../operations/checks/marker-check.js';
@@ -52,6 +54,7 @@ await main(async () => {
     beforeFirstData: async (secrets) => {
       await stopAbandonedRestore(prefix, docker);
       await sendSizing(cluster, docker, report);
+      if (hasRules(declaredPolicy(readHookCatalog(process.env)))) await closeServers(cluster.nodes, docker);
       if (source === undefined) {
         expectNoRestore(cluster);
         return secrets;

@@ -42,6 +42,7 @@ export function problemsOf(view: ClusterView): string[] {
     ...archivingProblems(view),
     ...backupProblems(view),
     ...(view.preloadProblems ?? []),
+    ...(view.accessProblems ?? []),
     ...poolerProblems(view),
     ...tlsProblems(view),
     ...protectionProblems(view),

@@ -1,5 +1,6 @@
 /** Reads everything that the verdict on a cluster depends on. Each command that gives one calls this, so they agree. */
 import { readVerification } from '../access/verification-record.js';
+import { readAccessProblems } from './access.js';
 import { readBackups } from './backups.js';
 import { readTlsView } from './certificates.js';
 import { readMissing } from './dependencies.js';
@@ -103,6 +104,7 @@ async function readDetails(
     preloadProblems: await read('preloadProblems', async (...asking) =>
       readPreloadProblems({ docker, sql }, view, ...asking),
     ),
+    accessProblems: await read('accessProblems', async (...asking) => readAccessProblems(sql, view, ...asking)),
     differences: await read('differences', async (...asking) => readSettingDifferences(sql, servers, ...asking)),
     failovers: await read('failovers', async (...asking) => readFailovers({ docker, sql }, view, ...asking)),
     pendingSettings: await read('pendingSettings', async (deadline, onUnknown) =>

@@ -11,6 +11,7 @@ const details = {
   logicalSlots: { subject: 'the logical slots', judged: true, deadline: 2_000 },
   protection: { subject: 'data protection', judged: true, deadline: 2_000 },
   preloadProblems: { subject: 'whether clients can log in', judged: true, deadline: 2_000 },
+  accessProblems: { subject: 'the access rules', judged: true, deadline: 2_000 },
   verification: { subject: 'the last verification of the data', judged: true, deadline: 5_000 },
   // a command that connects to each database
   missing: { subject: 'whether the image has what the data needs', judged: true, deadline: 10_000 },

@@ -21,7 +21,7 @@ export type NightlyPart =
 export const nightly: Readonly<Record<string, NightlyPart>> = {
   servers: {
     long: [
-      ...inside('extension/node', 'image lifecycle packages refusal rejoin try-settings try-tls'),
+      ...inside('extension/node', 'access image lifecycle packages refusal rejoin try-settings try-tls'),
       ...inside(
         'extension/server',
         'bad-input bare-majority disk-space health held-up logical-slots slot-copies subscription tls',

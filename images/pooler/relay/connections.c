@@ -211,6 +211,20 @@ cut_connections(const Server *server)
 	}
 }
 
+void
+cut_refused_clients(void)
+{
+	for (State state = WAITING; state <= LEAVING; state++)
+	{
+		for (Connection *connection = TAILQ_FIRST(&queues[state]), *next; connection != NULL; connection = next)
+		{
+			next = TAILQ_NEXT(connection, link);
+			if (!is_admitted(&connection->client.u.tcp))
+				close_connection(connection);
+		}
+	}
+}
+
 /* PgBouncer logs in one connection at a time, so one that waits for a frozen server would stop its whole pool. */
 void
 leave_other_servers(void)

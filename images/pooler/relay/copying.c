@@ -103,6 +103,19 @@ end_of_client(Connection *connection, ssize_t reason)
 		close_connection(connection);
 }
 
+/* libpq shows no error that answers its request for TLS, so that is declined first. */
+static void
+refuse_client(Connection *connection)
+{
+	uv_buf_t answer = refusal_of(&connection->client.u.tcp, &connection->request);
+
+	startup_clear(&connection->request);
+	if (uv_try_write(&connection->client.u.stream, &answer, 1) != (int) answer.len)
+		close_connection(connection);
+	else if (answer.len > 1)
+		finish_connection(connection);
+}
+
 static void
 read_from_client(Connection *connection, char *bytes, size_t size)
 {
@@ -120,6 +133,8 @@ read_from_client(Connection *connection, char *bytes, size_t size)
 	{
 		if (serves_pool && pass_to_lookup(&connection->client.u.handle, &connection->request))
 			close_connection(connection);
+		else if (!is_admitted(&connection->client.u.tcp))
+			refuse_client(connection);
 		else
 			route_connection(connection);
 	}

@@ -14,6 +14,8 @@
  *	 outdate				like the last "lead", but the open connections count as ones to another server
  *	 port <number>			the servers' port, from the next "lead" on
  *	 tls [<authority>]		new connections use TLS and trust that PEM file; without one they are plain (first form only)
+ *	 allow <range>			add a CIDR range to the next list of the clients' addresses
+ *	 restrict				admit only the clients in that list, and close the connections of others (second form only)
  *	 verify [<name>]		their certificates must have that name; without one, the name of each server
  *
  * After the n-th "lead" or "outdate" the first form prints "drained <n>" as soon as no connection to another server is
@@ -76,6 +78,17 @@ execute(char *line)
 	if (word != NULL && strcmp(word, "verify") == 0)
 	{
 		tls_expect_name(strtok_r(NULL, " ", &rest));
+		return;
+	}
+	if (word != NULL && strcmp(word, "allow") == 0)
+	{
+		allow_range(strtok_r(NULL, " ", &rest));
+		return;
+	}
+	if (word != NULL && strcmp(word, "restrict") == 0 && !serves_pool)
+	{
+		restrict_to_allowed();
+		cut_refused_clients();
 		return;
 	}
 	if (word != NULL && strcmp(word, "outdate") == 0)

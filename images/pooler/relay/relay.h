@@ -139,6 +139,18 @@ extern void enable_patient_keepalive(uv_tcp_t *tcp);
 extern void enable_client_keepalive(uv_tcp_t *tcp);
 extern bool is_dead_client(const uv_tcp_t *tcp);
 
+/* --- admission.c: the addresses of the session address's clients --- */
+
+/* Adds a CIDR range to the next list.  Text that is none allows nobody. */
+extern void allow_range(char *text);
+
+/* That list replaces the one in force. */
+extern void restrict_to_allowed(void);
+extern bool is_admitted(const uv_tcp_t *client);
+
+/* The answer to a client that is not: "N" if it asks for encryption, or else an error.  Valid until the next call. */
+extern uv_buf_t refusal_of(const uv_tcp_t *client, const Startup *request);
+
 /* --- listener.c: admitting clients --- */
 
 extern void listen_on_socket(const char *path);
@@ -168,6 +180,9 @@ extern bool serve_first_waiting(void);
 
 /* Closes the sessions on this server. */
 extern void cut_connections(const Server *server);
+
+/* Closes the connections of the clients that are no longer admitted. */
+extern void cut_refused_clients(void);
 
 /* The connections that are open now no longer count as being on a target. */
 extern void outdate_connections(void);

@@ -161,9 +161,12 @@ pgraft_settings() {
 
 # pg_hba_conf <allow|require>: the argument says whether logins over TCP may be in plain text.
 #
-# postgres logs in over the socket by peer authentication; every other login needs a password. A role with REPLICATION
-# may take a backup from any server. That is safe because only the members' own streams confirm commits.
+# postgres logs in over the socket by peer authentication; every other login needs a password, or what the access
+# rules ask for. A role with REPLICATION may take a backup from any server.
+# That is safe because only the members' own streams confirm commits.
 pg_hba_conf() {
+  local rules
+  rules="$(access_hba)"
   printf '%s\n' \
     '# Made by pgraft-node at every start: edits are lost.' \
     '# type  database     user                address  method' \
@@ -171,7 +174,10 @@ pg_hba_conf() {
     'local   replication  postgres                     peer' \
     'local   all          all                          scram-sha-256' \
     'local   replication  all                          scram-sha-256'
-  if [[ "$1" == require ]]; then
+  if [[ -n "$rules" ]]; then
+    [[ "$1" != require ]] || printf '%s\n' 'hostnossl all,replication all all reject'
+    printf '%s\n' "$rules"
+  elif [[ "$1" == require ]]; then
     printf '%s\n' \
       'hostssl all          all                 all      scram-sha-256' \
       'hostssl replication  all                 all      scram-sha-256' \

@@ -20,6 +20,7 @@ prepare() {
   durable_write "$role_conf_file" "$(initial_role_conf)"$'\n'
   take_lower_request
   ensure_settings_file
+  copy_access || note "the access rules cannot be copied into the data directory, where clones would get them"
   write_configuration
 }
 

@@ -17,7 +17,7 @@ has_tls() {
   is_tls_required || [[ -e "$tls_file" ]] || grep -qs " ${tls_file##*/}\$" "$checksums_file"
 }
 
-# write_tls_configuration: the main loop and `tls` both call it. The lock keeps an older state from being written last.
+# write_tls_configuration: the main loop, `tls` and `access` call it. The lock keeps an older state from being written last.
 write_tls_configuration() {
   local lock links=accept clients=allow
   exec {lock}<"$configuration_dir"
@@ -41,6 +41,7 @@ tls_conf() {
   setting ssl on
   setting ssl_cert_file "$certificate_file"
   setting ssl_key_file "$certificate_file"
+  client_authority_conf
 }
 
 # tls_mode <key> <values> <otherwise>: a damaged file still counts here, because damage makes no other valid word. The

@@ -58,7 +58,7 @@ make_trial_data() {
     fail "no data could be made to try the settings with: $(one_line "$(tail -n 3 "$log_file")"); see whether Docker's disk is full"
   for path in "${PGRAFT_SERVER_DATA:-/nowhere}"/*; do
     case "${path##*/}" in
-      postmaster.* | *.signal | backup_* | tablespace_map | pgraft.*) ;;
+      postmaster.* | *.signal | backup_* | tablespace_map | pgraft.* | pgraft_access) ;;
       postgresql.auto.conf) cat "$path" >"$data_dir/postgresql.auto.conf" ;;
       *) [[ ! -f "$path" || -e "$data_dir/${path##*/}" ]] || ln -s "$path" "$data_dir/" ;;
     esac

@@ -15,6 +15,7 @@ import type { Live } from '../../access/open.js';
 import { readExistingCluster } from '../../access/read.js';
 import { primaryOf } from '../../access/view.js';
 import { companionRoleSql } from '../../catalog/statements.js';
+import { refreshAccess } from '../access/apply.js';
 import { seeLogs } from '../node-commands.js';
 import { sendCompanionTls } from '../tls/send.js';
 
@@ -60,6 +61,7 @@ async function provisionCompanions(setup: CompanionSetup, live: Live): Promise<v
     ${grants}`;
   const names = containers.map(({ container }) => container);
   await sendCompanionTls(companion, { containers: names, servers }, live);
+  if (companion === 'pooler') await refreshAccess(live);
   await primary.sql.query(primary.endpoint, statements, { deadline: deadlines.query });
   for (const { container, lines } of containers) {
     const input = [`password=${password}`, ...lines].map((line) => `${line}\n`).join('');

@@ -3,6 +3,7 @@
  * `pooler_url`, and with TLS `ca.crt`. A role with a certificate has `client.crt` and `client.key`, and neither `password`
  * nor `pooler_url`. With `hosts`, each machine has these volumes.
  */
+import { noRules, poolersRefuse } from '../../../cluster/access.js';
 import { namingOf, waysToPooler, waysToServer } from '../../../cluster/client-hosts.js';
 import type { HookCluster } from '../../../cluster/hook-input.js';
 import { isRoleVolume } from '../../../cluster/role-credentials.js';
@@ -17,6 +18,7 @@ import { plainUrl } from '../../status/driver-urls.js';
 import type { Container, Docker } from '../../access/docker.js';
 import { dockerOn, type Engine } from '../../access/engine.js';
 import { activeEngines, type Engines } from '../../access/engines.js';
+import { readAccess } from '../../access/server-access.js';
 import { findTls } from '../../access/server-tls.js';
 
 const deadline = 60_000;
@@ -78,6 +80,7 @@ export async function writeLogins(cluster: HookCluster, logins: readonly VolumeL
   const state = tls && (await findTls(prefix, docker)).state;
   if (tls !== undefined && state === undefined)
     throw new UserError(`no server of ${prefix} gives its CA; start the servers, then deploy again`);
+  const policy = poolers && logins.some(({ role }) => role !== 'app') ? await readAccess(prefix, docker) : noRules;
   const { engines } = activeEngines(docker);
   for (const { volume, uid, ...login } of logins) {
     const identity = isCertificateSecret(login.password) ? clientIdentity(login.role, login.password) : undefined;
@@ -90,8 +93,13 @@ export async function writeLogins(cluster: HookCluster, logins: readonly VolumeL
     const filesOn = ({ machine }: Engine) => {
       const pooler = poolers?.find((one) => one.leads === 'primary' && one.machine === machine?.id);
       const pooled = (service: 'session' | 'pool') =>
-        pooler &&
-        plainUrl({ ...target, address: service, endpoints: [waysToPooler(cluster, pooler, service, naming).inside] });
+        pooler === undefined || poolersRefuse(policy, login.role, service)
+          ? undefined
+          : plainUrl({
+              ...target,
+              address: service,
+              endpoints: [waysToPooler(cluster, pooler, service, naming).inside],
+            });
       return {
         // before the URLs that name it. Without TLS it stays, for clients that have yet to read theirs again
         ...(state && { [authorityFile]: trustedBy(state) }),

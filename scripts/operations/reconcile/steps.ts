@@ -6,6 +6,7 @@ import { recordSource } from '../../state/archive-source.js';
 import { openPauseNote } from '../../access/pause-record.js';
 import { readProtection } from '../../access/protection.js';
 import { nestedReport } from '../../lib/report.js';
+import { enforceAccess } from '../access/enforce.js';
 import { changeArchives } from '../backups/archive-record.js';
 import { sendBackupSettings } from '../backups/backup-settings.js';
 import { sealArchives } from '../backups/seal-archives.js';
@@ -38,6 +39,8 @@ export const steps: readonly Step[] = [
   { name: 'tls', hooks: ['join'], run: tls },
   // in a deploy, Check and the bootstrap have waited
   { name: 'servers', hooks: [], run: awaitServers },
+  // before a role is made. Version has it too, because no other hook runs when the last rule is deleted
+  { name: 'access', hooks: ['join', 'catalog', 'version'], run: enforceAccess },
   { name: 'protection', hooks: ['protect'], run: protection },
   { name: 'companions', hooks: ['pooler', 'exporter'], run: configureCompanions },
   { name: 'passwords', hooks: ['join'], run: passwords },

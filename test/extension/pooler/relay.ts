@@ -94,7 +94,8 @@ export async function removeRelay(container: string): Promise<void> {
 export interface Relay {
   readonly port: number;
   order(...lines: string[]): void;
-  connect(): Peer;
+  /** @param from an address of the loopback interface */
+  connect(from?: string): Peer;
   log(): string;
 }
 
@@ -112,7 +113,8 @@ export async function startRelay(container: string, serverPort: number, descript
     releasePorts([port]);
     expect(child.exitCode, log).toBe(0);
   });
-  const dial = () => connect({ port, host: '127.0.0.1', allowHalfOpen: true, noDelay: true });
+  const dial = (localAddress?: string) =>
+    connect({ port, host: '127.0.0.1', localAddress, allowHalfOpen: true, noDelay: true });
   await until('the relay to listen', async () => {
     const socket = dial();
     return once(socket, 'connect')
@@ -125,8 +127,8 @@ export async function startRelay(container: string, serverPort: number, descript
   return {
     port,
     order: (...lines) => void child.stdin.write(`${lines.join('\n')}\n`),
-    connect: () => {
-      const socket = dial();
+    connect: (from) => {
+      const socket = dial(from);
       onTestFinished(() => void socket.destroy());
       return new Peer(socket);
     },

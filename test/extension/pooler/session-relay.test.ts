@@ -217,3 +217,43 @@ describe('more clients than there are descriptors', () => {
     await Promise.all(served);
   });
 });
+
+describe('a list of addresses', () => {
+  const refusal = (address: string) => {
+    const fields = `SFATAL\0VFATAL\0C28000\0Maddress ${address} is outside the cluster's allowFrom\0\0`;
+    return `E\0\0\0${String.fromCharCode(4 + fields.length)}${fields}`;
+  };
+
+  it('ends the sessions of other clients, refuses their next ones, and troubles no server with them', async () => {
+    const { one, relay } = await scene();
+    const open = async (from: string) => {
+      const client = relay.connect(from).send(login());
+      const server = (await (await one.next()).gets(login())).send(asksPassword);
+      return { client: await client.gets(asksPassword), server };
+    };
+    const [kept, cut] = [await open('127.0.0.11'), await open('127.0.0.12')];
+    relay.order('allow ::/0', 'allow 127.0.0.12/33', 'allow 127.0.0.8/30', 'restrict');
+    await Promise.all([cut.client.ends(), cut.server.ends()]);
+    kept.client.send('more');
+    await kept.server.gets('more');
+
+    const declined = await relay.connect('127.0.0.12').send(sslRequest).gets('N');
+    await (await declined.send(login()).gets(refusal('127.0.0.12'))).ends();
+    await (await relay.connect('127.0.0.7').send(clientHello).gets(refusal('127.0.0.7'))).ends();
+    expect(one.arrived).toEqual([]);
+    expect(relay.log()).toContain('refused a client from 127.0.0.12');
+
+    relay.order('allow 127.0.0.12/32', 'restrict');
+    await kept.client.ends();
+    await open('127.0.0.12');
+  });
+
+  it('ends a connection that waits for a server', async () => {
+    const { relay } = await scene({ leads: false });
+    const waiting = relay.connect('127.0.0.12').send(login());
+    // without a session there is nothing to cancel; its end shows that the relay has read the login
+    await relay.connect().send(cancel).ends();
+    relay.order('allow 127.0.0.1/32', 'restrict');
+    await waiting.ends();
+  });
+});

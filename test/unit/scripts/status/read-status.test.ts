@@ -23,6 +23,7 @@ const judged = [
   ['the backups', 'has_gaps'],
   ['data protection', 'as marked'],
   ['the last verification of the data', 'as text'],
+  ['the access rules', 'hba_file'],
 ];
 
 interface Trouble {

@@ -1,0 +1,61 @@
+/** Reads the access rules that the servers have stored (images/server/node/access.sh). */
+import * as z from 'zod';
+import { accessPolicySchema, noRules, type AccessPolicy } from '../../cluster/access.js';
+import { commandName } from '../../base/commands.mjs';
+import { UserError } from '../lib/errors.js';
+import { answeringObjects, type Docker } from './docker.js';
+import { UnreachableError } from './docker-errors.js';
+
+const storedSchema = z.object({ revision: z.int(), policy: accessPolicySchema });
+
+export type StoredAccess = Readonly<z.infer<typeof storedSchema>>;
+
+export interface HeldAccess {
+  readonly container: string;
+  /** As it was sent; empty if the server has never had rules. */
+  readonly text: string;
+  readonly stored: StoredAccess | undefined;
+  /** It admits only the cluster's own roles, until it is sent the rules. */
+  readonly isClosed: boolean;
+}
+
+export interface AccessAnswers {
+  readonly held: readonly HeldAccess[];
+  /** For each server that gave no answer, its name and the cause. */
+  readonly silent: readonly string[];
+  /** Servers differ after an interrupted change. Undefined if none has any. */
+  readonly newest: StoredAccess | undefined;
+}
+
+/** @param deadline milliseconds */
+export async function askAccess(servers: readonly string[], docker: Docker, deadline = 20_000): Promise<AccessAnswers> {
+  const answers = await Promise.all(servers.map(async (container) => ask(container, docker, deadline)));
+  const held = answers.filter((answer) => typeof answer === 'object');
+  const [newest] = held.flatMap(({ stored }) => stored ?? []).sort((one, other) => other.revision - one.revision);
+  return { held, silent: answers.filter((answer) => typeof answer === 'string'), newest };
+}
+
+/** The policy in force. @throws UserError when no server tells */
+export async function readAccess(prefix: string, docker: Docker, deadline?: number): Promise<AccessPolicy> {
+  const { containers } = await answeringObjects(prefix, docker);
+  const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
+  const { held, silent, newest } = await askAccess(running, docker, deadline);
+  if (held.length > 0) return newest?.policy ?? noRules;
+  const cause = silent.join('; ') || 'none runs';
+  throw new UserError(`no server tells its access rules (${cause}); ${commandName('status')} tells why`);
+}
+
+async function ask(container: string, docker: Docker, deadline: number): Promise<HeldAccess | string> {
+  try {
+    const { ok, stdout, problem } = await docker.exec(container, ['pgraft-node', 'access', 'show'], { deadline });
+    // a server of a version without rules does not know the command
+    if (!ok && !problem.includes("unknown command 'access'")) return `${container}: ${problem}`;
+    const text = stdout.replace(/^closed\n/, '');
+    const json = /^policy=(.+)$/m.exec(text)?.[1];
+    const stored = json === undefined ? undefined : storedSchema.parse(JSON.parse(json));
+    return { container, text, stored, isClosed: text !== stdout };
+  } catch (error) {
+    if (error instanceof UnreachableError) return `${container}: ${error.message}`;
+    throw error;
+  }
+}

@@ -1,0 +1,32 @@
+/** Finds out where a server sees the poolers' connections come from. */
+import * as z from 'zod';
+import { normalized, without } from '../../../cluster/address-ranges.js';
+import { networkName } from '../../../cluster/topology.js';
+import type { Docker } from '../../access/docker.js';
+import type { Engine } from '../../access/engine.js';
+import { activeEngines } from '../../access/engines.js';
+import type { PoolerOrigin } from './server-rules.js';
+
+const subnets = z.array(z.object({ Subnet: z.string(), Gateway: z.string().optional() }));
+
+/** For a cluster with poolers. @throws UserError when an engine does not answer */
+export async function readPoolerOrigin(prefix: string, docker: Docker): Promise<PoolerOrigin> {
+  const network = networkName(prefix);
+  const inside = await Promise.all(
+    activeEngines(docker).engines.map(async (engine) => containerRanges(network, engine)),
+  );
+  // a pooler has its own address at the server of its machine, and that of the machine at the others
+  const ranges = normalized([...inside.flat(), ...(docker.machines ?? []).map(({ address }) => address)]);
+  if (docker.machines !== undefined) return { ranges };
+  return { ranges, names: { network, containers: [`${prefix}-rw`, `${prefix}-ro`] } };
+}
+
+/** Without the gateway, whose address the clients of a published port have. A new machine may have no network yet. */
+async function containerRanges(network: string, engine: Engine): Promise<string[]> {
+  const names = await engine.rows(['network', 'ls', '--format', '{{.Name}}', '--filter', `name=${network}`]);
+  if (!names.flat().includes(network)) return [];
+  const rows = await engine.rows(['network', 'inspect', '--format', '{{json .IPAM.Config}}', network]);
+  return subnets
+    .parse(JSON.parse(rows.flat().join('')))
+    .flatMap(({ Subnet, Gateway = '' }) => without([Subnet], Gateway.match(/^[^/]+/) ?? []));
+}
