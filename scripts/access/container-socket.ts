@@ -1,4 +1,4 @@
-/** Connects to PostgreSQL's Unix socket inside a container, where the superuser needs no password. */
+/** Connects to a Unix socket inside a container, where PostgreSQL's superuser and PgBouncer's console need no password. */
 import { Duplex } from 'node:stream';
 import { portsInside } from '../../cluster/endpoints.js';
 import type { Engine } from './engine.js';
@@ -12,7 +12,7 @@ const socketStem = '/var/run/postgresql/.s.PGSQL.';
 const relay = String.raw`
   use strict; use Socket;
   my $server;
-  my $path = $ARGV[0] . ($ENV{PGPORT} || $ARGV[1]);
+  my $path = $ARGV[2] // $ARGV[0] . ($ENV{PGPORT} || $ARGV[1]);
   socket($server, PF_UNIX, SOCK_STREAM, 0) && connect($server, sockaddr_un($path)) or die "$path: $!\n";
   my $sender = fork // die "fork: $!\n";
   my ($from, $to) = $sender ? ($server, \*STDOUT) : (\*STDIN, $server);
@@ -25,9 +25,18 @@ const relay = String.raw`
  * Returns a stream that `pg.Client` can use as its socket. It connects as the container's postgres user.
  *
  * The stream closes when it is destroyed or either side exits. If docker fails, its stderr becomes the error.
+ *
+ * @param socket its path. @default - PostgreSQL's
  */
-export function streamInto(container: string, engine: Engine): Duplex {
-  const perl = ['perl', '-e', relay, socketStem, String(portsInside.postgres)];
+export function streamInto(container: string, engine: Engine, socket?: string): Duplex {
+  const perl = [
+    'perl',
+    '-e',
+    relay,
+    socketStem,
+    String(portsInside.postgres),
+    ...(socket === undefined ? [] : [socket]),
+  ];
   const child = engine.spawn(['exec', '--interactive', container, ...perl]);
   const stream = Duplex.from({ writable: child.stdin, readable: child.stdout });
   const stderr: string[] = [];

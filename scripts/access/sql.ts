@@ -325,6 +325,15 @@ function needsTls(error: unknown): boolean {
   return codeOf(error) === notAuthorized || messageOf(error) === 'SSL required';
 }
 
+/** Logs in at a Unix socket inside a container. */
+export async function logInInside(
+  engine: Engine,
+  { container, socket }: { readonly container: string; readonly socket: string },
+  login: ClientLogin,
+): Promise<Session> {
+  return logInOn(streamInto(container, engine, socket), { host: container, port: 0 }, login, false);
+}
+
 /** A socket for logInOn(). It is connecting already, so pg's own call of connect() does nothing. */
 export function streamTo(endpoint: Endpoint, engine: Engine): Duplex {
   const socket = engine.connect(endpoint);

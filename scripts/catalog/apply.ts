@@ -9,6 +9,8 @@ import { readExisting } from './existing.js';
 import { newPassword } from './passwords.js';
 import { awaitPrimary, inEachDatabase, superuserPassword, type Query } from './session.js';
 import { databaseSteps, roleSql } from './statements.js';
+import { recordTasksSql, tasksOf, type Task } from './aftermath.js';
+import { followUp, readPlaces } from './follow-up.js';
 
 /** Milliseconds. An extension, or the grants on many thousand tables, may take minutes. */
 const deadline = 600_000;
@@ -21,6 +23,10 @@ export async function applyCatalog(declared: Catalog, live: Live, report: Report
     // first, because a login replaces an outdated password
     const query = await awaitPrimary(live);
     await reconcile(declared, { query, key: superuserPassword(live), report, isProtected });
+    await explained(
+      'open sessions or the pools may still have former rights or settings',
+      followUp(declared, await readPlaces(live, query), report),
+    );
   });
 }
 
@@ -45,12 +51,13 @@ export async function reconcile(declared: Catalog, tools: ReconcileTools): Promi
       const left = changes.flatMap((change) => describeChange(change) ?? []).join('; ');
       throw new UserError(`these changes do not last: ${left}; stop what undoes them, then deploy again`);
     }
-    await applyChanges(changes, declared, tools);
+    await applyChanges(changes, tasksOf(declared, existing, changes), declared, tools);
   }
 }
 
 async function applyChanges(
   changes: readonly Change[],
+  tasks: readonly Task[],
   declared: Catalog,
   { query, key, report }: ReconcileTools,
 ): Promise<void> {
@@ -70,10 +77,10 @@ async function applyChanges(
   // before a group gets a new member, who must not have those rights for a moment
   await inDatabases(ofDatabases.filter(({ kind }) => kind === 'unshare'));
   const ofRoles = changes.filter((change) => 'role' in change);
-  if (ofRoles.length > 0) {
+  if (ofRoles.length + tasks.length > 0) {
     const newVerifier = (role: string) =>
       newPassword(key, role, declared.roles.find(({ name }) => name === role)?.clientCertificate).verifier;
-    const statements = ofRoles.map((change) => roleSql(change, newVerifier));
+    const statements = [...ofRoles.map((change) => roleSql(change, newVerifier)), ...recordTasksSql(tasks)];
     await explained('the roles cannot be changed', query(statements.join(';\n'), { deadline, hasVerifier: true }));
     ofRoles.forEach(tell);
   }

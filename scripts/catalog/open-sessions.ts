@@ -9,12 +9,8 @@ import { InterruptedError, messageOf } from '../lib/errors.js';
 import { found, notYet, waitUntil } from '../lib/wait.js';
 import { queryOf, type Query } from './session.js';
 
-/** A client's session or replication connection. One of a pool has the pooler's address. */
-export interface Session {
-  readonly server: string;
-  readonly pid: number;
-  /** Seconds since 1970 by its server's clock. With `pid`, it names the session. */
-  readonly began: string;
+/** A client of a server or of a pool. */
+export interface Client {
   /** The role that has logged in. */
   readonly role: string;
   /** Null for physical replication. */
@@ -22,6 +18,16 @@ export interface Session {
   readonly isReplication: boolean;
   /** Null at the server's Unix socket. */
   readonly address: string | null;
+  /** It is connected to PgBouncer. @default false */
+  readonly isPooled?: boolean;
+}
+
+/** A session or replication connection of a server. One that comes through a pooler has the pooler's address. */
+export interface Session extends Client {
+  readonly server: string;
+  readonly pid: number;
+  /** Seconds since 1970 by its server's clock. With `pid`, it names the session. */
+  readonly began: string;
   /** Of the client's certificate; null without one. */
   readonly certificate: { readonly subject: string; readonly issuer: string; readonly serial: string } | null;
 }
@@ -34,7 +40,7 @@ export interface Server {
 export interface Ending {
   /** Whether it has to end. */
   readonly choose: (session: Session) => boolean;
-  /** The superuser's sessions over the network are offered too. @default false */
+  /** The superuser's sessions are offered too, except those of the servers and of our commands. @default false */
   readonly withSuperuser?: boolean;
   /** Milliseconds for each server. @default 60000, twice the default of max_standby_streaming_delay */
   readonly deadline?: number;
@@ -68,7 +74,7 @@ const sessionsSql = `
            then json_build_object('subject', client_dn, 'issuer', issuer_dn, 'serial', client_serial::text) end as certificate
     from pg_stat_activity left join pg_stat_ssl using (pid)
    where backend_type in ('client backend', 'walsender') and pid <> pg_backend_pid() and usename !~ '^pgraft_'
-     and (usename <> 'postgres' or $1 and client_addr is not null)
+     and (usename <> 'postgres' or $1 and client_addr is not null and application_name <> 'pgraft-cluster scripts')
    order by usename, datname, pid`;
 
 /** Milliseconds. */
@@ -145,11 +151,12 @@ async function endOn(
 }
 
 /** One phrase for each role, kind and database, such as "2 sessions of web in shop". */
-export function describeSessions(sessions: readonly Session[]): string[] {
+export function describeSessions(sessions: readonly Client[]): string[] {
   const phrases = new Map<string, number>();
-  for (const { role, database, isReplication } of sessions) {
+  for (const { role, database, isReplication, isPooled = false } of sessions) {
     const where = database === null ? '' : ` in ${shownName(database)}`;
-    const phrase = `${isReplication ? 'replication connection' : 'session'} of ${shownName(role)}${where}`;
+    const kind = isReplication ? 'replication connection' : 'session';
+    const phrase = `${isPooled ? 'pool client' : kind} of ${shownName(role)}${where}`;
     phrases.set(phrase, (phrases.get(phrase) ?? 0) + 1);
   }
   return [...phrases].map(([phrase, count]) => `${count} ${count === 1 ? phrase : phrase.replace(' of ', 's of ')}`);

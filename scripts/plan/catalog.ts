@@ -16,6 +16,7 @@ import { loginsUsing, worldAfter, worldOf, type World } from './rights.js';
 import { field, type Attributes, type ResourceChange, type TerraformPlan } from './terraform-plan.js';
 import { catalogWeakening } from './weakening.js';
 import { widenings } from './widening.js';
+import { reviewSessions, type OpenSessions } from './sessions.js';
 
 export interface PlannedCatalog {
   /** As last deployed, and as declared now. */
@@ -77,6 +78,8 @@ export interface CatalogFacts {
   readonly obstacles: readonly string[];
   /** What the roles of demotions() own. @default - nothing is known of */
   readonly owned?: readonly Owned[] | undefined;
+  /** @default - none is known of */
+  readonly sessions?: OpenSessions | undefined;
   /** The command that reverts changes by hand when Terraform has nothing to do. */
   readonly repair: string;
 }
@@ -104,6 +107,10 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
   const weakenings = changes.flatMap((change) => catalogWeakening(change, planned.before.roles) ?? []);
   const sentence = `Changed by hand: ${listSome(byHand)}.`;
   const described = [...new Set(lines)];
+  const sessions =
+    existing && facts.sessions
+      ? reviewSessions(facts.sessions, { declared: after, existing, due, repair: runs ? undefined : repair })
+      : { warnings: [], remarks: [] };
   return {
     clause: clauseOf(described),
     changes: described,
@@ -115,6 +122,7 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
     warnings: [
       ...(runs && byHand.length > 0 ? [`${sentence} The deploy reverts that; to keep it, declare it.`] : []),
       ...(weakenings.length > 0 ? [`Rights or guarantees change: ${listSome(weakenings)}.`] : []),
+      ...sessions.warnings,
       ...widenings(now, then),
       ...(existing === undefined ? [] : definerWarnings(changes, existing)),
       ...ownershipWarnings(owned, then),
@@ -124,6 +132,7 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
       ...(!runs && byHand.length > 0 ? [`${sentence} This plan leaves that as it is; ${repair} reverts it.`] : []),
       ...(runs || left.length === 0 ? [] : [`Unlike this plan, ${repair} also ${listSome(left)}.`]),
       ...(runs && existing !== undefined ? accessRemarks(planned.before, after, existing) : []),
+      ...sessions.remarks,
       ...releaseRemarks(released, then),
       ...lockRemarks(now, then),
     ],

@@ -24,6 +24,11 @@ import { demotions } from '../../plan/demotions.js';
 import { withoutCredentials } from '../../plan/redact.js';
 import { factsOf, type ReviewInput } from '../../plan/situation.js';
 import type { Checked } from './plan-checks.js';
+import { readTasks } from '../../catalog/aftermath.js';
+import { readClients } from '../../catalog/follow-up.js';
+import { serversOf } from '../../catalog/open-sessions.js';
+import { readPoolers } from '../../catalog/pools.js';
+import type { OpenSessions } from '../../plan/sessions.js';
 
 type Context = Pick<Checked, 'plan' | 'cluster' | 'withDocker'>;
 type Found = Pick<ReviewInput, 'prefix' | 'changes' | 'situation' | 'firstUnfinished' | 'restore' | 'marked' | 'held'>;
@@ -32,6 +37,7 @@ interface Reading {
   readonly existing: Existing | undefined;
   readonly obstacles?: readonly string[];
   readonly owned?: readonly Owned[];
+  readonly sessions?: OpenSessions;
   readonly unwritable?: readonly string[];
   readonly unchecked?: readonly string[];
 }
@@ -46,11 +52,19 @@ export async function checkCatalog(
   // without `cluster`, the hooks are another version's or there are none
   const planned = cluster && changes.declared.length > 0 ? plannedCatalog(plan) : undefined;
   if (planned === undefined) return { unchecked: [] };
-  const { existing, owned, obstacles = [], unwritable = [], unchecked = [] } = await read(planned, found, context);
+  const {
+    existing,
+    owned,
+    sessions,
+    obstacles = [],
+    unwritable = [],
+    unchecked = [],
+  } = await read(planned, found, context);
   const isProtected = changes.protection.after || (held === undefined ? changes.protection.before : held.length > 0);
   const catalog = reviewCatalog(planned, {
     existing,
     owned,
+    sessions,
     obstacles: [...(existing ? obstaclesOf(planned.after, existing, isProtected) : []), ...obstacles],
     repair: commandName('start'),
   });
@@ -70,12 +84,14 @@ async function read(planned: PlannedCatalog, found: Found, context: Context): Pr
   const primary = situation.kind === 'live' ? primaryOf(situation.view)?.endpoint : undefined;
   try {
     if (factsOf(found).first) return await beforeFirstDeploy(planned.after, context);
-    if (primary === undefined) return unknown('no primary answers');
+    if (situation.kind !== 'live' || primary === undefined) return unknown('no primary answers');
     return await withLive({ prefix }, async (live) => {
       const query = queryOf(live, primary);
       const reading = await readPrimary(planned, query, found, context);
+      const places = { servers: serversOf(situation.view, live), poolers: await readPoolers(live) };
       return {
         ...reading,
+        sessions: { ...(await readClients(places)), tasks: await readTasks(query) },
         unwritable: await unknownPasswords(rolesToWrite(context.plan), reading.existing, live, query),
       };
     });

@@ -20,11 +20,22 @@ import { recordPasswords, spreadPasswords } from './spread-passwords.js';
 import { expectLogin, newPassword, readLogins } from '../../catalog/passwords.js';
 import { awaitPrimary } from '../../catalog/session.js';
 import { passwordSql } from '../../catalog/statements.js';
+import { prepareClients, type OpenClients } from './open-clients.js';
 
 const again = () => `run ${commandName('rotate-password')} again`;
 
-/** @returns the credentials volumes that have the new password @throws UserError */
-export async function rotatePassword(role: string, live: Live, report: Report): Promise<string[]> {
+export interface Rotation extends OpenClients {
+  /** The credentials volumes that have the new password. */
+  readonly volumes: readonly string[];
+}
+
+/** @throws UserError */
+export async function rotatePassword(
+  role: string,
+  live: Live,
+  report: Report,
+  endsSessions = false,
+): Promise<Rotation> {
   if (isClusterRole(role) && role !== 'postgres')
     throw new UserError(`role ${shownName(role)} belongs to the cluster; SECURITY.md says how its password is changed`);
   const { prefix, docker } = live;
@@ -33,6 +44,7 @@ export async function rotatePassword(role: string, live: Live, report: Report): 
   const present = await spreadPasswords(prefix, { docker, report });
   if (present === undefined)
     throw new UserError(`no server of ${prefix} gives its secrets; start them, then ${again()}`);
+  const followClients = await prepareClients({ role, endsSessions }, live, query);
   const isStored = role === 'app' || role === 'postgres';
   const { password, verifier } = isStored
     ? await storeNewPassword(role, present, live)
@@ -40,6 +52,7 @@ export async function rotatePassword(role: string, live: Live, report: Report): 
   await query(passwordSql(role, verifier), { hasVerifier: true }).catch((error: unknown) => {
     throw new UserError(`role ${shownName(role)} may have either password now: ${messageOf(error)}; ${again()}`);
   });
+  const clients = await followClients(password);
   const unfinished = (what: string, error: unknown) =>
     new UserError(`role ${shownName(role)} has a new password, but ${what}: ${messageOf(error)}; ${again()}`);
   let volumes: string[];
@@ -49,14 +62,14 @@ export async function rotatePassword(role: string, live: Live, report: Report): 
   } catch (error) {
     throw unfinished('a credentials volume may have the former one', error);
   }
-  if (!isStored) return volumes;
+  if (!isStored) return { ...clients, volumes };
   try {
     const spread = await spreadPasswords(prefix, { docker, report });
     if (spread?.confirmed.includes(role) !== true) throw new Error('no primary confirms it');
   } catch (error) {
     throw unfinished("secrets.json and the servers' files may have the former one", error);
   }
-  return volumes;
+  return { ...clients, volumes };
 }
 
 /** Makes a password that survives the loss of a minority of the servers, and with backups that of all. */

@@ -1,0 +1,57 @@
+/** PgBouncer inside a pooler's container. Only there does its admin console admit anybody. */
+import { within } from '../lib/clock.js';
+import type { Docker } from './docker.js';
+import { logInInside } from './sql.js';
+
+export interface PoolLogin {
+  readonly user: string;
+  readonly database: string;
+  readonly password: string;
+}
+
+export interface PoolConsole {
+  /** Runs a command of the console, such as SHOW POOLS. */
+  readonly ask: <Row>(command: string) => Promise<Row[]>;
+  /** Logs in to a pool as a client, and sends one query whose outcome is ignored. @throws Error when the login fails */
+  readonly visit: (login: PoolLogin) => Promise<void>;
+}
+
+/** Milliseconds. A full pool lets a query wait. */
+const deadlines = { command: 10_000, visit: 1_000 };
+
+/**
+ * @returns `no-pools` if PgBouncer does not run there, and `no-console` if an older version made the pooler
+ * @throws Error when the pooler does not answer
+ */
+export async function withConsole(
+  docker: Docker,
+  container: string,
+  work: (console: PoolConsole) => Promise<void>,
+): Promise<'done' | 'no-pools' | 'no-console'> {
+  const deadline = deadlines.command;
+  const { ok, stdout, problem, failure } = await docker.exec(container, ['pgraft-pooler', 'console'], { deadline });
+  if (failure === 'absent' || failure === 'stopped' || problem.includes('is not configured')) return 'no-pools';
+  if (problem.includes('unknown command')) return 'no-console';
+  if (!ok) throw new Error(problem);
+  const logIn = async (login: PoolLogin) =>
+    logInInside(
+      docker.engineOf(container),
+      { container, socket: stdout.trim() },
+      // the options override PGOPTIONS, most of which PgBouncer would refuse
+      { ...login, options: '-c application_name=pgraft-cluster', connectionTimeoutMillis: deadline },
+    );
+  const { client, stream } = await logIn({ user: 'pgbouncer', database: 'pgbouncer', password: '' });
+  try {
+    await work({
+      ask: async <Row>(command: string) => (await within(deadline, 'PgBouncer', client.query(command))).rows as Row[],
+      async visit(login) {
+        const visitor = await logIn(login);
+        await within(deadlines.visit, 'the pool', visitor.client.query('select')).catch(() => undefined);
+        visitor.stream.destroy();
+      },
+    });
+    return 'done';
+  } finally {
+    stream.destroy();
+  }
+}
