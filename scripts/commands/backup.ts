@@ -5,7 +5,6 @@ import { commandName } from '../../base/commands.mjs';
 import { loadSettings } from '../../cluster/settings/load.js';
 import { withCancellation } from '../lib/cancellation.js';
 import { openCommand } from '../lib/command-line.js';
-import { messageOf } from '../lib/errors.js';
 import { projectDirectory } from '../lib/paths.js';
 import { openReport } from '../lib/report.js';
 import { changeCluster } from '../operations/change-cluster.js';
@@ -42,7 +41,7 @@ export const command = openCommand('backup')
   )
   .addHelpText(
     'after',
-    '\nThe primary makes it and keeps serving. Backups must be enabled: see docs/guide/backups.md.',
+    '\nThe primary makes it, after one that is running, and keeps serving. Backups must be enabled: see docs/guide/backups.md.',
   );
 
 export async function run(): Promise<number> {
@@ -86,16 +85,9 @@ export async function run(): Promise<number> {
         console.log(`Backup ${backup} can be restored: ${sizeText(bytes)} in ${prettyMs(took)}${newest}.`);
         return 0;
       }
-      const made = await makeBackup(live, { full, report, end }).catch((error: unknown) => {
-        // the schedule may have been first
-        if (!newArchive || !messageOf(error).includes('another one is being made')) throw error;
-      });
+      const made = await makeBackup(live, { full, report, end });
       await pullArchives(live);
       await storePasswords(live.prefix, live.docker, report);
-      if (made === undefined) {
-        console.log(`The primary is making the first backup; ${commandName('status')} shows its progress.`);
-        return 0;
-      }
       const { name, size, stored, start, stop } = made;
       console.log(
         `Backup ${name} is made: ${sizeText(size)} in ${prettyMs(stop - start)}, of which ${sizeText(stored)} were stored.`,

@@ -1,7 +1,7 @@
 /** Makes a backup or archives WAL on demand, and reports progress. */
 import prettyMs from 'pretty-ms';
 import { commandName } from '../../../base/commands.mjs';
-import { noCancellation, unlessAborted } from '../../lib/cancellation.js';
+import { noCancellation, orInterrupted, stoppableClock, unlessAborted } from '../../lib/cancellation.js';
 import { messageOf, UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import type { Outcome } from '../../lib/shell.js';
@@ -16,6 +16,8 @@ import { primaryOf } from '../../access/view.js';
 
 const deadlines = { backup: 86_400_000, list: 60_000, query: 5_000, stored: 120_000, teardown: 30_000 };
 const pollInterval = 1_000;
+/** As store_problem in images/server/node/backups.sh says it. */
+const anotherRuns = 'another one is being made';
 
 export interface MakeBackupOptions {
   /** Forces a full backup. @default - pgBackRest's choice */
@@ -24,35 +26,67 @@ export interface MakeBackupOptions {
   readonly end?: AbortSignal;
 }
 
-/** @throws UserError when the backup fails */
+/** Waits for a backup that is running, and then makes its own. @throws UserError when the backup fails */
 export async function makeBackup(
   live: Live,
   { full, report, end = noCancellation.end }: MakeBackupOptions,
 ): Promise<Backup> {
   const container = await backupServer(live);
   return report.step(`${container} makes a backup`, async (progress) => {
-    const { docker, clock } = live;
-    const begun = clock.now();
-    const command = ['pgraft-node', 'backup', ...(full ? ['full'] : [])];
-    const making = docker.exec(container, command, { deadline: deadlines.backup });
-    const reportProgress = async () => {
-      const { underWay } = await readBackupsOf(live, container);
-      if (underWay !== undefined && underWay.copied > 0) progress(progressText(underWay, clock.now() - begun));
-    };
-    await unlessAborted(
-      end,
-      whileWaiting(making, async () => {
-        await reportProgress().catch(() => undefined);
-        await clock.sleep(pollInterval);
-      }),
-    );
-    const outcome = await making;
+    const options = { full, progress, end };
+    const until = live.clock.now() + deadlines.backup;
+    let outcome = await tryBackup(live, container, options);
+    // the running one began before this was asked for, so it is no substitute
+    while (outcome.problem.includes(anotherRuns) && live.clock.now() < until) {
+      await awaitRunningBackup(live, container, options);
+      outcome = await tryBackup(live, container, options);
+    }
     if (!outcome.ok) throw failureOf(container, outcome, 'backup');
     const newest = (await readBackupsOf(live, container)).made.at(-1);
     if (newest === undefined) throw new UserError(`${container} has made a backup, and the store does not have it`);
     if (newest.hasDamagedPages === true) throw new UserError(damageSentence(newest));
     return newest;
   });
+}
+
+interface Attempt {
+  readonly full: boolean;
+  readonly progress: (line: string) => void;
+  readonly end: AbortSignal;
+}
+
+async function tryBackup(live: Live, container: string, { full, progress, end }: Attempt): Promise<Outcome> {
+  const { docker, clock } = live;
+  const begun = clock.now();
+  const command = ['pgraft-node', 'backup', ...(full ? ['full'] : [])];
+  const making = docker.exec(container, command, { deadline: deadlines.backup });
+  const reportProgress = async () => {
+    const { underWay } = await readBackupsOf(live, container);
+    if (underWay !== undefined && underWay.copied > 0) progress(progressText(underWay, clock.now() - begun));
+  };
+  await unlessAborted(
+    end,
+    whileWaiting(making, async () => {
+      await reportProgress().catch(() => undefined);
+      await clock.sleep(pollInterval);
+    }),
+  );
+  return making;
+}
+
+async function awaitRunningBackup(live: Live, container: string, { progress, end }: Attempt): Promise<void> {
+  const clock = stoppableClock(live.clock, end);
+  progress('waits for the backup that is running');
+  // the store's lock may also be held by something that the list does not show
+  await clock.sleep(pollInterval);
+  const hasEnded = async () => {
+    const { underWay } = await readBackupsOf(live, container);
+    if (underWay === undefined) return found(true);
+    return notYet(`${sizeText(underWay.copied)} of ${sizeText(underWay.size)} copied`);
+  };
+  const fix = `${commandName('logs')} may tell why it does not end`;
+  const options = { deadline: deadlines.backup, every: pollInterval, fix, clock, progress };
+  await orInterrupted(end, waitUntil('the running backup', hasEnded, options));
 }
 
 /** Makes the primary read the whole archive. @throws UserError with the faults that it found */

@@ -3,14 +3,15 @@ import { lineReport } from '../../../../../scripts/lib/report.js';
 import { noteIn } from '../../../../../scripts/operations/deploy/deploy-lines.js';
 import {
   archiveBeforeTeardown,
+  makeBackup,
   progressText,
   warnOfOpenGap,
 } from '../../../../../scripts/operations/backups/make-backup.js';
 import { copiedText } from '../../../../../scripts/operations/backups/restore-data.js';
-import { readBackups } from '../../../../../scripts/status/backups.js';
-import type { BackupsView } from '../../../../../scripts/access/view-details.js';
+import { readBackups, readInfo } from '../../../../../scripts/status/backups.js';
+import type { Backup, BackupsView } from '../../../../../scripts/access/view-details.js';
 import { withLive, type Live } from '../../../../../scripts/access/open.js';
-import { readCluster } from '../../../../../scripts/access/read.js';
+import { readCluster, readExistingCluster } from '../../../../../scripts/access/read.js';
 import { fakeClock, healthyView } from '../../fakes.js';
 
 vi.mock('../../../../../scripts/status/backups.js', { spy: true });
@@ -30,6 +31,46 @@ beforeEach(() => {
   vi.mocked(withLive).mockImplementation(async (_, work) => work(live));
   vi.mocked(readCluster).mockResolvedValue(healthyView(3));
   vi.mocked(readBackups).mockResolvedValue(undefined);
+});
+
+describe('a backup while another one runs', () => {
+  /** The other one ends after `listings`. `log` has the attempts and that end. */
+  function busyCluster(listings: number) {
+    const log: string[] = [];
+    const made: Backup[] = [];
+    const finish = (name: string) => {
+      log.push(name);
+      made.push({ name } as Backup);
+    };
+    let left = listings;
+    const exec = (_: string, [, verb, kind]: string[]) => {
+      if (verb === 'backups' && --left === 0) finish('scheduled');
+      const isRefused = verb === 'backup' && left > 0;
+      if (isRefused) log.push('refused');
+      else if (verb === 'backup') finish(kind ?? 'incr');
+      const problem = isRefused ? 'pgraft-node: the backup failed: another one is being made; wait until it is' : '';
+      return Promise.resolve({ ok: !isRefused, stdout: '', problem });
+    };
+    vi.mocked(readExistingCluster).mockResolvedValue(healthyView(3));
+    vi.mocked(readInfo).mockImplementation(() => ({ made, underWay: left > 0 ? { size: 9, copied: 0 } : undefined }));
+    return { log, busy: { ...live, docker: { exec } } as unknown as Live };
+  }
+
+  it('waits for that, and then makes its own', async () => {
+    const { log, busy } = busyCluster(20);
+    expect(await makeBackup(busy, { full: true, report })).toEqual({ name: 'full' });
+    expect(log).toEqual(['refused', 'scheduled', 'full']);
+  });
+
+  it('stops waiting at Ctrl-C', async () => {
+    const { log, busy } = busyCluster(Infinity);
+    const stop = new AbortController();
+    const stopping = lineReport(() => {
+      stop.abort(new Error('interrupted'));
+    });
+    await expect(makeBackup(busy, { full: false, report: stopping, end: stop.signal })).rejects.toThrow('interrupted');
+    expect(log).toEqual(['refused']);
+  });
 });
 
 describe('a teardown', () => {
