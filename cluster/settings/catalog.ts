@@ -7,7 +7,7 @@ import { flag, numberBetween, objectLike, postgresSettingMistake } from './types
 export const longestName = 63;
 
 /** Why PostgreSQL does not take `name` as it is; undefined if it does. */
-function nameMistake(name: string): string | undefined {
+export function nameMistake(name: string): string | undefined {
   if (name === '') return 'the name is empty; choose one such as shop';
   if (/[\0\p{Surrogate}]/u.test(name)) return 'the name has a NUL or half a surrogate pair; remove that character';
   const bytes = Buffer.byteLength(name);

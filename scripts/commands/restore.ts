@@ -1,6 +1,8 @@
-/** npm run restore: creates a cluster from a backup, next to the source cluster or in place of a lost one. */
+/** npm run restore: brings back one database, or creates a cluster next to the source cluster or in place of a lost one. */
+import { Option } from 'commander';
 import prettyMs from 'pretty-ms';
 import { commandName, commandOutput } from '../../base/commands.mjs';
+import { shownName } from '../../cluster/catalog.js';
 import { loadSettings } from '../../cluster/settings/load.js';
 import { restoreRequest } from '../../cluster/settings/restore.js';
 import type { ClusterSettings } from '../../cluster/settings/schema.js';
@@ -9,6 +11,7 @@ import { imageSettings, placeFromApp, withAppSettings } from '../app/find-cluste
 import { withCancellation } from '../lib/cancellation.js';
 import { openCommand } from '../lib/command-line.js';
 import { projectDirectory } from '../lib/paths.js';
+import { UserError } from '../lib/errors.js';
 import { openProgress } from '../lib/progress.js';
 import {
   parseRecoveryTarget,
@@ -17,12 +20,15 @@ import {
   type RecoveryTarget,
 } from '../operations/backups/recovery-target.js';
 import { openReport } from '../lib/report.js';
+import { expectNames, type Names } from '../operations/backups/database/destination.js';
+import { restoreDatabase } from '../operations/backups/database/restore-database.js';
+import { changeCluster } from '../operations/change-cluster.js';
 import { recoverFromDisaster } from '../operations/backups/disaster-recovery.js';
 import { startCluster } from '../operations/deploy/start.js';
 import { finishedIn, progressIn } from '../operations/deploy/deploy-lines.js';
 import { restoredText } from '../operations/backups/restore-data.js';
 import { expectNoDrops } from '../operations/backups/restore-drops.js';
-import { exportCommand, prepareRestore } from '../operations/backups/restore.js';
+import { expectRestorable, exportCommand, prepareRestore } from '../operations/backups/restore.js';
 import { askStore } from '../operations/backups/restore-source.js';
 import { inheritPasswords } from '../operations/passwords/inherit-passwords.js';
 import { paintFor } from '../status/format.js';
@@ -31,19 +37,30 @@ import { statusPage } from '../status/status-page.js';
 
 interface Options {
   readonly to: string;
-  readonly as: string;
+  readonly as?: string;
+  readonly database?: string;
+  readonly into?: string;
   readonly from?: string;
   readonly allowPartial?: boolean;
   readonly restorePoint?: boolean;
 }
 
 export const command = openCommand('restore')
-  .description('Make a new cluster from a backup, or bring back a lost one. No data is overwritten.')
+  .description(
+    'Bring back one database, make a new cluster from a backup, or bring back a lost one. No data is overwritten.',
+  )
   .requiredOption(
     '--to <moment>',
     'latest, a time (2026-12-21 18:00:00, 10 minutes ago), the name of a backup, or that of a restore point',
   )
-  .requiredOption('--as <prefix>', "name of the new cluster; the cluster's own if it has no data any more")
+  .option('--database <name>', 'restore only this database, into the running cluster')
+  .option('--into <name>', 'with --database: name of the copy')
+  .addOption(
+    new Option('--as <prefix>', "name of the new cluster; the cluster's own if it has no data any more").conflicts([
+      'database',
+      'into',
+    ]),
+  )
   .option('--from <archive>', `an older archive, as ${commandName('backups')} names it`)
   .option('--allow-partial', 'if WAL is missing or damaged, restore what precedes it instead of failing')
   .option('--restore-point', '--to names a restore point, even if it looks like a time')
@@ -54,18 +71,21 @@ A time without a zone is local time. The new cluster gets passwords, ports and a
 subscriptions are disabled. Commands find it by the variable PGRAFT_PREFIX. Under its own name, a lost cluster has its
 declared ports and its passwords again: docs/guide/disaster-recovery.md.
 
-Example: ${commandName('restore', '--to')} "2026-12-21 17:59:30" --as before-the-drop`,
+Examples: ${commandName('restore', '--database')} shop --to "10 minutes ago" --into shop_before
+          ${commandName('restore', '--to')} "2026-12-21 17:59:30" --as before-the-drop`,
   );
 
 export async function run(): Promise<number> {
-  const { to, as, from, allowPartial, restorePoint } = command.opts<Options>();
+  const { to, from, allowPartial, restorePoint } = command.opts<Options>();
   const begun = performance.now();
+  const as = destination();
   const moment = restorePoint ? parseRestorePoint(to) : parseRecoveryTarget(to);
   const settings = await withAppSettings(loadSettings(projectDirectory), [
     'backup',
     'preloadLibraries',
     ...imageSettings,
   ]);
+  if (typeof as !== 'string') return restoreOneDatabase(settings, as, moment, begun);
   expectNoDrops(settings);
   const report = openReport();
   report.note(restoreAnnouncement(moment));
@@ -93,6 +113,40 @@ export async function run(): Promise<number> {
   return 0;
 }
 
+/** The prefix of a cluster, or the names of a database and its copy. @throws UserError */
+function destination(): string | Names {
+  const { as, database, into } = command.opts<Options>();
+  if (as !== undefined) return as;
+  if (database === undefined || into === undefined)
+    throw new UserError(
+      `give --database <name> and --into <name> for one database, or --as <prefix> for a cluster; see ${commandName('restore', '--help')}`,
+    );
+  expectNames({ database, into });
+  return { database, into };
+}
+
+async function restoreOneDatabase(
+  settings: ClusterSettings,
+  names: Names,
+  moment: RecoveryTarget,
+  begun: number,
+): Promise<number> {
+  const { from, allowPartial } = command.opts<Options>();
+  expectRestorable(moment, Date.now());
+  const { owner, tables, rows } = await changeCluster(
+    commandName('restore', '--database'),
+    async (live, { report, cancellation }) => {
+      report.note(restoreAnnouncement(moment));
+      return restoreDatabase(live, settings, { ...names, moment, from, allowPartial, report, end: cancellation.end });
+    },
+  );
+  console.log(
+    `Database ${shownName(names.into)} is ready after ${prettyMs(performance.now() - begun)} (tables: ${tables}, rows: ${rows}). ` +
+      `Only ${shownName(owner)} and its members may connect. DROP DATABASE removes it.`,
+  );
+  return 0;
+}
+
 /** A destroy keeps backups, because the restored cluster may have become the one in use. */
 function backupsLeft({ prefix, backup }: ClusterSettings): string {
   if (backup === undefined) return '';
@@ -101,7 +155,8 @@ function backupsLeft({ prefix, backup }: ClusterSettings): string {
 }
 
 async function restoreInPlace(settings: ClusterSettings, moment: RecoveryTarget, begun: number): Promise<number> {
-  const { to, as, from, allowPartial, restorePoint } = command.opts<Options>();
+  const { to, from, allowPartial, restorePoint } = command.opts<Options>();
+  const as = settings.prefix;
   const progress = openProgress(process.stdout, process.stderr);
   const output = (line: string) => {
     const finished = finishedIn(line, as);

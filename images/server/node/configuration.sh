@@ -24,6 +24,7 @@ readonly wal_senders=20 # one per member, plus some for clones
 write_configuration() {
   make_private_directory "$configuration_dir"
   write_sized_settings
+  atomic_write "$configuration_dir/pg_ident.conf" 'pgraft_restore postgres all'
   write_tls_configuration
   atomic_write "$configuration_dir/postgresql.conf" "$(postgresql_conf)"
   if [[ -e "$data_dir/PG_VERSION" ]]; then
@@ -79,6 +80,7 @@ copy_conf() {
 place_settings() {
   setting data_directory "$data_dir"
   setting hba_file "$configuration_dir/pg_hba.conf"
+  setting ident_file "$configuration_dir/pg_ident.conf"
   setting unix_socket_directories "$socket_dir"
   setting listen_addresses "${PGRAFT_POSTGRES_ADDRESS:-*}"
   setting port "$postgres_port"
@@ -164,6 +166,9 @@ pgraft_settings() {
 # postgres logs in over the socket by peer authentication; every other login needs a password, or what the access
 # rules ask for. A role with REPLICATION may take a backup from any server.
 # That is safe because only the members' own streams confirm commits.
+#
+# The container's own user, who is the superuser anyway, may be any role in a database that is being restored. So that
+# is loaded in a session that cannot become the superuser (scripts/operations/backups/database/).
 pg_hba_conf() {
   local rules
   rules="$(access_hba)"
@@ -172,6 +177,7 @@ pg_hba_conf() {
     '# type  database     user                address  method' \
     'local   all          postgres                     peer' \
     'local   replication  postgres                     peer' \
+    'local   "/^pgraft_restoring_[0-9a-f]{16}$" all    peer map=pgraft_restore' \
     'local   all          all                          scram-sha-256' \
     'local   replication  all                          scram-sha-256'
   if [[ -n "$rules" ]]; then

@@ -51,6 +51,17 @@ command_list_archive() {
   archive_info --config-include-path="$restore_dir/store"
 }
 
+# command_serve_restored: runs PostgreSQL on the data that command_restore has left in the volume, until standard input
+# ends. So the container does not outlive a command that is killed.
+command_serve_restored() {
+  local to=latest
+  new_data_dir="$restored_dir"
+  make_private_directory "$restore_dir"
+  start_restored || fail "PostgreSQL does not start on the restored data: $(restore_error)"
+  printf 'container=%s\n' "$HOSTNAME"
+  cat >/dev/null
+}
+
 # is_target_missed: the archive ended before the recovery target.
 is_target_missed() {
   grep -q 'recovery ended before configured recovery target was reached' "$restore_dir/log"
@@ -93,10 +104,11 @@ print_progress() {
   done
 }
 
-# start_restored [options]: waits until PostgreSQL accepts writes. False if it exits first.
+# start_restored [options]: waits until PostgreSQL accepts writes. False if it exits first. It has no background
+# workers, which would run subscriptions and the jobs of extensions.
 start_restored() {
   local segment shown='' options=(-c hba_file="$restore_dir/pg_hba.conf" -c unix_socket_directories="$restore_dir" -c listen_addresses= -c port="$postgres_port" -c hot_standby=off
-    -c archive_mode=off -c fsync=off -c autovacuum=off -c jit=off -c max_logical_replication_workers=0 -c synchronous_standby_names= -c ssl=off
+    -c archive_mode=off -c fsync=off -c autovacuum=off -c jit=off -c max_worker_processes=0 -c max_logical_replication_workers=0 -c synchronous_standby_names= -c ssl=off
     -c shared_preload_libraries="${PGRAFT_PRELOAD_LIBRARIES:-}" -c logging_collector=off -c log_destination=stderr -c log_min_messages=log
     -c timezone=UTC -c lc_messages=C -c restore_command='pgraft-node fetch-wal %f %p')
   [[ ! -e "$replay_dir/$target_timeline.history" ]] || options+=(-c recovery_target_timeline=$((16#$target_timeline)))

@@ -212,7 +212,7 @@ export function expectRestorable(moment: RecoveryTarget, now: number): void {
 }
 
 /** Without a primary nothing is checked. */
-async function expectInRange(live: Live, moment: RecoveryTarget, report: Report): Promise<void> {
+export async function expectInRange(live: Live, moment: RecoveryTarget, report: Report): Promise<void> {
   if (moment.kind === 'latest') await warnOfOpenGap(live, report);
   if (live.sql === undefined || moment.kind !== 'time') return;
   const view = await readCluster(live, { askEntryPoint: false });

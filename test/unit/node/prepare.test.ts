@@ -186,6 +186,7 @@ describe('pg_hba.conf', () => {
     expect(rules.map((line) => line.split(/\s+/).at(-1))).toEqual([
       'peer',
       'peer',
+      'map=pgraft_restore',
       ...Array<string>(4).fill('scram-sha-256'),
     ]);
   });

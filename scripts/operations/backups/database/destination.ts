@@ -1,0 +1,76 @@
+/** What the running cluster must be like to take a copy. It changes nothing. */
+import { commandName } from '../../../../base/commands.mjs';
+import { shownName } from '../../../../cluster/catalog.js';
+import { nameMistake } from '../../../../cluster/settings/catalog.js';
+import { escapeLiteral as literal } from '../../../access/sql.js';
+import { cut } from '../../../lib/command-line.js';
+import { UserError } from '../../../lib/errors.js';
+import { workerSettingsSql } from './jobs.js';
+import { temporaryName, type Owner } from './load.js';
+import { readRows, type Session } from './programs.js';
+
+export interface Names {
+  readonly database: string;
+  readonly into: string;
+}
+
+export interface Destination {
+  readonly databases: readonly { readonly name: string; readonly owner: string; readonly bytes: number }[];
+  readonly roles: readonly string[];
+  /** The setting max_wal_size, in bytes. */
+  readonly wal: number;
+  readonly workers: readonly { readonly name: string; readonly setting: string }[];
+  /** Its pg_hba.conf lets a copy be loaded as the owner. */
+  readonly takesCopies: boolean;
+}
+
+const destinationSql = `
+  select array(select json_build_object('name', datname, 'owner', pg_get_userbyid(datdba), 'bytes', pg_database_size(oid))
+                 from pg_database) as databases,
+         array(select rolname from pg_roles) as roles,
+         pg_size_bytes(current_setting('max_wal_size')) as wal,
+         array(select to_json(w) from (${workerSettingsSql}) w) as workers,
+         exists (select from pg_hba_file_rules where 'map=pgraft_restore' = any (options)) as "takesCopies"`;
+
+/** @throws UserError */
+export function expectNames({ database, into }: Names): void {
+  for (const [option, name] of Object.entries({ '--database': database, '--into': into })) {
+    const mistake = temporaryName.test(name) ? 'unfinished copies have such names; choose another' : nameMistake(name);
+    if (mistake !== undefined) throw new UserError(`${option} ${shownName(cut(name))}: ${mistake}`);
+  }
+}
+
+/** @throws UserError when the cluster cannot take a copy of that name */
+export async function readDestination(primary: Session, into: string): Promise<Destination> {
+  const [destination] = await readRows<Destination>(primary, destinationSql);
+  if (destination?.takesCopies !== true) throw new UserError(`${primary.container} has an older image; deploy first`);
+  if (destination.databases.some(({ name }) => name === into))
+    throw new UserError(`--into ${shownName(into)}: that database exists, and is never overwritten; choose a new name`);
+  const names = (list: string) => list.split(',').flatMap((one) => [one.trim().toLowerCase(), one.trim().slice(1, -1)]);
+  const worker = destination.workers.find(({ setting }) => setting === into || names(setting).includes(into));
+  if (worker !== undefined)
+    throw new UserError(
+      `--into ${shownName(into)}: ${worker.name} names that database, so jobs would run in the copy; choose another name, and rename the copy when you have checked it`,
+    );
+  return destination;
+}
+
+/** @throws UserError when the copy could not be loaded with the rights of that role */
+export async function findOwner(primary: Session, database: string, name: string): Promise<Owner> {
+  // of the members, the one that has the fewest other rights
+  const [login] = await readRows<{ login: string }>(
+    primary,
+    `select r.rolname as login from pg_roles r, pg_roles owner
+      where owner.rolname = ${literal(name)} and r.rolcanlogin and r.rolconnlimit <> 0
+        and pg_has_role(r.oid, owner.oid, 'usage') and pg_has_role(r.oid, owner.oid, 'set')
+        and not exists (select from pg_roles s where s.rolsuper and pg_has_role(r.oid, s.oid, 'member'))
+      order by r.oid <> owner.oid, r.rolreplication,
+               (select count(*) from pg_roles g where pg_has_role(r.oid, g.oid, 'member')), r.rolname
+      limit 1`,
+  );
+  if (login !== undefined) return { name, ...login };
+  throw new UserError(
+    `--database ${shownName(database)}: a copy is loaded as its owner, ${shownName(name)}, and no such role or member of it can log in without being a superuser; ` +
+      `declare such an owner, or restore the whole cluster with ${commandName('restore', '--as')}`,
+  );
+}

@@ -1,0 +1,148 @@
+/**
+ * Loads a dump into a new database of the cluster, which gets its name only when it is whole.
+ *
+ * Constraints, generated columns, index expressions and even some definitions run the owner's code. That code can undo
+ * SET ROLE and SET SESSION AUTHORIZATION, so the load logs in as the owner, as pg_hba.conf allows for a database with a
+ * temporary name. The database is the superuser's until then, so that the code cannot open it to others.
+ */
+import { randomBytes } from 'node:crypto';
+import { escapeIdentifier as quoted, escapeLiteral as literal } from '../../../access/sql.js';
+import { elementsOf } from '../../../catalog/setting-values.js';
+import { UserError } from '../../../lib/errors.js';
+import type { Dump } from './dump.js';
+import { stopJobsSql } from './jobs.js';
+import { pipePrograms, psql, readRows, runSql, type Session } from './programs.js';
+import { countRows, differingCounts } from './row-counts.js';
+
+/** As in pg_hba_conf of images/server/node/configuration.sh. */
+export const temporaryName = /^pgraft_restoring_[0-9a-f]{16}$/;
+
+export interface Owner {
+  readonly name: string;
+  /** The owner, or a member of one that may not log in. It cannot become a superuser. */
+  readonly login: string;
+}
+
+export interface Load {
+  readonly dump: Dump;
+  /** The server that has the dump. */
+  readonly source: Session;
+  readonly primary: Session;
+  readonly owner: Owner;
+  readonly into: string;
+}
+
+/** With this setting, TimescaleDB takes its catalog from the dump, and runs no scheduler. */
+const restoring = 'timescaledb.restoring';
+
+/** After a failure, the caller calls dropUnfinishedCopies(). @returns warnings @throws UserError; InterruptedError */
+export async function loadCopy({ dump, source, primary, owner, into }: Load): Promise<string[]> {
+  const database = `pgraft_restoring_${randomBytes(8).toString('hex')}`;
+  const superuser = { ...primary, database };
+  const asOwner = { ...superuser, login: owner.login };
+  const setRole = ['--command', `set role ${quoted(owner.name)}`];
+  const script = ['pg_restore', '--no-owner', '--no-tablespaces', '--use-list=/dev/stdin', '--file=-', dump.file];
+  const load = async (list: string, session: Session, options: readonly string[]) =>
+    pipePrograms({ session: source, command: script }, list, { session, command: [...psql, ...options] });
+
+  await runSql(
+    primary,
+    `create database ${database} template template0 ${dump.database.locale} allow_connections false;
+     revoke all on database ${database} from public;
+     alter database ${database} allow_connections true`,
+  );
+  const warnings = await createExtensions(dump, superuser, owner.name);
+  const lent = await lendRights(dump, superuser, owner.name);
+  await load(dump.plan.byOwner, asOwner, [...setRole, '--file=-']);
+  const lenient = ['--set', 'ON_ERROR_STOP=0', '--echo-errors', ...setRole, '--file=-'];
+  const errors = await load(dump.plan.refreshes, asOwner, lenient);
+  // without statistics the copy is only slower
+  await runSql(asOwner, `\\set ON_ERROR_STOP 0\nset role ${quoted(owner.name)}; analyze`);
+  await runSql(superuser, lent.map((object) => `revoke all on ${object} from ${quoted(owner.name)};`).join(''));
+  await load(dump.plan.bySuperuser, superuser, ['--file=-']);
+  await runSql(superuser, stopJobsSql(owner.name));
+
+  const differences = differingCounts(dump.counts, await countRows(superuser));
+  if (differences.length > 0) throw new UserError(`the copy is not whole: ${differences.slice(0, 5).join(', ')}`);
+  // once begun, it is finished: a Ctrl-C would leave unknown whether the copy has its name
+  primary.end.throwIfAborted();
+  await runSql({ ...primary, end: new AbortController().signal }, namingSql(database, into, owner.name, dump));
+  const failures = errors.matchAll(/ERROR: +(.*)\n(?:.*\n)*?.*STATEMENT: +(.*)/g);
+  return [...warnings, ...[...failures].map(([, error = '', statement = '']) => `"${statement}" failed: ${error}`)];
+}
+
+/** The database has nothing of the owner's yet, which their scripts could call. @returns warnings */
+async function createExtensions({ contents }: Dump, superuser: Session, owner: string): Promise<string[]> {
+  const available = await readRows<{ name: string; version: string }>(
+    superuser,
+    'select name, version from pg_available_extension_versions',
+  );
+  const { extensions, usersSchemas } = contents;
+  const lacking = extensions.filter(({ name }) => !available.some((one) => one.name === name)).map(({ name }) => name);
+  if (lacking.length > 0)
+    throw new UserError(`the servers lack the extensions ${lacking.join(', ')}; add their packages, and deploy`);
+  const updated = extensions.filter(
+    ({ name, version }) => !available.some((one) => one.name === name && one.version === version),
+  );
+  const statements = extensions.flatMap((extension) => {
+    const { name, schema, version } = extension;
+    const exact = updated.includes(extension) ? '' : `version ${literal(version)}`;
+    return [
+      ...(schema === 'pg_catalog' ? [] : [`create schema if not exists ${quoted(schema)}`]),
+      `create extension if not exists ${quoted(name)} schema ${quoted(schema)} ${exact}`,
+      ...(name === 'timescaledb' ? [`alter database ${String(superuser.database)} set ${restoring} = on`] : []),
+    ];
+  });
+  const handOver = usersSchemas.map((schema) => `alter schema ${quoted(schema)} owner to ${quoted(owner)}`);
+  await runSql(superuser, ['begin', ...statements, ...handOver, stopJobsSql(owner), 'commit'].join(';\n'));
+  return updated.map(({ name, version }) => `the servers lack version ${version} of ${name}; the copy has theirs`);
+}
+
+/** Lets the owner fill the schemas and the tables of extensions. @returns the objects whose rights are to be revoked */
+async function lendRights({ contents }: Dump, superuser: Session, owner: string): Promise<string[]> {
+  const filled = `array[${contents.filledSchemas.map(literal).join(', ')}]::name[]`;
+  const grants = await readRows<{ rights: string; object: string }>(
+    superuser,
+    `select case when nspname = any (${filled}) then 'all' else 'usage' end as rights, format('schema %I', nspname) as object
+       from pg_namespace where nspname !~ '^pg_' and nspname <> 'information_schema' and pg_get_userbyid(nspowner) <> ${literal(owner)}
+     union all
+     select case when relkind = 'S' then 'all'
+                 -- a trigger may turn the insert into an update
+                 when c.oid in (select tgrelid from pg_trigger where not tgisinternal) then 'select, insert, update, references'
+                 else 'select, insert, references' end,
+            format('table %s', c.oid::regclass)
+       from pg_class c where c.oid in (select unnest(extconfig) from pg_extension)`,
+  );
+  const all = [...grants, { rights: 'all', object: `database ${String(superuser.database)}` }];
+  await runSql(
+    superuser,
+    all.map(({ rights, object }) => `grant ${rights} on ${object} to ${quoted(owner)};`).join(''),
+  );
+  return grants.map(({ object }) => object);
+}
+
+/** The rename fails if a database has got that name meanwhile. */
+function namingSql(database: string, into: string, owner: string, dump: Dump): string {
+  const settings = dump.database.settings.map((line) => {
+    const [name, value] = [line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1)];
+    return `alter database ${database} set ${quoted(name)} = ${elementsOf(name, value).map(literal).join(', ')};`;
+  });
+  return `
+    alter database ${database} allow_connections false;
+    select pg_terminate_backend(pid, 5000) from pg_stat_activity where datname = '${database}';
+    begin;
+    ${settings.join('\n')}
+    alter database ${database} reset ${restoring};
+    alter database ${database} owner to ${quoted(owner)};
+    alter database ${database} allow_connections true;
+    alter database ${database} rename to ${quoted(into)};
+    commit`;
+}
+
+/** Only the holder of the cluster's lock may call it. @returns how many there were */
+export async function dropUnfinishedCopies(primary: Session): Promise<number> {
+  const select = `select datname as name from pg_database where datname ~ ${literal(temporaryName.source)}`;
+  const copies = await readRows<{ name: string }>(primary, select);
+  for (const { name } of copies) await runSql(primary, `drop database if exists ${name} with (force)`);
+  return copies.length;
+}

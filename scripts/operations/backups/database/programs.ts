@@ -1,0 +1,110 @@
+/** PostgreSQL's client programs, run inside a server's container. The temporary server has no other way in. */
+import type { Engine } from '../../../access/engine.js';
+import { sessionSettings } from '../../../access/sql.js';
+import { waitForExit } from '../../../lib/command.js';
+import { UserError } from '../../../lib/errors.js';
+
+export interface Session {
+  readonly engine: Engine;
+  readonly container: string;
+  /** The directory of the server's socket. @default - that of a member */
+  readonly socket?: string;
+  /** @default postgres */
+  readonly database?: string;
+  /** @default - the superuser */
+  readonly login?: string;
+  /** Ends the programs. Nothing else does, because a terminal's Ctrl-C does not reach them. */
+  readonly end: AbortSignal;
+}
+
+export interface Program {
+  readonly session: Session;
+  readonly command: readonly string[];
+}
+
+/** Milliseconds. A dump or a count reads a whole database. */
+const deadline = 86_400_000;
+/** How much of the end of a program's standard error is kept. */
+const errorCharacters = 20_000;
+const onlyForSuperusers = ['session_preload_libraries', 'event_triggers'];
+
+export const psql = ['psql', '-XAtq', '--set', 'ON_ERROR_STOP=1'];
+
+function execArguments({ session, command }: Program): string[] {
+  const { container, socket, database = 'postgres', login } = session;
+  const options = Object.entries({ ...sessionSettings, search_path: 'pg_catalog,pg_temp' })
+    .filter(([name]) => login === undefined || !onlyForSuperusers.includes(name))
+    .map(([name, value]) => `-c ${name}=${value.replaceAll(' ', '\\ ')}`);
+  // --dbname would take a name with "=" for a connection string
+  const variables = [
+    `PGDATABASE=${database}`,
+    `PGUSER=${login ?? 'postgres'}`,
+    `PGOPTIONS=${options.join(' ')}`,
+    ...(socket === undefined ? [] : [`PGHOST=${socket}`]),
+  ];
+  return ['exec', '--interactive', ...variables.flatMap((variable) => ['--env', variable]), container, ...command];
+}
+
+/** @returns its standard output @throws UserError; InterruptedError */
+export async function runProgram(program: Program, input = ''): Promise<string> {
+  const { engine, container, end } = program.session;
+  end.throwIfAborted();
+  const what = `${String(program.command[0])} in ${container}`;
+  const outcome = await engine.run(execArguments(program), { input, deadline, end, detached: true }, what);
+  end.throwIfAborted();
+  if (!outcome.ok) throw new UserError(outcome.problem);
+  return outcome.stdout;
+}
+
+/** Each statement is a transaction, unless the script says otherwise. */
+export async function runSql(session: Session, script: string): Promise<string> {
+  return runProgram({ session, command: psql }, script);
+}
+
+/** @param before statements that print nothing, for the same session */
+export async function readRows<Row>(session: Session, select: string, before = ''): Promise<Row[]> {
+  const json = await runSql(session, `${before}; select coalesce(json_agg(r), '[]') from (${select}) r`);
+  return JSON.parse(json) as Row[];
+}
+
+/**
+ * Gives the output of one program to another, through this process: they may be on different machines.
+ *
+ * @returns the standard error of `to`
+ * @throws UserError unless both succeed; InterruptedError
+ */
+export async function pipePrograms(from: Program, input: string, to: Program): Promise<string> {
+  const { end } = to.session;
+  await Promise.all([from, to].map(async ({ session }) => session.engine.open()));
+  end.throwIfAborted();
+  const [writer, reader] = [startProgram(from), startProgram(to)];
+  // docker exec would exit with 0 at a gentler signal
+  const stop = () => [writer, reader].map(({ child }) => child.kill('SIGKILL'));
+  end.addEventListener('abort', stop);
+  writer.child.stdin.end(input);
+  writer.child.stdout.pipe(reader.child.stdin);
+  reader.child.stdout.resume();
+  try {
+    const read = await reader.ended;
+    if (!read.ok) {
+      stop();
+      writer.child.stdout.destroy();
+    } else writer.child.stdout.resume();
+    const written = await writer.ended;
+    end.throwIfAborted();
+    const failed = [read, written].find(({ ok }) => !ok);
+    if (failed !== undefined) throw new UserError(failed.errors || 'the connection to a container was lost');
+    return read.errors;
+  } finally {
+    end.removeEventListener('abort', stop);
+  }
+}
+
+function startProgram(program: Program) {
+  const child = program.session.engine.spawn(execArguments(program), { detached: true });
+  let errors = '';
+  child.stderr.setEncoding('utf8').on('data', (text: string) => (errors = (errors + text).slice(-errorCharacters)));
+  // a program that fails stops reading, and tells why itself
+  child.stdin.on('error', () => undefined);
+  return { child, ended: waitForExit(child).then((status) => ({ ok: status === 0, errors: errors.trim() })) };
+}

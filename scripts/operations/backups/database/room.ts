@@ -1,0 +1,51 @@
+/** Whether the disks have room for a copy of a database. A full disk would stop the live one too. */
+import { commandName } from '../../../../base/commands.mjs';
+import type { Docker } from '../../../access/docker.js';
+import { UserError } from '../../../lib/errors.js';
+import { sizeText } from '../../../status/format.js';
+
+/** In bytes. */
+export interface Sizes {
+  readonly database: number;
+  /** The setting max_wal_size. */
+  readonly wal: number;
+  /** What the temporary server has yet to write, on the first engine. */
+  readonly temporary: number;
+}
+
+/** With less, a primary gives up WAL that waits for the archive (images/server/node/pgraft-archive). */
+const reserve = 2 ** 30;
+const command = ['stat', '--file-system', '--format', '%i %a %S', '/var/lib/postgresql/17'];
+
+/** @param servers their containers @throws UserError also when a server cannot be asked */
+export async function expectRoom(docker: Docker, servers: readonly string[], sizes: Sizes): Promise<void> {
+  const readings = await Promise.all(
+    servers.map(async (container) => {
+      const { ok, stdout, problem } = await docker.exec(container, command, { deadline: 30_000 });
+      if (!ok)
+        throw new UserError(
+          `the free space of ${container} is not known (${problem}); run this again when ${commandName('status')} shows every server`,
+        );
+      const [id = '', blocks, blockSize] = stdout.trim().split(' ');
+      const engine = docker.engineOf(container);
+      return { container, engine, disk: `${engine.name} ${id}`, free: Number(blocks) * Number(blockSize) };
+    }),
+  );
+  const temporaryDisk = readings.find(({ engine }) => engine === docker.engines[0])?.disk;
+  const perServer = sizes.database + Math.min(sizes.database, sizes.wal);
+  const problems = [...new Set(readings.map(({ disk }) => disk))].flatMap((disk) => {
+    const sharing = readings.filter((reading) => reading.disk === disk);
+    const free = Math.min(...sharing.map((reading) => reading.free));
+    const temporary = disk === temporaryDisk ? sizes.temporary : 0;
+    const needed = sharing.length * perServer + temporary + reserve;
+    if (free >= needed) return [];
+    const parts = [
+      `${sizeText(perServer)} a server for the copy and its WAL`,
+      ...(temporary > 0 ? [`${sizeText(temporary)} for the temporary server`] : []),
+      `${sizeText(reserve)} to spare`,
+    ];
+    const names = sharing.map(({ container }) => container).join(', ');
+    return `the disk of ${names} has ${sizeText(free)} free and needs ${sizeText(needed)}: ${parts.join(', ')}`;
+  });
+  if (problems.length > 0) throw new UserError(`${problems.join('; ')}; make room, then run this again`);
+}

@@ -1,0 +1,51 @@
+/** Whether a copy has the rows of its source. */
+import { readRows, type Session } from './programs.js';
+
+export interface RowCount {
+  readonly name: string;
+  readonly rows: number;
+  /** Its extension may put in rows of its own. */
+  readonly isOfExtension: boolean;
+}
+
+/** Whether the object with that OID in `catalog` belongs to an extension. */
+export function isMemberSql(catalog: string, oid: string): string {
+  return `exists (select from pg_depend e where e.classid = ${catalog} and e.objid = ${oid} and e.deptype = 'e')`;
+}
+
+/** Not count(*): the planner evaluates parts of a table's index expressions, and would do so as the superuser. */
+const counter = `
+  create function pg_temp.rows_of(source text) returns bigint language plpgsql as $$
+  declare copied bigint;
+  begin
+    execute format('copy %s to %L', source, '/dev/null');
+    get diagnostics copied = row_count;
+    return copied;
+  end $$`;
+
+/** Of an extension's tables, a dump has only the rows that the extension asks for. */
+const counts = `
+  select c.oid::regclass::text as name, pg_temp.rows_of(c.oid::regclass::text) as rows, false as "isOfExtension"
+    from pg_class c
+   where relkind = 'r' and relpersistence <> 't' and c.oid >= 16384 and not ${isMemberSql('c.tableoid', 'c.oid')}
+  union all
+  select c.oid::regclass::text, pg_temp.rows_of(format('(select from only %s %s)', c.oid::regclass, condition)), true
+    from pg_extension, unnest(extconfig, extcondition) config (id, condition), pg_class c
+   where c.oid = id and relkind = 'r' and extname <> 'pg_cron'
+  union all
+  select 'pg_largeobject_metadata', count(*), false from pg_largeobject_metadata`;
+
+/** Partitions and the chunks of hypertables count as tables. It runs no code of their owners. */
+export async function countRows(session: Session): Promise<RowCount[]> {
+  return readRows<RowCount>(session, counts, counter);
+}
+
+/** One line for each table of `source` that `copy` does not match. */
+export function differingCounts(source: readonly RowCount[], copy: readonly RowCount[]): string[] {
+  const copied = new Map(copy.map(({ name, rows }) => [name, rows]));
+  return source.flatMap(({ name, rows, isOfExtension }) => {
+    const found = copied.get(name);
+    if (found === undefined) return `${name} is missing`;
+    return found === rows || (isOfExtension && found > rows) ? [] : `${name} has ${found} rows instead of ${rows}`;
+  });
+}

@@ -1,0 +1,194 @@
+/** The dump and load of `restore --database`, from a plain PostgreSQL into a cluster of one server in the same container. */
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { localEngine } from '../../../scripts/access/engines.js';
+import { noCancellation } from '../../../scripts/lib/cancellation.js';
+import { findOwner, readDestination } from '../../../scripts/operations/backups/database/destination.js';
+import { dumpDatabase, findFormerDatabase, type Dump } from '../../../scripts/operations/backups/database/dump.js';
+import { dropUnfinishedCopies, loadCopy } from '../../../scripts/operations/backups/database/load.js';
+import { runSql, type Session } from '../../../scripts/operations/backups/database/programs.js';
+import { eventually } from '../../support/eventually.js';
+import {
+  ensureImageWithPackages,
+  extendedContents,
+  extendedDatabase,
+  watchfulCode,
+} from '../../support/extended-database.js';
+import { NodeContainer } from '../../support/node-container.js';
+
+const roles = `create role shop login; create role web login in role shop; create role analyst login;
+  create role pgraft_read_shop; create role "Team" nologin; create role team_login login in role "Team"`;
+const libraries = 'timescaledb,pg_cron';
+
+let node: NodeContainer;
+let primary: Session;
+let source: Session;
+
+const sql = async (server: Session, database: string, text: string, login?: string) =>
+  (
+    await runSql(
+      { ...server, database, ...(login !== undefined && { login }) },
+      `set search_path = public, topology; ${text}`,
+    )
+  ).trim();
+
+beforeAll(async () => {
+  const place = { prefix: `pgtest-${process.pid}`, network: 'none', image: ensureImageWithPackages() };
+  const options = ['--no-healthcheck', '--env', `PGRAFT_PRELOAD_LIBRARIES=${libraries}`];
+  const own = ['--add-host', `${place.prefix}-one:127.0.0.1`];
+  const settings = "shared_buffers = '32MB'\nmax_worker_processes = 24";
+  node = new NodeContainer({ place, name: 'one', id: 1, settings, options: [...options, ...own] });
+  node.create();
+  node.configure();
+  node.exec(['pgraft-node', 'initialize']);
+  const start = `initdb -D /tmp/source --no-sync -U postgres && pg_ctl start -D /tmp/source -l /tmp/source.log -o "-k /tmp -h ''
+    -c fsync=off -c shared_preload_libraries=${libraries} -c cron.database_name=jobs -c max_worker_processes=0 -c max_prepared_transactions=1"`;
+  node.exec(['bash', '-c', start.replace('\n', '')]);
+  primary = { engine: localEngine(), container: node.hostname, end: noCancellation.end };
+  source = { ...primary, socket: '/tmp' };
+  await eventually('the group', () => node.sql('select pgraft_init()'), Boolean, 60_000);
+  await eventually('writes', () => node.sql(`${roles}; select 1`), Boolean, 60_000);
+  await sql(source, 'postgres', `${roles}; create role gone`);
+}, 600_000);
+afterAll(() => {
+  (node as NodeContainer | undefined)?.dispose();
+});
+
+async function make(name: string, script: string, options = ''): Promise<void> {
+  await sql(source, 'postgres', `create database ${name} owner shop ${options}`);
+  await sql(source, name, script);
+}
+
+async function copy(name: string, into: string, { owner = 'shop', change = (dump: Dump) => dump } = {}) {
+  const destination = await readDestination(primary, into);
+  const dump = change(await dumpDatabase(source, await findFormerDatabase(source, name), destination.roles));
+  const warnings = await loadCopy({ dump, source, primary, owner: await findOwner(primary, name, owner), into });
+  return { warnings, leftOut: [...dump.contents.ofCron, ...dump.plan.leftOut] };
+}
+
+const databases = async () => sql(primary, 'postgres', 'select datname from pg_database order by 1');
+
+describe('a copy', () => {
+  it('has every row of partitions, hypertables and the tables of extensions, and no scheduled job', async () => {
+    const job = `insert into _timescaledb_config.bgw_job (application_name, schedule_interval, max_runtime, max_retries, retry_period, proc_schema, proc_name, owner)
+      values ('mine', '1s', '0', -1, '1s', 'public', 'work', 'gone')`;
+    await make('extended', `${extendedDatabase}; ${job}`);
+    const contents = await sql(source, 'extended', extendedContents);
+    expect(contents).toMatch(/^0\|80\|.*\n1\|16001\|/);
+    expect(await copy('extended', 'extended_before')).toEqual({ warnings: [], leftOut: [] });
+    const inCopy = async (text: string) => sql(primary, 'extended_before', text);
+    expect(await inCopy(extendedContents)).toBe(contents);
+    expect(await inCopy('select bool_or(scheduled) from _timescaledb_config.bgw_job')).toBe('f');
+    expect(await inCopy('select owner from _timescaledb_config.bgw_job where id >= 1000')).toBe('shop');
+    const lent = `select has_table_privilege('shop', '_timescaledb_config.bgw_job', 'insert'),
+      has_table_privilege('shop', 'spatial_ref_sys', 'insert'), has_table_privilege('shop', 'partman.part_config', 'insert')`;
+    expect(await inCopy(lent)).toBe('f|f|t');
+    const write =
+      "set role shop; insert into metrics (at) values ('2001-01-01') returning id; select count(*) from only metrics";
+    expect(await inCopy(write)).toBe('16002\n0');
+  });
+
+  it("runs the owner's code in no session of a superuser", async () => {
+    await make('watched', watchfulCode);
+    expect(await copy('watched', 'watched_before')).toEqual({ warnings: [], leftOut: ['EVENT TRIGGER on_ddl'] });
+    expect(node.log()).toContain('watch ran as shop');
+    expect(await sql(primary, 'watched_before', 'table summary; copy guarded (id) to stdout')).toBe('3\n1\n2');
+  });
+
+  it('is open only to the owner, has the grants of roles that exist, and changes no role', async () => {
+    await make(
+      'shared',
+      `create table of_postgres as select 1 as id; create table of_gone (id int); alter table of_gone owner to gone;
+       grant select on of_postgres to analyst, gone, pgraft_read_shop;
+       alter default privileges for role gone grant select on tables to analyst;
+       alter default privileges grant select on tables to analyst;
+       alter table of_postgres enable row level security, force row level security;
+       create policy both_of_them on of_postgres to analyst, gone using (true);
+       create policy readers on of_postgres as restrictive to pgraft_read_shop using (false);
+       select lo_from_bytea(7, 'large'); grant connect on database shared to analyst;
+       alter database shared set search_path = "My Schema", public`,
+      "template template0 locale_provider icu icu_locale 'de'",
+    );
+    const allRoles = 'table pg_authid; table pg_auth_members';
+    const before = await sql(primary, 'postgres', allRoles);
+    const into = 'it\'s "a=b"';
+    await copy('shared', into, { owner: 'Team' });
+    expect(await sql(primary, 'postgres', allRoles)).toBe(before);
+    const facts = `
+      select string_agg(rolname, ' ' order by rolname) from pg_roles
+       where not rolsuper and has_database_privilege(oid, current_database(), 'connect');
+      select relowner::regrole, relacl[2:] from pg_class where relname like 'of\\_%' order by relname;
+      select policyname, roles from pg_policies order by 1;
+      select convert_from(lo_get(7), 'utf8');
+      select datlocale, setconfig[1] from pg_database d join pg_db_role_setting on setdatabase = d.oid where datname = current_database()`;
+    expect((await sql(primary, into, facts)).split('\n')).toEqual([
+      'Team team_login',
+      '"Team"|',
+      '"Team"|{analyst=r/Team}',
+      'both_of_them|{analyst}',
+      'readers|{pgraft_read_shop}',
+      'large',
+      'de|search_path="My Schema", public',
+    ]);
+  });
+
+  it('lacks what would reach out or act, and says so', async () => {
+    await make(
+      'jobs',
+      `create extension pg_cron; create extension postgres_fdw; grant usage on schema cron to shop;
+       select cron.schedule('1 seconds', 'select 1'); create view my_jobs as table cron.job;
+       create table kept as select 1 as id; create publication everything for all tables;
+       create subscription feed connection 'dbname=none' publication feed with (connect = false);
+       create server far foreign data wrapper postgres_fdw; create user mapping for shop server far;
+       create foreign table remote (id int) server far; create view over_remote as table remote;
+       grant select on over_remote to analyst; comment on view over_remote is 'far away';
+       create materialized view fragile as select 1 / (case current_database() when 'jobs' then 1 else 0 end);
+       begin; lock kept; insert into kept values (2); prepare transaction 'open'`,
+    );
+    const { warnings, leftOut } = await copy('jobs', 'jobs_before');
+    for (const part of ['pg_cron', 'my_jobs', 'everything', 'feed', 'SERVER far', 'remote', 'over_remote'])
+      expect(leftOut.join()).toContain(part);
+    expect(warnings).toEqual(['"REFRESH MATERIALIZED VIEW public.fragile;" failed: division by zero']);
+    const facts = "table kept; select count(*) from pg_subscription; select to_regnamespace('cron') is null";
+    expect(await sql(primary, 'jobs_before', facts)).toBe('1\n0\nt');
+  });
+});
+
+describe('no copy is made', () => {
+  beforeAll(async () => {
+    await make('plain', 'create table orders as select generate_series(1, 3) as id');
+  });
+
+  it('if rows are missing', async () => {
+    const before = await databases();
+    const change = (dump: Dump) => ({
+      ...dump,
+      counts: dump.counts.map((count) => ({ ...count, rows: count.rows * 2 })),
+    });
+    await expect(copy('plain', 'short', { change })).rejects.toThrow('public.orders has 3 rows instead of 6');
+    expect(await dropUnfinishedCopies(primary)).toBe(1);
+    expect(await databases()).toBe(before);
+  });
+
+  it('over a database, also one that appears during the load', async () => {
+    await expect(copy('plain', 'app')).rejects.toThrow('--into app: that database exists');
+    const change = (dump: Dump) => {
+      node.sql('create database late');
+      return dump;
+    };
+    await expect(copy('plain', 'late', { change })).rejects.toThrow('database "late" already exists');
+    expect(await sql(primary, 'late', "select to_regclass('orders') is null")).toBe('t');
+    expect(await dropUnfinishedCopies(primary)).toBe(1);
+  });
+
+  it('for a superuser, or if a table needs what only a superuser can create', async () => {
+    await expect(copy('plain', 'risky', { owner: 'postgres' })).rejects.toThrow('without being a superuser');
+    const internal = "create function plus(int, int) returns int immutable language internal as 'int4pl'";
+    await make('native', `${internal}; create table sums (id int check (plus(id, 1) > 0))`);
+    await expect(copy('native', 'native_before')).rejects.toThrow('TABLE public sums needs FUNCTION public plus');
+    expect(await dropUnfinishedCopies(primary)).toBe(0);
+  });
+});
+
+it('a role other than the superuser logs in without a password only to an unfinished copy', async () => {
+  await expect(sql(primary, 'app', 'select 1', 'shop')).rejects.toThrow(/password/);
+});
