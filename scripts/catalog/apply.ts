@@ -68,8 +68,8 @@ async function applyChanges(
   const inDatabases = async (some: readonly DatabaseChange[]) =>
     inEachDatabase([...new Set(some.map(({ database }) => database))], async (name) => {
       for (const change of some.filter(({ database }) => database === name)) {
-        for (const { text, database } of databaseSteps(change))
-          await explained(`database ${shownName(name)} cannot be changed`, query(text, { database, deadline }));
+        for (const { text, ...options } of databaseSteps(change))
+          await explained(`database ${shownName(name)} cannot be changed`, query(text, { ...options, deadline }));
         tell(change);
       }
     });

@@ -80,7 +80,7 @@ export function extensionSql(change: ExtensionChange): string {
         'set local search_path = public',
         `create extension if not exists ${name}${where}${which} cascade`,
         // the owner's functions and operators in public must not be found by what follows
-        'set local search_path to default',
+        'set local search_path = pg_catalog, pg_temp',
         sharing(schema !== undefined),
       ].join(';\n');
     }

@@ -16,6 +16,8 @@ export interface QueryOptions {
   readonly deadline?: number;
   /** Keeps the text out of the server's log and statistics, also if it fails. @default false */
   readonly hasVerifier?: boolean;
+  /** The one that the session begins with. The text must then look up no name by it. @default pg_catalog,pg_temp */
+  readonly searchPath?: string;
 }
 
 /** Several statements in one text are one transaction. */
@@ -46,7 +48,8 @@ const unrecorded = {
 export function queryAt(endpoint: Endpoint, open: (options: SessionOptions) => Sql): Query {
   return async <Row>(text: string, options: QueryOptions = {}) => {
     const { database = 'postgres', values = [], deadline = 30_000, hasVerifier = false } = options;
-    const sql = open({ database, settings: { ...settings, ...(hasVerifier && unrecorded) } });
+    const { searchPath = settings.search_path } = options;
+    const sql = open({ database, settings: { ...settings, search_path: searchPath, ...(hasVerifier && unrecorded) } });
     try {
       return (await sql.query(endpoint, text, { values, deadline })) as Row[];
     } finally {

@@ -67,6 +67,8 @@ export interface Step {
   readonly text: string;
   /** @default postgres */
   readonly database?: string;
+  /** As in QueryOptions. */
+  readonly searchPath?: string;
 }
 
 export function databaseSteps(change: DatabaseChange): Step[] {
@@ -98,8 +100,10 @@ export function databaseSteps(change: DatabaseChange): Step[] {
       return [{ text: [restrictionSql(database), ...(keeping.length === 0 ? [] : kept)].join(';\n') }];
     }
     case 'create-extension':
-    case 'move-extension':
     case 'update-extension':
+      // the script of postgis_tiger_geocoder goes back to the session's first path, and expects PostgreSQL's default
+      return [{ database, text: extensionSql(change), searchPath: '"$user",public' }];
+    case 'move-extension':
     case 'share-extension':
       return [{ database, text: extensionSql(change) }];
     case 'share-tables':

@@ -57,7 +57,13 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     ],
   },
   consumers: { long: ['faults/consumers'] },
-  roles: { long: ['cluster/roles', 'cluster/role-sessions'] },
+  roles: {
+    long: [
+      ...inside('extension/server', 'catalog-extensions catalog-packages'),
+      'cluster/roles',
+      'cluster/role-sessions',
+    ],
+  },
   'move-in': { long: ['cluster/move-in', 'extension/restore/one-database'] },
   operations: {
     long: inside('faults', 'hardship new-voter operations running-cluster slow-replay spoilt-files verification'),

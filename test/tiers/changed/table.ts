@@ -99,7 +99,7 @@ export const table: readonly Row[] = [
   ),
   feature(
     ['scripts/catalog/*', 'scripts/operations/passwords/*', 'scripts/commands/rotate-password.ts'],
-    'cluster/pooler-logins cluster/roles cluster/role-sessions cluster/team-secrets cluster/steps cluster/hardening hosts/roles',
+    'extension/server/catalog extension/server/catalog-extensions extension/server/catalog-packages extension/server/catalog-rights cluster/pooler-logins cluster/roles cluster/role-sessions cluster/team-secrets cluster/steps cluster/hardening hosts/roles',
   ),
   feature(
     ['scripts/operations/tls/*', 'scripts/commands/rotate-tls.ts'],

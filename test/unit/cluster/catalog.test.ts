@@ -6,6 +6,7 @@ import { parseSettings } from '../../../cluster/settings/sources.js';
 import { example, oddNames } from '../../support/declared-roles.js';
 
 const check = (settings: object) => checkSettings({ ...settings }, 'code');
+const extending = (...extensions: unknown[]) => ({ databases: { d: { owner: 'app', extensions } } });
 
 describe('the settings roles and databases', () => {
   it.each([
@@ -28,6 +29,20 @@ describe('the settings roles and databases', () => {
     [{ roles: { a: { connectionLimit: -2 } } }, 'a whole number from 0'],
     [{ roles: { a: { settings: { fsync: 'off' } } } }, 'belongs to the cluster'],
     [{ roles: { a: { settings: { work_mem: null } } } }, 'not text, a number'],
+    [{ roles: { a: { readWrite: ['shop'] } } }, 'roles "a" "readWrite" = "shop" (code): no such database'],
+    [{ roles: { a: { loginFor: 'app' } } }, 'not another declared role'],
+    [{ roles: { a: { loginFor: 'a' } } }, 'not another declared role'],
+    [{ roles: { a: {}, b: { loginFor: 'a' }, c: { loginFor: 'b' } } }, 'only a login for "a"'],
+    [{ roles: { a: { memberOf: ['b'] }, b: { loginFor: 'a' } } }, 'only a login for "a"'],
+    [{ roles: { a: {}, b: { loginFor: 'a' } }, databases: { d: { owner: 'b' } } }, 'only a login for "a"'],
+    [{ roles: { a: {}, b: { loginFor: 'a', connectionLimit: 1 } } }, 'takes that from "a"'],
+    [extending(7), 'not an object; write "pg_trgm"'],
+    [extending(''), 'the name is empty'],
+    [extending({ schema: 's' }), 'not a name'],
+    [extending({ name: 'x', version: 1.1 }), 'write it as text'],
+    [extending({ name: 'x', version: '1--2' }), 'not a version'],
+    [extending({ name: 'x', schema: 'pg_x' }), 'PostgreSQL reserves'],
+    [extending('x', { name: 'x', schema: 's' }), 'listed twice'],
     [{ databases: { app: { owner: 'app' } } }, 'the cluster manages database app'],
     [{ databases: { template1: { owner: 'app' } } }, 'belong to the cluster'],
     [{ databases: { shop: {} } }, 'databases "shop" "owner"'],
@@ -53,6 +68,15 @@ describe('the settings roles and databases', () => {
     const text = encodeCatalog(catalogOf(check(settings)) ?? expect.unreachable());
     expect(text).not.toMatch(/[$%]|[^ -~]/);
     expect(decodeCatalog(text).roles.map(({ name }) => name)).toEqual(oddNames.toSorted());
+  });
+
+  it('give the trigger of the last release while no newer field is used', () => {
+    const trigger =
+      '{"roles":[{"name":"a","login":true,"createDatabase":false,"replication":false,"connectionLimit":-1,"memberOf":[],"readOnly":[],"settings":[]}],' +
+      '"databases":[{"name":"d","owner":"app","extensions":["x","y"]}],"drop":[]}';
+    const declared = catalogOf(check({ roles: { a: { readWrite: [] } }, ...extending({ name: 'y' }, 'x', 'x') }));
+    expect(encodeCatalog(declared ?? expect.unreachable())).toBe(trigger);
+    expect(decodeCatalog(trigger)).toStrictEqual(declared);
   });
 
   it('mean the same in any order', () => {

@@ -125,6 +125,16 @@ describe('the review of roles and databases', () => {
     expect(reviewed(example, example, inForce())).toMatchObject({ level: 'none', catalog: [], remarks: [] });
   });
 
+  it('names the removal of a password that an earlier version has left to a locked role', () => {
+    const [locked, existing] = [withAnalyst({ login: false }), inForce({ login: false })];
+    expect(reviewed(locked, locked, existing).remarks).toEqual([
+      'Unlike this plan, npm start also removes the password of role analyst for good.',
+    ]);
+    expect(reviewed(locked, { ...locked, roles: { ...locked.roles, other: {} } }, existing).cares).toEqual([
+      'Rights or guarantees change: removes the password of role analyst for good.',
+    ]);
+  });
+
   it('says that deleted lines keep the data and the logins', () => {
     const result = reviewed(example, {}, inForce());
     expect(result).toMatchObject({ level: 'safe', dangers: [] });

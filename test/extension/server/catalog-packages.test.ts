@@ -1,0 +1,87 @@
+/** What the owner and the writers of a database can do with declared extensions from Debian's packages. */
+import { beforeAll, expect, it } from 'vitest';
+import { imageContext, imageTag } from '../../../cluster/image-tag.js';
+import { useCatalogServer } from '../../support/catalog-server.js';
+import { buildImage } from '../../support/image.js';
+
+const root = `${import.meta.dirname}/../../..`;
+const packages = ['cron', 'partman', 'postgis-3', 'timescaledb'].map((name) => `postgresql-17-${name}`);
+const image = () =>
+  buildImage(imageTag(root, packages), () => ['--build-arg', `PACKAGES=${packages.join(' ')}`, imageContext(root)]);
+
+const { query, deploy, ask } = useCatalogServer('catalog-packages', {
+  image,
+  settings: ['shared_preload_libraries=timescaledb,pg_cron', 'cron.database_name=shop'],
+});
+
+const denied = expect.stringMatching(/permission denied|must be owner/) as string;
+const partman = { name: 'pg_partman', schema: 'partman' };
+const topology = { name: 'postgis_topology', schema: 'topology' };
+const declaring = (extensions: readonly unknown[], database = 'shop') => ({
+  roles: { shop: {}, web: { readWrite: ['shop'] } },
+  databases: { shop: { owner: 'shop' }, [database]: { owner: 'shop', extensions } },
+});
+const all = declaring([
+  ...[partman, topology, 'timescaledb', 'pg_cron'],
+  ...['postgis_tiger_geocoder', 'address_standardizer_data_us'],
+]);
+
+beforeAll(async () => {
+  await deploy(all);
+});
+
+it('lets the owner partition a table with pg_partman, and a writer fill it', async () => {
+  const partition = `create table events (at timestamptz not null) partition by range (at);
+    select partman.create_parent('public.events', 'at', '1 day')`;
+  expect(await ask('shop', 'shop', partition)).toBe('true');
+  expect(await ask('web', 'shop', 'insert into events values (now()) returning 1')).toBe('1');
+  const maintain = 'update partman.part_config set premake = 6; select partman.run_maintenance()';
+  expect(await ask('shop', 'shop', maintain)).toBe('');
+});
+
+it('lets the owner use PostGIS, also where it is only required', async () => {
+  for (const [text, outcome] of [
+    ["select topology.CreateTopology('roads', 4326)", '1'],
+    ["select setval('topology.topology_id_seq', 5)", '5'],
+    ['insert into public.spatial_ref_sys (srid) values (990001) returning srid', '990001'],
+    ['select count(*) > 0 from tiger.state_lookup', 'true'],
+    ['delete from public.us_gaz where false; select 1', '1'],
+  ] as const)
+    expect(await ask('shop', 'shop', text), text).toBe(outcome);
+});
+
+it('lets the owner schedule a job and make a hypertable, and a writer fill that', async () => {
+  expect(await ask('shop', 'shop', "select cron.schedule('0 3 1 1 *', 'select 1')")).toBe('1');
+  const hypertable = "create table m (at timestamptz not null); select created from create_hypertable('m', 'at')";
+  expect(await ask('shop', 'shop', hypertable)).toBe('true');
+  expect(await ask('web', 'shop', 'insert into m values (now()); delete from m returning 1')).toBe('1');
+});
+
+it('gives no right by which their code would run as the superuser', async () => {
+  const trigger = 'for each row execute function suppress_redundant_updates_trigger()';
+  for (const [role, text] of [
+    ['shop', 'delete from _timescaledb_config.bgw_job where false'],
+    ['shop', "update cron.job set username = 'postgres'"],
+    ['shop', `create trigger t before update on public.spatial_ref_sys ${trigger}`],
+    ['shop', 'create table topology.t ()'],
+    ['web', 'delete from _timescaledb_config.bgw_job where false'],
+    ['web', 'delete from partman.part_config'],
+  ] as const)
+    expect(await ask(role, 'shop', text), `${role}: ${text}`).toEqual(denied);
+});
+
+it('has nothing to change after all that', async () => {
+  expect(await deploy(all)).toEqual([]);
+});
+
+it('gives the rights on an extension that was there before', async () => {
+  await query('create database old owner shop');
+  await query('create extension pg_partman schema public', { database: 'old' });
+  await expect(deploy(declaring([partman], 'old'))).rejects.toThrow('where it cannot move');
+  expect(await deploy(declaring(['pg_partman'], 'old'))).toContain('lets the owner of old use extension pg_partman');
+  expect(await ask('shop', 'old', 'delete from part_config; select 1')).toBe('1');
+});
+
+it('refuses another schema than the prescribed one', async () => {
+  await expect(deploy(declaring([{ ...topology, schema: 'gis' }], 'never'))).rejects.toThrow('can only be in topology');
+});
