@@ -1,16 +1,10 @@
 /** What the owner and the writers of a database can do with declared extensions from Debian's packages. */
 import { beforeAll, expect, it } from 'vitest';
-import { imageContext, imageTag } from '../../../cluster/image-tag.js';
 import { useCatalogServer } from '../../support/catalog-server.js';
-import { buildImage } from '../../support/image.js';
-
-const root = `${import.meta.dirname}/../../..`;
-const packages = ['cron', 'partman', 'postgis-3', 'timescaledb'].map((name) => `postgresql-17-${name}`);
-const image = () =>
-  buildImage(imageTag(root, packages), () => ['--build-arg', `PACKAGES=${packages.join(' ')}`, imageContext(root)]);
+import { ensureImageWithPackages } from '../../support/extended-database.js';
 
 const { query, deploy, ask } = useCatalogServer('catalog-packages', {
-  image,
+  image: ensureImageWithPackages,
   settings: ['shared_preload_libraries=timescaledb,pg_cron', 'cron.database_name=shop'],
 });
 
