@@ -1,5 +1,5 @@
 /** The roles that are to have other rights than an owner's in a database, and what they still own there. Pure. */
-import { readGroup, shownName } from '../../cluster/catalog.js';
+import { readGroup, shownName, writeGroup } from '../../cluster/catalog.js';
 import { escapeIdentifier as quoted } from '../access/sql.js';
 import type { Owned, Standing } from '../catalog/owned.js';
 import { count, list, listSome } from './format.js';
@@ -18,6 +18,7 @@ export function demotions(before: World, after: World): Standing[] {
 
 function rankOf({ owns, uses }: Rights, database: string): string {
   if (owns.includes(database)) return 'owner';
+  if (uses.has(writeGroup(database))) return 'writer';
   return uses.has(readGroup(database)) ? 'reader' : 'none';
 }
 

@@ -23,6 +23,7 @@ export function renameWarnings({ before, after }: Edit, existing: Existing | und
     const kinds = [
       [old.memberOf, fresh.memberOf, roles],
       [old.readOnly, fresh.readOnly, databases],
+      [old.readWrite ?? [], fresh.readWrite ?? [], databases],
     ] as const;
     const isSameKind = old.login === fresh.login && old.replication === fresh.replication;
     const isBare = kinds.every(([had, has]) => had.length + has.length === 0);

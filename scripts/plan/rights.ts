@@ -1,6 +1,6 @@
 /** What a role can do, through any chain of groups, by PostgreSQL's rules. Pure. */
 import { maySetRole } from '../../cluster/catalog.js';
-import type { Change } from '../catalog/changes.js';
+import type { Change, RoleChange } from '../catalog/changes.js';
 import type { Attributes, Existing, Membership } from '../catalog/existing.js';
 
 interface Role extends Partial<Attributes> {
@@ -24,8 +24,12 @@ export function worldOf({ roles, databases }: Existing): World {
 export function worldAfter(world: World, changes: readonly Change[]): World {
   const roles = new Map(world.roles);
   const owners = new Map(world.owners);
+  const apply = (change: RoleChange) =>
+    roles.set(change.role, changed(roles.get(change.role) ?? { memberships: [] }, change));
   for (const change of changes) {
-    if ('role' in change) roles.set(change.role, changed(roles.get(change.role) ?? { memberships: [] }, change));
+    if ('role' in change) apply(change);
+    else if (change.kind === 'restrict-database')
+      for (const role of change.keeping) apply({ kind: 'grant', role, group: change.keptGroup });
     else if (change.kind === 'create-database') owners.set(change.database, change.owner);
     else if (change.kind === 'change-owner') owners.set(change.database, change.to);
     else if (change.kind === 'drop-database') owners.delete(change.database);
@@ -33,7 +37,7 @@ export function worldAfter(world: World, changes: readonly Change[]): World {
   return { roles, owners };
 }
 
-function changed(role: Role, change: Change): Role {
+function changed(role: Role, change: RoleChange): Role {
   if (change.kind === 'create-role') return { ...role, ...change.attributes, hasPassword: change.attributes.login };
   if (change.kind === 'alter-role') return { ...role, ...change.to };
   if (change.kind === 'set-password') return { ...role, hasPassword: true };

@@ -1,7 +1,7 @@
 /** The rights that a deploy gives beyond one database's rows, whichever line of the declaration gives them. Pure. */
 import { shownName } from '../../cluster/catalog.js';
 import { attributeWords } from '../catalog/statements.js';
-import { list, listSome } from './format.js';
+import { count, list, listSome } from './format.js';
 import { isUnlocked, rightsOf, type Power, type Rights, type World } from './rights.js';
 
 const noRights: Pick<Rights, 'powers' | 'owns'> = { powers: new Map(), owns: [] };
@@ -26,13 +26,20 @@ export function widenings(before: World, after: World): string[] {
     return `${subject} may drop database ${listSome(gained.map(shownName))}`;
   });
   return [
-    ...(powers.length === 0 ? [] : [`Rights over the whole cluster: ${listSome(powers)}.`]),
+    ...(powers.length === 0 ? [] : [`Rights over the whole cluster: ${joined(powers)}.`]),
     ...(drops.length === 0
       ? []
       : [
-          `A member of an owner has all its rights, whatever protectData says: ${listSome(drops)}. A role that only writes rows needs readWrite, not memberOf.`,
+          `A member of an owner, or a login for one, has all its rights, whatever protectData says: ${joined(drops)}. A role that only writes rows needs readWrite instead.`,
         ]),
   ];
+}
+
+/** Each clause may have a list of its own. A comment has a size limit. */
+function joined(clauses: readonly string[]): string {
+  const most = 20;
+  const rest = clauses.length > most ? [`likewise ${count(clauses.length - most, 'more role')}`] : [];
+  return [...clauses.slice(0, most), ...rest].join('; ');
 }
 
 /** Another of the `gained` powers says it already. */
