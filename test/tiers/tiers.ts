@@ -99,6 +99,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     deeper: ['faults/losses', 'extension/server/three-servers', 'extension/schedules', 'hosts/lifecycle'],
   },
   review: { deeper: ['cluster/review'] },
+  rights: { deeper: ['extension/server/rights'] },
   steps: { deeper: ['cluster/steps'] },
   'random-faults': campaign('--backups'),
   'three-servers': campaign('--servers 3 --backups'),

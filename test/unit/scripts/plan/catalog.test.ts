@@ -1,21 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import { catalogOf, encodeCatalog } from '../../../../cluster/catalog.js';
+import { catalogOf } from '../../../../cluster/catalog.js';
 import type { CatalogSettings } from '../../../../cluster/settings/catalog.js';
-import { changesOf as catalogChanges, obstaclesOf } from '../../../../scripts/catalog/changes.js';
+import { changesOf, obstaclesOf } from '../../../../scripts/catalog/changes.js';
 import {
   nothingExists,
   type Existing,
   type ExistingDatabase,
   type ExistingRole,
 } from '../../../../scripts/catalog/existing.js';
-import { plannedCatalog, reviewCatalog } from '../../../../scripts/plan/catalog.js';
-import { changesOf } from '../../../../scripts/plan/changes.js';
 import { reviewText } from '../../../../scripts/plan/markdown.js';
-import { review } from '../../../../scripts/plan/review.js';
 import { worldAfter, worldOf } from '../../../../scripts/plan/rights.js';
-import { readPlan } from '../../../../scripts/plan/terraform-plan.js';
-import { healthyView } from '../fakes.js';
-import { deployed, plannedFrom, planOf } from './worlds.js';
+import { reviewOfCatalogs } from './reviewed-catalog.js';
+import { deployed, plannedFrom } from './worlds.js';
 
 const example = {
   roles: { shop: {}, analyst: { readOnly: ['shop'] } },
@@ -74,7 +70,7 @@ function inForce(analyst: Partial<ExistingRole> = {}, shop: Partial<ExistingData
 /** The roles and the databases' owners after a first deploy. */
 function asDeployed(settings: CatalogSettings): Existing {
   const declared = catalogOf(settings);
-  const world = worldAfter(worldOf(nothingExists), declared ? catalogChanges(declared, nothingExists) : []);
+  const world = worldAfter(worldOf(nothingExists), declared ? changesOf(declared, nothingExists) : []);
   const { roles, databases } = inForce();
   const [role, database] = [roles.get('shop'), databases.get('shop')];
   if (role === undefined || database === undefined) throw new Error('the example has no shop');
@@ -90,27 +86,10 @@ function asDeployed(settings: CatalogSettings): Existing {
   };
 }
 
-/** The review of a healthy cluster in which only these settings are edited. */
 function reviewed(from: CatalogSettings, to: CatalogSettings, existing: Existing | undefined, isProtected = false) {
-  const [before, after] = [from, to].map((settings) => {
-    const declared = catalogOf(settings);
-    return declared && { triggers_replace: { declared: encodeCatalog(declared) } };
-  });
-  const isSame = JSON.stringify(before) === JSON.stringify(after);
-  const action = isSame ? 'none' : after === undefined ? 'delete' : before === undefined ? 'create' : 'replace';
-  const address = 'terraform_data.catalog';
-  const rest = readPlan(planOf(deployed, deployed));
-  const hook = { address, action, before, after, unknown: {}, reason: undefined } as const;
-  const plan = { ...rest, resources: new Map([...rest.resources, [address, hook]]) };
-  const planned = plannedCatalog(plan);
-  if (planned === undefined) throw new Error('the plan has no hook Catalog');
-  const obstacles = existing === undefined ? [] : obstaclesOf(planned.after, existing, isProtected);
-  return review({
-    ...{ prefix: 'pgraft', shrinkBelowMajority: false, firstUnfinished: false, others: [], obstacles: [], remarks: [] },
-    changes: changesOf('pgraft', plan),
-    situation: { kind: 'live', view: healthyView(3) },
-    catalog: reviewCatalog(planned, { existing, obstacles, repair: 'npm start' }),
-  });
+  const after = catalogOf(to);
+  const obstacles = existing === undefined || after === undefined ? [] : obstaclesOf(after, existing, isProtected);
+  return reviewOfCatalogs(catalogOf(from), after, { existing, obstacles });
 }
 
 describe('the review of roles and databases', () => {
