@@ -44,7 +44,7 @@ import { NodeHooks } from './node-hooks.js';
 import type { PgraftClusterProps, PgraftCredentialsOptions, PgraftProvider } from './props.js';
 import { Protection } from './protection.js';
 import { useProvider } from './provider.js';
-import { loginMistake, RoleCredentials } from './role-credentials.js';
+import { addressMistake, loginMistake, RoleCredentials } from './role-credentials.js';
 import { declareVersion } from './version.js';
 
 /** The CDK context key under which main.ts and tests override the defaults of Place. */
@@ -241,7 +241,7 @@ export class PgraftCluster extends Construct {
   credentialsFor(role: string, database: string = role, options: PgraftCredentialsOptions = {}): PgraftCredentials {
     const { uid } = options;
     const login = { role, database, ...(uid !== undefined && { uid }) };
-    const mistake = loginMistake(login, this.#declared);
+    const mistake = loginMistake(login, this.#declared) ?? addressMistake(role, this.#declared, this.#topology);
     if (mistake !== undefined) {
       const call = `credentialsFor(${JSON.stringify(role)}, ${JSON.stringify(database)})`;
       throw new SettingsError([`${call} (PgraftCluster ${this.node.id}): ${mistake}`]);

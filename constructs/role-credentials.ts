@@ -1,10 +1,11 @@
 /** A volume for each role and database that the app asks for, and one hook that fills them all. */
 import type { TerraformResource } from 'cdktf';
 import { Construct } from 'constructs';
+import { declaredPolicy, poolersRefuse } from '../cluster/access.js';
 import type { Catalog } from '../cluster/catalog.js';
 import { onMachine } from '../cluster/hosts.js';
 import { encodeLogins, roleVolume, type RoleLogin } from '../cluster/role-credentials.js';
-import { placesOf } from '../cluster/topology.js';
+import { placesOf, type ClusterTopology } from '../cluster/topology.js';
 import { declareHook, passingDeclared, type HookContext } from './hook.js';
 import { providerOf } from './machines.js';
 import { declareResource } from './resource.js';
@@ -73,4 +74,15 @@ export function loginMistake({ role, database, uid }: RoleLogin, declared: Catal
   if (!found.login) return 'the role has login: false; choose one of its members';
   if (database === 'app' || declared?.databases.some(({ name }) => name === database) === true) return undefined;
   return 'no such database; declare it in databases, or choose app';
+}
+
+/** Why no container on the cluster's machines could log in as `role`; undefined if one can. */
+export function addressMistake(
+  role: string,
+  declared: Catalog | undefined,
+  { machines, poolers = [] }: ClusterTopology,
+): string | undefined {
+  if (machines === undefined || poolers.length === 0 || !poolersRefuse(declaredPolicy(declared), role, 'session'))
+    return undefined;
+  return "a machine's containers have the address of its poolers, which refuse the role; make its allowFrom cover the cluster's, or remove it";
 }

@@ -13,7 +13,8 @@ const relay = String.raw`
   use strict; use Socket;
   my $server;
   my $path = $ARGV[2] // $ARGV[0] . ($ENV{PGPORT} || $ARGV[1]);
-  socket($server, PF_UNIX, SOCK_STREAM, 0) && connect($server, sockaddr_un($path)) or die "$path: $!\n";
+  my $place = $path =~ /^\d+$/ ? pack_sockaddr_in($path, INADDR_LOOPBACK) : pack_sockaddr_un($path);
+  socket($server, sockaddr_family($place), SOCK_STREAM, 0) && connect($server, $place) or die "$path: $!\n";
   my $sender = fork // die "fork: $!\n";
   my ($from, $to) = $sender ? ($server, \*STDOUT) : (\*STDIN, $server);
   while (sysread($from, my $bytes, 65536)) {
@@ -26,7 +27,7 @@ const relay = String.raw`
  *
  * The stream closes when it is destroyed or either side exits. If docker fails, its stderr becomes the error.
  *
- * @param socket its path. @default - PostgreSQL's
+ * @param socket its path, or a port of the container's loopback. @default - PostgreSQL's
  */
 export function streamInto(container: string, engine: Engine, socket?: string): Duplex {
   const perl = [

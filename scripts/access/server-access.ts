@@ -27,27 +27,46 @@ export interface AccessAnswers {
   readonly newest: StoredAccess | undefined;
 }
 
-/** @param deadline milliseconds */
-export async function askAccess(servers: readonly string[], docker: Docker, deadline = 20_000): Promise<AccessAnswers> {
-  const answers = await Promise.all(servers.map(async (container) => ask(container, docker, deadline)));
+/** Milliseconds. `rest`: for the other servers, once one has answered and that is enough. */
+const deadlines = { answer: 60_000, rest: 2_000 };
+
+export async function askAccess(
+  servers: readonly string[],
+  docker: Docker,
+  isOneEnough = false,
+): Promise<AccessAnswers> {
+  const rest = new AbortController();
+  const answers = await Promise.all(
+    servers.map(async (container) => {
+      const answer = await ask(container, docker, rest.signal);
+      if (isOneEnough && typeof answer === 'object')
+        setTimeout(() => {
+          rest.abort();
+        }, deadlines.rest).unref();
+      return answer;
+    }),
+  );
   const held = answers.filter((answer) => typeof answer === 'object');
   const [newest] = held.flatMap(({ stored }) => stored ?? []).sort((one, other) => other.revision - one.revision);
   return { held, silent: answers.filter((answer) => typeof answer === 'string'), newest };
 }
 
 /** The policy in force. @throws UserError when no server tells */
-export async function readAccess(prefix: string, docker: Docker, deadline?: number): Promise<AccessPolicy> {
+export async function readAccess(prefix: string, docker: Docker): Promise<AccessPolicy> {
   const { containers } = await answeringObjects(prefix, docker);
   const running = containers.filter(({ status }) => status === 'running').map(({ container }) => container);
-  const { held, silent, newest } = await askAccess(running, docker, deadline);
+  const { held, silent, newest } = await askAccess(running, docker, true);
   if (held.length > 0) return newest?.policy ?? noRules;
   const cause = silent.join('; ') || 'none runs';
   throw new UserError(`no server tells its access rules (${cause}); ${commandName('status')} tells why`);
 }
 
-async function ask(container: string, docker: Docker, deadline: number): Promise<HeldAccess | string> {
+async function ask(container: string, docker: Docker, end: AbortSignal): Promise<HeldAccess | string> {
   try {
-    const { ok, stdout, problem } = await docker.exec(container, ['pgraft-node', 'access', 'show'], { deadline });
+    const { ok, stdout, problem } = await docker.exec(container, ['pgraft-node', 'access', 'show'], {
+      deadline: deadlines.answer,
+      end,
+    });
     // a server of a version without rules does not know the command
     if (!ok && !problem.includes("unknown command 'access'")) return `${container}: ${problem}`;
     const text = stdout.replace(/^closed\n/, '');

@@ -3,7 +3,7 @@ import { get, type IncomingMessage } from 'node:http';
 import { addAbortSignal } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Endpoint } from '../../cluster/endpoints.js';
+import { portsInside, type Endpoint } from '../../cluster/endpoints.js';
 import { within } from '../lib/clock.js';
 import { messageOf } from '../lib/errors.js';
 import { deadlineOn, type Engine } from './engine.js';
@@ -26,7 +26,7 @@ const usersLibrary = '$libdir/plugins/';
  */
 export async function whyNoLogin(
   engine: Engine,
-  endpoint: Endpoint,
+  endpoint: Parameters<typeof logInAt>[1],
   password: string,
   deadline: number,
 ): Promise<string | undefined> {
@@ -36,6 +36,24 @@ export async function whyNoLogin(
     if (!formerFailure.message.test(why) || attempt === formerFailure.attempts) return why;
     await sleep(formerFailure.pause);
   }
+}
+
+/** Milliseconds; docker exec is slow to start a process. */
+const insideDeadline = 10_000;
+
+/**
+ * whyNoLogin() for the session address, which cannot see the role and so refuses us too outside the cluster's
+ * `allowFrom`. That answer shows that its port works, and the login is repeated from inside its container.
+ */
+export async function whyNoSession(
+  engine: Engine,
+  { container, endpoint }: { readonly container: string; readonly endpoint: Endpoint },
+  password: string,
+  deadline: number,
+): Promise<string | undefined> {
+  const why = await whyNoLogin(engine, endpoint, password, deadline);
+  if (why?.endsWith("is outside the cluster's allowFrom") !== true) return why;
+  return whyNoLogin(engine, { container, host: '127.0.0.1', port: portsInside.session }, password, insideDeadline);
 }
 
 async function logIn(engine: Engine, endpoint: Endpoint, password: string, deadline: number): Promise<void> {

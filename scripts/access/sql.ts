@@ -271,14 +271,19 @@ type ClientLogin = pg.ClientConfig & { readonly connectionTimeoutMillis: number 
 /**
  * Logs in with or without TLS, whichever the other end takes. The certificate is not verified: the connection does not
  * leave the server's machine except inside SSH, and the commands must work when the certificate has expired.
+ *
+ * @param endpoint with `container`, a port of that container's loopback
  */
 export async function logInAt(
   engine: Engine,
-  endpoint: Endpoint,
+  endpoint: Endpoint & { readonly container?: string },
   login: ClientLogin,
   prefersTls = false,
 ): Promise<Session> {
-  const attempt = async (withTls: boolean) => logInOn(streamTo(endpoint, engine), endpoint, login, withTls);
+  const { container, port } = endpoint;
+  const dial = () =>
+    container === undefined ? streamTo(endpoint, engine) : streamInto(container, engine, String(port));
+  const attempt = async (withTls: boolean) => logInOn(dial(), endpoint, login, withTls);
   const withTls = prefersTls || engine.machine !== undefined;
   try {
     return await attempt(withTls);

@@ -220,7 +220,7 @@ function readOptions() {
 async function poolersServing(poolers: readonly Pooler[], { prefix, docker }: Live, wanted: Wanted) {
   const { role, pooled, wantsSession, inside } = wanted;
   if (poolers.length === 0 || role === 'app') return poolers;
-  if (!poolersRefuse(await readAccess(prefix, docker, deadlines.slowServer), role, 'session')) return poolers;
+  if (!poolersRefuse(await readAccess(prefix, docker), role, 'session')) return poolers;
   const cause = `the poolers refuse role ${shownName(role)}, whose allowFrom does not cover the cluster's`;
   if (pooled || wantsSession) throw new UserError(`${cause}; leave out ${pooled ? '--pooler' : '--session'}`);
   if (inside && docker.machines !== undefined)

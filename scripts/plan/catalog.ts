@@ -7,6 +7,7 @@ import { changesOf, type Change } from '../catalog/changes.js';
 import { describeChange } from '../catalog/describe.js';
 import { nothingExists, type Existing } from '../catalog/existing.js';
 import type { Owned } from '../catalog/owned.js';
+import type { AccessReview } from './access.js';
 import { ownershipWarnings } from './demotions.js';
 import { describeDrift, driftOf, isLeftOver } from './drift.js';
 import { count, list, listSome } from './format.js';
@@ -80,6 +81,8 @@ export interface CatalogFacts {
   readonly owned?: readonly Owned[] | undefined;
   /** @default - none is known of */
   readonly sessions?: OpenSessions | undefined;
+  /** @default - no address changes */
+  readonly access?: AccessReview | undefined;
   /** The command that reverts changes by hand when Terraform has nothing to do. */
   readonly repair: string;
 }
@@ -100,6 +103,7 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
       (change) => describeChange(change) ?? [],
     ),
     ...(runs && existing !== undefined ? adoptions(planned, existing) : []),
+    ...(facts.access?.changes ?? []),
     ...released.databases.map((name) => `no longer manages database ${shownName(name)}`),
     ...released.roles.map((name) => `no longer manages role ${shownName(name)}`),
   ];
@@ -123,6 +127,7 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
       ...(runs && byHand.length > 0 ? [`${sentence} The deploy reverts that; to keep it, declare it.`] : []),
       ...(weakenings.length > 0 ? [`Rights or guarantees change: ${listSome(weakenings)}.`] : []),
       ...sessions.warnings,
+      ...(facts.access?.warnings ?? []),
       ...widenings(now, then),
       ...(existing === undefined ? [] : definerWarnings(changes, existing)),
       ...ownershipWarnings(owned, then),
@@ -133,6 +138,7 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
       ...(runs || left.length === 0 ? [] : [`Unlike this plan, ${repair} also ${listSome(left)}.`]),
       ...(runs && existing !== undefined ? accessRemarks(planned.before, after, existing) : []),
       ...sessions.remarks,
+      ...(facts.access?.remarks ?? []),
       ...releaseRemarks(released, then),
       ...lockRemarks(now, then),
     ],

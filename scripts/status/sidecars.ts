@@ -1,10 +1,9 @@
 /** Status of the containers that run beside the servers: the poolers and the exporter. */
 import { commandName } from '../../base/commands.mjs';
-import type { Endpoint } from '../../cluster/endpoints.js';
 import { machineIdOf } from '../../cluster/hosts.js';
 import type { Companion } from '../../cluster/image-tag.js';
 import type { ClusterObjects, Docker, Exporter, Pooler } from '../access/docker.js';
-import { whyNoLogin, whyNoMetrics } from '../access/sidecar-probes.js';
+import { whyNoLogin, whyNoMetrics, whyNoSession } from '../access/sidecar-probes.js';
 import { dockerOn, type Engine } from '../access/engine.js';
 import { answeringServers, primaryOf, type ClusterView } from '../access/view.js';
 import type { Engines } from '../access/engines.js';
@@ -60,14 +59,13 @@ async function readPooler(docker: Docker, pooler: Pooler, deadline: number): Pro
   const engine = docker.engineOf(container);
   if (status !== 'running') return viewOf([], stoppedProblem(pooler, engine), stoppedProblem(pooler, engine));
   const before = await readPoolerState(docker, container, deadline);
-  const logIn = async (address: Endpoint | undefined, what: string) => {
-    const why = address === undefined ? unpublished : await whyNoLogin(engine, address, before.password, deadline);
-    return why && `${what}: ${why}`;
-  };
-  const [atPool, atSession] = await Promise.all([
-    before.serves ? logIn(postgres, 'clients cannot log in') : undefined,
-    before.serves && session ? logIn(session, 'clients of the session address cannot log in') : undefined,
+  const { serves, password } = before;
+  const [ofPool, ofSession] = await Promise.all([
+    serves ? (postgres ? whyNoLogin(engine, postgres, password, deadline) : unpublished) : undefined,
+    serves && session ? whyNoSession(engine, { container, endpoint: session }, password, deadline) : undefined,
   ]);
+  const atPool = ofPool && `clients cannot log in: ${ofPool}`;
+  const atSession = ofSession && `clients of the session address cannot log in: ${ofSession}`;
   // a login waits, as it should, if a switchover or a failover has begun since
   const now = (atPool ?? atSession) === undefined ? before : await readPoolerState(docker, container, deadline);
   const isUnchanged = now.serves && String(now.to) === String(before.to);

@@ -77,6 +77,15 @@ describe('credentialsFor()', () => {
     expect(template.text).toContain('"from": "docker_volume.db-role-credentials-2"');
   });
 
+  it('refuses a role that no container can log in as: with hosts, one that the poolers refuse', () => {
+    const roles = { ...example.roles, shop: { allowFrom: ['10.0.0.1'] } };
+    const hosts = { 1: 'root@10.0.0.1' };
+    const declare = (more: object) => () => withCluster({ roles, ...more }, (db) => db.credentialsFor('shop'));
+    expect(declare({ hosts, pooler: true })).toThrow('which refuse the role');
+    for (const more of [{ hosts }, { pooler: true }, { hosts, pooler: true, allowFrom: ['10.0.0.1'] }])
+      expect(declare(more)).not.toThrow();
+  });
+
   it.each([
     ['typo', 'shop', 'credentialsFor("typo", "shop") (PgraftCluster db): no such role'],
     ['team', 'shop', 'login: false'],

@@ -106,9 +106,12 @@ async function spread({ docker }: Cluster, stored: StoredAccess, spreading: Spre
   const admit = async (ranges: readonly string[]) =>
     sendToPoolers(poolers, poolerText(stored.policy, ranges), { docker, mayBeReplaced });
   const wanted = rangesOf(stored.policy);
-  const meanwhile = servers.reduce((ranges, one) => common(ranges, rangesOf(one.stored?.policy ?? noRules)), wanted);
-  const problems = [...silent, ...(await admit(meanwhile))];
+  const defaults = servers.map((one) => rangesOf(one.stored?.policy ?? noRules));
+  const meanwhile = defaults.reduce((all, one) => common(all, one), wanted);
+  // A silent server may have any default, so the poolers stay as they are. What does not concern them reaches the others.
+  if (silent.length === 0) expectNone(await admit(meanwhile));
+  else if (poolers.length > 0 && !defaults.every((ranges) => covers(wanted, ranges))) expectNone(silent);
   const names = servers.map(({ container }) => container);
-  expectNone([...problems, ...(await sendToServers(names, serverText(stored, origin), docker))]);
+  expectNone([...silent, ...(await sendToServers(names, serverText(stored, origin), docker))]);
   if (!covers(meanwhile, wanted)) expectNone(await admit(wanted));
 }

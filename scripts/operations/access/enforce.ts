@@ -3,13 +3,14 @@ import { declaredPolicy } from '../../../cluster/access.js';
 import { covers, everywhere } from '../../../cluster/address-ranges.js';
 import type { Live } from '../../access/open.js';
 import { answeringObjects } from '../../access/docker.js';
-import { describeSessions, endSessions, readServers, type Session } from '../../catalog/open-sessions.js';
+import { endEverywhere, readPlaces } from '../../catalog/follow-up.js';
+import { describeSessions, type Client } from '../../catalog/open-sessions.js';
 import { awaitPrimary } from '../../catalog/session.js';
 import { UserError } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import type { Run } from '../reconcile/step.js';
 import { changeAccess, type AppliedAccess } from './apply.js';
-import { admitsAddress, poolerAddresses } from './server-rules.js';
+import { isRefused, poolerAddresses } from './server-rules.js';
 
 export async function enforceAccess({ cluster, catalog, hook, docker, report, withLive }: Run): Promise<void> {
   const applied = await changeAccess({ prefix: cluster.prefix, docker }, (before) => declaredPolicy(catalog, before), {
@@ -28,9 +29,8 @@ export async function enforceAccess({ cluster, catalog, hook, docker, report, wi
 /** The session address has closed the connections of its own refused clients. */
 async function endRefusedSessions({ policy, origin }: AppliedAccess, live: Live, report: Report): Promise<void> {
   const poolers = poolerAddresses(origin, await answeringObjects(live.prefix, live.docker));
-  const choose = ({ role, address }: Session) => address !== null && !admitsAddress(policy, role, address, poolers);
-  const site = { primary: await awaitPrimary(live), servers: await readServers(live), clock: live.clock };
-  const { ended, problems } = await endSessions(site, { choose });
+  const choose = (client: Client) => isRefused(policy, client, poolers);
+  const { ended, problems } = await endEverywhere(await readPlaces(live, await awaitPrimary(live)), { choose });
   for (const sessions of describeSessions(ended)) report.note(`ends ${sessions}`);
   if (problems.length > 0)
     throw new UserError(`sessions from refused addresses may be left: ${problems.join('; ')}; then deploy again`);

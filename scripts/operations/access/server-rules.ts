@@ -5,6 +5,7 @@
 import { poolersRefuse, rangesOf, type AccessPolicy } from '../../../cluster/access.js';
 import { common, covers, everywhere, without, type Ranges } from '../../../cluster/address-ranges.js';
 import type { ClusterObjects } from '../../access/docker.js';
+import type { Client } from '../../catalog/open-sessions.js';
 
 /** How a server tells a connection of a pooler. */
 export interface PoolerOrigin {
@@ -66,10 +67,12 @@ function userToken(name: string): string {
   return `"/^${[...Buffer.from(name)].map((byte) => `\\u${byte.toString(16).padStart(4, '0')}`).join('')}$"`;
 }
 
-/** What those lines decide about a session's address. @param poolers the addresses that they have now */
-export function admitsAddress(policy: AccessPolicy, role: string, address: string, poolers: Ranges): boolean {
+/** What those lines, or a pool's, decide about a client's address. @param poolers the addresses that they have now */
+export function isRefused(policy: AccessPolicy, { role, address, isPooled }: Client, poolers: Ranges): boolean {
+  if (address === null) return false;
   const client = [address.replace(/%.*/, '')];
-  return covers(poolers, client) ? !poolersRefuse(policy, role, 'session') : covers(rangesOf(policy, role), client);
+  if (isPooled === true) return poolersRefuse(policy, role, 'session') || !covers(rangesOf(policy), client);
+  return covers(poolers, client) ? poolersRefuse(policy, role, 'session') : !covers(rangesOf(policy, role), client);
 }
 
 /** The addresses that count as those of poolers now. */

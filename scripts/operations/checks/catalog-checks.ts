@@ -23,6 +23,7 @@ import {
 import { demotions } from '../../plan/demotions.js';
 import { withoutCredentials } from '../../plan/redact.js';
 import { factsOf, type ReviewInput } from '../../plan/situation.js';
+import { checkAccess } from './access-checks.js';
 import type { Checked } from './plan-checks.js';
 import { readTasks } from '../../catalog/aftermath.js';
 import { readClients } from '../../catalog/follow-up.js';
@@ -62,6 +63,7 @@ export async function checkCatalog(
   } = await read(planned, found, context);
   const isProtected = changes.protection.after || (held === undefined ? changes.protection.before : held.length > 0);
   const catalog = reviewCatalog(planned, {
+    access: await checkAccess(planned, found, context, { existing, clients: sessions?.clients ?? [] }),
     existing,
     owned,
     sessions,

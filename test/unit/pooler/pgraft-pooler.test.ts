@@ -443,3 +443,40 @@ describe('TLS', () => {
     },
   );
 });
+
+describe('access rules', () => {
+  const home = 'var/lib/pgraft-pooler';
+  const rules = 'from=10.1.0.0/16\nrefuse="a ""b"""\nend\n';
+  const send = (input: string) =>
+    spawnSync('bash', [script, 'access'], { env: environment(), input, timeout: deadline }).status;
+  const hostLines = () => linesOf(`${home}/hba.conf`).filter((line) => line.startsWith('host all,replication'));
+  async function admitted(): Promise<string[]> {
+    says('one', 'primary');
+    const lines = await eventually(
+      'a route',
+      () => linesOf('sessions.log'),
+      (all) => all.includes('lead one'),
+      deadline,
+    );
+    return lines.slice(0, lines.indexOf('lead one'));
+  }
+
+  it('are in force before a client is led to a server, and are not replaced by a part of others', async () => {
+    expect([send(rules), send('from=0.0.0.0/0\n')]).toEqual([0, 1]);
+    await start('primary');
+    expect(await admitted()).toEqual(['allow 127.0.0.1/32', 'allow 10.1.0.0/16', 'restrict']);
+    expect(linesOf(`${home}/pgbouncer.ini`)).toContain('auth_type = hba');
+    expect(hostLines()).toEqual([
+      'host all,replication "a ""b""" all reject',
+      'host all,replication all 10.1.0.0/16 scram-sha-256',
+      'host all,replication all all reject',
+    ]);
+  });
+
+  it('admit no client if their file was cut short', async () => {
+    writeFileSync(join(root, home, 'access'), rules.slice(0, 17));
+    await start('primary');
+    expect(await admitted()).toEqual(['allow 127.0.0.1/32', 'restrict']);
+    expect(hostLines()).toEqual(['host all,replication all all reject']);
+  });
+});

@@ -6,7 +6,8 @@ import type { Machine } from '../../../../../cluster/hosts.js';
 import type { Docker } from '../../../../../scripts/access/docker.js';
 import type { Engine } from '../../../../../scripts/access/engine.js';
 import { serverLines } from '../../../../../scripts/state/tls-state.js';
-import { writeCredentials } from '../../../../../scripts/operations/clients/write-credentials.js';
+import { serverText } from '../../../../../scripts/operations/access/send.js';
+import { writeCredentials, writeLogins } from '../../../../../scripts/operations/clients/write-credentials.js';
 import { issued } from '../../../../support/certificates.js';
 import { container, fakeDocker, fakeEngine, ok } from '../../fakes.js';
 import { declared, newHome } from '../tls/world.js';
@@ -63,4 +64,16 @@ it("gives each machine the CA, the servers' addresses and its own poolers", asyn
     pooler_url: `postgresql://app:x@pgraft-rw:5432/app?${options}`,
   });
   expect(filesIn('two')).toEqual(filesIn('one'));
+});
+
+it('leaves out the URLs of the poolers for a role that they refuse', async () => {
+  const policy = { roles: [{ name: 'ops', allowFrom: ['10.0.0.1/32'] }] };
+  const servers = fakeDocker([container(1)], () => ok(serverText({ revision: 1, policy }, undefined)));
+  const docker: Docker = { ...servers, engines: [engineWith('volume')] };
+  const filesOf = async (role: string) => {
+    await writeLogins(declared({ tls: false }), [{ volume: 'volume', role, database: 'app', password: 'x' }], docker);
+    return Object.keys(filesIn('volume'));
+  };
+  expect(await filesOf('web')).toEqual(['password', 'pooler_url', 'session_url', 'url']);
+  expect(await filesOf('ops')).toEqual(['password', 'url']);
 });
