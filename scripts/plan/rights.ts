@@ -5,6 +5,8 @@ import type { Attributes, Existing, Membership } from '../catalog/existing.js';
 
 interface Role extends Partial<Attributes> {
   readonly hasPassword?: boolean;
+  /** As `name=value`. */
+  readonly settings?: readonly string[];
   readonly memberships: readonly Pick<Membership, 'group' | 'grantor' | 'options'>[];
 }
 
@@ -42,6 +44,10 @@ function changed(role: Role, change: RoleChange): Role {
   if (change.kind === 'alter-role') return { ...role, ...change.to };
   if (change.kind === 'set-password') return { ...role, hasPassword: true };
   if (change.kind === 'remove-password') return { ...role, hasPassword: false };
+  if (change.kind === 'set' || change.kind === 'reset') {
+    const others = role.settings?.filter((line) => !line.startsWith(`${change.name}=`)) ?? [];
+    return { ...role, settings: change.kind === 'set' ? [...others, `${change.name}=${change.to}`] : others };
+  }
   if (change.kind === 'revoke') {
     const others = role.memberships.filter(
       ({ group, grantor }) => group !== change.group || grantor !== change.grantor,
@@ -107,6 +113,14 @@ export function rightsOf(name: string, { roles, owners }: World): Rights {
 /** Each predefined role acts in every database, or on the server itself. */
 function isMighty(group: string): boolean {
   return group === 'pgraft_admin' || group.startsWith('pg_');
+}
+
+/** The role whose rights the sessions of `name` begin with: another one by the setting `role`, as with `loginFor`. */
+export function actorOf(name: string, world: World): string {
+  const prefix = 'role=';
+  const setting = world.roles.get(name)?.settings?.find((line) => line.startsWith(prefix));
+  const other = setting?.slice(prefix.length);
+  return other !== undefined && rightsOf(name, world).becomes.has(other) ? other : name;
 }
 
 /** Whether the role may log in afterwards, and something that kept it out is gone. */

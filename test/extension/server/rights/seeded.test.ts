@@ -210,6 +210,9 @@ it('names what a demoted role still owns, and the fix ends its rights', async ()
   const [warning = ''] = await owning();
   expect(warning).toMatch(/^user still owns table public\.a, table s\.b, .* and 2 more objects in database "it's"/);
 
+  const { cares } = await reviewed(declare(member), declare(withMigrator({ loginFor: owner })));
+  expect(cares).toEqual([expect.stringMatching(/^user still owns table public\.a, .* because it works as "the /)]);
+
   await deployOnServer(reader);
   const statements = ['table a', 'insert into a default values', 'drop table a'];
   expect(await attempt(migrator, database, statements)).toEqual(statements);
