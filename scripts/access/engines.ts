@@ -92,7 +92,10 @@ export async function answeringEngines<T extends Engines>(all: T): Promise<T> {
 }
 
 /** The rows of a query from all engines. @throws UnreachableError unless all answer */
-export async function rowsOfAll({ engines }: Pick<Engines, 'engines'>, args: readonly string[]): Promise<string[][]> {
+export async function rowsOfAll(
+  { engines }: { readonly engines: readonly Engine[] },
+  args: readonly string[],
+): Promise<string[][]> {
   return (await Promise.all(engines.map(async (engine) => engine.rows(args)))).flat();
 }
 
