@@ -198,6 +198,8 @@ export const slot = z.object({
   database: z.string(),
   /** PostgreSQL copies only such a slot to the standbys. */
   failover: z.boolean(),
+  /** It decodes prepared transactions before their commit. */
+  twoPhase: z.boolean(),
   /** A consumer is connected. */
   active: z.boolean(),
   /** PostgreSQL's reason, such as wal_removed. */
@@ -224,7 +226,7 @@ export type LostSlot = z.infer<typeof lostSlot>;
 export type Slot = z.infer<typeof slot> & {
   /** Ids of the standbys that have a persistent copy, and its WAL. */
   readonly copies: readonly number[];
-  /** Whether any other voter would have it as the next primary; null if that depends on one that does not answer. */
+  /** Whether any other voter would have it as the next primary; null if that depends on one that does not answer, or with `twoPhase`. */
   readonly survives: boolean | null;
 };
 

@@ -7,8 +7,12 @@ import type { LostSlot, Slot, SlotsView } from '../access/view-details.js';
 const causes: Readonly<Record<string, string>> = {
   not_synchronized: 'the next primary had no copy of it',
   no_failover: 'it was made without failover, and the primary changed',
+  restored: 'the cluster was restored from a backup, and no backup has slots',
   invalidated: 'PostgreSQL invalidated it, as when it holds more WAL than max_slot_wal_keep_size',
 };
+
+/** PostgreSQL 17 copies `two_phase` to the standbys, but not the position from which it applies. */
+export const twoPhaseLimit = 'a copy omits a transaction that was prepared before two-phase decoding began';
 
 export function slotLines(view: ClusterView, { slots, lost }: SlotsView, paint: Paint): string[] {
   const lines = slots.map((slot) => {
@@ -28,6 +32,7 @@ function survivalText(view: ClusterView, { failover, copies, survives }: Slot): 
   const unasked = view.logicalSlots?.unasked ?? [];
   const others = view.members.filter(({ id, voter }) => voter && id !== primaryOf(view)?.id).map(({ id }) => id);
   const names = (ids: readonly number[]) => ids.map((id) => findNode(view, id)?.container ?? `node ${id}`).join(', ');
+  if (survives === null && unasked.length === 0) return `not known, ${twoPhaseLimit}`;
   if (survives === null) return `not known, no answer from ${names(unasked)}`;
   if (survives) return others.length === 0 ? 'there is no standby' : 'yes';
   return `no, there is no copy yet on ${names(others.filter((id) => !copies.includes(id) && !unasked.includes(id)))}`;

@@ -6,7 +6,7 @@ import { answeringServers, primaryOf, type ClusterView } from '../access/view.js
 import { slot, lostSlot, type Slot, type SlotsView } from '../access/view-details.js';
 
 const slotsQuery = `
-  select slot_name as name, database, failover, active, invalidation_reason as invalidated,
+  select slot_name as name, database, failover, two_phase as "twoPhase", active, invalidation_reason as invalidated,
          greatest(pg_current_wal_flush_lsn(), confirmed_flush_lsn) - confirmed_flush_lsn as "lagBytes", safe_wal_size as "safeBytes"
     from pg_replication_slots where slot_type = 'logical' and not temporary order by slot_name`;
 
@@ -48,7 +48,8 @@ export async function readPrimarySlots(
     const isCopied = one.failover && one.invalidated === null;
     const copies = answers.filter(({ names }) => isCopied && names.includes(one.name)).map(({ id }) => id);
     const isLacking = !isCopied || copies.length < answers.length;
-    return { ...one, copies, survives: isLacking ? false : unasked.length > 0 ? null : true };
+    const isOpen = unasked.length > 0 || (one.twoPhase && voters.length > 0);
+    return { ...one, copies, survives: isLacking ? false : isOpen ? null : true };
   });
   return { slots, unasked };
 }

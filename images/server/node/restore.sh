@@ -5,17 +5,19 @@
 # command_restore: reads the settings of read_store and these from standard input (docs/internals/interfaces.md has the output):
 #   to        latest, `time <time>`, `name <restore point>` or `backup <name>`
 #   check     yes: the data is verified and discarded
+#   beside    yes: the data is for a copy beside the original cluster
 #   partial   yes: a replay that stops short is accepted
 #   archived  the time of a commit that the primary has archived, in milliseconds since the epoch
 command_restore() {
-  local store certificate line info to='' check=no partial=no archived=0
+  local store certificate line info to='' check=no beside=no partial=no archived=0
   local -a others
   read_store
-  expect_known to check partial archived
+  expect_known to check beside partial archived
   for line in "${others[@]}"; do
     case "$line" in
       to=*) to="${line#*=}" ;;
       check=yes) check=yes ;;
+      beside=yes) beside=yes ;;
       partial=yes) partial=yes ;;
       archived=*) archived="${line#*=}" ;;
     esac
@@ -33,6 +35,7 @@ command_restore() {
   printf 'last_commit=%s\ninvalid=%s\n' "$(last_commit)" "$(invalid_databases)"
   [[ "$check" == no ]] || check_restored
   detach_from_origin
+  give_up_slots
   stop_restored
   printf 'size=%s\n' "$(du -sb "$new_data_dir" | cut -f 1)"
   if [[ "$check" == yes ]]; then
@@ -139,6 +142,19 @@ restored_query() {
 # detach_from_origin: the original cluster may still run, and keeps its subscriptions and its archive.
 detach_from_origin() {
   restored_query "UPDATE pg_subscription SET subenabled = false; DROP TABLE IF EXISTS pgraft_archive_gaps, pgraft_archive_faults, pgraft_archives" ||
+    fail "the restored data does not take changes; see the lines before"
+}
+
+# give_up_slots: prints the logical slots that the data knows, since no backup has them. They are recorded as lost (R35),
+# but not in a copy beside the original cluster, where their consumers stay.
+give_up_slots() {
+  local known record="INSERT INTO pgraft_lost_slots SELECT slot_name, database, 'restored' FROM pgraft_known_slots ON CONFLICT DO NOTHING;"
+  known="$(restored_query "SELECT to_regclass('pg_catalog.pgraft_known_slots')")" ||
+    fail "the restored data cannot be read; see the lines before"
+  [[ -n "$known" ]] || return 0
+  [[ "$beside" == no ]] || record=''
+  restored_query "$record WITH gone AS (DELETE FROM pgraft_known_slots RETURNING *)
+    SELECT 'slots=' || coalesce(string_agg(format('%s (%s)', slot_name, database), ', ' ORDER BY slot_name), '') FROM gone" ||
     fail "the restored data does not take changes; see the lines before"
 }
 

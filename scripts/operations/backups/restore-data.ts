@@ -27,6 +27,8 @@ export interface RestoreDataOptions {
   readonly archived?: number | undefined;
   /** Accepts data that ends before WAL that is missing or damaged. @default false */
   readonly allowPartial?: boolean | undefined;
+  /** The data is for a copy under another name, which has lost no slot. @default false */
+  readonly isCopy?: boolean;
   readonly report: Report;
   readonly end: AbortSignal;
 }
@@ -35,6 +37,8 @@ export interface RestoredData {
   readonly bytes: number;
   /** Time of the last replayed commit, in PostgreSQL's format; empty when no commit followed the backup. */
   readonly lastCommit: string;
+  /** The logical slots that the data knew, with their databases. @default - none */
+  readonly slots?: string | undefined;
 }
 
 /** Milliseconds between progress lines. */
@@ -53,6 +57,7 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
     ...(volume === undefined ? ['check=yes'] : []),
     ...(archived === undefined ? [] : [`archived=${archived}`]),
     ...(allowPartial ? ['partial=yes'] : []),
+    ...(options.isCopy === true ? ['beside=yes'] : []),
   ];
   // without a volume to write to, any machine will do
   const docker = volume === undefined ? await answeringEngines(openDocker()) : openDocker();
@@ -96,7 +101,12 @@ export async function restoreData(options: RestoreDataOptions): Promise<Restored
     },
   );
   for (const warning of warningsOf(values)) report.note(`warning: ${warning}`);
-  return { bytes: Number(values.get('size') ?? 0), lastCommit: values.get('last_commit') ?? '' };
+  const slots = values.get('slots');
+  return {
+    bytes: Number(values.get('size') ?? 0),
+    lastCommit: values.get('last_commit') ?? '',
+    ...(slots && { slots }),
+  };
 }
 
 function warningsOf(values: ReadonlyMap<string, string>): string[] {
@@ -131,8 +141,12 @@ export async function listArchive({
   return readInfo(output.join('\n'));
 }
 
-export function restoredText({ bytes, lastCommit }: RestoredData): string {
-  return `${sizeText(bytes)} restored${lastCommit === '' ? '' : `; the last commit in it is of ${lastCommit}`}`;
+export function restoredText({ bytes, lastCommit, slots }: RestoredData): string {
+  const again =
+    slots === undefined
+      ? ''
+      : `; a restore brings back no logical slot, so make these again for their consumers: ${slots}`;
+  return `${sizeText(bytes)} restored${lastCommit === '' ? '' : `; the last commit in it is of ${lastCommit}`}${again}`;
 }
 
 /** `25 % of the backup copied, 50.0 MiB a second, 6s left`. */

@@ -131,6 +131,7 @@ export async function prepareRestore(
       volume,
       archived,
       allowPartial,
+      isCopy: as !== prefix,
       report,
       end,
     });

@@ -16,7 +16,8 @@ export function liveWithSlots({ slots = [{}], copies = () => ['cdc'], lost = [] 
   const transfers: unknown[] = [];
   const { opened } = fakeLive(3, (text, { port }) => {
     const id = port - 5431;
-    if (text.includes('"lagBytes"')) return slots.map((slot) => ({ ...usual, safeBytes: null, ...slot }));
+    if (text.includes('"lagBytes"'))
+      return slots.map((slot) => ({ ...usual, twoPhase: false, safeBytes: null, ...slot }));
     if (text.includes('and synced')) return copies(id, opened.clock.now() - begun).map((name) => ({ name }));
     if (text.includes('pgraft_lost_slots')) return [...lost];
     if (text.includes('from pg_stat_activity')) return [];

@@ -79,7 +79,8 @@ export async function restoreDatabase(
   const restore = async () => {
     const volume = await createTemporaryVolume(engine, prefix);
     const data = await restoreData({ archive, prefix, moment, server, volume, archived, allowPartial, report, end });
-    report.note(restoredText(data));
+    // the running cluster keeps its slots
+    report.note(restoredText({ ...data, slots: undefined }));
     return withTemporaryServer(engine, { volume, server, end }, copy);
   };
   return orInterrupted(end, restore()).finally(async () => cleanUp(live, report));

@@ -25,6 +25,11 @@ describe('the status of a logical slot', () => {
     [{ copies: onlyOn(2) }, false, 'no, there is no copy yet on pgraft-replica2'],
     [{ slots: [{ failover: false }] }, false, 'no, it was made without failover'],
     [{ copies: silentThird(['cdc']) }, null, 'not known, no answer from pgraft-replica2'],
+    [
+      { slots: [{ twoPhase: true }] },
+      null,
+      'not known, a copy omits a transaction that was prepared before two-phase decoding began',
+    ],
     [{ copies: silentThird([]) }, false, 'no, there is no copy yet on pgraft-replica1'],
   ])('has its lag, and whether it would survive (%#)', async (fake, survives, text) => {
     const view = await viewWith(fake);
@@ -50,6 +55,10 @@ describe('the status of a logical slot', () => {
     [
       { slots: [], lost: [{ name: 'cdc', database: 'app', reason: null, lostAt: null }] },
       /cdc of database app is gone/,
+    ],
+    [
+      { lost: [{ name: 'cdc', database: 'app', reason: 'restored', lostAt: new Date(0) }] },
+      /UTC: the cluster was restored from a backup/,
     ],
     [{ slots: [{ invalidated: 'wal_removed' }] }, /cdc is invalidated/],
   ])('is unhealthy when it was lost (%#)', async (fake, problem) => {
