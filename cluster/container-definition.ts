@@ -3,7 +3,13 @@ import { createHash } from 'node:crypto';
 import { addressOf, portsInside } from './endpoints.js';
 import type { HookCluster } from './hook-input.js';
 import { endpointLabel, healthLabel } from './hosts.js';
-import { declaredLimits, postgresConfLines, reloadableLines, splitPostgresSettings } from './settings/postgres.js';
+import {
+  declaredLimits,
+  postgresConfLines,
+  reloadableLines,
+  senderLimit,
+  splitPostgresSettings,
+} from './settings/postgres.js';
 import { settingNames, settingTable, type ClusterSettings } from './settings/schema.js';
 import { declaredTls } from './tls.js';
 import {
@@ -89,6 +95,7 @@ function environment(spec: NodeSpec, settings: ClusterSettings): string[] {
     `PGRAFT_PRELOAD_LIBRARIES=${settings.preloadLibraries.join(',')}`,
     `PGRAFT_POSTGRES_SETTINGS=${postgresConfLines(splitPostgresSettings(settings.postgresSettings).restart)}`,
     ...(settings.logicalReplication === true ? ['PGRAFT_LOGICAL_REPLICATION=on'] : []),
+    ...(settings.maxConsumers === undefined ? [] : [`PGRAFT_MAX_CONSUMERS=${settings.maxConsumers}`]),
     ...machineEnvironment(spec),
   ];
 }
@@ -163,7 +170,7 @@ export function hookCluster(settings: ClusterSettings, image: string): HookClust
     reloadable: reloadableLines(settings),
     ...(settings.backup !== undefined && { backup: settings.backup }),
     ...(tls !== undefined && { tls }),
-    limits: declaredLimits(settings.postgresSettings),
+    limits: declaredLimits({ ...settings.postgresSettings, ...senderLimit(settings.maxConsumers) }),
     ...(settings.dropDatabases !== undefined && { dropDatabases: [...settings.dropDatabases] }),
     shrinkBelowMajority: settings.shrinkBelowMajority,
     protectData: settings.protectData,

@@ -92,6 +92,12 @@ export interface PgraftSettings {
    */
   readonly logicalReplication?: boolean | undefined;
   /**
+   * Replication slots, and replication connections, for others than the servers: 1 to 1000. A change replaces the
+   * servers one by one.
+   * @default - 20 slots, and the connections that the servers leave of 20
+   */
+  readonly maxConsumers?: number | undefined;
+  /**
    * Roles by name, each with a generated password. A role that is not listed is left alone.
    * @default - none
    */

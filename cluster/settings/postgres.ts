@@ -150,15 +150,30 @@ export function reloadableLines({
   });
 }
 
+/** As in images/server/node/limits.sh: what the servers get beside a declared `maxConsumers`, and all senders without it. */
+const [serversShare, sharedSenders] = [24, 20];
+
+/** What consumers may have in a cluster of so many servers, and how many replication origins its subscriptions may. */
+export function consumerRoom(maxConsumers: number | undefined, servers: number) {
+  const slots = maxConsumers ?? 20;
+  return { slots, connections: maxConsumers ?? sharedSenders - (servers - 1), origins: slots + serversShare };
+}
+
+/** The standby limit that `maxConsumers` sets, if it is declared. */
+export function senderLimit(maxConsumers: number | undefined): { max_wal_senders?: string } {
+  return maxConsumers === undefined ? {} : { max_wal_senders: String(maxConsumers + serversShare) };
+}
+
 /**
  * The settings that must be at least as high on a standby as on the primary (safety.md R20), with the defaults of
- * images/server/node/limits.sh. `max_wal_senders` is another, but never changes here.
+ * images/server/node/limits.sh. `max_wal_senders` follows from `maxConsumers`.
  */
 const limitDefaults: Readonly<Record<string, number>> = {
   max_connections: 100,
   max_worker_processes: 9,
   max_prepared_transactions: 0,
   max_locks_per_transaction: 64,
+  max_wal_senders: sharedSenders,
 };
 export const standbyLimits: readonly string[] = Object.keys(limitDefaults);
 
@@ -216,7 +231,15 @@ export function parseConfLines(lines: string): Record<string, string> {
 
 /** The settings that need a restart, from a server's variables (`NAME=value`). */
 export function restartSettingsIn(environment: readonly string[]): Record<string, string> {
-  return parseConfLines(variableIn(environment, 'PGRAFT_POSTGRES_SETTINGS'));
+  return {
+    ...parseConfLines(variableIn(environment, 'PGRAFT_POSTGRES_SETTINGS')),
+    ...senderLimit(maxConsumersIn(environment)),
+  };
+}
+
+/** The `maxConsumers` of a server with these variables, if it is declared. */
+export function maxConsumersIn(environment: readonly string[]): number | undefined {
+  return Number(variableIn(environment, 'PGRAFT_MAX_CONSUMERS')) || undefined;
 }
 
 /** The libraries that a server with these variables preloads, beside pgraft. */

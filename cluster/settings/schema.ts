@@ -194,6 +194,16 @@ const entries = {
     see: '../guide/change-streams.md',
     review: inVariable('PGRAFT_LOGICAL_REPLICATION', 'off'),
   },
+  maxConsumers: {
+    variable: 'PGRAFT_MAX_CONSUMERS',
+    schema: wholeNumber(1, 1000, 'the number of consumers').optional(),
+    form: asNumber,
+    description:
+      'Replication slots, and replication connections, for others than the servers: 1 to 1000. A change replaces the servers one by one',
+    propDefault: '20 slots, and the connections that the servers leave of 20',
+    see: '../guide/change-streams.md#how-many-consumers',
+    review: inVariable('PGRAFT_MAX_CONSUMERS', 'unset'),
+  },
   roles: {
     variable: 'PGRAFT_ROLES',
     schema: rolesSettings,

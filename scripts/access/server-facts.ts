@@ -13,6 +13,20 @@ const schema = z.object({
   logicalSlots: z.array(z.string()),
   /** Those among them that are not invalidated; on a standby, only its copies of the primary's. */
   validSlots: z.array(z.object({ name: z.string(), failover: z.boolean(), active: z.boolean() })),
+  /** The persistent slots that are not the cluster's own, physical ones too. */
+  slots: z.array(
+    z.object({
+      name: z.string(),
+      logical: z.boolean(),
+      valid: z.boolean(),
+      synced: z.boolean(),
+      twoPhase: z.boolean(),
+    }),
+  ),
+  /** The replication connections that are not the cluster's own. */
+  consumers: z.number(),
+  /** The replication origins in use. max_replication_slots limits them too. */
+  origins: z.number(),
   /** Those outside the volume. The extension refuses them, but an older version allowed them. */
   tablespaces: z.array(z.string()),
   /** The oldest first. Only a primary lists them. */
@@ -48,6 +62,11 @@ select json_build_object(
   'validSlots', array(select json_build_object('name', slot_name, 'failover', failover, 'active', active) from pg_replication_slots
                        where slot_type = 'logical' and not temporary and invalidation_reason is null
                          and (synced and ${slotHasItsWal} or not pg_is_in_recovery())),
+  'slots', array(select json_build_object('name', slot_name, 'logical', slot_type = 'logical', 'valid', invalidation_reason is null,
+                          'synced', synced, 'twoPhase', two_phase)
+                   from pg_replication_slots where not temporary and slot_name !~ '^pgraft_node_' order by slot_name),
+  'consumers', (select count(*) from pg_stat_replication where usename <> 'pgraft_replication'),
+  'origins', (select count(*) from pg_show_replication_origin_status()),
   'tablespaces', array(select format('%I in %s', spcname, location) from pg_tablespace, pg_tablespace_location(oid) location
                         where location like '/%' and location not like '${volumeDirectory}/%'),
   'prepared', array(select format('%L in database %I', gid, database) from pg_prepared_xacts order by prepared),

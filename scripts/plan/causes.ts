@@ -1,6 +1,7 @@
 /** Maps a container's changed attributes back to the settings that caused them. Pure. */
 import { portOf } from '../../cluster/endpoints.js';
 import { contentOf } from '../../cluster/image-tag.js';
+import { senderLimit } from '../../cluster/settings/postgres.js';
 import { settingNames, settingTable, type Key } from '../../cluster/settings/schema.js';
 import { labelsIn, variablesIn, type Trace } from '../../cluster/settings/traces.js';
 import { definitionLabel } from '../../cluster/topology.js';
@@ -53,7 +54,9 @@ const unset = 'unset';
 /** The PostgreSQL settings among `causes`; unset values become undefined. */
 export function settingChanges(causes: readonly Cause[]) {
   const given = (value: string | undefined) => (value === unset ? undefined : value);
+  const senders = (value: string | undefined) => senderLimit(Number(value) || undefined).max_wal_senders;
   return causes.flatMap(({ setting, from, to }) => {
+    if (setting === 'maxConsumers') return [{ name: 'max_wal_senders', from: senders(from), to: senders(to) }];
     const name = /^postgresSettings\.(.+)$/.exec(setting)?.[1];
     return name === undefined ? [] : [{ name, from: given(from), to: given(to) }];
   });

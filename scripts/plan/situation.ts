@@ -48,6 +48,8 @@ export interface ReviewInput {
   readonly obstacles: readonly string[];
   /** What the hooks would refuse the declared cluster for, in their own words. @default - nothing */
   readonly refusals?: readonly string[];
+  /** What the hooks would warn of, in sentences. @default - nothing */
+  readonly warnings?: readonly string[] | undefined;
   /** Says that the cluster is newer than the program that has made the plan. @default - it is not */
   readonly newer?: string | undefined;
   /** A refusal comes before the poolers are replaced. @default false */

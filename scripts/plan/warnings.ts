@@ -46,6 +46,7 @@ export function warningsOf(input: ReviewInput, facts: Facts, procedure: Procedur
       ...shrinkWarnings(changes.nodes, facts),
       ...lossWarnings(changes.nodes, facts),
       ...addressWarnings(input),
+      ...(input.warnings ?? []),
       ...changes.opened,
       ...changes.tls.warnings,
       ...(input.catalog?.warnings ?? []),

@@ -16,10 +16,10 @@ require_environment() {
     fail "PGRAFT_CONFIRM_MEMBERSHIP is '$PGRAFT_CONFIRM_MEMBERSHIP'; set it to yes, or remove it"
   [[ "${PGRAFT_LOGICAL_REPLICATION:-on}" == on ]] ||
     fail "PGRAFT_LOGICAL_REPLICATION is '$PGRAFT_LOGICAL_REPLICATION'; set it to on, or remove it"
+  [[ "${PGRAFT_MAX_CONSUMERS:-1}" =~ ^([1-9][0-9]{0,2}|1000)$ ]] ||
+    fail "PGRAFT_MAX_CONSUMERS is '$PGRAFT_MAX_CONSUMERS'; set it to a number from 1 to 1000, or remove it"
   check_addresses
 }
-
-readonly wal_senders=20 # one per member, plus some for clones
 
 write_configuration() {
   make_private_directory "$configuration_dir"
@@ -69,7 +69,7 @@ postgresql_conf() {
 copy_conf() {
   local name value
   printf '# For a server that is started with a copy of this data: those of the cluster do not read it.\n'
-  setting max_wal_senders "$wal_senders"
+  setting max_replication_slots "$(replication_slots)"
   for name in "${limit_names[@]}"; do
     set_configured_limit value "$name"
     ((value == unparsed_limit)) || setting "$name" "$value"
@@ -106,8 +106,8 @@ replication_settings() {
   setting archive_mode on
   setting archive_command "test ! -e $store_file || test -e /var/spool/pgbackrest/archive/pgraft/out/%f.ok || pgraft-archive %p"
   setting restart_after_crash off # R8: every start goes through the entry point, in recovery
-  setting max_wal_senders "$wal_senders"
-  setting max_replication_slots 20
+  setting max_wal_senders "${limit_defaults[max_wal_senders]}"
+  setting max_replication_slots "$(replication_slots)"
   setting max_worker_processes "${limit_defaults[max_worker_processes]}"
   setting recovery_init_sync_method syncfs # after a crash: one call instead of thousands of fsyncs
   setting wal_sender_timeout 10s # as long as a disk may stall (R25): a standby does not answer during an fsync
@@ -153,6 +153,7 @@ pgraft_settings() {
   setting pgraft.data_dir "$raft_dir"
   setting pgraft.key_file "${secret_files[raft_key]}"
   setting pgraft.links_file "$links_file"
+  setting pgraft.max_consumers "$max_consumers"
   if [[ -n "${PGRAFT_CONFIRM_MEMBERSHIP:-}" ]]; then
     setting pgraft.confirm_membership on
   fi

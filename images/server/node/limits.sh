@@ -5,16 +5,27 @@
 # until the primary's WAL lowers that. The primary itself takes the lower value at the start after `pgraft-node lower`:
 # with hot_standby off, PostgreSQL skips the check.
 
+# Slots and senders beside the consumers': each of eight other servers may copy the data on two connections, and query on
+# a third. Unless maxConsumers is declared, the senders stay as in the released versions, whose standbys cannot follow a
+# primary with more (server/consumer_limit.h). cluster/settings/postgres.ts has the same.
+readonly servers_share=24
+max_consumers=20 wal_senders=20
+if [[ "${PGRAFT_MAX_CONSUMERS:-}" =~ ^[1-9][0-9]*$ ]]; then
+  max_consumers="$PGRAFT_MAX_CONSUMERS" wal_senders=$((PGRAFT_MAX_CONSUMERS + servers_share))
+fi
+readonly max_consumers wal_senders
+
 # The names in postgresql.conf, the defaults, and the labels in pg_controldata. The defaults are PostgreSQL's, with one
 # more worker for `pgraft way in`, which keeps its slot. cluster/settings/postgres.ts has the same.
-readonly limit_names=(max_connections max_worker_processes max_prepared_transactions max_locks_per_transaction)
+readonly limit_names=(max_connections max_worker_processes max_prepared_transactions max_locks_per_transaction max_wal_senders)
 declare -rA limit_defaults=(
   [max_connections]=100 [max_worker_processes]=9 [max_prepared_transactions]=0 [max_locks_per_transaction]=64
-  [superuser_reserved_connections]=3
+  [max_wal_senders]="$wal_senders" [superuser_reserved_connections]=3
 )
 declare -rA limit_labels=(
   [max_connections]='max_connections setting' [max_worker_processes]='max_worker_processes setting'
   [max_prepared_transactions]='max_prepared_xacts setting' [max_locks_per_transaction]='max_locks_per_xact setting'
+  [max_wal_senders]='max_wal_senders setting'
 )
 readonly unparsed_limit=999999999 # higher than any data requires
 
@@ -49,6 +60,20 @@ limit_settings() {
       setting "$name" "$asked"
     fi
   done
+}
+
+# replication_slots: prints max_replication_slots. PostgreSQL does not start with fewer than it has slots on disk, or
+# replication origins in its last checkpoint. Data that requires more senders was written with as many slots.
+replication_slots() {
+  local slot kept=0 slots
+  for slot in "$data_dir"/pg_replslot/*; do
+    [[ ! -d "$slot" || "${slot##*/}" =~ ^pgraft_(node_.*|majority)$ ]] || kept=$((kept + 1))
+  done
+  slots=$(((kept > max_consumers ? kept : max_consumers) + servers_share))
+  if [[ "$(limit_settings)" =~ "max_wal_senders = '"([0-9]+) ]] && ((BASH_REMATCH[1] > slots)); then
+    slots="${BASH_REMATCH[1]}"
+  fi
+  printf '%s' "$slots"
 }
 
 # set_configured_limit <variable> <name>: takes the last value in the cluster settings, or else the default. A

@@ -122,7 +122,9 @@ async function applyRules(cluster: HookCluster, tools: TrialTools): Promise<void
   await copyTls(cluster.prefix, docker);
   expectNone(await tryTls(cluster, tools));
   // last, and never taken from an earlier deploy: the data changes, also during a build
-  expectNone(await checkData(cluster, await docker.objects(cluster.prefix), true, tools));
+  const ofData = await checkData(cluster, await docker.objects(cluster.prefix), true, tools);
+  expectNone(ofData);
+  for (const warning of ofData.warnings) report.note(`warning: ${warning}`);
   // the hooks that follow would wait for the lost cluster's leader
   if ((await pendingRestore(cluster, docker, isRestoreDue)) !== undefined) forgetLostCluster(cluster.prefix);
   // after all rules, so that a refused deploy does not lock the former version out

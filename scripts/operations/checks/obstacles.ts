@@ -3,7 +3,6 @@ import type { HookCluster } from '../../../cluster/hook-input.js';
 import { hasLogicalReplication, librariesIn } from '../../../cluster/settings/postgres.js';
 import type { Container, Docker } from '../../access/docker.js';
 import { readServerFacts, type ServerFacts } from '../../access/server-facts.js';
-import { whyNotCopied } from '../../status/slot-lines.js';
 import {
   declaredSettings,
   limitChangesOf,
@@ -13,6 +12,7 @@ import {
 } from '../settings/declared-settings.js';
 import { merged, someOf, type Findings } from '../../preflight/findings.js';
 import { limitConflict } from '../members/roll-plan.js';
+import { consumersProblem, consumerWarnings, switchoverRefusals, type Answered } from './slot-checks.js';
 
 type Declared = Pick<HookCluster, 'server' | 'definitions' | 'reloadable' | 'limits' | 'backup'>;
 
@@ -27,6 +27,8 @@ export interface Obstacles extends Findings {
   readonly answering: readonly Container[];
   /** The servers that keep their containers, and are restarted at the end of the deploy. */
   readonly restarts: readonly Restart[];
+  /** What the deploy goes ahead with, although it costs a consumer its slot or its connection; in sentences. */
+  readonly warnings: readonly string[];
 }
 
 /** Asks each server that is to stay. @throws UserError only when Docker itself does not answer */
@@ -54,6 +56,7 @@ export async function findServerObstacles(
     if (!answer.down) return [{ unanswered: [`${container} could not be checked: ${answer.problem}; ${fix}`] }];
     return [{ unchecked: [`The slots, tablespaces and settings of ${container}: its PostgreSQL does not run.`] }];
   });
+  const leaving = await askLeaving(containers, cluster, docker);
   const isRolled = staying.some((server) => !isKept(server, cluster));
   const primary = answered.find(({ facts }) => !facts.standby);
   const conflict = isRolled && primary !== undefined && limitConflict(limitChangesOf(primary.facts, cluster));
@@ -66,15 +69,43 @@ export async function findServerObstacles(
     .map(({ server: { container }, facts }) => ({ container, settings: settingsToRestartFor(facts, cluster) }))
     .filter(({ settings }) => settings.length > 0);
   const answering = answered.map(({ server }) => server);
-  if (primary !== undefined && staying.length > 1 && hasLogicalReplication(primary.server.environment ?? [])) {
-    const { server, facts } = primary;
-    const switches = !isKept(server, cluster) || restarts.some(({ container }) => container === server.container);
-    const others = asked
-      .filter((one) => one.server !== server)
-      .map(({ answer }) => (answer.ok ? answer.value : undefined));
-    if (switches) refusals.push(...slotLosses(facts, others));
-  }
-  return { ...merged({ refusals, unchecked: untriedSettings(answering, cluster) }, ...silent), answering, restarts };
+  const slots = judgeSlots([...answered, ...leaving.answered], staying, cluster, restarts);
+  const unchecked = [...untriedSettings(answering, cluster), ...leaving.unchecked];
+  const found = merged({ refusals: [...refusals, ...slots.refusals], unchecked }, ...silent);
+  return { ...found, answering, restarts, warnings: slots.warnings };
+}
+
+/** Their slots go with them. One that is broken must not stop its own removal. */
+async function askLeaving(containers: readonly Container[], cluster: Declared, docker: Docker) {
+  const leaving = containers.filter(({ node, status }) => !(node in cluster.definitions) && status === 'running');
+  const asked = await Promise.all(
+    leaving.map(async (server) => ({ server, answer: await readServerFacts(docker, server.container) })),
+  );
+  return {
+    answered: asked.flatMap(({ server, answer }) => (answer.ok ? [{ server, facts: answer.value }] : [])),
+    unchecked: asked.flatMap(({ server, answer }) =>
+      answer.ok || answer.down ? [] : [`The slots of ${server.container}: ${answer.problem}.`],
+    ),
+  };
+}
+
+function judgeSlots(
+  answered: readonly Answered[],
+  staying: readonly Container[],
+  cluster: Declared,
+  restarts: readonly Restart[],
+) {
+  const primary = answered.find(({ facts }) => !facts.standby);
+  const others = staying.filter((server) => server !== primary?.server);
+  const switches =
+    primary !== undefined &&
+    others.length > 0 &&
+    (!isKept(primary.server, cluster) || restarts.some(({ container }) => container === primary.server.container));
+  const standbys = others.map((other) => answered.find(({ server }) => server === other)?.facts);
+  return {
+    refusals: switches ? switchoverRefusals(primary, standbys) : [],
+    warnings: answered.flatMap((one) => consumerWarnings(one, cluster, switches)),
+  };
 }
 
 function isKept({ node, definition }: Container, { definitions }: Declared): boolean {
@@ -106,7 +137,7 @@ function untriedSettings(answering: readonly Container[], cluster: Declared): st
 function obstaclesOf(server: Container, facts: ServerFacts, cluster: Declared): string[] {
   const ofContainer = isKept(server, cluster)
     ? [buffersProblem(facts, cluster.server.memory)]
-    : [slotsProblem(server, facts, cluster), tablespacesProblem(facts)];
+    : [slotsProblem(server, facts, cluster), tablespacesProblem(facts), consumersProblem(facts, cluster)];
   const problems = [...ofContainer, preparedProblem(facts, cluster), overrideProblem(facts, cluster)];
   return [
     ...problems.flatMap((problem) => (problem === undefined ? [] : [`${server.container} ${problem}`])),
@@ -132,19 +163,6 @@ function slotsProblem(
     `has logical replication slots (${logicalSlots.join(', ')}), with which it starts only with wal_level = 'logical'; ` +
     'keep that in postgresSettings, or drop them with pg_drop_replication_slot()'
   );
-}
-
-/**
- * The slots for which the switchover would wait in vain, when the standbys have been replaced already.
- *
- * @param standbys undefined for one that does not answer, and may have any copy
- */
-function slotLosses({ validSlots }: ServerFacts, standbys: readonly (ServerFacts | undefined)[]): string[] {
-  const mayHaveCopy = (name: string) =>
-    standbys.some((one) => one?.validSlots.some((copy) => copy.name === name) ?? true);
-  return validSlots
-    .filter(({ name, failover, active }) => !failover || !(active || mayHaveCopy(name)))
-    .map((slot) => `the deploy's switchover would lose the slot ${slot.name}: ${whyNotCopied(slot)}`);
 }
 
 function tablespacesProblem({ tablespaces }: ServerFacts): string | undefined {

@@ -41,6 +41,8 @@ export interface Checks {
   readonly refusals: readonly string[];
   readonly unchecked: readonly string[];
   readonly restarts: readonly Restart[];
+  /** @default - no consumer loses a slot or a connection */
+  readonly warnings?: readonly string[] | undefined;
   /** A refusal comes before the poolers are replaced. @default false */
   readonly keepsPoolers?: boolean;
   /** @default - no restore is requested */
@@ -121,6 +123,7 @@ async function applyRules(cluster: HookCluster, { plan, changes, standalone, del
     refusals: [...refusals, ...(ofRestore.refusals ?? [])],
     unchecked: [...unidentified, ...ruled.unchecked, ...unbuilt, ...(ofRestore.unchecked ?? [])],
     restarts: ruled.restarts,
+    warnings: ruled.warnings,
     ...(restore !== undefined && { restore }),
     ...(marked !== undefined && { marked }),
   };

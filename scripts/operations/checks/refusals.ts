@@ -14,7 +14,7 @@ import type { ClusterObjects, Docker } from '../../access/docker.js';
 import { checkMachines } from '../machines/preflight.js';
 import { merged, type Findings } from '../../preflight/findings.js';
 import { findLostDependencies } from './lost-dependencies.js';
-import { findServerObstacles, type Restart } from './obstacles.js';
+import { findServerObstacles, type Obstacles, type Restart } from './obstacles.js';
 import { tryTls } from '../tls/users-certificate.js';
 import { hasNewBucket, trySettings } from './trial.js';
 import { hasImage } from '../../access/engines.js';
@@ -35,7 +35,7 @@ export interface RuleTools {
 export async function findRefusals(
   cluster: HookCluster,
   tools: RuleTools,
-): Promise<{ refusals: string[]; unchecked: string[]; restarts: readonly Restart[] }> {
+): Promise<{ refusals: string[]; unchecked: string[]; restarts: readonly Restart[]; warnings?: readonly string[] }> {
   const machines = await checkMachines(cluster, tools.docker);
   // the other rules need the machines' engines
   if (machines.refusals.length > 0) return { refusals: [...machines.refusals], unchecked: [], restarts: [] };
@@ -54,6 +54,7 @@ export async function findRefusals(
     refusals: [...refusals],
     unchecked: [...unchecked, ...unanswered.map((problem) => `${problem}.`)],
     restarts: data.restarts,
+    warnings: data.warnings,
   };
 }
 
@@ -77,11 +78,11 @@ export async function checkData(
   { containers }: ClusterObjects,
   isBuilt: boolean,
   tools: RuleTools,
-): Promise<Findings & { readonly restarts: readonly Restart[] }> {
-  const { answering, restarts, ...obstacles } = await findServerObstacles(containers, cluster, tools.docker);
+): Promise<Omit<Obstacles, 'answering'>> {
+  const { answering, restarts, warnings, ...obstacles } = await findServerObstacles(containers, cluster, tools.docker);
   const staying = containers.filter(({ node }) => cluster.definitions[node] !== undefined);
   const lost = await findLostDependencies(cluster.server, { containers: staying, answering, isBuilt }, tools);
-  return { ...merged(obstacles, lost), restarts };
+  return { ...merged(obstacles, lost), restarts, warnings };
 }
 
 /** Whether an earlier deploy has tried this image with these settings and this backup store. */

@@ -9,7 +9,14 @@ const raised = '130';
 let group: ServerGroup;
 beforeAll(async () => {
   group = await ServerGroup.create(['primary', 'replica1', 'replica2'], (_, { id }) =>
-    id === deployed ? ['--env', `PGRAFT_POSTGRES_SETTINGS=shared_buffers = '32MB'\nmax_connections = '${raised}'`] : [],
+    id === deployed
+      ? [
+          '--env',
+          `PGRAFT_POSTGRES_SETTINGS=shared_buffers = '32MB'\nmax_connections = '${raised}'`,
+          '--env',
+          'PGRAFT_MAX_CONSUMERS=30',
+        ]
+      : [],
   );
   await group.form();
 });
@@ -30,4 +37,5 @@ it('the others take what it has, and go on replaying', async () => {
   await group.write(primary);
   await healthy(group, 30_000);
   expect(await group.each((server) => server.value('SHOW max_connections'))).toEqual([raised, raised, raised]);
+  expect(await group.each((server) => server.value('SHOW max_wal_senders'))).toEqual(['54', '54', '54']);
 });

@@ -12,12 +12,12 @@ afterEach(() => {
 });
 
 /** Sets the limits that pg_controldata reports. */
-function data({ connections = 100, workers = 8, prepared = 0, locks = 64 } = {}): void {
+function data({ connections = 100, workers = 8, prepared = 0, locks = 64, senders = 20 } = {}): void {
   const lines = [
     'Database system identifier:           7710813957713891434',
     `max_connections setting:              ${connections}`,
     `max_worker_processes setting:         ${workers}`,
-    'max_wal_senders setting:              20',
+    `max_wal_senders setting:              ${senders}`,
     `max_prepared_xacts setting:           ${prepared}`,
     `max_locks_per_xact setting:           ${locks}`,
   ];
@@ -57,6 +57,32 @@ describe('a start in recovery, of a server of which the data asks for more than 
   it('leaves it to PostgreSQL when the control file cannot be read', () => {
     node.program('pg_controldata', 'exit 1');
     expect(limits('')).toBe('');
+  });
+});
+
+describe('slots and senders', () => {
+  const configured = (env: Record<string, string> = {}) =>
+    succeeds(
+      node.call('{ replication_settings; limit_settings; } | grep -E "^max_(wal_senders|replication_slots)"', [], env),
+    )
+      .stdout.match(/\d+/g)
+      ?.map(Number);
+
+  it('are for the consumers and the servers, but undeclared the senders are those of the released versions', () => {
+    data();
+    expect(configured()).toEqual([20, 44]);
+    expect(configured({ PGRAFT_MAX_CONSUMERS: '50' })).toEqual([74, 74]);
+  });
+
+  it('follow data that was written with more', () => {
+    data({ senders: 74 });
+    expect(configured()).toEqual([20, 74, 74]);
+  });
+
+  it('have room for the slots on disk, without which the server would not start', () => {
+    data();
+    for (const name of ['a', 'b', 'c', 'pgraft_node_2']) node.write(`${volume}/17/main/pg_replslot/${name}/state`, '');
+    expect(configured({ PGRAFT_MAX_CONSUMERS: '1' })).toEqual([25, 27]);
   });
 });
 

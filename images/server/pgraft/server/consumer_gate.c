@@ -121,8 +121,8 @@ check_login(Port *port, int status)
 		SetConfigOption("wal_sender_timeout", CppAsString2(CONSUMER_TIMEOUT_MS), PGC_USERSET, PGC_S_GLOBAL);
 }
 
-static bool
-creates_slot(Oid function)
+bool
+pgraft_creates_logical_slot(Oid function)
 {
 	switch (function)
 	{
@@ -156,10 +156,10 @@ check_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, v
 {
 	if (previous_access_hook)
 		previous_access_hook(access, class_id, object_id, sub_id, arg);
-	if (access != OAT_FUNCTION_EXECUTE || !(creates_slot(object_id) || reads_slot(object_id)))
+	if (access != OAT_FUNCTION_EXECUTE || !(pgraft_creates_logical_slot(object_id) || reads_slot(object_id)))
 		return;
 	pass_gate(ERROR);
-	creating |= creates_slot(object_id);
+	creating |= pgraft_creates_logical_slot(object_id);
 }
 
 void

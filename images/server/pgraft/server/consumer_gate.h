@@ -19,4 +19,7 @@ extern void pgraft_consumer_gate_install(void);
 extern void pgraft_consumers_admit(void);
 extern bool pgraft_consumers_admitted(void);
 
+/* Whether this SQL function does. */
+extern bool pgraft_creates_logical_slot(Oid function);
+
 #endif

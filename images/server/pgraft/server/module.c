@@ -19,6 +19,7 @@
 #include "utils/guc.h"
 
 #include "server/consumer_gate.h"
+#include "server/consumer_limit.h"
 #include "server/database_drop.h"
 #include "server/exit_cause.h"
 #include "server/gate.h"
@@ -110,6 +111,7 @@ _PG_init(void)
 	pgraft_define_settings();
 	pgraft_shared_request();
 	pgraft_gate_install();
+	pgraft_consumer_limit_install();
 	pgraft_role_settings_guard();
 	pgraft_replay_waits_install();
 	pgraft_refuse_statements();

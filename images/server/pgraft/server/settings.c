@@ -36,6 +36,7 @@ char *pgraft_key_file;
 char *pgraft_links_file;
 bool pgraft_confirm_membership;
 bool pgraft_logical_replication;
+int pgraft_max_consumers;
 int pgraft_election_timeout;
 int pgraft_heartbeat_interval;
 int pgraft_snapshot_threshold;
@@ -301,6 +302,8 @@ pgraft_define_settings(void)
 				&pgraft_confirm_membership);
 	define_flag("pgraft.logical_replication", "Keeps logical failover slots through a change of the primary.",
 				&pgraft_logical_replication);
+	define_int("pgraft.max_consumers", "Slots, and replication connections, that others than the servers may have.",
+			   &pgraft_max_consumers, 20, 1, 1000, 0);
 	define_int("pgraft.election_timeout", "Silence of the leader after which a follower stands for election.",
 			   &pgraft_election_timeout, PGRAFT_ELECTION_TIMEOUT_MS, 100, 60000, GUC_UNIT_MS);
 	define_int("pgraft.heartbeat_interval", "Time between a leader's heartbeats.", &pgraft_heartbeat_interval,

@@ -29,6 +29,12 @@ pgraft_slot_name(int32_t node_id, char *buf, size_t size)
 	snprintf(buf, size, PREFIX "%d", node_id);
 }
 
+bool
+pgraft_slot_is_of_server(const char *name)
+{
+	return strncmp(name, PREFIX, strlen(PREFIX)) == 0;
+}
+
 typedef struct OwnSlot
 {
 	NameData name;
@@ -57,7 +63,7 @@ next_own_slot(int *from, OwnSlot *own)
 	{
 		ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[(*from)++];
 
-		if (!slot->in_use || strncmp(NameStr(slot->data.name), PREFIX, strlen(PREFIX)) != 0)
+		if (!slot->in_use || !pgraft_slot_is_of_server(NameStr(slot->data.name)))
 			continue;
 		own->name = slot->data.name;
 		own->clone_of = clone_of(NameStr(own->name));

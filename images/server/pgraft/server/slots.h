@@ -20,6 +20,9 @@
 
 extern void pgraft_slot_name(int32_t node_id, char *buf, size_t size);
 
+/* Whether the name is that of a member's or a clone's slot. */
+extern bool pgraft_slot_is_of_server(const char *name);
+
 /* Drops the members' inactive slots.  Slots from a previous run would pin WAL until the disk is full. */
 extern void pgraft_slots_drop_all(void);
 
