@@ -141,6 +141,9 @@ export const extensionSettings = objectLike('"pg_trgm", or {"name": "pg_trgm", "
     .refine((schema) => schema === 'pg_catalog' || !schema.startsWith('pg_'), {
       error: 'PostgreSQL reserves the schemas that begin with pg_; choose another name',
     })
+    .refine((schema) => !/["$'\\]/.test(schema), {
+      error: `PostgreSQL refuses these characters in the schema of many extensions: " $ ' \\; choose another name`,
+    })
     .optional()
     .meta({
       description: 'The schema of its objects, which is created if it is missing. A change moves the extension',

@@ -12,12 +12,12 @@ import {
   type DeclaredDatabase,
   type DeclaredRole,
 } from '../../cluster/catalog.js';
-import { isClusterRole } from '../../cluster/settings/catalog.js';
+import { groupsOf, isClusterRole } from '../../cluster/settings/catalog.js';
 import { databasesToDrop, dropObstacles } from './drops.js';
 import { isAdopted, type Attributes, type Existing, type ExistingRole } from './existing.js';
 import { extensionChanges, extensionObstacles, type ExtensionChange } from './extension-changes.js';
 import { isSameValue } from './setting-values.js';
-import { sharingChanges, sharingGroups, unsharingChanges, type SharingChange } from './sharing.js';
+import { directGroups, sharingChanges, sharingGroups, unsharingChanges, type SharingChange } from './sharing.js';
 
 /** The database that `group` is about, if it is one of the cluster's: it gives one of these rights there. */
 export interface GroupRight {
@@ -89,6 +89,7 @@ export function changesOf(declared: Catalog, existing: Existing): Change[] {
     ...declared.roles.flatMap((role) => attributeChanges(role, existing.roles.get(role.name))),
     // revocations first: two roles may swap their membership
     ...memberships.filter(({ kind }) => kind === 'revoke'),
+    ...formerMembers(declared, existing),
     ...memberships.filter(({ kind }) => kind === 'grant'),
     ...declared.roles.flatMap((role) => settingChanges(role, existing.roles.get(role.name))),
     ...declared.databases.flatMap((database) => databaseChanges(database, declared, existing)),
@@ -114,6 +115,7 @@ export function obstaclesOf(declared: Catalog, existing: Existing, isProtected =
   return [
     ...dropObstacles(declared, existing, isProtected),
     ...passedOn(declared, roles),
+    ...circles(declared, existing),
     ...declared.databases.flatMap((database) => extensionObstacles(database, existing)),
     ...invalid,
     ...(isAppGone ? ['database app was dropped; remove it from readOnly and readWrite'] : []),
@@ -131,6 +133,40 @@ function passedOn(declared: Catalog, roles: Existing['roles']): string[] {
         return `role ${by} would lose its admin option on ${of}, by which ${member} is a member; revoke that membership, and grant it as the superuser`;
       }),
   );
+}
+
+/** The settings refuse a circle of declared roles, but not one through `app` or a predefined role. */
+function circles(declared: Catalog, existing: Existing): string[] {
+  const direct = directGroups(declared, existing);
+  return declared.roles
+    .filter(({ name }) => groupsOf(name, direct).has(name))
+    .map(
+      ({ name }) =>
+        `role ${shownName(name)} would be a member of itself, through a membership that was granted by hand; revoke that one, or change its memberOf`,
+    );
+}
+
+/** A role whose line was deleted had its right on an earlier database of that name, not on the one that is created. */
+function formerMembers(declared: Catalog, { roles, databases }: Existing): RoleChange[] {
+  const rights = declared.databases
+    .filter(({ name }) => !databases.has(name))
+    .flatMap(({ name }) => sharedRights(name));
+  return [...roles.values()]
+    .filter(({ name }) => !declared.roles.some((role) => role.name === name))
+    .flatMap(({ name: role, memberships }) =>
+      memberships.flatMap(({ group, grantor }) =>
+        rights
+          .filter((right) => right.group === group)
+          .map((right) => ({ kind: 'revoke', role, grantor, ...right }) as const),
+      ),
+    );
+}
+
+function sharedRights(database: string): GroupRight[] {
+  return [
+    { group: readGroup(database), reads: database },
+    { group: writeGroup(database), writes: database },
+  ];
 }
 
 function attributeChanges(declared: DeclaredRole, existing: ExistingRole | undefined): RoleChange[] {
@@ -155,8 +191,7 @@ function attributeChanges(declared: DeclaredRole, existing: ExistingRole | undef
 /** By group. */
 function groupRights(declared: Catalog, { databases }: Existing): Map<string, GroupRight> {
   const rights = [...readDatabases(declared), ...databases.keys()].flatMap((name): GroupRight[] => [
-    { group: readGroup(name), reads: name },
-    { group: writeGroup(name), writes: name },
+    ...sharedRights(name),
     ...(databases.get(name)?.connecting ?? []).filter(isKeptGroup).map((group) => ({ group, enters: name })),
   ]);
   return new Map(rights.map((right) => [right.group, right]));

@@ -17,7 +17,10 @@ function readObjectsSql(reader: string): string {
       from pg_class c join (${schemasSql}) s on s.oid = relnamespace where relkind in ('r', 'p', 'v', 'm', 'f', 'S')`;
 }
 
-/** The same for `readWrite`. The rows of an extension's table may say what to run as the superuser. */
+/**
+ * The same for `readWrite`. The rows of an extension's table may say what to run as the superuser, and a view writes with
+ * the rights of its owner.
+ */
 function writtenObjectsSql(writer: string): string {
   const has = (privilege: string) => `has_table_privilege(${writer}, c.oid, '${privilege}')`;
   return `
@@ -26,7 +29,7 @@ function writtenObjectsSql(writer: string): string {
            case relkind when 'S' then has_sequence_privilege(${writer}, c.oid, 'usage')
                         else ${['insert', 'update', 'delete'].map(has).join(' and ')} end as granted
       from pg_class c join (${schemasSql}) s on s.oid = relnamespace
-     where relkind in ('r', 'p', 'v', 'f', 'S')
+     where (relkind in ('r', 'p', 'f', 'S') or relkind = 'v' and relowner not in (select oid from pg_roles where rolsuper))
        and not exists (select from pg_depend where classid = 'pg_class'::regclass and objid = c.oid and deptype = 'e')`;
 }
 

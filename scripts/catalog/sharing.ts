@@ -41,15 +41,20 @@ export function sharingChanges(declared: Catalog, existing: Existing): SharingCh
 function creatorsIn(database: string, declared: Catalog, existing: Existing): string[] {
   const owner =
     declared.databases.find(({ name }) => name === database)?.owner ?? existing.databases.get(database)?.owner ?? 'app';
-  const direct = new Map<string, readonly string[]>([
+  const direct = directGroups(declared, existing);
+  const members = [...direct.keys()].filter((role) => groupsOf(role, direct).has(owner));
+  const owners = existing.contents.get(database)?.owners.filter((role) => !role.startsWith('pg_')) ?? [];
+  return [...new Set([owner, 'postgres', ...members, ...owners])];
+}
+
+/** The `memberOf` of each declared role, and the present groups of each other one. */
+export function directGroups(declared: Catalog, existing: Existing): Map<string, readonly string[]> {
+  return new Map<string, readonly string[]>([
     ...[...existing.roles.values()].map(
       ({ name, memberships }) => [name, memberships.map(({ group }) => group)] as const,
     ),
     ...declared.roles.map(({ name, memberOf }) => [name, memberOf] as const),
   ]);
-  const members = [...direct.keys()].filter((role) => groupsOf(role, direct).has(owner));
-  const owners = existing.contents.get(database)?.owners.filter((role) => !role.startsWith('pg_')) ?? [];
-  return [...new Set([owner, 'postgres', ...members, ...owners])];
 }
 
 function staysSuperuser(role: string, declared: Catalog, { roles }: Existing): boolean {

@@ -13,6 +13,8 @@ export function driftOf(deployed: Catalog, existing: Existing, due: readonly Cha
   const drift = changesOf({ ...deployed, drop: [] }, existing).flatMap((change): Change[] => {
     const same = subjects.get(subjectOf(change));
     if (same === undefined) return [];
+    // an undeclared role only loses the groups of a database that is gone
+    if (change.kind === 'revoke' && !deployed.roles.some(({ name }) => name === change.role)) return [];
     if (change.kind !== 'alter-role' || same.kind !== 'alter-role') return [change];
     const from = Object.entries(change.from).filter(([key]) => key in same.from);
     return from.length === 0 ? [] : [{ ...change, from: Object.fromEntries(from) }];

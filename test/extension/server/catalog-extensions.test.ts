@@ -1,7 +1,6 @@
 /** The schema and the version of a declared extension, against the image's PostgreSQL without a cluster around it. */
 import { expect, it } from 'vitest';
 import { useCatalogServer } from '../../support/catalog-server.js';
-import { oddNames } from '../../support/declared-roles.js';
 
 const { query, deploy, ask } = useCatalogServer('catalog-extensions');
 
@@ -46,7 +45,7 @@ it('gives the rights to the next owner, and back if they were revoked', async ()
 });
 
 it('creates a required extension where it is declared, and keeps an odd schema a name', async () => {
-  const schema = oddNames[1];
+  const schema = 'My ext.s; --%s';
   const extensions = [
     { name: 'earthdistance', schema: 'geo' },
     { name: 'cube', version: '1.4', schema: 'pg_catalog' },

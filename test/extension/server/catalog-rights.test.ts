@@ -47,16 +47,17 @@ describe('readWrite', () => {
     expect(await deploy({ roles, databases })).toEqual([]);
   });
 
-  it("writes a superuser's table from the next deploy on, and never an extension's", async () => {
+  it("writes a superuser's table from the next deploy on, and never its view or an extension's table", async () => {
     await query(
-      `create table public.plain (id serial); create table public.jobs (id serial);
+      `create table public.plain (id serial); create table public.jobs (id serial); create view public.queue as table public.jobs;
        create extension citext schema public; alter extension citext add table public.jobs`,
       { database: 'shop' },
     );
     expect(await ask('web', 'shop', writing('plain'))).toEqual(denied);
     await deploy({ roles, databases });
     expect(await ask('web', 'shop', writing('plain'))).toBe('-2');
-    expect(await ask('web', 'shop', 'insert into jobs values (1)')).toEqual(denied);
+    for (const table of ['jobs', 'queue'])
+      expect(await ask('web', 'shop', `insert into ${table} values (1)`), table).toEqual(denied);
   });
 
   it('leaves a role that becomes a reader its reading', async () => {
@@ -154,6 +155,8 @@ describe('the groups of a database', () => {
       expect(await ask('intern', 'crm_archive', text), text).toEqual(denied);
     expect(await ask('auditor', 'crm_archive', 'select count(*) from s.t')).toBe('0');
     expect(await ask('intern', 'crm', 'select 1')).toBe('1');
+    // its line was deleted when the name meant the other database
+    expect(await ask('clerk', 'crm', 'select 1')).toEqual(shutOut);
   });
 
   it('keep none in a copy, nor the right to connect to a closed one', async () => {
@@ -234,6 +237,11 @@ describe('the review', () => {
     ]);
     expect(accessRemarks(declared, declared, existing)).toEqual([]);
   });
+});
+
+it('names a circle of memberships that a grant by hand closes', async () => {
+  await query('create role loop; grant loop to app');
+  await expect(deploy({ roles: { loop: { memberOf: ['app'] } } })).rejects.toThrow('loop would be a member of itself');
 });
 
 it('resets and sets custom settings in any spelling', async () => {

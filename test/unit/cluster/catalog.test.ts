@@ -42,6 +42,7 @@ describe('the settings roles and databases', () => {
     [extending({ name: 'x', version: 1.1 }), 'write it as text'],
     [extending({ name: 'x', version: '1--2' }), 'not a version'],
     [extending({ name: 'x', schema: 'pg_x' }), 'PostgreSQL reserves'],
+    [extending({ name: 'x', schema: 'a$b' }), 'refuses these characters'],
     [extending('x', { name: 'x', schema: 's' }), 'listed twice'],
     [{ databases: { app: { owner: 'app' } } }, 'the cluster manages database app'],
     [{ databases: { template1: { owner: 'app' } } }, 'belong to the cluster'],
