@@ -56,7 +56,10 @@ export interface Ended {
 export function serversOf({ nodes, machines = [] }: ClusterView, live: Live): Server[] {
   const isLost = (id: number) => machines.some((machine) => machine.id === id && machine.state === 'lost');
   return nodes
-    .filter(({ id, docker }) => !['created', 'exited', 'dead', 'missing'].includes(docker.status) && !isLost(id))
+    .filter(
+      ({ id, docker }) =>
+        !['created', 'restarting', 'exited', 'dead', 'missing'].includes(docker.status) && !isLost(id),
+    )
     .map(({ container: name, endpoint, postgres }) => {
       const problem = postgres.accepting ? 'its port is not published' : postgres.problem;
       return { name, query: endpoint ? queryOf(live, endpoint) : async () => Promise.reject(new Error(problem)) };

@@ -1,5 +1,7 @@
 /** What changes of roles and passwords do to clients that are connected: at the servers, the session address and the pools. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { findPassword } from '../../scripts/catalog/passwords.js';
+import { readSecrets } from '../../scripts/state/secrets.js';
 import { ClusterProject } from '../support/cluster-project.js';
 import { outcomeOf } from '../support/declared-roles.js';
 import { eventually } from '../support/eventually.js';
@@ -40,11 +42,11 @@ async function succeeds(script: string, ...args: string[]): Promise<string> {
   return stdout;
 }
 
+/** As `url` does, which takes seconds for each role. */
 async function learnPassword(role: string): Promise<void> {
-  passwords.set(
-    role,
-    new URL((await succeeds('url', '--session', '--role', role, '--database', 'shop')).trim()).password,
-  );
+  const key = readSecrets(project.file('secrets.json'))?.superuser_password ?? expect.unreachable();
+  const verifier = await project.sql(primary, `select rolpassword from pg_authid where rolname = '${role}'`);
+  passwords.set(role, findPassword([key], role, verifier) ?? expect.unreachable());
 }
 
 function login(user: string, address: Address) {
@@ -86,7 +88,7 @@ beforeAll(async () => {
     const [name = '', port = ''] = where.split(' ');
     ports.set(address as Address, Number((await docker('port', project.container(name), port)).split(':').at(-1)));
   }
-  await Promise.all(Object.keys(roles).map(learnPassword));
+  for (const role of Object.keys(roles)) await learnPassword(role);
   expect(await outcomeOf(login('shop', 'session'), 'create table orders (author name); select 1')).toBe('1');
 }, 600_000);
 showLogsOfFailed(() => project);
@@ -106,6 +108,8 @@ describe('a deploy that takes rights away and changes settings', () => {
   beforeAll(async () => {
     for (const role of ['analyst', 'migrator', 'web', 'batch', 'shop'])
       for (const address of ports.keys()) open.set(`${role} ${address}`, await hold(role, address));
+    open.set('in a transaction', await hold('batch', 'pool'));
+    await sessionOf('in a transaction').ask('begin');
     stream = asRole('cdc', 5433, 'pg_recvlogical -d shop --slot audit --create-slot --start --no-loop --file -');
     await eventually('the stream', streams, (count) => count === '1', 60_000);
     declare({
@@ -154,6 +158,14 @@ describe('a deploy that takes rights away and changes settings', () => {
     expect(await outcomeOf(login('web', address), text)).toBe('5s|billing, public|Europe/Berlin');
     expect(await sessionOf(`web ${address}`).ask(text)).toBe('5s|billing, public|UTC');
     expect(await sessionOf(`batch ${address}`).ask('show work_mem')).toBe('6MB');
+  });
+
+  it('lets an open transaction of a pool finish, and says that it keeps its settings', async () => {
+    expect(deploy).toContain(`a transaction in ${project.container('rw')} is still open`);
+    const session = sessionOf('in a transaction');
+    expect(await session.ask('show work_mem')).toBe('5MB');
+    await session.ask('commit');
+    expect(await session.ask('show work_mem')).toBe('6MB');
   });
 
   it('leaves the other sessions open, and nothing to do', async () => {
