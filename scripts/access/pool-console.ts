@@ -1,4 +1,5 @@
 /** PgBouncer inside a pooler's container. Only there does its admin console admit anybody. */
+import pg from 'pg';
 import { within } from '../lib/clock.js';
 import type { Docker } from './docker.js';
 import { logInInside } from './sql.js';
@@ -12,7 +13,7 @@ export interface PoolLogin {
 export interface PoolConsole {
   /** Runs a command of the console, such as SHOW POOLS. */
   readonly ask: <Row>(command: string) => Promise<Row[]>;
-  /** Logs in to a pool as a client, and sends one query whose outcome is ignored. @throws Error when the login fails */
+  /** Logs in to a pool as a client, and sends one query whose outcome is ignored. @throws Error unless the pool takes the password */
   readonly visit: (login: PoolLogin) => Promise<void>;
 }
 
@@ -45,7 +46,12 @@ export async function withConsole(
     await work({
       ask: async <Row>(command: string) => (await within(deadline, 'PgBouncer', client.query(command))).rows as Row[],
       async visit(login) {
-        const visitor = await logIn(login);
+        const visitor = await logIn(login).catch((error: unknown) => {
+          // any other answer comes from the server, after the pool has checked the password
+          if (!(error instanceof pg.DatabaseError) || error.message.includes('authentication failed')) throw error;
+          return undefined;
+        });
+        if (visitor === undefined) return;
         await within(deadlines.visit, 'the pool', visitor.client.query('select')).catch(() => undefined);
         visitor.stream.destroy();
       },

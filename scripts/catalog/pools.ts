@@ -1,5 +1,4 @@
 /** Makes the pools follow a change of a role. PgBouncer keeps clients, server connections, defaults and keys of its own. */
-import pg from 'pg';
 import { commandName } from '../../base/commands.mjs';
 import { answeringObjects } from '../access/docker.js';
 import type { Live } from '../access/open.js';
@@ -181,11 +180,7 @@ export async function teachPools(
 ): Promise<PoolOutcome> {
   return inEachPooler(poolers, async ({ ask, visit }) => {
     for (const { user, database } of await ask<Pool>('show pools')) {
-      if (user !== role || !databases.includes(database)) continue;
-      await visit({ user, database, password }).catch((error: unknown) => {
-        // any other answer comes from the server, after the pool has learnt the key
-        if (!(error instanceof pg.DatabaseError) || error.message.includes('authentication failed')) throw error;
-      });
+      if (user === role && databases.includes(database)) await visit({ user, database, password });
     }
   });
 }
