@@ -12,7 +12,7 @@ import { prepareBackupsForRecovery } from '../operations/backups/backup-settings
 import { changeCluster } from '../operations/change-cluster.js';
 import { describeSurvey, planRecovery } from '../operations/recovery/recover-plan.js';
 import { recover } from '../operations/recovery/recover.js';
-import { settlePasswords } from '../operations/recovery/settle-passwords.js';
+import { settleCertificates, settlePasswords } from '../operations/recovery/settle-passwords.js';
 import { survey } from '../operations/recovery/survey.js';
 import { paintFor } from '../status/format.js';
 import { withLive, type Live } from '../access/open.js';
@@ -75,6 +75,7 @@ export async function run(): Promise<number> {
       await shareSettings(plan.chosen.container, plan.others, { docker: live.docker, report });
     };
     const recovered = await recover(plan, cluster, { ...live, secrets }, report, settle);
+    await settleCertificates(live, report);
     console.log(`\n${statusPage(recovered, paintFor(process.stdout))}\n`);
     return 0;
   };

@@ -17,6 +17,7 @@ export const command = openCommand('rotate-password')
   .addHelpText(
     'after',
     '\nThe former password stops working at once. Open sessions stay open, unless --end-sessions is given.\n' +
+      'A role with clientCertificate gets a new certificate, and the former one is withdrawn.\n' +
       'After an interruption, run it again.\n' +
       `\nExample: ${commandName('rotate-password', 'shop')}`,
   );
@@ -25,15 +26,15 @@ export async function run(): Promise<number> {
   const [role = ''] = command.args;
   const endsSessions = command.opts<{ endSessions?: true }>().endSessions === true;
   const rotate: Parameters<typeof changeCluster<number>>[1] = async (live, { report }) => {
-    const { volumes, ...clients } = await rotatePassword(role, live, report, endsSessions);
+    const { volumes, isCertificate, ...clients } = await rotatePassword(role, live, report, endsSessions);
     const where =
       role === 'postgres'
         ? `is superuser_password of ${relative(process.cwd(), secretsPath(live.prefix))}`
-        : `${commandName('url', '--role')} prints`;
+        : `${commandName('url', '--role')} ${isCertificate ? 'writes' : 'prints'}`;
     const written =
       volumes.length === 0 ? '' : ` It is in ${volumes.join(', ')}: restart the containers that read it only once.`;
     console.log(
-      `Role ${shownName(role)} has a new password, which ${where}.${fateOf(clients, endsSessions)}${written}`,
+      `Role ${shownName(role)} has a new ${isCertificate ? 'client certificate' : 'password'}, which ${where}.${fateOf(clients, endsSessions)}${written}`,
     );
     if (endsSessions && clients.problems.length > 0) {
       const again = `run ${commandName('rotate-password')} with --end-sessions again when that is fixed`;
@@ -44,7 +45,7 @@ export async function run(): Promise<number> {
   return changeCluster(commandName('rotate-password'), rotate, { stoppable: false });
 }
 
-function fateOf({ ended, problems }: Omit<Rotation, 'volumes'>, endsSessions: boolean): string {
+function fateOf({ ended, problems }: Omit<Rotation, 'volumes' | 'isCertificate'>, endsSessions: boolean): string {
   if (ended.length > 0) return ` Ended ${list(describeSessions(ended))}.`;
   if (problems.length === 0) return endsSessions ? ' It had no open session.' : ' Open sessions stay open.';
   if (endsSessions) return '';

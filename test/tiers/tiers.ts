@@ -62,6 +62,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     long: [
       ...inside('extension/server', 'catalog-extensions catalog-packages'),
       'cluster/roles',
+      'cluster/client-certificates',
       'cluster/role-sessions',
     ],
   },

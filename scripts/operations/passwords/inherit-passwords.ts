@@ -6,6 +6,7 @@ import { isClusterRole } from '../../../cluster/settings/catalog.js';
 import { InterruptedError, messageOf } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
 import type { Live } from '../../access/open.js';
+import { acceptCertificates } from '../access/client-authorities.js';
 import { storePasswords } from '../backups/stored-passwords.js';
 import { recordPasswords } from './spread-passwords.js';
 import { findPassword } from '../../catalog/passwords.js';
@@ -30,6 +31,7 @@ export async function inheritPasswords(live: Live, readStored: () => Promise<str
     if (others.length === 0) return;
     await recordPasswords(prefix, docker, { others });
     await storePasswords(prefix, docker, report);
+    await acceptCertificates(live, report);
   } catch (error) {
     if (error instanceof InterruptedError) throw error;
     report.note(`warning: the passwords of declared roles are valid in ${prefix}, but not known: ${messageOf(error)}`);

@@ -14,9 +14,12 @@ import type { ChosenSecrets } from '../../access/choose-secrets.js';
 import { answeringObjects } from '../../access/docker.js';
 import type { StoredRole } from '../../access/held-secrets.js';
 import type { Live } from '../../access/open.js';
+import { updateClientFiles } from '../../state/client-files.js';
+import { acceptCertificates, needsCertificate } from '../access/client-authorities.js';
 import { archivePasswords } from '../backups/stored-passwords.js';
 import { updateRolePassword } from '../clients/write-credentials.js';
 import { recordPasswords, spreadPasswords } from './spread-passwords.js';
+import { clientIdentity } from '../../catalog/client-certificate.js';
 import { expectLogin, newPassword, readLogins } from '../../catalog/passwords.js';
 import { awaitPrimary } from '../../catalog/session.js';
 import { passwordSql } from '../../catalog/statements.js';
@@ -27,6 +30,8 @@ const again = () => `run ${commandName('rotate-password')} again`;
 export interface Rotation extends OpenClients {
   /** The credentials volumes that have the new password. */
   readonly volumes: readonly string[];
+  /** The role got a client certificate in place of a password. */
+  readonly isCertificate: boolean;
 }
 
 /** @throws UserError */
@@ -46,15 +51,20 @@ export async function rotatePassword(
     throw new UserError(`no server of ${prefix} gives its secrets; start them, then ${again()}`);
   const followClients = await prepareClients({ role, endsSessions }, live, query);
   const isStored = role === 'app' || role === 'postgres';
+  const isCertificate = !isStored && (await needsCertificate(role, live));
   const { password, verifier } = isStored
     ? await storeNewPassword(role, present, live)
-    : newPassword(present.secrets.superuser_password, role);
+    : newPassword(present.secrets.superuser_password, role, isCertificate);
   await query(passwordSql(role, verifier), { hasVerifier: true }).catch((error: unknown) => {
     throw new UserError(`role ${shownName(role)} may have either password now: ${messageOf(error)}; ${again()}`);
   });
+  // before sessions end, whose clients would come back. A failure waits, since the other servers have the new one
+  const [accepted] = await Promise.allSettled(isCertificate ? [acceptCertificates(live, report)] : []);
   const clients = await followClients(password);
   const unfinished = (what: string, error: unknown) =>
-    new UserError(`role ${shownName(role)} has a new password, but ${what}: ${messageOf(error)}; ${again()}`);
+    new UserError(
+      `role ${shownName(role)} has a new ${isCertificate ? 'certificate' : 'password'}, but ${what}: ${messageOf(error)}; ${again()}`,
+    );
   let volumes: string[];
   try {
     const { containers } = await answeringObjects(prefix, docker);
@@ -62,14 +72,17 @@ export async function rotatePassword(
   } catch (error) {
     throw unfinished('a credentials volume may have the former one', error);
   }
-  if (!isStored) return { ...clients, volumes };
+  if (isCertificate) updateClientFiles(prefix, role, clientIdentity(role, password));
+  if (accepted?.status === 'rejected')
+    throw unfinished('a server may accept the former one in its place', accepted.reason);
+  if (!isStored) return { ...clients, volumes, isCertificate };
   try {
     const spread = await spreadPasswords(prefix, { docker, report });
     if (spread?.confirmed.includes(role) !== true) throw new Error('no primary confirms it');
   } catch (error) {
     throw unfinished("secrets.json and the servers' files may have the former one", error);
   }
-  return { ...clients, volumes };
+  return { ...clients, volumes, isCertificate };
 }
 
 /** Makes a password that survives the loss of a minority of the servers, and with backups that of all. */

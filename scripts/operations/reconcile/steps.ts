@@ -6,6 +6,7 @@ import { recordSource } from '../../state/archive-source.js';
 import { openPauseNote } from '../../access/pause-record.js';
 import { readProtection } from '../../access/protection.js';
 import { nestedReport } from '../../lib/report.js';
+import { enforceCertificates } from '../access/client-authorities.js';
 import { enforceAccess } from '../access/enforce.js';
 import { changeArchives } from '../backups/archive-record.js';
 import { sendBackupSettings } from '../backups/backup-settings.js';
@@ -48,6 +49,8 @@ export const steps: readonly Step[] = [
   // a roll alone does not run Join
   { name: 'extensions', hooks: ['join', 'version'], run: extensions },
   { name: 'catalog', hooks: ['catalog'], run: catalog },
+  // Join has it too, because restored data may have other certificates than the rules that came with it
+  { name: 'certificates', hooks: ['join', 'catalog'], run: enforceCertificates },
   { name: 'images', hooks: ['version'], run: images },
 ];
 

@@ -11,6 +11,7 @@ import { findPassword } from '../../catalog/passwords.js';
 import { awaitPrimary } from '../../catalog/session.js';
 import { InterruptedError, messageOf } from '../../lib/errors.js';
 import type { Report } from '../../lib/report.js';
+import { acceptCertificates } from '../access/client-authorities.js';
 import { storePasswords } from '../backups/stored-passwords.js';
 import { updateRolePassword } from '../clients/write-credentials.js';
 import { spreadPasswords } from '../passwords/spread-passwords.js';
@@ -40,6 +41,15 @@ export async function settlePasswords(live: Live, primary: string, report: Repor
   await attempt(`some servers may lack the records until ${commandName('start')}`, async () =>
     spreadServerRecords(prefix, docker),
   );
+}
+
+/** Call it when the other servers have joined: each has kept its own rules. A failure is a warning. */
+export async function settleCertificates(live: Live, report: Report): Promise<void> {
+  await acceptCertificates(live, report).catch((error: unknown) => {
+    if (error instanceof InterruptedError) throw error;
+    const risk = `a server may accept other client certificates than the roles have, until ${commandName('start')}`;
+    report.note(`warning: ${risk}: ${messageOf(error)}`);
+  });
 }
 
 async function updateCredentials(live: Live, report: Report): Promise<void> {

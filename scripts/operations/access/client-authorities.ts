@@ -1,0 +1,87 @@
+/** Makes the servers accept the present client certificates, and no others. It can be interrupted and repeated. */
+import { commandName } from '../../../base/commands.mjs';
+import type { AccessPolicy } from '../../../cluster/access.js';
+import { shownName } from '../../../cluster/catalog.js';
+import { answeringObjects } from '../../access/docker.js';
+import type { Live } from '../../access/open.js';
+import { readAccess } from '../../access/server-access.js';
+import { clientAuthority, findAuthority } from '../../catalog/client-certificate.js';
+import { hasCertificateSql, isCertificateSecret, readLogins } from '../../catalog/passwords.js';
+import { awaitPrimary } from '../../catalog/session.js';
+import type { Report } from '../../lib/report.js';
+import { updateRolePassword } from '../clients/write-credentials.js';
+import type { Run } from '../reconcile/step.js';
+import { changeAccess, type AccessOptions } from './apply.js';
+
+/** A role, and the secret of its certificate. */
+interface Issued {
+  readonly role: string;
+  readonly password: string;
+}
+
+/** The step of the reconciler. */
+export async function enforceCertificates({ cluster, hook, docker, report, withLive }: Run): Promise<void> {
+  const { prefix } = cluster;
+  if (cluster.tls === undefined) return;
+  const options = { servers: cluster.nodes.map(({ container }) => container), mayBeReplaced: hook !== undefined };
+  const issued = await withLive(async (live) => acceptCertificates(live, report, options));
+  // a deploy has a hook for the credentials
+  if (hook !== undefined || issued.length === 0) return;
+  const { containers } = await answeringObjects(prefix, docker);
+  for (const one of issued) await updateRolePassword({ prefix, containers }, one, docker);
+}
+
+/**
+ * Returns when every server has the CAs in force. Call it under the cluster's lock.
+ *
+ * @returns the certificates that were not accepted before
+ * @throws UserError, after it has changed the servers that answer
+ */
+export async function acceptCertificates(
+  live: Live,
+  report: Pick<Report, 'note'>,
+  options?: AccessOptions,
+): Promise<Issued[]> {
+  const present = await readAccess(live.prefix, live.docker);
+  if (present.clientAuthority === undefined && rolesOf(present).length === 0) return [];
+  const issued: Issued[] = [];
+  const update = async ({ clientAuthority: former, ...policy }: AccessPolicy): Promise<AccessPolicy> => {
+    const query = await awaitPrimary(live);
+    const rows = await query<{ role: string; verifier: string }>(
+      `select rolname as role, rolpassword as verifier from pg_authid
+        where rolname::text = any ($1::text[]) and ${hasCertificateSql} order by rolname`,
+      { values: [rolesOf(policy)] },
+    );
+    const lacking = rows.filter(({ verifier }) => findAuthority(former, verifier) === undefined);
+    const logins = await readLogins(
+      lacking.map(({ role }) => role),
+      live,
+      query,
+    );
+    const newAuthority = (role: string, verifier: string) => {
+      const password = logins.get(role)?.password;
+      if (isCertificateSecret(password)) {
+        issued.push({ role, password });
+        return clientAuthority(password, verifier);
+      }
+      const fix = `${commandName('rotate-password')} with that role gives it a new one`;
+      report.note(`warning: role ${shownName(role)} cannot log in, because its certificate is not known here; ${fix}`);
+      return '';
+    };
+    const all = rows
+      .map(({ role, verifier }) => findAuthority(former, verifier) ?? newAuthority(role, verifier))
+      .join('');
+    return { ...policy, ...(all !== '' && { clientAuthority: all }) };
+  };
+  await changeAccess(live, update, options);
+  return issued;
+}
+
+/** Whether the servers demand a certificate of `role`, whatever password it has set for itself. @throws UserError */
+export async function needsCertificate(role: string, { prefix, docker }: Live): Promise<boolean> {
+  return rolesOf(await readAccess(prefix, docker)).includes(role);
+}
+
+function rolesOf({ roles }: AccessPolicy): string[] {
+  return roles.filter(({ clientCertificate }) => clientCertificate).map(({ name }) => name);
+}
