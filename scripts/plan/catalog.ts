@@ -128,6 +128,7 @@ export function reviewCatalog(planned: PlannedCatalog, facts: CatalogFacts): Cat
       ...(weakenings.length > 0 ? [`Rights or guarantees change: ${listSome(weakenings)}.`] : []),
       ...sessions.warnings,
       ...(facts.access?.warnings ?? []),
+      ...(runs && existing !== undefined ? certificateWarnings(after, existing) : []),
       ...widenings(now, then),
       ...(existing === undefined ? [] : definerWarnings(changes, existing)),
       ...ownershipWarnings(owned, then),
@@ -152,6 +153,15 @@ export function worldsOf({ before, after, runs }: PlannedCatalog, existing: Exis
   const made = (declared: Catalog) => worldAfter(worldOf(present), changesOf(declared, present));
   const now = existing === undefined ? made(before) : worldOf(existing);
   return [now, runs ? made(after) : now];
+}
+
+/** PostgreSQL asks all clients for a certificate, or none. A new cluster has no client yet. */
+function certificateWarnings({ roles }: Catalog, existing: Existing): string[] {
+  const asksNow = [...existing.roles.values()].some(({ hasCertificate }) => hasCertificate === true);
+  if (existing.roles.size === 0 || asksNow || !roles.some((role) => role.login && role.clientCertificate)) return [];
+  return [
+    'The servers begin to ask every client for a certificate: one that presents an unrelated one is refused, also with a password.',
+  ];
 }
 
 /** Without the cluster, only what the edit adds can be named. */

@@ -31,6 +31,7 @@ show_access() {
 set_access() {
   local text lock
   text="$(access_input)"
+  [[ "$text" != *$'\nclient_authority='* ]] || refuse_tls_overrides "$data_dir" ssl_ca_file
   text="$(cksum <<<"$text")"$'\n'"$text"$'\n'
   lock_access
   try_access "$text"

@@ -71,10 +71,10 @@ certificate_problem() {
   fi
 }
 
-# refuse_tls_overrides <data directory>: postgresql.auto.conf would win over the cluster's settings.
+# refuse_tls_overrides <data directory> [further settings...]: postgresql.auto.conf would win over the cluster's settings.
 refuse_tls_overrides() {
   local name
-  for name in "${tls_settings[@]}"; do
+  for name in "${tls_settings[@]}" "${@:2}"; do
     ! grep -qsiE "^[[:space:]]*${name}[[:space:]=]" "$1/postgresql.auto.conf" ||
       fail "ALTER SYSTEM has set $name on this server, which would override the cluster's TLS; run ALTER SYSTEM RESET $name there"
   done

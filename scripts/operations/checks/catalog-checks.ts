@@ -94,7 +94,12 @@ async function read(planned: PlannedCatalog, found: Found, context: Context): Pr
       return {
         ...reading,
         sessions: { ...(await readClients(places)), tasks: await readTasks(query) },
-        unwritable: await unknownPasswords(rolesToWrite(context.plan), reading.existing, live, query),
+        unwritable: await unknownPasswords(
+          rolesToWrite(context.plan),
+          { ...reading, declared: planned.after },
+          live,
+          query,
+        ),
       };
     });
   } catch (error) {
@@ -134,14 +139,16 @@ async function readPrimary(
   };
 }
 
-/** A role without a password gets a generated one. */
+/** A role without a password gets a generated one, and so does one that changes between password and certificate. */
 async function unknownPasswords(
   roles: readonly string[],
-  existing: Existing | undefined,
+  { existing, declared }: Pick<Reading, 'existing'> & { readonly declared: Catalog },
   live: Live,
   query: Query,
 ): Promise<string[]> {
-  const keeping = roles.filter((role) => existing?.roles.get(role)?.hasPassword === true);
+  const changes = existing === undefined ? [] : changesOf(declared, existing);
+  const renewed = changes.flatMap((change) => (change.kind === 'change-login' ? change.role : []));
+  const keeping = roles.filter((role) => existing?.roles.get(role)?.hasPassword === true && !renewed.includes(role));
   const logins = await readLogins(keeping, live, query);
   return keeping.filter((role) => logins.get(role)?.password === undefined).map(unknownRolePassword);
 }

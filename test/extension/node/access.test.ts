@@ -167,4 +167,12 @@ describe('a server', () => {
     const login = ['env', 'PGPASSWORD=pw', 'psql', '-Xw', `host=${loopback} user=ops dbname=postgres`, '-c', 'select'];
     expect(server.attempt(login).stderr).toContain('connection requires a valid client certificate');
   });
+
+  it("takes none while ALTER SYSTEM names another CA, whose certificates would count in place of the cluster's", () => {
+    const text = textOf({ roles: [], clientAuthority: serverCertificate().authority });
+    server.sql("alter system set ssl_ca_file = '/etc/ssl/certs/ca-certificates.crt'");
+    expect(() => send(text)).toThrow('ALTER SYSTEM RESET ssl_ca_file');
+    server.sql('alter system reset ssl_ca_file');
+    send(text);
+  });
 });

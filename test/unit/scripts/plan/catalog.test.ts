@@ -100,6 +100,18 @@ describe('the review of roles and databases', () => {
     expect(reviewText(result)).toContain('\n- analyst may read shop\n');
   });
 
+  it('is careful about a change between password and certificate, and about the first certificate', () => {
+    const certified = withAnalyst({ clientCertificate: true });
+    const there = reviewed(example, certified, inForce());
+    expect(there.level).toBe('careful');
+    expect(reviewText(there)).toMatch(/its password stops working[^]*begin to ask every client/);
+    expect(reviewed(certified, certified, inForce({ hasCertificate: true })).level).toBe('none');
+    const back = reviewed(certified, example, inForce({ hasCertificate: true }));
+    expect(back.level).toBe('careful');
+    expect(reviewText(back)).toContain('its client certificate stops working');
+    expect(reviewed({}, certified, nothingExists).level).toBe('safe');
+  });
+
   it('has nothing to say of what is in force', () => {
     expect(reviewed(example, example, inForce())).toMatchObject({ level: 'none', catalog: [], remarks: [] });
   });
