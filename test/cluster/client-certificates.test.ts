@@ -147,7 +147,7 @@ it('has nothing to do in a second deploy, and no key in the state, the plan or a
   expect(texts).not.toMatch(/certificate\.[\w-]{43}/);
 });
 
-it('withdraws a certificate on every server, and leaves those of other roles', async () => {
+it('withdraws a certificate on every server, also if its holder has set a password, and leaves the others', async () => {
   const [former, other, printed] = [
     await identityOf('billing'),
     await identityOf(odd),
@@ -155,6 +155,7 @@ it('withdraws a certificate on every server, and leaves those of other roles', a
   ];
   const session = await openSession('billing');
   try {
+    await session.query("alter role current_user password 'chosen'");
     const { status, output } = await app.command(['rotate-password', 'billing', '--end-sessions']);
     expect(status, output).toBe(0);
     expect(output).toContain('new client certificate');
