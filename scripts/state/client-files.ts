@@ -3,8 +3,9 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { roleFolder } from '../../cluster/role-credentials.js';
 import { clientFiles } from '../../cluster/tls.js';
-import type { ClientIdentity } from '../catalog/client-certificate.js';
 import { clusterDirectory, writePrivateFile } from '../lib/paths.js';
+
+type ClientIdentity = Readonly<Record<keyof typeof clientFiles, string>>;
 
 const folder = 'clients';
 
