@@ -19,7 +19,7 @@ export const commands = {
   drill: 'rehearse a failover',
   backup: 'make a backup now, or rehearse a restore',
   backups: 'the backups that there are, and the moments that can be restored',
-  restore: 'a cluster from a backup, beside this one or in place of a lost one',
+  restore: 'one database or a cluster from a backup, beside this one or in place of a lost one',
   'rotate-key': 'change the key that the servers prove to each other',
   'rotate-password': 'give a role a new generated password',
   'rotate-tls': "replace the cluster's TLS certificate and its key",

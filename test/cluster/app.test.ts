@@ -132,17 +132,6 @@ it('restore --as gives a copy the libraries from a new checkout, and prints what
   expect(await app.servers(copy)).toEqual({});
 });
 
-it('restore --database works from a new checkout', async () => {
-  await app.sql('create table orders as select generate_series(1, 3) as id');
-  expect(await command('backup')).toMatchObject({ status: 0 });
-  forget();
-  const { status, output } = await command('restore', '--database', 'app', '--to', 'latest', '--into', 'app_before');
-  expect(status, output).toBe(0);
-  expect((await command('psql', '--', '-XAt', '-d', 'app_before', '-c', 'select sum(id) from orders')).output).toBe(
-    '6\n',
-  );
-});
-
 it('several clusters are listed, and PGRAFT_PREFIX chooses', async () => {
   const second = `const second = new cdktf.TerraformStack(app, 'second');
     new cdktf.TerraformProvider(second, 'docker', { terraformResourceType: 'docker', terraformGeneratorMetadata: { providerName: 'docker' } });

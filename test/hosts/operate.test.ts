@@ -150,18 +150,6 @@ describe('on three machines, from a computer without Docker', () => {
     expect(await containersOn(members)).toEqual(before);
   });
 
-  it('restore --database reaches a primary on another machine than the temporary server, and leaves nothing', async () => {
-    if ((await application.primary()) === rig.host(1)) await operator.must('switchover', 'replica2');
-    await colleague.must('backup');
-    const before = await objectsOn(members);
-    await colleague.must('restore', '--database', 'app', '--to', 'latest', '--into', 'app_before');
-    expect(await operator.must('psql', '--', '-At', '-d', 'app_before', '-c', 'select count(*) > 0 from writes')).toBe(
-      't',
-    );
-    expect((await objectsOn(members)).sort()).toEqual(before.sort());
-    await operator.must('psql', '--', '-c', 'drop database app_before');
-  });
-
   it('rotate-tls keeps the CA and ends no session, and rotate-key keeps the cluster', async () => {
     const served = async ({ address }: TestHost) => {
       const client = `openssl s_client -starttls postgres -connect ${address}:${ports.postgresPort}`;

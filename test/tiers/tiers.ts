@@ -72,7 +72,14 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
     long: inside('faults', 'hardship new-voter operations running-cluster slow-replay spoilt-files verification'),
   },
   backups: {
-    long: ['cluster/backups', 'cluster/disaster', 'cluster/last-wal', 'cluster/lost-archive', 'faults/backups'],
+    long: [
+      'cluster/backups',
+      'cluster/disaster',
+      'cluster/last-wal',
+      'cluster/lost-archive',
+      'cluster/restore-database',
+      'faults/backups',
+    ],
   },
   upgrade: {
     long: [
@@ -90,7 +97,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   wal: { long: inside('faults', 'archive-faults archive-promotions cut-record damaged-wal stalls way-back') },
   disk: { long: ['faults/disk'] },
   hangs: { long: ['faults/hung-processes'] },
-  hosts: { long: inside('hosts', 'encryption move operate returned rig roles upgrade') },
+  hosts: { long: inside('hosts', 'encryption move operate restore-database returned rig roles upgrade') },
   company: { long: ['hosts/company'] },
   'dead-machines': { long: ['hosts/dead-machines'] },
   'broken-links': { long: ['faults/broken-links'] },

@@ -12,7 +12,7 @@ import {
   watchfulCode,
 } from '../../support/extended-database.js';
 import { blockIn } from '../../support/page-blocks.js';
-import { docker, dockerLines, mustRun, run, type Ended } from '../../support/shell.js';
+import { docker, dockerLines, mustRun, run } from '../../support/shell.js';
 
 const deadline = 10 * 60_000;
 vi.setConfig({ testTimeout: deadline, hookTimeout: 2 * deadline });
@@ -120,7 +120,8 @@ describe('restore --database', () => {
     await inShop(`create extension pg_cron; create table news (id int primary key); create table ticks (at timestamptz);
       select cron.schedule('1 seconds', 'insert into ticks values (now())')`);
     await inShop(`create subscription feed connection '${oldUrl('feed')}' publication feed`);
-    const both = await Promise.all([project.npm('backup', '--full'), project.npm('backup', '--full')]);
+    const backUp = async () => project.run('node', ['scripts/run.mjs', 'backup'], { deadline });
+    const both = await Promise.all([backUp(), backUp()]);
     for (const { status, output } of both) expect(status, output).toBe(0);
     expect(both.map(({ output }) => output).join()).toContain('waits for the backup that is running');
   });
@@ -167,52 +168,5 @@ describe('restore --database', () => {
     expect(await psql(await urlOf('analyst', 'shop'), 'select count(*) from events')).toBe('80');
     const { status, output } = await project.npm('status');
     expect(status, output).toBe(0);
-  });
-
-  it.each([
-    ['shop', 'latest', 'app', '--into app: that database exists'],
-    ['postgres', 'latest', 'other', 'without being a superuser'],
-    ['shop', '2001-01-01 00:00 UTC', 'other', 'the backups do not have that moment'],
-    ['shpo', 'latest', 'other', '--database shpo: there was none at that time'],
-  ])('refuses %s at %s into %s', async (database, to, into, error) => {
-    const before = await databases();
-    const { status, stderr } = await project.npm('restore', '--database', database, '--to', to, '--into', into);
-    expect(stderr).toContain(error);
-    expect([status, await databases(), await leftovers()]).toEqual([1, before, []]);
-  });
-
-  /** Sends `signal` while the rows of `app` are loaded. */
-  async function interrupt(signal: NodeJS.Signals): Promise<Ended> {
-    let group = 0;
-    const args = ['scripts/run.mjs', 'restore', '--database', 'app', '--to', 'latest', '--into', 'app_before'];
-    const ended = project.run('node', args, { started: (pid) => (group = -pid), deadline });
-    const loads = async () =>
-      project.sqlAtPrimary("select count(*) from pg_stat_activity where wait_event = 'PgSleep'");
-    await eventually('the load', loads, (count) => count === '1', deadline);
-    process.kill(group, signal);
-    return ended;
-  }
-
-  it('leaves nothing after Ctrl-C', async () => {
-    const slow = `create function slow() returns bool language sql
-        return (select true from pg_sleep(case current_database() when 'app' then 0 else 600 end));
-      create table held (id int check (slow())); insert into held values (1)`;
-    await project.sqlAtPrimary(slow, 'app');
-    const before = await databases();
-    const { status, output } = await interrupt('SIGINT');
-    expect(status, output).toBe(130);
-    expect([await databases(), await leftovers()]).toEqual([before, []]);
-  });
-
-  it('clears what a kill has left, and brings back a database that was dropped', async () => {
-    await interrupt('SIGKILL');
-    expect(await leftovers()).toHaveLength(2);
-    const moment = await inShop('select now()');
-    await project.sqlAtPrimary('drop database maps with (force)');
-    const { status, output } = await project.npm('restore', '--database', 'maps', '--to', moment, '--into', 'maps');
-    expect(status, output).toBe(0);
-    expect(output).toContain('removed what an interrupted restore had left');
-    expect(await leftovers()).toEqual([]);
-    expect(await project.sqlAtPrimary('select name from topology.topology', 'maps')).toBe('roads');
   });
 });

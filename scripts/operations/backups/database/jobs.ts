@@ -10,6 +10,7 @@ export function stopJobsSql(owner: string): string {
          and extname = 'timescaledb' and relname = 'bgw_job' and relkind = 'r');
     begin
       if jobs is not null then
+        set local session_replication_role = replica; -- no trigger fires
         execute format('update %s set scheduled = false, owner = case when id < 1000 then owner else $1 end', jobs)
           using quote_ident(${literal(owner)})::regrole;
       end if;

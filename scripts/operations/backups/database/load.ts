@@ -8,6 +8,7 @@
 import { randomBytes } from 'node:crypto';
 import { escapeIdentifier as quoted, escapeLiteral as literal } from '../../../access/sql.js';
 import { elementsOf } from '../../../catalog/setting-values.js';
+import { noCancellation } from '../../../lib/cancellation.js';
 import { UserError } from '../../../lib/errors.js';
 import type { Dump } from './dump.js';
 import { stopJobsSql } from './jobs.js';
@@ -45,7 +46,7 @@ export async function loadCopy({ dump, source, primary, owner, into }: Load): Pr
   const load = async (list: string, session: Session, options: readonly string[]) =>
     pipePrograms({ session: source, command: script }, list, { session, command: [...psql, ...options] });
 
-  await runSql(
+  await runToEnd(
     primary,
     `create database ${database} template template0 ${dump.database.locale} allow_connections false;
      revoke all on database ${database} from public;
@@ -59,16 +60,20 @@ export async function loadCopy({ dump, source, primary, owner, into }: Load): Pr
   // without statistics the copy is only slower
   await runSql(asOwner, `\\set ON_ERROR_STOP 0\nset role ${quoted(owner.name)}; analyze`);
   await runSql(superuser, lent.map((object) => `revoke all on ${object} from ${quoted(owner.name)};`).join(''));
-  await load(dump.plan.bySuperuser, superuser, ['--file=-']);
   await runSql(superuser, stopJobsSql(owner.name));
+  await load(dump.plan.bySuperuser, superuser, ['--file=-']);
 
   const differences = differingCounts(dump.counts, await countRows(superuser));
   if (differences.length > 0) throw new UserError(`the copy is not whole: ${differences.slice(0, 5).join(', ')}`);
-  // once begun, it is finished: a Ctrl-C would leave unknown whether the copy has its name
-  primary.end.throwIfAborted();
-  await runSql({ ...primary, end: new AbortController().signal }, namingSql(database, into, owner.name, dump));
+  await runToEnd(primary, namingSql(database, into, owner.name, dump));
   const failures = errors.matchAll(/ERROR: +(.*)\n(?:.*\n)*?.*STATEMENT: +(.*)/g);
   return [...warnings, ...[...failures].map(([, error = '', statement = '']) => `"${statement}" failed: ${error}`)];
+}
+
+/** The server would finish the script after a Ctrl-C too, and the cleanup would not know which databases there are. */
+async function runToEnd(session: Session, script: string): Promise<void> {
+  session.end.throwIfAborted();
+  await runSql({ ...session, end: noCancellation.end }, script);
 }
 
 /** The database has nothing of the owner's yet, which their scripts could call. @returns warnings */

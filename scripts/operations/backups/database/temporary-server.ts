@@ -4,7 +4,6 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import type { Engine } from '../../../access/engine.js';
 import { runArguments } from '../../../access/temporary-container.js';
-import { unlessAborted } from '../../../lib/cancellation.js';
 import { systemClock } from '../../../lib/clock.js';
 import { UserError } from '../../../lib/errors.js';
 import { found, notYet, waitUntil } from '../../../lib/wait.js';
@@ -42,7 +41,8 @@ export async function withTemporaryServer<T>(
     throw new UserError(`the temporary server does not start: ${(await errors).trim().split('\n').at(-1) ?? ''}`);
   };
   try {
-    const id = await unlessAborted(end, started());
+    // not cut short: a container that Docker creates after the cleanup would get a new volume of that name
+    const id = await started();
     return await work({ engine, container: id, socket: '/var/run/postgresql/restore', end });
   } finally {
     child.stdin.end();
