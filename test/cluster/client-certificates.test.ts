@@ -104,7 +104,7 @@ afterAll(async () => {
 
 it('lets a client in with its certificate, at the servers and the session address alone', async () => {
   for (const role of ['billing', odd]) expect(await waysIn(role, await identityOf(role))).toEqual(byCertificate);
-  expect((await run('psql', [await url('billing'), '-XAtc', 'select user'])).output).toBe('billing\n');
+  expect((await run('psql', [await url('billing'), '-XAtc', 'select user'])).stdout).toBe('billing\n');
   const pooled = await app.command(['url', '--role', 'billing', '--pooler']);
   expect(pooled).toMatchObject({ status: 1, stdout: '' });
   expect(pooled.stderr).toMatch(/client certificate.*--session/);

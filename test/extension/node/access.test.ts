@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { AccessPolicy } from '../../../cluster/access.js';
 import { escapeIdentifier } from '../../../scripts/access/sql.js';
+import { clientAuthority, clientIdentity } from '../../../scripts/catalog/client-certificate.js';
 import { serverText } from '../../../scripts/operations/access/send.js';
 import type { PoolerOrigin } from '../../../scripts/operations/access/server-rules.js';
 import { oddNames } from '../../support/declared-roles.js';
@@ -161,8 +162,7 @@ describe('a server', () => {
   });
 
   it('takes a CA for the clients, and then no password from a role with a certificate', () => {
-    const clientAuthority = serverCertificate().authority;
-    send(textOf({ roles: [{ name: 'ops', clientCertificate: true }], clientAuthority }));
+    send(textOf({ roles: [{ name: 'ops', clientCertificate: true }], clientAuthority: serverCertificate().authority }));
     expect(getIn(['web'], loopback)).toEqual([true]);
     const login = ['env', 'PGPASSWORD=pw', 'psql', '-Xw', `host=${loopback} user=ops dbname=postgres`, '-c', 'select'];
     expect(server.attempt(login).stderr).toContain('connection requires a valid client certificate');
@@ -174,5 +174,44 @@ describe('a server', () => {
     expect(() => send(text)).toThrow('ALTER SYSTEM RESET ssl_ca_file');
     server.sql('alter system reset ssl_ca_file');
     send(text);
+  });
+});
+
+describe('a client certificate', () => {
+  const certified = ['cdc', oddNames[1] ?? '', '店🛒', 'one\ntwo'];
+  const roles = certified.map((name) => ({ name, clientCertificate: true as const }));
+  const trusting = (all: readonly string[]) =>
+    textOf({ roles, clientAuthority: all.map((secret) => clientAuthority(secret, secret)).join('') });
+
+  /** Whether `role` gets in with the certificate that `holder` has from `secret`. */
+  function getsIn(role: string, secret: string, { holder = role, more = '' } = {}): boolean {
+    const { key, certificate } = clientIdentity(holder, secret);
+    server.exec(['sh', '-c', 'umask 077; cat >/tmp/client.pem'], `${key}${certificate}`);
+    const options = `host=${loopback} dbname=postgres sslcert=/tmp/client.pem sslkey=/tmp/client.pem ${more}`;
+    const login = ['env', `PGUSER=${role}`, 'PGPASSWORD=pw', 'psql', '-XAtw', options, '-c', 'SHOW port'];
+    return server.attempt(login).stdout.startsWith('5432');
+  }
+
+  beforeAll(() => {
+    server.exec(['pgraft-node', 'tls'], tlsLines(serverCertificate(), 'require', 'allow'));
+  });
+
+  it('admits its own role alone, whatever the name, also to replicate', () => {
+    send(trusting(certified));
+    expect(certified.map((role) => getsIn(role, role))).toEqual(certified.map(() => true));
+    expect(getsIn('cdc', 'cdc', { more: 'replication=true' })).toBe(true);
+    expect(getsIn('cdc', '店🛒', { holder: '店🛒' })).toBe(false);
+  });
+
+  it('is refused once its CA is replaced, and is not asked for when there is none', () => {
+    send(trusting(['former']));
+    expect(getsIn('cdc', 'former')).toBe(true);
+    send(trusting(['next']));
+    expect(['former', 'next'].map((secret) => getsIn('cdc', secret))).toEqual([false, true]);
+    const withPassword = () => getsIn('web', 'unrelated', { more: 'sslmode=require' });
+    expect(withPassword()).toBe(false);
+    expect(getsIn('web', 'unrelated', { more: 'sslmode=require sslcertmode=disable' })).toBe(true);
+    send(textOf({ roles: [] }));
+    expect(withPassword()).toBe(true);
   });
 });
