@@ -85,10 +85,12 @@ function gains(field: 'powers' | 'owns', before: Answers, after: Answers): Map<s
 /** Renames a line. The review has to notice, and its advice is followed. @returns what it did */
 async function rename(turn: moves.Turn, before: Catalog | undefined): Promise<string> {
   const { cluster, pick, next } = turn;
-  const hasDatabase = cluster.databases.some(({ line }) => line !== undefined);
-  const name = hasDatabase && pick([true, false]) ? moves.freeDatabaseName(turn) : undefined;
-  const candidates = (name === undefined ? cluster.roles : cluster.databases).filter(({ line }) => line !== undefined);
-  pick(candidates).name = name ?? `role${next()}`;
+  // only declared readers and writers follow a database to its new name
+  const left = cluster.roles.flatMap(({ line, given }) => (line ? [] : [...given.readOnly, ...given.readWrite]));
+  const databases = cluster.databases.filter((one) => one.line !== undefined && !left.includes(one));
+  const name = databases.length > 0 && pick([true, false]) ? moves.freeDatabaseName(turn) : undefined;
+  const candidates = name === undefined ? cluster.roles.filter(({ line }) => line !== undefined) : databases;
+  pick<{ name: string }>(candidates).name = name ?? `role${next()}`;
   const after = declared(cluster);
   const { level, cares } = await reviewed(before, after);
   const sql = /ALTER \w+ ".+?" RENAME TO ".+?"/.exec(cares.join())?.[0] ?? expect.unreachable('no rename is named');
