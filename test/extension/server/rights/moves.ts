@@ -242,7 +242,7 @@ export const byHand: readonly Move[] = [
   async ({ cluster, pick }) => {
     const [superuser] = ofKind(cluster, 'superuser');
     const unused = ofKind(cluster, 'own').filter(
-      (role) => role.line === undefined && !cluster.databases.some(({ owner }) => owner === role),
+      (role) => role.exists && role.line === undefined && !cluster.databases.some(({ owner }) => owner === role),
     );
     const role = one(pick, unused);
     if (role === undefined || superuser === undefined || ofKind(cluster, 'own').length < mostRoles - 1)

@@ -148,7 +148,7 @@ export function mayConnect(role: Role, database: Database): boolean {
 }
 
 /** Statements, and whether a new session of `role` may run each. Those of which the page says nothing are left out. */
-export function promises(role: Role, database: Database, { roles }: Cluster): Map<string, boolean> {
+export function promises(role: Role, database: Database, cluster: Cluster): Map<string, boolean> {
   const has = reach(actor(role), 'inherit');
   const isIn = (group: string) => names(has).includes(group);
   const isOwner = has.includes(database.owner);
@@ -160,12 +160,13 @@ export function promises(role: Role, database: Database, { roles }: Cluster): Ma
     ['create schema mine', isOwner],
     ['create table public.mine ()', isOwner],
     ['create temporary table mine ()', isOwner || database.isOpen || has.some((one) => database.kept.includes(one))],
-    ...roles
+    ...cluster.roles
       .filter(({ exists }) => exists)
       .map((other): [string, boolean] => [`set role "${other.name}"`, reach(role, 'set').includes(other)]),
   ];
   const schema = database.line?.extensionSchema;
-  if (schema !== undefined && (isOwner || isReader)) found.push([`select ${schema}.soundex('a')`, true]);
+  const isShared = hasDeclared('readOnly', database, cluster) || hasDeclared('readWrite', database, cluster);
+  if (schema !== undefined && (isOwner || (isReader && isShared))) found.push([`select ${schema}.soundex('a')`, true]);
   for (const table of database.tables) {
     const name = `${table.schema}.${table.name}`;
     const owns = has.includes(table.owner);
