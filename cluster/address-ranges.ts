@@ -88,10 +88,12 @@ function shortest(ipv6: string): string {
 
 function cidrsOf(start: bigint, end: bigint): string[] {
   const ranges: string[] = [];
-  for (let first = start, size = 1n; first < end; first += size) {
-    size = 1n;
+  let first = start;
+  while (first < end) {
+    let size = 1n;
     while (first % (2n * size) === 0n && first + 2n * size <= end) size *= 2n;
     ranges.push(textOf(first, size));
+    first += size;
   }
   return ranges;
 }
