@@ -24,7 +24,8 @@ const ownedSql = `
   select rolname as role, $1 as database, count(*)::int as number,
          array(select type || ' ' || identity
                  from (select classid, objid from owned where refobjid = r.oid and current_database() = $1
-                        order by classid <> 'pg_class'::regclass, objid limit 3) few,
+                        order by (classid, objid) not in (select tableoid, oid from pg_class where relkind <> 'S'), objid
+                        limit 3) few,
                       pg_identify_object(classid, objid, 0)
                 where identity is not null) as examples
     from owned join pg_roles r on r.oid = refobjid where rolname = any ($2) group by r.oid, rolname order by rolname`;

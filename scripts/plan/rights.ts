@@ -1,5 +1,5 @@
 /** What a role can do, through any chain of groups, by PostgreSQL's rules. Pure. */
-import { maySetRole } from '../../cluster/catalog.js';
+import { maySetRole, readGroup, writeGroup } from '../../cluster/catalog.js';
 import type { Change, RoleChange } from '../catalog/changes.js';
 import type { Attributes, Existing, Membership } from '../catalog/existing.js';
 
@@ -34,7 +34,12 @@ export function worldAfter(world: World, changes: readonly Change[]): World {
       for (const role of change.keeping) apply({ kind: 'grant', role, group: change.keptGroup });
     else if (change.kind === 'create-database') owners.set(change.database, change.owner);
     else if (change.kind === 'change-owner') owners.set(change.database, change.to);
-    else if (change.kind === 'drop-database') owners.delete(change.database);
+    else if (change.kind === 'drop-database') {
+      owners.delete(change.database);
+      const gone = [readGroup(change.database), writeGroup(change.database), ...(change.kept ?? [])];
+      for (const [name, role] of roles)
+        roles.set(name, { ...role, memberships: role.memberships.filter(({ group }) => !gone.includes(group)) });
+    }
   }
   return { roles, owners };
 }
