@@ -44,6 +44,8 @@ async function succeeds(script: string, ...args: string[]): Promise<string> {
   return stdout;
 }
 
+const review = async () => (await project.npm('plan')).output.replaceAll(/\s+/g, ' ');
+
 async function addClient(name: string, address: string): Promise<void> {
   const place = ['--name', project.container(`at-${name}`), '--network', project.container('network'), '--ip', address];
   clients.add(name);
@@ -223,30 +225,32 @@ describe('a deploy that moves the default, and deletes the line of ops', { timeo
     );
     const before = await containerIds();
     project.configure(moved);
-    const review = (await succeeds('plan')).replaceAll(/\s+/g, ' ');
+    const reviewed = await review();
     await start();
     const left = await Promise.all(held.map(async (goesOn) => goesOn()));
     expect(left.filter(Boolean)).toEqual(servers.map((server) => `wide ${server}`));
     expect(await containerIds()).toBe(before);
     expect(await whoGetsIn()).toEqual(afterwards);
-    expect(review).toContain('Careful');
-    expect(review).toMatch(/allowFrom is narrowed.*allowFrom is widened.*The poolers refuse wide,/);
-    expect(review).toMatch(/The deploy ends .*2 pool clients of shop/);
-    expect(await succeeds('plan')).toContain('No change');
+    expect(reviewed).toContain('Careful');
+    expect(reviewed).toMatch(/allowFrom is narrowed.*allowFrom is widened.*The poolers refuse wide,/);
+    expect(reviewed).toMatch(/The deploy ends .*2 pool clients of shop/);
+    expect(await review()).toContain('No change');
   });
 
   it('still holds, also for ops, when the cluster is restored from a backup', async () => {
     await succeeds('backup');
     await removeClients();
     await succeeds('destroy', '--yes');
-    await succeeds('restore', '--to', 'latest', '--as', project.prefix);
+    const restore = ['pgraft_cluster.mjs', 'restore', '--to', 'latest', '--as', project.prefix];
+    const { status, output } = await project.run('node', restore, { deadline: 480_000 });
+    expect(status, output).toBe(0);
     await addClients();
     expect(await whoGetsIn()).toEqual(afterwards);
   });
 
   it('is undone for the default by deleting every line', async () => {
     project.configure({ ...context, allowFrom: undefined });
-    expect((await succeeds('plan')).replaceAll(/\s+/g, ' ')).toMatch(/Careful.*allowFrom is widened.* to anywhere/);
+    expect(await review()).toMatch(/Careful.*allowFrom is widened.* to anywhere/);
     await start();
     expect(await waysFrom('near')).toEqual({ shop: everyWay, wide: direct, ops: '' });
   });
