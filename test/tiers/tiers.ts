@@ -66,7 +66,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
       'cluster/role-sessions',
     ],
   },
-  access: { long: ['cluster/access', 'hosts/access'] },
+  access: { long: ['cluster/access'] },
   'move-in': { long: ['cluster/move-in', 'extension/restore/one-database'] },
   operations: {
     long: inside('faults', 'hardship new-voter operations running-cluster slow-replay spoilt-files verification'),
