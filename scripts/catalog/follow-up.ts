@@ -45,13 +45,17 @@ export async function followUp(declared: Catalog, places: Places, report: Pick<R
   const { ended, problems } = await endEverywhere(places, {
     choose: (client: Client) => mustEnd(client, declared, closed, tasks),
     // without a task, there is no change that a standby has yet to replay
-    ...(tasks.length === 0 && { deadline: 5_000 }),
+    ...(tasks.length === 0 && { deadline: 10_000 }),
   });
-  for (const phrase of describeSessions(ended)) report.note(`ends ${phrase}`);
-  const ofPools = await followSettings(tasks, places, report);
+  for (const phrase of describeSessions(ended)) report.note(`✓ ended ${phrase}`);
+  // start and deploy show only the lines of a hook that begin in one of these two ways
+  const warn = (line: string) => {
+    report.note(`warning: ${line}`);
+  };
+  const ofPools = await followSettings(tasks, places, warn);
   if (tasks.length + ended.length > 0 && problems.length + ofPools.length > 0)
     throw new Error([...new Set([...problems, ...ofPools])].join('; '));
-  for (const problem of problems) report.note(`open sessions were not checked: ${problem}`);
+  for (const problem of problems) warn(`open sessions were not checked: ${problem}`);
   if (tasks.length > 0) await forgetTasks(places.primary);
 }
 
@@ -59,17 +63,17 @@ export async function followUp(declared: Catalog, places: Places, report: Pick<R
 async function followSettings(
   tasks: readonly Task[],
   places: Places,
-  report: Pick<Report, 'note'>,
+  warn: (line: string) => void,
 ): Promise<readonly string[]> {
   const changed = tasks.filter((task) => task.kind === 'renew-pools');
   if (changed.length === 0) return [];
   const { clients } = await readClients(places);
   const { problems, older, busy } = await renewPools(places.poolers, changed);
-  for (const line of keptSettings(tasks, clients)) report.note(line);
+  for (const line of keptSettings(tasks, clients)) warn(line);
   for (const container of busy)
-    report.note(`a transaction in ${container} is still open, and keeps its settings until it ends`);
+    warn(`a transaction in ${container} is still open, and keeps its settings until it ends`);
   for (const container of older)
-    report.note(
+    warn(
       `${container} is of an older version: it keeps the former defaults, such as the time zone, until it is replaced`,
     );
   return problems;

@@ -104,6 +104,7 @@ describe('a deploy that takes rights away and changes settings', () => {
   let stream: ReturnType<typeof asRole>;
   let review: string;
   let deploy: string;
+  let inTransaction: string;
 
   beforeAll(async () => {
     for (const role of ['analyst', 'migrator', 'web', 'batch', 'shop'])
@@ -124,6 +125,8 @@ describe('a deploy that takes rights away and changes settings', () => {
     });
     review = (await project.npm('plan')).output;
     deploy = (await project.mustStart({}, patience)).output;
+    inTransaction = await sessionOf('in a transaction').ask('show work_mem');
+    await sessionOf('in a transaction').ask('commit');
   }, 600_000);
 
   it('is reviewed with the sessions that it ends, and the settings that stay', () => {
@@ -162,10 +165,8 @@ describe('a deploy that takes rights away and changes settings', () => {
 
   it('lets an open transaction of a pool finish, and says that it keeps its settings', async () => {
     expect(deploy).toContain(`a transaction in ${project.container('rw')} is still open`);
-    const session = sessionOf('in a transaction');
-    expect(await session.ask('show work_mem')).toBe('5MB');
-    await session.ask('commit');
-    expect(await session.ask('show work_mem')).toBe('6MB');
+    expect(inTransaction).toBe('5MB');
+    expect(await sessionOf('in a transaction').ask('show work_mem')).toBe('6MB');
   });
 
   it('leaves the other sessions open, and nothing to do', async () => {

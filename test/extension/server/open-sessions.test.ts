@@ -12,6 +12,7 @@ import { followUp, readClients, type Places } from '../../../scripts/catalog/fol
 import type { Server } from '../../../scripts/catalog/open-sessions.js';
 import { queryAt } from '../../../scripts/catalog/session.js';
 import { systemClock, type Clock } from '../../../scripts/lib/clock.js';
+import { finishedIn } from '../../../scripts/operations/deploy/deploy-lines.js';
 import { reviewSessions } from '../../../scripts/plan/sessions.js';
 import { eventually } from '../../support/eventually.js';
 import { holdSession, type HeldSession } from '../../support/held-session.js';
@@ -75,12 +76,12 @@ async function change(declared: Catalog): Promise<void> {
   await reconcile(declared, { query, key, report: { note: () => undefined } });
 }
 
-/** @returns what it says of the sessions */
+/** @returns what `start` shows of the sessions */
 async function deploy(declared: Catalog, places = placesOf([primary])): Promise<string[]> {
   const lines: string[] = [];
   await change(declared);
   await followUp(declared, places, { note: (line) => lines.push(line) });
-  return lines;
+  return lines.flatMap((line) => finishedIn(`terraform_data.catalog (local-exec): ${line}`, 'test') ?? []);
 }
 
 async function review(declared: Catalog, servers = [primary], repair?: string) {
@@ -140,7 +141,7 @@ it.each([
 ])('%s ends the sessions that it concerns, as the review says', async (_, edit, ending) => {
   await holdAll();
   const { warnings } = await review(declare(edit));
-  const said = (await deploy(declare(edit))).flatMap((line) => /^ends (.*)/.exec(line)?.[1] ?? []);
+  const said = (await deploy(declare(edit))).flatMap((line) => /^✓ ended (.*)/.exec(line)?.[1] ?? []);
   expect(await endedLogins()).toEqual(ending);
   expect(said).toHaveLength(ending.length);
   expect(warnings.join().match(/\d+ (session|replication connection) of \w+( in \w+)?/g) ?? []).toEqual(said);
@@ -202,6 +203,6 @@ it('says that open sessions keep their settings', async () => {
   const slower = declare({ roles: { analyst: { readOnly: ['shop'], settings: { statement_timeout: '5s' } } } });
   const words = 'of analyst outside the pools keep their former settings until they reconnect';
   expect(await review(slower)).toEqual({ warnings: [], remarks: [`Sessions ${words}.`] });
-  expect(await deploy(slower)).toEqual([`sessions ${words}`]);
+  expect(await deploy(slower)).toEqual([`warning: sessions ${words}`]);
   expect(await endedLogins()).toEqual([]);
 });
