@@ -56,7 +56,7 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
       'hosts/from-ci',
     ],
   },
-  slots: { long: ['extension/server/consumer-limit'] },
+  slots: { long: ['cluster/slots', 'extension/server/consumer-limit'] },
   consumers: { long: ['faults/consumers'] },
   roles: {
     long: [
