@@ -66,13 +66,17 @@ export async function expectRightsOfExample(ask: Ask, schema: string): Promise<v
 export async function outcomeOf(login: pg.ClientConfig | string, text: string): Promise<string> {
   const client = new pg.Client(login);
   client.on('error', () => undefined);
+  let isConnected = false;
   try {
     await client.connect();
+    isConnected = true;
     const results = [await client.query<unknown[]>({ text, rowMode: 'array' })].flat();
     return String(results.at(-1)?.rows[0]?.[0]);
   } catch (error) {
     return messageOf(error);
   } finally {
-    await client.end();
+    // after a TLS alert, end() waits for a close that never comes
+    if (isConnected) await client.end();
+    else client.connection.stream.destroy();
   }
 }
