@@ -107,7 +107,8 @@ describe('a deploy', () => {
     await dropSlots();
     await deploy({ ...logical, maxConsumers: 3 });
     expect(await senders()).toEqual(['27', '27', '27']);
-    await expect(createSlots(4)).rejects.toThrow('all 3 slots for consumers are in use');
+    await createSlots(3);
+    await expect(createSlots(1)).rejects.toThrow('all 3 slots for consumers are in use');
   });
 });
 

@@ -65,13 +65,17 @@ limit_settings() {
 # replication_slots: prints max_replication_slots. PostgreSQL does not start with fewer than it has slots on disk, or
 # replication origins in its last checkpoint. Data that requires more senders was written with as many slots.
 replication_slots() {
-  local slot kept=0 slots
+  local slot kept=0 slots bytes
   for slot in "$data_dir"/pg_replslot/*; do
     [[ ! -d "$slot" || "${slot##*/}" =~ ^pgraft_(node_.*|majority)$ ]] || kept=$((kept + 1))
   done
   slots=$(((kept > max_consumers ? kept : max_consumers) + servers_share))
   if [[ "$(limit_settings)" =~ "max_wal_senders = '"([0-9]+) ]] && ((BASH_REMATCH[1] > slots)); then
     slots="${BASH_REMATCH[1]}"
+  fi
+  # 16 bytes for each origin, between a magic number and a checksum
+  if [[ -f "$data_dir/pg_logical/replorigin_checkpoint" ]] && bytes="$(stat --format %s "$data_dir/pg_logical/replorigin_checkpoint")"; then
+    slots=$((bytes / 16 > slots ? bytes / 16 : slots))
   fi
   printf '%s' "$slots"
 }

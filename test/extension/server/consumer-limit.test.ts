@@ -45,25 +45,33 @@ describe('a server with a limit of 2', () => {
       "SELECT * FROM pg_create_physical_replication_slot('c', temporary => true)",
       "SELECT pg_copy_logical_replication_slot('a', 'c')",
       "SELECT pg_copy_physical_replication_slot('b', 'c')",
+      "DO $$ DECLARE r record; BEGIN r := pg_create_physical_replication_slot('c'); END $$",
       "DO $$ BEGIN PERFORM pg_create_physical_replication_slot('c'); END $$",
     ])
-      await expect(server.query(statement), statement).rejects.toThrow(`slot "c": ${full}`);
+      await expect(server.query(statement), statement).rejects.toThrow(full);
     expect(command(server, 'CREATE_REPLICATION_SLOT c LOGICAL pgoutput').stderr).toContain(full);
     expect(command(server, 'CREATE_REPLICATION_SLOT c TEMPORARY PHYSICAL', 'true').stderr).toContain(full);
     expect(await server.value(names)).toBe('a b');
     expect(await server.value('SELECT count(*) FROM pgraft_lost_slots')).toBe(0);
   });
 
-  it.each([3, 100])('keeps the first two of %d slots that one query makes', async (count) => {
-    await expect(server.query(createMany(count), [], undefined, 60_000)).rejects.toThrow(full);
-    expect(await server.value(names)).toBe('s1 s2');
-  });
-
-  it('leaves the answers of queries that make no slot as they are', async () => {
+  it('keeps the rows that a replication session writes after its slot was refused', async () => {
     await server.query(createMany(2));
-    await server.query(`SELECT pg_create_physical_replication_slot('s1') WHERE NOT EXISTS (SELECT ${theirs})`);
-    await expect(server.query(createMany(1))).rejects.toThrow('replication slot "s1" already exists');
-    expect(await server.value(names)).toBe('s1 s2');
+    await server.query('CREATE TABLE after_refusal (n int)');
+    // a reader that took the open transaction for ended would mark its row as aborted
+    const reader = "\\! psql -U postgres -c 'SELECT pg_current_xact_id()' -c 'TABLE after_refusal'";
+    const steps = [
+      'CREATE_REPLICATION_SLOT c LOGICAL pgoutput',
+      'BEGIN',
+      'INSERT INTO after_refusal VALUES (1)',
+      reader,
+      'COMMIT',
+    ];
+    const session = ['psql', '-U', 'postgres', '-d', 'dbname=postgres replication=database'];
+    const { stdout, stderr } = server.attempt([...session, ...steps.flatMap((step) => ['-c', step])]);
+    expect(stderr).toContain(full);
+    expect(stdout).toMatch(/\(0 rows\)\s+COMMIT/);
+    expect(await server.value('SELECT count(*) FROM after_refusal')).toBe(1);
   });
 
   it('refuses a third replication connection', async () => {
@@ -100,7 +108,8 @@ describe('three servers without a declared limit', () => {
   it('clone a standby while consumers have all slots and all senders', async () => {
     const { primary, group } = site;
     const [standby] = site.standbys as [Server];
-    await expect(primary.query(createMany(21), [], undefined, 60_000)).rejects.toThrow('all 20 slots for consumers');
+    await primary.query(createMany(20), [], undefined, 60_000);
+    await expect(primary.query(createMany(1))).rejects.toThrow('all 20 slots for consumers');
     await connections.fill(urlOf(primary));
     standby.dispose();
     await answers(primary, 'SELECT count(*) FROM pg_stat_replication', 19, 20_000);

@@ -84,6 +84,12 @@ describe('slots and senders', () => {
     for (const name of ['a', 'b', 'c', 'pgraft_node_2']) node.write(`${volume}/17/main/pg_replslot/${name}/state`, '');
     expect(configured({ PGRAFT_MAX_CONSUMERS: '1' })).toEqual([25, 27]);
   });
+
+  it('have room for the replication origins of restored data', () => {
+    data();
+    node.write(`${volume}/17/main/pg_logical/replorigin_checkpoint`, 'x'.repeat(8 + 45 * 16));
+    expect(configured()).toEqual([20, 45]);
+  });
 });
 
 describe('pgraft-node lower', () => {

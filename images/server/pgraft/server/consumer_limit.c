@@ -7,14 +7,12 @@
 #include <signal.h>
 
 #include "catalog/objectaccess.h"
-#include "executor/executor.h"
 #include "libpq/auth.h"
 #include "libpq/libpq.h"
 #include "libpq/protocol.h"
 #include "miscadmin.h"
 #include "replication/slot.h"
 #include "replication/walsender.h"
-#include "storage/lock.h"
 #include "storage/proc.h"
 #include "utils/acl.h"
 #include "utils/fmgroids.h"
@@ -31,9 +29,6 @@
 #define YIELD_TIMEOUT_MS 1000
 #define YIELD_POLL_MS	 10
 
-/* The last field of an advisory lock's tag.  SQL uses 1 and 2. */
-#define CREATION_LOCK 0x7067
-
 typedef struct Senders
 {
 	int used; /* includes logins that have not authenticated */
@@ -44,20 +39,15 @@ typedef struct Senders
 
 static ClientAuthentication_hook_type previous_authentication_hook;
 static object_access_hook_type previous_access_hook;
-static ExecutorRun_hook_type previous_run_hook;
 
 /* The session's output methods with one of them wrapped, and the originals. */
 static PQcommMethods methods;
 static const PQcommMethods *original_methods;
 
-/* The query that runs next may create slots. */
-static bool creating;
-
-/* The names of the slots that are not the cluster's, in the order in which PostgreSQL allocates them. */
-static List *
-consumer_slots(void)
+static int
+count_consumer_slots(void)
 {
-	List *names = NIL;
+	int count = 0;
 
 	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
 	for (int i = 0; i < max_replication_slots; i++)
@@ -66,110 +56,50 @@ consumer_slots(void)
 		const char *name = NameStr(slot->data.name);
 
 		if (slot->in_use && !pgraft_slot_is_of_server(name) && strcmp(name, PGRAFT_MAJORITY_SLOT) != 0)
-			names = lappend(names, makeString(pstrdup(name)));
+			count++;
 	}
 	LWLockRelease(ReplicationSlotControlLock);
-	return names;
+	return count;
 }
 
 static void
-refuse_slot(const char *name)
+refuse_slot(void)
 {
 	ereport(ERROR, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-			errmsg("cannot create replication slot \"%s\": all %d slots for consumers are in use", name,
-				   pgraft_max_consumers),
+			errmsg("all %d slots for consumers are in use", pgraft_max_consumers),
 			errhint("Drop a slot, or raise the cluster's setting maxConsumers."));
 }
 
 static bool
-is_used_by_another(const char *name)
+creates_slot(Oid function)
 {
-	const ReplicationSlot *slot = SearchNamedReplicationSlot(name, true);
-
-	return slot == NULL || (slot->active_pid != 0 && slot->active_pid != MyProcPid);
+	return pgraft_creates_logical_slot(function) || function == F_PG_CREATE_PHYSICAL_REPLICATION_SLOT ||
+		   function == F_PG_COPY_PHYSICAL_REPLICATION_SLOT_NAME_NAME ||
+		   function == F_PG_COPY_PHYSICAL_REPLICATION_SLOT_NAME_NAME_BOOL;
 }
 
-/* Drops the last of the new slots until the rest fit.  One that a replication command still has is left to put(). */
-static void
-refuse_new_slots(const List *before)
-{
-	const List *after = consumer_slots();
-	int excess = list_length(after) - pgraft_max_consumers;
-	const char *dropped = NULL;
-
-	for (int i = list_length(after) - 1; i >= 0 && excess > 0; i--)
-	{
-		const String *name = list_nth(after, i);
-
-		if (list_member(before, name) || is_used_by_another(name->sval))
-			continue;
-		ReplicationSlotDrop(name->sval, true);
-		dropped = name->sval;
-		excess--;
-	}
-	if (dropped != NULL)
-		refuse_slot(dropped);
-}
-
-/* One query may create any number of slots, which stay if it fails.  The lock keeps other queries' slots out of those. */
-static void
-run_query(QueryDesc *query, ScanDirection direction, uint64 count, bool once)
-{
-	const ExecutorRun_hook_type run = previous_run_hook ? previous_run_hook : standard_ExecutorRun;
-	MemoryContext context = CurrentMemoryContext;
-	const List *before;
-	LOCKTAG lock;
-
-	if (!creating)
-	{
-		run(query, direction, count, once);
-		return;
-	}
-	creating = false;
-	SET_LOCKTAG_ADVISORY(lock, InvalidOid, 0, 0, CREATION_LOCK);
-	(void) LockAcquire(&lock, ExclusiveLock, false, false);
-	before = consumer_slots();
-	PG_TRY();
-	{
-		run(query, direction, count, once);
-	}
-	PG_CATCH();
-	{
-		/* PostgreSQL raises its errors under the lock that a drop needs. */
-		MemoryContextSwitchTo(context);
-		LWLockReleaseAll();
-		if (MyReplicationSlot != NULL)
-			ReplicationSlotRelease();
-		refuse_new_slots(before);
-		PG_RE_THROW();
-	}
-	PG_END_TRY();
-	refuse_new_slots(before);
-	(void) LockRelease(&lock, ExclusiveLock, false);
-}
-
+/* Once, before the query runs.  Afterwards nothing tells its slots from those of other sessions. */
 static void
 check_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
 	if (previous_access_hook)
 		previous_access_hook(access, class_id, object_id, sub_id, arg);
-	if (access == OAT_FUNCTION_EXECUTE)
-		creating |= pgraft_creates_logical_slot(object_id) || object_id == F_PG_CREATE_PHYSICAL_REPLICATION_SLOT ||
-					object_id == F_PG_COPY_PHYSICAL_REPLICATION_SLOT_NAME_NAME ||
-					object_id == F_PG_COPY_PHYSICAL_REPLICATION_SLOT_NAME_NAME_BOOL;
+	if (access == OAT_FUNCTION_EXECUTE && creates_slot(object_id) && count_consumer_slots() >= pgraft_max_consumers)
+		refuse_slot();
 }
 
 /* Of the replication commands, only CREATE_REPLICATION_SLOT describes a row while it has a slot. */
 static int
 put(char type, const char *bytes, size_t length)
 {
-	if (type == PqMsg_RowDescription && MyReplicationSlot != NULL &&
-		list_length(consumer_slots()) > pgraft_max_consumers)
+	if (type == PqMsg_RowDescription && MyReplicationSlot != NULL && count_consumer_slots() > pgraft_max_consumers)
 	{
 		const NameData name = MyReplicationSlot->data.name;
 
-		ReplicationSlotDropAcquired();
-		refuse_slot(NameStr(name));
+		/* Only the release clears PROC_IN_LOGICAL_DECODING, with which snapshots ignore this session's writes. */
+		ReplicationSlotRelease();
+		ReplicationSlotDrop(NameStr(name), true);
+		refuse_slot();
 	}
 	return original_methods->putmessage(type, bytes, length);
 }
@@ -277,6 +207,4 @@ pgraft_consumer_limit_install(void)
 	ClientAuthentication_hook = check_login;
 	previous_access_hook = object_access_hook;
 	object_access_hook = check_access;
-	previous_run_hook = ExecutorRun_hook;
-	ExecutorRun_hook = run_query;
 }
