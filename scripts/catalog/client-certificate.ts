@@ -1,6 +1,6 @@
 /**
  * The client certificate of a role, and the CA that signs only that one. Both keys are derived from the secret that the
- * role has in place of a password, so nothing is stored, and a new secret withdraws the CA (decision 0042). Pure.
+ * role has in place of a password, so nothing is stored, and a new secret withdraws the CA (decision 0041). Pure.
  */
 import {
   createECDH,
