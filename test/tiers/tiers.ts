@@ -24,9 +24,9 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
       ...inside('extension/node', 'access image lifecycle packages refusal rejoin try-settings try-tls'),
       ...inside(
         'extension/server',
-        'bad-input bare-majority disk-space health held-up logical-slots slot-copies subscription tls',
+        'bad-input bare-majority disk-space health held-up logical-slots slot-copies sql-page subscription tls',
       ),
-      ...inside('extension/net', 'dial membership past presence snapshots truncation'),
+      ...inside('extension/net', 'damage detection dial membership past presence snapshots truncation voter'),
       ...inside('faults', 'held-wal partial-majority past removed-server short-history worker-slots'),
     ],
   },
@@ -105,9 +105,8 @@ export const nightly: Readonly<Record<string, NightlyPart>> = {
   provider: { long: ['provider'] },
   'crash-steps': { deeper: inside('unit/node', 'rejoin loss last-resort') },
   repeats: { long: ['faults/membership', 'faults/strangers', 'extension/restore/damage'] },
-  variants: {
-    deeper: ['faults/losses', 'extension/server/three-servers', 'extension/schedules', 'hosts/lifecycle'],
-  },
+  variants: { long: ['faults/losses', 'extension/server/three-servers'] },
+  'full-depth': { deeper: ['extension/schedules', 'hosts/lifecycle'] },
   review: { deeper: ['cluster/review'] },
   rights: { deeper: ['extension/server/rights'] },
   steps: { deeper: ['cluster/steps'] },
